@@ -368,7 +368,7 @@ conf_free (struct volume_conf *conf)
 const struct conf_line *
 conf_find (const struct volume_conf *conf, const char *key)
 {
-  for (size_t i = 0; i < conf->count; i++)
+  for (size_t i = 0; conf != NULL && i < conf->count; i++)
     if (strcmp (conf->lines[i].key, key) == 0)
       return &conf->lines[i];
   return NULL;

@@ -79,7 +79,7 @@ struct volume_conf *conf_read (const char *path, char error[CONF_ERROR]);
 void conf_free (struct volume_conf *conf);
 
 /* Returns the line that sets KEY, or NULL if there is none.  Meant for keys
- * that cannot be repeated.
+ * that cannot be repeated.  CONF may be NULL, also for conf_value.
  */
 const struct conf_line *conf_find (const struct volume_conf *conf,
                                    const char *key);

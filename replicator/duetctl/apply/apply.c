@@ -15,14 +15,8 @@
  * duet-finish.service waits for the lock from the start, and continues the
  * command if this process is killed.
  */
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "apply.h"
-#include "conf/nodes.h"
 #include "duetctl/commands.h"
-#include "duetctl/volume/create.h"
 #include "duetctl/host/task.h"
 #include "duetctl/witness/instance.h"
 
@@ -40,14 +34,10 @@ load_pair (struct apply *apply, struct volume_conf *pair)
   if (pair == NULL || !conf_files_check_pair (pair))
     return false;
   me = conf_this_node (pair, host);
-  if (me == -1) {
-    complain ("%s", nodes_explain_unlisted (pair, why));
-    return false;
-  }
-  if (pair->node_count != CONF_NODES) {
-    complain ("%s must have two node= lines.", pair->path);
-    return false;
-  }
+  if (me == -1)
+    return fail_with (false, "%s", nodes_explain_unlisted (pair, why));
+  if (pair->node_count != CONF_NODES)
+    return fail_with (false, "%s must have two node= lines.", pair->path);
   apply->nodes[HERE] = &pair->nodes[me];
   apply->nodes[THERE] = &pair->nodes[1 - me];
   json_decref (apply->files);
@@ -58,14 +48,10 @@ load_pair (struct apply *apply, struct volume_conf *pair)
 bool
 apply_use_pair (struct apply *apply, const char *text)
 {
-  char error[CONF_ERROR];
-  struct volume_conf *pair = conf_parse (apply->pair->path, text, strlen (text),
-                                         error);
+  struct volume_conf *pair = edit_parse (text);
 
-  if (pair == NULL) {
-    complain ("%s", error);
+  if (pair == NULL)
     return false;
-  }
   apply->old_pair = json_incref (json_object_get (apply->files, pair->path));
   return load_pair (apply, pair) &&
     json_object_set_new (apply->files, pair->path, json_string (text)) == 0;
@@ -90,11 +76,10 @@ prepare (struct apply *apply, apply_editor *edit, const void *context)
       return EXIT_REFUSED;
   }
   if (apply->key_name != NULL && conf_find (apply->pair, "tls-psk") == NULL &&
-      conf_find (apply->pair, "nbd-tls-psk") == NULL) {
-    complain ("--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
-              apply->pair->path);
-    return EXIT_REFUSED;
-  }
+      conf_find (apply->pair, "nbd-tls-psk") == NULL)
+    return fail_with (EXIT_REFUSED,
+                      "--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
+                      apply->pair->path);
   peer = remote_reach (apply->peer_via, apply->nodes[THERE]);
   if (peer == PEER_AWAY)
     complain ("%s cannot be reached at %s.  This command needs both hosts.",
@@ -117,14 +102,6 @@ clear (struct apply *apply)
 
 /* --------------------------------------------------------------- the work */
 
-static enum converge_result
-converge_locked (struct apply *apply, const char *name)
-{
-  CLEANUP_CLOSE int lock = task_lock (name, true);
-
-  return lock != -1 ? converge_volume (apply, name) : CONVERGE_DEGRADED;
-}
-
 /* Stores the shared files, and converges the volumes in NAMES.  Returns false
  * after printing an error.
  */
@@ -132,21 +109,18 @@ static bool
 converge_all (struct apply *apply, json_t *names)
 {
   size_t count = json_object_size (names), number = 0, done = 0;
-  const char *name;
-  json_t *value;
 
   /* This host is first, because a repeated command starts from its files. */
-  for (enum host host = HERE; host < HOSTS; host++)
-    if (!step_run (
-          apply, host,
-          json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
-      return false;
-  json_object_foreach (names, name, value) {
+  if (!step_run_both (
+        apply,
+        json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
+    return false;
+  object_foreach (name, value, names) {
     enum converge_result result;
 
     printf ("[%zu/%zu] %s\n", ++number, count, name);
     fflush (stdout);
-    result = converge_locked (apply, name);
+    result = converge_volume (apply, name);
     done += result == CONVERGE_DONE;
     if (result == CONVERGE_FAILED)
       break;
@@ -163,9 +137,8 @@ converge_all (struct apply *apply, json_t *names)
 static int
 carry_out (struct apply *apply)
 {
-  json_auto_t *names = plan_volumes (apply->surveys);
-  bool done = new_etcd_reserve (apply, apply->surveys, names) &&
-    converge_all (apply, names);
+  json_auto_t *names = plan_volumes (apply);
+  bool done = new_etcd_reserve (apply, names) && converge_all (apply, names);
   const char *stage;
 
   while (done && apply->key_name != NULL &&
@@ -174,16 +147,15 @@ carry_out (struct apply *apply)
     done = converge_all (apply, names);
   }
   if (done && apply->changes_witness)
-    done = new_etcd_wait_for_keys (apply, apply->surveys, names) &&
+    done = new_etcd_wait_for_keys (apply, names) &&
       instance_remove_unused (apply, false);
   if (done)
     printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
             json_object_size (names));
-  if (apply->peer_is_lost) {
-    complain ("the command continues when %s is back.",
-              apply->nodes[THERE]->name);
-    return EXIT_UNREACHABLE;
-  }
+  if (apply->peer_is_lost)
+    return fail_with (EXIT_UNREACHABLE,
+                      "the command continues when %s is back.",
+                      apply->nodes[THERE]->name);
   /* After other errors, automatic retries would restart nodes again and again.
    */
   task_end (PAIR_NAME, TASK_APPLY);
@@ -334,10 +306,9 @@ run_locked (const struct command_line *line, apply_editor *edit,
   CLEANUP_CLOSE int lock = -1;
   int status;
 
-  if (is_given (line, OPTION_PEER_VIA) && line->peer_via == NULL) {
-    complain ("--peer-via=none: this command needs both hosts.");
-    return EXIT_USAGE;
-  }
+  if (is_given (line, OPTION_PEER_VIA) && line->peer_via == NULL)
+    return fail_with (EXIT_USAGE,
+                      "--peer-via=none: this command needs both hosts.");
   if (task_exists (PAIR_NAME, TASK_APPLY)) {
     printf ("An earlier command is not complete.  If it runs, it goes first: "
             "journalctl -fu duet-finish\n");
@@ -378,12 +349,13 @@ apply_file (struct apply *apply, const struct command_line *line)
 {
   const char *path = line->options[OPTION_FROM];
   json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
-  bool ready = path == NULL ||
-    (text != NULL && apply_use_pair (apply, json_string_value (text)));
 
   if (path != NULL && text == NULL)
-    complain ("--from=%s: this file cannot be read as text.", path);
-  return ready ? apply_carry_out (apply, line) : EXIT_REFUSED;
+    return fail_with (EXIT_REFUSED,
+                      "--from=%s: this file cannot be read as text.", path);
+  if (text != NULL && !apply_use_pair (apply, json_string_value (text)))
+    return EXIT_REFUSED;
+  return apply_carry_out (apply, line);
 }
 
 int

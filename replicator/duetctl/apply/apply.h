@@ -3,6 +3,7 @@
  * apply.h: "duetctl apply" makes both hosts match the pair.conf of this host.
  *
  *   apply.c        the command, and its task file
+ *   edit.c         a new text for pair.conf, also for setup, witness and pool
  *   survey.c       how one host differs from pair.conf
  *   plan.c         shows these differences, or refuses them
  *   converge.c     the order of the steps for one volume
@@ -16,11 +17,7 @@
 #ifndef DUET_DUETCTL_APPLY_H
 #define DUET_DUETCTL_APPLY_H
 
-#include <jansson.h>
-#include <stdbool.h>
-
-#include "base/json-values.h"
-#include "conf/conf.h"
+#include "duetctl/host/files.h"
 
 enum host { HERE, THERE, HOSTS };
 
@@ -72,6 +69,16 @@ apply_other_host (enum host host)
   return host == HERE ? THERE : HERE;
 }
 
+/* ------------------------------------------------------------------- edit */
+
+/* Returns the TEXT of PAIR with LINES[i] instead of pair->lines[i].  "" deletes
+ * that line, and NULL keeps it.  The caller frees the result.
+ */
+char *edit_pair (const struct volume_conf *pair, const char *text,
+                 const char *const lines[CONF_LINES_MAX]);
+/* Parses TEXT as pair.conf.  Returns NULL after printing an error. */
+struct volume_conf *edit_parse (const char *text);
+
 /* ----------------------------------------------------------------- survey */
 
 /* Compares this host with the "files" in REQUEST.  Changes nothing.  Returns
@@ -97,6 +104,11 @@ apply_other_host (enum host host)
 json_t *survey_host (const json_t *request);
 /* Returns the entry of the volume NAME in SURVEY, or NULL. */
 const json_t *survey_volume (const json_t *survey, const char *name);
+/* The entries of both hosts, which are valid until the end of the block. */
+#define survey_entries(apply, name)               \
+  ((const json_t *const[HOSTS]){                  \
+    survey_volume ((apply)->surveys[HERE], name), \
+    survey_volume ((apply)->surveys[THERE], name) })
 /* Does a setting of the node change that begins with START? */
 bool survey_changes (const json_t *volume, const char *start);
 bool survey_changes_arbiter (const json_t *volume);
@@ -112,10 +124,8 @@ bool survey_check_etcd (const struct volume_conf *conf);
 
 /* ------------------------------------------------------------------- plan */
 
-/* Returns the names of the volumes of both SURVEYS that the command works on,
- * as the keys of an object.
- */
-json_t *plan_volumes (json_t *const surveys[HOSTS]);
+/* Returns an object whose keys are the volumes that the command works on. */
+json_t *plan_volumes (const struct apply *apply);
 /* Can the differences be applied safely?  Returns false after printing an
  * error.
  */
@@ -133,7 +143,7 @@ enum converge_result {
   CONVERGE_FAILED,   /* a step has failed, and may fail for other volumes too */
 };
 
-/* Makes the volume NAME match pair.conf on both hosts, and waits until it has
+/* Locks the volume NAME, makes it match pair.conf on both hosts, and waits for
  * two copies.  Prints an error unless the result is CONVERGE_DONE.
  */
 enum converge_result converge_volume (struct apply *apply, const char *name);
@@ -153,25 +163,25 @@ bool new_etcd_any_is_pending (const json_t *const volumes[HOSTS]);
  * this before pair.conf is stored.  This function and the next two return false
  * after printing an error.
  */
-bool new_etcd_reserve (const struct apply *apply, json_t *const surveys[HOSTS],
-                       json_t *names);
+bool new_etcd_reserve (const struct apply *apply, json_t *names);
 /* Ends the reservation.  No node of the volume may use the previous etcd. */
 bool new_etcd_release (const struct apply *apply, const char *name,
                        const json_t *const volumes[HOSTS]);
 /* Waits until the nodes have written the keys of the volumes in NAMES.  Without
  * its key, a node cannot continue alone.
  */
-bool new_etcd_wait_for_keys (const struct apply *apply,
-                             json_t *const surveys[HOSTS], json_t *names);
+bool new_etcd_wait_for_keys (const struct apply *apply, json_t *names);
 
 /* ------------------------------------------------------------------- step */
 
-/* Sends REQUEST to HOST, and frees REQUEST.  Its "step" names an entry of the
- * table in step.c.  Returns false after printing an error.
+/* Sends REQUEST to HOST, and frees REQUEST.  step.c has the possible values of
+ * its "step".  Returns false after printing an error.
  */
 bool step_run (struct apply *apply, enum host host, json_t *request);
-/* Surveys both hosts.  If VOLUME is NULL, the surveys have all volumes.  The
- * caller frees both, also after an error.  Returns false after printing an
+/* The same for this host, and then for the other one. */
+bool step_run_both (struct apply *apply, json_t *request);
+/* Replaces the SURVEYS of both hosts, for VOLUME, or for all if it is NULL.
+ * The caller frees both, also after an error.  Returns false after printing an
  * error.
  */
 bool step_survey (struct apply *apply, const char *volume,

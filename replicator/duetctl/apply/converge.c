@@ -7,13 +7,10 @@
  * the node that does not serve stops first, and starts last.  The proxies hold
  * the requests of clients while the other node restarts.
  */
-#include <stdlib.h>
-#include <string.h>
-
 #include "apply.h"
 #include "base/clock.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/volume/volumes.h"
+#include "duetctl/host/task.h"
 
 enum {
   POLL_MS = 100,
@@ -46,12 +43,6 @@ status_of (const struct work *work, enum host host)
   return json_object_get (work->volumes[host], "status");
 }
 
-static json_t *
-ask_status (const struct work *work)
-{
-  return ask_quietly (work->control, json_pack ("{s:s}", "command", "status"));
-}
-
 /* ---------------------------------------------------------------- waiting */
 
 /* Does only an operator get the node with STATUS back in sync? */
@@ -67,7 +58,7 @@ needs_operator (const json_t *status)
 static bool
 is_resyncing (const json_t *status)
 {
-  return is_true (json_object_get (status, "peer"), "connected") &&
+  return peer_is (status, "connected") &&
     (json_is_object (json_object_get (status, "resync")) ||
      format_status_is (status, "syncing"));
 }
@@ -121,7 +112,7 @@ wait_in_sync (const struct work *work)
   for (;;) {
     uint64_t before = snapshots;
 
-    status = ask_status (work);
+    status = ask_status_quietly (work->control);
     in_sync = format_status_is (status, "insync");
     snapshots = in_sync ? missing_snapshots (work, status) : 0;
     if (snapshots != before)
@@ -217,7 +208,7 @@ restart_together (const struct work *work)
 static bool
 is_primary (const struct work *work, enum host host)
 {
-  json_auto_t *node = ask_status (work);
+  json_auto_t *node = ask_status_quietly (work->control);
 
   return format_status_is (host == HERE ? node : json_object_get (node, "peer"),
                            "primary");
@@ -299,10 +290,9 @@ check_volume (const struct work *work)
   for (enum host host = HERE; host < HOSTS; host++) {
     const json_t *volume = work->volumes[host];
 
-    if (volume != NULL && json_object_get (volume, "has_copy") == NULL) {
-      complain ("%s: its configuration has changed meanwhile.", work->name);
-      return false;
-    }
+    if (volume != NULL && json_object_get (volume, "has_copy") == NULL)
+      return fail_with (false, "%s: its configuration has changed meanwhile.",
+                        work->name);
     if (needs_operator (status_of (work, host))) {
       report_state (work, "not changed", status_of (work, host));
       return false;
@@ -352,7 +342,7 @@ converge (struct work *work)
     return CONVERGE_FAILED;
   conf = volume_read_conf (work->name);
   work->control = volume_control (work->name, conf);
-  primary = conf != NULL ? conf_value (conf, "primary") : NULL;
+  primary = conf_value (conf, "primary");
   work->follows_holder = primary != NULL && strcmp (primary, "holder") == 0;
   if (work->control == NULL)
     abort ();
@@ -380,8 +370,11 @@ converge_volume (struct apply *apply, const char *name)
 {
   struct work work = { .apply = apply, .name = name };
   enum converge_result result = CONVERGE_FAILED;
-  json_t *surveys[HOSTS];
+  json_t *surveys[HOSTS] = { NULL, NULL };
+  CLEANUP_CLOSE int lock = task_lock (name, true);
 
+  if (lock == -1)
+    return CONVERGE_DEGRADED;
   if (step_survey (apply, name, surveys)) {
     work.volumes[HERE] = survey_volume (surveys[HERE], name);
     work.volumes[THERE] = survey_volume (surveys[THERE], name);

@@ -7,13 +7,9 @@
  * volume's key, each node could continue alone after a network cut.  So the key
  * in the new etcd is reserved until no node uses the previous etcd.
  */
-#include <stdlib.h>
-#include <string.h>
-
 #include "apply.h"
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
-#include "duetctl/duetctl.h"
 
 enum { RETRY_MS = 100, LIMIT_MS = 30000 };
 
@@ -22,12 +18,10 @@ typedef bool key_action (struct arbiter *arbiter, uint64_t volume);
 bool
 new_etcd_is_pending (const json_t *volume)
 {
-  const char *setting;
   unsigned count = 0;
-  json_t *is_new;
 
   /* The differences have the old line and the new one. */
-  json_object_foreach (json_object_get (volume, "node"), setting, is_new)
+  object_foreach (setting, is_new, json_object_get (volume, "node"))
     count += strncmp (setting, "etcd=", strlen ("etcd=")) == 0;
   return count == 2;
 }
@@ -74,15 +68,10 @@ act_on_key (const struct apply *apply, const char *name,
 }
 
 bool
-new_etcd_reserve (const struct apply *apply, json_t *const surveys[HOSTS],
-                  json_t *names)
+new_etcd_reserve (const struct apply *apply, json_t *names)
 {
-  const char *name;
-  json_t *value;
-
-  json_object_foreach (names, name, value) {
-    const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
-                                      survey_volume (surveys[THERE], name) };
+  object_foreach (name, value, names) {
+    const json_t *const *volumes = survey_entries (apply, name);
 
     if (new_etcd_any_is_pending (volumes) &&
         !act_on_key (apply, name, volumes, arbiter_reserve,
@@ -115,15 +104,10 @@ has_generation (struct arbiter *arbiter, uint64_t volume)
 }
 
 bool
-new_etcd_wait_for_keys (const struct apply *apply, json_t *const surveys[HOSTS],
-                        json_t *names)
+new_etcd_wait_for_keys (const struct apply *apply, json_t *names)
 {
-  const char *name;
-  json_t *value;
-
-  json_object_foreach (names, name, value) {
-    const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
-                                      survey_volume (surveys[THERE], name) };
+  object_foreach (name, value, names) {
+    const json_t *const *volumes = survey_entries (apply, name);
 
     /* The volume may have been deleted since the survey. */
     if (is_volume (name) &&

@@ -3,29 +3,25 @@
  * plan.c: shows what "duetctl apply" will change, and refuses changes that are
  * not safe.  It changes nothing.
  */
-#include <string.h>
-
 #include "apply.h"
 #include "conf/inherit.h"
-#include "duetctl/duetctl.h"
 #include "duetctl/run/reach.h"
 
 static json_t *
-volumes_of (const json_t *survey)
+volumes_of (const struct apply *apply, enum host host)
 {
-  return json_object_get (survey, "volumes");
+  return json_object_get (apply->surveys[host], "volumes");
 }
 
 json_t *
-plan_volumes (json_t *const surveys[HOSTS])
+plan_volumes (const struct apply *apply)
 {
-  json_t *names = json_object (), *volume;
-  const char *name;
+  json_t *names = json_object ();
 
   for (enum host host = HERE; host < HOSTS; host++)
-    json_object_foreach (volumes_of (surveys[host]), name, volume)
-      if (string_at (survey_volume (surveys[HERE], name), "skipped") == NULL &&
-          string_at (survey_volume (surveys[THERE], name), "skipped") == NULL)
+    object_foreach (name, volume, volumes_of (apply, host))
+      if (!has_key (survey_volume (apply->surveys[HERE], name), "skipped") &&
+          !has_key (survey_volume (apply->surveys[THERE], name), "skipped"))
         json_object_set_new (names, name, json_true ());
   return names;
 }
@@ -51,8 +47,7 @@ static bool
 check_volume (const struct apply *apply, enum host host, const char *name)
 {
   const json_t *volume = survey_volume (apply->surveys[host], name);
-  const json_t *other = survey_volume (apply->surveys[apply_other_host (host)],
-                                       name);
+  const json_t *other = survey_entries (apply, name)[apply_other_host (host)];
   const char *here = apply->nodes[host]->name;
   const char *there = apply->nodes[apply_other_host (host)]->name;
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
@@ -94,11 +89,9 @@ static bool
 check_hosts (const struct apply *apply)
 {
   const struct conf_node *peer = apply->nodes[THERE];
-  const char *name;
   bool moves = false;
-  json_t *volume;
 
-  json_object_foreach (volumes_of (apply->surveys[HERE]), name, volume)
+  object_foreach (name, volume, volumes_of (apply, HERE))
     moves = moves || survey_changes (volume, "peer=") ||
       survey_changes (volume, "listen=");
   if (strcmp (format_get_text (apply->surveys[THERE], "node"), peer->name) != 0)
@@ -107,8 +100,8 @@ check_hosts (const struct apply *apply)
               format_get_text (apply->surveys[THERE], "node"), peer->name);
   else if (is_true (apply->surveys[THERE], "applying"))
     complain ("this command is not complete on %s.  Run it there.", peer->name);
-  else if (json_object_size (volumes_of (apply->surveys[HERE])) == 0 &&
-           json_object_size (volumes_of (apply->surveys[THERE])) > 0)
+  else if (json_object_size (volumes_of (apply, HERE)) == 0 &&
+           json_object_size (volumes_of (apply, THERE)) > 0)
     complain ("%s has volumes, and this host has none.  Run the command on %s.",
               peer->name, peer->name);
   else
@@ -119,11 +112,8 @@ check_hosts (const struct apply *apply)
 bool
 plan_check (const struct apply *apply)
 {
-  const char *name;
-  json_t *volume;
-
   for (enum host host = HERE; host < HOSTS; host++)
-    json_object_foreach (volumes_of (apply->surveys[host]), name, volume)
+    object_foreach (name, volume, volumes_of (apply, host))
       if (!check_volume (apply, host, name))
         return false;
   return check_hosts (apply);
@@ -135,10 +125,9 @@ plan_check (const struct apply *apply)
 static void
 show_settings (const json_t *volume, bool new)
 {
-  const char *setting, *title = new ? " with" : " without";
-  json_t *is_new;
+  const char *title = new ? " with" : " without";
 
-  json_object_foreach (json_object_get (volume, "node"), setting, is_new)
+  object_foreach (setting, is_new, json_object_get (volume, "node"))
     if (json_is_true (is_new) == new) {
       printf ("%s %s", title, setting);
       title = "";
@@ -176,10 +165,7 @@ show_steps (const char *host, const char *name, const json_t *volume)
 static void
 show_own_settings (const char *name, const json_t *volume)
 {
-  const char *key;
-  json_t *value;
-
-  json_object_foreach (json_object_get (volume, "own"), key, value)
+  object_foreach (key, value, json_object_get (volume, "own"))
     if (inherit_is_for_new_volumes (key))
       printf ("%s: %s= in pair.conf is only for new volumes\n", name, key);
     else
@@ -190,9 +176,7 @@ show_own_settings (const char *name, const json_t *volume)
 static bool
 show_volume (struct apply *apply, const char *name)
 {
-  const json_t *const volumes[] = { survey_volume (apply->surveys[HERE], name),
-                                    survey_volume (apply->surveys[THERE],
-                                                   name) };
+  const json_t *const *volumes = survey_entries (apply, name);
   bool here = is_true (volumes[HERE], "has_copy"), any = false;
 
   show_own_settings (name, volumes[volumes[HERE] != NULL ? HERE : THERE]);
@@ -212,22 +196,20 @@ show_volume (struct apply *apply, const char *name)
 bool
 plan_show (struct apply *apply)
 {
-  json_auto_t *names = plan_volumes (apply->surveys);
-  json_t *value;
+  json_auto_t *names = plan_volumes (apply);
   bool any = apply->key_name != NULL;
-  const char *name;
 
-  json_object_foreach (json_object_get (apply->surveys[THERE], "files"), name,
-                       value) {
+  object_foreach (name, value,
+                  json_object_get (apply->surveys[THERE], "files")) {
     printf ("copy %s to %s\n", name, apply->nodes[THERE]->name);
     any = true;
   }
   for (enum host host = HERE; host < HOSTS; host++)
-    json_object_foreach (volumes_of (apply->surveys[host]), name, value)
+    object_foreach (name, value, volumes_of (apply, host))
       if (string_at (value, "skipped") != NULL)
         printf ("%s: skipped, because on %s %s\n", name,
                 apply->nodes[host]->name, string_at (value, "skipped"));
-  json_object_foreach (names, name, value)
+  object_foreach (name, value, names)
     any = show_volume (apply, name) || any;
   if (json_object_size (apply->confirmed) > 0)
     printf ("If a lost copy had newer writes, these writes are lost.\n");

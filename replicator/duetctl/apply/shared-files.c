@@ -3,20 +3,9 @@
  * shared-files.c: reads and writes the files that are the same on both hosts,
  * and replaces the pre-shared keys in them.
  */
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/random.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "apply.h"
 #include "base/fileio.h"
-#include "base/textfile.h"
 #include "conf/inherit.h"
-#include "duetctl/duetctl.h"
-#include "duetctl/volume/volumes.h"
 
 bool
 shared_files_is_key (const struct conf_line *line)
@@ -81,14 +70,10 @@ shared_files_read (const struct volume_conf *pair)
 bool
 shared_files_commit (json_t *files)
 {
-  const char *path;
-  json_t *text;
-
-  json_object_foreach (files, path, text)
-    if (fileio_commit (path) == -1) {
-      complain ("%s cannot be synced: %s", path, strerror (errno));
-      return false;
-    }
+  object_foreach (path, text, files)
+    if (fileio_commit (path) == -1)
+      return fail_with (false, "%s cannot be synced: %s", path,
+                        strerror (errno));
   return true;
 }
 

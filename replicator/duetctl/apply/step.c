@@ -4,27 +4,13 @@
  * The other host gets its request as the standard input of "duetctl apply
  * --second".
  */
-#include <stdlib.h>
-#include <string.h>
-
 #include "apply.h"
-#include "duetctl/duetctl.h"
-#include "duetctl/volume/delete.h"
 #include "duetctl/witness/instance.h"
-
-static const char *
-volume_of (const json_t *request)
-{
-  return format_get_text (request, "volume");
-}
 
 static bool
 store_files (const json_t *request)
 {
-  const char *path;
-  json_t *text;
-
-  json_object_foreach (json_object_get (request, "files"), path, text)
+  object_foreach (path, text, json_object_get (request, "files"))
     if (!json_is_string (text) ||
         !conf_files_write (path, json_string_value (text)))
       return false;
@@ -56,10 +42,8 @@ check_ports (const char *name, const char *path, const char *text)
 }
 
 static bool
-store_conf (const json_t *request)
+store_conf (const char *name, const char *text)
 {
-  const char *name = volume_of (request);
-  const char *text = format_get_text (request, "text");
   CLEANUP_FREE char *path = conf_path (name);
 
   return path != NULL && (is_volume (name) || check_ports (name, path, text)) &&
@@ -67,96 +51,66 @@ store_conf (const json_t *request)
 }
 
 static bool
-start_node (const json_t *request)
+promote_node (const char *name)
 {
-  return units_start (volume_of (request)) == EXIT_OK;
+  json_auto_t *answer = ask_volume (
+    name, json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
+
+  return answer != NULL;
 }
 
 static bool
-stop_node (const json_t *request)
+check_etcd (const char *text)
 {
-  return units_run_job ("stop", "duet", volume_of (request));
-}
+  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
 
-static bool
-restart_node (const json_t *request)
-{
-  return units_run_job ("restart", "duet", volume_of (request));
-}
-
-static bool
-reload_proxy (const json_t *request)
-{
-  const char *name = volume_of (request);
-
-  return units_main_pid ("duetproxy", name) == 0 ||
-    units_run_job ("reload", "duetproxy", name);
-}
-
-static bool
-promote_node (const json_t *request)
-{
-  char name[CONF_VOLUME], *control = find_node (volume_of (request), name);
-  int status = EXIT_UNREACHABLE;
-
-  if (control != NULL)
-    json_decref (ask_and_check (
-      control, json_pack ("{s:s, s:b}", "command", "promote", "force", 1),
-      &status));
-  free (control);
-  return status == EXIT_OK;
-}
-
-static bool
-check_etcd (const json_t *request)
-{
-  const char *text = format_get_text (request, "pair");
-  char error[CONF_ERROR];
-  CLEANUP_CONF struct volume_conf *pair = conf_parse (PAIR_NAME ".conf", text,
-                                                      strlen (text), error);
-
-  if (pair == NULL)
-    complain ("%s", error);
   return pair != NULL && survey_check_etcd (pair);
 }
 
+/* Carries out any STEP but the survey. */
 static bool
-forget_witness (const json_t *request)
+carry_out (const char *step, const json_t *request)
 {
-  return instance_delete_file (format_get_text (request, "witness"));
+  const char *name = format_get_text (request, "volume");
+
+  if (strcmp (step, "files") == 0)
+    return store_files (request);
+  if (strcmp (step, "conf") == 0)
+    return store_conf (name, format_get_text (request, "text"));
+  if (strcmp (step, "start") == 0)
+    return units_start (name) == EXIT_OK;
+  if (strcmp (step, "stop") == 0 || strcmp (step, "restart") == 0)
+    return units_run_job (step, "duet", name);
+  if (strcmp (step, "reload") == 0)
+    return units_main_pid ("duetproxy", name) == 0 ||
+      units_run_job (step, "duetproxy", name);
+  if (strcmp (step, "promote") == 0)
+    return promote_node (name);
+  if (strcmp (step, "etcd") == 0)
+    return check_etcd (format_get_text (request, "pair"));
+  if (strcmp (step, "forget") == 0)
+    return instance_delete_file (format_get_text (request, "witness"));
+  complain ("apply: the step \"%s\" is unknown here.  Install the same version "
+            "on both hosts.",
+            step);
+  return false;
 }
 
 static json_t *
-carry_out (const json_t *request)
+ask_here (const json_t *request)
 {
-  static const struct {
-    const char *name;
-    bool (*run) (const json_t *request);
-  } steps[] = {
-    { "files", store_files },     { "conf", store_conf },
-    { "start", start_node },      { "stop", stop_node },
-    { "restart", restart_node },  { "reload", reload_proxy },
-    { "promote", promote_node },  { "etcd", check_etcd },
-    { "forget", forget_witness },
-  };
   const char *step = format_get_text (request, "step");
 
   if (strcmp (step, "survey") == 0)
     return survey_host (request);
-  for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
-    if (strcmp (step, steps[i].name) == 0)
-      return steps[i].run (request) ? json_object () : NULL;
-  complain ("apply: the step \"%s\" is unknown here.  Install the same version "
-            "on both hosts.",
-            step);
-  return NULL;
+  return carry_out (step, request) ? json_object () : NULL;
 }
 
 int
 step_answer (void)
 {
   json_auto_t *request = json_loadf (stdin, 0, NULL);
-  json_auto_t *answer = carry_out (request);
+  json_auto_t *answer = ask_here (request);
 
   /* A failed step is an answer too, so that it differs from a failed ssh. */
   terminal_show_json (answer != NULL ? answer : json_false ());
@@ -187,11 +141,20 @@ ask_peer (struct apply *apply, const json_t *request)
 bool
 step_run (struct apply *apply, enum host host, json_t *request)
 {
-  json_auto_t *answer = host == HERE ? carry_out (request)
+  json_auto_t *answer = host == HERE ? ask_here (request)
                                      : ask_peer (apply, request);
 
   json_decref (request);
   return answer != NULL;
+}
+
+bool
+step_run_both (struct apply *apply, json_t *request)
+{
+  json_auto_t *shared = request;
+
+  return step_run (apply, HERE, json_incref (shared)) &&
+    step_run (apply, THERE, json_incref (shared));
 }
 
 bool
@@ -200,6 +163,8 @@ step_survey (struct apply *apply, const char *volume, json_t *surveys[HOSTS])
   json_auto_t *request = json_pack ("{s:s, s:O, s:s*}", "step", "survey",
                                     "files", apply->files, "volume", volume);
 
+  json_decref (surveys[HERE]);
+  json_decref (surveys[THERE]);
   surveys[HERE] = survey_host (request);
   surveys[THERE] = surveys[HERE] != NULL ? ask_peer (apply, request) : NULL;
   return surveys[THERE] != NULL;

@@ -3,22 +3,15 @@
  * survey.c: compares the files and the running processes of this host with a
  * pair.conf that may not be stored here yet.  It changes nothing.
  */
-#include <limits.h>
 #include <netdb.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "apply.h"
 #include "arbiter/arbiter.h"
 #include "conf/inherit.h"
 #include "conf/server-command.h"
-#include "duetctl/duetctl.h"
-#include "duetctl/volume/create.h"
-#include "duetctl/volume/delete.h"
 #include "duetctl/host/task.h"
+#include "duetctl/volume/create.h"
 
 enum { ETCD_ATTEMPTS = 10 };
 
@@ -42,16 +35,14 @@ add_setting (json_t *settings, const char *previous, const char *word)
    */
   static const char *const ignored[] = { "size=", "existing=", "moved=",
                                          "resync-queue=", "--filter=" };
-  char port[32];
 
   for (size_t i = 0; i < sizeof ignored / sizeof ignored[0]; i++)
     if (strncmp (word, ignored[i], strlen (ignored[i])) == 0)
       return;
-  if (strcmp (previous, "-p") == 0) {
-    snprintf (port, sizeof port, "nbd-port=%s", word);
-    word = port;
-  }
-  if (strchr (word, '=') != NULL)
+  if (strcmp (previous, "-p") == 0)
+    json_object_set_new (settings, files_text ("nbd-port=%s", word),
+                         json_true ());
+  else if (strchr (word, '=') != NULL)
     json_object_set_new (settings, word, json_true ());
 }
 
@@ -60,19 +51,17 @@ static json_t *
 running_settings (long pid)
 {
   json_t *settings = json_object ();
-  char path[64], previous[4] = "", *word = NULL;
+  FILE *file = fopen (files_text ("/proc/%ld/cmdline", pid), "re");
+  CLEANUP_FREE char *word = NULL;
+  char previous[4] = "";
   size_t size = 0;
-  FILE *file;
 
-  snprintf (path, sizeof path, "/proc/%ld/cmdline", pid);
-  file = fopen (path, "re");
   while (file != NULL && getdelim (&word, &size, '\0', file) != -1) {
     add_setting (settings, previous, word);
     snprintf (previous, sizeof previous, "%.3s", word);
   }
   if (file != NULL)
     fclose (file);
-  free (word);
   return settings;
 }
 
@@ -82,18 +71,17 @@ running_settings (long pid)
 static json_t *
 differences (const struct command *command, long pid)
 {
-  json_t *result = json_object (), *running, *value;
-  const char *word;
+  json_t *result = json_object ();
+  json_auto_t *running = NULL;
 
   if (pid == 0)
     return result;
   for (size_t i = 1; i < command->count; i++)
     add_setting (result, command->words[i - 1], command->words[i]);
   running = running_settings (pid);
-  json_object_foreach (running, word, value)
+  object_foreach (word, value, running)
     if (json_object_del (result, word) == -1)
       json_object_set_new (result, word, json_false ());
-  json_decref (running);
   return result;
 }
 
@@ -182,14 +170,11 @@ node_differences (const struct command *command, long pid, const char *psk,
                   const char *control)
 {
   json_t *result = differences (command, pid);
-  char word[PATH_MAX + 16];
 
   /* If the key file has DOS line ends, nbdkit gets a converted copy. */
-  snprintf (word, sizeof word, "--tls-psk=%s.keys", control);
-  if (psk != NULL && json_object_del (result, word) == 0) {
-    snprintf (word, sizeof word, "--tls-psk=%s", psk);
-    json_object_del (result, word);
-  }
+  if (psk != NULL &&
+      json_object_del (result, files_text ("--tls-psk=%s.keys", control)) == 0)
+    json_object_del (result, files_text ("--tls-psk=%s", psk));
   return result;
 }
 
@@ -225,7 +210,7 @@ describe (const struct wanted *wanted, const char *name,
       node_differences (node, pid, psk, control), "proxy",
       differences (proxy, units_main_pid ("duetproxy", name)), "old_keys",
       pid != 0 && has_old_keys (wanted, conf, control), "status",
-      ask_quietly (control, json_pack ("{s:s}", "command", "status")));
+      ask_status_quietly (control));
   server_command_free (node);
   server_command_free (proxy);
   return entry;
@@ -316,12 +301,14 @@ describe_converted (const struct wanted *wanted, const char *name,
 static json_t *
 describe_volume (const struct wanted *wanted, const char *name)
 {
-  char error[CONF_ERROR], *path = conf_path (name);
-  json_t *text = path != NULL ? conf_files_text (path) : NULL, *entry;
-  CLEANUP_CONF struct volume_conf *conf = text == NULL
-    ? NULL
-    : conf_parse_in_pair (path, json_string_value (text), wanted->pair_text,
-                          error);
+  CLEANUP_FREE char *path = conf_path (name);
+  json_auto_t *file = path != NULL ? conf_files_text (path) : NULL;
+  const char *text = json_string_value (file);
+  char error[CONF_ERROR];
+  CLEANUP_CONF struct volume_conf *conf = text != NULL
+    ? conf_parse_in_pair (path, text, wanted->pair_text, error)
+    : NULL;
+  json_t *entry;
 
   if (task_exists (name, TASK_DELETE))
     entry = json_pack ("{s:s}", "skipped", "its deletion is not complete");
@@ -332,19 +319,17 @@ describe_volume (const struct wanted *wanted, const char *name)
                        json_sprintf ("%s.conf cannot be read as UTF-8", name));
   else if (conf == NULL)
     entry = json_pack ("{s:s}", "refused", error);
-  else if (!inherit_is_of_pair (conf, json_string_value (text), wanted->pair))
+  else if (!inherit_is_of_pair (conf, text, wanted->pair))
     entry = json_pack ("{s:s, s:s*, s:s*}", "skipped",
                        "its nodes are not those of pair.conf", "tls-psk",
                        conf_value (conf, "tls-psk"), "nbd-tls-psk",
                        conf_value (conf, "nbd-tls-psk"));
   else
-    entry = describe_converted (wanted, name, conf, json_string_value (text));
+    entry = describe_converted (wanted, name, conf, text);
   if (task_exists (name, TASK_CREATE) && !is_true (entry, "has_copy")) {
     json_decref (entry);
     entry = json_pack ("{s:s}", "skipped", "its creation is not complete");
   }
-  json_decref (text);
-  free (path);
   return entry;
 }
 
@@ -352,11 +337,9 @@ describe_volume (const struct wanted *wanted, const char *name)
 static json_t *
 describe_volumes (const struct wanted *wanted, const char *only)
 {
+  json_auto_t *deleted = NULL;
   json_t *entries;
-  char name[CONF_VOLUME];
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  enum task_kind kind;
-  DIR *folder;
 
   if (!volumes_list (&volumes))
     return NULL;
@@ -369,12 +352,10 @@ describe_volumes (const struct wanted *wanted, const char *only)
       json_object_set_new (entries, one, describe_volume (wanted, one));
   }
   /* A volume that is deleted only here must not be copied back. */
-  folder = opendir (conf_folder ());
-  while (folder != NULL && task_next (folder, name, &kind))
-    if (kind == TASK_DELETE)
-      json_object_set_new (entries, name, describe_volume (wanted, name));
-  if (folder != NULL)
-    closedir (folder);
+  deleted = task_list (TASK_DELETE);
+  list_foreach (name, deleted)
+    json_object_set_new (entries, json_string_value (name),
+                         describe_volume (wanted, json_string_value (name)));
   return entries;
 }
 
@@ -389,30 +370,13 @@ is_local_address (const char *address)
   if (getaddrinfo (address, NULL, &hints, &found) != 0)
     return false;
   for (struct addrinfo *one = found; one != NULL; one = one->ai_next) {
-    int fd = socket (one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    CLEANUP_CLOSE int fd = socket (one->ai_family, SOCK_STREAM | SOCK_CLOEXEC,
+                                   0);
 
-    if (fd == -1)
-      continue;
     local = local || bind (fd, one->ai_addr, one->ai_addrlen) == 0;
-    close (fd);
   }
   freeaddrinfo (found);
   return local;
-}
-
-/* Copies an address of NODE that this host lacks to ABSENT, if there is one. */
-static bool
-lacks_address (const struct conf_node *node, char absent[PATHS_TEXT])
-{
-  struct paths_text list;
-
-  paths_split (node->address, &list);
-  for (size_t i = 0; i < list.count; i++)
-    if (!is_local_address (list.items[i])) {
-      memcpy (absent, list.items[i], PATHS_TEXT);
-      return true;
-    }
-  return false;
 }
 
 /* Returns this machine in the pair if it can run nodes with these settings.
@@ -423,32 +387,35 @@ check_host (const struct wanted *wanted)
 {
   const struct volume_conf *pair = wanted->pair;
   const struct conf_line *missing = missing_certificate (wanted);
-  char host[CONF_HOST], absent[PATHS_TEXT];
+  struct paths_text addresses;
+  char host[CONF_HOST];
   int me = conf_this_node (pair, host);
 
   if (me == -1)
-    complain ("%s: no node= line has the name of the host %s.", pair->path,
-              host);
-  else if (lacks_address (&pair->nodes[me], absent))
-    complain ("%s:%u: %s does not have the address %s.  Configure its network "
-              "first.",
-              pair->path, pair->nodes[me].line, host, absent);
-  else if (missing != NULL)
-    complain ("%s:%u: %s does not have %s.  Each host has its own "
-              "certificates: install them first.",
-              pair->path, missing->line, host, missing->value);
-  else
-    return &pair->nodes[me];
-  return NULL;
+    return fail_with (NULL, "%s: no node= line has the name of the host %s.",
+                      pair->path, host);
+  paths_split (pair->nodes[me].address, &addresses);
+  for (size_t i = 0; i < addresses.count; i++)
+    if (!is_local_address (addresses.items[i]))
+      return fail_with (NULL,
+                        "%s:%u: %s does not have the address %s.  Configure "
+                        "its network first.",
+                        pair->path, pair->nodes[me].line, host,
+                        addresses.items[i]);
+  if (missing != NULL)
+    return fail_with (NULL,
+                      "%s:%u: %s does not have %s.  Each host has its own "
+                      "certificates: install them first.",
+                      pair->path, missing->line, host, missing->value);
+  return &pair->nodes[me];
 }
 
 static json_t *
 changed_files (json_t *files)
 {
-  json_t *changed = json_object (), *text;
-  const char *path;
+  json_t *changed = json_object ();
 
-  json_object_foreach (files, path, text) {
+  object_foreach (path, text, files) {
     json_auto_t *stored = conf_files_text (path);
 
     if (!json_equal (stored, text))
@@ -460,29 +427,20 @@ changed_files (json_t *files)
 json_t *
 survey_host (const json_t *request)
 {
-  json_t *files = json_object_get (request, "files"), *survey = NULL;
-  char error[CONF_ERROR], *path = conf_path (PAIR_NAME);
-  struct wanted wanted = { .changed_files = changed_files (files) };
-  const struct conf_node *node = NULL;
+  json_t *files = json_object_get (request, "files");
+  json_auto_t *changed = changed_files (files);
+  CLEANUP_FREE char *path = conf_path (PAIR_NAME);
+  const char *text = format_get_text (files, path);
+  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
+  struct wanted wanted = { pair, text, changed };
+  const struct conf_node *node = pair != NULL ? check_host (&wanted) : NULL;
 
-  if (path == NULL)
-    abort ();
-  wanted.pair_text = format_get_text (files, path);
-  wanted.pair = conf_parse (path, wanted.pair_text, strlen (wanted.pair_text),
-                            error);
-  if (wanted.pair == NULL)
-    complain ("%s", error);
-  else
-    node = check_host (&wanted);
-  if (node != NULL)
-    survey = json_pack (
-      "{s:s, s:b, s:O, s:o}", "node", node->name, "applying",
-      task_exists (PAIR_NAME, TASK_APPLY), "files", wanted.changed_files,
-      "volumes", describe_volumes (&wanted, string_at (request, "volume")));
-  conf_free (wanted.pair);
-  json_decref (wanted.changed_files);
-  free (path);
-  return survey;
+  if (node == NULL)
+    return NULL;
+  return json_pack ("{s:s, s:b, s:O, s:o}", "node", node->name, "applying",
+                    task_exists (PAIR_NAME, TASK_APPLY), "files", changed,
+                    "volumes",
+                    describe_volumes (&wanted, string_at (request, "volume")));
 }
 
 const json_t *
@@ -501,10 +459,7 @@ survey_needs_restart (const json_t *volume)
 bool
 survey_changes (const json_t *volume, const char *start)
 {
-  const char *setting;
-  json_t *is_new;
-
-  json_object_foreach (json_object_get (volume, "node"), setting, is_new)
+  object_foreach (setting, is_new, json_object_get (volume, "node"))
     if (strncmp (setting, start, strlen (start)) == 0)
       return true;
   return false;

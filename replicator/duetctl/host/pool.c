@@ -6,19 +6,13 @@
  * would fill the file system below.  So no command and no node uses such a
  * pool.
  */
-#include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <pwd.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/fileio.h"
-#include "base/textfile.h"
-#include "host.h"
+#include "base/free-space.h"
+#include "files.h"
 #include "pool.h"
 
 #define DROP_IN_FOLDER "/etc/systemd/system/duet@%s.service.d"
@@ -53,6 +47,27 @@ pool_check_mounted (const struct volume_conf *conf, const char *pool)
   return false;
 }
 
+json_t *
+pool_measure (const struct volume_conf *conf, const char *pool,
+              const char *host)
+{
+  bool mounted = pool_is_mounted (conf, pool), known;
+  char folder[POOL_PATH];
+  struct free_space space;
+
+  if (pools_mount_point (conf, pool, folder))
+    known = mounted && free_space_of_path (folder, &space);
+  else
+    /* The default folder does not exist before the first volume. */
+    known = free_space_of_path (pools_data_folder (conf, pool, folder),
+                                &space) ||
+      free_space_of_path ("/var/lib", &space);
+  return json_pack (
+    "{s:s, s:s, s:b, s:o?, s:o?}", "host", host, "folder", folder, "mounted",
+    mounted, "free_bytes", known ? number_json (space.free_bytes) : NULL,
+    "total_bytes", known ? number_json (space.total_bytes) : NULL);
+}
+
 bool
 pool_prepare_folder (const struct volume_conf *conf, const char *pool)
 {
@@ -64,10 +79,8 @@ pool_prepare_folder (const struct volume_conf *conf, const char *pool)
   if (!pool_check_mounted (conf, pool))
     return false;
   pools_data_folder (conf, pool, folder);
-  if (fileio_make_folder (folder, 0750) == -1 || stat (folder, &found) == -1) {
-    complain ("%s: %s", folder, strerror (errno));
-    return false;
-  }
+  if (fileio_make_folder (folder, 0750) == -1 || stat (folder, &found) == -1)
+    return fail_with (false, "%s: %s", folder, strerror (errno));
   /* After a reinstallation, the user may have another id than the files. */
   return user == NULL || found.st_uid == user->pw_uid ||
     run_program (change_owner) == 0;
@@ -102,56 +115,36 @@ format_drop_in (const char *mount, const char *folder)
 {
   bool is_home = strncmp (folder, "/home/", 6) == 0 ||
     strncmp (folder, "/root/", 6) == 0;
-  char unit[MOUNT_UNIT], *text;
+  char unit[MOUNT_UNIT];
 
-  if (asprintf (&text,
-                "# Written by duetctl for the pool of this volume.\n"
-                "[Unit]\n"
-                "RequiresMountsFor=%s\n"
-                "AssertPathIsMountPoint=%s\n"
-                "[Service]\n"
-                "# A new disk does not have the folder yet.\n"
-                "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
-                "ReadWritePaths=%s\n"
-                "%s"
-                "[Install]\n"
-                "# If the pool is mounted after the boot, start then.\n"
-                "WantedBy=%s.mount\n",
-                mount, mount, folder, folder,
-                is_home ? "ProtectHome=read-only\n" : "",
-                escape_path (mount, unit)) == -1)
-    abort ();
-  return text;
-}
-
-static bool
-has_text (const char *path, const char *text)
-{
-  struct textfile file;
-  bool same = textfile_read (path, &file) == NULL &&
-    strcmp (file.text, text) == 0;
-
-  textfile_free (&file);
-  return same;
+  return format_text ("# Written by duetctl for the pool of this volume.\n"
+                      "[Unit]\n"
+                      "RequiresMountsFor=%s\n"
+                      "AssertPathIsMountPoint=%s\n"
+                      "[Service]\n"
+                      "# A new disk does not have the folder yet.\n"
+                      "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
+                      "ReadWritePaths=%s\n"
+                      "%s"
+                      "[Install]\n"
+                      "# If the pool is mounted after the boot, start then.\n"
+                      "WantedBy=%s.mount\n",
+                      mount, mount, folder, folder,
+                      is_home ? "ProtectHome=read-only\n" : "",
+                      escape_path (mount, unit));
 }
 
 /* Writes the drop-in, and makes systemd use it. */
 static bool
 install_drop_in (const char *volume, const char *text)
 {
-  char folder[PATH_MAX], path[PATH_MAX], unit[PATH_MAX];
-  const char *units[] = { unit, NULL };
+  const char *path = files_text (DROP_IN, volume);
+  const char *units[] = { NODE_UNIT (volume), NULL };
+  json_auto_t *old = conf_files_text (path);
 
-  snprintf (folder, sizeof folder, DROP_IN_FOLDER, volume);
-  snprintf (path, sizeof path, DROP_IN, volume);
-  snprintf (unit, sizeof unit, "duet@%s.service", volume);
-  if (has_text (path, text))
+  if (old != NULL && strcmp (json_string_value (old), text) == 0)
     return true;
-  if (fileio_make_folder (folder, 0755) == 0 &&
-      fileio_replace (path, text, 0644, FILEIO_OWN_GROUP) == 0)
-    return units_set_enabled (units, true);
-  complain ("%s: %s", path, fileio_error (errno, path));
-  return false;
+  return files_save_text (path, text, 0644) && units_set_enabled (units, true);
 }
 
 bool
@@ -160,25 +153,18 @@ pool_prepare_unit (const char *volume)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   const char *pool = pools_of_volume (conf);
   char mount[POOL_PATH], folder[POOL_PATH];
-  bool ready = true;
+  CLEANUP_FREE char *text = NULL;
 
-  if (pools_mount_point (conf, pool, mount)) {
-    CLEANUP_FREE char *text = format_drop_in (
-      mount, pools_data_folder (conf, pool, folder));
-
-    ready = pool_prepare_folder (conf, pool) && install_drop_in (volume, text);
-  }
-  return ready;
+  if (!pools_mount_point (conf, pool, mount))
+    return true;
+  text = format_drop_in (mount, pools_data_folder (conf, pool, folder));
+  return pool_prepare_folder (conf, pool) && install_drop_in (volume, text);
 }
 
 void
 pool_remove_from_unit (const char *volume)
 {
-  char path[PATH_MAX];
-
-  snprintf (path, sizeof path, DROP_IN, volume);
-  fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP);
+  fileio_replace (files_text (DROP_IN, volume), NULL, 0, FILEIO_OWN_GROUP);
   /* The folder stays if the administrator has drop-ins there. */
-  snprintf (path, sizeof path, DROP_IN_FOLDER, volume);
-  fileio_remove (path);
+  fileio_remove (files_text (DROP_IN_FOLDER, volume));
 }

@@ -5,7 +5,7 @@
 #ifndef DUET_DUETCTL_POOL_H
 #define DUET_DUETCTL_POOL_H
 
-#include <stdbool.h>
+#include <jansson.h>
 
 #include "conf/pools.h"
 
@@ -15,6 +15,9 @@
 bool pool_is_mounted (const struct volume_conf *conf, const char *pool);
 /* Like pool_is_mounted, but returns false after printing an error. */
 bool pool_check_mounted (const struct volume_conf *conf, const char *pool);
+/* Returns the state of POOL on this machine, which is called HOST. */
+json_t *pool_measure (const struct volume_conf *conf, const char *pool,
+                      const char *host);
 /* Checks that POOL is mounted, and gives the user duet a folder in it.  Returns
  * false after printing an error.
  */

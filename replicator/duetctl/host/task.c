@@ -74,27 +74,6 @@ task_end (const char *volume, enum task_kind kind)
   files_save (task_path (volume, kind), NULL);
 }
 
-bool
-task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind)
-{
-  const struct dirent *entry;
-
-  while ((entry = readdir (folder)) != NULL)
-    for (int i = 0; i < TASK_KINDS; i++) {
-      size_t length = strlen (entry->d_name), cut = strlen (kinds[i].ending);
-
-      if (length <= cut || length - cut >= CONF_VOLUME ||
-          strcmp (entry->d_name + length - cut, kinds[i].ending) != 0)
-        continue;
-      snprintf (volume, CONF_VOLUME, "%.*s", (int) (length - cut),
-                entry->d_name);
-      *kind = (enum task_kind) i;
-      if (conf_is_volume (volume))
-        return true;
-    }
-  return false;
-}
-
 json_t *
 task_list (enum task_kind kind)
 {

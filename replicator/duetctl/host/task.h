@@ -55,10 +55,6 @@ bool task_has_port (unsigned port);
 
 /* Returns an array with the names that have a task of KIND. */
 json_t *task_list (enum task_kind kind);
-/* Finds the next volume in FOLDER with a task file.  Returns false after the
- * last one.
- */
-bool task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind);
 
 /* Locks the volume against other duetctl processes, and waits if it is locked.
  * FIRST is true on the node where the user has typed the command.  On the

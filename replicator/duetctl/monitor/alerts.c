@@ -18,10 +18,6 @@
  * The hold time is delay= at first, and grows each time the problem is reported
  * again.  So a problem that comes and goes causes few mails.
  */
-#include <string.h>
-
-#include "base/json-values.h"
-#include "duetctl/duetctl.h"
 #include "monitor.h"
 
 enum phase { PHASE_NEW, PHASE_REPORTED, PHASE_GONE };
@@ -63,9 +59,8 @@ hold_ms (const json_t *alert, int64_t delay_ms)
 static void
 on_found (json_t *alerts, json_t *problem, int64_t now_ms)
 {
-  json_auto_t *name = json_sprintf ("%s: %s", text_at (problem, "kind"),
-                                    text_at (problem, "subject"));
-  const char *key = json_string_value (name);
+  const char *key = files_text ("%s: %s", text_at (problem, "kind"),
+                                text_at (problem, "subject"));
   json_t *alert = json_object_get (alerts, key);
 
   if (!json_is_object (alert)) {
@@ -87,16 +82,13 @@ alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
                int64_t delay_ms)
 {
   const char *key;
-  json_t *problem, *alert;
+  json_t *alert;
   void *next;
-  size_t i;
 
-  json_object_foreach (alerts, key, alert) {
-    json_object_set_new (alert, "found", json_false ());
-  }
-  json_array_foreach (problems, i, problem) {
+  object_foreach (name, old, alerts)
+    json_object_set_new (old, "found", json_false ());
+  list_foreach (problem, problems)
     on_found (alerts, problem, now_ms);
-  }
   json_object_foreach_safe (alerts, next, key, alert) {
     int64_t absent_ms = now_ms - get (alert, "seen_ms");
 
@@ -113,11 +105,11 @@ alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
 json_t *
 alerts_problems (json_t *alerts)
 {
-  json_t *alert, *problems = json_array ();
-  const char *key, *colon;
+  json_t *problems = json_array ();
+  const char *colon;
 
   /* The alerts of older releases have their subject only in the name. */
-  json_object_foreach (alerts, key, alert)
+  object_foreach (key, alert, alerts)
     if (is_true (alert, "found") && (colon = strstr (key, ": ")) != NULL)
       problems_add (problems, text_at (alert, "kind"), colon + 2, "%s",
                     text_at (alert, "text"));
@@ -141,8 +133,8 @@ alert_is_resolved (const json_t *alert)
 static bool
 is_urgent (const json_t *alert)
 {
-  return strcmp (text_at (alert, "kind"), PROBLEM_DIVERGED) == 0 ||
-    strcmp (text_at (alert, "kind"), PROBLEM_DIFFERENT) == 0;
+  return text_is (alert, "kind", PROBLEM_DIVERGED) ||
+    text_is (alert, "kind", PROBLEM_DIFFERENT);
 }
 
 static bool
@@ -158,10 +150,9 @@ is_due (const json_t *alert, int64_t now_ms, int64_t delay_ms)
 static bool
 is_last_of_kind (json_t *alerts, const json_t *resolved)
 {
-  const char *key, *kind = format_get_text (resolved, "kind");
-  json_t *alert;
+  const char *kind = format_get_text (resolved, "kind");
 
-  json_object_foreach (alerts, key, alert)
+  object_foreach (key, alert, alerts)
     if (alert_is_open (alert) &&
         strcmp (format_get_text (alert, "kind"), kind) == 0)
       return false;
@@ -171,10 +162,7 @@ is_last_of_kind (json_t *alerts, const json_t *resolved)
 bool
 alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms)
 {
-  const char *key;
-  json_t *alert;
-
-  json_object_foreach (alerts, key, alert)
+  object_foreach (key, alert, alerts)
     if (is_due (alert, now_ms, delay_ms) ||
         (alert_is_resolved (alert) && is_last_of_kind (alerts, alert)))
       return true;
@@ -184,10 +172,7 @@ alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms)
 void
 alerts_record_mail (json_t *alerts, bool sent)
 {
-  const char *key;
-  json_t *alert;
-
-  json_object_foreach (alerts, key, alert) {
+  object_foreach (key, alert, alerts) {
     bool listed = alert_is_open (alert);
 
     if (sent && listed && !is_reported (alert)) {
@@ -203,10 +188,7 @@ alerts_record_mail (json_t *alerts, bool sent)
 void
 alerts_reset_times (json_t *alerts, int64_t now_ms)
 {
-  const char *key;
-  json_t *alert;
-
-  json_object_foreach (alerts, key, alert) {
+  object_foreach (key, alert, alerts) {
     set (alert, "since_ms", now_ms);
     set (alert, "seen_ms", now_ms);
   }

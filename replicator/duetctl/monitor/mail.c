@@ -3,49 +3,15 @@
  * mail.c: writes a mail in plain text, and passes it to sendmail.  No shell is
  * involved, and the texts of problems appear only in the body.
  */
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
-#include "duetctl/duetctl.h"
+#include "base/fileio.h"
 #include "monitor.h"
 
-enum { SENDMAIL_MS = 60000, SUBJECT_MAX = 256 };
-
-/* Returns a temporary file with the header, or NULL after printing an error.
- * The file is in memory, because the disk may be full.
- */
-static FILE *
-begin_mail (const struct settings *settings, const char *subject)
-{
-  int fd = memfd_create ("mail", MFD_CLOEXEC);
-  FILE *mail = fd != -1 ? fdopen (fd, "w+") : NULL;
-  char host[CONF_HOST] = "";
-
-  if (mail == NULL) {
-    complain ("cannot write a mail: %s", strerror (errno));
-    if (fd != -1)
-      close (fd);
-    return NULL;
-  }
-  gethostname (host, sizeof host - 1);
-  if (settings->mail_from[0] != '\0')
-    fprintf (mail, "From: %s\n", settings->mail_from);
-  fprintf (mail,
-           "To: %s\n"
-           "Subject: duet on %s: %s\n"
-           "Auto-Submitted: auto-generated\n"
-           "MIME-Version: 1.0\n"
-           "Content-Type: text/plain; charset=UTF-8\n"
-           "Content-Transfer-Encoding: 8bit\n\n",
-           settings->mail_to, host, subject);
-  return mail;
-}
+enum { SENDMAIL_MS = 60000 };
 
 static bool
-run_sendmail (const struct settings *settings, FILE *mail)
+run_sendmail (const struct settings *settings, const char *mail)
 {
   /* -t reads the recipients from the header, and -i ignores lines with a dot.
    */
@@ -55,6 +21,8 @@ run_sendmail (const struct settings *settings, FILE *mail)
                           settings->mail_from[0] != '\0' ? "-f" : NULL,
                           settings->mail_from,
                           NULL };
+  /* The file is in memory, because the disk may be full. */
+  CLEANUP_CLOSE int fd = memfd_create ("mail", MFD_CLOEXEC);
   int status;
 
   if (access (settings->sendmail, X_OK) == -1) {
@@ -63,11 +31,9 @@ run_sendmail (const struct settings *settings, FILE *mail)
               settings->sendmail, strerror (errno));
     return false;
   }
-  if (fflush (mail) != 0 || lseek (fileno (mail), 0, SEEK_SET) == -1) {
-    complain ("cannot write a mail: %s", strerror (errno));
-    return false;
-  }
-  status = run_with_input (words, fileno (mail), SENDMAIL_MS);
+  if (fd == -1 || fileio_write (fd, mail, strlen (mail), 0) == -1)
+    return fail_with (false, "cannot write a mail: %s", strerror (errno));
+  status = run_with_input (words, fd, SENDMAIL_MS);
   if (status == RUN_TIMEOUT)
     complain ("%s did not finish in %d s.  Check its configuration.",
               settings->sendmail, SENDMAIL_MS / 1000);
@@ -77,99 +43,75 @@ run_sendmail (const struct settings *settings, FILE *mail)
   return status == 0;
 }
 
-/* Sends MAIL, and closes it. */
 static bool
-finish_mail (const struct settings *settings, FILE *mail, const char *subject)
+send_mail (const struct settings *settings, const char *subject,
+           const char *body)
 {
+  CLEANUP_FREE char *mail = NULL;
+  char host[CONF_HOST] = "";
   bool sent;
 
-  fprintf (mail,
-           "\"duetctl list\" shows all volumes, and \"duetctl status VOLUME\" "
-           "shows one.\n"
-           "To configure these mails, see \"monitor\" in duetctl(1).\n");
+  gethostname (host, sizeof host - 1);
+  if (settings->mail_from[0] != '\0')
+    format_append (&mail, "From: %s\n", settings->mail_from);
+  format_append (&mail,
+                 "To: %s\n"
+                 "Subject: duet on %s: %s\n"
+                 "Auto-Submitted: auto-generated\n"
+                 "MIME-Version: 1.0\n"
+                 "Content-Type: text/plain; charset=UTF-8\n"
+                 "Content-Transfer-Encoding: 8bit\n\n%s"
+                 "\"duetctl list\" shows all volumes, and "
+                 "\"duetctl status VOLUME\" shows one.\n"
+                 "To configure these mails, see \"monitor\" in duetctl(1).\n",
+                 settings->mail_to, host, subject, body);
   sent = run_sendmail (settings, mail);
-  fclose (mail);
   complain ("mail to %s was %s: %s", settings->mail_to,
             sent ? "passed to sendmail" : "not sent", subject);
   return sent;
 }
 
-/* Writes the kinds of the open alerts with their numbers into SUBJECT. */
-static void
-summarize (json_t *alerts, char subject[SUBJECT_MAX])
+/* Lists the kinds of the open alerts, with numbers.  The caller frees this. */
+static char *
+summarize (json_t *alerts)
 {
-  json_t *counts = json_object (), *value;
-  const char *key;
+  json_auto_t *counts = json_object ();
+  char *subject = NULL;
 
-  json_object_foreach (alerts, key, value) {
-    const char *kind = format_get_text (value, "kind");
+  object_foreach (name, alert, alerts) {
+    const char *kind = format_get_text (alert, "kind");
 
-    if (alert_is_open (value))
+    if (alert_is_open (alert))
       set_number (counts, kind, number_at (counts, kind) + 1);
   }
-  strcpy (subject,
-          json_object_size (counts) == 0 ? "all problems are resolved" : "");
-  json_object_foreach (counts, key, value) {
-    size_t used = strlen (subject);
-
-    snprintf (subject + used, SUBJECT_MAX - used,
-              "%s%s (%" JSON_INTEGER_FORMAT ")", used > 0 ? ", " : "", key,
-              json_integer_value (value));
-  }
-  json_decref (counts);
-}
-
-static void
-write_open (FILE *mail, json_t *alerts)
-{
-  const char *key, *heading = "Problems:\n\n";
-  json_t *alert;
-
-  json_object_foreach (alerts, key, alert)
-    if (alert_is_open (alert)) {
-      fprintf (mail, "%s  %s\n    %s\n\n", heading, key,
-               format_get_text (alert, "text"));
-      heading = "";
-    }
-}
-
-static void
-write_resolved (FILE *mail, json_t *alerts)
-{
-  const char *key;
-  json_t *alert;
-  size_t count = 0;
-
-  json_object_foreach (alerts, key, alert)
-    if (alert_is_resolved (alert))
-      fprintf (mail, "%s  %s\n", count++ == 0 ? "Resolved:\n\n" : "", key);
-  if (count > 0)
-    fprintf (mail, "\n");
+  object_foreach (kind, count, counts)
+    format_append (&subject, "%s%s (%" PRIu64 ")", subject != NULL ? ", " : "",
+                   kind, number_at (counts, kind));
+  return subject != NULL ? subject : format_text ("all problems are resolved");
 }
 
 bool
 mail_send_alerts (const struct settings *settings, json_t *alerts)
 {
-  char subject[SUBJECT_MAX];
-  FILE *mail;
+  CLEANUP_FREE char *subject = summarize (alerts);
+  CLEANUP_FREE char *body = NULL, *resolved = NULL;
 
-  summarize (alerts, subject);
-  mail = begin_mail (settings, subject);
-  if (mail == NULL)
-    return false;
-  write_open (mail, alerts);
-  write_resolved (mail, alerts);
-  return finish_mail (settings, mail, subject);
+  object_foreach (name, alert, alerts) {
+    if (alert_is_open (alert))
+      format_append (&body, "%s  %s\n    %s\n\n",
+                     body == NULL ? "Problems:\n\n" : "", name,
+                     format_get_text (alert, "text"));
+    if (alert_is_resolved (alert))
+      format_append (&resolved, "  %s\n", name);
+  }
+  if (resolved != NULL)
+    format_append (&body, "Resolved:\n\n%s\n", resolved);
+  return send_mail (settings, subject, body != NULL ? body : "");
 }
 
 bool
 mail_send_test (const struct settings *settings)
 {
-  const char *subject = "test mail";
-  FILE *mail = begin_mail (settings, subject);
-
-  if (mail == NULL)
-    return false;
-  fprintf (mail, "\"duetctl monitor --test\" has sent this mail.\n\n");
-  return finish_mail (settings, mail, subject);
+  return send_mail (settings, "test mail",
+                    "\"duetctl monitor --test\" has sent this mail.\n\n");
 }

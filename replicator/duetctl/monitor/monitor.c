@@ -7,15 +7,8 @@
  * Each run saves the state below /run, which works even if the disks are full.
  * After each attempt, the state is also saved on disk, for the next boot.
  */
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/fileio.h"
@@ -56,17 +49,14 @@ load_state (int64_t now_ms)
 static bool
 save_state (const json_t *state, const char *folder)
 {
-  char path[PATH_MAX], *text = json_dumps (state, JSON_INDENT (1));
-  bool saved;
+  const char *path = files_text ("%s" STATE_FILE, folder);
+  CLEANUP_FREE char *text = json_dumps (state, JSON_INDENT (1));
 
-  snprintf (path, sizeof path, "%s" STATE_FILE, folder);
   mkdir (folder, 0700);
-  saved = text != NULL &&
-    fileio_replace (path, text, 0600, FILEIO_OWN_GROUP) == 0;
-  if (!saved)
-    complain ("%s: %s.  A mail may be sent twice.", path, strerror (errno));
-  free (text);
-  return saved;
+  if (text != NULL && fileio_replace (path, text, 0600, FILEIO_OWN_GROUP) == 0)
+    return true;
+  complain ("%s: %s.  A mail may be sent twice.", path, strerror (errno));
+  return false;
 }
 
 /* Sends a mail if one is due.  Two attempts are at least delay= apart.  Returns
@@ -111,11 +101,10 @@ find_problems (const struct settings *settings, json_t *alerts)
 static void
 show_problems (const json_t *problems)
 {
-  list_foreach (problem, problems) {
+  list_foreach (problem, problems)
     printf ("%s: %s: %s\n", format_get_text (problem, "kind"),
             format_get_text (problem, "subject"),
             format_get_text (problem, "text"));
-  }
   if (json_array_size (problems) == 0)
     printf ("This host has no problems.\n");
 }
@@ -140,10 +129,8 @@ check_host (const struct settings *settings)
 static int
 send_test (const struct settings *settings)
 {
-  if (settings->error[0] != '\0') {
-    complain ("%s.", settings->error);
-    return EXIT_REFUSED;
-  }
+  if (settings->error[0] != '\0')
+    return fail_with (EXIT_REFUSED, "%s.", settings->error);
   return mail_send_test (settings) ? EXIT_OK : EXIT_UNREACHABLE;
 }
 

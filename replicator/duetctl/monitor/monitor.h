@@ -12,12 +12,8 @@
 #ifndef DUET_DUETCTL_MONITOR_H
 #define DUET_DUETCTL_MONITOR_H
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "conf/problems.h"
-#include "conf/volumes.h"
+#include "duetctl/host/files.h"
 
 /* This folder is outside the pools, which may be full or unmounted. */
 #define MONITOR_FOLDER "/var/lib/duet-monitor"

@@ -4,21 +4,13 @@
  * the mail.  conf/problems.c judges each node.  This file adds what no node can
  * know: units, tasks, pools, and the monthly verify.
  */
-#include <errno.h>
-#include <fcntl.h>
-#include <glob.h>
 #include <libgen.h>
-#include <limits.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/fileio.h"
 #include "base/free-space.h"
-#include "base/json-values.h"
 #include "conf/mirrors.h"
-#include "conf/nodes.h"
-#include "duetctl/host/host.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
 #include "monitor.h"
@@ -47,12 +39,8 @@ modified_s (const char *path)
 }
 
 /* This empty file is touched if the monthly verify cannot compare VOLUME. */
-static const char *
-failure_path (const struct volume *volume, char path[PATH_MAX])
-{
-  snprintf (path, PATH_MAX, MONITOR_FOLDER "/%s.unverified", volume->name);
-  return path;
-}
+#define failure_path(volume) \
+  files_text (MONITOR_FOLDER "/%s.unverified", (volume)->name)
 
 uint64_t
 problems_compared_s (const struct volume *volume, const json_t *status)
@@ -66,9 +54,8 @@ problems_compared_s (const struct volume *volume, const json_t *status)
 void
 problems_record_verify (const struct volume *volume, bool failed)
 {
-  char path[PATH_MAX];
+  const char *path = failure_path (volume);
 
-  failure_path (volume, path);
   if (!failed)
     fileio_remove (path);
   else if (fileio_make_folder (MONITOR_FOLDER, 0700) == -1 ||
@@ -80,11 +67,8 @@ static void
 check_verify (json_t *problems, const struct volume *volume,
               const json_t *entry)
 {
-  char path[PATH_MAX];
-
   if (is_true (entry, "serving") &&
-      modified_s (failure_path (volume, path)) >
-        problems_compared_s (volume, entry))
+      modified_s (failure_path (volume)) > problems_compared_s (volume, entry))
     problems_add (
       problems, PROBLEM_UNVERIFIED, "",
       "the monthly verify could not compare the copies: journalctl -u "
@@ -155,12 +139,11 @@ check_pool (struct search *search, char *file)
 bool
 problems_is_disabled (const struct volume *volume)
 {
-  char unit[CONF_VOLUME + sizeof "duet@.service"];
+  const char *unit = NODE_UNIT (volume->name);
   const char *words[] = { "systemctl", "is-enabled", unit, NULL };
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
   bool stopped = control != NULL && access (control, F_OK) == -1;
 
-  snprintf (unit, sizeof unit, "duet@%s.service", volume->name);
   return stopped && run_limited (words, RUN_SILENT, SYSTEMCTL_MS) == 1;
 }
 
@@ -208,7 +191,7 @@ can_check (const json_t *entry, const char *kind)
       strcmp (kind, PROBLEM_UNFINISHED) == 0)
     return true;
   if (strcmp (kind, PROBLEM_DIVERGED) == 0 || strcmp (kind, PROBLEM_PATH) == 0)
-    return is_true (json_object_get (entry, "peer"), "connected");
+    return peer_is (entry, "connected");
   return json_is_string (json_object_get (entry, "state"));
 }
 
@@ -217,7 +200,7 @@ static void
 keep_unchecked (struct search *search, const char *name, const json_t *entry)
 {
   list_foreach (problem, search->previous)
-    if (strcmp (text_at (problem, "subject"), name) == 0 &&
+    if (text_is (problem, "subject", name) &&
         !can_check (entry, text_at (problem, "kind")))
       add_to_host (search, name, problem);
 }
@@ -226,9 +209,8 @@ keep_unchecked (struct search *search, const char *name, const json_t *entry)
 static void
 check_volume (struct search *search, const struct volume *volume, json_t *entry)
 {
-  json_t *problem, *problems = json_object_get (entry, "problems");
+  json_t *problems = json_object_get (entry, "problems");
   char host[CONF_HOST];
-  size_t i;
 
   if (is_expected (search, volume, problems)) {
     json_array_clear (problems);
@@ -240,9 +222,8 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
     problems_add (problems, PROBLEM_DEGRADED, "", "%s",
                   text_at (entry, "problem"));
   check_verify (problems, volume, entry);
-  json_array_foreach (problems, i, problem) {
+  list_foreach (problem, problems)
     add_to_host (search, volume->name, problem);
-  }
   if (json_array_size (problems) > 0)
     keep_unchecked (search, volume->name, entry);
   if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1) {
@@ -259,28 +240,27 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
 static void
 check_tasks (struct search *search)
 {
-  DIR *folder = opendir (conf_folder ());
-  char name[CONF_VOLUME];
-  enum task_kind kind;
+  for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
+    json_auto_t *names = task_list (kind);
 
-  if (folder == NULL)
-    return;
-  while (task_next (folder, name, &kind))
-    if (search->previous == NULL || !is_locked (name))
-      problems_add (search->problems, PROBLEM_UNFINISHED, name,
-                    "%s: duetctl finish %s", task_describe (kind), name);
-  closedir (folder);
+    list_foreach (one, names) {
+      const char *name = json_string_value (one);
+
+      if (search->previous == NULL || !is_locked (name))
+        problems_add (search->problems, PROBLEM_UNFINISHED, name,
+                      "%s: duetctl finish %s", task_describe (kind), name);
+    }
+  }
 }
 
 /* Finds the enabled nodes that have lost their configuration file. */
 static void
 check_units (struct search *search)
 {
-  glob_t links = { 0 };
+  json_auto_t *links = files_glob (NODES_UNIT_LINK ("*"));
 
-  glob (NODES_UNIT_LINK ("*"), 0, NULL, &links);
-  for (size_t i = 0; i < links.gl_pathc; i++) {
-    char *name = strchr (links.gl_pathv[i], '@') + 1;
+  list_foreach (link, links) {
+    char *name = files_text ("%s", strchr (json_string_value (link), '@') + 1);
 
     *strrchr (name, '.') = '\0';
     if (is_volume (name) || is_locked (name))
@@ -291,7 +271,6 @@ check_units (struct search *search)
                   conf_folder (), name, name);
     keep_unchecked (search, name, NULL);
   }
-  globfree (&links);
 }
 
 json_t *

@@ -4,12 +4,7 @@
  * ".conf", because such a file describes a volume.
  */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "duetctl/output/output.h"
 #include "monitor.h"
 
 enum { DELAY_MS = 5 * 60 * 1000, DELAY_MAX_MS = 24 * 3600 * 1000 };

@@ -3,11 +3,6 @@
  * pair-text.c: the lines that "duetctl setup" writes into pair.conf.  In an
  * existing file, it changes a value only if an option asks for that.
  */
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "duetctl/host/host.h"
 #include "setup.h"
 
 static const struct setting {
@@ -37,12 +32,12 @@ pair_text_choose (struct setup *setup)
 {
   const struct volume_conf *pair = setup->hosts[HERE].pair;
   const char *port = setup->hosts[THERE].ssh_port;
-  const char *old_via = pair != NULL ? conf_value (pair, "peer-via") : NULL;
+  const char *old_via = conf_value (pair, "peer-via");
   char via[32] = "ssh";
 
   for (const struct setting *one = settings; one->key != NULL; one++)
     if (is_mode (one) ? strcmp (one->value, setup->durability) == 0
-                      : pair == NULL || conf_find (pair, one->key) == NULL)
+                      : conf_find (pair, one->key) == NULL)
       json_object_set_new (setup->settings, one->key,
                            json_sprintf ("%s=%s", one->key, one->value));
   if (strcmp (port, "22") != 0)
@@ -53,22 +48,26 @@ pair_text_choose (struct setup *setup)
   setup->sets_logins = old_via == NULL || strcmp (old_via, via) == 0;
 }
 
-/* The order is the same whichever host runs the command. */
-static void
-print_nodes (FILE *out, const char *prefix, const struct setup *setup)
+/* Returns the node= lines, each after PREFIX, which the caller frees.  Their
+ * order is the same whichever host runs the command.
+ */
+static char *
+format_nodes (const char *prefix, const struct setup_host hosts[HOSTS])
 {
-  const struct setup_host *hosts = setup->hosts;
   int first = strcmp (hosts[HERE].name, hosts[THERE].name) > 0;
+  const struct setup_host *a = &hosts[first], *b = &hosts[1 - first];
 
-  for (int i = first; i < first + HOSTS && setup->sets_nodes; i++)
-    fprintf (out, "%snode=%s %s\n", prefix, hosts[i % HOSTS].name,
-             hosts[i % HOSTS].addresses);
+  return format_text ("%snode=%s %s\n%snode=%s %s\n", prefix, a->name,
+                      a->addresses, prefix, b->name, b->addresses);
 }
 
 void
 pair_text_explain (const struct setup *setup)
 {
-  print_nodes (stdout, "  set ", setup);
+  CLEANUP_FREE char *nodes = format_nodes ("  set ", setup->hosts);
+
+  if (setup->sets_nodes)
+    printf ("%s", nodes);
   if (setup->hosts[HERE].pair == NULL)
     printf ("  set clients=one\n"
             "      Only one host at a time can write to a volume.\n");
@@ -94,36 +93,22 @@ pair_text_edit (const struct volume_conf *pair, const char *text,
                 const void *context)
 {
   const struct setup *setup = context;
-  char *result = NULL;
-  size_t size, next = 0;
-  FILE *out = open_memstream (&result, &size);
-  const char *key;
-  json_t *line;
+  CLEANUP_FREE char *nodes = format_nodes ("", setup->hosts);
+  const char *lines[CONF_LINES_MAX] = { NULL };
+  char *result;
 
-  if (out == NULL)
-    abort ();
-  if (pair == NULL) {
-    fputs ("# After a change, run: duetctl apply\n", out);
-    print_nodes (out, "", setup);
-    fprintf (out,
-             "tls-psk=%s/pair.psk\nnbd-tls-psk=%s/pair.nbd.psk\nclients=one\n",
-             conf_folder (), conf_folder ());
-  }
-  for (unsigned number = 1; pair != NULL && *text != '\0'; number++) {
-    int length = (int) strcspn (text, "\n");
-    bool is_setting = next < pair->count && pair->lines[next].line == number;
-
-    if (number == pair->nodes[0].line)
-      print_nodes (out, "", setup);
-    if (!is_setting || !is_replaced (setup, pair->lines[next].key))
-      fprintf (out, "%.*s\n", length, text);
-    next += is_setting;
-    text += length + (text[length] == '\n');
-  }
-  json_object_foreach (setup->settings, key, line)
-    fprintf (out, "%s\n", json_string_value (line));
-  if (fclose (out) != 0)
-    abort ();
+  for (size_t i = 0; pair != NULL && i < pair->count; i++)
+    if (is_replaced (setup, pair->lines[i].key))
+      lines[i] = pair->lines[i].line == pair->nodes[0].line ? nodes : "";
+  if (pair != NULL)
+    result = edit_pair (pair, text, lines);
+  else
+    result = format_text ("# After a change, run: duetctl apply\n%s"
+                          "tls-psk=%s/pair.psk\nnbd-tls-psk=%s/pair.nbd.psk\n"
+                          "clients=one\n",
+                          nodes, conf_folder (), conf_folder ());
+  object_foreach (key, line, setup->settings)
+    format_append (&result, "%s\n", json_string_value (line));
   return result;
 }
 
@@ -134,7 +119,7 @@ create_key (const char *name)
   json_auto_t *key = shared_files_new_key ("duet");
   CLEANUP_FREE char *path = format_text ("%s/%s", conf_folder (), name);
 
-  return access (path, F_OK) == 0 ||
+  return files_exists (path) ||
     conf_files_write (path, json_string_value (key));
 }
 

@@ -4,11 +4,6 @@
  * rest to "apply" and "witness".  duet-proxmox calls it with --second, and
  * prints its own advice at the end.
  */
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "conf/nodes.h"
 #include "duetctl/commands.h"
 #include "setup.h"
 
@@ -20,12 +15,11 @@ static const uint64_t MIB = 1 << 20;
 static struct volume_conf *
 parse (const struct setup *setup, enum host host, const char *text)
 {
-  char error[CONF_ERROR];
-  struct volume_conf *pair = conf_parse (setup->path, text, strlen (text),
-                                         error);
+  struct volume_conf *pair;
 
-  if (pair == NULL)
-    complain ("%s: %s", setup->hosts[host].name, error);
+  complain_about (setup->hosts[host].name);
+  pair = edit_parse (text);
+  complain_about (NULL);
   return pair;
 }
 
@@ -184,10 +178,8 @@ change_pair (const struct setup *setup, const struct command_line *line)
 static void
 show_advice (const struct setup *setup, const struct command_line *line)
 {
-  const struct volume_conf *pair = setup->hosts[HERE].pair;
-
   if (!is_given (line, OPTION_WITNESS) &&
-      (pair == NULL || conf_find (pair, "arbiter") == NULL))
+      conf_find (setup->hosts[HERE].pair, "arbiter") == NULL)
     printf ("The pair has no witness, so a failed host's volumes wait for "
             "\"duetctl take\n--fence\".  To add one, run: duetctl witness add "
             "root@HOST\n");
@@ -202,11 +194,10 @@ set_up (struct setup *setup, const struct command_line *line)
 
   if (!prepare_survey (setup) || !make_plan (setup) ||
       !show_plan (setup, line->options[OPTION_WITNESS]) ||
-      !(is_given (line, OPTION_YES) || terminal_confirm ("Continue?"))) {
-    complain ("the pair with %s was not set up or changed.",
-              setup->destination);
-    return EXIT_REFUSED;
-  }
+      !(is_given (line, OPTION_YES) || terminal_confirm ("Continue?")))
+    return fail_with (EXIT_REFUSED,
+                      "the pair with %s was not set up or changed.",
+                      setup->destination);
   /* The logins are first, so that ssh stops asking for a password. */
   if (set_logins (setup, line) && prepare_space (setup) &&
       prepare_packages (setup) &&

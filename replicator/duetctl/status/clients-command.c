@@ -10,13 +10,11 @@ run_clients (const struct command_line *line)
 {
   struct client_query query = { .volume = line->words[0],
                                 .peer_via = line->peer_via };
-  struct volume_conf *conf;
+  CLEANUP_CONF struct volume_conf *conf = NULL;
 
   /* The first host also needs an answer if the volume is missing here. */
-  if (!is_volume (query.volume) && !is_given (line, OPTION_SECOND)) {
-    volume_report_missing (query.volume);
+  if (!is_given (line, OPTION_SECOND) && !volume_check_exists (query.volume))
     return EXIT_NO_VOLUME;
-  }
   query.conf = conf = volume_read_conf (query.volume);
   query.peer = volume_other_node (conf);
   if (is_given (line, OPTION_JSON)) {
@@ -26,6 +24,5 @@ run_clients (const struct command_line *line)
   }
   else
     clients_show (&query);
-  conf_free (conf);
   return EXIT_OK;
 }

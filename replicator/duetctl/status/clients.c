@@ -7,13 +7,8 @@
  * knows, for example while no node serves.  So the node and the proxy of each
  * host are examined.
  */
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "clients.h"
 #include "base/clock.h"
-#include "duetctl/host/host.h"
+#include "clients.h"
 
 enum {
   LINE = 512,
@@ -56,8 +51,7 @@ host_json (const char *name, json_t *proxy, const json_t *status)
   return json_pack (
     "{s:s, s:o?, s:o?, s:O?, s:O?}", "host", name, "proxy_connections", proxy,
     "node_connections",
-    names != NULL ? json_integer ((json_int_t) format_get_connections (status))
-                  : NULL,
+    names != NULL ? number_json (format_get_connections (status)) : NULL,
     "node_clients", names, "holder",
     json_object_get (json_object_get (status, "holder"), "host"));
 }
@@ -68,11 +62,9 @@ this_host (const struct client_query *query)
   char name[CONF_HOST] = "this host";
   json_auto_t *status = volume_ask_status (query->volume, query->conf);
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
-  json_t *host = host_json (me != -1 ? query->conf->nodes[me].name : name,
-                            json_integer (clients_count_here (query->volume)),
-                            status);
 
-  return host;
+  return host_json (me != -1 ? query->conf->nodes[me].name : name,
+                    json_integer (clients_count_here (query->volume)), status);
 }
 
 static json_t *
@@ -81,7 +73,8 @@ other_host (const struct client_query *query)
   const char *clients[] = { "clients", query->volume, "--second", "--json",
                             NULL };
   const char *status[] = { "status", query->volume, "--json", NULL };
-  json_t *answer, *host;
+  json_auto_t *answer = NULL;
+  json_t *host;
 
   if (query->peer_via == NULL)
     return host_json (query->peer->name, NULL, NULL);
@@ -95,18 +88,14 @@ other_host (const struct client_query *query)
     answer = remote_ask_quietly (query->peer_via, query->peer, status);
     host = host_json (query->peer->name, NULL, answer);
   }
-  json_decref (answer);
   return host;
 }
 
 json_t *
 clients_find (const struct client_query *query)
 {
-  json_t *hosts = json_pack ("[o]", this_host (query));
-
-  if (query->peer != NULL)
-    json_array_append_new (hosts, other_host (query));
-  return hosts;
+  return json_pack ("[o, o*]", this_host (query),
+                    query->peer != NULL ? other_host (query) : NULL);
 }
 
 static bool
@@ -153,9 +142,8 @@ show_hosts (FILE *out, const json_t *hosts)
 {
   const char *holder = string_at (json_array_get (hosts, 0), "holder");
 
-  list_foreach (host, hosts) {
+  list_foreach (host, hosts)
     show_host (out, host);
-  }
   if (holder != NULL)
     fprintf (out, "  The holder is %s.\n", holder);
 }
@@ -186,8 +174,7 @@ bool
 clients_check_none (const struct client_query *query)
 {
   uint64_t until_ms = clock_ms () + LEAVE_MS;
-  json_t *hosts = clients_find (query);
-  bool none = false;
+  json_auto_t *hosts = clients_find (query);
 
   /* A client that has just disconnected is still counted briefly. */
   while (has_clients (hosts) && clock_ms () < until_ms) {
@@ -205,7 +192,6 @@ clients_check_none (const struct client_query *query)
               "If that host is off, first run: duetctl take %s --fence",
               query->volume, query->peer->name, query->volume);
   else
-    none = true;
-  json_decref (hosts);
-  return none;
+    return true;
+  return false;
 }

@@ -7,23 +7,14 @@
  * such, and are no reason to stop.  If a running node has locked the file, the
  * output says so, because the node may write at the same time.
  */
-#include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <time.h>
-#include <unistd.h>
 
-#include "duetctl/commands.h"
-#include "duetctl/duetctl.h"
 #include "base/fileio.h"
+#include "duetctl/commands.h"
 #include "format/meta.h"
+#include "status.h"
 #include "store/metafile.h"
-#include "base/json-values.h"
-#include "sizes.h"
 
 static const char where[] =
   "Metadata is in FILE.duet beside the data file, or in the file of meta=.";
@@ -236,10 +227,9 @@ read_meta (const char *path, enum meta_reason *reason)
 
   if (!check_file (path, fd))
     return NULL;
-  if (fileio_read_up_to (fd, slots, sizeof slots, 0) == -1) {
-    complain ("%s: cannot read the superblock: %s", path, strerror (errno));
-    return NULL;
-  }
+  if (fileio_read_up_to (fd, slots, sizeof slots, 0) == -1)
+    return fail_with (NULL, "%s: cannot read the superblock: %s", path,
+                      strerror (errno));
   *reason = meta_newest (slots, &record, &sequence, &newest);
   usable = *reason == META_OK;
   return json_pack (
@@ -265,13 +255,10 @@ show_generation (const json_t *generation)
 static void
 show_slots (const json_t *slots)
 {
-  size_t i;
-  json_t *slot;
-
-  json_array_foreach (slots, i, slot) {
+  list_foreach (slot, slots) {
     const json_t *generation = json_object_get (slot, "generation");
 
-    printf ("slot %zu      ", i);
+    printf ("slot %zu      ", slot_i);
     if (json_is_integer (json_object_get (slot, "sequence")))
       printf ("valid, sequence %" PRIu64 ", ", number_at (slot, "sequence"));
     else
@@ -302,45 +289,21 @@ data_meaning (const json_t *record)
   return "-";
 }
 
-/* Prints the id of a node, and whether it is this one. */
-static void
-show_node (const json_t *record, const char *id)
-{
-  printf ("%s%s", id,
-          strcmp (id, format_get_text (record, "node")) == 0 ? " (this node)"
-                                                             : "");
-}
-
-static void
-show_members (const json_t *record)
-{
-  const json_t *members = json_object_get (record, "members");
-  size_t i;
-  json_t *member;
-
-  printf ("members     %s", json_array_size (members) == 0 ? "none yet" : "");
-  json_array_foreach (members, i, member) {
-    printf ("%s", i > 0 ? ", " : "");
-    show_node (record,
-               json_is_string (member) ? json_string_value (member) : "-");
-  }
-  printf ("\n");
-}
-
 static void
 show_record (const json_t *record)
 {
   const json_t *attempt = json_object_get (record, "attempt");
+  const char *primary = format_get_text (record, "primary");
 
   printf ("volume      %s, %s in regions of %s\n",
-          format_get_text (record, "volume"), size_at (record, "size_bytes"),
-          size_at (record, "region_bytes"));
+          format_get_text (record, "volume"), SIZE_AT (record, "size_bytes"),
+          SIZE_AT (record, "region_bytes"));
   if (number_at (record, "made_bytes") > 0)
     printf ("            has grown: it had %s at first\n",
-            size_at (record, "made_bytes"));
+            SIZE_AT (record, "made_bytes"));
   if (number_at (record, "growing_to_bytes") > 0)
     printf ("            a growth to %s is not complete\n",
-            size_at (record, "growing_to_bytes"));
+            SIZE_AT (record, "growing_to_bytes"));
   printf ("node        %s\n", format_get_text (record, "node"));
   printf ("peer        %s\n", format_get_text (record, "peer"));
   printf ("data        %s: %s\n", format_get_text (record, "data"),
@@ -349,13 +312,14 @@ show_record (const json_t *record)
     printf ("            outdated: discarded, or the peer continued alone\n");
   if (is_true (record, "has_data"))
     printf ("            %s\n",
-            strcmp (format_get_text (record, "data"), "failed") == 0
+            text_is (record, "data", "failed")
               ? "intact: it has all writes that were durable at the failure"
               : "the data file was not empty, so it is not overwritten");
-  printf ("primary     ");
-  show_node (record, format_get_text (record, "primary"));
-  printf ("\n");
-  show_members (record);
+  printf ("primary     %s%s\n", primary,
+          strcmp (primary, format_get_text (record, "node")) == 0
+            ? " (this node)"
+            : "");
+  status_show_members (stdout, record);
   printf ("answered    %s\n",
           is_true (record, "answered")
             ? "yes: this generation has answered a client"
@@ -372,18 +336,14 @@ static void
 show_history (const json_t *history)
 {
   char when[SIZE_TEXT];
-  struct tm local;
-  size_t i;
-  json_t *generation;
 
-  json_array_foreach (history, i, generation) {
-    time_t made = (time_t) number_at (generation, "made");
+  list_foreach (generation, history) {
+    uint64_t made = number_at (generation, "made");
 
-    printf ("%s", i == 0 ? "history     " : "            ");
+    printf ("%s", generation_i == 0 ? "history     " : "            ");
     show_generation (generation);
-    if (made != 0 && localtime_r (&made, &local) != NULL &&
-        strftime (when, sizeof when, "%Y-%m-%d %H:%M:%S", &local) > 0)
-      printf (", made %s", when);
+    if (made != 0)
+      printf (", made %s", format_time (made, when));
     if (json_is_string (json_object_get (generation, "client")))
       printf (", for client %s, session %" PRIu64,
               format_get_text (generation, "client"),
@@ -400,7 +360,7 @@ show_map (const json_t *map)
   printf ("map         %" PRIu64 " of %" PRIu64 " regions set: at most %s may "
           "differ from the peer\n",
           number_at (map, "regions_set"), number_at (map, "regions"),
-          size_at (map, "dirty_bytes"));
+          SIZE_AT (map, "dirty_bytes"));
   if (bad > 0)
     printf ("            %" PRIu64 " of %" PRIu64
             " pages are damaged and count as all set\n",

@@ -3,17 +3,11 @@
  * events.c: shows the events of a node, one line for each.  The node keeps the
  * last ones in memory.  This program asks repeatedly for those that are new.
  */
-#include <inttypes.h>
 #include <poll.h>
-#include <stdio.h>
-#include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "duetctl/commands.h"
-#include "duetctl/duetctl.h"
 
-enum { POLL_MS = 200, TIME_TEXT = 32 };
+enum { POLL_MS = 200 };
 
 /* The last event that was shown: the node's boot id, and the event's number. */
 struct seen {
@@ -21,26 +15,11 @@ struct seen {
   uint64_t number;
 };
 
-/* Returns the local time of EVENT, with milliseconds. */
-static const char *
-time_text (const json_t *event, char buffer[TIME_TEXT])
-{
-  uint64_t ms = number_at (event, "time_ms");
-  time_t seconds = (time_t) (ms / 1000);
-  struct tm local;
-  size_t length = 0;
-
-  if (localtime_r (&seconds, &local) != NULL)
-    length = strftime (buffer, TIME_TEXT - 4, "%Y-%m-%d %H:%M:%S", &local);
-  snprintf (buffer + length, TIME_TEXT - length, ".%03u",
-            (unsigned) (ms % 1000));
-  return buffer;
-}
-
 static void
 show_event (const json_t *event, bool json)
 {
-  char buffer[TIME_TEXT];
+  uint64_t ms = number_at (event, "time_ms");
+  char time[SIZE_TEXT];
   const char *what = format_get_text (event, "what");
 
   if (json) {
@@ -48,7 +27,8 @@ show_event (const json_t *event, bool json)
     printf ("\n");
     return;
   }
-  printf ("%s  %-10s  ", time_text (event, buffer), what);
+  printf ("%s.%03" PRIu64 "  %-10s  ", format_time (ms / 1000, time), ms % 1000,
+          what);
   if (strcmp (what, "state") == 0)
     printf ("%s: ", format_get_text (event, "state"));
   printf ("%s\n", format_get_text (event, "text"));
@@ -57,16 +37,13 @@ show_event (const json_t *event, bool json)
 static void
 show_new (const json_t *answer, struct seen *seen, bool json)
 {
-  const json_t *events = json_object_get (answer, "events");
   const char *boot = format_get_text (answer, "boot");
-  size_t i;
 
   if (strncmp (boot, seen->boot, sizeof seen->boot - 1) != 0) {
     snprintf (seen->boot, sizeof seen->boot, "%s", boot);
     seen->number = 0;
   }
-  for (i = 0; i < json_array_size (events); i++) {
-    const json_t *event = json_array_get (events, i);
+  list_foreach (event, json_object_get (answer, "events")) {
     uint64_t this = number_at (event, "number");
 
     if (this <= seen->number)

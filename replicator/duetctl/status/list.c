@@ -3,33 +3,18 @@
  * list.c: duetctl list: shows all volumes of this machine, or the disk space of
  * both hosts.
  */
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/free-space.h"
 #include "conf/exposure.h"
+#include "duetctl/commands.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/thin-status.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
 #include "duetctl/volume/volumes.h"
-#include "duetctl/commands.h"
-#include "duetctl/host/thin-status.h"
-#include "resyncs.h"
+#include "status.h"
 
 static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
   ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
-
-static const char *
-bytes_text (const json_t *volume, const char *key, char buffer[SIZE_TEXT])
-{
-  const json_t *bytes = json_object_get (volume, key);
-
-  return json_is_integer (bytes)
-    ? format_size ((uint64_t) json_integer_value (bytes), buffer)
-    : "-";
-}
 
 static void
 widen (int *width, const char *value)
@@ -52,12 +37,10 @@ problem_text (const json_t *volume)
 static void
 show_volumes (json_t *list)
 {
-  char size[SIZE_TEXT], used[SIZE_TEXT], holder[HOLDER_TEXT];
+  char holder[HOLDER_TEXT];
   int name_width = 6, server_width = 9, holder_width = 6;
-  json_t *volume;
-  size_t i;
 
-  json_array_foreach (list, i, volume) {
+  list_foreach (volume, list) {
     widen (&name_width, format_get_text (volume, "volume"));
     widen (&server_width, format_get_text (volume, "served_by"));
     widen (&holder_width,
@@ -66,16 +49,15 @@ show_volumes (json_t *list)
   printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width, "VOLUME",
           "STATE", "SIZE", "USED", server_width, "SERVED BY", holder_width,
           "HOLDER", "PROBLEM");
-  json_array_foreach (list, i, volume) {
+  list_foreach (volume, list)
     printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width,
             format_get_text (volume, "volume"),
             format_get_text (volume, "state"),
-            bytes_text (volume, "size_bytes", size),
-            bytes_text (volume, "used_bytes", used), server_width,
+            SIZE_IF_KNOWN (volume, "size_bytes"),
+            SIZE_IF_KNOWN (volume, "used_bytes"), server_width,
             format_get_text (volume, "served_by"), holder_width,
             format_holder (json_object_get (volume, "holder"), holder),
             problem_text (volume));
-  }
 }
 
 static bool
@@ -93,22 +75,13 @@ is_in_table (const json_t *list, const json_t *problem)
 
 /* -------------------------------------------------------------------- hosts */
 
-/* Returns this host's free and total disk space for volumes.  Measures /var/lib
- * if the data folder does not exist yet.
- */
+/* Takes the sizes of the host NAME from SPACE, which may be NULL. */
 static json_t *
-this_host (const char *name)
+host_json (const char *name, const json_t *space)
 {
-  struct free_space space;
-
-  thin_status_renew ();
-  if (!free_space_of_path (DATA_FOLDER, &space) &&
-      !free_space_of_path ("/var/lib", &space))
-    return json_pack ("{s:s, s:n, s:n}", "host", name, "free_bytes",
-                      "total_bytes");
-  return json_pack ("{s:s, s:I, s:I}", "host", name, "free_bytes",
-                    (json_int_t) space.free_bytes, "total_bytes",
-                    (json_int_t) space.total_bytes);
+  return json_pack ("{s:s, s:O?, s:O?}", "host", name, "free_bytes",
+                    json_object_get (space, "free_bytes"), "total_bytes",
+                    json_object_get (space, "total_bytes"));
 }
 
 /* Asks PEER for its disk space.  The sizes are null if it cannot be reached or
@@ -120,12 +93,8 @@ other_host (const char *peer_via, const struct conf_node *peer)
   const char *words[] = { "list", "--hosts", "--json", NULL };
   json_auto_t *list = peer_via != NULL ? remote_ask (peer_via, peer, words)
                                        : NULL;
-  json_t *host = json_array_get (list, 0), *found;
 
-  found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
-                     json_object_get (host, "free_bytes"), "total_bytes",
-                     json_object_get (host, "total_bytes"));
-  return found;
+  return host_json (peer->name, json_array_get (list, 0));
 }
 
 /* Returns an array with an object for each host, this host first.  Each object
@@ -136,34 +105,32 @@ list_hosts_json (const char *peer_via)
 {
   char host[CONF_HOST];
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_t *hosts = json_array ();
+  const struct conf_node *peer = volume_other_node (pair);
+  json_auto_t *space = NULL;
   int me = pair != NULL ? conf_this_node (pair, host) : -1;
 
-  if (me != -1) {
-    json_array_append_new (hosts, this_host (pair->nodes[me].name));
-    if (pair->node_count == CONF_NODES)
-      json_array_append_new (hosts,
-                             other_host (peer_via, &pair->nodes[1 - me]));
-  }
-  return hosts;
+  if (me == -1)
+    return json_array ();
+  thin_status_renew ();
+  space = pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name);
+  return json_pack ("[o, o*]", host_json (pair->nodes[me].name, space),
+                    peer != NULL ? other_host (peer_via, peer) : NULL);
 }
 
 static int
 list_hosts (const char *peer_via, bool json)
 {
   json_auto_t *hosts = list_hosts_json (peer_via);
-  char free_text[SIZE_TEXT], total[SIZE_TEXT];
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
 
   if (json)
     terminal_show_json (hosts);
   else if (status == EXIT_OK)
     printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
-  list_foreach (host, json ? NULL : hosts) {
+  list_foreach (host, json ? NULL : hosts)
     printf ("%-16s  %10s  %10s\n", format_get_text (host, "host"),
-            bytes_text (host, "free_bytes", free_text),
-            bytes_text (host, "total_bytes", total));
-  }
+            SIZE_IF_KNOWN (host, "free_bytes"),
+            SIZE_IF_KNOWN (host, "total_bytes"));
   return status;
 }
 

@@ -3,13 +3,7 @@
  * resyncs.c: the part of "duetctl list" that shows the resync queue of this
  * host, and the time until all volumes have two copies.
  */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "duetctl/duetctl.h"
-#include "resyncs.h"
-#include "sizes.h"
+#include "status.h"
 
 struct row {
   const char *volume;
@@ -53,13 +47,13 @@ show_rows (const struct row *rows, size_t count, bool are_all)
       width = (int) strlen (rows[i].volume);
   printf ("\n%-*s  %10s  %s\n", width, "RESYNC", "LEFT", "SPEED");
   for (const struct row *row = rows; row < rows + count; row++) {
-    printf (
-      "%-*s  %10s  %s%s\n", width, row->volume, size_text (row->left_bytes),
-      row->waits ? "waiting" : size_text (row->rate), row->waits ? "" : "/s");
+    printf ("%-*s  %10s  %s%s\n", width, row->volume, SIZE_OF (row->left_bytes),
+            row->waits ? "waiting" : SIZE_OF (row->rate),
+            row->waits ? "" : "/s");
     left_bytes += row->left_bytes;
     rate += row->rate;
   }
-  printf ("%s left", size_text (left_bytes));
+  printf ("%s left", SIZE_OF (left_bytes));
   if (rate > 0)
     printf (": %s volumes have two copies in about %s",
             are_all ? "all" : "these", format_clock (left_bytes / rate, time));
@@ -69,14 +63,14 @@ show_rows (const struct row *rows, size_t count, bool are_all)
 void
 resyncs_show (const json_t *list)
 {
-  struct row *rows = calloc (json_array_size (list) + 1, sizeof *rows);
-  size_t count = 0, targets = 0, i;
-  const json_t *volume;
+  CLEANUP_FREE struct row *rows = calloc (json_array_size (list) + 1,
+                                          sizeof *rows);
+  size_t count = 0, targets = 0;
   bool are_all = true;
 
   if (rows == NULL)
     return;
-  json_array_foreach (list, i, volume) {
+  list_foreach (volume, list) {
     const json_t *resync = json_object_get (volume, "resync");
     const char *state = format_get_text (volume, "state");
     bool healthy = is_true (volume, "healthy");
@@ -96,5 +90,4 @@ resyncs_show (const json_t *list)
     printf ("Resyncs to this host: %zu.  For their queue, run duetctl list on "
             "the other host.\n",
             targets);
-  free (rows);
 }

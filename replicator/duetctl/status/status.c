@@ -2,39 +2,28 @@
 /*
  * status.c: shows the status of a node as a table, once or continuously.
  */
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
-#include "base/json-values.h"
 #include "conf/problems.h"
 #include "duetctl/duetctl.h"
-#include "sizes.h"
+#include "status.h"
 
 enum { WATCH_MS = 500 };
 
-static void
-show_members (FILE *out, const json_t *status)
+void
+status_show_members (FILE *out, const json_t *status)
 {
   const json_t *members = json_object_get (status, "members");
 
   fprintf (out, "members     ");
-  if (json_array_size (members) == 0)
-    fprintf (out, "none yet");
-  for (size_t i = 0; i < json_array_size (members); i++) {
-    const char *member = json_string_value (json_array_get (members, i));
+  list_foreach (member, members) {
+    const char *id = json_is_string (member) ? json_string_value (member) : "-";
+    bool is_this = strcmp (id, format_get_text (status, "node")) == 0;
 
-    if (member == NULL)
-      member = "-";
-    fprintf (
-      out, "%s%s%s", i > 0 ? ", " : "", format_node_name (status, member),
-      strcmp (member, format_get_text (status, "node")) == 0 ? " (this node)"
-                                                             : "");
+    fprintf (out, "%s%s%s", member_i > 0 ? ", " : "",
+             format_node_name (status, id), is_this ? " (this node)" : "");
   }
-  fprintf (out, "\n");
+  fprintf (out, "%s\n", json_array_size (members) == 0 ? "none yet" : "");
 }
 
 static void
@@ -60,10 +49,9 @@ show_peer (FILE *out, const json_t *status)
 static void
 show_paths (FILE *out, const json_t *status)
 {
-  const json_t *peer = json_object_get (status, "peer"), *path;
-  size_t i;
+  const json_t *peer = json_object_get (status, "peer");
 
-  json_array_foreach (json_object_get (peer, "paths"), i, path) {
+  list_foreach (path, json_object_get (peer, "paths")) {
     const json_t *up = json_object_get (path, "up");
 
     fprintf (out, "path        %s, %s%s\n", format_get_text (path, "address"),
@@ -88,7 +76,7 @@ show_compared (FILE *out, const json_t *status)
   fprintf (out, "compared    ");
   if (blocks > 0)
     fprintf (out, "%s differ, found %s, not repaired\n",
-             size_at (compared, "different_bytes"),
+             SIZE_AT (compared, "different_bytes"),
              format_date (number_at (compared, "found"), date));
   else if (compared_s > 0)
     fprintf (out, "%s, both copies were the same or were repaired\n",
@@ -104,7 +92,7 @@ show_space (FILE *out, const json_t *status)
 
   if (json_is_object (space))
     fprintf (out, "space       %s used by the data file, %s free\n",
-             size_at (space, "used_bytes"), size_at (space, "free_bytes"));
+             SIZE_AT (space, "used_bytes"), SIZE_AT (space, "free_bytes"));
 }
 
 /* Shows how much data the outdated copy has missed, if this node knows that. */
@@ -114,20 +102,18 @@ show_dirty (FILE *out, const json_t *status)
   const json_t *peer = json_object_get (status, "peer");
   uint64_t stale_bytes = number_at (status, "filling_total_bytes");
 
-  if (strcmp (format_get_text (status, "state"), "failed") == 0 ||
-      strcmp (format_get_text (peer, "state"), "failed") == 0)
+  if (format_status_is (status, "failed") || format_status_is (peer, "failed"))
     fprintf (out,
              "dirty       not known: a copy that has failed is compared as "
              "a whole\n");
   else if (stale_bytes > 0)
-    fprintf (
-      out, "dirty       this copy is behind by %s\n",
-      size_text (stale_bytes - number_at (status, "filling_done_bytes")));
-  else if (strcmp (format_get_text (status, "state"), "syncing") == 0 &&
+    fprintf (out, "dirty       this copy is behind by %s\n",
+             SIZE_OF (stale_bytes - number_at (status, "filling_done_bytes")));
+  else if (format_status_is (status, "syncing") &&
            number_at (status, "dirty_bytes") == 0)
     fprintf (out, "dirty       the peer knows how far this copy is behind\n");
   else
-    fprintf (out, "dirty       %s\n", size_at (status, "dirty_bytes"));
+    fprintf (out, "dirty       %s\n", SIZE_AT (status, "dirty_bytes"));
 }
 
 /* Shows the version of the node, and whether it should be restarted.  Nodes of
@@ -185,9 +171,8 @@ show_resync (FILE *out, const json_t *status)
 
   if (!format_get_resync (status, &done, &total) && !json_is_object (resync)) {
     fprintf (out, "resync      %s\n",
-             strcmp (format_get_text (status, "state"), "syncing") == 0
-               ? "waits for the peer"
-               : "none");
+             format_status_is (status, "syncing") ? "waits for the peer"
+                                                  : "none");
     return;
   }
   if (total == 0) {
@@ -197,14 +182,13 @@ show_resync (FILE *out, const json_t *status)
   if (done > total)
     done = total;
   terminal_show_bar (out, "resync", done, total);
-  fprintf (out, "%s of %s", size_text (done), size_text (total));
+  fprintf (out, "%s of %s", SIZE_OF (done), SIZE_OF (total));
   if (is_true (resync, "waiting"))
     fprintf (out, ", waiting as number %" PRIu64,
              number_at (resync, "position"));
-  else if (rate > 0) {
-    fprintf (out, ", %s/s", size_text (rate));
-    fprintf (out, ", %s left", format_clock ((total - done) / rate, buffer));
-  }
+  else if (rate > 0)
+    fprintf (out, ", %s/s, %s left", SIZE_OF (rate),
+             format_clock ((total - done) / rate, buffer));
   fprintf (out, "\n");
 }
 
@@ -231,7 +215,7 @@ show_snapshots (FILE *out, const json_t *snapshots)
 {
   if (number_at (snapshots, "count") > 0)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
-             number_at (snapshots, "count"), size_at (snapshots, "disk_bytes"));
+             number_at (snapshots, "count"), SIZE_AT (snapshots, "disk_bytes"));
   if (number_at (snapshots, "one_copy") > 0)
     fprintf (out, "one copy    snapshot%s %s\n",
              number_at (snapshots, "one_copy") == 1 ? "" : "s",
@@ -244,10 +228,9 @@ show_snapshots (FILE *out, const json_t *snapshots)
 static void
 show_mirrors (FILE *out, const json_t *mirrors)
 {
-  list_foreach (mirror, mirrors) {
+  list_foreach (mirror, mirrors)
     fprintf (out, "mirror      %s: %s\n", format_get_text (mirror, "mirror"),
              format_get_text (mirror, "text"));
-  }
 }
 
 /* Shows an enlargement in progress, or the last one if it has failed. */
@@ -258,24 +241,22 @@ show_resize (FILE *out, const json_t *status)
   const char *ended = string_at (resize, "ended");
 
   if (number_at (status, "growing_to_bytes") > 0)
-    fprintf (out, "growing     to %s\n", size_at (status, "growing_to_bytes"));
+    fprintf (out, "growing     to %s\n", SIZE_AT (status, "growing_to_bytes"));
   else if (ended != NULL)
-    fprintf (out, "resize      not to %s: %s\n", size_at (resize, "to_bytes"),
+    fprintf (out, "resize      not to %s: %s\n", SIZE_AT (resize, "to_bytes"),
              ended);
 }
 
 static void
 show_requests (FILE *out, json_t *requests)
 {
-  const char *kind;
-  json_t *figures;
   char p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
 
   fprintf (out, "\n%-8s %12s %12s %8s %10s %10s %10s\n", "requests", "count",
            "bytes", "errors", "p50", "p99", "max");
-  json_object_foreach (requests, kind, figures) {
+  object_foreach (kind, figures, requests) {
     fprintf (out, "%-8s %12" PRIu64 " %12s %8" PRIu64 " %10s %10s %10s\n", kind,
-             number_at (figures, "count"), size_at (figures, "bytes"),
+             number_at (figures, "count"), SIZE_AT (figures, "bytes"),
              number_at (figures, "errors"),
              format_duration (number_at (figures, "p50_us"), p50),
              format_duration (number_at (figures, "p99_us"), p99),
@@ -295,11 +276,11 @@ show_costs (FILE *out, const json_t *status)
     fprintf (out, " for %" PRIu64 " requests and frames, %.1f each", callers,
              (double) callers / (double) syncs);
   fprintf (out, "\nsent        %" PRIu64 " frames, %s\n",
-           number_at (link, "frames_sent"), size_at (link, "bytes_sent"));
+           number_at (link, "frames_sent"), SIZE_AT (link, "bytes_sent"));
   fprintf (out, "received    %" PRIu64 " frames, %s\n",
            number_at (link, "frames_received"),
-           size_at (link, "bytes_received"));
-  fprintf (out, "memory      %s\n", size_at (status, "rss_bytes"));
+           SIZE_AT (link, "bytes_received"));
+  fprintf (out, "memory      %s\n", SIZE_AT (status, "rss_bytes"));
 }
 
 /* The other lines of the status have the details. */
@@ -318,16 +299,13 @@ void
 status_show (FILE *out, const json_t *status)
 {
   const json_t *generation = json_object_get (status, "generation");
+  const char *name = string_at (status, "volume_name");
   bool serving = is_true (status, "serving");
   char holder[HOLDER_TEXT];
 
-  fprintf (
-    out, "volume      %s, %s\n",
-    format_get_text (status,
-                     json_is_string (json_object_get (status, "volume_name"))
-                       ? "volume_name"
-                       : "volume"),
-    size_at (status, "size_bytes"));
+  fprintf (out, "volume      %s, %s\n",
+           name != NULL ? name : format_get_text (status, "volume"),
+           SIZE_AT (status, "size_bytes"));
   fprintf (out, "node        %s\n",
            format_node_name (status, format_get_text (status, "node")));
   fprintf (out, "state       %s, %s clients\n",
@@ -341,7 +319,7 @@ status_show (FILE *out, const json_t *status)
     fprintf (out, "generation  %" PRIu64 ".%s\n",
              number_at (generation, "epoch"),
              format_get_text (generation, "id"));
-  show_members (out, status);
+  status_show_members (out, status);
   if (is_true (status, "exclusive"))
     fprintf (out, "holder      %s\n",
              format_holder (json_object_get (status, "holder"), holder));
@@ -349,8 +327,8 @@ status_show (FILE *out, const json_t *status)
   show_paths (out, status);
   show_arbiter (out, status);
   show_dirty (out, status);
-  if (strcmp (format_get_text (status, "durability"), "flush") == 0)
-    fprintf (out, "unflushed   %s\n", size_at (status, "unflushed_bytes"));
+  if (text_is (status, "durability", "flush"))
+    fprintf (out, "unflushed   %s\n", SIZE_AT (status, "unflushed_bytes"));
   show_clients (out, json_object_get (status, "clients"));
   show_snapshots (out, json_object_get (status, "snapshots"));
   show_mirrors (out, json_object_get (status, "mirrors"));
@@ -441,8 +419,7 @@ status_watch (const char *path, uint64_t times)
     if (i > 0)
       run_sleep_ms (WATCH_MS);
 
-    json_auto_t *status = ask_quietly (
-      path, json_pack ("{s:s}", "command", "status"));
+    json_auto_t *status = ask_status_quietly (path);
     CLEANUP_FREE char *table = table_text (path, status);
 
     if (table != NULL && terminal)

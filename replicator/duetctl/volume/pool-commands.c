@@ -4,40 +4,14 @@
  * line in pair.conf on both hosts.  A change can be repeated after an
  * interruption.
  */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/free-space.h"
-#include "base/textfile.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
-#include "duetctl/host/thin-status.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/host/thin-status.h"
+#include "duetctl/status/status.h"
 #include "volumes.h"
 
 /* -------------------------------------------------------------------- list */
-
-/* Returns the state of POOL on this machine, which is called HOST. */
-static json_t *
-measure (const struct volume_conf *pair, const char *pool, const char *host)
-{
-  bool mounted = pool_is_mounted (pair, pool), known;
-  char folder[POOL_PATH];
-  struct free_space space;
-
-  if (pools_mount_point (pair, pool, folder))
-    known = mounted && free_space_of_path (folder, &space);
-  else
-    /* The default folder does not exist before the first volume. */
-    known = free_space_of_path (pools_data_folder (pair, pool, folder),
-                                &space) ||
-      free_space_of_path ("/var/lib", &space);
-  return json_pack (
-    "{s:s, s:s, s:b, s:o?, s:o?}", "host", host, "folder", folder, "mounted",
-    mounted, "free_bytes",
-    known ? json_integer ((json_int_t) space.free_bytes) : NULL, "total_bytes",
-    known ? json_integer ((json_int_t) space.total_bytes) : NULL);
-}
 
 /* Returns the state of POOL from LIST, which the other HOST has sent.  If LIST
  * is NULL or lacks the pool, the values are null.
@@ -63,7 +37,7 @@ describe (const struct volume_conf *pair, const char *pool,
 
   return json_pack (
     "{s:s, s:[o, o*]}", "pool", pool, "hosts",
-    measure (pair, pool, me != -1 ? pair->nodes[me].name : host),
+    pool_measure (pair, pool, me != -1 ? pair->nodes[me].name : host),
     peer != NULL ? find_state (peer_list, pool, peer->name) : NULL);
 }
 
@@ -84,32 +58,19 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
   return list;
 }
 
-static const char *
-size_text (const json_t *host, const char *key, char buffer[SIZE_TEXT])
-{
-  return json_is_integer (json_object_get (host, key))
-    ? format_size (number_at (host, key), buffer)
-    : "-";
-}
-
 static void
 show_pools (const json_t *list)
 {
-  char free_text[SIZE_TEXT], total[SIZE_TEXT];
-
   printf ("%-16s  %-16s  %10s  %10s  %s\n", "POOL", "HOST", "FREE", "TOTAL",
           "FOLDER");
   list_foreach (pool, list) {
-    list_foreach (host, json_object_get (pool, "hosts")) {
-      printf ("%-16s  %-16s  %10s  %10s  %s%s\n",
-              format_get_text (pool, "pool"), format_get_text (host, "host"),
-              size_text (host, "free_bytes", free_text),
-              size_text (host, "total_bytes", total),
-              format_get_text (host, "folder"),
-              json_is_false (json_object_get (host, "mounted"))
-                ? " (not mounted)"
-                : "");
-    }
+    list_foreach (host, json_object_get (pool, "hosts"))
+      printf (
+        "%-16s  %-16s  %10s  %10s  %s%s\n", format_get_text (pool, "pool"),
+        format_get_text (host, "host"), SIZE_IF_KNOWN (host, "free_bytes"),
+        SIZE_IF_KNOWN (host, "total_bytes"), format_get_text (host, "folder"),
+        json_is_false (json_object_get (host, "mounted")) ? " (not mounted)"
+                                                          : "");
   }
 }
 
@@ -135,32 +96,21 @@ run_pool_list (const struct command_line *line)
  * after printing an error.
  */
 static char *
-edit_pair (const struct volume_conf *pair, const struct conf_line *omitted,
-           const char *added)
+new_text (const struct volume_conf *pair, const struct conf_line *omitted,
+          const char *added)
 {
+  const char *lines[CONF_LINES_MAX] = { NULL };
   struct textfile file;
   const char *wrong = textfile_read (pair->path, &file);
-  char *text = NULL, *rest;
-  size_t size;
-  FILE *out;
+  char *text;
 
-  if (wrong != NULL) {
-    complain ("%s cannot be read: %s", pair->path, wrong);
-    return NULL;
-  }
-  out = open_memstream (&text, &size);
-  if (out == NULL)
-    abort ();
-  rest = file.text;
-  for (unsigned number = 1; rest != NULL && *rest != '\0'; number++) {
-    const char *line = strsep (&rest, "\n");
-
-    if (omitted == NULL || number != omitted->line)
-      fprintf (out, "%s\n", line);
-  }
+  if (wrong != NULL)
+    return fail_with (NULL, "%s cannot be read: %s", pair->path, wrong);
+  if (omitted != NULL)
+    lines[omitted - pair->lines] = "";
+  text = edit_pair (pair, file.text, lines);
   if (added != NULL)
-    fprintf (out, "pool=%s\n", added);
-  fclose (out);
+    format_append (&text, "pool=%s\n", added);
   textfile_free (&file);
   return text;
 }
@@ -186,16 +136,13 @@ change_both (const struct command_line *line, const struct volume_conf *pair,
  * mounted.  Returns false after printing an error.
  */
 static bool
-check_new_pool (const char *path, const char *text, const char *name)
+check_new_pool (const char *text, const char *name)
 {
-  char error[CONF_ERROR];
-  CLEANUP_CONF struct volume_conf *pair = conf_parse (path, text, strlen (text),
-                                                      error);
-  bool valid = pair != NULL && pools_find (pair, name) != NULL;
+  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
 
-  if (!valid)
-    complain ("%s", pair == NULL ? error : "the pool's name is not one word.");
-  return valid && pool_check_mounted (pair, name);
+  if (pair != NULL && pools_find (pair, name) == NULL)
+    return fail_with (false, "the pool's name is not one word.");
+  return pair != NULL && pool_check_mounted (pair, name);
 }
 
 int
@@ -214,9 +161,9 @@ run_pool_add (const struct command_line *line)
   if (pair == NULL)
     return EXIT_REFUSED;
   old = pools_find (pair, name);
-  text = edit_pair (
+  text = new_text (
     pair, NULL, old != NULL && strcmp (old->value, value) == 0 ? NULL : value);
-  if (text != NULL && check_new_pool (pair->path, text, name))
+  if (text != NULL && check_new_pool (text, name))
     return change_both (line, pair, words, text);
   return EXIT_REFUSED;
 }
@@ -227,18 +174,15 @@ run_pool_add (const struct command_line *line)
 static bool
 check_empty (const char *pool)
 {
-  struct volumes volumes;
-  bool empty = true;
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
+  bool empty = volumes_list (&volumes);
 
-  if (!volumes_list (&volumes))
-    return false;
   for (size_t i = 0; i < volumes.count; i++)
     if (strcmp (pools_of_volume (volumes.list[i].conf), pool) == 0) {
       complain ("pool %s still has the volume %s.  Delete the volume first.",
                 pool, volumes.list[i].name);
       empty = false;
     }
-  volumes_free (&volumes);
   return empty;
 }
 
@@ -258,6 +202,6 @@ run_pool_remove (const struct command_line *line)
     complain ("pool %s: %s has no such pool.  See: duetctl pool list", name,
               pair->path);
   else if (check_empty (name))
-    text = edit_pair (pair, old, NULL);
+    text = new_text (pair, old, NULL);
   return text != NULL ? change_both (line, pair, words, text) : EXIT_REFUSED;
 }

@@ -5,15 +5,10 @@
  * The change counts when this host has stored its file.  After an interruption,
  * the task (task.h) gives the other host the same line as this one.
  */
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/fileio.h"
-#include "duetctl/duetctl.h"
-#include "duetctl/host/pool.h"
+#include "duetctl/host/files.h"
 #include "duetctl/host/task.h"
 #include "volumes.h"
 
@@ -30,17 +25,13 @@ match_peer (const struct volume_conf *pair, const json_t *task)
   const struct conf_line *line = pools_find (pair, pool);
   const char *words[WORDS] = { "pool", line != NULL ? "add" : "remove",
                                "--second" };
-  char *value = strdup (line != NULL ? line->value : pool), *rest;
-  int status = EXIT_OK;
+  char *value = files_text ("%s", line != NULL ? line->value : pool), *rest;
 
-  if (value == NULL)
-    abort ();
   for (size_t i = 3; i < WORDS - 1; i++)
     words[i] = strtok_r (i == 3 ? value : NULL, " \t", &rest);
-  if (peer != NULL)
-    status = remote_run (format_get_text (task, "peer_via"), peer, words);
-  free (value);
-  return status;
+  if (peer == NULL)
+    return EXIT_OK;
+  return remote_run (format_get_text (task, "peer_via"), peer, words);
 }
 
 /* The caller has the lock. */
@@ -48,7 +39,7 @@ static int
 resume (void)
 {
   json_auto_t *task = task_read (PAIR_NAME, TASK_POOL);
-  struct volume_conf *pair;
+  CLEANUP_CONF struct volume_conf *pair = NULL;
   int status;
 
   if (task == NULL)
@@ -57,7 +48,6 @@ resume (void)
   status = pair != NULL ? match_peer (pair, task) : EXIT_REFUSED;
   if (status == EXIT_OK)
     task_end (PAIR_NAME, TASK_POOL);
-  conf_free (pair);
   return status;
 }
 
@@ -114,7 +104,7 @@ pool_task_change (const struct volume_conf *pair, const char *pool,
 {
   const struct conf_node *peer = volume_other_node (pair);
   bool done;
-  int lock;
+  CLEANUP_CLOSE int lock = -1;
 
   if (peer == NULL || peer_via == NULL)
     return store_pair (pair, text);
@@ -127,6 +117,5 @@ pool_task_change (const struct volume_conf *pair, const char *pool,
     task_end (PAIR_NAME, TASK_POOL);
   else if (task_exists (PAIR_NAME, TASK_POOL))
     task_finish_later ();
-  close (lock);
   return done;
 }

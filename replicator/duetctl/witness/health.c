@@ -4,7 +4,6 @@
  */
 #include "arbiter/arbiter.h"
 #include "conf/problems.h"
-#include "duetctl/host/host.h"
 #include "health.h"
 
 /* A node notices a missing or old key only at its next read, seconds later. */
@@ -31,7 +30,7 @@ has_lost_key (const struct volume_conf *conf, const json_t *status)
 static bool
 uses_witness (const struct volume_conf *pair, const struct volume_conf *conf)
 {
-  const char *url = conf != NULL ? conf_value (conf, "etcd") : NULL;
+  const char *url = conf_value (conf, "etcd");
 
   return url != NULL && conf_find (pair, "etcd") != NULL &&
     strcmp (url, conf_value (pair, "etcd")) == 0;
@@ -60,7 +59,7 @@ check_node (const struct volume_conf *pair, const char *name,
 bool
 health_check_host (const struct volume_conf *pair)
 {
-  struct volumes volumes;
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool good = true;
 
   if (!survey_check_etcd (pair) || !volumes_list (&volumes))
@@ -71,19 +70,17 @@ health_check_host (const struct volume_conf *pair)
 
     good &= check_node (pair, volume->name, status);
   }
-  volumes_free (&volumes);
   return good;
 }
 
 bool
 health_check_pair (struct apply *apply)
 {
-  json_t *surveys[HOSTS] = { NULL, NULL }, *here;
+  json_t **surveys = apply->surveys;
   bool good = survey_check_etcd (apply->pair) &&
     step_survey (apply, NULL, surveys);
-  const char *name;
 
-  json_object_foreach (json_object_get (surveys[HERE], "volumes"), name, here) {
+  object_foreach (name, here, json_object_get (surveys[HERE], "volumes")) {
     const json_t *there = survey_volume (surveys[THERE], name);
 
     /* An interrupted command has yet to move this volume. */
@@ -93,7 +90,5 @@ health_check_pair (struct apply *apply)
       check_node (apply->pair, name, json_object_get (here, "status")) &&
       check_node (apply->pair, name, json_object_get (there, "status"));
   }
-  json_decref (surveys[HERE]);
-  json_decref (surveys[THERE]);
   return good;
 }

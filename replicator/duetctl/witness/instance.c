@@ -3,16 +3,8 @@
  * instance.c: installs and removes the etcd instance of a witness.  instance.sh
  * does the work on the witness machine.
  */
-#include <errno.h>
-#include <glob.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "base/fileio.h"
-#include "duetctl/duetctl.h"
 #include "duetctl/host/task.h"
-#include "duetctl/run/remote.h"
 #include "instance.h"
 
 enum {
@@ -20,7 +12,8 @@ enum {
   COMMAND_MS = 120000,
 };
 
-#define PREFIX "witness-"
+#define PREFIX      "witness-"
+#define path_of(id) files_text ("%s/" PREFIX "%s.pem", conf_folder (), id)
 
 static const char script[] = {
 #include "instance.inc"
@@ -33,12 +26,6 @@ static bool
 has_id (const char *text)
 {
   return strspn (text, "0123456789abcdef") == INSTANCE_ID - 1;
-}
-
-static void
-path_of (const char *id, char path[PATH_MAX])
-{
-  snprintf (path, PATH_MAX, "%s/" PREFIX "%s.pem", conf_folder (), id);
 }
 
 /* Copies the rest of the first line of TEXT that begins with START. */
@@ -59,28 +46,26 @@ bool
 instance_read (const char *path, struct instance *instance)
 {
   const char *name = path != NULL ? strrchr (path, '/') : NULL;
-  json_t *text;
+  json_auto_t *text = NULL;
 
   if (name == NULL || strncmp (name, "/" PREFIX, sizeof PREFIX) != 0 ||
       !has_id (name + sizeof PREFIX))
     return false;
   snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof PREFIX);
-  path_of (instance->id, instance->path);
+  strcpy (instance->path, path_of (instance->id));
   text = strcmp (path, instance->path) == 0 ? conf_files_text (path) : NULL;
   if (text == NULL)
     return false;
   copy_line (json_string_value (text), "ssh=", instance->destination);
   copy_line (json_string_value (text), "etcd=", instance->url);
-  json_decref (text);
   return instance->destination[0] != '\0';
 }
 
 bool
 instance_delete_file (const char *id)
 {
-  char path[PATH_MAX];
+  const char *path = path_of (id);
 
-  path_of (id, path);
   if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
     errno = EINVAL;
   else if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == 0)
@@ -132,15 +117,11 @@ static bool
 store_file (struct apply *apply, const struct instance *instance,
             const char *output)
 {
-  json_auto_t *text = json_sprintf ("ssh=%s\n%s", instance->destination,
-                                    output);
-  bool done = true;
+  json_t *text = json_sprintf ("ssh=%s\n%s", instance->destination, output);
 
-  for (enum host host = HERE; done && host < HOSTS; host++)
-    done = step_run (apply, host,
-                     json_pack ("{s:s, s:{s:O}}", "step", "files", "files",
-                                instance->path, text));
-  return done;
+  return step_run_both (apply,
+                        json_pack ("{s:s, s:{s:o}}", "step", "files", "files",
+                                   instance->path, text));
 }
 
 static bool
@@ -157,13 +138,12 @@ instance_install (struct apply *apply, const char *destination,
                   struct instance *instance)
 {
   char address[CONF_HOST];
-  json_t *output;
-  bool done;
+  json_auto_t *output = NULL;
 
   if (!find_address (destination, address))
     return false;
   shared_files_random_hex (instance->id, INSTANCE_ID / 2);
-  path_of (instance->id, instance->path);
+  strcpy (instance->path, path_of (instance->id));
   snprintf (instance->destination, INSTANCE_TEXT, "%s", destination);
   if (!write_task (apply, instance) || !store_file (apply, instance, ""))
     return false;
@@ -172,21 +152,18 @@ instance_install (struct apply *apply, const char *destination,
   output = run_script (instance, "install", address);
   if (output != NULL)
     copy_line (json_string_value (output), "etcd=", instance->url);
-  done = instance->url[0] != '\0';
-  if (!done)
-    complain ("the witness was not installed on %s.  Fix the error above, and "
-              "check that \"ssh %s\" logs in as root.",
-              destination, destination);
-  else
-    done = store_file (apply, instance, json_string_value (output));
-  json_decref (output);
-  return done;
+  if (instance->url[0] != '\0')
+    return store_file (apply, instance, json_string_value (output));
+  complain ("the witness was not installed on %s.  Fix the error above, and "
+            "check that \"ssh %s\" logs in as root.",
+            destination, destination);
+  return false;
 }
 
 bool
 instance_start (const struct instance *instance, bool *runs)
 {
-  json_t *output = run_script (instance, "start", NULL);
+  json_auto_t *output = run_script (instance, "start", NULL);
 
   if (output == NULL) {
     complain ("the witness on %s cannot be started.  Fix the error above, or "
@@ -195,7 +172,6 @@ instance_start (const struct instance *instance, bool *runs)
     return false;
   }
   *runs = strstr (json_string_value (output), "running\n") != NULL;
-  json_decref (output);
   return true;
 }
 
@@ -226,7 +202,7 @@ instance_remove (struct apply *apply, const struct instance *instance)
 static bool
 names_file (const struct volume_conf *conf, const char *path)
 {
-  const char *value = conf != NULL ? conf_value (conf, "etcd-ca") : NULL;
+  const char *value = conf_value (conf, "etcd-ca");
 
   return value != NULL && strcmp (value, path) == 0;
 }
@@ -248,13 +224,11 @@ instance_undo (struct apply *apply, const char *id)
   json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
   CLEANUP_CONF struct volume_conf *stored = volume_read_conf (PAIR_NAME);
   struct instance instance;
-  char path[PATH_MAX];
-  bool done;
-
-  path_of (id, path);
-  done = names_file (stored, path) ||
+  const char *path = path_of (id);
+  bool done = names_file (stored, path) ||
     strstr (format_get_text (task, "pair"), path) != NULL ||
     !instance_read (path, &instance) || instance_remove (apply, &instance);
+
   if (done)
     task_end (PAIR_NAME, TASK_WITNESS);
   return done;
@@ -263,22 +237,15 @@ instance_undo (struct apply *apply, const char *id)
 bool
 instance_remove_unused (struct apply *apply, bool only_incomplete)
 {
+  json_auto_t *paths = files_glob (path_of ("*"));
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
+  bool done = volumes_list (&volumes);
   struct instance instance;
-  char pattern[PATH_MAX];
-  struct volumes volumes;
-  glob_t found = { 0 };
-  bool done = true;
 
-  if (!volumes_list (&volumes))
-    return false;
-  path_of ("*", pattern);
-  glob (pattern, 0, NULL, &found);
-  for (size_t i = 0; done && i < found.gl_pathc; i++)
-    if (instance_read (found.gl_pathv[i], &instance) &&
+  list_foreach (path, paths)
+    if (done && instance_read (json_string_value (path), &instance) &&
         (!only_incomplete || instance.url[0] == '\0') &&
         !is_used (apply, &volumes, instance.path))
       done = instance_remove (apply, &instance);
-  globfree (&found);
-  volumes_free (&volumes);
   return done;
 }

@@ -13,8 +13,6 @@
 #ifndef DUET_DUETCTL_INSTANCE_H
 #define DUET_DUETCTL_INSTANCE_H
 
-#include <limits.h>
-
 #include "duetctl/apply/apply.h"
 
 enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512 };

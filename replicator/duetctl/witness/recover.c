@@ -7,9 +7,6 @@
  * node then takes over as after any failure.  If the lost node returns, it
  * finds an unknown generation in the key, and does not serve.
  */
-#include <stdlib.h>
-#include <string.h>
-
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
 #include "duetctl/apply/apply.h"
@@ -90,7 +87,8 @@ write_key (struct arbiter *arbiter, const struct volume_conf *conf,
 static bool
 reset_key (const char *name, const struct volume_conf *conf)
 {
-  char error[OPTION_ERROR], *file = volume_file (name, conf);
+  CLEANUP_FREE char *file = volume_file (name, conf);
+  char error[OPTION_ERROR];
   struct arbiter *arbiter = survey_open_etcd (conf, error, sizeof error);
   const char *why;
 
@@ -102,7 +100,6 @@ reset_key (const char *name, const struct volume_conf *conf)
               "run the command again.",
               name, why);
   arbiter_free (arbiter);
-  free (file);
   return why == NULL;
 }
 
@@ -110,7 +107,7 @@ static bool
 wait_available (const char *name, const struct volume_conf *conf)
 {
   uint64_t until_ms = clock_ms () + TAKEOVER_MS;
-  json_t *status = volume_ask_status (name, conf);
+  json_auto_t *status = volume_ask_status (name, conf);
   bool available;
 
   while (!(available = is_available (status)) && clock_ms () < until_ms) {
@@ -124,7 +121,6 @@ wait_available (const char *name, const struct volume_conf *conf)
     complain ("%s: the node does not serve: %s.  See \"No whole copy\" in "
               "docs/recovery.md.",
               name, format_get_text (status, "reason"));
-  json_decref (status);
   return available;
 }
 
@@ -139,8 +135,7 @@ recover_volume (const char *name)
   if (done && is_blocked (status))
     done = (is_available (status) || reset_proxy (name, conf)) &&
       reset_key (name, conf);
-  done = done && wait_available (name, conf);
-  return done;
+  return done && wait_available (name, conf);
 }
 
 /* Adds VOLUME to BLOCKED if the command applies to it.  Returns false after
@@ -177,35 +172,28 @@ int
 run_witness_recover (const struct command_line *line)
 {
   const char *only = line->volume;
-  json_t *blocked, *name;
-  struct volumes volumes;
+  json_auto_t *blocked = json_array ();
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool done = true;
-  size_t i;
 
-  if (only != NULL && !is_volume (only)) {
-    volume_report_missing (only);
+  if (only != NULL && !volume_check_exists (only))
     return EXIT_NO_VOLUME;
-  }
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
-  blocked = json_array ();
-  for (i = 0; i < volumes.count; i++) {
+  for (size_t i = 0; i < volumes.count; i++) {
     const struct volume_conf *conf = volumes.list[i].conf;
     const char *one = volumes.list[i].name;
 
-    if (conf != NULL && conf_find (conf, "etcd") != NULL &&
-        strcmp (one, PAIR_NAME) != 0 &&
+    if (conf_find (conf, "etcd") != NULL && strcmp (one, PAIR_NAME) != 0 &&
         (only == NULL || strcmp (only, one) == 0))
       done = select_volume (one, conf, blocked) && done;
   }
-  volumes_free (&volumes);
   if (json_array_size (blocked) == 0)
     printf ("The witness blocks no copy of this host.\n");
   else if (!confirm (line, blocked))
     done = false;
   else
-    json_array_foreach (blocked, i, name)
+    list_foreach (name, blocked)
       done = recover_volume (json_string_value (name)) && done;
-  json_decref (blocked);
   return done ? EXIT_OK : EXIT_REFUSED;
 }

@@ -4,12 +4,8 @@
  * prepare a new pair.conf.  apply.c stores that file, moves the volumes, and
  * then removes the instance that is no longer used.
  */
-#include <stdlib.h>
-#include <string.h>
-
-#include "duetctl/host/task.h"
 #include "duetctl/commands.h"
-#include "duetctl/volume/create.h"
+#include "duetctl/host/task.h"
 #include "health.h"
 #include "instance.h"
 
@@ -25,59 +21,32 @@ is_replaced (const char *key, bool keeps_etcd)
     (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
 }
 
-/* Returns pair.conf with the witness INSTANCE, or without one if it is NULL.
- * The caller frees the result.
- */
-static char *
-pair_with (const struct apply *apply, const struct instance *instance)
-{
-  const struct volume_conf *pair = apply->pair;
-  const struct conf_line *line = pair->lines, *end = line + pair->count;
-  const char *text = format_get_text (apply->files, pair->path);
-  char *result = NULL;
-  size_t size;
-  FILE *out = open_memstream (&result, &size);
-
-  if (out == NULL)
-    abort ();
-  for (unsigned number = 1; *text != '\0'; number++) {
-    int length = (int) strcspn (text, "\n");
-    bool dropped = false;
-
-    if (line < end && line->line == number)
-      dropped = is_replaced ((line++)->key, instance != NULL);
-    if (!dropped)
-      fprintf (out, "%.*s\n", length, text);
-    text += length + (text[length] == '\n');
-  }
-  /* The explicit default keeps duet-proxmox from adding a witness again. */
-  if (instance == NULL)
-    fputs ("arbiter=client\n", out);
-  else
-    fprintf (out,
-             "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\n"
-             "etcd-key=%s\n",
-             instance->url, instance->path, instance->path, instance->path);
-  if (fclose (out) != 0)
-    abort ();
-  return result;
-}
-
 /* Moves all volumes to INSTANCE, which may be NULL.  Returns the exit status.
  */
 static int
 move_to (struct apply *apply, const struct command_line *line,
          const struct instance *instance)
 {
-  CLEANUP_FREE char *text = pair_with (apply, instance);
-  bool ready = true;
+  const struct volume_conf *pair = apply->pair;
+  const char *lines[CONF_LINES_MAX] = { NULL };
+  CLEANUP_FREE char *text = NULL;
 
-  for (enum host host = HERE; ready && host < HOSTS; host++)
-    ready = step_run (apply, host,
-                      json_pack ("{s:s, s:s}", "step", "etcd", "pair", text));
-  ready = ready && apply_use_pair (apply, text);
+  for (size_t i = 0; i < pair->count; i++)
+    lines[i] = is_replaced (pair->lines[i].key, instance != NULL) ? "" : NULL;
+  text = edit_pair (pair, text_at (apply->files, pair->path), lines);
+  /* The explicit default keeps duet-proxmox from adding a witness again. */
+  if (instance == NULL)
+    format_append (&text, "arbiter=client\n");
+  else
+    format_append (
+      &text, "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\netcd-key=%s\n",
+      instance->url, instance->path, instance->path, instance->path);
+  if (!step_run_both (apply,
+                      json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) ||
+      !apply_use_pair (apply, text))
+    return EXIT_REFUSED;
   apply->changes_witness = true;
-  return ready ? apply_carry_out (apply, line) : EXIT_REFUSED;
+  return apply_carry_out (apply, line);
 }
 
 /* --------------------------------------------------------------- commands */

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * status.h: parts of the tables that several commands print.
+ */
+#ifndef DUET_DUETCTL_STATUS_H
+#define DUET_DUETCTL_STATUS_H
+
+#include "duetctl/output/output.h"
+
+#define SIZE_IF_KNOWN(object, key)                                         \
+  (json_is_integer (json_object_get (object, key)) ? SIZE_AT (object, key) \
+                                                   : "-")
+
+/* Prints the line "members" of a node's STATUS, or of a record of dump-meta. */
+void status_show_members (FILE *out, const json_t *status);
+/* Prints the resyncs in LIST, which comes from volumes_json, and the time until
+ * they end.  Prints nothing if there is no resync.
+ */
+void resyncs_show (const json_t *list);
+
+#endif /* DUET_DUETCTL_STATUS_H */
