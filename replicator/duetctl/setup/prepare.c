@@ -2,11 +2,6 @@
 /*
  * prepare.c: runs the steps of prepare.sh on both hosts.
  */
-#include <stdlib.h>
-#include <string.h>
-
-#include "duetctl/host/host.h"
-#include "duetctl/run/remote.h"
 #include "setup.h"
 
 enum { STEP_MS = 1800000 }; /* includes the download of packages */
@@ -134,19 +129,21 @@ prepare_packages (struct setup *setup)
   return true;
 }
 
-/* Runs FUNCTION on each host, with the name and addresses of the other one. */
+/* Tests whether root of HOST can log in at an address of the other host. */
 static bool
-check_both (const struct setup *setup, const char *function, const char *ports)
+check_login (const struct setup *setup, enum host host, const char *port)
 {
-  for (enum host host = HERE; host < HOSTS; host++) {
-    const struct setup_host *other = &setup->hosts[apply_other_host (host)];
-    struct step step = { .words = { function, other->name, other->addresses,
-                                    ports } };
+  const struct setup_host *other = &setup->hosts[apply_other_host (host)];
+  const char *from = host == THERE ? setup->destination : NULL;
+  json_auto_t *addresses = list_split (other->addresses);
 
-    if (!run_step (setup, host, step))
-      return false;
-  }
-  return true;
+  list_foreach (address, addresses)
+    if (remote_test_login (setup->via, from, json_string_value (address), port))
+      return true;
+  complain ("%s: root cannot log in on %s (%s) with its key.  Check sshd "
+            "there.",
+            setup->hosts[host].name, other->name, other->addresses);
+  return false;
 }
 
 bool
@@ -163,14 +160,22 @@ prepare_logins (const struct setup *setup)
 
     done = pipe_steps (setup, host, keys, trust);
   }
-  return done && check_both (setup, "check_login", port);
+  return done && check_login (setup, HERE, port) &&
+    check_login (setup, THERE, port);
 }
 
 bool
 prepare_check_ports (const struct setup *setup, const struct volume_conf *pair)
 {
-  char ports[32];
+  const char *ports = files_text ("%u %u", pair->link_port, pair->nbd_port);
 
-  snprintf (ports, sizeof ports, "%u %u", pair->link_port, pair->nbd_port);
-  return check_both (setup, "check_ports", ports);
+  for (enum host host = HERE; host < HOSTS; host++) {
+    const struct setup_host *other = &setup->hosts[apply_other_host (host)];
+    struct step step = { .words = { "check_ports", other->name,
+                                    other->addresses, ports } };
+
+    if (!run_step (setup, host, step))
+      return false;
+  }
+  return true;
 }

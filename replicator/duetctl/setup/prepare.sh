@@ -55,17 +55,25 @@ the ssh connection}.  Select the network for replication with --network=CIDR."
   [ ! -e /etc/duet/pair.conf ] || cat /etc/duet/pair.conf
 }
 
+# probe ADDRESS PORT: the status is 0 if the host answers, and 124 if it is
+# silent.  Unlike bash, Perl has errno, and each Debian has this module.
+probe ()
+{
+  timeout 3 perl -MIO::Socket::IP -e '
+    IO::Socket::IP->new (PeerHost => $ARGV[0], PeerPort => $ARGV[1])
+      or $!{ECONNREFUSED} or exit 1' -- "$@"
+}
+
 # check_ports NAME ADDRESSES PORTS: the host NAME must accept or refuse each
 # connection.  If packets are dropped, the attempts continue for a while,
 # because pve-firewall loads new rules only every ten seconds.
 check_ports ()
 {
-  local address port error end=$((SECONDS + 30))
+  local address port end=$((SECONDS + 30))
   for address in ${2//,/ }; do
     for port in $3; do
-      until error=$(timeout 3 bash -c ': < "$0"' "/dev/tcp/$address/$port" \
-                      2>&1) || [[ $error = *'Connection refused'* ]]; do
-        [ -z "$error" ] && ((SECONDS < end)) ||
+      until probe "$address" "$port"; do
+        (($? == 124 && SECONDS < end)) ||
           fail "$1 cannot be reached at $address, port $port.  Check the" \
             "network, and allow TCP ports $port to $((port + 999))."
       done
@@ -111,17 +119,6 @@ trust ()
       append known_hosts "$names $kind $key"
   done
   sync -f .
-}
-
-# check_login NAME ADDRESSES PORT: duet's units have no terminal and no agent.
-check_login ()
-{
-  local address
-  for address in ${2//,/ }; do
-    SSH_AUTH_SOCK='' ssh -n -oBatchMode=yes -oConnectTimeout=10 -p "$3" \
-      "$address" true && return
-  done
-  fail "root cannot log in on $1 ($2) with its key.  Check sshd there."
 }
 
 # -------------------------------------------------------------------- packages
