@@ -17,6 +17,7 @@
 #include "page.h"
 #include "status.h"
 #include "version.h"
+#include "conf/problems.h"
 #include "conf/volumes.h"
 #include "base/json-values.h"
 
@@ -208,11 +209,16 @@ put_mirror_values (struct metrics *m, const json_t *mirrors, const char *key,
 static void
 put_problems (struct metrics *m, const struct engine_status *status)
 {
+  json_auto_t *of_host = problems_of_monitor ();
   json_t *json = status_json (status);
   const json_t *mirrors = json_object_get (json, "mirrors");
 
   metrics_gauge (m, "duet_problems", "Problems that duetctl status lists.",
                  json_array_size (json_object_get (json, "problems")));
+  if (of_host != NULL)
+    metrics_gauge (m, "duet_host_problems",
+                   "Problems of this host at the last duetctl monitor.",
+                   json_array_size (of_host));
   put_mirror_values (m, mirrors, "age_s", "duet_mirror_age_seconds",
                      "Age of the newest state at the mirror.");
   put_mirror_values (m, mirrors, "late", "duet_mirror_late",
@@ -406,6 +412,9 @@ on_request (void *opaque, const struct http_request *request,
                  answer);
   else if (strcmp (path, "/volumes.json") == 0)
     answer->later = say_volumes;
+  else if (strcmp (path, "/host.json") == 0)
+    http_json (answer,
+               json_pack ("{s:o?}", "problems", problems_of_monitor ()));
   else if (strcmp (path, "/history.json") == 0)
     http_json (answer, history_json (node->history, request->after));
 }

@@ -5,6 +5,7 @@
  */
 #include <stdarg.h>
 
+#include "base/clock.h"
 #include "base/json-values.h"
 #include "base/values.h"
 #include "engine.h"
@@ -12,6 +13,8 @@
 #include "problems.h"
 
 enum { TEXT_MAX = 900 }; /* a line of a mail has at most 998 bytes */
+/* The monitor runs each minute, for at most five minutes, unless it is off. */
+enum { MONITOR_AGE_MS = 10 * 60 * 1000 };
 
 /* ------------------------------------------------------------------- lists */
 
@@ -58,6 +61,16 @@ problems_add (json_t *problems, const char *kind, const char *subject,
                          json_pack ("{s:s, s:s, s:s}", "kind", kind, "subject",
                                     make_line (line), "text",
                                     make_line (text)));
+}
+
+json_t *
+problems_of_monitor (void)
+{
+  json_auto_t *saved = json_load_file (PROBLEMS_FILE, 0, NULL);
+
+  if (clock_ms () - number_at (saved, "clock_ms") > MONITOR_AGE_MS)
+    return NULL;
+  return json_incref (json_object_get (saved, "problems"));
 }
 
 /* ------------------------------------------------------------------ status */

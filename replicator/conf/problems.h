@@ -35,6 +35,13 @@ void problems_add_mirrors (json_t *problems, const json_t *mirrors);
  */
 json_t *problems_of_status (const json_t *status);
 
+/* Only root can check the whole host.  So "duetctl monitor" saves its result
+ * for the nodes, with the keys "problems" and "clock_ms".
+ */
+#define PROBLEMS_FILE "/run/duet-problems.json"
+/* Returns a new list from that file, or NULL if it is missing or outdated. */
+json_t *problems_of_monitor (void);
+
 /* Returns the reason in a node's STATUS, or in its refusal of a request. */
 enum reason problems_reason (const json_t *status);
 

@@ -116,9 +116,12 @@ check_host (const struct settings *settings)
   json_auto_t *state = load_state (now_ms);
   json_t *alerts = json_object_get (state, "alerts");
   json_auto_t *problems = find_problems (settings, alerts);
+  json_auto_t *result = json_pack ("{s:O, s:I}", "problems", problems,
+                                   "clock_ms", (json_int_t) now_ms);
   int status;
 
   show_problems (problems);
+  files_publish (PROBLEMS_FILE, result);
   alerts_update (alerts, problems, now_ms, settings->delay_ms);
   status = report (settings, state, now_ms);
   if (!save_state (state, RUNTIME_FOLDER))

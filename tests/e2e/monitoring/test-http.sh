@@ -34,11 +34,12 @@ diff <(node_status a | keys) <(http_get a status.json | keys) ||
 health_says b '^backup: '
 
 # Every name is in the manual, and every one of the manual is there but for
-# those of arbiter=etcd, and of a comparison that there was not.
-diff <(documented 'duet\|process' |
+# those of arbiter=etcd, of the monitor, and of a comparison that there was not.
+diff <(documented 'duet\|process' | grep -v ^duet_host_ |
        grep -v '^duet_arbiter_\|^duet_lease_left_seconds$' |
        grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
-     <(metric_names a) || fail 'the manual has other names'
+     <(metric_names a | grep -v ^duet_host_) ||
+  fail 'the manual has other names'
 
 # They count.
 nbdsh "$(node_uri a)" 'h.pwrite (b"x" * 5000, 0)
@@ -119,9 +120,9 @@ stop_node a
 # What arbiter=etcd adds; nothing answers there.
 start_node a "$(http_of a)" file="$dir/c.img" arbiter=etcd \
   etcd=http://127.0.0.1:1
-diff <(documented 'duet\|process' |
+diff <(documented 'duet\|process' | grep -v ^duet_host_ |
        grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
-     <(metric_names a) ||
+     <(metric_names a | grep -v ^duet_host_) ||
   fail 'the manual has other names with etcd'
 [ "$(metric a duet_arbiter_reached)" = 0 ]
 [ "$(metric a duet_lease_left_seconds)" = 0.000000 ]

@@ -6,7 +6,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
-start_hosts
+require_command curl
+start_hosts http=127.0.0.1:7180
 root=$(root_of alpha)
 
 # drop_in UNIT LINE...: changes UNIT on alpha.
@@ -49,6 +50,20 @@ compared ()
 is_comparing ()
 {
   on_machine alpha duetctl status --json four | jq -e .verify.active
+}
+
+# get PATH: asks the HTTP server of the first volume on alpha.
+get ()
+{
+  on_machine alpha curl -sf -m 20 --noproxy '*' "http://127.0.0.1:7180/$1"
+}
+
+# expect_metric VALUE: "" means that the metric is missing.
+expect_metric ()
+{
+  get metrics > "$dir/metrics"
+  [ "$(sed -n 's/^duet_host_problems //p' "$dir/metrics")" = "$1" ] ||
+    fail "duet_host_problems is not '$1': $(get host.json)"
 }
 
 for volume in one two three; do
@@ -102,8 +117,14 @@ run_verify alpha
 duetctl_at alpha resume four
 duetctl_at alpha wait insync four --timeout=60
 expect_mail 'not verified (1)'
+expect_metric 1
+get host.json | jq -e '.problems[0].subject == "four"'
 run_verify alpha
 expect_mail 'all problems are resolved'
+expect_metric 0
+# A result that is not from the last minutes is ignored.
+on_machine alpha sed -i 's/"clock_ms":/&99/' /run/duet-problems.json
+expect_metric ''
 
 echo 'stopping the unit stops the comparison'
 drop_in duet-verify.service '[Unit]' StartLimitBurst=20 '[Service]' ExecStart= \

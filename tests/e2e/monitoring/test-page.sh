@@ -147,6 +147,14 @@ with Browser (program, 60 * int (slack)) as page:
     page.wait ('!document.body.classList.contains ("away")')
     shows ('#events', 'the node has started')
 
+    # test-mail-timers has a real monitor.
+    page.run ('''const realGet = get;
+        get = async (path) => path !== 'host.json' ? realGet (path) : {
+          problems: [{ kind: 'nearly full', subject: '<pool>', text: '91 %' }]
+        };
+        void lookAround ()''')
+    shows ('#warnings', 'Warning: <pool>: 91 %')
+
     assert page.run ('window.sameLoad'), 'the page was loaded anew'
     assert not page.problems, page.problems
 END
