@@ -25,6 +25,8 @@ how_to_serve_with_etcd (const struct core_view *view)
   case REASON_ETCD_BOTH_BEHIND:
   case REASON_ETCD_UNKNOWN_GENERATION:
     return reason_text (REASON_SERVE_RECOVER);
+  case REASON_REPLACED:
+  case REASON_UNFLUSHED_LOST: return reason_text (REASON_SERVE_REMOVE_WITNESS);
   case REASON_ETCD_ALONE_UNREACHED:
     return reason_text (REASON_SERVE_NO_WITNESS);
   default: return "";

@@ -149,6 +149,10 @@ REASON (SERVE_FORCE,
 REASON (SERVE_RECOVER,
         "; if the other copy is lost permanently, run duetctl witness recover")
 
+REASON (SERVE_REMOVE_WITNESS,
+        "; before promote, remove the witness as in \"If a copy needs its "
+        "lost peer\" in docs/failover.md")
+
 REASON (SERVE_NO_WITNESS,
         "; start one of them, or see \"If the witness and a host are down\" "
         "in docs/failover.md")
