@@ -290,10 +290,14 @@ make_space ()
   elif [[ $pool = */* ]]; then
     make_thin_volume "$1"
   elif has_space; then
+    [ "$(zfs get -Ho value mountpoint "$pool/duet")" = $data ] ||
+      fail "$pool/duet exists, and has another mountpoint.  Rename it, or" \
+        "run: zfs set mountpoint=$data $pool/duet"
     quietly zfs mount "$pool/duet"
   else
+    # With an inherited sync=disabled, flushes would not be durable.
     quietly zfs create -o "quota=$1" -o recordsize=16K -o mountpoint=$data \
-      "$pool/duet"
+      -o sync=standard "$pool/duet"
   fi
   findmnt -M $data > /dev/null ||
     fail "${pool%/*}/duet is not mounted at $data."
