@@ -212,8 +212,8 @@ mirror: deps-check
 ## make bench          tables, plots and results.json in bench/out
 ##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
-##   PARTS="hosts jobs pauses figures growth counts proxies processor
-##          lines idle snapshots snapshot_scale mirror drbd"
+##   PARTS="disk limits hosts jobs pauses figures growth counts proxies
+##          processor lines idle snapshots snapshot_scale mirror drbd"
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built

@@ -55,9 +55,9 @@ JOBS = {
 
 
 class Cable(lines.Namespaces):
-    """Two network namespaces with a veth pair of limited speed."""
+    """Two network namespaces with a veth pair."""
 
-    def __init__(self, bench: Any):
+    def __init__(self, bench: Any, is_limited: bool = True):
         super().__init__(bench)
         far = f'/proc/{os.getpid()}/fd/{self.spaces["b"]}'
         with self.inside('a'):
@@ -65,8 +65,9 @@ class Cable(lines.Namespaces):
                             'peer', 'name', 'cable', 'netns', far], check=True)
         for node in 'ab':
             self.plug(node, 'cable')
-            with self.inside(node):
-                subprocess.run(shaping('cable'), check=True)
+            if is_limited:
+                with self.inside(node):
+                    subprocess.run(shaping('cable'), check=True)
 
     @contextlib.contextmanager
     def host(self, node: str) -> Iterator[None]:
@@ -93,6 +94,12 @@ class Cable(lines.Namespaces):
 def shaping(device: str) -> list[str]:
     return (f'tc qdisc add dev {device} root tbf rate {CABLE_BITS} '
             'burst 64k latency 20ms').split()
+
+
+def write_key(tools: Tools) -> None:
+    with open(os.open(tools.path('hosts.psk'), os.O_WRONLY | os.O_CREAT, 0o600),
+              'w', encoding='ascii') as key:
+        key.write(f'bench:{os.urandom(32).hex()}\n')
 
 
 class Volume(Pair):  # type: ignore[misc]
@@ -149,16 +156,17 @@ class Volume(Pair):  # type: ignore[misc]
                  lambda: self.state(node) == 'primary')
 
 
-def in_turns(bench: Any, job: Job, uris: dict[str, str]) -> Results:
+def in_turns(bench: Any, options: dict[str, Any],
+             uris: dict[str, str]) -> Results:
     """Returns {contestant: [figures of each round]}."""
     scale = bench.scale
     # After a pause, the first write to each region waits for the region map.
-    warm = scale.warm_s * (1 if job.options['rw'] == 'read' else 10)
+    warm = scale.warm_s * (1 if options['rw'] == 'read' else 10)
     figures: Results = {name: [] for name in uris}
     for _ in range(scale.rounds):
         for name, uri in uris.items():
             figures[name].append(bench.meter.load(
-                uri, seconds=scale.slice_s, warm=warm, **job.options))
+                uri, seconds=scale.slice_s, warm=warm, **options))
     return figures
 
 
@@ -178,7 +186,7 @@ def measure_jobs(bench: Any, cable: Cable, tools: Tools) -> Results:
                 bench.meter.load(uri, rw='write', count=1)
                 volumes[mode].await_primary(node)
             for name in sorted(names):
-                results[name] = in_turns(bench, JOBS[name],
+                results[name] = in_turns(bench, JOBS[name].options,
                                          {'local': local, **uris})
     for volume in volumes.values():
         volume.stop()
@@ -221,9 +229,7 @@ def measure(bench: Any, cable: Cable, flush_ms: float) -> Results:
     delay = os.path.join(bench.tools.build, 'tests', 'preload-sync-delay.so')
     with tempfile.TemporaryDirectory(prefix='bench.', dir='/dev/shm') as folder:
         tools = bench.tools.in_folder(folder)
-        with open(os.open(tools.path('hosts.psk'), os.O_WRONLY | os.O_CREAT,
-                          0o600), 'w', encoding='ascii') as key:
-            key.write(f'bench:{os.urandom(32).hex()}\n')
+        write_key(tools)
         with mock.patch.dict(os.environ, LD_PRELOAD=delay,
                              SYNC_DELAY_US=str(round(flush_ms * 1000))):
             return {'jobs': measure_jobs(bench, cable, tools),

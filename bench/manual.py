@@ -10,8 +10,8 @@ name all its folders.  FOLDER contains README.md and docs/.
 The pages have measured figures only between the lines
 "<!-- From bench/manual.py: NAME -->" and "<!-- end -->".  This program replaces
 all these blocks and the plots, so that the figures are from the same machine.
-If only the parts hosts and drbd were measured, it replaces only their blocks,
-which name their own machine.
+If only the parts disk and limits, or hosts and drbd, were measured, it replaces
+only their blocks, which name their own machine.
 """
 
 import argparse
@@ -25,8 +25,10 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
+import disk
 import drbd
 import hosts
+import limits
 import snapshot_scale
 
 # The contents of results.json: the machine, and an entry for each part.
@@ -34,9 +36,8 @@ Results = dict[str, Any]
 
 TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
-PARTS = ('hosts', 'jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots',
-         'snapshot_scale', 'mirror', 'drbd')
-PARTS_OF_HOSTS = ('hosts', 'drbd')
+PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
+         'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd')
 SSD_MS = '2'  # the flush time of the README's figures
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -110,6 +111,17 @@ def machine(results: Results) -> str:
         f'{info["memory_bytes"] / (1 << 30):.0f} GiB of memory, '
         f'{info["data"].split()[-1]}, Linux {linux}, nbdkit {nbdkit}, '
         f'QEMU {qemu}.')
+
+
+def real_disk(results: Results) -> str:
+    return (table(['relative to the local disk', 'duet'],
+                  (row[:2] for row in disk.rows(results['disk'])))
+            + '\n' + machine(results))
+
+
+def in_memory(results: Results) -> str:
+    return table(['files in memory', 'duet'],
+                 (row[:2] for row in limits.rows(results['limits'])))
 
 
 def two_hosts(results: Results) -> str:
@@ -198,10 +210,11 @@ def rounds_of_mirror(results: Results) -> str:
     return table(['round', 'result'], [
         [f'{changed} have changed', f'{number(part["seconds"])} s'],
         ['nothing has changed', f'{number(part["unchanged_seconds"])} s'],
-        *([f"a guest's p99 latency {disk}: normal, and during a round",
+        *([f"a guest's p99 latency {where}: normal, and during a round",
            f'{number(p99["normal_ms"])} ms, {number(p99["round_ms"])} ms']
-          for disk, p99 in (('on SSDs', part['p99']['ssd']),
-                            ('without a flush time', part['p99']['memory'])))])
+          for where, p99 in (('on SSDs', part['p99']['ssd']),
+                             ('without a flush time',
+                              part['p99']['memory'])))])
 
 
 def idle(results: Results) -> str:
@@ -216,6 +229,15 @@ def versus_drbd(results: Results) -> str:
     return table(*drbd.table(results['drbd']))
 
 
+def summary_of_disk(results: Results) -> str:
+    rows = sorted((disk.relative(results['disk'], name), job.label)
+                  for name, job in disk.JOBS.items())
+    return paragraph(
+        'On a real disk with empty caches, a guest gets between '
+        f'**{rows[0][0]:.2f} times** the rate of a local disk ({rows[0][1]}) '
+        f'and **{rows[-1][0]:.2f} times** ({rows[-1][1]}).')
+
+
 def summary_of_hosts(results: Results) -> str:
     one, many = (drbd.relative(results['drbd'], job, 'proxy')
                  for job in ('depth-1', 'depth-32'))
@@ -223,7 +245,8 @@ def summary_of_hosts(results: Results) -> str:
         hosts.relative(results['hosts']['flush_ms'][SSD_MS], job, 'flush')
         for job in ('read-1m', 'commit', 'write-1'))
     return paragraph(
-        f'On two hosts with SSDs and 1 Gbit/s, a guest gets **{number(reads)} '
+        'On two hosts with 1 Gbit/s, cached data and the flush time of an SSD, '
+        f'a guest gets **{number(reads)} '
         f'times** the large reads of a local disk, **{number(commits)} times** '
         f'its commits, and only **{number(writes)} times** its small writes '
         '(4 KiB at depth 1, `durability=flush`). In emulated machines, one '
@@ -244,17 +267,23 @@ def summary(results: Results) -> str:
         'little longer than the timeout `dead=` (one second).')
 
 
+BLOCKS_OF_DISK = {'real disk': real_disk, 'in memory': in_memory,
+                  'summary of disk': summary_of_disk}
 BLOCKS_OF_HOSTS = {'two hosts': two_hosts, 'drbd': versus_drbd,
                    'summary of hosts': summary_of_hosts}
 BLOCKS: dict[str, Callable[[Results], str]] = {
-    **BLOCKS_OF_HOSTS, 'machine': machine, 'requests': requests,
-    'pauses': pauses, 'mirror': rounds_of_mirror,
+    **BLOCKS_OF_DISK, **BLOCKS_OF_HOSTS, 'machine': machine,
+    'requests': requests, 'pauses': pauses, 'mirror': rounds_of_mirror,
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'idle': idle, 'summary': summary}
+# The parts that can be measured without the others, and their blocks.
+GROUPS = {('disk', 'limits'): set(BLOCKS_OF_DISK),
+          ('hosts', 'drbd'): set(BLOCKS_OF_HOSTS), PARTS: set(BLOCKS)}
 
 
-def has_only_hosts(results: Results) -> bool:
-    return all(part in PARTS_OF_HOSTS for part in PARTS if part in results)
+def group_of(results: Results) -> tuple[str, ...]:
+    return next(parts for parts in GROUPS
+                if results.keys() & PARTS <= set(parts))
 
 
 def load(folders: list[Path]) -> tuple[Results, list[Path]]:
@@ -270,13 +299,13 @@ def load(folders: list[Path]) -> tuple[Results, list[Path]]:
         results.update(more)
         if 'figures' in more:
             plots = [folder / name for name in PLOTS]
-    for part in PARTS_OF_HOSTS if has_only_hosts(results) else PARTS:
+    for part in group_of(results):
         if part not in results:
             raise Unusable(f'the part {part} was not measured; run make bench '
                            f'BENCH=manual PARTS={part} with another OUT=')
         if why := results[part].get('skipped'):
             raise Unusable(f'the part {part} was skipped: {why}')
-    if has_only_hosts(results):
+    if group_of(results) != PARTS:
         return results, []
     if 'mirror' not in results['jobs']['jobs']['write-32'] or not all(
             plot.exists() for plot in plots):
@@ -290,7 +319,7 @@ def fill(page: str, results: Results) -> str:
         if match[2] not in BLOCKS:
             raise Unusable(f'a page names the unknown block "{match[2]}"; use '
                            f'one of: {", ".join(BLOCKS)}')
-        if has_only_hosts(results) and match[2] not in BLOCKS_OF_HOSTS:
+        if match[2] not in GROUPS[group_of(results)]:
             return match[0]
         return match[1] + BLOCKS[match[2]](results) + match[3]
 

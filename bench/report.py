@@ -5,8 +5,10 @@ import json
 import os
 import statistics
 
+import disk
 import drbd
 import hosts
+import limits
 import idle
 import mirror
 import plot
@@ -186,6 +188,21 @@ def proxies_lines(results, part='proxies', title='through proxies'):
 
 def processor_lines(results: dict) -> list[str]:
     return proxies_lines(results, 'processor', 'with separate disks')
+
+
+def disk_lines(results: dict) -> list[str]:
+    if why := results['disk'].get('skipped'):
+        return ['', f'A real disk: skipped: {why}']
+    return section('A guest on a real disk, with empty caches',
+                   ['relative to the local disk', 'duet', 'goal'],
+                   disk.rows(results['disk']))
+
+
+def limits_lines(results: dict) -> list[str]:
+    if why := results['limits'].get('skipped'):
+        return ['', f'Limits of the processors: skipped: {why}']
+    return section('Limits of the processors', ['in memory', 'duet', 'goal'],
+                   limits.rows(results['limits']))
 
 
 def hosts_lines(results: dict) -> list[str]:
@@ -378,7 +395,7 @@ def draw_growth(out, results):
               'set yrange [0:*]', 'linespoints pt 7')
 
 
-LINES = {'hosts': hosts_lines,
+LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
          'growth': growth_lines, 'counts': counts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,

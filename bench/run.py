@@ -6,8 +6,8 @@
 docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
-PARTS="hosts jobs pauses figures growth counts proxies processor lines idle
-snapshots snapshot_scale mirror drbd" chooses.
+PARTS="disk limits hosts jobs pauses figures growth counts proxies processor
+lines idle snapshots snapshot_scale mirror drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -24,12 +24,14 @@ import tempfile
 import time
 
 import counts
+import disk
 import drbd
 import figures
 import growth
 import hosts
 import idle
 import jobs
+import limits
 import lines
 import manual
 import mirror
@@ -89,7 +91,8 @@ SCALES = {
 SCALES['manual'] = dataclasses.replace(
     SCALES['full'], jobs=tuple(manual.JOBS), figure_s=3,
     dirty=(100 * MIB, GIB), sizes=(GIB, 1024 * GIB), clients=2)
-PARTS = {'hosts': hosts, 'jobs': jobs, 'pauses': pauses, 'figures': figures,
+PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts,
+         'jobs': jobs, 'pauses': pauses, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
@@ -151,7 +154,7 @@ def machine(tools):
         model = next((line.split(':')[1].strip() for line in lines
                       if line.startswith('model name')), platform.machine())
     memory = os.sysconf('SC_PAGE_SIZE') * os.sysconf('SC_PHYS_PAGES')
-    disk = first_line('findmnt', '-n', '-o', 'SOURCE,FSTYPE', '-T',
+    data = first_line('findmnt', '-n', '-o', 'SOURCE,FSTYPE', '-T',
                       tools.folder)
     with open('/proc/loadavg', encoding='ascii') as load:
         load_average = load.read().split()[0]
@@ -162,7 +165,7 @@ def machine(tools):
         'processors': f'{os.cpu_count()}x {model}',
         'memory_bytes': memory,
         'kernel': platform.release(),
-        'data': ' '.join((disk or 'unknown').split()),
+        'data': ' '.join((data or 'unknown').split()),
         'tcp': congestion,
         'load_average_before': float(load_average),
         'date': time.strftime('%Y-%m-%d %H:%M UTC', time.gmtime()),

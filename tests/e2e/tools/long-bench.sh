@@ -35,6 +35,9 @@ wrong=$(jq -r '
     lines: (.lines | .skipped or (.lines | length == 1 and
       all (.[]; .p99_ms > 0 and .round_trip_ms > 10 and .write_p50_ms > 10 and
         all (.bytes_per_second[][]; . > 0)))),
+    disk: (.disk | .skipped or ([.jobs[][][]] | length == 16 and all (. > 0))),
+    limits: (.limits | .skipped or
+      (all (.jobs[][][]; sane) and all (.seconds_per_gib[]; . > 0))),
     hosts: (.hosts | .skipped or (.flush_ms["2"] |
       ([.jobs[][][]] | length == 18 and all (sane)) and
       all (.jobs.commit | .local[], .flush[]; .p50 > 2000) and
@@ -69,8 +72,8 @@ mkdir -p "$dir/pages/docs/plots"
 for page in README.md docs/performance.md; do
   sed '/^<!-- From bench/,/^<!-- end/{/^<!--/!d}' $page > "$dir/pages/$page"
 done
-skipped=$(jq -r 'first (("hosts", "mirror", "drbd") as $part |
-  select (.[$part].skipped) | $part)' "$dir/out/results.json")
+skipped=$(jq -r 'first (("disk", "limits", "hosts", "mirror", "drbd")
+  as $part | select (.[$part].skipped) | $part)' "$dir/out/results.json")
 ! bench/manual.py --into "$dir/pages" "$dir/out" 2> "$dir/error" &&
   grep -q "$skipped was skipped" "$dir/error" || fail 'a part may be left out'
 mkdir "$dir/more"
@@ -81,8 +84,8 @@ for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
-  ([.hosts, .mirror] | all (.skipped | not))' "$dir/out/results.json" \
-  > /dev/null; then
+  ([.disk, .limits, .hosts, .mirror] | all (.skipped | not))' \
+  "$dir/out/results.json" > /dev/null; then
   mkdir "$dir/hosts"
   jq '{mode, machine, hosts}' "$dir/out/results.json" \
     > "$dir/hosts/results.json"
