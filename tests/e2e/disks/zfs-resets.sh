@@ -28,6 +28,8 @@ expect_all_data ()
 
 boot_disks
 make_rpool
+# The setup's datasets must not inherit this setting.
+in_guest 'zfs set sync=disabled rpool'
 make_file_systems 200M
 start_pair
 start_patient_proxy
