@@ -21,7 +21,7 @@ DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
 DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
 DEPS_TIDY := $(DEPS_CHECK) clang-format cppcheck shellcheck flake8 mypy
-# For `make bench`: gnuplot, fincore, and the servers that duet is compared with.
+# For `make bench`: gnuplot, fincore, and the servers to compare with.
 DEPS_BENCH := $(DEPS_CHECK) gnuplot-nox haproxy qemu-system-common \
   util-linux-extra
 # For `make check-kernel`.  tests/tools/kernel-build.sh downloads the guest's

@@ -105,7 +105,7 @@ has_time_locked (const struct job *job)
       pace->rested_us < now_us + (uint64_t) RESTS * BURST_US));
 }
 
-/* Zeroing requests take turns.  Otherwise, the thread that has just ended a step
+/* Zeroing requests take turns.  Otherwise, the thread that has ended a step
  * would begin the next one, and a request could wait for any number of later
  * ones.  "lock" is held.
  */

@@ -61,7 +61,7 @@ bool names_is_holder (const char *host, const char *holder);
 
 /* ------------------------------------------------------------- conf-files.c */
 
-/* Return the content of NAME.conf or pair.conf, or NULL after printing an error. */
+/* Read NAME.conf or pair.conf.  Return NULL after printing an error. */
 struct volume_conf *conf_files_read (const char *name);
 struct volume_conf *conf_files_read_pair (void);
 /* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
