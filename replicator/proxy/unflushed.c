@@ -15,6 +15,7 @@
  * all other requests wait.  The proxy also sends a flush by itself when the
  * list of unflushed writes is half full, or after some seconds.
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -212,7 +213,8 @@ on_resent (struct sending *sending, int error)
 
   request_record_generation (proxy);
   if (error != 0 && proxy->flush_error == 0) {
-    proxy->flush_error = error;
+    /* After ENOSPC, QEMU would repeat the flush and hide the lost write. */
+    proxy->flush_error = EIO;
     proxy_log_locked (
       proxy, PROXY_ERROR,
       "an acknowledged write cannot be repeated: %s; the next flush fails",
