@@ -33,10 +33,28 @@ read_ms (clockid_t clock)
   return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+/* Returns the wall clock minus the boot time.  If the thread was interrupted
+ * between the two clocks, it reads them again.
+ */
+static int64_t
+read_ahead_ms (int64_t *boot_ms)
+{
+  int64_t before_ms, wall_ms;
+
+  do {
+    before_ms = read_ms (CLOCK_BOOTTIME);
+    wall_ms = read_ms (CLOCK_REALTIME);
+    *boot_ms = read_ms (CLOCK_BOOTTIME);
+  } while (*boot_ms - before_ms > JUMP_MS / 2);
+  return wall_ms - *boot_ms;
+}
+
 void
 engine_watch_pauses (void)
 {
-  ahead_ms = read_ms (CLOCK_REALTIME) - read_ms (CLOCK_BOOTTIME);
+  int64_t boot_ms;
+
+  ahead_ms = read_ahead_ms (&boot_ms);
   atomic_store (&is_watching, true);
 }
 
@@ -57,8 +75,7 @@ engine_now_ms (void)
   if (!atomic_load_explicit (&is_watching, memory_order_relaxed))
     return (uint64_t) read_ms (CLOCK_BOOTTIME);
   pthread_mutex_lock (&lock);
-  boot_ms = read_ms (CLOCK_BOOTTIME);
-  ahead = read_ms (CLOCK_REALTIME) - boot_ms;
+  ahead = read_ahead_ms (&boot_ms);
   if (ahead > ahead_ms + JUMP_MS)
     paused_ms += (uint64_t) (ahead - ahead_ms);
   ahead_ms = ahead;
