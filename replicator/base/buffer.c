@@ -86,7 +86,7 @@ buffer_pool_trim (struct pool *pool)
 
   /* Larger chunks of a size that is no longer used would fill the pool. */
   while ((chunk = *link) != NULL)
-    if (chunk->size == BUFFER_CHUNK)
+    if (chunk->size == BUFFER_CHUNK && pool->bytes <= BUFFER_KEPT_BYTES)
       link = &chunk->next;
     else {
       *link = chunk->next;

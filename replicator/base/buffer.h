@@ -18,8 +18,9 @@
 #include <sys/types.h>
 
 enum {
-  BUFFER_CHUNK = 512 << 10,     /* size of a chunk for received data */
-  BUFFER_SPARE_BYTES = 8 << 20, /* limit for the free chunks of a pool */
+  BUFFER_CHUNK = 512 << 10,      /* size of a chunk for received data */
+  BUFFER_SPARE_BYTES = 48 << 20, /* limit for the free chunks of a pool */
+  BUFFER_KEPT_BYTES = 8 << 20,   /* the same after buffer_pool_trim */
 };
 
 /* Free chunks of at least BUFFER_CHUNK bytes.  Initialize it with zeros. */

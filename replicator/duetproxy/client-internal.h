@@ -20,8 +20,7 @@ struct task {
   struct proxy_request request;
   struct client *client;
   struct nbd_message message;
-  struct chunk *payload; /* the memory with the data of a write */
-  const uint8_t *data;   /* the data of a write */
+  const uint8_t *data; /* the data of a write */
   struct upstream_extents extents;
   bool then_flush; /* a flush follows, because the client has requested FUA */
   /* The following fields hold the answer to the client. */

@@ -64,7 +64,7 @@ client_free_task (struct task *task)
 {
   struct client *client = task->client;
 
-  buffer_chunk_unref (task->payload);
+  buffer_chunk_unref (task->request.payload);
   buffer_chunk_unref (task->request.chunk);
   free (task->extents.list);
   if (task->head != task->room)
@@ -89,8 +89,8 @@ queue_answer (struct task *task)
   struct client *client = task->client;
 
   TAILQ_REMOVE (&client->inflight, task, inflight);
-  buffer_chunk_unref (task->payload);
-  task->payload = NULL;
+  buffer_chunk_unref (task->request.payload);
+  task->request.payload = NULL;
   if (client->stage == CLIENT_DISCONNECTED)
     client_free_task (task);
   else
@@ -249,7 +249,7 @@ client_take_request (struct client *client, const struct nbd_message *message)
     return;
   }
   if (message->command == NBD_CMD_WRITE) {
-    task->payload = buffer_chunk_ref (client->input.chunk);
+    task->request.payload = buffer_chunk_ref (client->input.chunk);
     task->data = buffer_input_bytes (&client->input) + message->header;
   }
   fill_call (client, task);

@@ -16,7 +16,6 @@ enum {
   SILENT_S = 5,
   BLOCK_PREFERRED = 4096,
   BLOCK_MAX = 32 << 20,
-  SEND_BUFFER = 4 << 20, /* the kernel reduces it to net.core.wmem_max */
   MESSAGE = 1024,
 };
 
@@ -134,7 +133,6 @@ bool
 local_handshake (struct local_client *client)
 {
   const struct timeval limit = { .tv_sec = SILENT_S };
-  const int send_buffer = SEND_BUFFER;
   struct handshake *handshake = malloc (sizeof *handshake);
   bool is_open;
 
@@ -152,8 +150,7 @@ local_handshake (struct local_client *client)
   };
   setsockopt (client->fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   setsockopt (client->fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  setsockopt (client->fd, SOL_SOCKET, SO_SNDBUF, &send_buffer,
-              sizeof send_buffer);
+  socketfile_widen (client->fd);
   is_open = negotiate (handshake);
   client->export.refusal = client->export.description = NULL;
   free (handshake);

@@ -130,3 +130,15 @@ socketfile_close (struct socketfile *listener)
     close (listener->fd);
   listener->fd = -1;
 }
+
+void
+socketfile_widen (int fd)
+{
+  const int bytes = 4 << 20; /* the kernel reduces it to net.core.wmem_max */
+  int domain;
+  socklen_t length = sizeof domain;
+
+  if (getsockopt (fd, SOL_SOCKET, SO_DOMAIN, &domain, &length) == 0 &&
+      domain == AF_UNIX)
+    setsockopt (fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
+}

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "net/keepalive.h"
+#include "net/socketfile.h"
 #include "internal.h"
 #include "nbd/nbd-client.h"
 #include "tls-files.h"
@@ -59,6 +60,7 @@ conn_new (struct proxy *proxy, struct opening *opening, uint64_t number)
   conn->keys = opening->keys;
   opening->channel = CHANNEL_NONE;
   opening->keys = NULL;
+  socketfile_widen (conn->channel.fd);
   keepalive_start (conn->channel.fd, PROXY_PROBE_S, PROXY_PROBE_S,
                    PROXY_PROBES);
   return conn;

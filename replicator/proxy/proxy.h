@@ -217,6 +217,7 @@ enum request_stage {
  */
 struct proxy_request {
   struct upstream_call call;
+  struct chunk *payload; /* the caller's chunk with call.out, or NULL */
   bool internal; /* internal request: not in the statistics, and queued first */
   /* The client's connection; NULL: the proxy's own request. */
   struct proxy_user *user;

@@ -31,6 +31,7 @@ enum {
 
 struct unflushed_data {
   struct upstream_call call;
+  struct chunk *chunk; /* has the data, or NULL: "bytes" has it */
   uint8_t bytes[];
 };
 
@@ -60,6 +61,13 @@ cost (const struct unflushed_data *data)
     (data->call.kind == UPSTREAM_PWRITE ? data->call.length : 0);
 }
 
+static void
+free_copy (struct unflushed_data *data)
+{
+  buffer_chunk_unref (data->chunk);
+  free (data);
+}
+
 /* Frees the writes up to NUMBER, which a flush has made durable. */
 static void
 drop (struct proxy *proxy, uint64_t number)
@@ -67,7 +75,7 @@ drop (struct proxy *proxy, uint64_t number)
   struct unflushed_write write;
 
   while (unflushed_flushed (proxy->unflushed, number, &write))
-    free (write.data);
+    free_copy (write.data);
 }
 
 void
@@ -77,7 +85,7 @@ unflushed_forget (struct proxy *proxy)
 
   unflushed_lost (proxy->unflushed);
   while (unflushed_give_up (proxy->unflushed, &write))
-    free (write.data);
+    free_copy (write.data);
   proxy->flush_error = 0;
 }
 
@@ -90,16 +98,20 @@ unflushed_end (struct proxy *proxy)
 
 /* -------------------------------------------------------- a write begins */
 
+/* A write that fills its chunk keeps that chunk, and need not be copied. */
 static struct unflushed_data *
-copy (const struct upstream_call *call)
+copy (const struct upstream_call *call, struct chunk *chunk)
 {
-  bool payload = call->kind == UPSTREAM_PWRITE;
+  bool keeps = chunk != NULL &&
+    chunk->size <= (size_t) call->length + UNFLUSHED_COST;
+  bool payload = call->kind == UPSTREAM_PWRITE && !keeps;
   struct unflushed_data *data = malloc (sizeof *data +
                                         (payload ? call->length : 0));
 
   if (data == NULL)
     return NULL;
   data->call = *call;
+  data->chunk = keeps ? buffer_chunk_ref (chunk) : NULL;
   data->call.flags &= ~(uint32_t) NBD_CMD_FLAG_FAST_ZERO;
   if (payload) {
     memcpy (data->bytes, call->out, call->length);
@@ -119,7 +131,7 @@ unflushed_enter (struct proxy *proxy, struct proxy_request *request)
       upstream_is_write (call->kind) &&
       (call->kind != UPSTREAM_PWRITE ||
        call->length <= proxy->info.payload_max_bytes))
-    request->copy = copy (call);
+    request->copy = copy (call, request->payload);
   request->may_enter = request->copy == NULL ||
     unflushed_reserve (proxy->unflushed, cost (request->copy));
   return request->may_enter;
@@ -132,7 +144,7 @@ unflushed_discard (struct proxy *proxy, struct proxy_request *request)
     return;
   if (request->may_enter)
     unflushed_release (proxy->unflushed, cost (request->copy));
-  free (request->copy);
+  free_copy (request->copy);
   request->copy = NULL;
 }
 
