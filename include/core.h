@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "core/structures/bitmaps.h"
+#include "format/bitmaps-sizes.h"
 #include "format/generation.h"
 #include "format/meta.h"
 #include "format/reasons.h"
@@ -40,6 +41,11 @@ enum {
    * not been written for this long.
    */
   CORE_REGION_IDLE_MS = 10000,
+  /* A node's struct bitmaps_group.  The ratio of these two limits how much more
+   * is compared after a crash than without groups.
+   */
+  CORE_GROUP_REGIONS = 32,
+  CORE_GROUP_BUSY = 4,
   /* Timeout for connecting to the peer while a client waits. */
   CORE_ATTEMPT_MS = 50,
   /* Longest time between two attempts to reach the peer. */
@@ -147,6 +153,7 @@ struct core_config {
    * node behaves like an older release.
    */
   uint64_t disabled;
+  struct bitmaps_group group;
   enum core_durability durability;
   enum core_clients clients;
   enum core_primary primary;

@@ -190,6 +190,8 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   engine->config.core.boot = engine_random_locked (engine);
   engine->config.core.cache_id = find_cache_id (engine->config.core.boot);
   engine->config.core.version = version_number (duet_version);
+  engine->config.core.group = (struct bitmaps_group){ CORE_GROUP_REGIONS,
+                                                      CORE_GROUP_BUSY };
   if (!allocate (engine) || !open_parts (engine, error, error_size)) {
     int failed = errno;
 

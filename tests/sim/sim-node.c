@@ -555,6 +555,8 @@ node_start (struct sim *sim, struct node *node)
     .rollback = node->disk.rollback,
     .limit = node->disk.limit,
     .disabled = node->unable,
+    /* In some runs, one node or both have groups. */
+    .group = { sim->options.seed % 7 > 3u + (unsigned) node->index ? 4 : 0, 2 },
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
     .overruled = hosts_overruled (sim),
     .overruled_keep_ms = 1,

@@ -36,6 +36,39 @@ get_bit (const uint8_t *map, uint64_t i)
 
 /* --- named cases ------------------------------------------------------ */
 
+START_TEST (busy_group_is_set_ahead)
+{
+  const struct bitmaps_group group = { .regions = 8, .busy = 2 };
+  struct bitmaps *bitmaps = bitmaps_new (24 * MIB, MIB);
+  const uint8_t *map = bitmaps_map (bitmaps);
+  uint32_t first, last;
+  uint64_t cleared[24];
+
+  for (uint64_t region = 7; region <= 9; region++) {
+    ck_assert_uint_le (map[1], 1);
+    bitmaps_note_write (bitmaps, region * MIB, 1, 100);
+    ck_assert (!bitmaps_set_regions (bitmaps, region * MIB, 1));
+    bitmaps_set_ahead (bitmaps, &group, region * MIB, 50);
+  }
+  ck_assert_mem_eq (map, "\x80\xff\x00", 3);
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_pages_durable (bitmaps);
+
+  /* A write need not wait, and its bit then stays like any other. */
+  bitmaps_note_write (bitmaps, 15 * MIB, 1, 100);
+  ck_assert (bitmaps_set_regions (bitmaps, 15 * MIB, 1));
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 50, cleared, 24), 0);
+  bitmaps_clear_ahead (bitmaps, &group, 50);
+  ck_assert_uint_eq (map[1], 0xff);
+  bitmaps_compare_active (bitmaps);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 4 * MIB);
+  bitmaps_clear_ahead (bitmaps, &group, 200);
+  ck_assert_mem_eq (map, "\x80\x83\x00", 3);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
+}
+END_TEST
+
 START_TEST (sizes)
 {
   struct bitmaps *bitmaps = bitmaps_new (256 * GIB, 4 * MIB);
@@ -512,6 +545,7 @@ main (void)
   tcase_add_test (tcase, several_map_pages);
   tcase_add_test (tcase, loaded_map_is_durable_and_coarse);
   tcase_add_test (tcase, clear_only_what_is_idle_and_clean);
+  tcase_add_test (tcase, busy_group_is_set_ahead);
   tcase_add_test (tcase, clear_goes_round);
   tcase_add_test (tcase, dirty_outward_clean_inward);
   tcase_add_test (tcase, last_block_in_part);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/internal.h"
+#include "core/pair/active-regions.h"
 #include "core/pair/data-send.h"
 #include "core/pair/disk-failure.h"
 #include "core/resync/resync-speed.h"
@@ -103,9 +104,8 @@ client_locked (struct core *core, uint32_t slot)
   bitmaps_use (core->bitmaps, r->offset, r->length, core->now_ms);
   r->used = true;
   move_to (core, slot,
-           bitmaps_set_regions (core->bitmaps, r->offset, r->length)
-             ? R_READY
-             : R_MARKING);
+           active_regions_set (core, r->offset, r->length) ? R_READY
+                                                           : R_MARKING);
 }
 
 /* Releases the range lock that TAG (a request or a chunk) holds or is waiting

@@ -242,7 +242,7 @@ core_is_in_doubt (const struct core *core, uint64_t region)
 {
   return core->record.data == DATA_SYNCING ||
     (core->record.data == DATA_FAILED &&
-     (bitmaps_map (core->bitmaps)[region / 8] >> region % 8 & 1) != 0);
+     bitmaps_region_active (core->bitmaps, region));
 }
 
 /* Has the command's attempt to reach the peer failed, or was its link refused?

@@ -4,6 +4,10 @@
  * while and that are durable on both nodes (invariant I5 in
  * docs/architecture.md).  The primary clears them first, then tells the backup.
  * Only this file changes core->clearing.
+ *
+ * The first write to a region waits for a sync of the region map on each node.
+ * So where a client writes to many regions, that sync also sets the bits of
+ * their neighbours.
  */
 #include "core/clients/flush.h"
 #include "core/internal.h"
@@ -18,6 +22,26 @@ static struct clearing *
 own (struct core *core)
 {
   return (struct clearing *) &core->clearing;
+}
+
+static uint64_t
+recent_since_ms (const struct core *core)
+{
+  return core->now_ms > CORE_REGION_IDLE_MS ? core->now_ms - CORE_REGION_IDLE_MS
+                                            : 0;
+}
+
+/* Sets the bits for a write.  Returns true if they are already durable. */
+bool
+active_regions_set (struct core *core, uint64_t offset, uint64_t length)
+{
+  if (bitmaps_set_regions (core->bitmaps, offset, length))
+    return true;
+  if (core->config.group.regions > 0 && core->peering.relation == REL_SYNC &&
+      core->resync.phase == SYNC_OFF)
+    bitmaps_set_ahead (core->bitmaps, &core->config.group, offset,
+                       recent_since_ms (core));
+  return false;
 }
 
 /* Called when this node has durably recorded a switchover to the peer.  Drops
@@ -75,6 +99,8 @@ active_regions_tick (struct core *core)
   own (core)->next_ms = core->now_ms + TICK_MS;
   write_counter_tick (core);
   clear_after_demotion (core);
+  bitmaps_clear_ahead (core->bitmaps, &core->config.group,
+                       recent_since_ms (core));
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
       core->now_ms < CORE_REGION_IDLE_MS)

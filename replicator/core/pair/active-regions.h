@@ -16,6 +16,7 @@ struct clearing {
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
 };
 
+bool active_regions_set (struct core *core, uint64_t offset, uint64_t length);
 void active_regions_switched (struct core *core);
 void active_regions_link_lost (struct core *core);
 void active_regions_tick (struct core *core);

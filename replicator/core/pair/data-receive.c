@@ -18,6 +18,7 @@
 #include "core/state/record.h"
 #include "core/state/write-counter.h"
 #include "core/structures/bitmaps.h"
+#include "active-regions.h"
 #include "data-receive.h"
 #include "disk-failure.h"
 
@@ -141,7 +142,7 @@ data_receive_on_frame (struct core *core, const struct wire_frame *frame)
                       core->now_ms);
   /* The bits of all waiting frames share one write of the region map. */
   if (target->issued_seq + 1 < target->rx_seq)
-    bitmaps_set_regions (core->bitmaps, frame->offset, frame->length);
+    active_regions_set (core, frame->offset, frame->length);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
   target->frames[at].offset = frame->offset;
   target->frames[at].length = frame->length;
@@ -220,8 +221,8 @@ apply_frames (struct core *core)
   while (target->issued_seq < target->rx_seq && action_has_room (core)) {
     uint32_t at = (uint32_t) ((target->issued_seq + 1) % CORE_SENT_MAX);
 
-    if (!bitmaps_set_regions (core->bitmaps, target->frames[at].offset,
-                              target->frames[at].length))
+    if (!active_regions_set (core, target->frames[at].offset,
+                             target->frames[at].length))
       break;
     if (target->issued_seq == target->applied_seq)
       target->since_ms = core->now_ms;

@@ -30,6 +30,8 @@ struct bitmaps {
   uint8_t *map;
   uint8_t *durable;
   uint8_t *taken;
+  uint8_t *ahead;
+  bool has_ahead;       /* "ahead" may have set bits */
   uint64_t set_regions; /* number of bits set in "map" */
   /* Number of bits set in "map" that are neither durable nor being saved. */
   uint64_t urgent_regions;

@@ -3,18 +3,20 @@
  * bitmaps-regions.c: maintains the region map, and tracks which of its bits are
  * durable and which regions have writes in flight.
  *
- * There are three bitmaps of the same layout:
+ * There are four bitmaps of the same layout:
  *
  *   map       what is to be on disk;
  *   durable   set in map, and known to be on disk: a subset of map;
  *   taken     being written to disk: set in map when that write began, and not
- *             cleared since.  These bits become durable when the write ends.
+ *             cleared since.  These bits become durable when the write ends;
+ *   ahead     set in map only because a write is expected.  Such a bit protects
+ *             nothing, so each node sets and clears it by itself.
  *
- * A bit is cleared in all three bitmaps at once, without waiting for the change
+ * A bit is cleared in all bitmaps at once, without waiting for the change
  * to reach the disk.  If it is set again later, it must be saved again.
  *
- * Invariants (bitmaps_check_regions): durable and taken lie within map and
- * do not overlap.
+ * Invariants (bitmaps_check_regions): the other three lie within map, and
+ * durable and taken do not overlap.
  *
  * Pure: no I/O, no threads, no allocation.
  */
@@ -51,8 +53,16 @@ bitmaps_want_first (struct bitmaps *bitmaps)
 }
 
 bool
+bitmaps_region_active (const struct bitmaps *bitmaps, uint64_t region)
+{
+  return get_region (bitmaps->map, region) &&
+    !get_region (bitmaps->ahead, region);
+}
+
+bool
 bitmaps_set_region (struct bitmaps *bitmaps, uint64_t region)
 {
+  put_region (bitmaps->ahead, region, false);
   if (!get_region (bitmaps->map, region)) {
     put_region (bitmaps->map, region, true);
     bitmaps->set_regions++;
@@ -74,6 +84,7 @@ clear_region (struct bitmaps *bitmaps, uint64_t region)
     bitmaps->urgent_regions--;
   put_region (bitmaps->map, region, false);
   bitmaps->set_regions--;
+  put_region (bitmaps->ahead, region, false);
   want_page (bitmaps, (uint32_t) (region / PAGE_REGIONS));
 }
 
@@ -101,6 +112,7 @@ bitmaps_loaded (struct bitmaps *bitmaps)
 
   memcpy (bitmaps->durable, bitmaps->map, bytes);
   memset (bitmaps->taken, 0, bytes);
+  memset (bitmaps->ahead, 0, bytes);
   bitmaps->urgent_regions = 0;
   bitmaps->wanted = false;
   bitmaps->taking = false;
@@ -193,7 +205,7 @@ bitmaps_clear_idle (struct bitmaps *bitmaps, uint64_t idle_before_ms,
     step = 1;
     if (i % 8 == 0 && bitmaps->map[i / 8] == 0)
       step = bitmaps->regions - i < 8 ? bitmaps->regions - i : 8;
-    else if (get_region (bitmaps->map, i) &&
+    else if (bitmaps_region_active (bitmaps, i) &&
              bitmaps->last_use_ms[i] < idle_before_ms &&
              may_clear (bitmaps, i)) {
       clear_region (bitmaps, i);
@@ -214,6 +226,57 @@ bitmaps_clear_region (struct bitmaps *bitmaps, uint64_t region)
   assert (region < bitmaps->regions);
   if (get_region (bitmaps->map, region) && may_clear (bitmaps, region))
     clear_region (bitmaps, region);
+}
+
+static bool
+is_busy (const struct bitmaps *bitmaps, const struct bitmaps_group *group,
+         uint64_t first, uint64_t since_ms)
+{
+  uint32_t written = 0;
+
+  for (uint64_t i = first; i < first + group->regions; ++i)
+    written += bitmaps->last_use_ms[i] > since_ms;
+  return written >= group->busy;
+}
+
+void
+bitmaps_set_ahead (struct bitmaps *bitmaps, const struct bitmaps_group *group,
+                   uint64_t offset, uint64_t since_ms)
+{
+  uint64_t region = offset / bitmaps->region_size;
+  uint64_t first = region - region % group->regions;
+
+  if (first + group->regions > bitmaps->regions ||
+      !is_busy (bitmaps, group, first, since_ms))
+    return;
+  for (uint64_t i = first; i < first + group->regions; ++i)
+    if (!get_region (bitmaps->map, i)) {
+      bitmaps_set_region (bitmaps, i);
+      put_region (bitmaps->ahead, i, true);
+      bitmaps->has_ahead = true;
+    }
+}
+
+void
+bitmaps_clear_ahead (struct bitmaps *bitmaps, const struct bitmaps_group *group,
+                     uint64_t since_ms)
+{
+  if (!bitmaps->has_ahead)
+    return;
+  bitmaps->has_ahead = false;
+  for (uint64_t i = 0; i < bitmaps->regions; ++i)
+    if (bitmaps->ahead[i / 8] == 0)
+      i |= 7;
+    else if (get_region (bitmaps->ahead, i)) {
+      uint64_t first = i - i % group->regions;
+
+      if (is_busy (bitmaps, group, first, since_ms)) {
+        bitmaps->has_ahead = true;
+        i = first + group->regions - 1;
+      }
+      else
+        clear_region (bitmaps, i);
+    }
 }
 
 bool
@@ -278,6 +341,8 @@ bitmaps_grow_regions (const struct bitmaps *bitmaps, struct bitmaps *room)
   memcpy (room->map, bitmaps->map, bytes);
   memcpy (room->durable, bitmaps->durable, bytes);
   memcpy (room->taken, bitmaps->taken, bytes);
+  memcpy (room->ahead, bitmaps->ahead, bytes);
+  room->has_ahead = bitmaps->has_ahead;
   for (i = 0; i < bitmaps->regions; ++i) {
     if (bitmaps->users[i] != 0)
       room->users[i] = bitmaps->users[i];
@@ -325,6 +390,8 @@ bitmaps_check_regions (const struct bitmaps *bitmaps)
     set_regions += set;
     assert (!set || i < bitmaps->regions);
     assert (!durable || set);
+    assert (!get_region (bitmaps->ahead, i) ||
+            (set && bitmaps->has_ahead && may_clear (bitmaps, i)));
     assert (!taken || (set && !durable));
     assert (!taken || bitmaps->taking);
     assert (!taken || page >= bitmaps->taken_first);

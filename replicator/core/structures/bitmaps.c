@@ -61,13 +61,15 @@ bitmaps_new (uint64_t size, uint32_t region_size)
   bitmaps->map = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->durable = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->taken = calloc (pages, BITMAPS_PAGE_BYTES);
+  bitmaps->ahead = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->users = calloc (bitmaps->regions, sizeof *bitmaps->users);
   bitmaps->last_use_ms = calloc (bitmaps->regions,
                                  sizeof *bitmaps->last_use_ms);
   if (bitmaps->block_map == NULL || bitmaps->compare_map == NULL ||
       bitmaps->marked_map == NULL || bitmaps->map == NULL ||
       bitmaps->durable == NULL || bitmaps->taken == NULL ||
-      bitmaps->users == NULL || bitmaps->last_use_ms == NULL) {
+      bitmaps->ahead == NULL || bitmaps->users == NULL ||
+      bitmaps->last_use_ms == NULL) {
     bitmaps_free (bitmaps);
     return NULL;
   }
@@ -85,6 +87,7 @@ bitmaps_free (struct bitmaps *bitmaps)
   free (bitmaps->map);
   free (bitmaps->durable);
   free (bitmaps->taken);
+  free (bitmaps->ahead);
   free (bitmaps->users);
   free (bitmaps->last_use_ms);
   free (bitmaps);
@@ -274,7 +277,7 @@ bitmaps_compare_active (struct bitmaps *bitmaps)
   uint64_t region;
 
   for (region = 0; region < bitmaps->regions; ++region)
-    if (get_region (bitmaps->map, region))
+    if (bitmaps_region_active (bitmaps, region))
       mark_for_compare (bitmaps, region);
 }
 

@@ -57,7 +57,7 @@ uint32_t bitmaps_pages (const struct bitmaps *bitmaps);
  */
 void bitmaps_loaded (struct bitmaps *bitmaps);
 
-/* Schedules a comparison of every region whose bit is set.  Used when it is not
+/* Schedules a comparison of every active region.  Used when it is not
  * known which blocks are dirty, for example after a takeover.
  */
 void bitmaps_compare_active (struct bitmaps *bitmaps);
@@ -83,6 +83,18 @@ bool bitmaps_set_regions (struct bitmaps *bitmaps, uint64_t offset,
                           uint64_t length);
 bool bitmaps_durable (const struct bitmaps *bitmaps, uint64_t offset,
                       uint64_t length);
+
+/* If the group with OFFSET is busy, sets the bits of all its regions ahead of
+ * their writes.  Only writes after SINCE_MS count.
+ */
+void bitmaps_set_ahead (struct bitmaps *bitmaps,
+                        const struct bitmaps_group *group, uint64_t offset,
+                        uint64_t since_ms);
+/* Clears the bits that were set ahead and not needed, except in busy groups. */
+void bitmaps_clear_ahead (struct bitmaps *bitmaps,
+                          const struct bitmaps_group *group, uint64_t since_ms);
+/* Is the bit of REGION set, and not only ahead of a write? */
+bool bitmaps_region_active (const struct bitmaps *bitmaps, uint64_t region);
 
 /* Clears the bits of up to COUNT regions that were last written before
  * IDLE_BEFORE_MS and have no in-flight write, dirty block or chunk to compare.
