@@ -277,7 +277,7 @@ BLOCKS: dict[str, Callable[[Results], str]] = {
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'idle': idle, 'summary': summary}
 # The parts that can be measured without the others, and their blocks.
-GROUPS = {('disk', 'limits'): set(BLOCKS_OF_DISK),
+GROUPS = {('disk', 'limits'): set(BLOCKS_OF_DISK), ('idle',): {'idle'},
           ('hosts', 'drbd'): set(BLOCKS_OF_HOSTS), PARTS: set(BLOCKS)}
 
 

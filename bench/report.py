@@ -16,6 +16,7 @@ import proxies
 import reach
 import snapshot_scale
 import snapshots
+import volumes
 from jobs import DEPTHS, LABELS, job_list
 from measure import ratios
 
@@ -294,6 +295,13 @@ def snapshot_scale_lines(results: dict) -> list[str]:
         'During these operations', *snapshot_scale.probe_table(part))
 
 
+def volumes_lines(results: dict) -> list[str]:
+    if why := results['volumes'].get('skipped'):
+        return ['', f'Many volumes on two hosts: skipped: {why}']
+    return section('Many volumes on two hosts', volumes.HEAD,
+                   volumes.rows(results['volumes']))
+
+
 def mirror_lines(results: dict) -> list[str]:
     if 'skipped' in results['mirror']:
         return ['', f'Mirror: skipped: {results["mirror"]["skipped"]}']
@@ -401,7 +409,7 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
-         'drbd': drbd_lines}
+         'volumes': volumes_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

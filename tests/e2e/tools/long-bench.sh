@@ -47,6 +47,7 @@ wrong=$(jq -r '
       all (.in_sync and .seconds > 0 and .peak_bytes > 0 and .disk_ms > 0)),
     mirror: (.mirror | .skipped or
       (.sent_bytes > .changed_bytes and .p99.ssd.round_ms > 2)),
+    volumes: (.volumes | .skipped or all (.steps[]; .create_s * .threads > 0)),
     versions: (.machine.versions | length > 4)
   } | to_entries[] | select(.value | not) | .key' "$dir/out/results.json")
 if [ -n "$wrong" ]; then
