@@ -92,7 +92,8 @@ def measure(bench: Any, volume: hosts.Volume, uri: str) -> Results:
     volume.await_primary('a')
     for number, (name, job) in enumerate(JOBS.items()):
         bench.say(f'disk: {job.label}')
-        rates = results['jobs'][name] = {'local': [], 'duet': []}
+        rates: dict[str, list[float]] = {'local': [], 'duet': []}
+        results['jobs'][name] = rates
         for turn in range(min(bench.scale.rounds, ROUNDS_MAX)):
             options = job.options.format(data=data, volume=volume.size,
                                          new=(turn + 1) * data)
@@ -115,8 +116,9 @@ def run(bench: Any) -> Results:
     cable = hosts.Cable(bench, is_limited=False)
     hosts.write_key(bench.tools)
     volume = hosts.Volume(cable, bench.tools, 'disk',
-                          8 * bench.scale.area * SPARSE, 'flush').start()
-    with volume.guest('a') as uri:
+                          8 * bench.scale.area * SPARSE, 'flush')
+    volume.parameters.append('cache=none')
+    with volume.start().guest('a') as uri:
         results = measure(bench, volume, uri)
     cable.close()
     bench.stop_all()

@@ -44,13 +44,14 @@ struct engine_names {
 
 struct engine_config {
   struct engine_names names;
-  /* The fields from "file" to "moved" are those of struct store_config. */
+  /* The fields from "file" to "cache" are those of struct store_config. */
   const char *file;
   const char *meta;
   uint64_t size;
   uint32_t region_size;
   bool existing;
   bool moved;
+  enum store_cache cache;
   enum snapshot_when_full when_full;
   /* "listen" and "peer" are the addresses of struct link_config. */
   const char *listen;
@@ -215,11 +216,16 @@ struct engine_call {
  * runs in any thread, also inside engine_submit, engine_hang_up and
  * engine_close.  It must neither block nor call the engine.
  */
-int engine_start_calls (struct engine *engine,
-                        void (*done) (void *opaque, struct engine_call *list),
-                        void *opaque);
+void engine_start_calls (struct engine *engine,
+                         void (*done) (void *opaque, struct engine_call *list),
+                         void *opaque);
 /* Begins the calls in LIST.  Does not block. */
 void engine_submit (struct engine *engine, struct engine_call *list);
+/* Only one thread may call engine_submit.  It must also poll this descriptor,
+ * which may be -1, and call engine_end_reads when it is readable.
+ */
+int engine_reads_fd (const struct engine *engine);
+void engine_end_reads (struct engine *engine);
 
 /* Writes the description of this node's export (exportname.h), at most
  * EXPORTNAME_DESCRIPTION_MAX bytes.

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * jobs.c: a few threads and a queue.  A thread that takes a job starts another
- * thread if none is idle, up to the limit.  So jobs_add never has to.
+ * jobs.c: a queue, and threads that exist only while it needs them.
+ *
+ * A thread is started if a job waits and all threads are busy.  A thread ends
+ * if the others were enough for SPARE_MS.  It is joined by the next one that
+ * ends, or by jobs_stop.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -9,8 +12,11 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#include "clock.h"
 #include "jobs.h"
 #include "thread.h"
+
+enum { SPARE_MS = 3000 };
 
 struct job {
   struct job *next;
@@ -20,109 +26,132 @@ struct job {
 
 struct jobs {
   void *owner;
-  pthread_mutex_t lock;
-  pthread_cond_t wake;
-  struct job *head, **tail; /* guarded by "lock" */
-  bool stopping;            /* guarded by "lock" */
-  unsigned threads;
-  unsigned running, busy; /* guarded by "lock" */
-  pthread_t *ids;
+  unsigned limit;
+  pthread_mutex_t lock; /* guards the following fields */
+  pthread_cond_t wake, all_ended;
+  struct job *head, **tail;
+  bool stopping;
+  unsigned permanent, running, busy; /* numbers of threads */
+  uint64_t needed_ms;                /* when all threads were last busy */
+  bool has_ended;                    /* "ended" has to be joined */
+  pthread_t ended;
 };
 
 struct jobs *
 jobs_new (unsigned threads, void *owner)
 {
   struct jobs *jobs = calloc (1, sizeof *jobs);
+  pthread_condattr_t attr;
 
   if (jobs == NULL)
     return NULL;
-  jobs->ids = calloc (threads, sizeof *jobs->ids);
-  if (jobs->ids == NULL) {
-    free (jobs);
-    return NULL;
-  }
   jobs->owner = owner;
-  jobs->threads = threads;
+  jobs->limit = threads;
   jobs->tail = &jobs->head;
   pthread_mutex_init (&jobs->lock, NULL);
-  pthread_cond_init (&jobs->wake, NULL);
+  pthread_condattr_init (&attr);
+  pthread_condattr_setclock (&attr, CLOCK_MONOTONIC);
+  pthread_cond_init (&jobs->wake, &attr);
+  pthread_condattr_destroy (&attr);
+  pthread_cond_init (&jobs->all_ended, NULL);
   return jobs;
 }
 
 static void *job_thread (void *opaque);
 
-/* Returns 0, or an errno. */
+/* Starts a thread if one is missing.  Returns 0, or an errno. */
 static int
 add_thread_locked (struct jobs *jobs)
 {
-  int error = thread_start (&jobs->ids[jobs->running], "duet-job", job_thread,
-                            jobs);
+  bool job_waits = jobs->head != NULL && jobs->busy == jobs->running;
+  pthread_t thread;
+
+  if (jobs->stopping || jobs->running == jobs->limit ||
+      (!job_waits && jobs->running >= jobs->permanent))
+    return 0;
+  int error = thread_start (&thread, "duet-job", job_thread, jobs);
 
   jobs->running += error == 0;
+  jobs->needed_ms = clock_ms ();
   return error;
 }
 
-static struct job *
-take_job_locked (struct jobs *jobs)
+/* Returns false if this thread is no longer needed. */
+static bool
+wait_for_job_locked (struct jobs *jobs)
 {
-  struct job *job;
+  while (jobs->head == NULL && !jobs->stopping) {
+    uint64_t end_ms = jobs->needed_ms + SPARE_MS;
+    const struct timespec end = { (time_t) (end_ms / 1000),
+                                  (long) (end_ms % 1000) * 1000000 };
 
-  while (jobs->head == NULL && !jobs->stopping)
-    pthread_cond_wait (&jobs->wake, &jobs->lock);
-  job = jobs->head;
-  if (job == NULL)
-    return NULL;
+    if (jobs->running <= jobs->permanent)
+      pthread_cond_wait (&jobs->wake, &jobs->lock);
+    else if (clock_ms () < end_ms)
+      pthread_cond_timedwait (&jobs->wake, &jobs->lock, &end);
+    else
+      return false;
+  }
+  return jobs->head != NULL;
+}
+
+static void
+run_first_locked (struct jobs *jobs)
+{
+  struct job *job = jobs->head;
+
   jobs->head = job->next;
   if (jobs->head == NULL)
     jobs->tail = &jobs->head;
-  /* If this fails, later jobs wait for one of the existing threads. */
-  if (++jobs->busy == jobs->running && jobs->running < jobs->threads &&
-      !jobs->stopping)
-    add_thread_locked (jobs);
-  return job;
+  jobs->busy++;
+  add_thread_locked (jobs);
+  pthread_mutex_unlock (&jobs->lock);
+  job->run (jobs->owner, job->data);
+  free (job);
+  pthread_mutex_lock (&jobs->lock);
+  if (jobs->busy-- == jobs->running)
+    jobs->needed_ms = clock_ms ();
 }
 
 static void *
 job_thread (void *opaque)
 {
   struct jobs *jobs = opaque;
-  struct job *job;
 
   pthread_mutex_lock (&jobs->lock);
-  while ((job = take_job_locked (jobs)) != NULL) {
-    pthread_mutex_unlock (&jobs->lock);
-    job->run (jobs->owner, job->data);
-    free (job);
-    pthread_mutex_lock (&jobs->lock);
-    jobs->busy--;
-  }
+  while (wait_for_job_locked (jobs))
+    run_first_locked (jobs);
+  bool joins = jobs->has_ended;
+  pthread_t previous = jobs->ended;
+
+  jobs->has_ended = true;
+  jobs->ended = pthread_self ();
+  if (--jobs->running == 0)
+    pthread_cond_signal (&jobs->all_ended);
   pthread_mutex_unlock (&jobs->lock);
+  if (joins)
+    pthread_join (previous, NULL);
   return NULL;
 }
 
-static int
-start_threads (struct jobs *jobs, unsigned count)
+int
+jobs_retry (struct jobs *jobs)
 {
-  int error = 0;
-
   pthread_mutex_lock (&jobs->lock);
-  while (error == 0 && jobs->running < count)
-    error = add_thread_locked (jobs);
+  int error = add_thread_locked (jobs);
+
   pthread_mutex_unlock (&jobs->lock);
   errno = error;
   return error == 0 ? 0 : -1;
 }
 
 int
-jobs_start (struct jobs *jobs)
+jobs_keep_thread (struct jobs *jobs)
 {
-  return start_threads (jobs, jobs->threads);
-}
-
-int
-jobs_start_first (struct jobs *jobs)
-{
-  return start_threads (jobs, 1);
+  pthread_mutex_lock (&jobs->lock);
+  jobs->permanent = 1;
+  pthread_mutex_unlock (&jobs->lock);
+  return jobs_retry (jobs);
 }
 
 void *
@@ -146,6 +175,7 @@ jobs_add (struct jobs *jobs, void (*run) (void *owner, void *job), void *data)
   pthread_mutex_lock (&jobs->lock);
   *jobs->tail = job;
   jobs->tail = &job->next;
+  add_thread_locked (jobs);
   pthread_mutex_unlock (&jobs->lock);
   pthread_cond_signal (&jobs->wake);
 }
@@ -156,9 +186,14 @@ jobs_stop (struct jobs *jobs)
   pthread_mutex_lock (&jobs->lock);
   jobs->stopping = true;
   pthread_cond_broadcast (&jobs->wake);
-  pthread_mutex_unlock (&jobs->lock);
   while (jobs->running > 0)
-    pthread_join (jobs->ids[--jobs->running], NULL);
+    pthread_cond_wait (&jobs->all_ended, &jobs->lock);
+  while (jobs->head != NULL)
+    run_first_locked (jobs);
+  pthread_mutex_unlock (&jobs->lock);
+  if (jobs->has_ended)
+    pthread_join (jobs->ended, NULL);
+  jobs->has_ended = false;
 }
 
 void
@@ -166,8 +201,8 @@ jobs_free (struct jobs *jobs)
 {
   if (jobs == NULL)
     return;
+  pthread_cond_destroy (&jobs->all_ended);
   pthread_cond_destroy (&jobs->wake);
   pthread_mutex_destroy (&jobs->lock);
-  free (jobs->ids);
   free (jobs);
 }

@@ -9,13 +9,16 @@
 
 struct jobs;
 
-/* Creates a queue with THREADS threads, which jobs_start starts.  OWNER is
+/* Creates a queue that starts up to THREADS threads as it needs them.  OWNER is
  * passed to each job.  Returns NULL if there is no memory.
  */
 struct jobs *jobs_new (unsigned threads, void *owner);
-int jobs_start (struct jobs *jobs);
-/* Starts only one thread.  The others are started when they are needed. */
-int jobs_start_first (struct jobs *jobs);
+/* Starts one thread that stays.  Returns 0, or -1 with errno. */
+int jobs_keep_thread (struct jobs *jobs);
+/* If the system has refused a thread, jobs wait for this call or for the next
+ * jobs_add.  Returns -1 with errno if the thread is refused again.
+ */
+int jobs_retry (struct jobs *jobs);
 /* Carries out what is queued, then ends the threads. */
 void jobs_stop (struct jobs *jobs);
 void jobs_free (struct jobs *jobs);

@@ -3,11 +3,12 @@
  * apply.c: writes the peer's data frames to the store, in order and in batches.
  * Only the link's receiver thread runs this code.
  *
- * A frame can wait in two queues, so that it shares an fdatasync with the
- * frames behind it:
+ * A frame can wait in two queues, so that it shares a wait for the disk with
+ * the frames behind it:
  *
  *   engine->waiting  until the dirty bits of its regions are durable;
- *   engine->held     until the snapshots have the data that it overwrites.
+ *   engine->held     until the snapshots have the data that it overwrites, or
+ *                    the disk has read the rest of its partial blocks.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -99,7 +100,8 @@ engine_apply_held (struct engine *engine)
   for (uint32_t i = 0; i < held->count; i++)
     writes[i] = write_of (&held->frames[i]);
   /* If this fails, each write tries again and reports its own error. */
-  snapshots_before_writes (engine->snapshots.store, writes, held->count);
+  if (snapshots_any (engine->snapshots.store))
+    snapshots_before_writes (engine->snapshots.store, writes, held->count);
   for (uint32_t i = 0; i < held->count; i++)
     write_frame (engine, &held->frames[i], held->payloads[i]);
   clear_queue (held);
@@ -110,8 +112,13 @@ apply (struct engine *engine, const struct wire_frame *frame,
        const uint8_t *payload)
 {
   const struct snapshot_write write = write_of (frame);
+  bool is_partial = frame->type == WIRE_WRITE &&
+    frame->length < ENGINE_WRITEBACK_BYTES &&
+    (frame->offset | frame->length) % STORE_BLOCK != 0;
 
-  if (engine->held.count > 0 ||
+  if (is_partial)
+    store_prepare_write (engine->store, frame->offset, frame->length);
+  if (engine->held.count > 0 || is_partial ||
       snapshots_would_copy (engine->snapshots.store, &write))
     enqueue (&engine->held, frame, payload);
   else

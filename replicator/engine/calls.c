@@ -7,8 +7,10 @@
  *   engine_submit --> core --> io_jobs: pwrite, fdatasync --> core --> done
  *                        `--> link --> peer --> receiver ------^
  *
- * A read from the page cache is finished in engine_submit.  Writes that become
- * ready together share one job and one fdatasync.
+ * A read from the page cache is finished in engine_submit.  With cache=none,
+ * engine_submit starts a direct read, and engine_end_reads finishes it.  If
+ * either way fails, a job reads again and handles the error.  Writes that
+ * become ready together share one job and one fdatasync.
  *
  * Other calls may have to block before they reach the core, so one of the
  * waiting_jobs carries them out with the functions of client.c.  Those jobs can
@@ -25,16 +27,13 @@ struct io_job {
   uint32_t slots[ENGINE_IO_BATCH];
 };
 
-int
+void
 engine_start_calls (struct engine *engine,
                     void (*done) (void *opaque, struct engine_call *list),
                     void *opaque)
 {
   engine->calls.done = done;
   engine->calls.opaque = opaque;
-  return jobs_start_first (engine->calls.io_jobs) == 0
-    ? jobs_start_first (engine->calls.waiting_jobs)
-    : -1;
 }
 
 static void
@@ -127,51 +126,141 @@ run_io (void *owner, void *data)
   struct engine *engine = owner;
   const struct io_job *job = data;
 
+  for (uint32_t i = 0; i < job->count; i++) {
+    const struct core_event *event = &engine->requests[job->slots[i]].event;
+
+    if (event->request.kind == REQ_WRITE)
+      store_prepare_write (engine->store, event->request.offset,
+                           event->request.length);
+  }
   if (job->count > 1 && snapshots_any (engine->snapshots.store))
     keep_old_data (engine, job);
   engine_do_local_io (engine, job->slots, job->count);
   engine_unlock_and_send (engine);
 }
 
-/* A write of partial blocks may have to read from the disk, so it must not
- * delay other writes.
- */
-static bool
-can_share_job (const struct core_event *event)
-{
-  return event->request.kind == REQ_WRITE &&
-    (event->request.offset | event->request.length) % STORE_BLOCK == 0;
-}
-
 void
 engine_start_local_io (struct engine *engine, const uint32_t *slots,
                        uint32_t count)
 {
-  struct io_job *shared = NULL;
+  /* Writes of partial blocks may wait for reads, so they have their own job. */
+  struct io_job *whole = NULL, *partial = NULL;
 
   for (uint32_t i = 0; i < count; i++) {
-    bool shares = can_share_job (&engine->requests[slots[i]].event);
-    struct io_job *job = shares && shared != NULL ? shared
-                                                  : job_new (sizeof *job);
+    const struct core_event *event = &engine->requests[slots[i]].event;
+    bool is_whole = (event->request.offset | event->request.length) %
+        STORE_BLOCK ==
+      0;
+    struct io_job *single = NULL;
+    struct io_job **job = event->request.kind != REQ_WRITE ? &single
+      : is_whole                                           ? &whole
+                                                           : &partial;
 
-    job->slots[job->count++] = slots[i];
-    if (shares)
-      shared = job->count < ENGINE_IO_BATCH ? job : NULL;
-    if (job != shared)
-      jobs_add (engine->calls.io_jobs, run_io, job);
+    if (*job == NULL)
+      *job = job_new (sizeof **job);
+    (*job)->slots[(*job)->count++] = slots[i];
+    if (job == &single || (*job)->count == ENGINE_IO_BATCH) {
+      jobs_add (engine->calls.io_jobs, run_io, *job);
+      *job = NULL;
+    }
   }
-  if (shared != NULL)
-    jobs_add (engine->calls.io_jobs, run_io, shared);
+  if (whole != NULL)
+    jobs_add (engine->calls.io_jobs, run_io, whole);
+  if (partial != NULL)
+    jobs_add (engine->calls.io_jobs, run_io, partial);
 }
 
-/* Carries out those reads among the deferred local I/O whose data is in the
- * page cache.  LOCK is held before and after.
+/* ------------------------------------------------------ reads without a job */
+
+static struct uncached_read
+read_of (const struct engine_call *call)
+{
+  return (struct uncached_read){ call->buffer, call->offset,
+                                 (uint32_t) call->length, false };
+}
+
+static bool
+is_direct (struct engine *engine, const struct engine_call *call)
+{
+  const struct uncached_read read = read_of (call);
+
+  return store_can_read_directly (engine->store, &read);
+}
+
+static uint32_t
+slot_of (const struct engine *engine, struct uncached_read *read)
+{
+  return (uint32_t) (caa_container_of (read, struct engine_request, direct) -
+                     engine->requests);
+}
+
+int
+engine_reads_fd (const struct engine *engine)
+{
+  const struct uncached *uncached = store_uncached (engine->store);
+
+  return uncached != NULL ? uncached_poll_fd (uncached) : -1;
+}
+
+void
+engine_end_reads (struct engine *engine)
+{
+  struct uncached_read *reads[UNCACHED_READS];
+  uint32_t count = uncached_end_reads (store_uncached (engine->store), reads);
+  bool is_current = store_check (engine->store) == 0;
+
+  pthread_mutex_lock (&engine->lock);
+  for (uint32_t i = 0; i < count; i++) {
+    struct core_event done = { .type = EV_LOCAL_DONE,
+                               .slot = slot_of (engine, reads[i]) };
+
+    if (is_current && reads[i]->is_complete)
+      engine_step_locked (engine, &done);
+    else
+      engine_start_local_io (engine, &done.slot, 1);
+  }
+  engine_unlock_and_send (engine);
+}
+
+/* Starts the reads in SLOTS.  Moves those that were in the page cache to the
+ * front, and returns their number.
+ */
+static uint32_t
+start_reads (struct engine *engine, uint32_t *slots, uint32_t count)
+{
+  struct uncached_read *direct[CORE_REQUESTS_MAX];
+  uint32_t cached = 0, direct_count = 0, started = 0;
+
+  for (uint32_t i = 0; i < count; i++) {
+    struct engine_request *request = &engine->requests[slots[i]];
+    const struct engine_call *call = request->call;
+
+    if (is_direct (engine, call)) {
+      request->direct = read_of (call);
+      direct[direct_count++] = &request->direct;
+    }
+    else if (store_read_cached (engine->store, call->buffer, call->offset,
+                                call->length))
+      slots[cached++] = slots[i];
+    else
+      engine_start_local_io (engine, &slots[i], 1);
+  }
+  if (direct_count > 0)
+    started = uncached_start_reads (store_uncached (engine->store), direct,
+                                    direct_count);
+  while (started < direct_count)
+    engine_start_local_io (
+      engine, &(uint32_t){ slot_of (engine, direct[started++]) }, 1);
+  return cached;
+}
+
+/* Takes the reads from the deferred local I/O.  LOCK is held before and after.
  */
 static void
-read_cached_locked (struct engine *engine)
+start_reads_locked (struct engine *engine)
 {
   struct engine_deferred *deferred = &engine->deferred;
-  uint32_t reads[CORE_REQUESTS_MAX], count = 0, others = 0, cached = 0;
+  uint32_t reads[CORE_REQUESTS_MAX], count = 0, others = 0, cached;
 
   for (uint32_t i = 0; i < deferred->local_count; i++)
     if (engine->requests[deferred->local[i]].event.request.kind == REQ_READ)
@@ -182,16 +271,7 @@ read_cached_locked (struct engine *engine)
   if (count == 0)
     return;
   engine_unlock_and_send (engine);
-  for (uint32_t i = 0; i < count; i++) {
-    const struct engine_request *request = &engine->requests[reads[i]];
-
-    if (store_read_cached (engine->store, request->buffer,
-                           request->event.request.offset,
-                           request->event.request.length))
-      reads[cached++] = reads[i];
-    else
-      engine_start_local_io (engine, &reads[i], 1);
-  }
+  cached = start_reads (engine, reads, count);
   pthread_mutex_lock (&engine->lock);
   for (uint32_t i = 0; i < cached; i++)
     engine_step_locked (
@@ -285,7 +365,7 @@ engine_submit (struct engine *engine, struct engine_call *list)
     call->began_us = now_us;
     if (may_block (call))
       add_waiting (engine, call);
-    else if (call->kind == ENGINE_READ &&
+    else if (call->kind == ENGINE_READ && !is_direct (engine, call) &&
              engine_read_fast (call->conn, call->buffer, call->length,
                                call->offset)) {
       engine_count_request (engine, ENGINE_READ, now_us, call->length, 0);
@@ -306,7 +386,7 @@ engine_submit (struct engine *engine, struct engine_call *list)
     for_core = call->next;
     begin_locked (engine, call);
   }
-  read_cached_locked (engine);
+  start_reads_locked (engine);
   engine_unlock_and_send (engine);
   link_resume_receiver (engine->link);
 }

@@ -91,6 +91,7 @@ open_parts (struct engine *engine, char *error, size_t error_size)
     .region_size = config->region_size,
     .existing = config->existing,
     .moved = config->moved,
+    .cache = config->cache,
   };
   struct link_config link_config = {
     .listen = config->listen,
@@ -226,13 +227,8 @@ engine_start (struct engine *engine, char *error, size_t error_size)
   struct core_event start = { .type = EV_START };
 
   snprintf (error, error_size, "cannot start threads");
-  if (jobs_start (engine->jobs) == -1 ||
-      jobs_start (engine->chunk_jobs) == -1 ||
-      jobs_start (engine->log_jobs) == -1 ||
-      jobs_start (engine->snapshot_jobs) == -1 ||
-      (engine->config.resync_queue != NULL &&
-       jobs_start (engine->queue.jobs) == -1) ||
-      (engine->arbiter != NULL && jobs_start (engine->etcd_jobs) == -1))
+  if (jobs_keep_thread (engine->jobs) == -1 ||
+      jobs_keep_thread (engine->log_jobs) == -1)
     return -1;
   engine_start_snapshots (engine);
   if (store_bad_pages (engine->store) > 0)
@@ -254,6 +250,9 @@ engine_start (struct engine *engine, char *error, size_t error_size)
     engine_log (engine,
                 "%s is in memory, and lost when this machine is restarted",
                 store_in_memory (engine->store));
+  if (store_cached_why (engine->store) != NULL)
+    engine_log (engine, "cache=none has no effect on %s: %s",
+                engine->config.file, store_cached_why (engine->store));
   log_partial_block (engine);
   pthread_mutex_lock (&engine->lock);
   engine_started_locked (engine);

@@ -60,7 +60,6 @@ engine_poll_room (struct engine *engine)
   uint64_t now_ms = engine_now_ms ();
   bool awaits;
 
-  store_fill_reserve (engine->store);
   pthread_mutex_lock (&engine->lock);
   awaits = core_awaits_room (engine->core) && engine->sync_jobs == 0;
   pthread_mutex_unlock (&engine->lock);

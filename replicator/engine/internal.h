@@ -174,6 +174,7 @@ struct out_frame {
 struct engine_request {
   sem_t wake;
   struct commit_waiter synced; /* waits for the fdatasync of a write */
+  struct uncached_read direct; /* belongs to the caller of engine_submit */
   /* LOCK guards the following fields. */
   bool local_io_due, done, asleep;
   bool local_sync; /* the local I/O ends with an fdatasync */

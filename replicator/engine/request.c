@@ -85,6 +85,19 @@ carry_out_locally (struct engine *engine, const struct engine_request *request,
   }
 }
 
+/* Does the error of REQUEST mean that earlier writes are lost?  With
+ * cache=none, a read can notice a failed writeback before any fdatasync does.
+ */
+static bool
+has_lost_writes (struct engine *engine, const struct engine_request *request)
+{
+  if (store_uncached (engine->store) != NULL)
+    return store_check (engine->store) == -1 &&
+      store_sync (engine->store) == -1;
+  return request->event.request.kind != REQ_READ &&
+    store_write_errors_are_fatal (engine->store);
+}
+
 void
 engine_on_synced (void *opaque, struct commit_waiter *list, int error)
 {
@@ -125,9 +138,7 @@ engine_do_local_io (struct engine *engine, const uint32_t *slots,
     request->local_us = clock_us ();
     *event = (struct core_event){ .type = EV_LOCAL_DONE, .slot = slots[i] };
     carry_out_locally (engine, request, event);
-    event->fatal = event->error != 0 &&
-      request->event.request.kind != REQ_READ &&
-      store_write_errors_are_fatal (engine->store);
+    event->fatal = event->error != 0 && has_lost_writes (engine, request);
     if (event->error != 0 || !request->local_sync)
       done_count++;
     else {

@@ -225,7 +225,8 @@ engine_poll_snapshots (struct engine *engine, bool send)
   engine_unlock_and_send (engine);
   engine_send_missed (engine, send);
   engine_expire_overruled (engine, now, nearly_full);
-  queue_reclaim (engine);
+  if (snapshots_may_reclaim (engine->snapshots.store))
+    queue_reclaim (engine);
   free (now);
 }
 

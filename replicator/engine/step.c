@@ -268,6 +268,23 @@ report_progress_locked (struct engine *engine, uint64_t *seen)
   pthread_mutex_lock (&engine->lock);
 }
 
+static void
+retry_jobs_locked (struct engine *engine)
+{
+  struct jobs *const queues[] = {
+    engine->jobs,          engine->etcd_jobs,
+    engine->calls.io_jobs, engine->calls.waiting_jobs,
+    engine->chunk_jobs,    engine->snapshot_jobs,
+    engine->queue.jobs,
+  };
+
+  for (size_t i = 0; i < sizeof queues / sizeof queues[0]; i++)
+    if (jobs_retry (queues[i]) == -1)
+      engine_log_once_locked (
+        engine,
+        "cannot start a thread, so requests may wait: free some memory, or raise TasksMax= of this node's unit");
+}
+
 void *
 engine_timer (void *opaque)
 {
@@ -292,6 +309,7 @@ engine_timer (void *opaque)
         "node renews its lease");
     }
     if (poll_ms <= now) {
+      retry_jobs_locked (engine);
       engine_poll_store_locked (engine);
       poll_ms = now + POLL_MS;
     }

@@ -210,11 +210,14 @@ run_poll (void *opaque, void *job)
   store_poll (engine->store, engine_now_ms ());
   store_save_unreadable (engine->store);
   engine_poll_snapshots (engine, true);
+  store_fill_reserve (engine->store, space);
   engine_poll_room (engine);
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;
-  engine_fetch_locked (engine);
+  if (engine->snapshots.local.count + engine->snapshots.peer.count > 0 ||
+      engine->snapshots.fetch.error != 0 || !in_sync_locked (engine))
+    engine_fetch_locked (engine);
   engine->changed = engine->changed && !in_sync_locked (engine);
   if (!whole)
     engine_step_locked (engine, &event);

@@ -25,7 +25,7 @@ enum {
   GRACE_MS = 300,
 };
 
-enum { POLL_KICK, POLL_LISTENER, POLL_CLIENTS };
+enum { POLL_KICK, POLL_LISTENER, POLL_READS, POLL_CLIENTS };
 
 /* Only the loop's thread uses this state. */
 struct loop {
@@ -177,6 +177,8 @@ wait_for_events (struct loop *loop)
   int ready;
 
   loop->polls[POLL_KICK] = (struct pollfd){ local->kick, POLLIN, 0 };
+  loop->polls[POLL_READS] = (struct pollfd){ engine_reads_fd (local->engine),
+                                             POLLIN, 0 };
   loop->polls[POLL_LISTENER] = (struct pollfd){ accepts ? local->listener.fd
                                                         : -1,
                                                 POLLIN, 0 };
@@ -186,6 +188,8 @@ wait_for_events (struct loop *loop)
   ready = poll (loop->polls, POLL_CLIENTS + loop->count, timeout_ms);
   if (loop->polls[POLL_KICK].revents != 0)
     eventfd_read (local->kick, &kicks);
+  if (loop->polls[POLL_READS].revents != 0)
+    engine_end_reads (local->engine);
   loop->now_ms = clock_ms ();
   pthread_mutex_lock (&local->mutex);
   return ready != 0;
@@ -280,9 +284,7 @@ local_new (const char *path, struct engine *engine, bool has_cache, char *error,
 int
 local_start (struct local *local)
 {
-  if (engine_start_calls (local->engine, local_on_done, local) == -1 ||
-      jobs_start_first (local->handshakes) == -1)
-    return -1;
+  engine_start_calls (local->engine, local_on_done, local);
   errno = thread_start (&local->thread, "duet-local", run_loop, local);
   local->is_running = errno == 0;
   return local->is_running ? 0 : -1;

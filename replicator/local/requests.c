@@ -16,7 +16,7 @@ enum {
   TASKS_MAX = 256,       /* requests in progress, for each client */
   BYTES_MAX = 64 << 20,  /* their payload; a single request may exceed it */
   SHARED_MAX = 64 << 10, /* a longer read gets a chunk of its own */
-  ALIGNMENT = 64,        /* some processors copy slowly to other addresses */
+  ALIGNMENT = UNCACHED_ALIGN,
   EXTENTS_MAX = 8192,
   VECTORS = 128,
 };
@@ -198,12 +198,13 @@ allocate_body (struct local *local, struct local_task *task, size_t length)
     if (local->reads != NULL)
       task->chunk = buffer_chunk_ref (local->reads);
     used = local->reads_used;
-    local->reads_used += size;
   }
   if (task->chunk == NULL)
     return false;
   task->body = task->chunk->bytes + used;
   task->body += -(uintptr_t) task->body % ALIGNMENT;
+  if (task->chunk == local->reads)
+    local->reads_used = (size_t) (task->body - task->chunk->bytes) + length;
   return true;
 }
 

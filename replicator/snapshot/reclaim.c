@@ -241,6 +241,20 @@ run_step (struct step *step, uint32_t i, bool moving)
 }
 
 bool
+snapshots_may_reclaim (struct snapshots *snapshots)
+{
+  const struct chain *chain = &snapshots->chain;
+  bool found = false;
+
+  pthread_mutex_lock (&snapshots->lock);
+  for (uint32_t i = 0; i < chain->count && !found; i++)
+    found = !chain_is_head (chain, i) ||
+      chain->entries[i].state == SNAPSHOT_RELEASED;
+  pthread_mutex_unlock (&snapshots->lock);
+  return found;
+}
+
+bool
 snapshots_reclaim (struct snapshots *snapshots)
 {
   struct step step = { .snapshots = snapshots };

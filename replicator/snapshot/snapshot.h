@@ -158,6 +158,8 @@ uint64_t snapshots_limit (struct snapshots *snapshots);
  * Returns false if there is nothing to do, or no room to do it.
  */
 bool snapshots_reclaim (struct snapshots *snapshots);
+/* Returns false if no snapshot is deleted or released. */
+bool snapshots_may_reclaim (struct snapshots *snapshots);
 
 /* Stores the snapshots in LIST, oldest first, and returns their count.  LIST
  * must have room for SNAPSHOTS_MAX entries.

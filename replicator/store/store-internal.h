@@ -77,6 +77,8 @@ struct store {
   struct metafile *meta;
   struct commit *commit;
   struct allocation *allocation; /* on ZFS; elsewhere NULL */
+  struct uncached *uncached;     /* with cache=none; otherwise NULL */
+  const char *cached_why;
   uint8_t *map;       /* as it is on disk; under known.lock after the start */
   uint64_t map_bytes; /* size of "map" */
   uint32_t bad_pages;

@@ -442,6 +442,19 @@ probe_zeros (struct store *store)
   close (fd);
 }
 
+static void
+open_uncached (struct store *store)
+{
+  if (store->in_memory == store->path)
+    store->cached_why = "the file is in memory";
+  else if (store->is_nfs)
+    store->cached_why = "the file is on NFS";
+  else if (store->allocation != NULL)
+    store->cached_why = "ZFS has a cache of its own";
+  else
+    store->uncached = uncached_new (store->fd, &store->cached_why);
+}
+
 static int
 open_volume (struct store *store, const struct store_config *config,
              struct gen_record *record, const struct store_message *message)
@@ -494,7 +507,9 @@ open_volume (struct store *store, const struct store_config *config,
   if (store->commit == NULL)
     return store_refuse (message, errno, "%s: %m", store->path);
   forget_doubtful (store, record);
-  store_fill_reserve (store);
+  if (config->cache == STORE_CACHE_NONE)
+    open_uncached (store);
+  store_fill_reserve (store, store_space (store));
   store->detector = detector_new (store->fd, store->is_device, store->size,
                                   store->meta);
   return store->detector != NULL

@@ -133,9 +133,9 @@ probe_fits (const struct store *store)
 }
 
 void
-store_fill_reserve (struct store *store)
+store_fill_reserve (struct store *store, struct store_space space)
 {
-  if (is_roomy (store_space (store)))
+  if (is_roomy (space))
     metafile_fill_reserve (store->meta);
 }
 
@@ -148,6 +148,10 @@ store_metadata_lacks_room (struct store *store, int error)
 bool
 store_resume (struct store *store)
 {
-  return is_roomy (store_space (store)) && probe_fits (store) &&
-    commit_start_over (store->commit) == 0;
+  if (!is_roomy (store_space (store)) || !probe_fits (store) ||
+      commit_start_over (store->commit) == -1)
+    return false;
+  if (store->uncached != NULL)
+    uncached_forget_error (store->uncached);
+  return true;
 }

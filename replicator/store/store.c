@@ -9,9 +9,7 @@
  *
  * The data file has each byte of the volume at the same offset, and nothing
  * else.  Reads and writes of any offset and length use the page cache.  The
- * core's range locks prevent conflicts.  O_DIRECT is not faster if folios are
- * small, and it drops pages from the cache, so that later reads would come from
- * the disk.
+ * core's range locks prevent conflicts.  uncached.c adds what cache=none needs.
  *
  * Long writes are split at multiples of PIECE.  The page cache stores each
  * pwrite in one large folio.  A later write of 4 KiB checks all blocks of its
@@ -57,6 +55,7 @@ store_close (struct store *store)
   if (store->detector != NULL && commit_error (store->commit) == 0)
     detector_stop (store->detector, store->size);
   detector_free (store->detector);
+  uncached_free (store->uncached);
   commit_free (store->commit);
   allocation_free (store->allocation);
   metafile_close (store->meta);
@@ -138,6 +137,8 @@ may_be_old (const struct store *store)
 {
   int error = commit_error (store->commit);
 
+  if (error == 0 && store->uncached != NULL)
+    error = uncached_error (store->uncached);
   if (error != 0)
     errno = error;
   return error != 0;
@@ -207,6 +208,7 @@ store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
     return -1;
   if (may_be_old (store))
     return -1;
+  uncached_note_use (store->uncached, length, false);
   unreadable_was_read (store, offset, length);
   note_foreign_data (store, buffer, offset, length);
   return 0;
@@ -228,7 +230,46 @@ store_read_cached (struct store *store, void *buffer, uint64_t offset,
 
   if (r == -1 && is_unsupported (errno))
     atomic_store_explicit (&store->no_nowait, true, memory_order_relaxed);
+  if (r > 0)
+    uncached_note_use (store->uncached, (uint64_t) r, false);
   return r >= 0 && (uint64_t) r == length && !may_be_old (store);
+}
+
+struct uncached *
+store_uncached (const struct store *store)
+{
+  return store->uncached;
+}
+
+const char *
+store_cached_why (const struct store *store)
+{
+  return store->cached_why;
+}
+
+bool
+store_can_read_directly (struct store *store, const struct uncached_read *read)
+{
+  return store->uncached != NULL && read->length > 0 &&
+    ((uintptr_t) read->buffer | read->offset | read->length) % UNCACHED_ALIGN ==
+    0 &&
+    !atomic_load (&store->unreadable.any);
+}
+
+void
+store_prepare_write (struct store *store, uint64_t offset, uint64_t length)
+{
+  uint64_t end = offset + length;
+  bool reads_first = offset % STORE_BLOCK != 0;
+
+  /* ZFS does not write through the page cache. */
+  if (store->allocation != NULL || length == 0)
+    return;
+  if (reads_first)
+    store_cache (store, offset, 1);
+  if (end % STORE_BLOCK != 0 &&
+      (!reads_first || end / STORE_BLOCK != offset / STORE_BLOCK))
+    store_cache (store, end - 1, 1);
 }
 
 static int
@@ -291,6 +332,7 @@ store_write (struct store *store, const void *buffer, uint64_t offset,
       store_keep_old (store, offset, length, false) == -1 ||
       store_overwrite (store, buffer, offset, length) == -1)
     return -1;
+  uncached_note_use (store->uncached, length, true);
   return unreadable_was_written (store, offset, length);
 }
 

@@ -17,6 +17,7 @@
 #include "format/generation.h"
 #include "format/meta.h"
 #include "base/latency.h"
+#include "uncached.h"
 
 struct store;
 
@@ -28,6 +29,8 @@ enum {
   STORE_UNREADABLE_HOUR = 1024,
 };
 
+enum store_cache { STORE_CACHE_DEFAULT, STORE_CACHE_NONE };
+
 struct store_config {
   const char *file; /* data: a regular file or block device */
   const char *meta; /* NULL: FILE.duet; required for a block device */
@@ -35,6 +38,7 @@ struct store_config {
   uint32_t region_size; /* 0: that of the existing volume, else 4 MiB */
   bool existing;        /* a new volume uses the present content of the file */
   bool moved; /* the disk is accepted although it was not recognized */
+  enum store_cache cache;
 };
 
 /* Opens or creates both files and locks them, so that a second process is
@@ -131,6 +135,23 @@ bool store_read_cached (struct store *store, void *buffer, uint64_t offset,
 int store_write (struct store *store, const void *buffer, uint64_t offset,
                  uint64_t length);
 
+/* If a write covers only a part of a block, the kernel reads the rest, and
+ * delays the file's other writes meanwhile.  This call starts those reads, so
+ * that they overlap for several writes.
+ */
+void store_prepare_write (struct store *store, uint64_t offset,
+                          uint64_t length);
+
+/* Returns NULL unless cache=none is in effect. */
+struct uncached *store_uncached (const struct store *store);
+/* Explains why cache=none has no effect, or returns NULL. */
+const char *store_cached_why (const struct store *store);
+/* May READ go to uncached_start_reads?  Its data is valid only if store_check
+ * succeeds afterwards.
+ */
+bool store_can_read_directly (struct store *store,
+                              const struct uncached_read *read);
+
 /* Can a single bad sector be the reason of this error? */
 bool store_is_medium_error (int error);
 /* Like store_read, for up to 64 blocks, of which some may be unreadable.  Sets
@@ -210,7 +231,7 @@ int store_check_margin (const struct store *store, uint64_t length);
 /* Is PATH in the file system of the data file? */
 bool store_shares_disk (const struct store *store, const char *path);
 /* Reserves space for the metadata, see reserve.c.  Call this now and then. */
-void store_fill_reserve (struct store *store);
+void store_fill_reserve (struct store *store, struct store_space space);
 /* A store_save_* has failed with ERROR.  May it be repeated when there is room?
  * That is never so after a failed fdatasync.
  */

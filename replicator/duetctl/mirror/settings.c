@@ -14,7 +14,7 @@
 #define RESTORED                                                               \
   "takeover,clients,primary,primary-delay,overruled,overruled-keep,when-full," \
   "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \
-  "same-host,proxy-connections,proxy-timeout,proxy-give-up"
+  "cache,same-host,proxy-connections,proxy-timeout,proxy-give-up"
 
 json_t *
 settings_of (const struct volume_conf *conf, bool all)

@@ -14,6 +14,7 @@ static const struct setting {
     "If the disk is full, writes fail, and snapshots stay." },
   { "primary", "holder", "A client reads from the copy on its own host." },
   { "same-host", "socket", "It reaches that copy without TCP and TLS." },
+  { "cache", "none", "The hosts do not cache what the client caches itself." },
   { "peer-via", "ssh", "Commands reach the other host by ssh." },
   { "durability", "flush",
     "As on a local disk, a write is durable at the client's next flush." },

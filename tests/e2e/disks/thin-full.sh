@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/disks-functions.sh
 
-options=(durability=flush when-full=keep-snapshots)
+options=(durability=flush when-full=keep-snapshots cache=none)
 
 start_both ()
 {

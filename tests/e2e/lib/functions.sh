@@ -411,6 +411,7 @@ start_node ()
                  control="$dir/$name.ctl" \
                  ${LOCAL:+local-socket="$dir/$name.local"} \
                  ${DURABILITY:+durability="$DURABILITY"} \
+                 ${CACHE:+cache="$CACHE"} \
                  dead=$silence_ms; do
     [[ " $* " == *" ${default%%=*}="* ]] || parameters+=("$default")
   done

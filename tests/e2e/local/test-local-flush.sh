@@ -5,4 +5,4 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/local-functions.sh
 
-DURABILITY=flush repeat_locally linear-nodes linear-cable kill-both
+CACHE=none DURABILITY=flush repeat_locally linear-nodes linear-cable kill-both

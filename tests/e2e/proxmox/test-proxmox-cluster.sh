@@ -105,6 +105,6 @@ on_machine beta duetctl setup alpha --yes
 diff "$dir/pair.conf" "$(root_of alpha)/etc/duet/pair.conf" ||
   fail 'the two setups differ'
 for line in durability=flush same-host=socket overruled=resync primary=holder \
-            when-full=keep-snapshots clients=one peer-via=ssh; do
+            when-full=keep-snapshots clients=one peer-via=ssh cache=none; do
   grep -qx $line "$dir/pair.conf" || fail "pair.conf lacks $line"
 done
