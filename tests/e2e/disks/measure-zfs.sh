@@ -8,6 +8,9 @@
 # measure-zfs.sh blocks: the bytes that ZFS writes to its disk per byte of the
 # client, for several values of recordsize and volblocksize.
 #
+# measure-zfs.sh direct: the bytes that ZFS reads from its disk, and the time,
+# for reads of 4 KiB with and without O_DIRECT.  The caches are empty.
+#
 # The guest is emulated, so compare rates only within one run.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/disks-functions.sh
@@ -119,9 +122,31 @@ measure_blocks ()
   done
 }
 
+measure_direct ()
+{
+  local file=/var/lib/duet/vm.img flag before
+  local counters='echo $(cut -d " " -f 1 /proc/uptime)'
+  counters+=', $(awk "{ print \$3 }" /sys/block/vdb/stat)'
+  boot_disks
+  make_rpool
+  make_file_systems 200M
+  in_guest "dd if=/dev/urandom of=$file bs=1M count=8"
+  for flag in fullblock direct fullblock direct; do
+    in_guest 'zpool export rpool && zpool import -d /dev/vdb1 rpool'
+    in_guest "$counters"
+    before=$said
+    in_guest "dd if=$file of=/dev/null bs=4k iflag=$flag"
+    in_guest "$counters"
+    printf 'iflag=%s: %.2f s, %.1f bytes per byte\n' "$flag" \
+      "$(jq -n "[$said][0] - [$before][0]")" \
+      "$(jq -n "([$said][1] - [$before][1]) / 16384")"
+  done
+}
+
 case ${1:-} in
   snapshots) measure_snapshots "${@:2}" ;;
   blocks) measure_blocks ;;
-  *) fail 'usage: measure-zfs.sh snapshots [BUILD...] | blocks' ;;
+  direct) measure_direct ;;
+  *) fail 'usage: measure-zfs.sh snapshots [BUILD...] | blocks | direct' ;;
 esac
 stop_guest
