@@ -64,9 +64,10 @@ static int
 add_thread_locked (struct jobs *jobs)
 {
   bool job_waits = jobs->head != NULL && jobs->busy == jobs->running;
+  bool has_stopped = jobs->stopping && jobs->running == 0;
   pthread_t thread;
 
-  if (jobs->stopping || jobs->running == jobs->limit ||
+  if (has_stopped || jobs->running == jobs->limit ||
       (!job_waits && jobs->running >= jobs->permanent))
     return 0;
   int error = thread_start (&thread, "duet-job", job_thread, jobs);

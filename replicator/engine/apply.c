@@ -114,7 +114,7 @@ apply (struct engine *engine, const struct wire_frame *frame,
   const struct snapshot_write write = write_of (frame);
   bool is_partial = frame->type == WIRE_WRITE &&
     frame->length < ENGINE_WRITEBACK_BYTES &&
-    (frame->offset | frame->length) % STORE_BLOCK != 0;
+    store_is_partial (frame->offset, frame->length);
 
   if (is_partial)
     store_prepare_write (engine->store, frame->offset, frame->length);

@@ -148,13 +148,12 @@ engine_start_local_io (struct engine *engine, const uint32_t *slots,
 
   for (uint32_t i = 0; i < count; i++) {
     const struct core_event *event = &engine->requests[slots[i]].event;
-    bool is_whole = (event->request.offset | event->request.length) %
-        STORE_BLOCK ==
-      0;
+    bool is_partial = store_is_partial (event->request.offset,
+                                        event->request.length);
     struct io_job *single = NULL;
     struct io_job **job = event->request.kind != REQ_WRITE ? &single
-      : is_whole                                           ? &whole
-                                                           : &partial;
+      : is_partial                                         ? &partial
+                                                           : &whole;
 
     if (*job == NULL)
       *job = job_new (sizeof **job);

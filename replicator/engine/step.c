@@ -282,7 +282,8 @@ retry_jobs_locked (struct engine *engine)
     if (jobs_retry (queues[i]) == -1)
       engine_log_once_locked (
         engine,
-        "cannot start a thread, so requests may wait: free some memory, or raise TasksMax= of this node's unit");
+        "cannot start a thread, so requests may wait: free some memory, or "
+        "raise TasksMax= of this node's unit");
 }
 
 void *

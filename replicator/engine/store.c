@@ -215,6 +215,7 @@ run_poll (void *opaque, void *job)
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;
+  /* An idle pair without snapshots needs no thread for them. */
   if (engine->snapshots.local.count + engine->snapshots.peer.count > 0 ||
       engine->snapshots.fetch.error != 0 || !in_sync_locked (engine))
     engine_fetch_locked (engine);

@@ -128,9 +128,9 @@ check_range (const struct store *store, uint64_t offset, uint64_t length)
   assert (length <= store->size - offset);
 }
 
-/* Could a read return old data, because an fdatasync has failed?  With
- * durability=flush, that data was acknowledged.  The core learns of the error
- * from the request that called fdatasync.
+/* Could a read return old data, because an fdatasync or a writeback has failed?
+ * With durability=flush, that data was acknowledged.  The core learns of the
+ * error from the request that calls fdatasync.
  */
 static bool
 may_be_old (const struct store *store)
@@ -250,10 +250,10 @@ store_cached_why (const struct store *store)
 bool
 store_can_read_directly (struct store *store, const struct uncached_read *read)
 {
+  uint64_t bits = (uintptr_t) read->buffer | read->offset | read->length;
+
   return store->uncached != NULL && read->length > 0 &&
-    ((uintptr_t) read->buffer | read->offset | read->length) % UNCACHED_ALIGN ==
-    0 &&
-    !atomic_load (&store->unreadable.any);
+    bits % UNCACHED_ALIGN == 0 && !atomic_load (&store->unreadable.any);
 }
 
 void

@@ -135,6 +135,12 @@ bool store_read_cached (struct store *store, void *buffer, uint64_t offset,
 int store_write (struct store *store, const void *buffer, uint64_t offset,
                  uint64_t length);
 
+static inline bool
+store_is_partial (uint64_t offset, uint64_t length)
+{
+  return (offset | length) % STORE_BLOCK != 0;
+}
+
 /* If a write covers only a part of a block, the kernel reads the rest, and
  * delays the file's other writes meanwhile.  This call starts those reads, so
  * that they overlap for several writes.

@@ -35,8 +35,7 @@ start_a ()
 survive ()
 {
   wait_insync 60
-  [ "$(node_state a)" = primary ] ||
-    "$BUILD/duetctl" -s "$dir/b.ctl" switchover
+  [ "$(node_state a)" = primary ] || "$DUETCTL" -s "$dir/b.ctl" switchover
   wait_state a primary
   nbdsh "$proxy_uri" "
 import signal
