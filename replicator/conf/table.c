@@ -88,7 +88,7 @@ static const struct conf_option node_options[] = {
     .help = "If the disk is full" },
   { "cache", TYPE_WORD, NODE (config.cache),
     .words = { [STORE_CACHE_DEFAULT] = "default", [STORE_CACHE_NONE] = "none" },
-    .help = "none: keep the data out of the page cache" },
+    .help = "none: avoid the page cache" },
   { "region", TYPE_SIZE, NODE (config.region_size), .min = 256 * KIB,
     .max = GIB, .power_of_two = true, .example = "4M",
     .help = "Unit of the map of changed regions (default: 4M)" },
