@@ -39,8 +39,8 @@ bool socketfile_remove_stale (const char *path, const char *option, char *error,
  */
 int socketfile_connect (const char *path, unsigned wait_s);
 
-/* If FD is a unix socket, lets it take large messages without a wake-up for each
- * part.  TCP adapts its buffers by itself.
+/* If FD is a unix socket, lets it take large messages without a wake-up for
+ * each part.  TCP adapts its buffers by itself.
  */
 void socketfile_widen (int fd);
 
