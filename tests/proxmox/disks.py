@@ -167,6 +167,14 @@ def remove(folder: str) -> None:
         disk.remove()
 
 
+def kill_others(first: int) -> None:
+    """Kills the other processes in a host's pid namespace at once.  If FIRST
+    died before them, a command could still react to a failed systemctl."""
+    os.kill(first, signal.SIGSTOP)
+    subprocess.run(["nsenter", "--target", str(first), "--pid",
+                    "sh", "-c", "[ $PPID = 0 ] && kill -KILL -1"], check=False)
+
+
 def cut(hosts: Dict[str, int], reap: Callable[[], None] = lambda: None) -> None:
     """HOSTS has the folder and the first process of each running host.  The
     processes die first, so that none of them sees an I/O error.  REAP must end
@@ -175,6 +183,8 @@ def cut(hosts: Dict[str, int], reap: Callable[[], None] = lambda: None) -> None:
     namespaces = [os.open("/proc/%d/ns/mnt" % pid, os.O_RDONLY)
                   for pid in hosts.values()]
     processes = [os.pidfd_open(pid) for pid in hosts.values()]
+    for pid in hosts.values():
+        kill_others(pid)
     for process in processes:
         signal.pidfd_send_signal(process, signal.SIGKILL)
     for process in processes:
