@@ -106,10 +106,12 @@ past_mend (struct sim *sim, struct node *node)
     return;
   /* If both disks fail, the other copy has to stay the source.  It can still
    * fail later, so the store must notice this loss.  After a clone, the other
-   * copy may be older than its record shows.
+   * copy may be older than its record shows.  If this node has asked etcd for a
+   * generation, the other copy may be outdated already.
    */
   if (sim->both_fail) {
     if (sim->clone.made || peer->outdated ||
+        node->disk.record.attempt.kind != GEN_NONE ||
         gen_decide (&node->disk.record, peer) != GEN_TARGET ||
         !gen_knows (peer, gen_current (&node->disk.record)))
       return;
