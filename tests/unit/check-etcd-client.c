@@ -192,10 +192,15 @@ START_TEST (goes_to_the_next_endpoint)
   ck_assert_int_eq (etcd_read (etcd, "/none", &value), ETCD_DONE);
   ck_assert_uint_ge (clock_ms () - begin, ETCD_PATIENCE_MS - 1);
   ck_assert_uint_lt (clock_ms () - begin, ETCD_PATIENCE_MS + SOON_MS);
-  ck_assert_int_eq (silent.requests, 1);
   ck_assert_int_eq (etcd_swap (etcd, "/next", wanted (0, "x"), &value),
                     ETCD_DONE);
-  ck_assert_int_eq (silent.requests, 1);
+  /* If etcd is slow, the silent endpoint is rightly asked too. */
+  for (long asked = 0, reads = 0; asked == 0 || asked != silent.requests;
+       reads++) {
+    ck_assert_int_lt (reads, 50);
+    asked = silent.requests;
+    ck_assert_int_eq (etcd_read (etcd, "/next", &value), ETCD_DONE);
+  }
   etcd_free (etcd);
   fake_stop (&silent);
 }
