@@ -105,7 +105,9 @@ await_session_check (struct proxy *proxy, struct proxy_wait *wait,
                      uint64_t now_ms)
 {
   if (wait->check == 0) {
-    if (!proxy->live || !is_duet (proxy))
+    /* A request in flight may just have noticed the end of the session. */
+    if ((!proxy->live && inflight_count (proxy->table) == 0) ||
+        !is_duet (proxy))
       return true;
     wait->check = ++proxy->checks_wanted;
     wait->check_ms = now_ms + PROXY_CHECK_MS;
