@@ -41,7 +41,6 @@ struct jobs *
 jobs_new (unsigned threads, void *owner)
 {
   struct jobs *jobs = calloc (1, sizeof *jobs);
-  pthread_condattr_t attr;
 
   if (jobs == NULL)
     return NULL;
@@ -49,10 +48,7 @@ jobs_new (unsigned threads, void *owner)
   jobs->limit = threads;
   jobs->tail = &jobs->head;
   pthread_mutex_init (&jobs->lock, NULL);
-  pthread_condattr_init (&attr);
-  pthread_condattr_setclock (&attr, CLOCK_MONOTONIC);
-  pthread_cond_init (&jobs->wake, &attr);
-  pthread_condattr_destroy (&attr);
+  thread_init_timed_cond (&jobs->wake);
   pthread_cond_init (&jobs->all_ended, NULL);
   return jobs;
 }

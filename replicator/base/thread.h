@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 #include <signal.h>
+#include <time.h>
 
 /* NAME has at most 15 bytes.  Returns 0, or an errno. */
 static inline int
@@ -25,6 +26,18 @@ thread_start (pthread_t *thread, const char *name, void *(*run) (void *),
   if (error == 0)
     pthread_setname_np (*thread, name);
   return error;
+}
+
+/* Timed waits for COND use CLOCK_MONOTONIC. */
+static inline void
+thread_init_timed_cond (pthread_cond_t *cond)
+{
+  pthread_condattr_t attr;
+
+  pthread_condattr_init (&attr);
+  pthread_condattr_setclock (&attr, CLOCK_MONOTONIC);
+  pthread_cond_init (cond, &attr);
+  pthread_condattr_destroy (&attr);
 }
 
 #endif /* DUET_THREAD_H */

@@ -156,7 +156,6 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
 {
   struct engine *engine = calloc (1, sizeof *engine);
   pthread_mutexattr_t lock_attr;
-  pthread_condattr_t attr;
 
   snprintf (error, error_size, "out of memory");
   if (engine == NULL)
@@ -174,10 +173,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_mutexattr_settype (&lock_attr, PTHREAD_MUTEX_ADAPTIVE_NP);
   pthread_mutex_init (&engine->lock, &lock_attr);
   pthread_mutexattr_destroy (&lock_attr);
-  pthread_condattr_init (&attr);
-  pthread_condattr_setclock (&attr, CLOCK_MONOTONIC);
-  pthread_cond_init (&engine->timer_wake, &attr);
-  pthread_condattr_destroy (&attr);
+  thread_init_timed_cond (&engine->timer_wake);
   pthread_cond_init (&engine->slot_free, NULL);
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.lock, NULL);

@@ -25,6 +25,7 @@
 #include <time.h>
 
 #include "receiver.h"
+#include "base/thread.h"
 
 enum { PAUSE_MS = 5 };
 
@@ -42,13 +43,8 @@ enum next {
 int
 receiver_init (struct receiver *receiver)
 {
-  pthread_condattr_t attr;
-
   pthread_mutex_init (&receiver->mutex, NULL);
-  pthread_condattr_init (&attr);
-  pthread_condattr_setclock (&attr, CLOCK_MONOTONIC);
-  pthread_cond_init (&receiver->changed, &attr);
-  pthread_condattr_destroy (&attr);
+  thread_init_timed_cond (&receiver->changed);
   receiver->buffer = malloc (RECEIVER_BUFFER);
   return receiver->buffer != NULL ? 0 : -1;
 }
