@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#include <urcu/list.h>
+
 #include "clock.h"
 #include "jobs.h"
 #include "thread.h"
@@ -25,6 +27,7 @@ struct job {
 };
 
 struct jobs {
+  struct cds_list_head in_queues;
   void *owner;
   unsigned limit;
   pthread_mutex_t lock; /* guards the following fields */
@@ -36,6 +39,10 @@ struct jobs {
   bool has_ended;                    /* "ended" has to be joined */
   pthread_t ended;
 };
+
+/* All queues of this process.  Take this lock before that of a queue. */
+static pthread_mutex_t queues_lock = PTHREAD_MUTEX_INITIALIZER;
+static CDS_LIST_HEAD (queues);
 
 struct jobs *
 jobs_new (unsigned threads, void *owner)
@@ -50,6 +57,9 @@ jobs_new (unsigned threads, void *owner)
   pthread_mutex_init (&jobs->lock, NULL);
   thread_init_timed_cond (&jobs->wake);
   pthread_cond_init (&jobs->all_ended, NULL);
+  pthread_mutex_lock (&queues_lock);
+  cds_list_add (&jobs->in_queues, &queues);
+  pthread_mutex_unlock (&queues_lock);
   return jobs;
 }
 
@@ -131,15 +141,20 @@ job_thread (void *opaque)
   return NULL;
 }
 
-int
-jobs_retry (struct jobs *jobs)
+bool
+jobs_retry_all (void)
 {
-  pthread_mutex_lock (&jobs->lock);
-  int error = add_thread_locked (jobs);
+  bool refused = false;
+  struct jobs *jobs;
 
-  pthread_mutex_unlock (&jobs->lock);
-  errno = error;
-  return error == 0 ? 0 : -1;
+  pthread_mutex_lock (&queues_lock);
+  cds_list_for_each_entry (jobs, &queues, in_queues) {
+    pthread_mutex_lock (&jobs->lock);
+    refused |= add_thread_locked (jobs) != 0;
+    pthread_mutex_unlock (&jobs->lock);
+  }
+  pthread_mutex_unlock (&queues_lock);
+  return !refused;
 }
 
 int
@@ -147,8 +162,11 @@ jobs_keep_thread (struct jobs *jobs)
 {
   pthread_mutex_lock (&jobs->lock);
   jobs->permanent = 1;
+  int error = add_thread_locked (jobs);
+
   pthread_mutex_unlock (&jobs->lock);
-  return jobs_retry (jobs);
+  errno = error;
+  return error == 0 ? 0 : -1;
 }
 
 void *
@@ -198,6 +216,9 @@ jobs_free (struct jobs *jobs)
 {
   if (jobs == NULL)
     return;
+  pthread_mutex_lock (&queues_lock);
+  cds_list_del (&jobs->in_queues);
+  pthread_mutex_unlock (&queues_lock);
   pthread_cond_destroy (&jobs->all_ended);
   pthread_cond_destroy (&jobs->wake);
   pthread_mutex_destroy (&jobs->lock);

@@ -5,6 +5,7 @@
 #ifndef DUET_JOBS_H
 #define DUET_JOBS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct jobs;
@@ -16,9 +17,9 @@ struct jobs *jobs_new (unsigned threads, void *owner);
 /* Starts one thread that stays.  Returns 0, or -1 with errno. */
 int jobs_keep_thread (struct jobs *jobs);
 /* If the system has refused a thread, jobs wait for this call or for the next
- * jobs_add.  Returns -1 with errno if the thread is refused again.
+ * jobs_add.  Covers all queues.  Returns false if a thread is refused again.
  */
-int jobs_retry (struct jobs *jobs);
+bool jobs_retry_all (void);
 /* Carries out what is queued, then ends the threads. */
 void jobs_stop (struct jobs *jobs);
 void jobs_free (struct jobs *jobs);

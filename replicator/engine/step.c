@@ -271,19 +271,11 @@ report_progress_locked (struct engine *engine, uint64_t *seen)
 static void
 retry_jobs_locked (struct engine *engine)
 {
-  struct jobs *const queues[] = {
-    engine->jobs,          engine->etcd_jobs,
-    engine->calls.io_jobs, engine->calls.waiting_jobs,
-    engine->chunk_jobs,    engine->snapshot_jobs,
-    engine->queue.jobs,
-  };
-
-  for (size_t i = 0; i < sizeof queues / sizeof queues[0]; i++)
-    if (jobs_retry (queues[i]) == -1)
-      engine_log_once_locked (
-        engine,
-        "cannot start a thread, so requests may wait: free some memory, or "
-        "raise TasksMax= of this node's unit");
+  if (!jobs_retry_all ())
+    engine_log_once_locked (
+      engine,
+      "cannot start a thread, so requests may wait: free some memory, or "
+      "raise TasksMax= of this node's unit");
 }
 
 void *

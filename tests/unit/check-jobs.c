@@ -61,7 +61,7 @@ add_without_threads (void *jobs)
   if (!refuse_call (SYS_clone) || !refuse_call (SYS_clone3))
     return NULL;
   jobs_add (jobs, run_post, job_new (0));
-  ck_assert_int_eq (jobs_retry (jobs), -1);
+  ck_assert (!jobs_retry_all ());
   return jobs;
 }
 
@@ -78,7 +78,7 @@ START_TEST (no_job_is_lost_if_a_thread_is_refused)
     SKIP_TEST ("no seccomp");
   ck_assert_int_eq (sem_trywait (&posted), -1);
   if (_i == 0)
-    ck_assert_int_eq (jobs_retry (jobs), 0);
+    ck_assert (jobs_retry_all ());
   else
     jobs_stop (jobs);
   sem_wait (&posted);
