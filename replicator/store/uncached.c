@@ -36,7 +36,7 @@ struct uncached {
 
   struct io_uring ring;
   uint32_t in_flight;
-  bool is_broken; /* the ring has entries that must never be submitted */
+  _Atomic bool is_broken; /* its entries must never be submitted */
 
   struct jobs *jobs;
   _Atomic uint64_t used_bytes;  /* since the last drop began */
@@ -138,6 +138,12 @@ uncached_end_reads (struct uncached *uncached,
   io_uring_cq_advance (&uncached->ring, count);
   uncached->in_flight -= count;
   return count;
+}
+
+bool
+uncached_is_broken (const struct uncached *uncached)
+{
+  return uncached != NULL && uncached->is_broken;
 }
 
 int

@@ -37,6 +37,9 @@ uint32_t uncached_start_reads (struct uncached *uncached,
 /* Stores the reads that have ended in READS, and returns their number. */
 uint32_t uncached_end_reads (struct uncached *uncached,
                              struct uncached_read *reads[UNCACHED_READS]);
+
+/* Has io_uring failed, so that no more reads start?  UNCACHED may be NULL. */
+bool uncached_is_broken (const struct uncached *uncached);
 /* Returns a descriptor that is readable when a read has ended. */
 int uncached_poll_fd (const struct uncached *uncached);
 

@@ -52,6 +52,7 @@ START_TEST (short_and_surplus_reads_are_left_to_the_caller)
     ck_assert_int_eq (reads[i].is_complete, i % 2 == 0);
   ck_assert_int_eq (buffer[UNCACHED_ALIGN - 1], 'x');
   ck_assert_int_eq (uncached_error (uncached), 0);
+  ck_assert (!uncached_is_broken (uncached));
   uncached_free (uncached);
 }
 END_TEST
@@ -63,6 +64,7 @@ START_TEST (io_uring_is_forbidden)
   if (uncached == NULL || !refuse_call (SYS_io_uring_enter))
     SKIP_TEST ("no io_uring or no seccomp");
   ck_assert_uint_eq (uncached_start_reads (uncached, list, COUNT), 0);
+  ck_assert (uncached_is_broken (uncached));
   uncached_free (uncached);
   ck_assert (refuse_call (SYS_io_uring_setup));
   ck_assert_ptr_null (open_file ());
