@@ -32,5 +32,5 @@ build_older ()
 
 start_older_node ()
 {
-  DUET=$older/nbdkit-duet-plugin.so start_node "$@"
+  CACHE='' DUET=$older/nbdkit-duet-plugin.so start_node "$@"
 }

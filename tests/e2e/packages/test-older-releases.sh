@@ -143,3 +143,31 @@ grep -q "client's duetproxy is of an older release" "$dir/proxy.log" ||
   fail "the old proxy does not say why"
 qemu-io -f raw -c 'read -P 3 60M 4k' "nbd+unix:///?socket=$dir/newer.sock" |
   grep -q 'read 4096' || fail 'the write of the new proxy was lost'
+stop_nbdkit newer
+stop_nbdkit proxy
+stop_node a
+stop_node b
+
+# --- local sockets and durability=flush; an upgraded node gets cache=none
+[ -n "${LONG:-}" ] || exit 0
+build_older dabd9366 build/{nbdkit-duet-plugin.so,duetctl,duetproxy}
+LOCAL=yes DURABILITY=flush CACHE=none
+for program in "$older/duetproxy" "$BUILD/duetproxy"; do
+  rm -rf "$dir"/{a,b}.img* "$dir"/proxy.{sock,state*} "$writer_state"
+  start_older_node a
+  start_older_node b
+  start_server_of "$program" proxy -U "$dir/proxy.sock" \
+    node="$(proxied_uri a)" node="$(proxied_uri b)" state="$dir/proxy.state"
+  wait_insync
+  start_writer "${light[@]}"
+  upgrade_node b
+  kill_each
+  ask_each
+  upgrade_node a
+  stop_writer
+  verify "$proxy_uri"
+  stop_nbdkit proxy
+  stop_node a
+  stop_node b
+  verify_both
+done
