@@ -14,7 +14,8 @@ from servers import Failure
 
 COUNTS = {'smoke': ['1'], 'quick': ['15']}
 FULL = ['15', '150']
-HEAD = ['volumes', 'duetctl create, s', '% of a processor', 'threads']
+HEAD = ['volumes', 'duetctl create, s', 'a reload of systemd, s',
+        '% of a processor', 'threads']
 PROGRAM = Path(__file__).resolve().parents[1] / 'tests/proxmox/measure.py'
 
 
@@ -33,4 +34,5 @@ def run(bench: Any) -> dict[str, Any]:
 def rows(results: dict[str, Any]) -> Iterator[list[str]]:
     for step in results['steps']:
         yield [str(step['count']), f'{step["create_s"]:.1f}',
+               f'{step["reload_s"]:.2f}',
                f'{step["processor_percent"]:.1f}', str(step['threads'])]

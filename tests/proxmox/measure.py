@@ -19,6 +19,12 @@ def usage(host: Host) -> list[int]:
     return [int(line.split()[0]) for line in lines]
 
 
+def time_of(host: Host, command: str) -> float:
+    begun = time.monotonic()
+    host.run(command)
+    return time.monotonic() - begun
+
+
 def main() -> None:
     idle_s = float(sys.argv[1])
     alpha, _ = duet_pair("durability=flush", "same-host=socket", "cache=none",
@@ -27,15 +33,18 @@ def main() -> None:
     results = []
     for count in map(int, sys.argv[2:]):
         while len(seconds) < count:
-            begun = time.monotonic()
-            alpha.run(f"duetctl create disk{len(seconds)} 10G")
-            seconds.append(time.monotonic() - begun)
+            seconds.append(
+                time_of(alpha, f"duetctl create disk{len(seconds)} 10G"))
+        # Enabling the units makes each host reload all of its units.
+        reload_s = statistics.median(time_of(alpha, "systemctl daemon-reload")
+                                     for _ in range(3))
         time.sleep(10)  # the first flush is done, and spare threads have ended
         before = usage(alpha)
         time.sleep(idle_s)
         after = usage(alpha)
         results.append({
             "count": count, "create_s": statistics.median(seconds[-5:]),
+            "reload_s": reload_s,
             "processor_percent": (sum(after) - sum(before)) / idle_s / 1e7,
             "threads": len(after)})
     json.dump(results, sys.stdout)
