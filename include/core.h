@@ -41,11 +41,12 @@ enum {
    * not been written for this long.
    */
   CORE_REGION_IDLE_MS = 10000,
-  /* A node's struct bitmaps_group.  The ratio of these two limits how much more
-   * is compared after a crash than without groups.
+  /* A node's "group" and "burst_writes".  They limit how much more is compared
+   * after a crash than without groups (docs/architecture.md, "One write").
    */
   CORE_GROUP_REGIONS = 32,
   CORE_GROUP_BUSY = 4,
+  CORE_BURST_WRITES = 512,
   /* Timeout for connecting to the peer while a client waits. */
   CORE_ATTEMPT_MS = 50,
   /* Longest time between two attempts to reach the peer. */
@@ -154,6 +155,8 @@ struct core_config {
    */
   uint64_t disabled;
   struct bitmaps_group group;
+  /* A burst begins if more writes than this wait for their bit in a second. */
+  uint32_t burst_writes;
   enum core_durability durability;
   enum core_clients clients;
   enum core_primary primary;

@@ -12,10 +12,4 @@ enum {
   BITMAPS_PAGE_BYTES = 4080,          /* bytes of region bits in a map page */
 };
 
-/* Neighbouring regions whose bits are set together while they are busy. */
-struct bitmaps_group {
-  uint32_t regions; /* in each group; 0: there are no groups */
-  uint32_t busy;    /* so many recently written regions make a group busy */
-};
-
 #endif /* DUET_BITMAPS_SIZES_H */

@@ -557,6 +557,7 @@ node_start (struct sim *sim, struct node *node)
     .disabled = node->unable,
     /* In some runs, one node or both have groups. */
     .group = { sim->options.seed % 7 > 3u + (unsigned) node->index ? 4 : 0, 2 },
+    .burst_writes = (uint32_t) (sim->options.seed % 11),
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
     .overruled = hosts_overruled (sim),
     .overruled_keep_ms = 1,

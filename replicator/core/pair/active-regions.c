@@ -31,16 +31,44 @@ recent_since_ms (const struct core *core)
                                             : 0;
 }
 
-/* Sets the bits for a write.  Returns true if they are already durable. */
+/* In a burst of scattered writes, most groups would soon be busy anyway.  So
+ * one write is enough, until the usual rule has seen its whole interval.
+ */
+static struct bitmaps_group
+current_group (const struct core *core)
+{
+  struct bitmaps_group group = core->config.group;
+
+  if (core->clearing.burst_ms > recent_since_ms (core))
+    group.busy = 1;
+  return group;
+}
+
+static void
+set_ahead (struct core *core, uint64_t offset)
+{
+  if (++own (core)->waited > core->config.burst_writes)
+    own (core)->burst_ms = core->now_ms;
+  const struct bitmaps_group group = current_group (core);
+
+  bitmaps_set_ahead (core->bitmaps, &group, offset, recent_since_ms (core));
+}
+
+/* Sets the bits for a write.  Returns true if they are already durable.  May be
+ * called again while the write waits.
+ */
 bool
 active_regions_set (struct core *core, uint64_t offset, uint64_t length)
 {
+  uint64_t last = offset + length - 1;
+  bool is_new = length > 0 &&
+    !bitmaps_region_active (core->bitmaps, last / core->record.region_size);
+
   if (bitmaps_set_regions (core->bitmaps, offset, length))
     return true;
-  if (core->config.group.regions > 0 && core->peering.relation == REL_SYNC &&
-      core->resync.phase == SYNC_OFF)
-    bitmaps_set_ahead (core->bitmaps, &core->config.group, offset,
-                       recent_since_ms (core));
+  if (is_new && core->config.group.regions > 0 &&
+      core->peering.relation == REL_SYNC && core->resync.phase == SYNC_OFF)
+    set_ahead (core, last);
   return false;
 }
 
@@ -90,6 +118,7 @@ clear_after_demotion (struct core *core)
 void
 active_regions_tick (struct core *core)
 {
+  const struct bitmaps_group group = current_group (core);
   struct core_action *action;
   uint64_t idle_before;
   uint32_t count;
@@ -97,15 +126,15 @@ active_regions_tick (struct core *core)
   if (core->now_ms < core->clearing.next_ms)
     return;
   own (core)->next_ms = core->now_ms + TICK_MS;
+  own (core)->waited = 0;
   write_counter_tick (core);
   clear_after_demotion (core);
-  bitmaps_clear_ahead (core->bitmaps, &core->config.group,
-                       recent_since_ms (core));
+  bitmaps_clear_ahead (core->bitmaps, &group, recent_since_ms (core));
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
       core->now_ms < CORE_REGION_IDLE_MS)
     return;
-  idle_before = flush_clear_before (core, core->now_ms - CORE_REGION_IDLE_MS);
+  idle_before = flush_clear_before (core, recent_since_ms (core));
   if (write_counter_covered_ms (core) < idle_before)
     idle_before = write_counter_covered_ms (core);
   count = bitmaps_clear_idle (core->bitmaps, idle_before, own (core)->regions,

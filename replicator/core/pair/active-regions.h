@@ -13,6 +13,8 @@ struct clearing {
    * time as primary are cleared.
    */
   uint64_t demoted_ms;
+  uint32_t waited;   /* writes that waited for a new bit since the last scan */
+  uint64_t burst_ms; /* when that number was last above the limit */
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
 };
 

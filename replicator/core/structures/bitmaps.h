@@ -27,6 +27,12 @@
 /* All three bitmaps of a volume. */
 struct bitmaps;
 
+/* Neighbouring regions whose bits are set together while they are busy. */
+struct bitmaps_group {
+  uint32_t regions; /* in each group; 0: there are no groups */
+  uint32_t busy;    /* so many recently written regions make a group busy */
+};
+
 /* REGION_SIZE is a power of two, at least BITMAPS_CHUNK.  Returns NULL if there
  * is no memory.
  */
