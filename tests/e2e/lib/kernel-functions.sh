@@ -72,18 +72,17 @@ mitigations=off no_timer_check ${guest_words:-}" \
 try_guest ()
 {
   local deadline=$(($(now_ms) + $1 * 1000 * patience))
-  local number=${EPOCHREALTIME/./} line part=
+  local number=${EPOCHREALTIME/./} line
   echo "$number $2" >&"$to_guest"
   said=
   while [ "$(now_ms)" -lt $deadline ]; do
     is_alive "$qemu" || fail 'the guest has ended'
-    # In time there may be only the first part of a line.
-    if ! read -r -t 1 -u "$from_guest" line; then
-      part+=$line
+    # Never continue after a timeout of "read": it can have lost a newline.
+    if ! read -r -t 0 -u "$from_guest"; then
+      sleep 0.05
       continue
     fi
-    line=$part$line
-    part=
+    read -r -t $(($1 * patience)) -u "$from_guest" line || break
     case $line in
       '|'*) said+=${line#|}$'\n' ;;
       "$number "*)
