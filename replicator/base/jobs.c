@@ -11,8 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
-
-#include <urcu/list.h>
+#include <sys/queue.h>
 
 #include "clock.h"
 #include "jobs.h"
@@ -27,7 +26,7 @@ struct job {
 };
 
 struct jobs {
-  struct cds_list_head in_queues;
+  LIST_ENTRY (jobs) entry;
   void *owner;
   unsigned limit;
   pthread_mutex_t lock; /* guards the following fields */
@@ -42,7 +41,7 @@ struct jobs {
 
 /* All queues of this process.  Take this lock before that of a queue. */
 static pthread_mutex_t queues_lock = PTHREAD_MUTEX_INITIALIZER;
-static CDS_LIST_HEAD (queues);
+static LIST_HEAD (, jobs) queues;
 
 struct jobs *
 jobs_new (unsigned threads, void *owner)
@@ -58,7 +57,7 @@ jobs_new (unsigned threads, void *owner)
   thread_init_timed_cond (&jobs->wake);
   pthread_cond_init (&jobs->all_ended, NULL);
   pthread_mutex_lock (&queues_lock);
-  cds_list_add (&jobs->in_queues, &queues);
+  LIST_INSERT_HEAD (&queues, jobs, entry);
   pthread_mutex_unlock (&queues_lock);
   return jobs;
 }
@@ -148,7 +147,7 @@ jobs_retry_all (void)
   struct jobs *jobs;
 
   pthread_mutex_lock (&queues_lock);
-  cds_list_for_each_entry (jobs, &queues, in_queues) {
+  LIST_FOREACH (jobs, &queues, entry) {
     pthread_mutex_lock (&jobs->lock);
     refused |= add_thread_locked (jobs) != 0;
     pthread_mutex_unlock (&jobs->lock);
@@ -217,7 +216,7 @@ jobs_free (struct jobs *jobs)
   if (jobs == NULL)
     return;
   pthread_mutex_lock (&queues_lock);
-  cds_list_del (&jobs->in_queues);
+  LIST_REMOVE (jobs, entry);
   pthread_mutex_unlock (&queues_lock);
   pthread_cond_destroy (&jobs->all_ended);
   pthread_cond_destroy (&jobs->wake);
