@@ -293,8 +293,9 @@ is_of_the_past (const struct sim *sim, const struct node *node)
   return sim->spoilt && node->pipe != sim->nodes[1 - node->index].pipe;
 }
 
-/* NODE makes its peer a member.  If etcd's word for it comes when the link
- * is gone, the peer must be brought up to date again before either serves.
+/* NODE makes its peer a member.  The link can be lost while that waits for etcd
+ * or for an earlier write of the superblock.  Then the peer must be brought up
+ * to date again before either serves.
  */
 static bool
 takes_in (const struct sim *sim, const struct node *node)
@@ -302,8 +303,7 @@ takes_in (const struct sim *sim, const struct node *node)
   struct core_view view;
 
   core_view (node->core, &view);
-  return (sim->model->arbiter != ARBITER_ETCD || view.linked) &&
-    !is_of_the_past (sim, node);
+  return view.linked && !is_of_the_past (sim, node);
 }
 
 /* A record is about to be persisted: learn its newest generation. */
