@@ -26,7 +26,7 @@ wait_insync
 # new blocks for its metadata before the disk is full.
 share_and_fill ()
 {
-  kill -STOP "${pid[$1]}"
+  kill_node "$1" STOP
   cp --reflink=always "$dir/$1/img.duet" "$dir/$1/copy"
   fill_disk "$1"
   dd if=/dev/zero of="$dir/$1/junk" bs=4k oflag=append conv=notrunc \

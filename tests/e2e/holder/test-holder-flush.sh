@@ -39,7 +39,7 @@ start_host_proxy beta
 echo 'A power failure, after which one node returns'
 on alpha "h.pwrite(b'1' * 65536, 0); h.flush(); h.pwrite(b'2' * 4096, 65536)"
 kill_nbdkit alpha
-kill -STOP "${pid[a]}"
+kill_node a STOP
 cut_power b
 cut_power a
 # The unflushed write is torn.  It looks as if a superblock had been changed.
@@ -82,7 +82,8 @@ assert h.pread(65536, 0) == b'6' * 65536" &
 reader=$!
 tracked+=("$reader")
 wait_for 20 '[ -e "$dir/written" ]' || fail 'the write has no reply'
-kill -STOP "${pid[alpha]}" "${pid[$first]}"
+kill_nbdkit alpha STOP
+kill_node "$first" STOP
 cut_power "$second"
 boot "$second"
 wait_state "$second" solo

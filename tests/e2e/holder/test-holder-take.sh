@@ -73,7 +73,7 @@ done
 turn=$(send_claim "$(uri_of alpha)" fence | grep -o 'held=[0-9]*')
 wait_for 20 "grep -qx 'turn ${turn#*=}' '$dir/alpha.state.turn'" ||
   fail 'the turn is not saved'
-kill -STOP "${pid[alpha]}"
+kill_nbdkit alpha STOP
 kill_node a
 
 start_node a "${options[@]}"

@@ -38,7 +38,7 @@ survive ()
   [ "$(node_state a)" = primary ] || "$DUETCTL" -s "$dir/b.ctl" switchover
   wait_state a primary
   nbdsh "$proxy_uri" "
-import signal
+import signal, subprocess
 data, at = os.urandom(8192), 5 << 20
 h.pwrite(data, at)
 h.flush()
@@ -65,7 +65,11 @@ data = os.urandom(len(data))
 h.pwrite(data, at)
 assert os.system('sync $device') != 0" "rm '$dir/no-writes'"
 survive "open('$dir/no-reads', 'w').close()" "rm '$dir/no-reads'"
-survive "os.kill($disk, signal.SIGSTOP)" "kill -CONT $disk"
+export -f has_stopped
+survive "
+os.kill($disk, signal.SIGSTOP)
+subprocess.run(['bash', '-c', 'until has_stopped $disk; do :; done'],
+               timeout=60, check=True)" "kill -CONT $disk"
 wait_insync 60
 cmp "$device" "$dir/b.img"
 stop_node a
