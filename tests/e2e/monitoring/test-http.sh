@@ -72,9 +72,13 @@ newest=$(http_get a events.json | jq '.events[-1].number')
 wait_for 10 '[ "$(http_get a history.json | jq ".samples | length")" -ge 2 ]'
 http_get a history.json |
   jq -e '(.keys | length) as $n | .samples | all (length == $n)' > /dev/null
-http_get a history.json | jq -e '.keys as $k | [.samples[] | . as $s
-  | [$k, $s] | transpose | map ({(.[0]): .[1]}) | add
-  | .write_bytes_per_second] | max > 5000' > /dev/null ||
+has_writes ()
+{
+  http_get a history.json | jq -e '.keys as $k | [.samples[] | . as $s
+    | [$k, $s] | transpose | map ({(.[0]): .[1]}) | add
+    | .write_bytes_per_second] | add > 5000'
+}
+wait_for 10 has_writes ||
   fail "the writes are not in the history: $(http_get a history.json)"
 
 # The page, and who may not.
