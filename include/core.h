@@ -525,7 +525,8 @@ enum core_action_type {
    * slot.  If the client is refused because it has a newer session, "version"
    * is that session's number; otherwise it is 0.
    * Fields: slot (connection index), error, reason, version, seq (the client's
-   * fencing token, or 0).
+   * fencing token, or 0), frame.gen (the generation to report to an accepted
+   * client; a newer one may not be durable yet).
    */
   ACT_OPEN_DONE,
   /* End a client's connection if possible.  All its requests will fail with

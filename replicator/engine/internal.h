@@ -200,6 +200,7 @@ struct engine_conn {
   uint64_t newest;
   /* clients=one: the client's number.  Newer clients have higher ones. */
   uint64_t turn;
+  struct gen_id gen; /* in which the client was accepted */
   /* The client's name as shown in the status output; empty if it is unknown. */
   char client[ENGINE_CLIENT];
   int socket;        /* as in struct engine_client */
@@ -623,6 +624,7 @@ struct engine_open_result {
   const char *why; /* why the client was refused; NULL if it was accepted */
   uint64_t newest;
   uint64_t turn;
+  struct gen_id gen; /* epoch 0 unless the client was accepted */
   bool fenced;
   enum gen_fate fate;
   bool pending;

@@ -140,7 +140,9 @@ engine_conn_describe (const struct engine_conn *conn, char *text)
 
   if (conn->snapshot == 0) {
     engine_describe_to (
-      conn->engine, &(struct engine_open_result){ .turn = conn->turn }, text);
+      conn->engine,
+      &(struct engine_open_result){ .turn = conn->turn, .gen = conn->gen },
+      text);
     return;
   }
   length = describe_label (&conn->label, text);

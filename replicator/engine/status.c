@@ -487,7 +487,8 @@ engine_describe_to (struct engine *engine,
             core_state_name (view.state));
   snprintf (description.primary, sizeof description.primary, "%.*s",
             (int) sizeof description.primary - 1, address);
-  description.generation = gen_current (&view.record);
+  description.generation = result->gen.epoch != 0 ? result->gen
+                                                  : gen_current (&view.record);
   description.node = view.record.node;
   description.volume = view.record.volume;
   description.parallel = engine->config.parallel;

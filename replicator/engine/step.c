@@ -66,6 +66,7 @@ open_done_locked (struct engine *engine, const struct core_action *action)
   conn->reason = action->reason;
   conn->newest = action->version;
   conn->turn = action->seq;
+  conn->gen = action->frame.gen;
   atomic_store (&conn->open, action->error == 0);
   sem_post (&conn->wake);
 }

@@ -106,7 +106,7 @@ act_open_done (unsigned node, const struct core_action *action)
   struct message message = { .type = M_OPENED };
 
   assert (number != NONE && c->server == S_OPENING);
-  message.gen = gen_current (core_record (cores[node]));
+  message.gen = action->frame.gen;
   c->server = S_OPEN;
   if (action->error != 0) {
     message.type = M_REFUSED;

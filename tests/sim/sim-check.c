@@ -576,6 +576,9 @@ check_open_done (struct sim *sim, struct node *node,
               'A' + node->index);
   if (!open->proxied)
     return;
+  if (!gen_knows (&node->disk.record, action->frame.gen))
+    sim_fail (sim, "%c reports a generation that is not durable",
+              'A' + node->index);
   node->proxied = gen_current (&view.record);
   if (open->shown.epoch == 0 && !node->conns[action->slot]->client_gone)
     check_memoryless (sim, node);

@@ -630,7 +630,7 @@ act_conn (struct sim *sim, struct node *node, const struct core_action *action)
     restore_serves (sim, node);
     snapshot_let_in (sim, node);
   }
-  nbd_opened (sim, nbd, action->error, gen_current (core_record (node->core)));
+  nbd_opened (sim, nbd, action->error, action->frame.gen);
 }
 
 /* --- one action --------------------------------------------------------- */

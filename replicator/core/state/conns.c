@@ -57,6 +57,7 @@ conns_accept (struct core *core, uint32_t slot)
   struct conn *conn = &own (core)->list[slot];
   struct core_action *action = answer (core, slot, REASON_NONE);
 
+  action->frame.gen = gen_current (&core->record);
   if (conn->open.counts_turns)
     action->seq = conn->turn;
   conn->state = CONN_OPEN;
