@@ -10,7 +10,6 @@
 
 #include <check.h>
 #include <curl/curl.h>
-#include <ftw.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
@@ -28,6 +27,7 @@
 
 #include "base/clock.h"
 #include "free-port.h"
+#include "remove-folder.h"
 
 enum {
   PATIENCE_MS = 20000, /* a state that takes longer never comes */
@@ -150,21 +150,11 @@ server_kill (struct server *server)
   ck_assert_int_eq (waitpid (server->pid, NULL, 0), server->pid);
 }
 
-static inline int
-remove_one (const char *path, const struct stat *status, int type,
-            struct FTW *ftw)
-{
-  (void) status;
-  (void) type;
-  (void) ftw;
-  return remove (path);
-}
-
 static inline void
 server_stop (struct server *server)
 {
   server_kill (server);
-  nftw (server->folder, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+  remove_folder (server->folder);
 }
 
 /* ---------------------------------------------------------- a false one */

@@ -3,7 +3,6 @@
  * check-free-space.c: a thin pool limits the free space.  A temporary folder
  * takes the place of sysfs.  `make check-disks` tests real pools.
  */
-#include <ftw.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 
 #include "base/free-space.h"
 #include "check-suite.h"
+#include "remove-folder.h"
 
 #define MIB (UINT64_C (1) << 20)
 
@@ -53,18 +53,10 @@ make_devices (void)
   ck_assert_int_eq (symlink ("../../thin", "crypt/slaves/dm-4"), 0);
 }
 
-static int
-remove_entry (const char *path, const struct stat *st, int type,
-              struct FTW *position)
-{
-  (void) st, (void) type, (void) position;
-  return remove (path);
-}
-
 static void
 remove_devices (void)
 {
-  ck_assert_int_eq (nftw (folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
+  ck_assert_int_eq (remove_folder (folder), 0);
 }
 
 static const struct free_space file_system = { .free_bytes = 800 * MIB,
