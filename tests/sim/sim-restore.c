@@ -304,6 +304,24 @@ fail_copy (struct sim *sim, struct node *node)
   record->has_data = true;
 }
 
+static bool
+is_usable (const struct gen_record *record)
+{
+  return record->data == DATA_CURRENT && !record->outdated;
+}
+
+/* Does PEER need the copy of CLONE?  If that copy were destroyed, the pair
+ * would rightly wait for duetctl promote --force.
+ */
+static bool
+depends_on_clone (const struct node *peer, const struct node *clone)
+{
+  return !is_usable (&peer->disk.record) ||
+    (peer->alive && !is_usable (core_record (peer->core))) ||
+    clone->disk.record.attempt.kind != GEN_NONE ||
+    !gen_knows (&peer->disk.record, gen_current (&clone->disk.record));
+}
+
 static void
 end_clone (struct sim *sim, const struct sim_event *event)
 {
@@ -313,11 +331,9 @@ end_clone (struct sim *sim, const struct sim_event *event)
   bool was_alive = node->alive;
 
   sim->repairs--;
-  if (other->disk.record.data != DATA_CURRENT ||
-      node->disk.record.attempt.kind != GEN_NONE ||
-      !gen_knows (&other->disk.record, gen_current (&node->disk.record))) {
+  if (depends_on_clone (other, node)) {
     schedule_repair (sim, 100, end_clone, node->index);
-    return; /* the clone has the only complete copy */
+    return;
   }
   clone->runs = false;
   if (clone->first.record.size != node->disk.record.size)
