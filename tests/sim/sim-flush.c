@@ -168,6 +168,9 @@ flush_check_change (struct sim *sim, const struct node *node, bool linked)
                 'A' + node->index);
     note_loss (sim);
   }
+  /* The failed sync has dropped unflushed writes, and the peer is away. */
+  else if (disk->forgot_error)
+    note_loss (sim);
   if (is_target (peer) || has_missed_join (peer, &disk->record))
     return;
   for (cell = 0; cell < sim->cells; cell++)
@@ -184,6 +187,7 @@ flush_note_start (struct sim *sim, struct node *node)
 
   node->lacks = node->disk.cached && record->both &&
     record->data == DATA_CURRENT;
+  node->disk.forgot_error |= node->lacks && node->disk.sync_failed;
   if (!flush_mode (sim))
     node->disk.cached = false;
 }
@@ -210,7 +214,7 @@ flush_note_step (struct node *node)
       node->lacks = view.record.possibly_outdated;
   }
   if (!node->lacks)
-    node->disk.lost_cache = false;
+    node->disk.lost_cache = node->disk.forgot_error = false;
 }
 
 /* NODE's process is about to end.  Does the other one hold all that was

@@ -575,9 +575,9 @@ node_start (struct sim *sim, struct node *node)
   node->alive = true;
   node->stopping = false;
   node->tick_us = SIM_NEVER;
+  flush_note_start (sim, node);
   node->disk.sync_failed = false;
   disk_open (sim, node->index);
-  flush_note_start (sim, node);
   resize_start (sim, node, &record);
   /* Now and then a new volume begins without the other node. */
   node->alone = sim->options.seed % 16 == 7 && node->index == 0 &&

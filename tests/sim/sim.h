@@ -124,6 +124,7 @@ struct disk {
   bool cached;        /* a node with durability=flush has used it */
   uint32_t boots;     /* how often its machine has lost the page cache */
   bool lost_cache;    /* since the copy was last known to be complete */
+  bool forgot_error;  /* likewise, a failed sync was not recorded */
   uint32_t cells;     /* length of the data file */
   uint32_t room;      /* and the most that it can have */
 };
