@@ -79,6 +79,7 @@ admin_ask (struct sim *sim, struct node *node,
   node->wanted = *wanted;
   node->given_up |= wanted->kind == ADMIN_DISCARD;
   node->wanted_us = sim->now_us;
+  node->size_at_command = node->disk.record.size;
   node->wanted_number++;
   if (node->pause_until > sim->now_us)
     sim_at (sim, node->pause_until, heard);
@@ -116,13 +117,15 @@ check_paused (struct sim *sim, const struct node *node)
     sim_fail (sim, "%c is paused and may yet be chosen", 'A' + node->index);
 }
 
-/* Every region of the peer's copy is suspect, also after a power cut. */
+/* Every region of the peer's copy is suspect, also after a power cut.  Regions
+ * that a resize has added during the command are exempt.
+ */
 static void
 check_marked (struct sim *sim, const struct node *node)
 {
   struct core_view view;
   uint64_t i,
-    regions = (node->disk.record.size - 1) / node->disk.record.region_size + 1;
+    regions = (node->size_at_command - 1) / node->disk.record.region_size + 1;
 
   core_view (node->core, &view);
   /* It may be over by now. */

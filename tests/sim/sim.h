@@ -310,6 +310,7 @@ struct node {
   struct core_command wanted;
   struct gen_id wanted_gen; /* when a snapshot was asked for */
   uint64_t wanted_us;
+  uint64_t size_at_command;
   uint64_t etcd_cut_until; /* partition from etcd */
   uint64_t deaf_until;     /* hears nothing of its peer */
   uint64_t etcd_ticket;    /* the question that is out; 0: none */
