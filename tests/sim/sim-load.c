@@ -114,14 +114,19 @@ choose_free_range (struct sim *sim, const struct client *client, struct op *op)
 static bool
 choose_doubt (struct sim *sim, struct client *client, struct op *op)
 {
+  const struct op *write;
   uint32_t at;
 
   if (client->doubt_count == 0 || sim_chance (sim, 4))
     return false;
   at = (uint32_t) sim_below (sim, client->doubt_count);
+  write = &sim->ops[client->doubts[at]];
+  /* A client without memory may have reached a smaller copy since. */
+  if (write->first + write->count > client->cells)
+    return false;
   op->kind = OP_READ;
-  op->first = sim->ops[client->doubts[at]].first;
-  op->count = sim->ops[client->doubts[at]].count;
+  op->first = write->first;
+  op->count = write->count;
   if (sim_chance (sim, 8))
     client->doubts[at] = client->doubts[--client->doubt_count];
   return true;
