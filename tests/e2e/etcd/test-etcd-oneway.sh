@@ -24,8 +24,10 @@ make_primary a
 with_cut 'primary does not hear etcd' \
   'for host in "${members[@]}"; do cut_way $host a; done'
 make_primary a
+# The peer is cut last.  Otherwise the primary could win in etcd and miss the
+# answer, and then neither node may serve until the cut ends.
 with_cut 'primary hears nobody but its clients' \
-  'for host in b "${members[@]}"; do cut_way $host a; done'
+  'for host in "${members[@]}" b; do cut_way $host a; done'
 
 # Between the nodes and around each, now and then, for moments of up to
 # half a second (with patience): shorter and longer than dead= and lease=.

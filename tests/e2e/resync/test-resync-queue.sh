@@ -3,6 +3,7 @@
 # The resyncs of a host share a queue: two run at a time, and short resyncs and
 # volumes in use go first.  A node that is stopped or killed, or whose peer
 # hangs, loses its place.  duetctl list shows the queue.
+# Runs alone: a resync that gets too little processor time counts as stalled.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 

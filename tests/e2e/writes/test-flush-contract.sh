@@ -21,9 +21,15 @@ start_journal ()
     fail "the client ended: $(tail -n 3 "$dir/journal.log")"
 }
 
+has_cut_unsynced_data ()
+{
+  grep -q ' [1-9][0-9]* unsynced' "$dir/power.out"
+}
+
 : > "$log"
 rounds=$(short_or_long 3 $((6 / patience + 1)))
-for ((round = 1; round <= rounds; round++)); do
+# A cut just after a flush proves nothing, so more rounds may be needed.
+for ((round = 1; round <= 20; round++)); do
   start_lossy_node a
   start_lossy_node b
   start_proxy state="$dir/proxy.state"
@@ -54,6 +60,8 @@ for ((round = 1; round <= rounds; round++)); do
   stop_nbdkit proxy
   stop_node a
   stop_node b
+  if ((round >= rounds)) && has_cut_unsynced_data; then
+    break
+  fi
 done
-grep -q ' [1-9][0-9]* unsynced' "$dir/power.out" ||
-  fail 'no power cut took anything away'
+has_cut_unsynced_data || fail 'no power cut took anything away'
