@@ -181,6 +181,24 @@ START_TEST (stalled_resyncs_continue_without_a_place)
 }
 END_TEST
 
+START_TEST (a_stalled_resync_that_must_wait_has_a_place)
+{
+  static const uint32_t expected[] = { 2, 3, 4, 1 };
+
+  begin_four ();
+  nodes[1].most_per_ms = 0;
+  run_for (3 * SECOND);
+  ck_assert (runs (1) && runs (2));
+  nodes[3].input.in_use = true;
+  run_for (SECOND);
+  for (unsigned i = 0; i < 4; i++)
+    ck_assert_uint_eq (nodes[i].queue.position, expected[i]);
+  nodes[3].input.in_use = false;
+  run_for (3 * SECOND);
+  ck_assert (runs (1) && runs (2));
+}
+END_TEST
+
 START_TEST (foreign_entries_are_ignored)
 {
   begin_four ();
@@ -259,6 +277,7 @@ main (void)
   tcase_add_test (tcase, equal_resyncs_get_different_places);
   tcase_add_test (tcase, a_node_that_hangs_loses_its_place);
   tcase_add_test (tcase, stalled_resyncs_continue_without_a_place);
+  tcase_add_test (tcase, a_stalled_resync_that_must_wait_has_a_place);
   tcase_add_test (tcase, foreign_entries_are_ignored);
   tcase_add_test (tcase, resyncs_yield_only_while_other_clients_are_active);
   tcase_add_loop_test (tcase, the_speed_follows_the_link, 0, 2);

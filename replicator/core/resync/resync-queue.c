@@ -110,6 +110,7 @@ measure (struct resync_queue *queue, struct queue_sample now)
   if (queue->position == 0 || queue->budget.waits) {
     queue->sample_count = queue->unlimited_count = 0;
     queue->since = now;
+    set (entry, QUEUE_STALLED, false);
   }
   else
     queue->unlimited_count = queue->budget.rate == 0

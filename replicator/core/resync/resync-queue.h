@@ -14,7 +14,7 @@
  *
  * Health.  An entry is ignored if it is older than QUEUE_EXPIRES_MS, because
  * its node hangs or has ended.  An entry is also ignored while its resync is
- * stalled, for example by the peer's disk.
+ * stalled, for example by the peer's disk.  A waiting resync is not stalled.
  *
  * Speed.  While clients of another volume are active, the running resyncs
  * together use QUEUE_PERCENT of the capacity, and space their chunks evenly.
