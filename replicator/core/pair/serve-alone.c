@@ -70,6 +70,8 @@ serve_alone_outdate_if_older (struct core *core, enum gen_verdict verdict)
   if (!is_older || !alone_is_solo (core) || core_uses_etcd (core))
     return;
   record_outdate (core);
-  write_counter_set_behind (core);
+  /* A solo generation that the peer does not know is no sign of a restore. */
+  if (gen_knows (peer, mine))
+    write_counter_set_behind (core);
   client_requests_end_conns (core, true, ESHUTDOWN);
 }
