@@ -18,16 +18,11 @@ with_cut 'primary does not reach the backup' 'cut_way a b'
 make_primary a
 with_cut 'backup does not reach the primary' 'cut_way b a'
 make_primary a
-with_cut 'primary is not heard by etcd' \
-  'for host in "${members[@]}"; do cut_way a $host; done'
+with_cut 'primary is not heard by etcd' 'cut_way a "${members[*]}"'
 make_primary a
-with_cut 'primary does not hear etcd' \
-  'for host in "${members[@]}"; do cut_way $host a; done'
+with_cut 'primary does not hear etcd' 'cut_way "${members[*]}" a'
 make_primary a
-# The peer is cut last.  Otherwise the primary could win in etcd and miss the
-# answer, and then neither node may serve until the cut ends.
-with_cut 'primary hears nobody but its clients' \
-  'for host in "${members[@]}" b; do cut_way $host a; done'
+with_cut 'primary hears nobody but its clients' 'cut_way "b ${members[*]}" a'
 
 # Between the nodes and around each, now and then, for moments of up to
 # half a second (with patience): shorter and longer than dead= and lease=.

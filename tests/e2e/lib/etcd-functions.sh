@@ -96,25 +96,27 @@ at ()
   "${@:2}"
 }
 
-# cut_way FROM TO: nothing of FROM reaches TO any more.
+# cut_way "FROM..." "TO..." ["FROM..." "TO..."]...: drops all packets from these
+# hosts to those.  All paths are cut at the same time, because a node that loses
+# its peer before it loses etcd continues alone.
 cut_way ()
 {
-  within switch nft add element bridge duet cut \
-    "{ ${address[$1]} . ${address[$2]} }"
-}
-
-# cut "HOST..." "HOST...": nothing between the two groups, all at one moment: a
-# node that lost its peer before it lost etcd would go on alone.
-cut ()
-{
-  local one other ways=
-  for one in $1; do
-    for other in $2; do
-      ways+="${address[$one]} . ${address[$other]}, "
-      ways+="${address[$other]} . ${address[$one]}, "
+  local from to ways=
+  while (($# > 0)); do
+    for from in $1; do
+      for to in $2; do
+        ways+="${address[$from]} . ${address[$to]}, "
+      done
     done
+    shift 2
   done
   within switch nft add element bridge duet cut "{ ${ways%, } }"
+}
+
+# cut "HOST..." "HOST...": the same in both directions.
+cut ()
+{
+  cut_way "$1" "$2" "$2" "$1"
 }
 
 # isolate HOST...: they reach each other and nobody else.

@@ -297,3 +297,9 @@ cut_power ()
   kill_node "$1"
   /usr/bin/python3 tests/tools/power-cut.py "$dir/$1.img" >> "$dir/power.out"
 }
+
+# Has any cut_power of this test found data that was not synced?
+has_cut_unsynced_data ()
+{
+  grep -q ' [1-9][0-9]* unsynced' "$dir/power.out"
+}

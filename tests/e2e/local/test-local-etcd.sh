@@ -56,5 +56,4 @@ recover
 stop_loads
 check_linear
 identical
-grep -q ' [1-9][0-9]* unsynced' "$dir/power.out" ||
-  fail 'no power cut has dropped data'
+has_cut_unsynced_data || fail 'no power cut has dropped data'

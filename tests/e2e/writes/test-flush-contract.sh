@@ -21,11 +21,6 @@ start_journal ()
     fail "the client ended: $(tail -n 3 "$dir/journal.log")"
 }
 
-has_cut_unsynced_data ()
-{
-  grep -q ' [1-9][0-9]* unsynced' "$dir/power.out"
-}
-
 : > "$log"
 rounds=$(short_or_long 3 $((6 / patience + 1)))
 # A cut just after a flush proves nothing, so more rounds may be needed.

@@ -43,6 +43,5 @@ wait_insync 60
 stop_writer
 wait_for 30 '[ "$(node_status "$(primary)" .unflushed_bytes)" = 0 ]'
 verify_both
-grep -q ' [1-9][0-9]* unsynced' "$dir/power.out" ||
-  fail 'no power cut took anything away'
+has_cut_unsynced_data || fail 'no power cut took anything away'
 grep -q 'are sent again' "$dir/proxy.log" || fail 'nothing was sent again'
