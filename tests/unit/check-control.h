@@ -20,6 +20,7 @@
 #include "admin/control.h"
 #include "engine.h"
 #include "fake-engine.h"
+#include "temp-folder.h"
 
 enum {
   LINE_BYTES = 4096, /* as in control.c */
@@ -130,8 +131,7 @@ set_fake (void)
 static void
 make_folder (void)
 {
-  strcpy (folder, "/tmp/check-control.XXXXXX");
-  ck_assert_ptr_nonnull (mkdtemp (folder));
+  temp_folder_create (folder, sizeof folder, "/tmp");
   snprintf (path, sizeof path, "%s/control", folder);
   set_fake ();
 }

@@ -14,7 +14,7 @@
 #include "engine.h"
 #include "exportname.h"
 #include "free-port.h"
-#include "remove-folder.h"
+#include "temp-folder.h"
 
 enum { NODES = 2, POLL_US = 1000, TIMEOUT_S = 60 };
 
@@ -99,11 +99,7 @@ described_generation (const struct engine_conn *conn)
 static void
 setup (void)
 {
-  const char *parent = getenv ("TMPDIR");
-
-  snprintf (folder, sizeof folder, "%s/check-engine-XXXXXX",
-            parent != NULL ? parent : "/tmp");
-  ck_assert_ptr_nonnull (mkdtemp (folder));
+  temp_folder_create (folder, sizeof folder, NULL);
   for (int i = 0; i < NODES; i++)
     snprintf (nodes[i].address, sizeof nodes[i].address, "127.0.0.1:%u",
               free_port ());
@@ -121,7 +117,7 @@ teardown (void)
     engine_free (nodes[i].engine);
     options_free (&node_table, &nodes[i].options);
   }
-  ck_assert_int_eq (remove_folder (folder), 0);
+  ck_assert_int_eq (temp_folder_remove (folder), 0);
 }
 
 /* A later generation may not be durable yet.  If a crash lost it, both nodes

@@ -27,7 +27,7 @@
 
 #include "base/clock.h"
 #include "free-port.h"
-#include "remove-folder.h"
+#include "temp-folder.h"
 
 enum {
   PATIENCE_MS = 20000, /* a state that takes longer never comes */
@@ -133,8 +133,7 @@ server_run (struct server *server)
 static inline void
 server_start (struct server *server)
 {
-  strcpy (server->folder, "/tmp/check-etcd.XXXXXX");
-  ck_assert_ptr_nonnull (mkdtemp (server->folder));
+  temp_folder_create (server->folder, sizeof server->folder, "/tmp");
   server->port = free_port ();
   snprintf (server->url, sizeof server->url, "http://127.0.0.1:%u",
             server->port);
@@ -154,7 +153,7 @@ static inline void
 server_stop (struct server *server)
 {
   server_kill (server);
-  remove_folder (server->folder);
+  temp_folder_remove (server->folder);
 }
 
 /* ---------------------------------------------------------- a false one */

@@ -10,7 +10,7 @@
 
 #include "base/free-space.h"
 #include "check-suite.h"
-#include "remove-folder.h"
+#include "temp-folder.h"
 
 #define MIB (UINT64_C (1) << 20)
 
@@ -21,7 +21,7 @@
 #define OTHER_POOL \
   "pve-data-tpool2: 0 1024 thin-pool 1 9/9 8/8 - out_of_data_space - 256 \n"
 
-static char folder[] = "/tmp/check-free-space-XXXXXX";
+static char folder[32];
 
 static void
 put (const char *path, const char *text)
@@ -41,7 +41,7 @@ make_devices (void)
     "crypt", "crypt/dm", "crypt/slaves", "crypt/part", "plain",
   };
 
-  ck_assert_ptr_nonnull (mkdtemp (folder));
+  temp_folder_create (folder, sizeof folder, "/tmp");
   ck_assert_int_eq (chdir (folder), 0);
   for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
     ck_assert_int_eq (mkdir (folders[i], 0700), 0);
@@ -56,7 +56,7 @@ make_devices (void)
 static void
 remove_devices (void)
 {
-  ck_assert_int_eq (remove_folder (folder), 0);
+  ck_assert_int_eq (temp_folder_remove (folder), 0);
 }
 
 static const struct free_space file_system = { .free_bytes = 800 * MIB,

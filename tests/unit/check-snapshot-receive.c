@@ -16,6 +16,7 @@
 #include "snapshot/difference.h"
 #include "splitmix.h"
 #include "store/store.h"
+#include "temp-folder.h"
 
 enum {
   PIECE = SNAPSHOT_PIECE,
@@ -89,11 +90,7 @@ remove_files (const char *start_of_path)
 static void
 setup (void)
 {
-  const char *parent = getenv ("TMPDIR");
-
-  snprintf (folder, sizeof folder, "%s/check-receive-XXXXXX",
-            parent != NULL ? parent : "/tmp");
-  ck_assert_ptr_nonnull (mkdtemp (folder));
+  temp_folder_create (folder, sizeof folder, NULL);
   models[0].size = MOST - 1000;
   for (unsigned n = 0; n < 2; n++) {
     snprintf (nodes[n].file, PATH, "%s/%u.img", folder, n);
@@ -106,7 +103,7 @@ teardown (void)
 {
   stop (&nodes[0]);
   stop (&nodes[1]);
-  remove_files (folder);
+  ck_assert_int_eq (temp_folder_remove (folder), 0);
 }
 
 static void

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "store/store.h"
+#include "temp-folder.h"
 
 enum {
   KIB = 1024,
@@ -34,8 +35,7 @@ static struct store *store;
 static inline void
 make_folder (const char *parent)
 {
-  snprintf (folder, sizeof folder, "%s/check-store-XXXXXX", parent);
-  ck_assert_ptr_nonnull (mkdtemp (folder));
+  temp_folder_create (folder, sizeof folder, parent);
   snprintf (file, sizeof file, "%s/disk.img", folder);
   snprintf (meta, sizeof meta, "%s/disk.img.duet", folder);
 }
@@ -43,9 +43,7 @@ make_folder (const char *parent)
 static inline void
 setup (void)
 {
-  const char *parent = getenv ("TMPDIR");
-
-  make_folder (parent != NULL ? parent : "/tmp");
+  make_folder (NULL);
 }
 
 static inline void

@@ -12,6 +12,7 @@
 
 #include "proxy/turnfile.h"
 #include "check-suite.h"
+#include "temp-folder.h"
 
 enum { CLIENT = 0xc1 };
 
@@ -42,10 +43,10 @@ check_filled (struct turns *turns)
 
 START_TEST (survives_a_restart)
 {
-  char folder[] = "/tmp/check-turnfile.XXXXXX", path[64], file[80];
+  char folder[32], path[64], file[80];
   struct turns turns;
 
-  ck_assert_ptr_nonnull (mkdtemp (folder));
+  temp_folder_create (folder, sizeof folder, "/tmp");
   snprintf (path, sizeof path, "%s/state", folder);
   snprintf (file, sizeof file, "%s.turn", path);
   turns_init (&turns, true);
