@@ -305,7 +305,10 @@ struct engine_chunk {
 
 /* The request to the peer for a block that this node cannot read. */
 struct engine_repair {
-  pthread_mutex_t lock; /* serializes repairs; taken before engine->lock */
+  /* Serializes repairs and changes of the store's size, because a bad sector
+   * accepts only a write of its whole block.  Taken before engine->lock.
+   */
+  pthread_mutex_t lock;
   /* The following fields are guarded by engine->lock, not by the mutex above.
    */
   /* The link on which the request was sent; 0 if that link is lost or no

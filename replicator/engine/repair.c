@@ -157,13 +157,14 @@ enum engine_repair_result
 engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
                bool for_write)
 {
-  uint64_t size = store_size (engine->store), end = offset + length;
+  uint64_t size, end = offset + length;
   uint64_t at = offset - offset % STORE_BLOCK, part, bad;
   enum engine_repair_result result = REPAIR_DONE, one;
   uint8_t block[STORE_BLOCK];
   struct run run = { .length = 0 };
 
   pthread_mutex_lock (&engine->repair.lock);
+  size = store_size (engine->store);
   for (; at < end && result != REPAIR_FAILED; at += part) {
     part = size - at < STORE_BLOCK ? size - at : STORE_BLOCK;
     bool is_partial = at < offset || at + part > end;
@@ -191,9 +192,9 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
   return result;
 }
 
-bool
-engine_invalidate_edges (struct engine *engine, uint64_t offset,
-                         uint64_t length)
+/* repair->lock is held. */
+static bool
+invalidate_edges (struct engine *engine, uint64_t offset, uint64_t length)
 {
   uint64_t size = store_size (engine->store), end = offset + length;
   uint64_t at = offset - offset % STORE_BLOCK, part, bad;
@@ -218,6 +219,18 @@ engine_invalidate_edges (struct engine *engine, uint64_t offset,
       "copies the rest from the peer");
     any = true;
   }
+  return any;
+}
+
+bool
+engine_invalidate_edges (struct engine *engine, uint64_t offset,
+                         uint64_t length)
+{
+  bool any;
+
+  pthread_mutex_lock (&engine->repair.lock);
+  any = invalidate_edges (engine, offset, length);
+  pthread_mutex_unlock (&engine->repair.lock);
   return any;
 }
 

@@ -135,9 +135,11 @@ run_grow (void *opaque, void *data)
   struct core_event event = { .type = EV_GROWN };
   uint64_t size = job->action.length;
 
+  pthread_mutex_lock (&engine->repair.lock);
   if (store_grow (engine->store, size, &event.bytes) == -1)
     event.error = errno;
-  else if (size > job->record.size) {
+  pthread_mutex_unlock (&engine->repair.lock);
+  if (event.error == 0 && size > job->record.size) {
     event.room = bitmaps_new (size, job->record.region_size);
     if (event.room == NULL)
       event.error = ENOMEM;
