@@ -13,6 +13,7 @@
  * not known yet.  A lock of the cluster could not replace the records, because
  * it expires even if its owner still writes.
  */
+#include <errno.h>
 #include <stdarg.h>
 #include <unistd.h>
 
@@ -22,12 +23,14 @@
 #include "duetctl/host/task.h"
 #include "duetctl/volume/create.h"
 #include "exportname.h"
+#include "net/socketfile.h"
 #include "pair.h"
 
 enum {
   MESSAGE = 1024,
   RECORD = 256,
   POLL_MS = 100,
+  START_MS = 10000,   /* for the node to open its control socket */
   CONNECT_MS = 10000, /* for the nodes to connect after a host has started */
   NOTICE_MS = 5000,   /* for a node or proxy to notice a lost connection */
   PROBLEM_MS = 2000,  /* a shorter problem is not reported */
@@ -288,6 +291,23 @@ examine (struct takeover *takeover)
   return status;
 }
 
+/* With --records, waits for a node that is about to start.  The state of its
+ * unit does not show that, because a new volume's configuration comes first.
+ */
+static void
+await_node (const struct takeover *takeover)
+{
+  uint64_t until_ms = clock_ms () + START_MS;
+
+  while (takeover->request->records != NULL && clock_ms () < until_ms) {
+    CLEANUP_CLOSE int fd = socketfile_connect (takeover->socket, 0);
+
+    if (fd != -1 || (errno != ENOENT && errno != ECONNREFUSED))
+      return;
+    run_sleep_ms (POLL_MS);
+  }
+}
+
 /* With --records, waits until the node agrees with the cluster. */
 static int
 examine_patiently (struct takeover *takeover)
@@ -533,8 +553,10 @@ takeover_run (const struct takeover_request *request, const char *volume,
   struct takeover takeover = { .request = request, .name = volume };
   int status = begin (&takeover);
 
-  if (status == EXIT_OK)
+  if (status == EXIT_OK) {
+    await_node (&takeover);
     status = make_usable (&takeover);
+  }
   if (status == EXIT_OK && result != NULL)
     *result = json_pack (
       "{s:s, s:s?, s:o?, s:b, s:o?, s:O?, s:o}", "action",
