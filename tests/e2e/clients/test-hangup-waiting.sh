@@ -9,8 +9,7 @@
 
 require_command ss
 
-# Behind the sanitizer's runtime, which must come first.
-preload=("${preload[*]:-LD_PRELOAD=} $BUILD/tests/preload-clock.so")
+add_preload clock
 start_nodes dead=20000
 choose_primary a
 

@@ -8,11 +8,7 @@
 . tests/e2e/lib/writer-functions.sh
 
 # On a, the calls on the metadata file fail; on b, those on the data file.
-saved=("${preload[@]}")
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-eio.so"
-         EIO_FILE="$dir/a.img.duet")
-start_node a
-preload=("${saved[@]}")
+with_preload eio EIO_FILE="$dir/a.img.duet" start_node a
 start_fragile_node b
 wait_insync
 choose_primary a

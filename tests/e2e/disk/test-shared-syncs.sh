@@ -6,8 +6,7 @@
 . tests/e2e/lib/volume-functions.sh
 
 SIZE=1T
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so"
-         SLOW_SYNC_FILE="$dir/delay" SLOW_SYNC_COUNT="$dir/syncs")
+add_preload slow-sync SLOW_SYNC_FILE="$dir/delay" SLOW_SYNC_COUNT="$dir/syncs"
 start_nodes --threads=256
 choose_primary a
 echo 200 > "$dir/delay"

@@ -9,7 +9,7 @@
 . tests/e2e/lib/etcd-functions.sh
 
 LOCAL=yes
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so")
+add_preload slow-sync
 etcd_args=("${node_args[@]}")
 client_args=(arbiter=client beat=50 dead=$((300 * patience)))
 

@@ -10,12 +10,11 @@
 
 start_both ()
 {
-  local name saved=("${preload[@]}") shim=$BUILD/tests/preload-eio.so
+  local name
   for name in a b; do
-    preload=("${saved[0]:-LD_PRELOAD=} $shim" EIO_FILE="$dir/$name.img")
-    start_host_node "$name" insecure=yes
+    with_preload eio EIO_FILE="$dir/$name.img" \
+      start_host_node "$name" insecure=yes
   done
-  preload=("${saved[@]}")
 }
 
 # on_a PYTHON: runs it as a client of node a.

@@ -71,6 +71,22 @@ export LSAN_OPTIONS=suppressions=$PWD/tests/tools/lsan.supp:print_suppressions=0
 export UBSAN_OPTIONS=print_stacktrace=1
 export TSAN_OPTIONS=exitcode=66:second_deadlock_stack=1
 
+# add_preload NAME [VARIABLE=VALUE...]: nodes that start later load
+# preload-NAME.so, after the sanitizer's runtime, and get these variables.
+add_preload ()
+{
+  preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-$1.so"
+           "${preload[@]:1}" "${@:2}")
+}
+
+# with_preload NAME VARIABLE=VALUE COMMAND...: the same, only for COMMAND.
+with_preload ()
+{
+  local preload=("${preload[@]}")
+  add_preload "$1" "$2"
+  "${@:3}"
+}
+
 # nbdkit leaks a little of its own, which lsan.supp knows by its name: an
 # nbdkit without symbols is not asked about leaks.
 if [ "$SAN" = address ] && ! nm "$(realpath "$NBDKIT")" 2>&1 |

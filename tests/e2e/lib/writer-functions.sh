@@ -196,10 +196,7 @@ wait_resyncing ()
 # break_disk says so (preload-eio.c).
 start_fragile_node ()
 {
-  local saved=("${preload[@]}") shim=$BUILD/tests/preload-eio.so
-  preload=("${preload[0]:-LD_PRELOAD=} $shim" EIO_FILE="$dir/$1.img")
-  start_node "$@"
-  preload=("${saved[@]}")
+  with_preload eio EIO_FILE="$dir/$1.img" start_node "$@"
 }
 
 # break_disk NAME CALL...: these system calls on its data file fail now.
@@ -284,11 +281,8 @@ start_lossy_node ()
 # with_lossy_disk NAME COMMAND...: COMMAND starts such a node.
 with_lossy_disk ()
 {
-  local saved=("${preload[@]}") shim=$BUILD/tests/preload-lossy.so
   [ -e "$dir/$1.img" ] || truncate -s "$SIZE" "$dir/$1.img"
-  preload=("${preload[0]:-LD_PRELOAD=} $shim" LOSSY_FILE="$dir/$1.img")
-  "${@:2}"
-  preload=("${saved[@]}")
+  with_preload lossy LOSSY_FILE="$dir/$1.img" "${@:2}"
 }
 
 # cut_power NAME: the node is killed, and so is what it had not synced.

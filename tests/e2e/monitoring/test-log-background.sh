@@ -6,8 +6,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-syslog.so" \
-         "${preload[@]:1}" SYSLOG_FILE="$dir/syslog")
+add_preload syslog SYSLOG_FILE="$dir/syslog"
 notice=$((3 << 3 | 5))
 
 stop_all ()

@@ -48,9 +48,7 @@ use_older_release ()
   local volume
   volume=$(node_uri a)
   rm -rf "$dir"/{a,b}.img* "$dir/delay"
-  preload=("LD_PRELOAD=$BUILD/tests/preload-slow-sync.so")
-  SLOW_SYNC_FILE=$dir/delay start_older_node a
-  preload=()
+  with_preload slow-sync SLOW_SYNC_FILE="$dir/delay" start_older_node a
   start_older_node b
   wait_insync
   choose_primary a

@@ -8,7 +8,7 @@
 . tests/e2e/lib/writer-functions.sh
 
 old=$(((1 << 20) + 512)) new=$((2 << 20))
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so")
+add_preload slow-sync
 SLOW_SYNC_FILE=$dir/a.delay \
   start_fragile_node a size=$old dead=300000 takeover=any
 start_node b size=$old dead=300000

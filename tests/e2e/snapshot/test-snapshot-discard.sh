@@ -24,8 +24,7 @@ written ()
 }
 
 start_node a file="$dir/a/img" dead=30s
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so"
-         SLOW_SYNC_FILE="$dir/delay")
+add_preload slow-sync SLOW_SYNC_FILE="$dir/delay"
 start_node b file="$dir/b/img" dead=30s
 wait_insync
 choose_primary a

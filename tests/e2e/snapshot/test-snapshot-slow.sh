@@ -8,8 +8,7 @@
 
 require_command nbdcopy
 
-preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so"
-         SLOW_SYNC_FILE="$dir/delay")
+add_preload slow-sync SLOW_SYNC_FILE="$dir/delay"
 start_nodes dead="$(short_or_long "$silence_ms" $((1000 * patience)))"
 choose_primary a
 start_proxy
