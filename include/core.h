@@ -733,6 +733,9 @@ bool core_awaits_room (const struct core *core);
  */
 bool core_is_in_doubt (const struct core *core, uint64_t region);
 
+/* Does this node create snapshot ID now, or run a command to delete it? */
+bool core_changes_snapshot (const struct core *core, uint64_t id);
+
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
 bool core_may_send_missed (const struct core *core);
 /* Was this copy discarded?  The snapshot commands that the peer has confirmed

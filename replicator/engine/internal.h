@@ -282,6 +282,8 @@ struct engine_snapshots {
   /* The snapshots of this node, as sent to the peer, and those of the peer. */
   struct engine_snapshot_list local, peer;
   bool peer_list_known; /* the peer has sent its list on the present link */
+  /* The snapshot that the peer creates and has not listed yet, or 0. */
+  uint64_t peer_creates;
   /* The snapshots for which the peer missed a "delete" or "release" command.
    * This is a copy of the list that the store keeps.
    */

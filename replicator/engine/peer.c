@@ -65,6 +65,7 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   else
     engine_log_once_locked (engine, "link to %s closed: %s",
                             engine->config.peer, why);
+  engine->snapshots.peer_creates = 0;
   engine_step_locked (engine, &event);
   engine_end_repair_locked (engine);
   engine_fetch_locked (engine);

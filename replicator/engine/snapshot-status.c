@@ -38,6 +38,10 @@ count_single (const struct engine *engine, const struct snapshot_info *here,
       engine_is_overruled (label) ||
       engine_is_deleted_locked (engine, label->id))
     return;
+  /* One node finishes a command earlier than the other. */
+  if (core_changes_snapshot (engine->core, label->id) ||
+      label->id == engine->snapshots.peer_creates)
+    return;
   /* The release of the other copy is on its way. */
   if (here != NULL && there != NULL && here->state != SNAPSHOT_LOST &&
       there->state != SNAPSHOT_LOST)

@@ -102,6 +102,9 @@ engine_receive_snapshots_locked (struct engine *engine,
   struct snapshot_info info;
 
   if (frame->type == WIRE_SNAPSHOT) {
+    engine->snapshots.peer_creates = frame->offset == WIRE_SNAPSHOT_MAKE
+      ? frame->arg
+      : 0;
     if (decode (payload, &info))
       engine_note_label_locked (engine, &info.label);
     return;
@@ -117,6 +120,8 @@ engine_receive_snapshots_locked (struct engine *engine,
   for (uint32_t i = 0; i < frame->payload_length / WIRE_SNAPSHOT_LABEL; i++)
     if (decode (payload + i * (size_t) WIRE_SNAPSHOT_LABEL, &info))
       peer->list[peer->count++] = info;
+  if (engine_listed_snapshot (peer, engine->snapshots.peer_creates) != NULL)
+    engine->snapshots.peer_creates = 0;
   engine_fetch_locked (engine);
 }
 

@@ -114,6 +114,18 @@ snapshot_runs (const struct core *core)
   return core->snapshot.phase != SNAPSHOT_OFF;
 }
 
+bool
+core_changes_snapshot (const struct core *core, uint64_t id)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  if (core->snapshot_link.busy && core->snapshot_link.new_id == id)
+    return true;
+  return snapshot->phase == SNAPSHOT_RUNNING && snapshot->id == id &&
+    (snapshot->op == WIRE_SNAPSHOT_MAKE ||
+     snapshot->op == WIRE_SNAPSHOT_DELETE);
+}
+
 /* Do writes have to wait? */
 bool
 snapshot_holds (const struct core *core)
@@ -707,6 +719,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
   }
   link_of (core)->busy = true;
   link_of (core)->busy_ms = core->now_ms;
+  link_of (core)->new_id = frame->offset == WIRE_SNAPSHOT_MAKE ? frame->arg : 0;
   action = action_emit (core, ACT_SNAPSHOT);
   action->slot = SNAPSHOT_FOR_PEER;
   action->seq = frame->arg;

@@ -59,6 +59,7 @@ struct snapshot_link {
   bool listed;      /* the peer knows this node's snapshots */
   bool busy;        /* the store is running a command that the peer sent */
   uint64_t busy_ms; /* when that command began */
+  uint64_t new_id;  /* the snapshot that it creates, or 0 */
 };
 
 bool snapshot_runs (const struct core *core);
