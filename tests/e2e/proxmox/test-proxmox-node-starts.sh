@@ -15,7 +15,9 @@ does alpha deactivate_volume shop conf $disk
 on_machine alpha systemctl stop duet@$disk
 refuses 'Is the node running' alpha activate_volume shop conf $disk
 
-on_machine alpha systemd-run --quiet sh -c "sleep 2; systemctl start duet@$disk"
+on_machine alpha systemd-run --quiet sh -c "
+  until pgrep -f 'duetctl [t]ake'; do sleep 0.1; done
+  systemctl start duet@$disk"
 # A slow resync may cause a warning.
 plugin alpha activate_volume shop conf $disk || fail "$(cat "$dir/says")"
 on_machine alpha duetctl wait insync $disk --timeout=60
