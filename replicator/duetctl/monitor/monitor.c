@@ -92,10 +92,7 @@ find_problems (const struct settings *settings, json_t *alerts)
     problems_add (previous, PROBLEM_CONF, conf_folder (), "%s", error);
     return json_incref (previous);
   }
-  list = volumes_json (&volumes, -1);
-  if (list == NULL)
-    abort ();
-  return problems_of_host (settings, &volumes, list, previous);
+  return problems_of_host (settings, &volumes, &list, previous);
 }
 
 static void

@@ -32,13 +32,12 @@ struct settings {
 /* A setting that is missing or wrong gets its default. */
 void settings_read (struct settings *settings);
 
-/* Returns a list of all problems of this host.  Each has a subject.  LIST is
- * the result of volumes_json for VOLUMES; the function updates its "problems".
- * For the mail, PREVIOUS is the result of the previous run.  Otherwise it is
- * NULL.
+/* Returns a list of all problems of this host.  Each has a subject.  Sets LIST
+ * to the result of volumes_json for VOLUMES, with updated "problems".  For the
+ * mail, PREVIOUS is the result of the previous run.  Otherwise it is NULL.
  */
 json_t *problems_of_host (const struct settings *settings,
-                          const struct volumes *volumes, json_t *list,
+                          const struct volumes *volumes, json_t **list,
                           const json_t *previous);
 /* Is the node of VOLUME stopped, and its unit disabled? */
 bool problems_is_disabled (const struct volume *volume);

@@ -25,6 +25,8 @@ struct search {
   const struct settings *settings;
   const json_t *previous; /* the result of the previous run, or NULL */
   json_t *problems;
+  /* For each volume: did a command run on it before its node was asked? */
+  const json_t *was_locked;
 };
 
 /* ------------------------------------------------------ the monthly verify */
@@ -157,6 +159,18 @@ is_locked (const char *name)
   return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
 }
 
+/* Returns an object that maps the names of VOLUMES to is_locked. */
+static json_t *
+find_locked (const struct volumes *volumes)
+{
+  json_t *locked = json_object ();
+
+  for (size_t i = 0; i < volumes->count; i++)
+    json_object_set_new (locked, volumes->list[i].name,
+                         json_boolean (is_locked (volumes->list[i].name)));
+  return locked;
+}
+
 /* Does the administrator expect the PROBLEMS of VOLUME?  The mail ignores
  * running commands: it has its own delay, and must report one that hangs.
  */
@@ -168,8 +182,10 @@ is_expected (const struct search *search, const struct volume *volume,
 
   if (!is_down && problems_find (problems, PROBLEM_DEGRADED, NULL) == NULL)
     return false;
-  return (search->previous == NULL && is_locked (volume->name)) ||
-    (is_down && problems_is_disabled (volume));
+  if (search->previous == NULL &&
+      (is_true (search->was_locked, volume->name) || is_locked (volume->name)))
+    return true;
+  return is_down && problems_is_disabled (volume);
 }
 
 /* Adds PROBLEM to those of the host.  NAME is the volume that has it. */
@@ -275,18 +291,21 @@ check_units (struct search *search)
 
 json_t *
 problems_of_host (const struct settings *settings,
-                  const struct volumes *volumes, json_t *list,
+                  const struct volumes *volumes, json_t **list,
                   const json_t *previous)
 {
-  struct search search = { settings, previous, json_array () };
-  json_auto_t *mirrors = mirrors_list ();
+  json_auto_t *mirrors = mirrors_list (), *locked = find_locked (volumes);
+  struct search search = { settings, previous, json_array (), locked };
 
+  *list = volumes_json (volumes, -1);
+  if (*list == NULL)
+    abort ();
   thin_status_renew ();
   if (settings->error[0] != '\0')
     problems_add (search.problems, PROBLEM_CONF, "monitor.rc", "%s",
                   settings->error);
   for (size_t i = 0; i < volumes->count; i++)
-    check_volume (&search, &volumes->list[i], json_array_get (list, i));
+    check_volume (&search, &volumes->list[i], json_array_get (*list, i));
   check_tasks (&search);
   /* The units belong to the default folder. */
   if (getenv ("DUET_CONF_DIR") == NULL)

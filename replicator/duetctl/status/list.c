@@ -190,11 +190,8 @@ list_volumes (const char *peer_via, bool json)
 
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
-  list = volumes_json (&volumes, -1);
-  if (list == NULL)
-    abort ();
   settings_read (&settings);
-  problems = problems_of_host (&settings, &volumes, list, NULL);
+  problems = problems_of_host (&settings, &volumes, &list, NULL);
   if (json) {
     show_json (list, &volumes, peer_via);
     return EXIT_OK;

@@ -187,3 +187,16 @@ on_machine alpha systemctl stop duet@one
 on_machine alpha flock /run/duetctl-one.lock duetctl list --json |
   jq -e 'all(.problems == [])' || fail 'an expected problem is listed'
 reports 'does not run'
+
+echo 'a command ends while the list waits for a slow node'
+on_machine alpha systemctl kill --signal=STOP duet@two
+on_machine alpha bash -ec 'exec 9> /run/duetctl-one.lock; flock 9
+  duetctl list --json 9>&- &
+  while [ -e /proc/$! ] && ! ls -l /proc/$!/fd/[3-9] | grep -q socket; do
+    sleep 0.01
+  done 2> /dev/null
+  flock --unlock 9
+  systemctl kill --signal=CONT duet@two
+  wait $!' > "$dir/list"
+jq -e 'any(.volume == "one" and .problems == [])' "$dir/list" ||
+  fail 'a problem from the time of the command is listed'
