@@ -29,38 +29,63 @@ cat /proc/sys/kernel/random/boot_id > "$dir/ids"
 for name in alpha beta; do
   check_boot_id $name
 done
-# A sync by a node would commit the changes below too.
-for name in alpha beta; do
-  on_machine $name systemctl stop duetproxy@disk.{socket,service} duet@disk
-done
-
 folders=(/etc /root /var/lib/duet)
-for name in alpha beta; do
-  on_machine $name bash -e -c 'for folder; do
-      echo synced > $folder/probe
-      sync $folder/probe $folder
-    done
-    for folder; do
-      echo unsynced | dd of=$folder/probe conv=notrunc status=none
-      ln -s probe $folder/link
-    done' - "${folders[@]}"
-done
-cut_at=$EPOCHSECONDS
-cut_power alpha beta
 
-for name in alpha beta; do
-  give_power $name
-  for folder in "${folders[@]}"; do
-    found=$(on_machine $name cat "$folder/probe")
-    [ "$found" = synced ] || fail "$folder/probe on $name contains '$found'"
-    on_machine $name test ! -L "$folder/link" ||
-      fail "$name still has $folder/link"
+# Leaves a synced file, an unsynced write and an unsynced link in each folder.
+write_probes ()
+{
+  local name
+  # A sync by a node would commit the changes below too.
+  for name in alpha beta; do
+    on_machine $name systemctl stop duetproxy@disk.{socket,service} duet@disk
   done
-  check_boot_id $name
-  uptime=$(nsenter --target "${init[$name]}" --time cat /proc/uptime)
-  ((EPOCHSECONDS - ${uptime%%.*} > cut_at)) ||
-    fail "$name has been up since before the cut"
+  for name in alpha beta; do
+    on_machine $name bash -e -c 'for folder; do
+        rm -f $folder/link
+        echo old > $folder/probe
+        sync $folder/probe $folder
+      done
+      for folder; do
+        echo new | dd of=$folder/probe conv=notrunc status=none
+        ln -s probe $folder/link
+      done' - "${folders[@]}"
+  done
+}
+
+# check_probes HOST: adds the unsynced changes that have survived to $kept.
+check_probes ()
+{
+  local folder found
+  for folder in "${folders[@]}"; do
+    found=$(on_machine "$1" cat "$folder/probe")
+    case $found in
+      old) ;;
+      new) kept+=" $1:$folder/probe" ;;
+      *) fail "$folder/probe on $1 contains '$found'" ;;
+    esac
+    on_machine "$1" test ! -L "$folder/link" || kept+=" $1:$folder/link"
+  done
+}
+
+# The kernel may write unsynced changes at any time: to free memory, for another
+# program's sync, or at XFS's timer.  So each cut must keep what was synced, but
+# only one of them must drop all the rest.
+for round in 1 2 3; do
+  write_probes
+  cut_at=$EPOCHSECONDS kept=
+  cut_power alpha beta
+  for name in alpha beta; do
+    give_power $name
+    check_probes $name
+    check_boot_id $name
+    uptime=$(nsenter --target "${init[$name]}" --time cat /proc/uptime)
+    ((EPOCHSECONDS - ${uptime%%.*} > cut_at)) ||
+      fail "$name has been up since before the cut"
+  done
+  [ -n "$kept" ] || break
+  echo "cut $round has kept:$kept"
 done
+[ -z "$kept" ] || fail 'each cut has kept unsynced changes'
 
 # A file system that disks.py has not made must keep working.
 other=$dir/other
