@@ -55,9 +55,9 @@ wait_insync 60
 identical
 
 echo 'A program is killed, and its proxy hangs with an unflushed write'
-on alpha "import os, signal
+on alpha "import os
 h.pwrite(b'4' * 4096, 0)
-os.kill(${pid[alpha]}, signal.SIGSTOP)
+$(python_stop "${pid[alpha]}")
 os._exit(0)"
 on beta "h.pwrite(b'5' * 4096, 0); h.flush()"
 cut_power a

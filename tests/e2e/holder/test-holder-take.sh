@@ -37,9 +37,9 @@ done
 
 mkfifo "$dir/awake"
 exec {awake}<> "$dir/awake"
-nbdsh "$(uri_of alpha)" "import contextlib, os, signal
+nbdsh "$(uri_of alpha)" "import contextlib, os
 h.pwrite(b'1' * 4096, 0)
-os.kill(${pid[alpha]}, signal.SIGSTOP)
+$(python_stop "${pid[alpha]}")
 open('$dir/written', 'w').close()
 open('$dir/awake').readline()
 with contextlib.suppress(nbd.Error):

@@ -362,6 +362,16 @@ has_stopped ()
   ! grep -hvE '\) [Tt] ' "/proc/$1/task/"*/stat > /dev/null 2>&1
 }
 
+# python_stop PID: prints Python code that sends SIGSTOP to the process, and
+# waits until all its threads have stopped.
+python_stop ()
+{
+  echo "import os, signal, subprocess
+os.kill($1, signal.SIGSTOP)
+subprocess.run(['bash', '-c', r'''$(declare -f has_stopped)
+  until has_stopped $1; do sleep 0.01; done'''], timeout=60, check=True)"
+}
+
 # kill_nbdkit NAME [SIGNAL]: KILL unless told; waits for the end if it is
 # KILL, until it stands still if it is STOP; others (CONT) are only sent.
 kill_nbdkit ()

@@ -38,7 +38,6 @@ survive ()
   [ "$(node_state a)" = primary ] || "$DUETCTL" -s "$dir/b.ctl" switchover
   wait_state a primary
   nbdsh "$proxy_uri" "
-import signal, subprocess
 data, at = os.urandom(8192), 5 << 20
 h.pwrite(data, at)
 h.flush()
@@ -65,11 +64,7 @@ data = os.urandom(len(data))
 h.pwrite(data, at)
 assert os.system('sync $device') != 0" "rm '$dir/no-writes'"
 survive "open('$dir/no-reads', 'w').close()" "rm '$dir/no-reads'"
-export -f has_stopped
-survive "
-os.kill($disk, signal.SIGSTOP)
-subprocess.run(['bash', '-c', 'until has_stopped $disk; do :; done'],
-               timeout=60, check=True)" "kill -CONT $disk"
+survive "$(python_stop "$disk")" "kill -CONT $disk"
 wait_insync 60
 cmp "$device" "$dir/b.img"
 stop_node a
