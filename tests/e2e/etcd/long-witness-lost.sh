@@ -49,7 +49,8 @@ succeeds alpha witness replace gamma --yes
 cmp "$(root_of alpha)/etc/duet/pair.conf" "$dir/pair.conf"
 
 echo 'Damaged, while a client writes'
-start_paced_writer "$(uri alpha idle)" connections=1 depth=2 max=8192
+start_paced_writer "$(uri alpha idle)" connections=1 depth=2 max=8192 \
+  area=$((16 << 20))
 change_witness 'shred -n 1 -s 16K data/member/snap/db' || true
 repair 'without etcd'
 wait_written 20

@@ -57,11 +57,11 @@ for second in 10 20 30; do
   fake_clock gamma "2026-03-01 12:00:$second"
   new_state $second
 done
-! states vm1 state | grep :20Z || fail 'the state has not expired'
+! states vm1 state | grep 03-01T12:00:20Z || fail 'the state has not expired'
 rm "$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json"
 fake_clock gamma '2026-03-01 12:00:20'
 new_state 4
-! states vm1 state | grep :20Z || fail 'the name is used again'
+! states vm1 state | grep 03-01T12:00:20Z || fail 'the name is used again'
 fake_clock gamma
 
 echo 'a site that is silent or sends only heartbeats, and a lock that stays'
