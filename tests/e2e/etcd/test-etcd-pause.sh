@@ -5,6 +5,7 @@
 # over. Without etcd both are refused, and the pair serves on. A primary that
 # dies while the link is paused is not followed by a copy that lacks writes; nor
 # is any node by one that was restored from a snapshot.
+# Runs alone: a command fails if etcd gets too little processor time to answer.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/linear-functions.sh
 . tests/e2e/lib/etcd-functions.sh

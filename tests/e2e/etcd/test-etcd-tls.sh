@@ -45,12 +45,13 @@ url=https://127.0.0.1:$port
   new_certificate node
   new_certificate named somebody; } > "$dir/certtool.log" 2>&1
 
+# With the default bcrypt cost, a busy machine checks a password too slowly.
 start_secure_etcd ()
 {
   etcd --data-dir "$dir/etcd" --log-level warn --listen-client-urls "$url" \
     --advertise-client-urls "$url" --cert-file "$dir/server.crt" \
     --key-file "$dir/server.key" --client-cert-auth \
-    --trusted-ca-file "$dir/ca.crt" \
+    --trusted-ca-file "$dir/ca.crt" --bcrypt-cost 4 \
     --listen-peer-urls "http://127.0.0.1:$peer_port" \
     --initial-advertise-peer-urls "http://127.0.0.1:$peer_port" \
     --initial-cluster "default=http://127.0.0.1:$peer_port" \

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # A network outage shorter than dead= does not close the link, despite TCP's
 # exponential retransmission backoff.  A longer outage closes the link.
+# Runs alone: on a busy machine, the short outage can last longer than dead=.
 # shellcheck source=tests/e2e/lib/net-functions.sh
 . "$(dirname "$0")/../lib/net-functions.sh"
 . tests/e2e/lib/volume-functions.sh
