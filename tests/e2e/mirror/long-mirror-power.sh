@@ -29,7 +29,7 @@ cut_in ()
   on_machine "$1" systemd-run --quiet -E PATH=/run/bin:/usr/bin duetctl "${@:3}"
   wait_for 120 "[ -e $root/run/reached ]" || fail "$2 is not enabled"
   cut_all
-  wait_for 180 "! ls $(root_of "$1")/etc/duet/*ing &> /dev/null" ||
+  wait_for 180 "! compgen -G '$(root_of "$1")/etc/duet/*ing'" ||
     fail 'a task remains'
 }
 

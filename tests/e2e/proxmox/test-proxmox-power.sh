@@ -60,7 +60,7 @@ does alpha deactivate_volume shop conf $disk
 give_power beta
 await_status beta $disk '.state == "backup" or .state == "primary"'
 grep -q "^$disk " "$pve/duet-alone.alpha" || fail 'the report is missing'
-wait_for 120 "! ls $(root_of beta)/etc/duet/*.restoring &> /dev/null" ||
+wait_for 120 "! compgen -G '$(root_of beta)/etc/duet/*.restoring'" ||
   fail "$(journal_of beta -u duet-finish)"
 await_status alpha $restored '.snapshots.count == 1'
 use alpha $restored 'read -P 0 0 1M'
