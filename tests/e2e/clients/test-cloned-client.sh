@@ -33,7 +33,7 @@ while time.monotonic() < end:
   h.pwrite(b"z" * 512, 4096)
   assert time.monotonic() - t < 1
   time.sleep(.01)'
-grep -q 'another proxy with the same state' "$dir/$first.log" ||
+wait_grep 'another proxy with the same state' "$dir/$first.log" ||
   fail 'the node does not log the clone'
 node_status "$first" '.warnings[]' | grep -q 'same proxy state' ||
   fail "status: $(node_status "$first" .warnings)"

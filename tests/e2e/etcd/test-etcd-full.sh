@@ -43,7 +43,7 @@ for node in a b; do
   ctl $node status
   grep -q '^arbiter *etcd, answers reads, but refuses writes' "$dir/says" ||
     fail "$(cat "$dir/says")"
-  grep -q 'duet: etcd refuses writes' "$dir/$node.log" || fail 'no log line'
+  wait_grep 'duet: etcd refuses writes' "$dir/$node.log" || fail 'no log line'
 done
 
 # As docs/recovery.md says.

@@ -32,7 +32,8 @@ for node in a b; do
     fail "$node does not miss etcd: $(node_status $node .arbiter)"
   node_status $node .arbiter.reason | grep -q 10.77.0.11 ||
     fail "$node does not say which: $(node_status $node .arbiter)"
-  grep -q 'duet: etcd does not answer' "$dir/$node.log" || fail 'no word of it'
+  wait_grep 'duet: etcd does not answer' "$dir/$node.log" ||
+    fail 'no word of it'
 done
 wait_answered "$pause"
 [ "$(primary)" = "$first" ] || fail 'the primary is another one'
@@ -48,5 +49,6 @@ wait_answered "$pause"
 mend
 end_fault 'nodes lose each other and etcd'
 wait_for 20 '[ "$(node_status a .arbiter.reached)" = true ]'
-grep -q 'duet: etcd answers again' "$dir/a.log" || fail 'no word of its return'
+wait_grep 'duet: etcd answers again' "$dir/a.log" ||
+  fail 'no word of its return'
 finish

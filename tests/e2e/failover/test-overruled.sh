@@ -123,7 +123,8 @@ identical
 [ "$(node_status a .overrules)" = false ] || fail 'a overrules a current copy'
 name=$(snapshots_of b)
 [[ $name = overruled.[0-9]*-[0-9]* ]] || fail "snapshots: $name"
-grep -qF "snapshot \"$name\", until" "$dir/b.log" || fail 'no log of the name'
+wait_grep -F "snapshot \"$name\", until" "$dir/b.log" ||
+  fail 'no log of the name'
 stop_node b
 start b overruled=resync
 wait_insync

@@ -67,7 +67,7 @@ wait_for 10 "grep -q written '$dir/writer.log'" ||
   fail "the client: $(cat "$dir/writer.log")"
 wait "$writer" || fail 'the client saw an error'
 wait_state b solo 10
-grep -q 'peer was stopped' "$dir/b.log" ||
+wait_grep 'peer was stopped' "$dir/b.log" ||
   fail 'there was no goodbye from the primary'
 
 start_node a dead=600000

@@ -260,6 +260,13 @@ wait_for ()
   done
 }
 
+# wait_grep ARGUMENT...: waits until grep finds a line.  Nodes and proxies log
+# in a separate thread, so a line can appear later than its effect.
+wait_grep ()
+{
+  wait_for 10 "grep ${*@Q}"
+}
+
 # True while the process lives and is not a zombie.
 is_alive ()
 {

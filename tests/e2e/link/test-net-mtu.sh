@@ -23,7 +23,7 @@ for _ in {1..40}; do
 done
 line mtu 1300
 wait_insync
-grep 'large packets vanish' "$dir/a.log" "$dir/b.log" ||
+wait_grep 'large packets vanish' "$dir/a.log" "$dir/b.log" ||
   fail 'neither node logs the problem'
 nbdsh "nbd://10.9.0.1:${nbd_port[a]}" 'h.pwrite (os.urandom (1 << 20), 0)'
 identical

@@ -51,6 +51,6 @@ background proxy -U "$dir/proxy.sock" "$DUETPROXY" node="$(node_uri a)" \
   node="$(node_uri b)"
 logged 'duetproxy: node .* refused: does not serve: .* (state=backup primary='
 
-grep -q '^duet: backup: ' "$dir/b.log" || fail 'b is silent'
+wait_grep '^duet: backup: ' "$dir/b.log" || fail 'b is silent'
 ! grep -q "127.0.0.1:${link_port[a]} closed" "$dir/syslog" ||
   fail "b's log is in syslog too"

@@ -139,7 +139,7 @@ write_once "nbd+unix:///?socket=$dir/newer.sock" '-P 3' ||
   fail "a new proxy after an old one: $(cat "$dir/out")"
 ! timeout 3 qemu-io -f raw -c 'write -P 4 60M 4k' "$proxy_uri" \
   > "$dir/out" 2>&1 || fail 'the old proxy was served'
-grep -q "client's duetproxy is of an older release" "$dir/proxy.log" ||
+wait_grep "client's duetproxy is of an older release" "$dir/proxy.log" ||
   fail "the old proxy does not say why"
 qemu-io -f raw -c 'read -P 3 60M 4k' "nbd+unix:///?socket=$dir/newer.sock" |
   grep -q 'read 4096' || fail 'the write of the new proxy was lost'

@@ -30,7 +30,7 @@ refused ()
 {
   ! reload || fail "the reload succeeded, expected: $1"
   grep -qF -- "$1" "$dir/says" || fail "$(cat "$dir/says")"
-  grep -qF -- "$1" "$dir/proxy.log" || fail "not in the log: $1"
+  wait_grep -F -- "$1" "$dir/proxy.log" || fail "not in the log: $1"
   nbdsh "$proxy_uri" 'h.pread (1, 0)'
 }
 

@@ -56,7 +56,7 @@ try_proxy ()
   [ "$PROXY" = plugin ] ||
     grep -q 'no readable snapshot "none"' "$dir/says" ||
     fail "$(cat "$dir/says")"
-  grep -q 'none' "$dir/proxy.log" ||
+  wait_grep 'none' "$dir/proxy.log" ||
     fail 'the log does not name the missing snapshot'
   ! nbdinfo "$(snapshot_uri "$(printf %300s "" | tr ' ' x)")" 2> /dev/null ||
     fail 'a snapshot that does not exist was opened'

@@ -19,7 +19,7 @@ kill_nbdkit a STOP
 nbd_python "
 h.pwrite (b'2' * 4096, 0)
 assert h.pread (4096, 0) == b'2' * 4096"
-grep -q 'a.sock left: no answer' "$dir/proxy.log" || fail 'a was not left'
+wait_grep 'a.sock left: no answer' "$dir/proxy.log" || fail 'a was not left'
 kill_nbdkit a CONT
 nbd_python "assert h.pread (4096, 0) == b'2' * 4096"
 stop_nbdkit proxy

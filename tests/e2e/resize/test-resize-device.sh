@@ -37,7 +37,7 @@ losetup -c "${loop[$first]}"
 ctl_refused "the peer's disk is too small.*(it has 32 MiB)" \
   "$first" resize 48M
 have_size $((16 << 20))
-grep -q 'its disk has 33554432' "$dir/$second.log" || fail 'no word of it'
+wait_grep 'its disk has 33554432' "$dir/$second.log" || fail 'no word of it'
 ctl_refused "this node's disk is too small.*(it has 64 MiB)" \
   "$first" resize 65M
 "$DUETCTL" -s "$dir/$first.ctl" status > "$dir/says"

@@ -69,7 +69,7 @@ for node in a b; do
   "$DUETCTL" -s "$dir/$node.ctl" events --once > "$dir/events"
   grep -q 'size .*from 64 MiB to 134217729 bytes' "$dir/events" ||
     fail "$node: $(cat "$dir/events")"
-  grep -q 'has grown from 64 MiB to 134217729 bytes' "$dir/$node.log" ||
+  wait_grep 'has grown from 64 MiB to 134217729 bytes' "$dir/$node.log" ||
     fail "$node's log"
 done
 ctl "$first" resize --json 256M || fail "$(cat "$dir/says")"
@@ -110,7 +110,7 @@ grep -q 'size=67108864 is an earlier size of the volume: .*314572800' \
   "$dir/a.log" || fail 'no word of it'
 stop_node b
 (start_node b size=301M) 2> "$dir/says" && fail 'it started with size=301M'
-grep -q 'duetctl resize' "$dir/b.log" || fail 'it does not say what to do'
+wait_grep 'duetctl resize' "$dir/b.log" || fail 'it does not say what to do'
 (start_node b size=63M) 2> "$dir/says" && fail 'it started with size=63M'
 start_proxy state="$dir/proxy.state"
 wait_primary
@@ -132,4 +132,4 @@ verify_both
 stop_node b
 truncate -s 400M "$dir/b.img"
 (start_node b) 2> "$dir/says" && fail 'it started'
-grep -q 'has changed its size' "$dir/b.log" || fail 'it does not say why'
+wait_grep 'has changed its size' "$dir/b.log" || fail 'it does not say why'

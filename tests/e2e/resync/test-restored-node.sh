@@ -79,7 +79,7 @@ start_proxy
 has 41943040 n
 wait_insync
 identical
-grep -q 'older than' "$dir/$old.log" ||
+wait_grep 'older than' "$dir/$old.log" ||
   fail "the log of the restored node does not say what happened"
 
 # Restore only the metadata.  The data is newer.
@@ -116,7 +116,7 @@ rm "$dir/$old.img"
 restore "$old" "$old.img"
 ! (start_node "$old") > "$dir/says" 2>&1 ||
   fail 'the node started with old data'
-grep -q 'the data that this node last stored' "$dir/$old.log" ||
+wait_grep 'the data that this node last stored' "$dir/$old.log" ||
   fail "$(tail -n 3 "$dir/$old.log")"
 mv "$dir/newest.img" "$dir/$old.img"
 start_node "$old"
@@ -127,7 +127,7 @@ restore "$old" "$old.img"
 start_node "$old"
 wait_insync
 identical
-grep -q 'while this node was stopped' "$dir/$old.log" ||
+wait_grep 'while this node was stopped' "$dir/$old.log" ||
   fail 'the node does not log that its data file was overwritten'
 
 # Restore a node to a time when it was solo.  A solo node serves clients without

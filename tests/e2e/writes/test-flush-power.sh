@@ -44,4 +44,4 @@ stop_writer
 wait_for 30 '[ "$(node_status "$(primary)" .unflushed_bytes)" = 0 ]'
 verify_both
 has_cut_unsynced_data || fail 'no power cut took anything away'
-grep -q 'are sent again' "$dir/proxy.log" || fail 'nothing was sent again'
+wait_grep 'are sent again' "$dir/proxy.log" || fail 'nothing was sent again'

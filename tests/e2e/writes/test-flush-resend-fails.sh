@@ -26,5 +26,5 @@ try:
 except nbd.Error as error:
     assert error.errno == "EIO", error
 EOF
-grep -q 'cannot be repeated: No space' "$dir/proxy.log" ||
+wait_grep 'cannot be repeated: No space' "$dir/proxy.log" ||
   fail 'the log does not name the cause'

@@ -46,7 +46,7 @@ start_lossy_node "$first"
 wait_for 20 '[[ $(node_status $first .reason) == *"unflushed writes"* ]]'
 ! nbdsh "$(node_uri "$first")" pass 2> "$dir/refused" ||
   fail "$first serves though it may lack something"
-grep -q 'unflushed writes' "$dir/$first.log" || fail "$first does not say why"
+wait_grep 'unflushed writes' "$dir/$first.log" || fail "$first does not say why"
 [ "$(node_state "$first")" = waiting ] || fail 'it is served by its proxy'
 
 # By the operator's word; the other one is stale then.
