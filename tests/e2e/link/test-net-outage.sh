@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # A network outage shorter than dead= does not close the link, despite TCP's
 # exponential retransmission backoff.  A longer outage closes the link.
-# Runs alone: on a busy machine, the short outage can last longer than dead=.
 # shellcheck source=tests/e2e/lib/net-functions.sh
 . "$(dirname "$0")/../lib/net-functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -15,15 +14,21 @@ outage ()
   line loss 0
 }
 
+# Returns when the link has carried data in both directions.
+replicate ()
+{
+  nbdsh "nbd://10.9.0.1:${nbd_port[a]}" 'h.pwrite (b"x" * 4096, 0)'
+}
+
 open_line
 start_distant a dead=5500
 start_distant b dead=5500
 wait_insync
-nbdsh "nbd://10.9.0.1:${nbd_port[a]}" 'h.pwrite (b"x" * 4096, 0)'
+replicate
 # TCP alone would retransmit after 3 s, and then only after 6 s.
 for i in $(seq "$(short_or_long 1 3)"); do
   outage 3.6
-  sleep 3 # long enough for the nodes to detect a lost link
+  replicate
   [ "$(lost)" = 0 ] || fail "outage $i ended the link"
 done
 [ "$(node_state a) $(node_state b)" = 'primary backup' ] ||
