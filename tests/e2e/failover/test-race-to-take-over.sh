@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Two clients, each of which reaches only one node, ask both nodes to be
-# primary all the time: both are served in turn, and there are never two
-# primaries.
+# primary all the time: both are served in turn.  While one node serves, the
+# other one is never primary.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-start_nodes
+# Slow disks make a switchover last long enough to see its steps.
+add_preload slow-sync
+SLOW_SYNC_FILE=$dir/delay start_nodes
+echo 30 > "$dir/delay"
 # Nobody listens on the other address.
 free_port nowhere
 start_proxy_to left "$(node_uri a)" "nbd://127.0.0.1:$nowhere"
@@ -32,7 +35,7 @@ tracked+=("${clients[@]}")
 # Two looks at a with the same generation, and one at b between them.
 look ()
 {
-  node_status "$1" '[.state, .generation.epoch] | join(" ")'
+  node_status "$1" '[.state, .generation.epoch, .serving] | join(" ")'
 }
 looks=0 switches=0 before=
 while is_alive "${clients[0]}" || is_alive "${clients[1]}"; do
@@ -42,6 +45,8 @@ while is_alive "${clients[0]}" || is_alive "${clients[1]}"; do
   before=$b
   [ "$a" = "$again" ] || continue
   case "$a,$b" in
+    # The former primary keeps its state until it adopts the new generation.
+    primary*false,primary*false) ;;
     primary*,primary* | primary*,solo* | solo*,primary* | solo*,solo*)
       fail "a is $a, b is $b" ;;
   esac
