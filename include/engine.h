@@ -385,6 +385,8 @@ struct engine_status {
   /* Snapshots that still need their second copy, and the newest of them. */
   uint32_t snapshots_single;
   char snapshots_single_names[4 * SNAPSHOT_NAME];
+  /* The peer's list is on its way, so snapshots_single may be too high. */
+  bool snapshots_await_peer;
   char snapshot_receiving[SNAPSHOT_NAME]; /* being fetched; "": none */
   uint64_t snapshot_bytes; /* disk space of this node's snapshots */
   /* Name of the snapshot that the volume is being rolled back to, if known. */

@@ -363,11 +363,12 @@ holder_json (const struct engine_status *status)
 static json_t *
 snapshots_json (const struct engine_status *status)
 {
-  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "count",
+  return json_pack ("{s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:s?}", "count",
                     number_json (status->snapshots), "lost",
                     number_json (status->snapshots_lost), "one_copy",
                     number_json (status->snapshots_single), "one_copy_names",
-                    text_json (status->snapshots_single_names), "receiving",
+                    text_json (status->snapshots_single_names), "awaits_peer",
+                    (int) status->snapshots_await_peer, "receiving",
                     text_or_null_json (status->snapshot_receiving),
                     "disk_bytes", number_json (status->snapshot_bytes),
                     "rollback",

@@ -140,7 +140,8 @@ check_copies (json_t *problems, const json_t *status)
 static void
 check_snapshots (json_t *problems, const char *name, const json_t *snapshots)
 {
-  if (number_at (snapshots, "one_copy") > 0)
+  if (number_at (snapshots, "one_copy") > 0 &&
+      !is_true (snapshots, "awaits_peer"))
     problems_add (problems, PROBLEM_ONE_COPY, "", "snapshots with one copy: %s",
                   text_at (snapshots, "one_copy_names"));
   if (number_at (snapshots, "lost") > 0)

@@ -110,7 +110,10 @@ engine_snapshot_status_locked (const struct engine *engine,
     return;
   memcpy (status->snapshot_receiving, all->fetch.name, SNAPSHOT_NAME);
   find_single (engine, status);
-  warn_of_single (engine, status);
+  status->snapshots_await_peer = !all->peer_list_known &&
+    core_may_send_missed (engine->core) && status->view.state != STATE_SOLO;
+  if (!status->snapshots_await_peer)
+    warn_of_single (engine, status);
 }
 
 const char *

@@ -181,7 +181,7 @@ START_TEST (status_has_the_keys_and_values)
     " \"written_alone\": false, \"overrules\": false,"
     " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0,"
     "  \"one_copy\": 0, \"one_copy_names\": \"\", \"receiving\": null, "
-    "\"rollback\": null}, \"mirrors\": []}",
+    " \"awaits_peer\": false, \"rollback\": null}, \"mirrors\": []}",
     0, NULL);
   ck_assert_ptr_nonnull (expected);
   /* check-problems.c tests the content. */

@@ -216,7 +216,8 @@ show_snapshots (FILE *out, const json_t *snapshots)
   if (number_at (snapshots, "count") > 0)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
              number_at (snapshots, "count"), SIZE_AT (snapshots, "disk_bytes"));
-  if (number_at (snapshots, "one_copy") > 0)
+  if (number_at (snapshots, "one_copy") > 0 &&
+      !is_true (snapshots, "awaits_peer"))
     fprintf (out, "one copy    snapshot%s %s\n",
              number_at (snapshots, "one_copy") == 1 ? "" : "s",
              format_get_text (snapshots, "one_copy_names"));
