@@ -73,7 +73,7 @@ check_request (const struct core *core, uint32_t slot)
 static void
 check_counts (const struct core *core)
 {
-  uint32_t i, used = 0, opening = 0, requests = 0, writes = 0;
+  uint32_t i, used = 0, opening = 0, requests = 0;
 
   for (i = 0; i < CORE_CONNS_MAX; i++) {
     used += core->conns.list[i].state != CONN_FREE;
@@ -85,24 +85,24 @@ check_counts (const struct core *core)
   assert (used == core->conns.used);
   assert (opening == core->conns.opening);
   assert (requests == core->requests.used);
-  for (i = 0; i < CORE_REQUESTS_MAX; i++)
-    writes += core->requests.list[i].state != R_FREE &&
-      core->requests.list[i].kind != REQ_READ &&
-      core->requests.list[i].kind != REQ_FLUSH;
-  assert (writes == core->requests.writes);
 }
 
 static void
 check_requests (const struct core *core)
 {
-  uint32_t i, local = 0;
+  uint32_t i, local = 0, writes = 0;
 
-  for (i = 0; i < CORE_REQUESTS_MAX; i++)
-    if (core->requests.list[i].state != R_FREE) {
-      check_request (core, i);
-      local += core->requests.list[i].local_busy;
-    }
+  for (i = 0; i < CORE_REQUESTS_MAX; i++) {
+    const struct request *r = &core->requests.list[i];
+
+    if (r->state == R_FREE)
+      continue;
+    check_request (core, i);
+    local += r->local_busy;
+    writes += r->kind != REQ_READ && r->kind != REQ_FLUSH;
+  }
   assert (local == core->requests.local);
+  assert (writes == core->requests.writes);
 }
 
 static void

@@ -22,7 +22,7 @@
 
 enum {
   RUN_SECONDS = 60, /* of processor time: a child that hangs is killed */
-  BATCH_SEEDS = 50, /* seeds of one child */
+  BATCH_SEEDS = 50, /* most seeds of one child */
   JOBS_MAX = 64,
 };
 
@@ -209,8 +209,11 @@ runner_run (const struct sim_options *options, uint64_t seeds, uint32_t jobs,
     .jobs = jobs < JOBS_MAX ? jobs : JOBS_MAX,
     .totals = totals,
   };
+  uint64_t share = (seeds + runner.jobs - 1) / runner.jobs;
   uint32_t i;
 
+  if (share > BATCH_SEEDS)
+    share = BATCH_SEEDS;
   memset (totals, 0, sizeof *totals);
   for (i = 0; i < runner.jobs; i++)
     runner.batch[i].report = report_new ();
@@ -222,8 +225,8 @@ runner_run (const struct sim_options *options, uint64_t seeds, uint32_t jobs,
         continue;
       batch->first = runner.next;
       batch->count = runner.end - runner.next;
-      if (batch->count > BATCH_SEEDS)
-        batch->count = BATCH_SEEDS;
+      if (batch->count > share)
+        batch->count = share;
       runner.next += batch->count;
       start_batch (&runner, batch);
     }

@@ -11,6 +11,7 @@
  */
 #include <assert.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -251,6 +252,10 @@ main (int argc, char **argv)
   int m;
   bool good = true;
 
+  /* A core has large tables that it hardly uses.  With a fixed threshold,
+   * calloc maps them, and need not clear them at each start of a node.
+   */
+  mallopt (M_MMAP_THRESHOLD, 256 * 1024);
   read_options (&settings, argc, argv);
   share = settings.seeds;
   if (settings.mode == -1)
