@@ -593,6 +593,59 @@ gen_decide (const struct gen_record *me, const struct gen_record *peer)
   return decide_history (me, peer);
 }
 
+/* --- discarded generations ---------------------------------------------- */
+
+enum gen_fate
+gen_discarded_fate (const struct gen_discarded *discarded, uint64_t id)
+{
+  uint32_t i = 0;
+
+  while (i < GEN_DISCARDED && discarded->ids[i] != id)
+    i++;
+  if (id == 0 || i == GEN_DISCARDED)
+    return GEN_VALID;
+  for (; i + 1 < GEN_DISCARDED; i++)
+    if (discarded->ids[i] == 0 && discarded->ids[i + 1] != 0)
+      return GEN_UNWRITTEN;
+  return discarded->same_data ? GEN_UNWRITTEN : GEN_LOST;
+}
+
+static bool
+has_id (const struct gen_record *record, uint64_t id)
+{
+  for (uint32_t i = 0; i < record->history_count; i++)
+    if (record->history[i].gen.id == id)
+      return true;
+  return false;
+}
+
+struct gen_discarded
+gen_discard (const struct gen_record *me, const struct gen_record *peer)
+{
+  uint32_t count = gen_fork (me, peer), used;
+  struct gen_discarded next = {
+    .same_data = count <= me->idle && gen_fork (peer, me) <= peer->idle,
+  };
+
+  for (used = 0; used < count && used < GEN_DISCARDED; used++)
+    next.ids[used] = me->history[used].gen.id;
+  for (uint32_t i = 0; i < GEN_DISCARDED && used < GEN_DISCARDED; i++) {
+    uint64_t id = me->discarded.ids[i];
+    enum gen_fate fate = gen_discarded_fate (&me->discarded, id);
+
+    /* After promote --force, a discarded generation is in the history again. */
+    if (fate == GEN_VALID || has_id (me, id))
+      continue;
+    if (fate == GEN_LOST && next.same_data) {
+      if (++used == GEN_DISCARDED)
+        break;
+      next.same_data = false;
+    }
+    next.ids[used++] = id;
+  }
+  return next;
+}
+
 /* --- failed copies ------------------------------------------------------ */
 
 /* Returns what RECORD would be after a recovery. */

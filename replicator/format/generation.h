@@ -103,10 +103,11 @@ enum { GEN_DISCARDED = 16 };
 struct gen_discarded {
   uint64_t ids[GEN_DISCARDED]; /* newest first; unused entries are 0 */
   /* Neither copy had acknowledged a write since the fork.  So what clients have
-   * read in these generations is still valid.
+   * read in these generations is still valid.  If that holds only for the newer
+   * ids, the flag is false, and one unused entry follows these ids.
    */
   bool same_data;
-  bool overruled; /* they were given up because of the peer's take --fence */
+  bool overruled; /* the newest were given up for the peer's take --fence */
 };
 
 /*
@@ -276,6 +277,16 @@ gen_keeps_both (uint32_t kind)
  * unknown to PEER.
  */
 uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
+
+/* Returns ME's list of discarded generations, after ME's copy is given up for
+ * PEER's.  If the list is full, the oldest entries are dropped.
+ */
+struct gen_discarded gen_discard (const struct gen_record *me,
+                                  const struct gen_record *peer);
+
+/* Returns GEN_VALID if the generation ID is not in the list. */
+enum gen_fate gen_discarded_fate (const struct gen_discarded *discarded,
+                                  uint64_t id);
 
 /* Is RECORD's copy the only up-to-date one, and may it have acknowledged writes
  * that the peer has missed?

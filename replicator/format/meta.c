@@ -71,6 +71,7 @@
  *    1912  u32  pending         1: the peer may not know this holder yet
  *    1916  u32  fork            1 overrules, 2 same_data, 4 overruled
  *    1920  16 u64 discarded     ids of generations that this copy gave up
+ *                               (struct gen_discarded)
  *          (bytes 1916 .. 2047 are zeros without feature 512)
  *    2048  u64  cache_id        with features 2 and 1024, else 0: id of the
  *                               boot whose cache has the unflushed writes

@@ -644,6 +644,64 @@ START_TEST (the_member_that_stayed_up_is_the_source)
 }
 END_TEST
 
+/* Gives up a new generation ID of A, after a fork in which B was WRITTEN. */
+static void
+lose_fork (struct gen_record *a, uint64_t id, bool written)
+{
+  struct gen_record b = member (NODE_B);
+
+  advance (&b, GEN_TAKEOVER, CLIENT, 1);
+  b.idle = !written;
+  gen_advance (a, GEN_SOLO, id, OTHER_CLIENT, 1);
+  a->idle = 1;
+  a->discarded = gen_discard (a, &b);
+  b = member (NODE_B);
+  gen_adopt (a, &b);
+}
+
+/* For each order of forks with and without writes: the newest generations stay
+ * in the list.  They count as unwritten until a fork with writes follows.
+ */
+START_TEST (earlier_discards_are_remembered)
+{
+  enum { FIRST = 5000, FORKS = GEN_DISCARDED + 3 };
+
+  for (uint32_t writes = 0; writes < 64; writes++) {
+    struct gen_record a = member (NODE_A);
+    uint32_t last_written = 0;
+
+    for (uint32_t fork = 1; fork <= FORKS; fork++) {
+      bool written = (writes >> (fork - 1) & 1) != 0;
+
+      lose_fork (&a, FIRST + fork, written);
+      last_written = written ? fork : last_written;
+      for (uint32_t i = fork; i > 0 && fork - i < GEN_DISCARDED - 1; i--)
+        ck_assert_int_eq (gen_discarded_fate (&a.discarded, FIRST + i),
+                          i > last_written ? GEN_UNWRITTEN : GEN_LOST);
+      /* Older releases apply this flag to the whole list. */
+      for (uint32_t i = 1; i <= last_written && a.discarded.same_data; i++)
+        ck_assert_int_eq (gen_discarded_fate (&a.discarded, FIRST + i),
+                          GEN_VALID);
+    }
+    ck_assert_int_eq (gen_discarded_fate (&a.discarded, FIRST + 1), GEN_VALID);
+    ck_assert_int_eq (gen_discarded_fate (&a.discarded, 0), GEN_VALID);
+  }
+}
+END_TEST
+
+/* The operator has forced a discarded copy, and the peer has adopted it. */
+START_TEST (a_generation_in_use_leaves_the_list)
+{
+  struct gen_record a = member (NODE_A);
+
+  a.discarded.ids[0] = gen_current (&a).id;
+  lose_fork (&a, 5000, true);
+  ck_assert_int_eq (gen_discarded_fate (&a.discarded, 5000), GEN_LOST);
+  ck_assert_int_eq (gen_discarded_fate (&a.discarded, gen_current (&a).id),
+                    GEN_VALID);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -678,6 +736,8 @@ main (void)
   tcase_add_test (tcase, failed_after_a_switch);
   tcase_add_test (tcase, switch_not_adopted);
   tcase_add_test (tcase, contradictory_histories);
+  tcase_add_test (tcase, earlier_discards_are_remembered);
+  tcase_add_test (tcase, a_generation_in_use_leaves_the_list);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

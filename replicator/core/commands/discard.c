@@ -18,7 +18,8 @@
  * accepts that.  So the record lists these generations, and the refusal tells
  * the proxy to forget its generation.  Only the node that gave them up may tell
  * that.  To any other node, an unknown generation can also mean that its own
- * copy was restored from a backup.
+ * copy was restored from a backup.  A proxy can be away during several forks,
+ * so the list keeps the generations of earlier forks as long as it has room.
  */
 #include <errno.h>
 
@@ -49,16 +50,10 @@ is_overruled (uint32_t mine, uint32_t theirs, const struct gen_record *winner)
 static void
 note_generations (struct core *core, bool overruled)
 {
-  const struct gen_record *record = &core->record;
-  const struct gen_record *peer = &core->peer.hello.record;
-  uint32_t count = gen_fork (record, peer);
-  struct gen_discarded discarded = {
-    .same_data = count <= record->idle && gen_fork (peer, record) <= peer->idle,
-    .overruled = overruled,
-  };
+  struct gen_discarded discarded = gen_discard (&core->record,
+                                                &core->peer.hello.record);
 
-  for (uint32_t i = 0; i < count && i < GEN_DISCARDED; i++)
-    discarded.ids[i] = record->history[i].gen.id;
+  discarded.overruled = overruled;
   record_discard (core, &discarded);
 }
 
@@ -119,9 +114,9 @@ core_fate (const struct core *core, struct gen_id generation)
   const struct gen_record *record = &core->record;
 
   /* Until the resync begins, promote --force can make this copy count again. */
-  if (!record_has_discarded (record, generation) || !record_is_saved (core) ||
+  if (!record_is_saved (core) ||
       (gen_knows (record, generation) && record->data == DATA_CURRENT &&
        !record->outdated))
     return GEN_VALID;
-  return record->discarded.same_data ? GEN_UNWRITTEN : GEN_LOST;
+  return gen_discarded_fate (&record->discarded, generation.id);
 }

@@ -205,10 +205,7 @@ record_discard (struct core *core, const struct gen_discarded *discarded)
 bool
 record_has_discarded (const struct gen_record *record, struct gen_id generation)
 {
-  for (uint32_t i = 0; i < GEN_DISCARDED && generation.id != 0; i++)
-    if (record->discarded.ids[i] == generation.id)
-      return true;
-  return false;
+  return gen_discarded_fate (&record->discarded, generation.id) != GEN_VALID;
 }
 
 /* Records that take --fence has chosen this copy.  From then on, the copy is
