@@ -22,7 +22,7 @@ struct bitmaps {
   /* One dirty bit per block.  Each word holds the 64 bits of one chunk. */
   uint64_t *block_map;
   uint64_t *compare_map;   /* one bit per chunk: it must be compared */
-  uint64_t *marked_map;    /* one bit per chunk: dirty, or to be compared */
+  uint64_t *dirty_map;     /* one bit per chunk: it has a dirty block */
   uint64_t compare_chunks; /* number of bits set in compare_map */
   /* Number of bits set in block_map, except in chunks to compare. */
   uint64_t dirty_blocks;

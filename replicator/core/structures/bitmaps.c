@@ -8,8 +8,9 @@
  * They come from calloc, so pages that are never written take no memory.  To
  * keep it that way, store a value only if it differs from the old one.
  *
- * A chunk is "marked" if it has a compare bit or a dirty bit set.  marked_map
- * records this in one bit per chunk, to speed up searches.
+ * A chunk is "marked" if it has a compare bit or a dirty bit set.  dirty_map
+ * has one bit for each word of the block map that is not zero.  So searches and
+ * changes of the whole volume handle 64 chunks at a time.
  *
  * Invariant (bitmaps_check): a marked chunk lies in a region whose bit is set
  * (I5 in docs/architecture.md).
@@ -57,7 +58,7 @@ bitmaps_new (uint64_t size, uint32_t region_size)
   words = divide_up (bitmaps->chunks, WORD);
   bitmaps->block_map = calloc (bitmaps->chunks, sizeof *bitmaps->block_map);
   bitmaps->compare_map = calloc (words, sizeof *bitmaps->compare_map);
-  bitmaps->marked_map = calloc (words, sizeof *bitmaps->marked_map);
+  bitmaps->dirty_map = calloc (words, sizeof *bitmaps->dirty_map);
   bitmaps->map = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->durable = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->taken = calloc (pages, BITMAPS_PAGE_BYTES);
@@ -66,7 +67,7 @@ bitmaps_new (uint64_t size, uint32_t region_size)
   bitmaps->last_use_ms = calloc (bitmaps->regions,
                                  sizeof *bitmaps->last_use_ms);
   if (bitmaps->block_map == NULL || bitmaps->compare_map == NULL ||
-      bitmaps->marked_map == NULL || bitmaps->map == NULL ||
+      bitmaps->dirty_map == NULL || bitmaps->map == NULL ||
       bitmaps->durable == NULL || bitmaps->taken == NULL ||
       bitmaps->ahead == NULL || bitmaps->users == NULL ||
       bitmaps->last_use_ms == NULL) {
@@ -83,7 +84,7 @@ bitmaps_free (struct bitmaps *bitmaps)
     return;
   free (bitmaps->block_map);
   free (bitmaps->compare_map);
-  free (bitmaps->marked_map);
+  free (bitmaps->dirty_map);
   free (bitmaps->map);
   free (bitmaps->durable);
   free (bitmaps->taken);
@@ -159,19 +160,21 @@ region_chunks (const struct bitmaps *bitmaps, uint64_t region)
   return span;
 }
 
-/* Returns the mask of the blocks of CHUNK that lie in BLOCKS. */
+/* Returns the mask of the bits in word INDEX of a bitmap that lie in SPAN.  In
+ * the block map, INDEX is a chunk, and SPAN has blocks.
+ */
 static uint64_t
-chunk_bits (uint64_t chunk, struct span blocks)
+word_bits (uint64_t index, struct span span)
 {
-  uint64_t first = chunk * CHUNK_BLOCKS, end = first + CHUNK_BLOCKS;
+  uint64_t first = index * WORD, end = first + WORD;
   uint64_t bits = UINT64_MAX;
 
-  assert (blocks.first < end);
-  assert (blocks.end > first);
-  if (blocks.first > first)
-    bits &= UINT64_MAX << (blocks.first - first);
-  if (blocks.end < end)
-    bits &= UINT64_MAX >> (end - blocks.end);
+  assert (span.first < end);
+  assert (span.end > first);
+  if (span.first > first)
+    bits &= UINT64_MAX << (span.first - first);
+  if (span.end < end)
+    bits &= UINT64_MAX >> (end - span.end);
   return bits;
 }
 
@@ -179,7 +182,7 @@ chunk_bits (uint64_t chunk, struct span blocks)
 static uint64_t
 whole_chunk (const struct bitmaps *bitmaps, uint64_t chunk)
 {
-  return chunk_bits (chunk, (struct span){ 0, bitmaps->blocks });
+  return word_bits (chunk, (struct span){ 0, bitmaps->blocks });
 }
 
 static bool
@@ -206,7 +209,7 @@ count_bits (uint64_t word)
 }
 
 /* Sets the dirty bits and the compare bit of CHUNK.  All changes go through
- * this function, which keeps the counters correct.
+ * this function or put_chunks, which keep the counters correct.
  */
 static void
 put_chunk (struct bitmaps *bitmaps, uint64_t chunk, uint64_t blocks,
@@ -214,7 +217,6 @@ put_chunk (struct bitmaps *bitmaps, uint64_t chunk, uint64_t blocks,
 {
   uint64_t old_blocks = bitmaps->block_map[chunk];
   bool old_compare = get_bit (bitmaps->compare_map, chunk);
-  bool marked = compare || blocks != 0;
 
   if (old_compare)
     bitmaps->compare_chunks--;
@@ -229,8 +231,34 @@ put_chunk (struct bitmaps *bitmaps, uint64_t chunk, uint64_t blocks,
     bitmaps->block_map[chunk] = blocks;
   if (compare != old_compare)
     put_bit (bitmaps->compare_map, chunk, compare);
-  if (marked != get_bit (bitmaps->marked_map, chunk))
-    put_bit (bitmaps->marked_map, chunk, marked);
+  if ((blocks != 0) != (old_blocks != 0))
+    put_bit (bitmaps->dirty_map, chunk, blocks != 0);
+}
+
+/* If COMPARE, sets the compare bits of CHUNKS.  Otherwise, clears their compare
+ * bits and their dirty bits.
+ */
+static void
+put_chunks (struct bitmaps *bitmaps, struct span chunks, bool compare)
+{
+  for (uint64_t word = chunks.first / WORD; word * WORD < chunks.end; word++) {
+    uint64_t mask = word_bits (word, chunks), changed;
+
+    for (uint64_t dirty = bitmaps->dirty_map[word] & mask; dirty != 0;
+         dirty &= dirty - 1) {
+      uint64_t i = word * WORD + (uint64_t) __builtin_ctzll (dirty);
+
+      put_chunk (bitmaps, i, compare ? bitmaps->block_map[i] : 0, compare);
+    }
+    changed = mask & (bitmaps->compare_map[word] ^ (compare ? mask : 0));
+    if (changed == 0)
+      continue;
+    bitmaps->compare_map[word] ^= changed;
+    if (compare)
+      bitmaps->compare_chunks += count_bits (changed);
+    else
+      bitmaps->compare_chunks -= count_bits (changed);
+  }
 }
 
 /* Returns the first chunk in CHUNKS that is dirty or must be compared, or
@@ -242,7 +270,8 @@ find_marked (const struct bitmaps *bitmaps, struct span chunks)
   uint64_t i = chunks.first, word;
 
   while (i < chunks.end) {
-    word = bitmaps->marked_map[i / WORD] >> (i % WORD);
+    word = (bitmaps->dirty_map[i / WORD] | bitmaps->compare_map[i / WORD]) >>
+      (i % WORD);
     if (word != 0) {
       i += (uint64_t) __builtin_ctzll (word);
       return i < chunks.end ? i : chunks.end;
@@ -263,12 +292,7 @@ bitmaps_region_marked (const struct bitmaps *bitmaps, uint64_t region)
 static void
 mark_for_compare (struct bitmaps *bitmaps, uint64_t region)
 {
-  struct span chunks = region_chunks (bitmaps, region);
-  uint64_t i;
-
-  for (i = chunks.first; i < chunks.end; ++i)
-    if (!get_bit (bitmaps->compare_map, i))
-      put_chunk (bitmaps, i, bitmaps->block_map[i], true);
+  put_chunks (bitmaps, region_chunks (bitmaps, region), true);
 }
 
 void
@@ -291,7 +315,7 @@ bitmaps_dirty (struct bitmaps *bitmaps, uint64_t offset, uint64_t length)
   bitmaps_set_regions (bitmaps, offset, length);
   for (i = chunks.first; i < chunks.end; ++i) {
     old = bitmaps->block_map[i];
-    new = old | chunk_bits (i, blocks);
+    new = old | word_bits (i, blocks);
     if (new != old)
       put_chunk (bitmaps, i, new, get_bit (bitmaps->compare_map, i));
   }
@@ -330,7 +354,7 @@ bitmaps_clean (struct bitmaps *bitmaps, uint64_t offset, uint64_t length)
   chunks.first = blocks.first / CHUNK_BLOCKS;
   chunks.end = divide_up (blocks.end, CHUNK_BLOCKS);
   while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-    bits = chunk_bits (i, blocks);
+    bits = word_bits (i, blocks);
     compare = get_bit (bitmaps->compare_map, i);
     if (bits == whole_chunk (bitmaps, i))
       compare = false;
@@ -409,9 +433,11 @@ bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
     equal = get_region (own, region - regions.first) &&
       bitmaps->users[region] == 0 && bitmaps->last_use_ms[region] < since_ms;
     chunks = region_chunks (bitmaps, region);
+    if (equal)
+      put_chunks (bitmaps, chunks, false);
     while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-      if (equal || get_bit (bitmaps->compare_map, i))
-        put_chunk (bitmaps, i, equal ? 0 : whole_chunk (bitmaps, i), false);
+      if (get_bit (bitmaps->compare_map, i))
+        put_chunk (bitmaps, i, whole_chunk (bitmaps, i), false);
       chunks.first = i + 1;
     }
   }
@@ -431,12 +457,7 @@ bitmaps_compare_all (struct bitmaps *bitmaps)
 void
 bitmaps_forget (struct bitmaps *bitmaps)
 {
-  struct span chunks = { 0, bitmaps->chunks };
-
-  while ((chunks.first = find_marked (bitmaps, chunks)) < chunks.end) {
-    put_chunk (bitmaps, chunks.first, 0, false);
-    chunks.first++;
-  }
+  put_chunks (bitmaps, (struct span){ 0, bitmaps->chunks }, false);
 }
 
 void
@@ -470,7 +491,7 @@ bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
   while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
     if (get_bit (bitmaps->compare_map, i))
       return true;
-    if (bitmaps->block_map[i] & chunk_bits (i, blocks))
+    if (bitmaps->block_map[i] & word_bits (i, blocks))
       return true;
     chunks.first = i + 1;
   }
@@ -490,7 +511,7 @@ bitmaps_next_chunk (const struct bitmaps *bitmaps, uint64_t chunk,
   i = find_marked (bitmaps, (struct span){ chunk, bitmaps->chunks });
   if (i == bitmaps->chunks)
     i = find_marked (bitmaps, (struct span){ 0, chunk });
-  assert (get_bit (bitmaps->marked_map, i));
+  assert (get_bit (bitmaps->dirty_map, i) || get_bit (bitmaps->compare_map, i));
   *found = i;
   return true;
 }
@@ -541,7 +562,7 @@ check_chunks (const struct bitmaps *bitmaps)
   for (i = 0; i < bitmaps->chunks; ++i) {
     compare = get_bit (bitmaps->compare_map, i);
     marked = compare || bitmaps->block_map[i] != 0;
-    assert (get_bit (bitmaps->marked_map, i) == marked);
+    assert (get_bit (bitmaps->dirty_map, i) == (bitmaps->block_map[i] != 0));
     assert ((bitmaps->block_map[i] & ~whole_chunk (bitmaps, i)) == 0);
     if (compare)
       compare_chunks++;
@@ -557,7 +578,7 @@ check_chunks (const struct bitmaps *bitmaps)
   words = divide_up (bitmaps->chunks, WORD);
   for (; i < words * WORD; ++i) {
     assert (!get_bit (bitmaps->compare_map, i));
-    assert (!get_bit (bitmaps->marked_map, i));
+    assert (!get_bit (bitmaps->dirty_map, i));
   }
 }
 
