@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-core-verify.c: a verify that repairs a block while the peer requests a
- * switchover.  The simulator reaches this case only rarely.
+ * check-core-verify.c: the peer requests a switchover while a verify repairs a
+ * block or searches for holes.  The simulator reaches these cases only rarely.
  */
 #include "check-etcd.h"
 #include "check-suite.h"
@@ -47,6 +47,49 @@ START_TEST (a_switchover_waits_for_the_repair)
 }
 END_TEST
 
+/* Connects again to a peer that can report its holes. */
+static void
+reconnect_with_holes (void)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_hello hello = peer_hello ();
+  struct wire_frame first = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_HOLES };
+  struct wire_frame map = { .type = WIRE_MARKS,
+                            .arg = 1,
+                            .payload_length = BITMAPS_PAGE_BYTES };
+
+  link_down (true);
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &first, .hello = &hello });
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &map, .payload = page });
+}
+
+START_TEST (a_switchover_waits_for_the_search)
+{
+  static const uint8_t none[BITMAPS_PAGE_BYTES];
+  struct wire_frame reply = { .type = WIRE_HOLES,
+                              .payload_length = BITMAPS_PAGE_BYTES };
+
+  pair (ME);
+  reconnect_with_holes ();
+  step ((struct core_event){ .type = EV_TICK });
+  frame (WIRE_PONG, w.ping); /* grants the lease */
+  step ((struct core_event){ .type = EV_ADMIN,
+                             .command = { .kind = ADMIN_VERIFY } });
+  step ((struct core_event){ .type = EV_TICK });
+  frame (WIRE_SWITCH_REQUEST, 0);
+  step ((struct core_event){ .type = EV_HOLES, .version = 1, .payload = none });
+  ck_assert (sent (WIRE_HOLES_REQUEST));
+  ck_assert (!sent (WIRE_SWITCH_GRANT));
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &reply, .payload = none });
+  ck_assert (sent (WIRE_SWITCH_GRANT));
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -54,6 +97,7 @@ main (void)
   TCase *tests = tcase_create ("core-verify");
 
   tcase_add_test (tests, a_switchover_waits_for_the_repair);
+  tcase_add_test (tests, a_switchover_waits_for_the_search);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -14,6 +14,10 @@
  * trim created one of the source's holes, the peer therefore receives the trim
  * before the request.  The peer's answer stays reliable, because only frames
  * from the source can change the peer's copy afterwards.
+ *
+ * A verify uses the same frames, and may ignore clients' writes.  A block that
+ * is written during the search gets the same content on both nodes.  Any other
+ * block of a region that both nodes report as a hole is zero on both.
  */
 #include <string.h>
 
@@ -45,6 +49,7 @@ resync_holes_start (struct core *core)
       bitmaps_dirty_bytes (core->bitmaps) < RESYNC_MIN_BYTES)
     return;
   holes->phase = HOLES_NEXT;
+  holes->for_verify = false;
   holes->page = 0;
 }
 
@@ -68,6 +73,34 @@ find_holes (struct core *core, uint32_t page)
 
   action->first = page;
   action->version = ++own (core)->ticket;
+}
+
+/* For a verify: finds the regions of PAGE that are holes on both nodes.  The
+ * search has ended when resync_holes_wanted returns false.
+ */
+void
+resync_holes_search_page (struct core *core, uint32_t page)
+{
+  struct holes *holes = own (core);
+
+  assert (holes->phase == HOLES_OFF);
+  holes->asked = false; /* a primary answers no request */
+  holes->phase = HOLES_HERE;
+  holes->for_verify = true;
+  holes->page = page;
+  find_holes (core, page);
+}
+
+/* Returns the result of resync_holes_search_page for a region of that page. */
+bool
+resync_holes_on_both (const struct core *core, uint64_t region)
+{
+  const struct holes *holes = &core->holes;
+  uint64_t bit = region % HOLES_PAGE_REGIONS;
+
+  assert (holes->phase == HOLES_OFF && holes->for_verify &&
+          region / HOLES_PAGE_REGIONS == holes->page);
+  return (holes->bits[bit / 8] >> bit % 8 & 1) != 0;
 }
 
 /* On the source: starts the search for holes in the next page of the region map
@@ -145,6 +178,12 @@ resync_holes_on_reply (struct core *core, const struct wire_frame *frame,
 
   if (holes->phase != HOLES_THERE || frame->offset != holes->page) {
     link_error (core, REASON_BAD_HOLES);
+    return;
+  }
+  if (holes->for_verify) {
+    for (size_t i = 0; i < sizeof holes->bits; i++)
+      holes->bits[i] &= payload[i];
+    holes->phase = HOLES_OFF;
     return;
   }
   bitmaps_holes (core->bitmaps, holes->page, holes->bits, payload,

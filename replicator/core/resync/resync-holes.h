@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-holes.h: a resync skips regions that are holes on both nodes.
+ * resync-holes.h: a resync or a verify skips regions that are holes on both
+ * nodes.
  */
 #ifndef DUET_CORE_RESYNC_HOLES_H
 #define DUET_CORE_RESYNC_HOLES_H
 
 #include "core/structures/bitmaps.h"
 #include "core.h"
+
+enum { HOLES_PAGE_REGIONS = BITMAPS_PAGE_BYTES * 8 };
 
 struct holes {
   enum {
@@ -15,7 +18,8 @@ struct holes {
     HOLES_HERE,  /* waiting for EV_HOLES */
     HOLES_THERE, /* waiting for the peer's WIRE_HOLES */
   } phase;
-  bool asked; /* target: a request of the peer is in progress */
+  bool asked;      /* target: a request of the peer is in progress */
+  bool for_verify; /* the search ends after this page, and changes no bitmap */
   uint32_t page;
   uint64_t ticket; /* number of the newest ACT_HOLES */
   uint64_t since_ms;
@@ -23,6 +27,8 @@ struct holes {
 };
 
 void resync_holes_start (struct core *core);
+void resync_holes_search_page (struct core *core, uint32_t page);
+bool resync_holes_on_both (const struct core *core, uint64_t region);
 bool resync_holes_wanted (const struct core *core);
 void resync_holes_reset (struct core *core);
 void resync_holes_advance (struct core *core);

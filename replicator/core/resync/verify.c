@@ -5,6 +5,10 @@
  * prevents writes to the chunk on both nodes until the comparison is over, so
  * the result is exact.
  *
+ * Regions that are holes on both nodes are skipped.  The search for them covers
+ * one page of the region map at a time (resync-holes.c).  If the peer is too old
+ * to report its holes, all chunks are read.
+ *
  * A difference means that a disk has changed data, or that another program
  * wrote to a data file.  The node reports it.  With repair, the primary's block
  * is sent by a resync, and clients that access the block wait until it is
@@ -18,9 +22,11 @@
 #include "core/internal.h"
 #include "core/state/action.h"
 #include "core/state/chunk.h"
+#include "core/state/peering.h"
 #include "core/state/record.h"
 #include "core/state/resync-progress.h"
 #include "core/structures/bitmaps.h"
+#include "resync-holes.h"
 #include "resync-speed.h"
 #include "verify.h"
 
@@ -102,13 +108,53 @@ verify_stop (struct core *core)
   return REASON_NONE;
 }
 
-/* Is a chunk being compared?  Then the primary must not change, because writes
- * of the new primary would look like differences.
+/* Is a chunk being compared, or a search for holes running?  Then the primary
+ * must not change.  Writes of the new primary would look like differences, and
+ * a primary refuses a request for its holes.
  */
 bool
 verify_runs (const struct core *core)
 {
-  return core->verify.view.active && core->verify.slot != NO_SLOT;
+  return core->verify.view.active &&
+    (core->verify.slot != NO_SLOT || resync_holes_wanted (core));
+}
+
+static uint64_t
+chunks_per_region (const struct core *core)
+{
+  return core->record.region_size / BITMAPS_CHUNK;
+}
+
+/* Starts the search for holes in the map page that begins with the next chunk.
+ */
+static void
+search_holes (struct core *core)
+{
+  struct verify *verify = own (core);
+  uint64_t per_page = HOLES_PAGE_REGIONS * chunks_per_region (core);
+  uint64_t left = bitmaps_chunks (core->bitmaps) - verify->next;
+
+  verify->searched += left < per_page ? left : per_page;
+  resync_holes_search_page (core, (uint32_t) (verify->next / per_page));
+}
+
+/* Counts the next regions as compared, as long as they are holes on both nodes.
+ */
+static void
+skip_holes (struct core *core)
+{
+  struct verify *verify = own (core);
+  uint64_t per_region = chunks_per_region (core);
+
+  while (verify->next < verify->searched &&
+         resync_holes_on_both (core, verify->next / per_region)) {
+    uint64_t left = core->record.size - verify->next * BITMAPS_CHUNK;
+    uint64_t bytes = left < core->record.region_size ? left
+                                                     : core->record.region_size;
+
+    verify->view.checked_bytes += bytes;
+    verify->next += (bytes + BITMAPS_CHUNK - 1) / BITMAPS_CHUNK;
+  }
 }
 
 static void
@@ -117,6 +163,10 @@ start_next (struct core *core)
   struct verify *verify = own (core);
   uint32_t slot;
 
+  if (verify->next == verify->searched && peering_can (core, WIRE_CAN_HOLES)) {
+    search_holes (core);
+    return;
+  }
   for (slot = 0; slot < CORE_CHUNKS_MAX; slot++)
     if (core->chunks[slot].state == CHUNK_FREE &&
         !core->chunks[slot].buffer_busy)
@@ -147,8 +197,9 @@ verify_advance (struct core *core)
     end (core, REASON_VERIFY_NOT_PRIMARY);
     return;
   }
-  if (verify->slot != NO_SLOT || core->resync.phase != SYNC_OFF)
+  if (verify_runs (core) || core->resync.phase != SYNC_OFF)
     return;
+  skip_holes (core);
   if (core->disk.failed)
     end (core, REASON_VERIFY_FAILED);
   else if (verify->stop)

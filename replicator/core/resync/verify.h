@@ -11,10 +11,11 @@
 struct verify {
   struct core_verify view;
   bool stop;
-  uint32_t slot;    /* chunk in progress; NO_SLOT: none */
-  uint64_t next;    /* number of the next chunk */
-  uint64_t rate;    /* bytes per second */
-  uint64_t wait_ms; /* earliest start of the next chunk */
+  uint32_t slot;     /* chunk in progress; NO_SLOT: none */
+  uint64_t next;     /* number of the next chunk */
+  uint64_t searched; /* the search for holes covers the chunks below this */
+  uint64_t rate;     /* bytes per second */
+  uint64_t wait_ms;  /* earliest start of the next chunk */
 };
 
 void verify_forget (struct core *core);

@@ -32,6 +32,8 @@ ctl_refused 'has this size already' "$first" resize 64M
 ctl_refused 'can only grow' "$first" resize 63M
 ctl_refused 'no volume can be so large\|region map' "$first" resize 7E
 have_size $((64 * mib))
+# A verify skips holes, so it needs data to take time.
+nbdsh "$proxy_uri" 'h.pwrite(b"v" * (16 << 20), 16 << 20)'
 "$DUETCTL" -s "$dir/$first.ctl" verify --rate=1M > "$dir/verify.log" 2>&1 &
 verify=$!
 tracked+=("$verify")

@@ -20,7 +20,7 @@ start_nodes
 start_proxy
 start_paced_writer area=16777216
 wait_primary
-nbdsh "$proxy_uri" 'h.pwrite(os.urandom(16 << 20), 32 << 20)'
+nbdsh "$proxy_uri" 'h.pwrite(os.urandom(32 << 20), 16 << 20)'
 compare 0
 grep -q '^64 MiB compared: both copies are the same' "$dir/says" ||
   fail "$(cat "$dir/says")"
