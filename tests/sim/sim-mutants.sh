@@ -68,8 +68,9 @@ plant ()
 {
   local name=$1 source text rest copy found=
   for source in $SOURCES; do
-    copy=$work/$name/$(basename "$source")
-    text=$'\n'$(cat "$([ -e "$copy" ] && echo "$copy" || echo "$source")")$'\n'
+    copy=$work/$name/${source##*/}
+    [ ! -e "$copy" ] || source=$copy
+    text=$'\n'$(< "$source")$'\n'
     [[ $text == *"$old"* ]] || continue
     rest=${text#*"$old"}
     if [ -n "$found" ] || [[ $'\n'$rest == *"$old"* ]]; then
