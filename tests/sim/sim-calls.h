@@ -81,7 +81,6 @@ void hosts_check_open (struct sim *sim, const struct node *node,
                        struct nbd *nbd, const struct core_action *action);
 bool hosts_only_reads (const struct sim *sim, const struct client *client);
 bool hosts_proxy_probes (const struct sim *sim, const struct client *client);
-enum core_overruled hosts_overruled (const struct sim *sim);
 void hosts_lost (struct sim *sim, struct client *client);
 bool hosts_binds (const struct sim *sim, const struct op *op);
 void hosts_check_diverged (struct sim *sim);

@@ -58,14 +58,6 @@ is_held (const struct sim *sim)
   return true;
 }
 
-/* Returns the value of overruled= in this run. */
-enum core_overruled
-hosts_overruled (const struct sim *sim)
-{
-  return sim->model->hosts && sim->options.seed % 2 == 0 ? OVERRULED_RESYNC
-                                                         : OVERRULED_KEEP;
-}
-
 /* --- the proxy's turn file ---------------------------------------------- */
 
 static void
@@ -492,7 +484,7 @@ may_switch_off (struct sim *sim, const struct node *node)
   core_view (node->core, &view);
   if (view.linked)
     return view.state == STATE_PRIMARY || view.state == STATE_BACKUP;
-  if (hosts_overruled (sim) == OVERRULED_KEEP || view.state != STATE_SOLO ||
+  if (sim->overruled == OVERRULED_KEEP || view.state != STATE_SOLO ||
       sim->may_split)
     return false;
   sim->hosts.overruled = sim->may_split = true;
@@ -728,7 +720,7 @@ hosts_check_diverged (struct sim *sim)
   const struct gen_record *a = core_record (sim->nodes[0].core);
   const struct gen_record *b = core_record (sim->nodes[1].core);
 
-  if (hosts_overruled (sim) == OVERRULED_RESYNC && a->overrules != b->overrules)
+  if (sim->overruled == OVERRULED_RESYNC && a->overrules != b->overrules)
     sim_fail (sim, "clients=one: an overruled copy stays diverged");
 }
 

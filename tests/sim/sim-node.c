@@ -559,7 +559,7 @@ node_start (struct sim *sim, struct node *node)
     .group = { sim->options.seed % 7 > 3u + (unsigned) node->index ? 4 : 0, 2 },
     .burst_writes = (uint32_t) (sim->options.seed % 11),
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
-    .overruled = hosts_overruled (sim),
+    .overruled = sim->overruled,
     .overruled_keep_ms = 1,
   };
   struct gen_record record;

@@ -465,6 +465,9 @@ set_up (struct sim *sim, const struct sim_options *options)
     sim->takeover = TAKEOVER_ANY;
   else if (sim->model->manual && sim_chance (sim, 6))
     sim->takeover = TAKEOVER_MANUAL;
+  sim->overruled = sim->model->hosts && options->seed % 2 == 0
+    ? OVERRULED_RESYNC
+    : OVERRULED_KEEP;
   sim->cut_for_good = -1;
   if (sim->model->partition && sim->model->proxied_min > 0 &&
       (sim->model->plain_max == 0 || sim->model->arbiter == ARBITER_ETCD) &&

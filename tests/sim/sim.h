@@ -632,6 +632,7 @@ struct sim {
   uint32_t first_cells, region_cells, regions;
   uint64_t heartbeat_ms, dead_ms, resync_rate;
   enum core_takeover takeover;
+  enum core_overruled overruled;
   uint64_t past_client; /* the pair has a past, made for it; 0: it has none */
   uint32_t lease_ms, grace_ms;
   struct flush_run flush; /* sim-flush.c */

@@ -553,6 +553,24 @@ do_clients_one (struct sim *sim, const struct step_arguments *arguments)
   sim->model = &models[flush_mode (sim) ? 4 : 3];
 }
 
+static void
+do_overruled_resync (struct sim *sim, const struct step_arguments *arguments)
+{
+  (void) arguments;
+  sim->overruled = OVERRULED_RESYNC;
+}
+
+/* As duetctl take --fence.  The writes of the other copy may be lost. */
+static void
+do_take_fence (struct sim *sim, const struct step_arguments *arguments)
+{
+  struct client *client = &sim->clients[arguments->client];
+
+  sim->hosts.overruled = sim->may_split = true;
+  turns_claim (&client->host.turns, EXPORT_CLAIM_FENCE);
+  hosts_step (sim, client);
+}
+
 /* --- time --------------------------------------------------------------- */
 
 static void
@@ -614,6 +632,7 @@ static const struct step steps[] = {
   { "two clients may split this pair", do_may_split, true },
   { "the nodes have durability=flush", do_durability_flush, true },
   { "the nodes have clients=one", do_clients_one, true },
+  { "the nodes have overruled=resync", do_overruled_resync, true },
   { "the volume has N blocks", step_volume, true },
   { "both nodes start", do_start_both, false },
   { "both nodes are killed", do_kill_both, false },
@@ -657,6 +676,7 @@ static const struct step steps[] = {
   { "CLIENT is killed", do_client_killed, false },
   { "CLIENT cannot reach NODE", do_client_hidden, false },
   { "CLIENT can reach NODE again", do_client_seen, false },
+  { "CLIENT takes the volume after fencing", do_take_fence, false },
   { "CLIENT writes block N", do_write, false },
   { "CLIENT writes blocks N to N", do_write, false },
   { "CLIENT writes each of blocks N to N", do_write_each, false },

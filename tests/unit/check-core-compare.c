@@ -134,6 +134,96 @@ START_TEST (a_repeated_read_waits_for_the_reconcile)
 }
 END_TEST
 
+/* The peer connects.  It sends its write counter OWN, and the counter KNOWN
+ * that it remembers of this node.
+ */
+static void
+connect_counting (struct wire_hello hello, uint32_t own, uint32_t known)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct core_event event = {
+    .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
+  };
+
+  link_up ();
+  event.link = w.link;
+  step (event);
+  in = (struct wire_frame){ .type = WIRE_MARKS,
+                            .arg = 1,
+                            .seq = own,
+                            .length = known,
+                            .payload_length = BITMAPS_PAGE_BYTES };
+  step (event);
+}
+
+/* The backup remembers a higher write counter, so the primary was restored. */
+START_TEST (a_restored_primary_is_outdated)
+{
+  begin (ME);
+  core_load_count (w.core, (struct meta_count){ .own = 3, .peer = 9 });
+  connect_counting (peer_hello (), 9, _i == 1 ? 4 : 3);
+  ck_assert_int_eq (w.record.data, _i == 1 ? DATA_SYNCING : DATA_CURRENT);
+  end ();
+}
+END_TEST
+
+/* The backup has acknowledged a write that its counter does not cover.  If it
+ * restarts, it may have been restored to a state without that write.
+ */
+START_TEST (an_uncounted_write_is_sent_again_after_a_restart)
+{
+  struct wire_frame ack = { .type = WIRE_ACK, .seq = 1 };
+  struct wire_hello hello;
+
+  begin (ME);
+  hello = peer_hello ();
+  connect_counting (hello, 0, 0);
+  frame (WIRE_COUNT, 10);
+  frame (WIRE_PONG, w.ping);
+  step ((struct core_event){ .type = EV_OPEN });
+  step ((struct core_event){
+    .type = EV_REQUEST,
+    .request = { .kind = REQ_WRITE, .length = BITMAPS_BLOCK } });
+  step ((struct core_event){ .type = EV_LOCAL_DONE });
+  step ((struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &ack });
+  ck_assert (w.complete);
+  link_down (true);
+  hello.boot += (uint64_t) _i;
+  connect_counting (hello, 10, 0);
+  ck_assert_uint_eq (view ().dirty_bytes, _i == 1 ? BITMAPS_BLOCK : 0);
+  end ();
+}
+END_TEST
+
+/* The former primary returns as outdated, with an empty region map.  It may
+ * have lost the writes that the backup has received.
+ */
+START_TEST (a_backup_that_becomes_the_source_compares_its_regions)
+{
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_hello hello;
+
+  begin (PEER);
+  hello = peer_hello ();
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+  frame (WIRE_COUNT, 10);
+  in = (struct wire_frame){ .type = WIRE_ZERO,
+                            .gen = gen_current (&w.record),
+                            .seq = 1,
+                            .length = BITMAPS_BLOCK };
+  step ((struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &in });
+  step ((struct core_event){ .type = EV_APPLIED, .link = w.link, .seq = 1 });
+  link_down (true);
+  hello.record.outdated = true;
+  connect_counting (hello, 10, 0);
+  ck_assert_uint_eq (view ().dirty_bytes, BITMAPS_CHUNK);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -149,6 +239,10 @@ main (void)
     tests, a_refusal_during_a_request_to_etcd_is_recorded_afterwards, 0, 2);
   tcase_add_test (tests, a_full_resync_is_confirmed_when_the_map_is_durable);
   tcase_add_loop_test (tests, a_repeated_read_waits_for_the_reconcile, 0, 2);
+  tcase_add_loop_test (tests, a_restored_primary_is_outdated, 0, 2);
+  tcase_add_loop_test (tests, an_uncounted_write_is_sent_again_after_a_restart,
+                       0, 2);
+  tcase_add_test (tests, a_backup_that_becomes_the_source_compares_its_regions);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

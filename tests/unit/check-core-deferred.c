@@ -111,6 +111,24 @@ START_TEST (an_outdated_write_cleans_nothing)
 }
 END_TEST
 
+/* A client writes a block while the resync is busy with its chunk. */
+START_TEST (an_outdated_chunk_cleans_only_unchanged_blocks)
+{
+  const struct sent sent = {
+    .seq = SEQ + 1, .length = 2 * BITMAPS_BLOCK, .request = NO_SLOT, .chunk = 0
+  };
+
+  bitmaps_forget (core->bitmaps);
+  bitmaps_dirty (core->bitmaps, 0, sent.length);
+  chunk_begin (core, 0, 0, false);
+  chunk_enter (core, 0, CHUNK_LOCKING);
+  resync_writes_defer (core, BITMAPS_BLOCK, BITMAPS_BLOCK);
+  resync_writes_clear_acked (core, &sent);
+  ck_assert (!bitmaps_overlap (core->bitmaps, 0, BITMAPS_BLOCK));
+  ck_assert (bitmaps_overlap (core->bitmaps, BITMAPS_BLOCK, BITMAPS_BLOCK));
+}
+END_TEST
+
 int
 main (void)
 {
@@ -121,6 +139,7 @@ main (void)
   tcase_add_test (tcase, a_current_write_in_flight_delays_no_comparison);
   tcase_add_test (tcase, no_chunk_is_compared_before_an_outdated_write);
   tcase_add_test (tcase, an_outdated_write_cleans_nothing);
+  tcase_add_test (tcase, an_outdated_chunk_cleans_only_unchanged_blocks);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

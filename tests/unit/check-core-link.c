@@ -214,6 +214,28 @@ START_TEST (a_counter_may_overtake_an_acknowledgement)
 }
 END_TEST
 
+/* A write that is larger than a frame is acknowledged frame by frame. */
+START_TEST (a_write_waits_for_the_ack_of_its_last_frame)
+{
+  struct gen_record record = member (ME);
+
+  record.size = 2 * WIRE_PAYLOAD_MAX;
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  join_up ();
+  frame (WIRE_PONG, w.ping);
+  step ((struct core_event){ .type = EV_OPEN, .slot = 3 });
+  ck_assert (try_write (0, record.size));
+  step ((struct core_event){ .type = EV_LOCAL_DONE });
+  ack (1);
+  ck_assert (!w.complete);
+  ack (2);
+  ck_assert (w.complete);
+  ck_assert_int_eq (w.error, 0);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -227,6 +249,7 @@ main (void)
   tcase_add_test (tests, a_restored_member_is_detected_on_every_link);
   tcase_add_test (tests, a_backup_keeps_its_counter_until_it_is_checked);
   tcase_add_test (tests, a_counter_may_overtake_an_acknowledgement);
+  tcase_add_test (tests, a_write_waits_for_the_ack_of_its_last_frame);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -205,6 +205,41 @@ START_TEST (a_rollback_waits_for_an_earlier_peer_command)
 }
 END_TEST
 
+/* The peer was away during a rollback, and has missed no write. */
+START_TEST (a_resync_ends_after_the_peer_has_the_rollback)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
+  struct gen_record solo = solo_primary ();
+  struct wire_hello hello;
+  struct core_event event = {
+    .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
+  };
+
+  w.no_etcd = true;
+  begin (ME);
+  hello = peer_hello ();
+  hello.features = 0;
+  boot (&solo, TAKEOVER_PROXY);
+  step ((struct core_event){ .type = EV_SNAPSHOTS, .seq = SNAPSHOT });
+  link_up ();
+  event.link = w.link;
+  step (event);
+  in = (struct wire_frame){ .type = WIRE_MARKS,
+                            .arg = 1,
+                            .payload_length = BITMAPS_PAGE_BYTES };
+  step (event);
+  frame (WIRE_SNAPSHOTS, 0);
+  ck_assert (sent (WIRE_SNAPSHOT));
+  ck_assert_uint_eq (kind (), GEN_SOLO);
+  frame (WIRE_SNAPSHOTS, SNAPSHOT);
+  frame (WIRE_SNAPSHOT_DONE, SNAPSHOT);
+  ck_assert_uint_eq (kind (), GEN_JOIN);
+  w.no_etcd = false;
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -217,6 +252,7 @@ main (void)
   tcase_add_test (tests, a_peer_with_another_size_is_corrected);
   tcase_add_test (tests, a_rollback_waits_for_an_earlier_peer_command);
   tcase_add_test (tests, a_peer_that_connects_meanwhile_gets_the_rollback);
+  tcase_add_test (tests, a_resync_ends_after_the_peer_has_the_rollback);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

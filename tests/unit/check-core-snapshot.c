@@ -269,6 +269,35 @@ START_TEST (a_failed_copy_can_make_room)
 }
 END_TEST
 
+/* The peer returns.  If a dirty bit is set, the copies may still differ. */
+START_TEST (a_creation_waits_for_the_reconcile)
+{
+  uint8_t page[BITMAPS_PAGE_BYTES] = { (uint8_t) _i };
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = ABILITIES };
+  struct wire_hello hello;
+  struct core_event event = {
+    .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
+  };
+
+  begin (ME);
+  hello = peer_hello ();
+  link_up ();
+  event.link = w.link;
+  step (event);
+  in = (struct wire_frame){ .type = WIRE_MARKS,
+                            .arg = 1,
+                            .payload_length = BITMAPS_PAGE_BYTES };
+  step (event);
+  frame (WIRE_SNAPSHOTS, 0);
+  frame (WIRE_PONG, w.ping);
+  ck_assert (serving ());
+  command (WIRE_SNAPSHOT_MAKE, FIRST);
+  ck_assert (!w.told);
+  ck_assert_int_eq (sent (WIRE_SNAPSHOT), _i == 0);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -286,6 +315,7 @@ main (void)
   tcase_add_test (tests, an_older_primary_gets_no_steps);
   tcase_add_test (tests, an_older_backup_needs_no_steps);
   tcase_add_loop_test (tests, a_failed_copy_can_make_room, 0, 2);
+  tcase_add_loop_test (tests, a_creation_waits_for_the_reconcile, 0, 2);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

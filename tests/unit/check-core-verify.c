@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-core-verify.c: the peer requests a switchover while a verify repairs a
- * block or searches for holes.  The simulator reaches these cases only rarely.
+ * check-core-verify.c: a switchover or a disk failure during a verify.  The
+ * simulator reaches these cases only rarely.
  */
 #include "check-etcd.h"
 #include "check-suite.h"
@@ -90,6 +90,30 @@ START_TEST (a_switchover_waits_for_the_search)
 }
 END_TEST
 
+/* The primary's disk fails while a chunk is being compared. */
+START_TEST (a_comparison_with_a_failed_copy_does_not_count)
+{
+  static const uint8_t hashes[HASHES_BYTES];
+  struct wire_frame reply = { .type = WIRE_HASH_REPLY,
+                              .length = BITMAPS_CHUNK,
+                              .payload_length = HASHES_BYTES };
+
+  pair (ME);
+  frame (WIRE_PONG, w.ping); /* grants the lease */
+  step ((struct core_event){ .type = EV_ADMIN,
+                             .command = { .kind = ADMIN_VERIFY } });
+  step ((struct core_event){ .type = EV_TICK });
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &reply, .payload = hashes });
+  w.hold_disk = true;
+  step ((struct core_event){ .type = EV_STORE_SHORT });
+  report_difference ();
+  ck_assert_uint_eq (view ().verify.ended, REASON_VERIFY_FAILED);
+  ck_assert_uint_eq (view ().verify.different_blocks, 0);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -98,6 +122,7 @@ main (void)
 
   tcase_add_test (tests, a_switchover_waits_for_the_repair);
   tcase_add_test (tests, a_switchover_waits_for_the_search);
+  tcase_add_test (tests, a_comparison_with_a_failed_copy_does_not_count);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

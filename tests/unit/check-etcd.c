@@ -555,6 +555,49 @@ START_TEST (a_join_after_a_restart_may_miss_writes)
 }
 END_TEST
 
+/* The peer has accepted the connection, so it may be alive. */
+START_TEST (a_connection_lost_in_the_handshake_is_tried_again)
+{
+  pair (ME);
+  struct arbiter_value value = present ();
+
+  link_down (true);
+  link_up ();
+  answer (ARBITER_DONE, 30, &value);
+  link_down (false);
+  ck_assert (!w.swap);
+  pass (CORE_ATTEMPT_MS);
+  ck_assert (w.connect);
+  ck_assert (!w.swap);
+  no_peer ();
+  ck_assert (w.swap);
+  end ();
+}
+END_TEST
+
+/* If etcd has a later generation, the solo node was restored. */
+START_TEST (a_solo_node_serves_only_in_the_newest_generation)
+{
+  struct gen_record record = solo_primary ();
+  struct arbiter_value value;
+
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  value = present ();
+  value.maker = ME;
+  value.members[1] = 0;
+  if (_i == 1) {
+    value.parent = value.gen;
+    value.gen = (struct gen_id){ 7, 77 };
+  }
+  answer (ARBITER_DONE, 30, &value);
+  no_peer ();
+  pass (DEAD + 2 * CORE_ARBITER_MS); /* the search for the peer ends */
+  ck_assert_int_eq (serving (), _i == 0);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -587,6 +630,9 @@ main (void)
   tcase_add_test (takes, switch_of_a_restored_peer_is_replaced);
   suite_add_tcase (suite, alone);
   tcase_add_loop_test (takes, a_join_after_a_restart_may_miss_writes, 0, 2);
+  tcase_add_test (takes, a_connection_lost_in_the_handshake_is_tried_again);
+  tcase_add_loop_test (takes, a_solo_node_serves_only_in_the_newest_generation,
+                       0, 2);
   suite_add_tcase (suite, takes);
   return run_suite (suite);
 }

@@ -71,6 +71,18 @@ member (uint64_t primary)
   return record;
 }
 
+/* This node has served alone since the generation of member (). */
+static inline struct gen_record
+solo_primary (void)
+{
+  struct gen_record record = member (ME);
+
+  gen_advance (&record, GEN_SOLO, 66, 0, 0);
+  record.both = false;
+  record.answered = true;
+  return record;
+}
+
 /* ------------------------------------------------------------- the world */
 
 static inline void step (struct core_event event);

@@ -530,6 +530,25 @@ START_TEST (four_gib_at_once)
 }
 END_TEST
 
+/* All three regions were holes on both nodes when the search began.  One was
+ * written since, and a write to another one is in flight.
+ */
+START_TEST (a_write_during_the_search_makes_a_hole_dirty)
+{
+  static const uint8_t holes[BITMAPS_PAGE_BYTES] = { 7 };
+  struct bitmaps *bitmaps = bitmaps_new (3 * MIB, MIB);
+
+  bitmaps_compare_all (bitmaps);
+  bitmaps_note_write (bitmaps, 0, 1, 99);
+  bitmaps_note_write (bitmaps, MIB, 1, 100);
+  bitmaps_use (bitmaps, 2 * MIB, 1, 99);
+  bitmaps_holes (bitmaps, 0, holes, holes, 100);
+  ck_assert (!bitmaps_overlap (bitmaps, 0, MIB));
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 2 * MIB);
+  bitmaps_free (bitmaps);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -554,6 +573,7 @@ main (void)
   tcase_add_test (tcase, next_chunk_wraps);
   tcase_add_test (tcase, grown_marks_keep_what_they_know);
   tcase_add_test (tcase, four_gib_at_once);
+  tcase_add_test (tcase, a_write_during_the_search_makes_a_hole_dirty);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

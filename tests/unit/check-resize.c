@@ -487,6 +487,24 @@ START_TEST (failed_store_ends_it)
 }
 END_TEST
 
+/* The hello that the solo node has sent carries the old size. */
+START_TEST (a_resize_ends_the_handshake)
+{
+  primary_asks ();
+  struct wire_hello hello = peer_hello ();
+
+  answer (ARBITER_DONE, 31, NULL);
+  link_up ();
+  ck_assert (w.hello);
+  wanted (MORE);
+  ck_assert_int_eq (w.error, 0);
+  ck_assert_uint_eq (view ().link_reason, REASON_GROWING_HERE);
+  say_hello (hello);
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -513,6 +531,7 @@ main (void)
   tcase_add_test (tcase, long_growth_keeps_nobody);
   tcase_add_test (tcase, failed_metadata_is_no_growth);
   tcase_add_test (tcase, failed_store_ends_it);
+  tcase_add_test (tcase, a_resize_ends_the_handshake);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -90,9 +90,12 @@ START_TEST (an_unused_proxy_requests_a_new_turn)
   version = turns.version;
   turns_detach (&turns, program, true);
   ck_assert_uint_eq (turns.version, version);
+  ck_assert (!turns_has_ended (&turns));
   turns_attach (&turns, backup);
   ck_assert_uint_eq (turns.turn, 0);
   ck_assert_uint_ne (turns.version, version);
+  /* The unflushed writes of the old turn must not be sent again. */
+  ck_assert (turns_has_ended (&turns));
 
   /* A session that was opened with the old turn is ignored. */
   turns_accepted (&turns, version, 7);
