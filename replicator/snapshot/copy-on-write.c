@@ -422,5 +422,5 @@ snapshots_before_writes (struct snapshots *snapshots,
   r = waiting > 0 ? wait_for_copies (snapshots, waiters, waiting) : 0;
   if (waiters != &one)
     free (waiters);
-  return r == 0 ? store_check (snapshots->store) : -1;
+  return r;
 }

@@ -52,11 +52,16 @@
  * fdatasync would succeed.  So rounds do not overlap, nothing else syncs this
  * open file, and after an error no round calls fdatasync.  Only
  * commit_start_over ends this state, and it gives up all earlier writes.
+ *
+ * The kernel also writes data back by itself.  It reports a failure once to each
+ * open file.  So commit_check asks through a second open file, and cannot take
+ * the error away from an fdatasync.
  */
 #include "commit-fdatasync.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <linux/futex.h>
 #include <pthread.h>
@@ -71,7 +76,7 @@
 
 struct commit {
   int fd;           /* does not change */
-  atomic_int error; /* the first error; a leader sets it, and it stays */
+  atomic_int error; /* the first error; it stays */
   /* Futex words: stored under the lock, read without it. */
   _Atomic uint32_t done[2]; /* [n % 2]: the last round n that has ended */
   _Atomic uint32_t go;      /* the round that may begin */
@@ -86,6 +91,12 @@ struct commit {
   struct commit_waiter *waiters[2], **waiters_end[2];
   uint64_t syncs;
   uint64_t served;
+
+  /* The number of writes, and how many of them an fdatasync has covered. */
+  _Atomic uint64_t writes, synced_writes;
+  int watch_fd; /* -1: none */
+  /* Held from the kernel's report until "error" is set. */
+  pthread_mutex_t watch_lock;
 
   /* Durations and numbers of callers of the fdatasyncs; not under the lock. */
   struct latency duration, group;
@@ -103,6 +114,8 @@ commit_new (int fd)
   if (commit == NULL)
     return NULL;
   commit->fd = fd;
+  commit->watch_fd = -1;
+  pthread_mutex_init (&commit->watch_lock, NULL);
   for (unsigned side = 0; side < 2; side++)
     commit->waiters_end[side] = &commit->waiters[side];
   int error = pthread_mutex_init (&commit->lock, NULL);
@@ -120,6 +133,9 @@ commit_free (struct commit *commit)
   if (commit == NULL)
     return;
   assert (!commit->running);
+  if (commit->watch_fd != -1)
+    close (commit->watch_fd);
+  pthread_mutex_destroy (&commit->watch_lock);
   pthread_mutex_destroy (&commit->lock);
   free (commit);
 }
@@ -163,17 +179,84 @@ commit_error (const struct commit *commit)
   return atomic_load (&commit->error);
 }
 
+/* Returns the errno of a writeback that has failed since the last call, or 0.
+ * The range is behind the end of any volume, so the call waits for nothing.
+ */
+static int
+take_writeback_error (int fd)
+{
+  return fd != -1 &&
+      sync_file_range (fd, INT64_MAX / 2, 1, SYNC_FILE_RANGE_WAIT_BEFORE) == -1
+    ? errno
+    : 0;
+}
+
+int
+commit_watch (struct commit *commit, const char *path)
+{
+  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
+  if (fd == -1)
+    return -1;
+  /* If a sandbox refuses the call, only an fdatasync can report errors. */
+  int error = take_writeback_error (fd);
+
+  if (error == ENOSYS || error == EPERM)
+    close (fd);
+  else
+    commit->watch_fd = fd;
+  return 0;
+}
+
+void
+commit_note_write (struct commit *commit)
+{
+  commit->writes++;
+}
+
+/* Keeps the first error.  Returns false if there was one already. */
+static bool
+set_error (struct commit *commit, int error)
+{
+  return atomic_compare_exchange_strong (&commit->error, &(int){ 0 }, error);
+}
+
+/* The next program that opens the file does not learn of a reported error.  So
+ * data that the disk may have lost must leave the cache now.
+ */
+static void
+drop_cache (const struct commit *commit)
+{
+  fileio_drop_cache (commit->fd, 0, INT64_MAX);
+}
+
+int
+commit_check (struct commit *commit)
+{
+  if (commit_error (commit) != 0 || commit->synced_writes == commit->writes)
+    return commit_error (commit);
+  pthread_mutex_lock (&commit->watch_lock);
+  int error = take_writeback_error (commit->watch_fd);
+  bool is_first = error != 0 && set_error (commit, error);
+
+  pthread_mutex_unlock (&commit->watch_lock);
+  if (is_first)
+    drop_cache (commit);
+  return commit_error (commit);
+}
+
 int
 commit_start_over (struct commit *commit)
 {
-  if (commit_error (commit) == 0)
+  if (commit_check (commit) == 0)
     return 0;
+  take_writeback_error (commit->watch_fd);
   /* This proves nothing about earlier writes.  It makes all pages clean,
    * because the kernel does not drop dirty ones.
    */
   if (fileio_sync (commit->fd) == -1)
     return -1;
-  fileio_drop_cache (commit->fd, 0, INT64_MAX);
+  drop_cache (commit);
   atomic_store (&commit->error, 0);
   return 0;
 }
@@ -210,16 +293,14 @@ static int
 run_round (struct commit *commit, uint32_t round, bool failed, uint32_t self)
 {
   unsigned side = round % 2;
-  uint64_t began_us = clock_us ();
+  uint64_t began_us = clock_us (), writes = commit->writes;
 
   if (!failed && fileio_sync (commit->fd) == -1) {
-    /* Must be set before commit_error reads it. */
-    atomic_store (&commit->error, errno);
-    /* The next program that opens the file may not learn of the error.  So the
-     * data must leave the cache now.
-     */
-    fileio_drop_cache (commit->fd, 0, INT64_MAX);
+    set_error (commit, errno); /* before a read can see the disk's old data */
+    drop_cache (commit);
   }
+  else if (!failed)
+    commit->synced_writes = writes;
   if (!failed)
     latency_add (&commit->duration, clock_us () - began_us);
   int r = result (commit);

@@ -48,10 +48,20 @@ void commit_on_done (struct commit *commit,
 void commit_start (struct commit *commit, struct commit_waiter *first,
                    struct commit_waiter *last);
 
-/* Has an fdatasync failed?  Returns 0, or the errno of the first one.  After an
- * error, the page cache may lack written data, so check this after each read.
- */
+/* Returns 0, or the errno of the first failure that is known. */
 int commit_error (const struct commit *commit);
+
+/* Opens the file again at PATH, so that commit_check notices a failed writeback
+ * before an fdatasync does.  Returns -1 with errno if that fails.
+ */
+int commit_watch (struct commit *commit, const char *path);
+/* Call this after each change of the file, also after a failed one. */
+void commit_note_write (struct commit *commit);
+/* Like commit_error, but also asks the kernel for a failed writeback.  After a
+ * failure, the file may show old data or holes in place of written data.  So an
+ * answer of the file is valid only if this returns 0 afterwards.
+ */
+int commit_check (struct commit *commit);
 
 /* After an error, drops the file's page cache, and accepts new writes.  Earlier
  * writes may be lost, so the caller must compare all data with another copy.

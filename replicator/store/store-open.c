@@ -452,7 +452,8 @@ open_uncached (struct store *store)
   else if (store->allocation != NULL)
     store->cached_why = "ZFS has a cache of its own";
   else
-    store->uncached = uncached_new (store->fd, &store->cached_why);
+    store->uncached = uncached_new (store->fd, store->commit,
+                                    &store->cached_why);
 }
 
 static int
@@ -503,10 +504,10 @@ open_volume (struct store *store, const struct store_config *config,
     allocation_scan (store->allocation, store->fd, 0, store->size);
   }
   unreadable_load (store);
-  store->commit = commit_new (store->fd);
-  if (store->commit == NULL)
-    return store_refuse (message, errno, "%s: %m", store->path);
   forget_doubtful (store, record);
+  store->commit = commit_new (store->fd);
+  if (store->commit == NULL || commit_watch (store->commit, store->path) == -1)
+    return store_refuse (message, errno, "%s: %m", store->path);
   if (config->cache == STORE_CACHE_NONE)
     open_uncached (store);
   store_fill_reserve (store, store_space (store));

@@ -148,10 +148,6 @@ store_metadata_lacks_room (struct store *store, int error)
 bool
 store_resume (struct store *store)
 {
-  if (!is_roomy (store_space (store)) || !probe_fits (store) ||
-      commit_start_over (store->commit) == -1)
-    return false;
-  if (store->uncached != NULL)
-    uncached_forget_error (store->uncached);
-  return true;
+  return is_roomy (store_space (store)) && probe_fits (store) &&
+    commit_start_over (store->commit) == 0;
 }

@@ -11,6 +11,10 @@
  * else.  Reads and writes of any offset and length use the page cache.  The
  * core's range locks prevent conflicts.  uncached.c adds what cache=none needs.
  *
+ * After a failed writeback, the file may show old data or holes in place of
+ * acknowledged data.  So each answer about the data passes commit_check: reads
+ * then fail, and all of the file counts as data.  Callers need no check.
+ *
  * Long writes are split at multiples of PIECE.  The page cache stores each
  * pwrite in one large folio.  A later write of 4 KiB checks all blocks of its
  * folio, twice.  In a folio of 1 MiB, this takes three times the processor time
@@ -129,16 +133,13 @@ check_range (const struct store *store, uint64_t offset, uint64_t length)
 }
 
 /* Could a read return old data, because an fdatasync or a writeback has failed?
- * With durability=flush, that data was acknowledged.  The core learns of the
- * error from the request that calls fdatasync.
+ * With durability=flush, that data was acknowledged.  Call this after the read.
  */
 static bool
 may_be_old (const struct store *store)
 {
-  int error = commit_error (store->commit);
+  int error = commit_check (store->commit);
 
-  if (error == 0 && store->uncached != NULL)
-    error = uncached_error (store->uncached);
   if (error != 0)
     errno = error;
   return error != 0;
@@ -304,6 +305,7 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   identity_note_write (store, offset, length);
   followed = detector_before_write (store->detector, buffer, offset, length);
   r = write_pieces (store, buffer, offset, length);
+  commit_note_write (store->commit);
   note_data (store, offset, length);
   if (followed)
     detector_after_write (store->detector);
@@ -555,6 +557,7 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   r = zero (store, offset, length, punch, fast);
   if (r == -1 && make_room (store))
     r = zero (store, offset, length, punch, fast);
+  commit_note_write (store->commit);
   if (r == -1)
     note_data (store, offset, length);
   if (followed)
@@ -651,10 +654,9 @@ store_stop_growing (struct store *store)
 
 /* --- extents ----------------------------------------------------------- */
 
-/* Sets FOUND to the next DATA (or HOLE) at or after OFFSET, at most END. */
 static int
-seek (const struct store *store, uint64_t offset, uint64_t end, int whence,
-      uint64_t *found)
+seek_unchecked (const struct store *store, uint64_t offset, uint64_t end,
+                int whence, uint64_t *found)
 {
   if (store->allocation != NULL) {
     *found = whence == SEEK_DATA
@@ -670,6 +672,23 @@ seek (const struct store *store, uint64_t offset, uint64_t end, int whence,
     return -1;
   else
     *found = (uint64_t) r < end ? (uint64_t) r : end;
+  return 0;
+}
+
+/* Sets FOUND to the next DATA (or HOLE) at or after OFFSET, at most END.  After
+ * a failed writeback, there are no holes.  So the caller reads the range, and
+ * gets the error there.
+ */
+static int
+seek (const struct store *store, uint64_t offset, uint64_t end, int whence,
+      uint64_t *found)
+{
+  if (seek_unchecked (store, offset, end, whence, found) == -1)
+    return -1;
+  bool has_hole = whence == SEEK_DATA ? *found > offset : *found < end;
+
+  if (has_hole && may_be_old (store))
+    *found = whence == SEEK_DATA ? offset : end;
   return 0;
 }
 

@@ -105,8 +105,8 @@ struct store_guard {
 };
 /* GUARD may be NULL.  No write may be in progress. */
 void store_set_guard (struct store *store, const struct store_guard *guard);
-/* Checks whether reads may return old data, because an fdatasync has failed.
- * Then returns -1 with errno.
+/* Returns -1 with errno if an fdatasync or a writeback has failed.  From then
+ * on, each read and each sync fails, and no function reports a hole.
  */
 int store_check (const struct store *store);
 /* Returns the next offset, from OFFSET on, that may have data. */
@@ -122,9 +122,7 @@ int store_share (struct store *store, uint64_t offset, uint64_t length, int fd,
                  uint64_t at);
 uint64_t store_share_unit (const struct store *store);
 
-/* -1 with errno: it cannot be read, or an fdatasync has failed, after which
- * the page cache may lack what was written.
- */
+/* Returns -1 with errno if the range cannot be read, or if store_check fails. */
 int store_read (struct store *store, void *buffer, uint64_t offset,
                 uint64_t length);
 /* Like store_read, but only from the page cache.  Returns false if the data is
@@ -152,9 +150,7 @@ void store_prepare_write (struct store *store, uint64_t offset,
 struct uncached *store_uncached (const struct store *store);
 /* Explains why cache=none has no effect, or returns NULL. */
 const char *store_cached_why (const struct store *store);
-/* May READ go to uncached_start_reads?  Its data is valid only if store_check
- * succeeds afterwards.
- */
+/* May READ go to uncached_start_reads? */
 bool store_can_read_directly (struct store *store,
                               const struct uncached_read *read);
 

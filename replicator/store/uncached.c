@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +19,7 @@
 
 #include "base/fileio.h"
 #include "base/jobs.h"
+#include "commit-fdatasync.h"
 
 enum {
   /* The cache is dropped after this many bytes, and not after each sync.  So a
@@ -33,6 +33,7 @@ enum {
 
 struct uncached {
   int fd;
+  struct commit *commit;
 
   struct io_uring ring;
   uint32_t in_flight;
@@ -41,13 +42,10 @@ struct uncached {
   struct jobs *jobs;
   _Atomic uint64_t used_bytes;  /* since the last drop began */
   _Atomic uint64_t dirty_bytes; /* since the last writeback began */
-
-  pthread_mutex_t lock; /* guards "error", which the kernel reports only once */
-  int error;
 };
 
 struct uncached *
-uncached_new (int fd, const char **why)
+uncached_new (int fd, struct commit *commit, const char **why)
 {
   struct io_uring_params params = { .flags = IORING_SETUP_CQSIZE,
                                     .cq_entries = UNCACHED_READS };
@@ -63,7 +61,7 @@ uncached_new (int fd, const char **why)
     free (uncached);
     return NULL;
   }
-  pthread_mutex_init (&uncached->lock, NULL);
+  uncached->commit = commit;
   uncached->jobs = jobs_new (1, uncached);
   snprintf (path, sizeof path, "/proc/self/fd/%d", fd);
   uncached->fd = open (path, O_RDONLY | O_DIRECT | O_CLOEXEC);
@@ -88,7 +86,6 @@ uncached_free (struct uncached *uncached)
   io_uring_queue_exit (&uncached->ring);
   if (uncached->fd != -1)
     close (uncached->fd);
-  pthread_mutex_destroy (&uncached->lock);
   free (uncached);
 }
 
@@ -130,10 +127,12 @@ uncached_end_reads (struct uncached *uncached,
   struct io_uring_cqe *ended[UNCACHED_READS];
   uint32_t count = io_uring_peek_batch_cqe (&uncached->ring, ended,
                                             UNCACHED_READS);
+  bool is_current = commit_check (uncached->commit) == 0;
 
   for (uint32_t i = 0; i < count; i++) {
     reads[i] = io_uring_cqe_get_data (ended[i]);
-    reads[i]->is_complete = ended[i]->res == (int64_t) reads[i]->length;
+    reads[i]->is_complete = is_current &&
+      ended[i]->res == (int64_t) reads[i]->length;
   }
   io_uring_cq_advance (&uncached->ring, count);
   uncached->in_flight -= count;
@@ -195,29 +194,4 @@ uncached_note_use (struct uncached *uncached, uint64_t length, bool written)
     jobs_add (uncached->jobs, run_writeback, job_new (0));
   if (add_bytes (&uncached->used_bytes, length, DROP_BYTES))
     jobs_add (uncached->jobs, run_drop, job_new (0));
-}
-
-/* The range is behind the end of any volume, so the call only collects the
- * error.  Each open file gets the error, so the next fdatasync still fails.
- */
-int
-uncached_error (struct uncached *uncached)
-{
-  pthread_mutex_lock (&uncached->lock);
-  if (sync_file_range (uncached->fd, INT64_MAX / 2, 1,
-                       SYNC_FILE_RANGE_WAIT_BEFORE) == -1)
-    uncached->error = errno;
-  int error = uncached->error;
-
-  pthread_mutex_unlock (&uncached->lock);
-  return error;
-}
-
-void
-uncached_forget_error (struct uncached *uncached)
-{
-  uncached_error (uncached);
-  pthread_mutex_lock (&uncached->lock);
-  uncached->error = 0;
-  pthread_mutex_unlock (&uncached->lock);
 }

@@ -13,6 +13,7 @@ enum {
   UNCACHED_READS = 256,  /* direct reads in flight */
 };
 
+struct commit;
 struct uncached;
 
 struct uncached_read {
@@ -23,9 +24,10 @@ struct uncached_read {
 };
 
 /* Opens the file FD again, for direct reads.  Returns NULL and sets *WHY if the
- * file system or the kernel does not allow that.
+ * file system or the kernel does not allow that.  After a failure of COMMIT, no
+ * read counts as complete.
  */
-struct uncached *uncached_new (int fd, const char **why);
+struct uncached *uncached_new (int fd, struct commit *commit, const char **why);
 /* No read may be in flight. */
 void uncached_free (struct uncached *uncached);
 
@@ -48,11 +50,5 @@ int uncached_poll_fd (const struct uncached *uncached);
  */
 void uncached_note_use (struct uncached *uncached, uint64_t length,
                         bool written);
-
-/* Returns the errno of a failed writeback, or 0.  After such an error, the disk
- * has old data, so call this after each read.  Does not wait for the disk.
- */
-int uncached_error (struct uncached *uncached);
-void uncached_forget_error (struct uncached *uncached);
 
 #endif /* DUET_UNCACHED_H */

@@ -8,6 +8,7 @@
 
 #include "check-suite.h"
 #include "refuse-call.h"
+#include "store/commit-fdatasync.h"
 #include "store/uncached.h"
 
 enum { COUNT = UNCACHED_READS + 1 };
@@ -15,6 +16,7 @@ enum { COUNT = UNCACHED_READS + 1 };
 static _Alignas(UNCACHED_ALIGN) char buffer[UNCACHED_ALIGN];
 static struct uncached_read reads[COUNT], *list[COUNT];
 static const char *why;
+static struct commit *commit;
 
 /* The file has one block.  Each second read is behind its end. */
 static struct uncached *
@@ -29,7 +31,9 @@ open_file (void)
                                        UNCACHED_ALIGN, i % 2 };
     list[i] = &reads[i];
   }
-  struct uncached *uncached = uncached_new (fd, &why);
+  if (commit == NULL)
+    commit = commit_new (-1); /* no test syncs */
+  struct uncached *uncached = uncached_new (fd, commit, &why);
 
   unlink (path);
   close (fd);
@@ -51,7 +55,6 @@ START_TEST (short_and_surplus_reads_are_left_to_the_caller)
   for (unsigned i = 0; i < UNCACHED_READS; i++)
     ck_assert_int_eq (reads[i].is_complete, i % 2 == 0);
   ck_assert_int_eq (buffer[UNCACHED_ALIGN - 1], 'x');
-  ck_assert_int_eq (uncached_error (uncached), 0);
   ck_assert (!uncached_is_broken (uncached));
   uncached_free (uncached);
 }
