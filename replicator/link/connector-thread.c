@@ -3,10 +3,13 @@
  * connector-thread.c: starts and stops the connector.  Its thread waits with
  * poll for all sockets: those that listen, new connections without a greeting,
  * and one outgoing attempt.  The thread never blocks elsewhere, so a peer that
- * does not answer delays nothing.
+ * does not answer delays nothing.  net/lookup.c has an exception for a limit of
+ * tasks.
  */
 #include <assert.h>
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -134,10 +137,20 @@ serve (struct connector *connector)
   connector_paths_advance (connector);
 }
 
+/* The peer may open the next connection, which inherits this option. */
+static void
+limit_listeners (const struct connector *connector, int max_segment)
+{
+  for (size_t i = 0; i < connector->listeners_count; i++)
+    setsockopt (connector->listeners[i], IPPROTO_TCP, TCP_MAXSEG, &max_segment,
+                sizeof max_segment);
+}
+
 static void *
 connector_main (void *argument)
 {
   struct connector *connector = argument;
+  int max_segment = 0;
 
   for (;;) {
     pthread_mutex_lock (&connector->mutex);
@@ -149,6 +162,10 @@ connector_main (void *argument)
 
     if (stopping)
       return NULL;
+    if (max_segment != connector_max_segment (connector)) {
+      max_segment = connector_max_segment (connector);
+      limit_listeners (connector, max_segment);
+    }
     if (wanted)
       connector_on_wanted (connector, wanted_ns);
     serve (connector);
@@ -186,6 +203,13 @@ void
 connector_limit_segments (struct connector *connector, int max_segment)
 {
   atomic_store (&connector->max_segment, max_segment);
+  wake_up (connector);
+}
+
+int
+connector_max_segment (const struct connector *connector)
+{
+  return atomic_load (&connector->max_segment);
 }
 
 /* With TLS, an attempt gets twice the time: it needs one more round trip, and

@@ -65,6 +65,8 @@ void connector_paths_read (struct connector *connector,
 
 /* Limits the TCP segments of new connections, in both directions. */
 void connector_limit_segments (struct connector *connector, int max_segment);
+/* Returns that limit, or 0 if there is none. */
+int connector_max_segment (const struct connector *connector);
 
 /* See link_connect. */
 void connector_dial (struct connector *connector, uint32_t timeout_ms);

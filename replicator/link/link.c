@@ -54,7 +54,10 @@ struct link {
   bool stopping;     /* under the mutex */
   bool started;      /* the threads are running */
   uint32_t last_id;  /* only the receiver's thread uses it */
-  uint32_t stuck;    /* connections in a row on which large packets were lost */
+  /* If one of the next so many connections loses large packets too, the
+   * segments are limited.  Only the receiver's thread uses this field.
+   */
+  uint32_t suspected;
   pthread_t thread;
 };
 
@@ -193,22 +196,30 @@ was_closed_by_peer (struct link *link)
   return !sender_failed (link->sender) && link->receiver.peer_closed;
 }
 
-/* Limits the TCP segments if connections are opened, but the first large frame
- * never arrives.  Then a part of the network drops large packets without
- * reporting it (a path MTU black hole).  Segments of 1220 bytes fit into the
- * smallest packet that IPv6 allows.
+/* Limits the TCP segments if two connections in a row have ended because large
+ * packets were lost.  Then a part of the network drops them without reporting
+ * it (a path MTU black hole).  With several paths, a good connection on another
+ * path may lie between the two.
  */
 static void
 limit_segments (struct link *link, bool stuck)
 {
-  enum { ENOUGH = 2, SMALL = 1220, SMALLEST = 536 };
+  bool is_limited = link_max_segment (link) != 0;
+  bool is_repeated = stuck && link->suspected > 0;
+  struct link_paths paths;
 
-  link->stuck = stuck ? link->stuck + 1 : 0;
-  if (link->stuck == ENOUGH)
-    connector_limit_segments (link->connector, SMALL);
-  else if (link->stuck == 2 * ENOUGH)
-    connector_limit_segments (link->connector, SMALLEST);
-  if (link->stuck == ENOUGH && link->callbacks.refused != NULL)
+  connector_paths_read (link->connector, &paths);
+  if (stuck && !is_repeated)
+    link->suspected = paths.count > 1 ? 2 : 1;
+  else if (is_repeated)
+    link->suspected = 0;
+  else if (link->suspected > 0)
+    link->suspected--;
+  if (!is_repeated)
+    return;
+  connector_limit_segments (
+    link->connector, is_limited ? PATH_SMALLEST_SEGMENT : PATH_SMALL_SEGMENT);
+  if (link->callbacks.refused != NULL)
     link->callbacks.refused (link->opaque,
                              link->peer_address != NULL ? link->peer_address
                                                         : "the peer",
@@ -449,6 +460,12 @@ link_paths (struct link *link, struct link_paths *paths)
   connector_paths_read (link->connector, paths);
   if (!on_connected (link))
     paths->current = -1;
+}
+
+int
+link_max_segment (const struct link *link)
+{
+  return connector_max_segment (link->connector);
 }
 
 void

@@ -157,6 +157,11 @@ void link_resume_receiver (struct link *link);
 void link_poll_path (struct link *link, uint64_t now_ms,
                      struct core_path *path);
 
+/* If the network has dropped large packets, returns the size to which the link
+ * limits its TCP segments.  Otherwise returns 0.
+ */
+int link_max_segment (const struct link *link);
+
 /* Bytes and frames, counted before encryption, and system calls. */
 struct link_counts {
   uint64_t bytes_sent, bytes_received, frames_sent, frames_received;

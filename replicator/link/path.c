@@ -16,11 +16,6 @@ enum {
    */
   BACKLOG_BYTES = 32 * 1024,
   SILENT_MS = 250,
-  /* If fewer bytes than this were acknowledged, path_is_stuck concludes that
-   * only the connection's first frame got through.  The value is larger than
-   * that frame, but smaller than the HELLO frame that follows it.
-   */
-  FIRST_FRAME_BYTES = 1024,
 };
 
 void
@@ -66,6 +61,31 @@ path_is_silent (const struct path *path, uint64_t now_ms)
   return path->broken && now_ms - path->times.received_ms >= SILENT_MS;
 }
 
+/* Does TCP try to send large packets, without success?  If an interface of this
+ * machine drops them, they count as sent, but are still queued.
+ */
+static bool
+loses_large_packets (const struct tcp_info *info)
+{
+  if (info->tcpi_bytes_sent - info->tcpi_bytes_retrans <=
+      info->tcpi_bytes_acked + PATH_SMALLEST_SEGMENT)
+    return false;
+  if (info->tcpi_unacked > 0)
+    return info->tcpi_retransmits > 0;
+  return info->tcpi_notsent_bytes > PATH_SMALLEST_SEGMENT &&
+    info->tcpi_snd_wnd >= info->tcpi_snd_mss;
+}
+
+/* Is there a sign that small packets get through?  A dead path has none.  If no
+ * full segment has ever arrived, the connection has only just been opened.
+ */
+static bool
+passes_small_packets (const struct tcp_info *info)
+{
+  return info->tcpi_last_data_recv < SILENT_MS ||
+    (info->tcpi_bytes_acked > 0 && info->tcpi_bytes_acked < info->tcpi_snd_mss);
+}
+
 bool
 path_is_stuck (int fd)
 {
@@ -74,6 +94,5 @@ path_is_stuck (int fd)
 
   memset (&info, 0, sizeof info);
   return getsockopt (fd, IPPROTO_TCP, TCP_INFO, &info, &length) == 0 &&
-    info.tcpi_retransmits > 0 && info.tcpi_unacked > 0 &&
-    info.tcpi_bytes_acked > 0 && info.tcpi_bytes_acked < FIRST_FRAME_BYTES;
+    loses_large_packets (&info) && passes_small_packets (&info);
 }

@@ -12,6 +12,9 @@
 
 #include "core.h"
 
+/* These TCP segments fit into the smallest packets of IPv6 and of IPv4. */
+enum { PATH_SMALL_SEGMENT = 1220, PATH_SMALLEST_SEGMENT = 536 };
+
 struct path {
   /* How much of this node's data was acknowledged at the last path_poll. */
   uint64_t acked_bytes;
@@ -37,9 +40,9 @@ void path_poll (struct path *path, int fd, bool queued, uint64_t now_ms);
  */
 bool path_is_silent (const struct path *path, uint64_t now_ms);
 
-/* Returns true if only the small first frame has reached the peer, and TCP is
- * retransmitting what followed.  This suggests a path MTU problem.  Call this
- * when the connection ends.
+/* Returns true if large packets do not reach the peer, although small ones get
+ * through.  This suggests a path MTU problem.  Call this when the connection
+ * ends.
  */
 bool path_is_stuck (int fd);
 
