@@ -214,11 +214,12 @@ struct engine_call {
 
 /* Call this once, before engine_submit.  DONE gets lists of finished calls.  It
  * runs in any thread, also inside engine_submit, engine_hang_up and
- * engine_close.  It must neither block nor call the engine.
+ * engine_close.  It must neither block nor call the engine.  Returns 0, or -1
+ * with errno if a thread cannot be started.
  */
-void engine_start_calls (struct engine *engine,
-                         void (*done) (void *opaque, struct engine_call *list),
-                         void *opaque);
+int engine_start_calls (struct engine *engine,
+                        void (*done) (void *opaque, struct engine_call *list),
+                        void *opaque);
 /* Begins the calls in LIST.  Does not block. */
 void engine_submit (struct engine *engine, struct engine_call *list);
 /* Only one thread may call engine_submit.  It must also poll this descriptor,
@@ -356,7 +357,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 14 + PATHS_MAX,
+  ENGINE_WARNINGS = 17 + PATHS_MAX,
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
 };
@@ -369,6 +370,8 @@ struct engine_status {
   struct core_view view;
   char reason[ENGINE_REASON]; /* why the node is in this state */
   bool healthy; /* true if the node needs no attention, see docs/metrics.md */
+  bool stalled; /* requests wait too long, see base/stalls.h */
+  uint64_t stalls; /* number of stalls since the start */
   /* Problems that do not stop the node. */
   char warnings[ENGINE_WARNINGS][ENGINE_REASON];
   /* If set, the warning is a problem of this kind: see conf/problems.h. */

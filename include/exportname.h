@@ -174,6 +174,8 @@ void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 #define EXPORTNAME_RELEASE "duet/release"
 /* Is NAME one of the three names above? */
 bool exportname_is_claim (const char *name);
+/* Asks a proxy whether requests wait too long.  If so, why= has the problem. */
+#define EXPORTNAME_STALLS "duet/stalls"
 
 /* A kernel block device opens the volume as "duet/device/PID".  PID is the
  * process that attached the device (duetctl attach).  The name stays the same

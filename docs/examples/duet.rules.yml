@@ -72,6 +72,15 @@ groups:
             A disk operation has been pending for
             {{ $value | humanizeDuration }}.
 
+      - alert: DuetRequestsStall
+        expr: duet_stalled == 1 or duetproxy_stalled == 1
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }}: requests stall'
+          description: >-
+            A request has waited too long, or requests wait for seconds again
+            and again. duetctl list on this host says what to check.
+
       - alert: DuetAlone
         expr: duet_members == 1 and on (job, instance) duet_serving == 1
         for: 10m

@@ -195,9 +195,9 @@ start_task (struct http *http, struct MHD_Connection *connection,
   task->answer = *answer;
   MHD_suspend_connection (connection);
   if (thread_start (&task->thread, "duet-http-later", run_task, task) != 0) {
-    MHD_resume_connection (connection);
-    free (task);
-    return MHD_NO;
+    /* The page must work at a limit of tasks.  Other clients wait meanwhile. */
+    task->joined = true;
+    run_task (task);
   }
   LIST_INSERT_HEAD (&http->tasks, task, entry);
   *context = task;

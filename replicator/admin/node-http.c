@@ -251,6 +251,11 @@ put_requests (struct metrics *m, const struct engine_status *status,
                     engine_kind_name (kind), NULL);
   metrics_gauge (m, "duet_requests_in_flight", "Client requests in progress.",
                  status->view.requests);
+  metrics_gauge (m, "duet_stalled", "1 while requests wait too long.",
+                 status->stalled);
+  metrics_counter (m, "duet_stalls_total",
+                   "Periods in which a request waited for seconds.",
+                   status->stalls);
   metrics_gauge (m, "duet_connections", "Open NBD connections of clients.",
                  status->view.conns);
 }

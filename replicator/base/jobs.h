@@ -14,7 +14,11 @@ struct jobs;
  * passed to each job.  Returns NULL if there is no memory.
  */
 struct jobs *jobs_new (unsigned threads, void *owner);
-/* Starts one thread that stays.  Returns 0, or -1 with errno. */
+/* Starts one thread that stays.  The system may refuse all further threads, so
+ * call this for each queue that a request or a failover depends on.  A job of
+ * such a queue must not wait for a later job of the same queue.  Returns 0, or
+ * -1 with errno.
+ */
 int jobs_keep_thread (struct jobs *jobs);
 /* If the system has refused a thread, jobs wait for this call or for the next
  * jobs_add.  Covers all queues.  Returns false if a thread is refused again.

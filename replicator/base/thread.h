@@ -8,25 +8,15 @@
 #define DUET_THREAD_H
 
 #include <pthread.h>
-#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <time.h>
 
 /* NAME has at most 15 bytes.  Returns 0, or an errno. */
-static inline int
-thread_start (pthread_t *thread, const char *name, void *(*run) (void *),
-              void *argument)
-{
-  sigset_t all;
-  sigset_t before;
-
-  sigfillset (&all);
-  pthread_sigmask (SIG_SETMASK, &all, &before);
-  int error = pthread_create (thread, NULL, run, argument);
-  pthread_sigmask (SIG_SETMASK, &before, NULL);
-  if (error == 0)
-    pthread_setname_np (*thread, name);
-  return error;
-}
+int thread_start (pthread_t *thread, const char *name, void *(*run) (void *),
+                  void *argument);
+/* Has thread_start failed in the last WITHIN_MS? */
+bool thread_was_refused (uint64_t within_ms);
 
 /* Timed waits for COND use CLOCK_MONOTONIC. */
 static inline void

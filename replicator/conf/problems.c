@@ -88,6 +88,15 @@ problems_reason (const json_t *status)
   return reason_of_text (text_at (status, is_refusal ? "error" : "reason"));
 }
 
+/* A stall makes a node unhealthy, but is a problem of its own kind. */
+static bool
+is_unhealthy (const json_t *status)
+{
+  return !is_true (status, "healthy") &&
+    problems_find (json_object_get (status, "problems"), PROBLEM_STALLED,
+                   NULL) == NULL;
+}
+
 static bool
 is_degraded (const json_t *status)
 {
@@ -104,7 +113,7 @@ is_degraded (const json_t *status)
   case REASON_SYNC_DIFFERENT:
     return json_is_string (
       json_object_get (json_object_get (status, "snapshots"), "rollback"));
-  case REASON_SOLO_NO_PEER: return !is_true (status, "healthy");
+  case REASON_SOLO_NO_PEER: return is_unhealthy (status);
   /* A solo node is healthy, but the next failure would stop the volume. */
   default:
     return !is_true (status, "healthy") ||

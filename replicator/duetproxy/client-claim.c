@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* client-claim.c: handles "duetctl take" and "duetctl release".  duetctl sends
- * them as NBD_OPT_INFO with a special export name, and the proxy returns the
- * result as the description of that export.
+/* client-claim.c: handles "duetctl take", "duetctl release", and the question
+ * whether requests stall.  duetctl sends them as NBD_OPT_INFO with a special
+ * export name, and the proxy returns the result as the description of that
+ * export.
  */
 #include <stdio.h>
 #include <string.h>
@@ -52,6 +53,14 @@ client_take_claim (struct client *client, const struct nbd_message *message)
 {
   const uint8_t *bytes = buffer_input_bytes (&client->input);
 
+  if (nbd_server_informs (&client->nbd, message, bytes, EXPORTNAME_STALLS)) {
+    char problem[EXPORTNAME_WHY_MAX];
+
+    proxy_stall_problem (client->clients->proxy, problem);
+    client->claim_bytes = message->size;
+    answer (client, problem[0] != '\0' ? problem : NULL);
+    return true;
+  }
   for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
     if (!nbd_server_informs (&client->nbd, message, bytes, names[i].name))
       continue;

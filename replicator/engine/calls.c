@@ -27,13 +27,16 @@ struct io_job {
   uint32_t slots[ENGINE_IO_BATCH];
 };
 
-void
+int
 engine_start_calls (struct engine *engine,
                     void (*done) (void *opaque, struct engine_call *list),
                     void *opaque)
 {
   engine->calls.done = done;
   engine->calls.opaque = opaque;
+  if (jobs_keep_thread (engine->calls.io_jobs) == -1)
+    return -1;
+  return jobs_keep_thread (engine->calls.waiting_jobs);
 }
 
 static void

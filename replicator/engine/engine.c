@@ -166,6 +166,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   if (config->peer != NULL)
     paths_split (config->peer, &engine->peer_addresses);
   engine->queue.fd = -1;
+  stalls_init (&engine->stalls, config->core.dead_ms);
   if (config->core.arbiter == ARBITER_ETCD)
     engine_watch_pauses ();
   /* The lock is held only briefly, so a thread spins before it sleeps. */
@@ -218,14 +219,25 @@ log_partial_block (struct engine *engine)
                               "QEMU) not all of them either");
 }
 
+/* Starts the threads that must exist even at a limit of tasks.  Requests wait
+ * for the chunks of a reconcile, and a failover waits for etcd.
+ */
+static bool
+keep_threads (struct engine *engine)
+{
+  return jobs_keep_thread (engine->jobs) == 0 &&
+    jobs_keep_thread (engine->log_jobs) == 0 &&
+    jobs_keep_thread (engine->chunk_jobs) == 0 &&
+    (engine->arbiter == NULL || jobs_keep_thread (engine->etcd_jobs) == 0);
+}
+
 int
 engine_start (struct engine *engine, char *error, size_t error_size)
 {
   struct core_event start = { .type = EV_START };
 
   snprintf (error, error_size, "cannot start threads");
-  if (jobs_keep_thread (engine->jobs) == -1 ||
-      jobs_keep_thread (engine->log_jobs) == -1)
+  if (!keep_threads (engine))
     return -1;
   engine_start_snapshots (engine);
   if (store_bad_pages (engine->store) > 0)

@@ -49,6 +49,7 @@
 #include "exportname.h"
 #include "base/jobs.h"
 #include "base/latency.h"
+#include "base/stalls.h"
 #include "link/link.h"
 #include "core/resync/resync-queue.h"
 #include "core/structures/bitmaps.h"
@@ -57,6 +58,11 @@
 
 /* Appended to the text of store_changed_why. */
 #define ENGINE_CHANGED "all data will be compared with the peer's copy"
+
+#define ENGINE_NO_THREADS                                              \
+  "the system refuses new threads, so this node is slower, and new "   \
+  "connections to its NBD port fail, also those of a failover: raise " \
+  "TasksMax= of its unit or slice, end other tasks, or free some memory"
 
 enum {
   /* Limits on the number and total size of the peer's frames in one batch
@@ -179,6 +185,8 @@ struct engine_request {
   bool local_io_due, done, asleep;
   bool local_sync; /* the local I/O ends with an fdatasync */
   int error;
+  uint64_t began_ms;        /* on clock_ms; 0: the slot is free */
+  uint64_t epoch;           /* of the generation in which the request began */
   struct core_event event;  /* the original EV_REQUEST */
   void *buffer;             /* data of a read or write */
   struct engine_call *call; /* NULL: a worker waits for the request */
@@ -467,6 +475,7 @@ struct engine {
   char arbiter_refusal[ETCD_REASON_MAX]; /* why etcd refuses writes, or "" */
   bool etcd_stopped; /* the node is stopping: send no more requests to etcd */
   struct engine_samples samples;
+  struct stalls stalls;
   struct engine_queue queue;
   struct engine_command command;
   struct engine_events events;
@@ -579,6 +588,11 @@ uint32_t engine_begin_request_locked (struct engine_conn *conn,
                                       struct core_event *event, void *buffer,
                                       struct engine_call *call);
 void engine_end_request_locked (struct engine *engine, uint32_t slot);
+/* Returns the time at which the oldest request began, or NOW_MS if there is
+ * none.  Both are times of clock_ms.  LOCK is held.
+ */
+uint64_t engine_oldest_request_locked (const struct engine *engine,
+                                       uint64_t now_ms);
 /* Carries out ACT_LOCAL for at most ENGINE_IO_BATCH requests, and reports that
  * to the core.  LOCK is not held before, and is held afterwards.
  */

@@ -22,16 +22,51 @@ engine_begin_request_locked (struct engine_conn *conn, struct core_event *event,
   request->event = *event;
   request->buffer = buffer;
   request->call = call;
+  request->began_ms = clock_ms ();
+  request->epoch = engine->events.gen.epoch;
   request->done = request->local_io_due = request->asleep = false;
   engine_step_locked (engine, event);
   return slot;
 }
 
+/* A failover, a switchover and a pause create a generation, and may delay
+ * requests.  A trim or zero request can cover gigabytes.
+ */
+static bool
+may_be_slow_locked (const struct engine *engine,
+                    const struct engine_request *request)
+{
+  return request->error != 0 || request->epoch != engine->events.gen.epoch ||
+    request->event.request.kind == REQ_TRIM ||
+    request->event.request.kind == REQ_ZERO;
+}
+
 void
 engine_end_request_locked (struct engine *engine, uint32_t slot)
 {
+  struct engine_request *request = &engine->requests[slot];
+
+  if (!may_be_slow_locked (engine, request))
+    stalls_add (&engine->stalls, request->began_ms, clock_ms ());
+  request->began_ms = 0;
   pthread_cond_signal (&engine->slot_free);
   engine->free_requests[engine->free_request_count++] = slot;
+}
+
+uint64_t
+engine_oldest_request_locked (const struct engine *engine, uint64_t now_ms)
+{
+  uint32_t left = CORE_REQUESTS_MAX - engine->free_request_count;
+  uint64_t oldest_ms = now_ms;
+
+  for (const struct engine_request *request = engine->requests; left > 0;
+       request++)
+    if (request->began_ms != 0) {
+      left--;
+      if (request->began_ms < oldest_ms)
+        oldest_ms = request->began_ms;
+    }
+  return oldest_ms;
 }
 
 /* ----------------------------------------------------------- local I/O */

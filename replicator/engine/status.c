@@ -10,8 +10,12 @@
 
 #include "internal.h"
 #include "exportname.h"
+#include "base/clock.h"
 #include "base/problem-kinds.h"
+#include "base/thread.h"
 #include "base/values.h"
+
+enum { RECENT_MS = 60000 }; /* how long the status reports a refusal */
 
 /* -------------------------------------------------------------- reason */
 
@@ -258,8 +262,6 @@ warn (struct engine_status *status, const char *kind, const char *format, ...)
 static bool
 was_recent (uint64_t ms)
 {
-  enum { RECENT_MS = 60000 };
-
   return ms != 0 && engine_now_ms () < ms + RECENT_MS;
 }
 
@@ -282,6 +284,29 @@ warn_of_changes_locked (const struct engine *engine,
   if (engine->changed)
     warn (status, PROBLEM_CHANGED, "%s: " ENGINE_CHANGED,
           store_changed_why (engine->store));
+}
+
+/* The reason gets a note too, because it explains why a node is not healthy. */
+static void
+warn_of_stalls_locked (const struct engine *engine,
+                       struct engine_status *status)
+{
+  size_t length = strlen (status->reason);
+  uint64_t now_ms = clock_ms ();
+  char text[STALLS_TEXT];
+
+  status->stalls = engine->stalls.count;
+  status->stalled = stalls_describe (
+    &engine->stalls, engine_oldest_request_locked (engine, now_ms), now_ms,
+    text);
+  if (!status->stalled)
+    return;
+  warn (status, PROBLEM_STALLED,
+        "%s at this node: check the disks, the load and the kernel's log of "
+        "both hosts, and the network between them",
+        text);
+  snprintf (status->reason + length, ENGINE_REASON - length,
+            "; " PROBLEM_STALLED);
 }
 
 static void
@@ -351,6 +376,18 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
 
   warn_of_clients (engine, status);
   warn_of_unreadable (status);
+  /* The control socket starts a thread for each client.  So a status request
+   * also finds the limit on an idle node, before a failover needs that node.
+   */
+  if (thread_was_refused (RECENT_MS))
+    warn (status, PROBLEM_THREADS, ENGINE_NO_THREADS);
+  if (link_max_segment (engine->link) != 0)
+    warn (status, PROBLEM_MTU,
+          "large packets vanish on the way to the peer, so writes have "
+          "stalled; the link now sends at most %d bytes in a packet, but "
+          "proxies may still stall: give all interfaces and switch ports of "
+          "each path the same MTU, then run duetctl restart",
+          link_max_segment (engine->link));
   if (path != NULL)
     warn (
       status, NULL,
@@ -422,6 +459,7 @@ engine_status (struct engine *engine, struct engine_status *status)
   warn_of_refused_locked (engine, status);
   warn_of_arbiter_locked (engine, status);
   warn_of_changes_locked (engine, status);
+  warn_of_stalls_locked (engine, status);
   status->used_bytes = engine->space.used_bytes;
   status->free_bytes = engine->space.free_bytes;
   status->disk_bytes = engine->space.size_bytes;
@@ -433,7 +471,8 @@ engine_status (struct engine *engine, struct engine_status *status)
   status->names = engine->config.names;
   fill_warnings (engine, status);
   fill_paths (engine, status);
-  status->healthy = is_healthy (&status->view) && status->unreadable.bytes == 0;
+  status->healthy = is_healthy (&status->view) &&
+    status->unreadable.bytes == 0 && !status->stalled;
   status->arbiter = engine->config.core.arbiter;
   status->durability = engine->config.core.durability;
   snprintf (status->peer_address, sizeof status->peer_address, "%.255s",

@@ -273,10 +273,7 @@ static void
 retry_jobs_locked (struct engine *engine)
 {
   if (!jobs_retry_all ())
-    engine_log_once_locked (
-      engine,
-      "cannot start a thread, so requests may wait: free some memory, or "
-      "raise TasksMax= of this node's unit");
+    engine_log_once_locked (engine, ENGINE_NO_THREADS);
 }
 
 void *

@@ -284,7 +284,9 @@ local_new (const char *path, struct engine *engine, bool has_cache, char *error,
 int
 local_start (struct local *local)
 {
-  engine_start_calls (local->engine, local_on_done, local);
+  if (engine_start_calls (local->engine, local_on_done, local) == -1 ||
+      jobs_keep_thread (local->handshakes) == -1)
+    return -1;
   errno = thread_start (&local->thread, "duet-local", run_loop, local);
   local->is_running = errno == 0;
   return local->is_running ? 0 : -1;

@@ -5,7 +5,8 @@
  * getaddrinfo_a does this in a thread of the C library.  duet avoids using its
  * own thread, because it would be unable to stop that thread during a wait for
  * a name server.  getaddrinfo_a offers no descriptor to wait on, so the caller
- * has to poll for the result.
+ * has to poll for the result.  If the system refuses that thread and no address
+ * is known, the caller's thread waits for the name server.
  */
 #include <netdb.h>
 #include <netinet/in.h>
@@ -147,6 +148,16 @@ fetch_answer (struct lookup *lookup)
   lookup->request.ar_result = NULL;
 }
 
+/* Blocks until the name server has answered. */
+static void
+look_up_here (struct lookup *lookup)
+{
+  struct addrinfo *found = NULL;
+  int error = getaddrinfo (lookup->host, lookup->port, &lookup->hints, &found);
+
+  on_answer (lookup, error, found);
+}
+
 void
 lookup_refresh (struct lookup *lookup)
 {
@@ -159,7 +170,10 @@ lookup_refresh (struct lookup *lookup)
     fetch_answer (lookup);
   if (!lookup->pending && now_ms >= lookup->next_ms) {
     lookup->pending = getaddrinfo_a (GAI_NOWAIT, list, 1, NULL) == 0;
-    lookup->next_ms = now_ms + PAUSE_MS;
+    /* At a limit of tasks, the last known addresses stay in use. */
+    if (!lookup->pending && lookup->count == 0)
+      look_up_here (lookup);
+    lookup->next_ms = clock_ms () + PAUSE_MS;
   }
 }
 

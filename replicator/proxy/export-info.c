@@ -196,6 +196,7 @@ proxy_await_info (struct proxy *proxy, struct proxy_wait *wait)
 
   wait->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
                                 : UINT64_MAX;
+  wait->began_ms = proxy->now_us / 1000;
   wait->check = wait->count_ms = 0;
   TAILQ_INSERT_TAIL (&proxy->waits, wait, next);
 }

@@ -67,6 +67,11 @@ put_requests (struct metrics *m, const struct proxy_status *status)
   metrics_family (m, METRICS_GAUGE, "duetproxy_longest_pause_seconds",
                   "The longest wait since the start.");
   metrics_seconds (m, status->longest_pause_us, NULL);
+  metrics_gauge (m, "duetproxy_stalled", "1 while requests wait too long.",
+                 status->stall_problem[0] != '\0');
+  metrics_counter (m, "duetproxy_stalls_total",
+                   "Periods in which a request waited for seconds.",
+                   status->stalls);
   metrics_family (m, METRICS_HISTOGRAM, "duetproxy_request_duration_seconds",
                   "Time from a client's request to its answer.");
   for (kind = 0; kind < UPSTREAM_KINDS; kind++)
@@ -114,6 +119,8 @@ answer_health (const struct proxy_status *status, struct http_answer *answer)
                " requests wait, for %" PRIu64 " ms",
                strerror (status->state_error), status->inflight,
                status->pause_us / 1000);
+  else if (status->stall_problem[0] != '\0')
+    http_line (answer, number, "%s", status->stall_problem);
   else if (status->live)
     http_line (answer, number,
                "session %" PRIu64 " with %s; %" PRIu32

@@ -31,7 +31,9 @@
 #include <sys/queue.h>
 
 #include "exportname.h"
+#include "base/jobs.h"
 #include "base/latency.h"
+#include "base/stalls.h"
 #include "proxy.h"
 #include "proxy/core/unflushed.h"
 #include "proxy/core/last-served.h"
@@ -44,7 +46,8 @@
 #define PROXY_SESSIONS_AHEAD (1000 * PROXYSTATE_STEP)
 
 enum {
-  PROXY_THREADS = 2, /* in addition to one thread for each node */
+  PROXY_THREADS = 2,          /* in addition to one thread for each node */
+  PROXY_SEARCH_THREADS = 256, /* further searches for snapshots wait */
   PROXY_LOG_LINES = 64,
   PROXY_LOG_MAX = 1024,
   PROXY_PROBE_S = 1, /* interval of TCP keepalive probes */
@@ -287,7 +290,9 @@ struct proxy {
   /* Time of the last answer, or of the last moment without requests. */
   uint64_t quiet_us;
   uint64_t longest_pause_us; /* longest stall while requests were waiting */
-  struct proxy_stats {       /* not under the mutex */
+  struct stalls stalls;
+  uint64_t role_changes; /* new sessions that were more than a reconnect */
+  struct proxy_stats {   /* not under the mutex */
     struct latency latency;
     _Atomic uint64_t bytes, errors;
   } stats[UPSTREAM_KINDS];
@@ -297,8 +302,9 @@ struct proxy {
    * have ended.
    */
   uint32_t searches;
-  uint64_t snapshot_sent;  /* requests to snapshots since the start */
-  bool snapshots_may_send; /* a waiting snapshot request may be ready */
+  struct jobs *search_jobs; /* exists while the threads run */
+  uint64_t snapshot_sent;   /* requests to snapshots since the start */
+  bool snapshots_may_send;  /* a waiting snapshot request may be ready */
 
   struct node nodes[ROUTE_NODES_MAX];
   pthread_t threads[PROXY_THREADS + ROUTE_NODES_MAX];
@@ -434,6 +440,11 @@ void requests_end (struct proxy *proxy);
  */
 void requests_saved (struct proxy *proxy);
 void requests_enter (struct proxy *proxy);
+
+/* Returns the time at which the oldest waiting request of a client began, or
+ * NOW_MS if there is none.
+ */
+uint64_t requests_oldest_ms (const struct proxy *proxy, uint64_t now_ms);
 
 /* Records the live session's generation as the one that last served this proxy
  * (last-served.h).  Call this when the node answers a request.

@@ -396,6 +396,7 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
     return NULL;
   }
   proxy->config = *config;
+  stalls_init (&proxy->stalls, config->timeout_ms);
   proxy->epoll = proxy->kick = proxy->timer = proxy->state_lock = -1;
   pthread_mutex_init (&proxy->turnstile, NULL);
   pthread_mutex_init (&proxy->mutex, NULL);
@@ -475,8 +476,12 @@ int
 proxy_start (struct proxy *proxy)
 {
   uint32_t i;
-  int result = 0, error;
+  int result, error;
 
+  proxy->search_jobs = jobs_new (PROXY_SEARCH_THREADS, proxy);
+  if (proxy->search_jobs == NULL)
+    return -1;
+  result = jobs_keep_thread (proxy->search_jobs);
   for (i = 0; i < proxy->config.nodes && result == 0; i++)
     result = start_thread (proxy, "proxy-node", node_main, &proxy->nodes[i]);
   if (result == 0)
@@ -516,7 +521,7 @@ proxy_end_requests (struct proxy *proxy)
 void
 proxy_stop (struct proxy *proxy)
 {
-  if (proxy->thread_count == 0)
+  if (proxy->search_jobs == NULL)
     return;
   proxy_lock (proxy);
   proxy->ended = true;
@@ -524,6 +529,9 @@ proxy_stop (struct proxy *proxy)
   proxy_unlock (proxy);
   while (proxy->thread_count > 0)
     pthread_join (proxy->threads[--proxy->thread_count], NULL);
+  jobs_stop (proxy->search_jobs);
+  jobs_free (proxy->search_jobs);
+  proxy->search_jobs = NULL;
 }
 
 static void

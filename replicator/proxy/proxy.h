@@ -241,6 +241,7 @@ struct proxy_request {
   uint32_t length_done;
   struct sending sending;
   uint64_t began_us, end_ms;
+  uint64_t role_changes; /* of the proxy, when the request began */
   /* Sequence number of an update to the state file (last-served.h).  The client
    * gets its answer only after that update is durable.
    */
@@ -292,7 +293,7 @@ struct proxy_wait {
   struct export_info info; /* valid if the error is 0 */
   /* Only the proxy uses the following fields. */
   TAILQ_ENTRY (proxy_wait) next;
-  uint64_t end_ms, count_ms, check_ms, check;
+  uint64_t began_ms, end_ms, count_ms, check_ms, check;
 };
 
 /* proxy_await_info calls wait->done when the size and features of the volume

@@ -44,12 +44,28 @@ take_flush_error (struct proxy *proxy)
   return error;
 }
 
+/* A failover, a switchover, a pause and the restart of a node may delay
+ * requests.  Other requests than reads, writes and flushes can cover gigabytes.
+ */
+static bool
+may_be_slow (const struct proxy *proxy, const struct proxy_request *request)
+{
+  enum upstream_kind kind = request->call.kind;
+
+  return request->role_changes != proxy->role_changes ||
+    (kind != UPSTREAM_PREAD && kind != UPSTREAM_PWRITE &&
+     kind != UPSTREAM_FLUSH);
+}
+
 static void
 count (struct proxy *proxy, const struct proxy_request *request, int error)
 {
   struct proxy_stats *stats = &proxy->stats[request->call.kind];
 
   if (error == 0) {
+    if (!may_be_slow (proxy, request))
+      stalls_add (&proxy->stalls, request->began_us / 1000,
+                  proxy->now_us / 1000);
     latency_add (&stats->latency, proxy->now_us - request->began_us);
     atomic_fetch_add_explicit (&stats->bytes, request->call.length,
                                memory_order_relaxed);
@@ -392,6 +408,7 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
   request->sending.conn = NULL;
   request->sending.answered = on_answer;
   request->began_us = proxy->now_us;
+  request->role_changes = proxy->role_changes;
   request->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
                                    : UINT64_MAX;
   request->change = 0;
@@ -449,6 +466,35 @@ for_all (struct proxy *proxy, void (*call) (struct proxy_request *request))
   for (slot = 0; slot < PROXY_REQUESTS_MAX; slot++)
     if (proxy->requests[slot] != NULL)
       call (proxy->requests[slot]);
+}
+
+/* Returns the earlier of OLDEST_MS and the begin of REQUEST, if a client waits
+ * for REQUEST.
+ */
+static uint64_t
+earlier_ms (uint64_t oldest_ms, const struct proxy_request *request)
+{
+  if (request == NULL || request->internal || request->dropped)
+    return oldest_ms;
+  return request->began_us / 1000 < oldest_ms ? request->began_us / 1000
+                                              : oldest_ms;
+}
+
+uint64_t
+requests_oldest_ms (const struct proxy *proxy, uint64_t now_ms)
+{
+  const struct proxy_wait *wait = TAILQ_FIRST (&proxy->waits);
+  uint64_t oldest_ms = wait != NULL ? wait->began_ms : now_ms;
+  const struct proxy_snapshot *snapshot;
+  const struct proxy_request *request;
+
+  for (uint32_t slot = 0; slot < PROXY_REQUESTS_MAX; slot++)
+    oldest_ms = earlier_ms (oldest_ms, proxy->requests[slot]);
+  TAILQ_FOREACH (request, &proxy->queued, queue)
+    oldest_ms = earlier_ms (oldest_ms, request);
+  TAILQ_FOREACH (snapshot, &proxy->snapshots, next)
+    oldest_ms = earlier_ms (oldest_ms, TAILQ_FIRST (&snapshot->requests));
+  return oldest_ms;
 }
 
 static void

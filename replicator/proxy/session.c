@@ -43,6 +43,19 @@ session_add_conn_locked (struct proxy *proxy, struct conn *conn)
   proxy_kick (proxy->kick);
 }
 
+/* Does NEXT continue with the same process and generation as LAST?  Only a node
+ * with durability=flush reveals that it has not restarted.
+ */
+static bool
+is_plain_reconnect (const struct session *last, const struct session *next)
+{
+  const struct export_description *before = &last->info.description;
+  const struct export_description *now = &next->info.description;
+
+  return before->cached && now->cached && before->boot == now->boot &&
+    gen_id_equal (before->generation, now->generation);
+}
+
 void
 session_adopt_locked (struct proxy *proxy, const struct session *session,
                       struct conn *conn)
@@ -55,6 +68,7 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
   proxy->sessions += proxy->renewed_ms == 0 ||
     session->node != proxy->session.node;
   proxy->renewed_ms = 0;
+  proxy->role_changes += !is_plain_reconnect (&proxy->session, session);
   proxy->session = *session;
   /* Until a node answers a first request, no client is told the size and
    * features.  So the new session's values can still replace them.

@@ -13,7 +13,6 @@
 #include "base/clock.h"
 #include "internal.h"
 #include "snapshot-search.h"
-#include "base/thread.h"
 
 enum {
   TARGETS_MAX = 16, /* upstream_wait's limit on the number of connections */
@@ -213,10 +212,10 @@ record_reason (struct targets *targets, uint32_t i)
     add_reason (search, targets->nodes[i], "does not have it");
 }
 
-static void *
-search_main (void *argument)
+static void
+run_search (void *proxy, void *job)
 {
-  struct search *search = argument;
+  struct search *search = *(struct search **) job;
   struct targets *targets = calloc (1, sizeof *targets);
 
   if (targets == NULL)
@@ -242,8 +241,7 @@ search_main (void *argument)
     disconnect_all (targets);
   }
   free (targets);
-  proxy_post (search->proxy, &search->task);
-  return NULL;
+  proxy_post (proxy, &search->task);
 }
 
 /* ------------------------------------------------------------ in the loop */
@@ -262,7 +260,6 @@ on_end (struct proxy_task *task)
 {
   struct search *search = (struct search *) task;
 
-  pthread_join (search->thread, NULL);
   search->proxy->searches--;
   if (search->owner != NULL)
     search->ended (search);
@@ -284,9 +281,11 @@ snapshot_search_begin (const struct search *wanted)
   search->list = wanted->name[0] == '\0' ? calloc (1, sizeof *search->list)
                                          : NULL;
   if (search->cancel != -1 &&
-      (wanted->name[0] != '\0' || search->list != NULL) &&
-      thread_start (&search->thread, "proxy-search", search_main, search) ==
-        0) {
+      (wanted->name[0] != '\0' || search->list != NULL)) {
+    struct search **job = job_new (sizeof *job);
+
+    *job = search;
+    jobs_add (search->proxy->search_jobs, run_search, job);
     search->proxy->searches++;
     return search;
   }

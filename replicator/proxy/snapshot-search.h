@@ -2,8 +2,8 @@
 /*
  * snapshot-search.h: queries all nodes in parallel, either to find one snapshot
  * or to list all snapshots.  A snapshot does not always exist on every node.
- * Each search has its own thread, because name servers and nodes may be slow.
- * The thread reads only constant fields, and passes its result to the loop with
+ * Each search is a job, because name servers and nodes may be slow.
+ * The job reads only constant fields, and passes its result to the loop with
  * proxy_post.
  */
 #ifndef DUET_SNAPSHOT_SEARCH_H
@@ -17,7 +17,6 @@ struct search {
   void *owner; /* NULL: the result is not needed any more */
   /* Called on the loop thread, if there is an owner. */
   void (*ended) (struct search *search);
-  pthread_t thread;
   int cancel; /* eventfd */
 
   /* Export name of the snapshot to search for, or "" to list all exports. */
@@ -39,8 +38,8 @@ struct search {
   char why[PROXY_WHY_MAX]; /* why each node has failed or refused */
 };
 
-/* Begins a search.  Returns NULL if memory runs out or the search thread cannot
- * be created.  Loop thread only.
+/* Begins a search.  Returns NULL if memory or descriptors run out.  Loop thread
+ * only.
  */
 struct search *snapshot_search_begin (const struct search *wanted);
 /* Cancels a search whose result is no longer needed.  Loop thread only. */

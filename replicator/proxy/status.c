@@ -2,6 +2,7 @@
 /*
  * status.c: collects the status of a proxy, and formats it as JSON.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "internal.h"
@@ -30,6 +31,33 @@ fill_requests (struct proxy *proxy, struct proxy_status *status)
     status->requests[i].bytes = atomic_load (&proxy->stats[i].bytes);
     status->requests[i].errors = atomic_load (&proxy->stats[i].errors);
   }
+}
+
+void
+proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
+{
+  uint64_t now_ms = clock_ms ();
+  char what[STALLS_TEXT];
+
+  if (!stalls_describe (&proxy->stalls, requests_oldest_ms (proxy, now_ms),
+                        now_ms, what))
+    text[0] = '\0';
+  else if (proxy->state_error != 0 || !TAILQ_EMPTY (&proxy->unsaved))
+    snprintf (text, EXPORTNAME_WHY_MAX,
+              "%s at the proxy, which has to write its state file: check the "
+              "disk of that file, and its free space",
+              what);
+  else if (!proxy->live)
+    snprintf (text, EXPORTNAME_WHY_MAX,
+              "%s at the proxy, and no node serves it: see the proxy's log, "
+              "and duetctl status on both hosts",
+              what);
+  else
+    snprintf (text, EXPORTNAME_WHY_MAX,
+              "%s at the proxy: see duetctl status on both hosts, and check "
+              "the network and its MTU on the way to %.*s",
+              what, (int) strcspn (proxy->nodes[proxy->session.node].uri, "?"),
+              proxy->nodes[proxy->session.node].uri);
 }
 
 void
@@ -74,8 +102,11 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
   status->longest_pause_us = proxy->longest_pause_us > status->pause_us
     ? proxy->longest_pause_us
     : status->pause_us;
+  status->stalls = proxy->stalls.count;
+  proxy_stall_problem (proxy, status->stall_problem);
   proxy_unlock (proxy);
-  status->healthy = status->live && status->state_error == 0 &&
+  status->healthy = status->live && status->stall_problem[0] == '\0' &&
+    status->state_error == 0 &&
     status->pause_us < proxy->config.timeout_ms * 1000;
   fill_requests (proxy, status);
 }
@@ -145,7 +176,7 @@ proxy_status_json (const struct proxy_status *status)
 {
   return json_pack (
     "{s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:o, s:o}, s:o, s:o, s:o,"
-    " s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+    " s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
     "healthy", (int) status->healthy, "live", (int) status->live, "nodes",
     nodes_json (status), "state_problem",
     text_or_null_json (status->state_error != 0 ? strerror (status->state_error)
@@ -161,5 +192,7 @@ proxy_status_json (const struct proxy_status *status)
     "reconnects", number_json (status->reconnects), "replays",
     number_json (status->replays), "unanswered", number_json (status->inflight),
     "pause_us", number_json (status->pause_us), "longest_pause_us",
-    number_json (status->longest_pause_us), "requests", requests_json (status));
+    number_json (status->longest_pause_us), "stall_problem",
+    text_or_null_json (status->stall_problem), "requests",
+    requests_json (status));
 }

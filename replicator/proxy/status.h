@@ -36,7 +36,9 @@ struct proxy_status {
   uint64_t reconnects, replays;
   uint32_t inflight;
   uint64_t pause_us, longest_pause_us;
-  bool healthy; /* see docs/metrics.md */
+  uint64_t stalls; /* number of stalls since the start (base/stalls.h) */
+  char stall_problem[EXPORTNAME_WHY_MAX]; /* see proxy_stall_problem */
+  bool healthy;                           /* see docs/metrics.md */
   struct {
     struct latency_counts latency;
     uint64_t bytes, errors;
@@ -44,6 +46,12 @@ struct proxy_status {
 };
 
 void proxy_status (struct proxy *proxy, struct proxy_status *status);
+
+/* If requests wait too long, writes what happened and what to do to TEXT.
+ * Otherwise, TEXT becomes "".  Call this in the loop, or with the mutex.
+ */
+void proxy_stall_problem (const struct proxy *proxy,
+                          char text[EXPORTNAME_WHY_MAX]);
 
 /* Returns the name of a kind of request, for example "read". */
 const char *proxy_kind_name (enum upstream_kind kind);

@@ -71,6 +71,32 @@ tests:
                 The link uses another path. Check the cable, the switch and the
                 firewall of this one.
 
+  # Requests stall at a node, and later at a proxy.
+  - interval: 15s
+    input_series:
+      - {series: 'duet_stalled{job="duet",instance="a"}', values: '0x4 1x3 0x8'}
+      - {series: 'duetproxy_stalled{job="duetproxy",instance="p"}', values: '0x12 1x4'}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: DuetRequestsStall, exp_alerts: []}
+      - eval_time: 90s
+        alertname: DuetRequestsStall
+        exp_alerts:
+          - exp_labels: {severity: critical, job: duet, instance: a}
+            exp_annotations:
+              summary: 'a: requests stall'
+              description: >-
+                A request has waited too long, or requests wait for seconds again
+                and again. duetctl list on this host says what to check.
+      - eval_time: 4m
+        alertname: DuetRequestsStall
+        exp_alerts:
+          - exp_labels: {severity: critical, job: duetproxy, instance: p}
+            exp_annotations:
+              summary: 'p: requests stall'
+              description: >-
+                A request has waited too long, or requests wait for seconds again
+                and again. duetctl list on this host says what to check.
+
   # A node is gone, the other is a candidate: nobody serves.
   - interval: 15s
     input_series:
