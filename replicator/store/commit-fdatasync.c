@@ -53,9 +53,9 @@
  * open file, and after an error no round calls fdatasync.  Only
  * commit_start_over ends this state, and it gives up all earlier writes.
  *
- * The kernel also writes data back by itself.  It reports a failure once to each
- * open file.  So commit_check asks through a second open file, and cannot take
- * the error away from an fdatasync.
+ * The kernel also writes data back by itself.  It reports a failure once to
+ * each open file.  So commit_check asks through a second open file, and cannot
+ * take the error away from an fdatasync.
  */
 #include "commit-fdatasync.h"
 

@@ -122,7 +122,7 @@ int store_share (struct store *store, uint64_t offset, uint64_t length, int fd,
                  uint64_t at);
 uint64_t store_share_unit (const struct store *store);
 
-/* Returns -1 with errno if the range cannot be read, or if store_check fails. */
+/* Returns -1 with errno if the range is unreadable, or store_check fails. */
 int store_read (struct store *store, void *buffer, uint64_t offset,
                 uint64_t length);
 /* Like store_read, but only from the page cache.  Returns false if the data is

@@ -3,7 +3,7 @@
  * check-lost-writeback.c: after a failed writeback, no reader gets old data or
  * a hole.  Each reader is the first to meet the failure in its test.
  *
- * This file replaces the kernel's report.  test-lost-writeback has the real one.
+ * This file fakes the kernel's report.  test-lost-writeback has the real one.
  */
 #include <poll.h>
 

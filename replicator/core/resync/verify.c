@@ -6,8 +6,8 @@
  * the result is exact.
  *
  * Regions that are holes on both nodes are skipped.  The search for them covers
- * one page of the region map at a time (resync-holes.c).  If the peer is too old
- * to report its holes, all chunks are read.
+ * one page of the region map at a time (resync-holes.c).  If the peer is too
+ * old to report its holes, all chunks are read.
  *
  * A difference means that a disk has changed data, or that another program
  * wrote to a data file.  The node reports it.  With repair, the primary's block
