@@ -16,14 +16,13 @@ DEPS_DEB := $(DEPS) debhelper
 DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
   btrfs-progs etcd-server etcd-client nftables curl python3-prometheus-client \
   vde2 libjson-perl strace systemd dbus openssh-server fuse3 ca-certificates \
-  xfsprogs procps openssl faketime
+  xfsprogs procps openssl faketime util-linux-extra
 # For `make tidy`, CC=clang and `make fuzz`.
 DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
 DEPS_TIDY := $(DEPS_CHECK) clang-format cppcheck shellcheck flake8 mypy
-# For `make bench`: gnuplot, fincore, and the servers to compare with.
-DEPS_BENCH := $(DEPS_CHECK) gnuplot-nox haproxy qemu-system-common \
-  util-linux-extra
+# For `make bench`: gnuplot, and the servers to compare with.
+DEPS_BENCH := $(DEPS_CHECK) gnuplot-nox haproxy qemu-system-common
 # For `make check-kernel`.  tests/tools/kernel-build.sh downloads the guest's
 # packages without installing them.
 DEPS_KERNEL := $(DEPS_CHECK) qemu-system-x86

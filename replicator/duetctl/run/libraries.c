@@ -6,9 +6,9 @@
  * several times as long as a typical command, and few commands use them.  So
  * this file defines the functions that duetctl calls, and forwards each call.
  *
- * If a function is missing here, the linker adds its library as usual.  duetctl
- * then works, but starts slowly; test-libraries reports that.  debian/control
- * must name the three libraries, because dpkg-shlibdeps cannot find them.
+ * duetctl is linked without these libraries, so a function that is missing here
+ * is an error of the build.  debian/control must name the three libraries,
+ * because dpkg-shlibdeps cannot find them.
  */
 #include <curl/curl.h>
 #include <dlfcn.h>
@@ -142,6 +142,10 @@ FORWARD (NBD, int, nbd_set_export_name, (connection h, const char *export_name),
 FORWARD (NBD, int, nbd_set_full_info, (connection h, bool request),
          (h, request))
 FORWARD (NBD, int, nbd_set_opt_mode, (connection h, bool enable), (h, enable))
+#ifdef LIBNBD_HAVE_NBD_SET_REQUEST_EXTENDED_HEADERS
+FORWARD (NBD, int, nbd_set_request_extended_headers,
+         (connection h, bool request), (h, request))
+#endif
 FORWARD (NBD, int, nbd_set_request_structured_replies,
          (connection h, bool request), (h, request))
 FORWARD (NBD, int, nbd_set_uri_allow_local_file, (connection h, bool allow),

@@ -4,8 +4,8 @@
 # missing, the message names it.
 . "$(dirname "$0")/../lib/functions.sh"
 
-if nm -Du "$DUETCTL" | grep -E ' (nbd|curl|gnutls)_'; then
-  fail 'add these functions to replicator/duetctl/run/libraries.c'
+if ldd "$DUETCTL" | grep -E 'lib(nbd|curl|gnutls)'; then
+  fail 'duetctl loads these libraries at its start'
 fi
 
 : > "$dir/libnbd.so.0"
