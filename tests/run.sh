@@ -6,7 +6,8 @@
 #
 # A TEST that ends in .sh is an end-to-end script and counts as one.  Anything
 # else is a program: a libcheck program counts as many tests as it has checks,
-# any other one as one.  Each test runs once, and JOBS tests run at a time.
+# any other one as one.  SCRIPT@NAME runs the script with SETTINGS=NAME (see
+# e2e/lib/functions.sh).  Each test runs once, and JOBS tests run at a time.
 # A script with a line "# Runs alone: WHY" runs after all others have ended.
 # Exit status 77 is "skipped".  If a test passes without some of its parts, each
 # line "skip: WHY" of it counts as skipped.  Logs: $BUILD/logs/NAME.log.
@@ -98,11 +99,18 @@ in_own_mounts ()
   fi
 }
 
+name_of ()
+{
+  local file=${1##*/}
+  echo "${file/.sh/}"
+}
+
 run_one ()
 {
-  local test=$1 name log status=0 seconds all bad left_out
+  local test=${1/%.sh@*/.sh} name log status=0 seconds all bad left_out
   local wall user system used TIMEFORMAT='%1R %1U %1S'
-  name=$(basename "$test" .sh)
+  name=$(name_of "$1")
+  [ "$test" = "$1" ] || export SETTINGS=${1##*@}
   log=$logs/$name.log
   # Linux shares the processors evenly among sessions.  So a test with many busy
   # threads cannot starve another test, or a backup that runs at nice 19.
@@ -178,16 +186,16 @@ is_slow ()
 # last: they are short, and use the processors while the last scripts wait.
 longest=() with_hosts=() scripts=() programs=() alone=()
 for test in "$@"; do
-  text=
-  [[ $test != *.sh ]] || text=$(< "$test")
+  file=${test/%.sh@*/.sh} text=
+  [[ $file != *.sh ]] || text=$(< "$file")
   if [[ $text = *$'\n# Runs alone: '* ]]; then
     alone+=("$test")
-  elif is_slow "$test"; then
+  elif is_slow "$file"; then
     longest+=("$test")
   elif [[ $text =~ /(hosts|guide|mirror|proxmox|setup|witness)-functions ]]
   then
     with_hosts+=("$test")
-  elif [[ $test = *.sh ]]; then
+  elif [[ $file = *.sh ]]; then
     scripts+=("$test")
   else
     programs+=("$test")
@@ -202,7 +210,7 @@ run_all 1 "${alone[@]}"
 
 passed=0 failed=0 skipped=0
 for test in "$@"; do
-  result=$logs/$(basename "$test" .sh).result
+  result=$logs/$(name_of "$test").result
   if [ -s "$result" ]; then
     read -r p f s < "$result"
   else

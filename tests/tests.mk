@@ -83,6 +83,37 @@ E2E := $(filter-out $(RANDOM_RUNS) \
 # Single-threaded programs, which are not run under TSan.
 ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
 
+chosen = $(filter $(foreach name,$(1),%/test-$(name).sh),$(E2E))
+
+# With ONLY=release, only the tests run that depend on the Debian release: on
+# its libraries, nbdkit, QEMU, systemd, ssh, etcd, Perl, or tools for packages.
+ifeq ($(ONLY),release)
+RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls uncached)
+E2E := $(call chosen,libraries packages guide volumes create restart witness \
+  etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-features \
+  tools backup image-formats qemu-resize attach cache-none cache-none-faults \
+  proxmox-holder mirror-docs mail-timers)
+ONE_THREAD :=
+else
+RUN_UNIT = $(UNIT)
+endif
+
+# Scripts run with the setups' settings (SETTINGS in e2e/lib/functions.sh).
+# Some run again with the built-in defaults, or with durability=write.
+DATA_PATH := $(filter $(foreach folder,writes disk failover resync linear \
+  resize snapshot backup clients holder proxy,tests/e2e/$(folder)/%),$(E2E))
+WITH_BUILTIN := $(call chosen,durable-before-reply fsync-per-write \
+  kill-primary kill-backup kill-both kill-frame-ack kill-resync-source \
+  kill-resync-target stop-primary linear-nodes linear-cable linear-proxies \
+  linear-plain disk-error proxy-upgrade)
+WITH_WRITE := $(call chosen,kill-both linear-nodes witness-interrupted)
+ifneq ($(LONG),)
+WITH_BUILTIN := $(DATA_PATH)
+WITH_WRITE += $(call chosen,kill-primary kill-backup stop-primary linear-cable \
+  disk-hangs-primary disk-hangs-backup disk-full-reflink)
+endif
+RUNS := $(E2E) $(WITH_BUILTIN:=@builtin) $(WITH_WRITE:=@write)
+
 # Installs the large tools that some of the chosen tests need.  If QEMU, the
 # browser or promtool cannot be installed, these tests are skipped.
 .PHONY: deps-optional
@@ -98,8 +129,8 @@ deps-optional:
 .PHONY: check-built
 check-built: all tests
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
-	  tests/run.sh $(UNIT) \
-	  $(if $(filter thread,$(SAN)),,$(ONE_THREAD)) $(E2E)
+	  tests/run.sh $(RUN_UNIT) \
+	  $(if $(filter thread,$(SAN)),,$(ONE_THREAD)) $(RUNS)
 
 # T is the name of one test of any kind, with or without the prefix.
 T ?=

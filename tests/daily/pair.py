@@ -68,6 +68,10 @@ class Pair:
     def _built(self, name: str) -> str:
         return os.path.join(self.options.build, name)
 
+    def _proxied_uri(self, node: str) -> str:
+        local = f'?local={self.path(node)}.local' if self.options.local else ''
+        return self.uri(node) + local
+
     def _environment(self, preload: Sequence[str] = ()) -> dict[str, str]:
         return dict(
             os.environ, CLOCK_OFFSET=str(self.clock_offset),
@@ -100,13 +104,14 @@ class Pair:
             self._built('nbdkit-duet-plugin.so'), 'file=' + disk.image,
             f'listen=127.0.0.1:{own}', f'peer=127.0.0.1:{peer}',
             'control=' + self.path(node + '.ctl'),
+            'local-socket=' + self.path(node + '.local'), *options.settings,
             f'dead={1000 * options.patience}', *self.parameters],
             dict(env, SLOW_SYNC_FILE=disk.delay_file))
 
     def start_proxy(self) -> None:
         self._start('proxy', [
             self._built('duetproxy'), '-U', self.path('proxy.sock'),
-            *('node=' + self.uri(node) for node in NODES),
+            *('node=' + self._proxied_uri(node) for node in NODES),
             'state=' + self.path('proxy.state'),
             f'timeout={1000 * self.options.patience}'], self._environment())
 

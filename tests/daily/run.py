@@ -144,6 +144,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument('--nbdkit', required=True)
     parser.add_argument('--port', type=int, required=True)
     parser.add_argument('--links', type=int, nargs=2, required=True)
+    parser.add_argument('--local', action='store_true')
+    parser.add_argument('--settings', nargs='*', default=[])
     parser.add_argument('--preload', nargs='*', default=[])
     parser.add_argument('--patience', type=int, default=1)
     parser.add_argument('--seed', type=int, default=1)

@@ -27,8 +27,7 @@ def time_of(host: Host, command: str) -> float:
 
 def main() -> None:
     idle_s = float(sys.argv[1])
-    alpha, _ = duet_pair("durability=flush", "same-host=socket", "cache=none",
-                         "primary=holder", "peer-via=ssh")
+    alpha, _ = duet_pair("primary=holder", "peer-via=ssh")
     seconds: list[float] = []
     results = []
     for count in map(int, sys.argv[2:]):

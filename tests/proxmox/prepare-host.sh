@@ -7,7 +7,9 @@
 #
 #   create   a host with sshd, on which root of the other hosts may log in
 #   trust    root's ssh accepts the keys of the other hosts
-#   install  duet from $BUILD, and a pair.conf for alpha and beta with each LINE
+#   install  duet from $BUILD, and a pair.conf for alpha and beta with each LINE.
+#            Other settings are those of e2e/lib/functions.sh: LOCAL,
+#            DURABILITY and CACHE, by default as after the setups
 set -euo pipefail
 umask 022
 step=$1 here=$2 upper=$2/upper key=$2/../key
@@ -52,7 +54,7 @@ create ()
 
 install_duet ()
 {
-  local conf=$upper/etc/duet build=${BUILD:-build} files
+  local conf=$upper/etc/duet build=${BUILD:-build} files line
   # make takes long to start, so the hosts of a test share its result.
   files=$here/../installed-${build//\//-}
   # Other tests use the programs meanwhile, so make must not build them again.
@@ -62,6 +64,11 @@ install_duet ()
   cp -a "$files/." "$upper"
   [ ! -d "$here/conf" ] || conf=$here/conf
   mkdir -p "$conf"
+  : "${LOCAL=yes}" "${DURABILITY=flush}" "${CACHE=none}"
+  for line in ${LOCAL:+same-host=socket} ${DURABILITY:+durability=$DURABILITY} \
+              ${CACHE:+cache=$CACHE}; do
+    [[ " $*" = *" ${line%=*}="* ]] || set -- "$line" "$@"
+  done
   printf '%s\n' 'node=alpha 192.0.2.1' 'node=beta 192.0.2.2' insecure=yes "$@" \
     > "$conf/pair.conf"
 }

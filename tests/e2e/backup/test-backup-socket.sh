@@ -44,7 +44,7 @@ ctl a snapshot create noon || fail "$(cat "$dir/says")"
 backup_at b
 
 stop_node b
-start_nbdkit b -U "$dir/b sock" "${secure[@]}" "$DUET" file="$dir/b.img" \
+start_plugin b --unix="$dir/b sock" "${secure[@]}" file="$dir/b.img" \
   listen=127.0.0.1:"${link_port[b]}" peer=127.0.0.1:"${link_port[a]}" \
   control="$dir/b.ctl"
 wait_insync

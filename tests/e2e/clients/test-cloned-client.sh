@@ -15,7 +15,7 @@ cp "$dir/proxy.state" "$dir/old.state"
 begun=$(date +%s) # a proxy's start time, in seconds, distinguishes it
 wait_for 5 '[ "$(date +%s)" != "$begun" ]'
 cp "$dir/proxy.state" "$dir/clone.state"
-start_proxy_to clone "$(node_uri a)" "$(node_uri b)" -- \
+start_proxy_to clone "$(proxied_uri a)" "$(proxied_uri b)" -- \
   state="$dir/clone.state"
 # The clone's client keeps reading, because the conflict may be detected late.
 nbdsh "$(proxy_uri_of clone)" 'while True: h.pread(1, 0); time.sleep(.1)' \

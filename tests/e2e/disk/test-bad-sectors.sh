@@ -8,6 +8,8 @@
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
 
+CACHE= # the preloaded library cannot fail a read of io_uring
+
 # lose NAME BLOCK...: the disk of NAME cannot read these blocks.
 lose ()
 {

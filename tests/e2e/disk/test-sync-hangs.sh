@@ -8,7 +8,6 @@
 . tests/e2e/lib/linear-functions.sh
 . tests/e2e/lib/etcd-functions.sh
 
-LOCAL=yes
 add_preload slow-sync
 etcd_args=("${node_args[@]}")
 client_args=(arbiter=client beat=50 dead=$((300 * patience)))

@@ -7,11 +7,13 @@
 . tests/e2e/lib/linear-functions.sh
 . tests/e2e/lib/etcd-functions.sh
 
+DURABILITY=write # with etcd, clients=any needs this
+
 # start_copy [PARAMETER...]: starts c, a copy of b, on the host of b.
 start_copy ()
 {
   rm -f "$dir/c.ctl"
-  at b start_nbdkit c -i "${address[b]}" -p 10810 "$DUET" file="$dir/c.img" \
+  at b start_plugin c --ip-addr="${address[b]}" --port=10810 file="$dir/c.img" \
     control="$dir/c.ctl" listen="${address[b]}:7101" insecure=yes \
     peer="${address[a]}:7100" "$@"
 }

@@ -10,8 +10,8 @@
 export ETCD_QUOTA_BACKEND_BYTES=400000
 make_network 1
 start_etcd
-start_host_node a insecure=yes
-start_host_node b insecure=yes
+start_host_node a insecure=yes clients=one
+start_host_node b insecure=yes clients=one
 wait_insync
 
 has_writable ()

@@ -16,7 +16,7 @@ etcd --data-dir="$dir/etcd" --{listen,advertise}-client-urls=$url \
 tracked+=("$!")
 wait_for 30 "curl --noproxy '*' -fs $url/health" || fail 'etcd does not start'
 
-write_conf insecure=yes arbiter=etcd etcd=$url
+write_conf insecure=yes arbiter=etcd etcd=$url clients=one
 start_configured_node a
 start_configured_node b
 start_writing_to_b

@@ -80,7 +80,7 @@ echo wrong > "$dir/wrong"
 arguments=(arbiter=etcd etcd="$url" etcd-prefix=/volumes/ etcd-user=node
            etcd-ca="$dir/ca.crt" etcd-cert="$dir/node.crt"
            etcd-key="$dir/node.key" lease=$((400 * patience)) beat=50
-           dead=$((300 * patience)))
+           dead=$((300 * patience)) clients=one)
 right=("${arguments[@]}" etcd-password-file="$dir/password")
 
 start_node a "${right[@]}"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # "duetctl witness replace" is killed, and one node restarts with the new
-# witness.  The previous witness returns, and the link is cut.  Only one node
-# may serve.  The repeated command moves both nodes.  After that, a volume can
-# be created while one host is off.
+# witness.  With durability=write, the previous witness returns, and the link is
+# cut.  Only one node may serve.  With flush, the restarted node needs a resync,
+# which has no witness.  The repeated command moves both nodes.  After that, a
+# volume can be created while one host is off.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/witness-functions.sh
 
@@ -31,14 +32,18 @@ on_machine alpha systemctl stop lock
 
 echo 'The nodes use different witnesses'
 on_machine alpha systemctl restart duet@used
-succeeds alpha wait insync used --timeout=60
-await alpha used '.state == "primary" and .arbiter.reached'
-on_machine gamma systemctl start "$previous"
-await beta used '.arbiter.reached'
-cut alpha beta
-await beta used '.state == "solo"'
-await alpha used '(.serving | not) and (.reason | test("key in etcd"))'
-repair_network
+if [ "$DURABILITY" = flush ]; then
+  await beta used '(.serving | not) and (.reason | test("etcd cannot be"))'
+else
+  succeeds alpha wait insync used --timeout=60
+  await alpha used '.state == "primary" and .arbiter.reached'
+  on_machine gamma systemctl start "$previous"
+  await beta used '.arbiter.reached'
+  cut alpha beta
+  await beta used '.state == "solo"'
+  await alpha used '(.serving | not) and (.reason | test("key in etcd"))'
+  repair_network
+fi
 
 echo 'The command is repeated'
 await alpha used '.peer.connected'

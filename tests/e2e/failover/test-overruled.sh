@@ -11,6 +11,8 @@ SIZE=16M
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
+LOCAL=${LOCAL:+with-port} # a proxy reads a snapshot
+
 uri () { echo "nbd+unix:///${2:-}?socket=$dir/proxy-$1.sock"; }
 
 stop_proxy ()
@@ -23,7 +25,7 @@ stop_proxy ()
 proxy ()
 {
   local node nodes=()
-  for node in "${@:2}"; do nodes+=(node="$(node_uri "$node")"); done
+  for node in "${@:2}"; do nodes+=(node="$(proxied_uri "$node")"); done
   stop_proxy "$1"
   start_duetproxy "proxy-$1" -U "$dir/proxy-$1.sock" "${nodes[@]}" \
     state="$dir/$1.state"

@@ -9,7 +9,7 @@
 
 start_nodes clients=one
 for host in waits reads writes; do
-  start_proxy_to "$host" "$(node_uri a)" "$(node_uri b)" -- \
+  start_proxy_to "$host" "$(proxied_uri a)" "$(proxied_uri b)" -- \
     state="$dir/$host.state"
 done
 nbdsh "$(proxy_uri_of waits)" "

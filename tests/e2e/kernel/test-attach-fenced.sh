@@ -23,7 +23,8 @@ wait_for 20 '[ "$(http_get proxy status.json | jq .unanswered)" = 1 ]'
 kill_nbdkit proxy
 kill_node a CONT
 kill_node b CONT
-start_proxy_to beta "$(node_uri a)" "$(node_uri b)" -- state="$dir/beta.state"
+start_proxy_to beta "$(proxied_uri a)" "$(proxied_uri b)" -- \
+  state="$dir/beta.state"
 nbdsh "$(proxy_uri_of beta)" 'h.pwrite(b"X" * 4096, 0)'
 
 # The kernel resends the write.

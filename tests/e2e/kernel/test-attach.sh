@@ -32,8 +32,9 @@ kill_node a STOP
 kill_node b STOP
 ask_kernel 'write 3 c'
 at_nodes="sport = :${nbd_port[a]} or sport = :${nbd_port[b]}"
-wait_for 20 '[ -n "$(ss -Htn state established "$at_nodes" |
-                     awk "\$1 >= 4096")" ]' ||
+at_nodes+=" or src unix:$dir/?.local"
+wait_for 20 '[ -n "$(ss -Htxn state established "$at_nodes" |
+                     awk "\$2 >= 4096")" ]' ||
   fail 'the write is not in the receive queue of a node'
 kill_nbdkit proxy
 kill_node a CONT

@@ -17,7 +17,7 @@ start_pair
 # start_host N: starts the proxy of host N, with its own state file.
 start_host ()
 {
-  start_proxy_to "proxy$1" "$(node_uri a)" "$(node_uri b)" -- \
+  start_proxy_to "proxy$1" "$(proxied_uri a)" "$(proxied_uri b)" -- \
     state="$dir/state.$1"
 }
 start_host 0

@@ -214,9 +214,9 @@ start_host_node ()
   shift
   rm -f "$dir/$name.ctl"
   [[ " $* " == *" arbiter="* ]] || set -- arbiter=etcd etcd="$etcd_urls" "$@"
-  at "$name" start_nbdkit "$name" -i "${address[$name]}" -p 10809 "$DUET" \
+  at "$name" start_plugin "$name" --ip-addr="${address[$name]}" --port=10809 \
     file="$dir/$name.img" size="$SIZE" control="$dir/$name.ctl" \
-    listen="${address[$name]}:7100" ${LOCAL:+local-socket="$dir/$name.local"} \
+    listen="${address[$name]}:7100" \
     peer="${address[$(peer_of "$name")]}:7100" "$@"
 }
 
@@ -228,9 +228,11 @@ restart_node ()
 
 # start_pair_with_clients [PARAMETER...]: nodes, a proxy on each client's
 # host, and load through each: client 1 and client 2 of the history.  The
-# link has no TLS unless told.
+# link has no TLS unless told.  The cuts must affect the proxies, so these use
+# TCP.  Several clients need durability=write.
 start_pair_with_clients ()
 {
+  LOCAL= DURABILITY=write
   node_args+=("$@")
   [[ " $* " == *" tls-psk="* ]] || node_args+=(insecure=yes)
   restart_node a

@@ -31,6 +31,15 @@ DUETCTL=$BUILD/duetctl
 # Proxies are the program; with PROXY=plugin, the plugin in nbdkit.
 PROXY=${PROXY:-program}
 
+# The settings of nodes and proxies; an empty one is the built-in default.  A
+# test that is about other settings assigns these variables, and says why.
+case ${SETTINGS:=setup} in
+  setup) LOCAL=yes DURABILITY=flush CACHE=none ;; # as after duetctl setup
+  write) LOCAL=yes DURABILITY=write CACHE=none ;; # with --durability=write
+  builtin) LOCAL= DURABILITY= CACHE= ;;
+  *) echo "SETTINGS=$SETTINGS: give setup, write or builtin" >&2; exit 2 ;;
+esac
+
 dir=$(mktemp -d "${TMPDIR:-/tmp}/duet-test.XXXXXX")
 declare -A pid=()          # name -> pid of each nbdkit that was not waited for
 declare -a tracked=()      # pids of other things to kill at the end
@@ -416,41 +425,44 @@ node_uri ()
 
 # proxied_uri NAME: the URI that a proxy gets.  With LOCAL=yes, the proxy is on
 # the machine of both nodes, and uses their local sockets.  Its fallback address
-# does not exist, so that no test passes over TCP by mistake.
+# does not exist, so that no test passes over TCP by mistake.  A proxy that
+# reads snapshots needs that address: LOCAL=with-port.
 proxied_uri ()
 {
-  if [ -n "${LOCAL:-}" ]; then
-    echo "nbd+unix:///?socket=$dir/$1.none&local=$dir/$1.local"
-  else
-    node_uri "$1"
-  fi
+  case $LOCAL in
+    yes) echo "nbd+unix:///?socket=$dir/$1.none&local=$dir/$1.local" ;;
+    with-port) echo "$(node_uri "$1")?local=$dir/$1.local" ;;
+    *) node_uri "$1" ;;
+  esac
 }
 
-# start_node NAME [PARAMETER...]: a parameter that begins with "-" is for
-# nbdkit, others are for the plugin and stand instead of those below.
+# start_plugin NAME [PARAMETER...]: duet's plugin with the test's settings.  A
+# parameter that begins with "-" is for nbdkit.  The others are for the plugin,
+# and the last one of each key counts.
+start_plugin ()
+{
+  local name=$1 arg options=() parameters=()
+  local -A place=()
+  for arg in ${LOCAL:+local-socket="$dir/$name.local"} \
+             ${DURABILITY:+durability="$DURABILITY"} \
+             ${CACHE:+cache="$CACHE"} "${@:2}"; do
+    if [[ $arg = -* ]]; then
+      options+=("$arg")
+    else
+      parameters[${place[${arg%%=*}]:=${#parameters[@]}}]=$arg
+    fi
+  done
+  start_nbdkit "$name" "${options[@]}" "$DUET" "${parameters[@]}"
+}
+
+# start_node NAME [PARAMETER...]: the same for node a or b on loopback.
 start_node ()
 {
-  local name=$1 arg default options=() parameters=()
-  shift
-  for arg; do
-    case $arg in
-      -*) options+=("$arg") ;;
-      *) parameters+=("$arg") ;;
-    esac
-  done
-  for default in file="$dir/$name.img" size="$SIZE" \
-                 listen=127.0.0.1:"${link_port[$name]}" \
-                 peer=127.0.0.1:"${link_port[$(peer_of "$name")]}" \
-                 control="$dir/$name.ctl" \
-                 ${LOCAL:+local-socket="$dir/$name.local"} \
-                 ${DURABILITY:+durability="$DURABILITY"} \
-                 ${CACHE:+cache="$CACHE"} \
-                 dead=$silence_ms; do
-    [[ " $* " == *" ${default%%=*}="* ]] || parameters+=("$default")
-  done
-  rm -f "$dir/$name.ctl"
-  start_nbdkit "$name" -i 127.0.0.1 -p "${nbd_port[$name]}" \
-    "${options[@]}" "$DUET" "${parameters[@]}"
+  rm -f "$dir/$1.ctl"
+  start_plugin "$1" --ip-addr=127.0.0.1 --port="${nbd_port[$1]}" \
+    file="$dir/$1.img" size="$SIZE" listen=127.0.0.1:"${link_port[$1]}" \
+    peer=127.0.0.1:"${link_port[$(peer_of "$1")]}" control="$dir/$1.ctl" \
+    dead=$silence_ms "${@:2}"
 }
 
 stop_node () { stop_nbdkit "$@"; }

@@ -24,8 +24,8 @@ start_these_hosts ()
   require_command qemu-img
   prepare_machines "${names[@]}"
   for name in "${names[@]}"; do
-    BUILD=$BUILD tests/proxmox/prepare-host.sh install "$hosts_dir/$name" \
-      "${@:2}"
+    BUILD=$BUILD LOCAL=$LOCAL DURABILITY=$DURABILITY CACHE=$CACHE \
+      tests/proxmox/prepare-host.sh install "$hosts_dir/$name" "${@:2}"
     boot_machine "$name"
   done
 }

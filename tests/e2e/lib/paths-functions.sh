@@ -58,7 +58,8 @@ plug_cable ()
   in_switch ip link set "far$1" up
 }
 
-# write_conf LINE...: writes the configuration of the volume "disk".
+# write_conf LINE...: writes the configuration of the volume "disk".  The
+# proxy uses TCP, because its paths are tested too.
 write_conf ()
 {
   export DUET_CONF_DIR=$dir
@@ -66,6 +67,7 @@ write_conf ()
   printf '%s\n' 'node=a 10.9.1.1,10.9.2.1' 'node=b 10.9.1.2, 10.9.2.2' \
     link-port="${link_port[b]}" nbd-port="${nbd_port[b]}" size="$SIZE" \
     proxy-state="$dir/proxy.state" dead=$silence_ms \
+    ${DURABILITY:+durability="$DURABILITY"} ${CACHE:+cache="$CACHE"} \
     proxy-timeout=$silence_ms "$@" > "$dir/disk.conf"
   ln -s "$DUETCTL" "$dir/duet-start"
 }

@@ -30,6 +30,7 @@ build_older ()
   exec {lock}>&-
 }
 
+# No older release knows cache=.
 start_older_node ()
 {
   CACHE='' DUET=$older/nbdkit-duet-plugin.so start_node "$@"

@@ -6,6 +6,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/linear-functions.sh
 
+DURABILITY=write # several clients need it
+
 switchovers=$(short_or_long 40 500)
 
 # start_client NAME NODE-URI NODE-URI

@@ -4,6 +4,8 @@
 # answers that wait for it fill the memory, and the node goes on.
 . "$(dirname "$0")/../lib/functions.sh"
 
+DURABILITY=write # as the peer that tool-link plays
+
 start_node a dead=60000
 before=$(node_status a .rss_bytes)
 "$BUILD/tests/tool-link" deaf "${link_port[a]}" 2000000

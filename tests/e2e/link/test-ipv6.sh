@@ -13,7 +13,7 @@ start_on ()
   local name
   for name in a b; do
     rm -f "$dir/$name.ctl"
-    start_nbdkit "$name" -i ::1 -p "${nbd_port[$name]}" "$DUET" \
+    start_plugin "$name" --ip-addr=::1 --port="${nbd_port[$name]}" \
       file="$dir/$name.img" size="$SIZE" listen="$1:${link_port[$name]}" \
       peer="$1:${link_port[$(peer_of "$name")]}" control="$dir/$name.ctl"
   done

@@ -64,7 +64,7 @@ port=${nbd_port[a]}
 start_node a --ip-addr=192.0.2.1 insecure=yes "${a[@]}"
 start_node b --ip-addr=192.0.2.2 "-p$port" insecure=yes "${b[@]}"
 wait_insync
-nbdsh "nbd://192.0.2.2:$port" pass
+wait_for 20 'ctl b switchover --to=this' || fail "$(cat "$dir/says")"
 wait_state b primary
 start_proxy_to proxy "nbd://pair:$port"
 nbdsh "$proxy_uri" 'assert h.pread (5000, 5) == b"names" * 1000'

@@ -6,6 +6,8 @@
 . "$(dirname "$0")/../lib/net-functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
+DURABILITY=write # with flush, writes are sent to the peer during a resync
+
 sent_kib ()
 {
   ip -j -s link show near | jq '.[0].stats64.tx.bytes / 1024 | floor'

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # With cache=none, the primary's block device loses an unflushed write, fails a
 # read, or hangs in a read.  The client always gets its data from the peer.
-LOCAL=yes DURABILITY=flush CACHE=none SIZE=16M
+SIZE=16M
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 

@@ -3,7 +3,7 @@
 # With cache=none, a direct read returns what writes of any alignment have left
 # in the page cache, and that cache stays small.  The option can be changed on
 # one node at a time.  If it cannot work, the node says so once.
-LOCAL=yes DURABILITY=flush SIZE=128M
+SIZE=128M
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 

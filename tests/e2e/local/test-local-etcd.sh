@@ -8,8 +8,6 @@
 . tests/e2e/lib/linear-functions.sh
 . tests/e2e/lib/etcd-functions.sh
 
-LOCAL=yes
-
 boot ()
 {
   local name

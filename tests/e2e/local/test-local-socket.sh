@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-LOCAL=yes
 SIZE=128M
 
 local_uri ()

@@ -6,6 +6,8 @@
 . tests/e2e/lib/mirror-functions.sh
 . tests/e2e/lib/release-functions.sh
 
+CACHE= # the older release does not know it
+
 programs=(duetctl duetproxy nbdkit-duet-plugin.so)
 
 # install_from HOST FOLDER: replaces the programs, and restarts the volumes.

@@ -60,7 +60,7 @@ last ()
   "$DUETCTL" -s "$dir/a.ctl" events --json --once | tail -n 1 | jq .number
 }
 wait_insync
-choose_primary a
+nbdsh "$(node_uri b)" pass
 until [ "$(last)" -gt 280 ]; do
   "$DUETCTL" -s "$dir/a.ctl" switchover > "$dir/says" 2>&1 ||
     fail "no switchover: $(cat "$dir/says")"

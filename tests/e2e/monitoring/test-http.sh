@@ -123,7 +123,7 @@ stop_node a
 
 # What arbiter=etcd adds; nothing answers there.
 start_node a "$(http_of a)" file="$dir/c.img" arbiter=etcd \
-  etcd=http://127.0.0.1:1
+  etcd=http://127.0.0.1:1 clients=one
 diff <(documented 'duet\|process' | grep -v ^duet_host_ |
        grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
      <(metric_names a | grep -v ^duet_host_) ||

@@ -36,7 +36,8 @@ logged ()
 start_node b
 background a -i 127.0.0.1 -p "${nbd_port[a]}" "$DUET" file="$dir/a.img" \
   size="$SIZE" listen=127.0.0.1:"${link_port[a]}" \
-  peer=127.0.0.1:"${link_port[b]}" control="$dir/a.ctl"
+  peer=127.0.0.1:"${link_port[b]}" control="$dir/a.ctl" \
+  ${DURABILITY:+durability="$DURABILITY"}
 wait_insync
 logged 'duet: waiting: '
 logged 'duet: backup: '

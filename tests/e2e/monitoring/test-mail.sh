@@ -259,8 +259,9 @@ after 5 'diverged (1), node down (1)'
 echo 'an arbiter that does not answer'
 forget_all
 free_port closed
-start_node a file="$dir/etcd-a.img" arbiter=etcd "etcd=http://127.0.0.1:$closed"
-start_node b file="$dir/etcd-b.img" arbiter=etcd "etcd=http://127.0.0.1:$closed"
+etcd=(arbiter=etcd "etcd=http://127.0.0.1:$closed" clients=one)
+start_node a file="$dir/etcd-a.img" "${etcd[@]}"
+start_node b file="$dir/etcd-b.img" "${etcd[@]}"
 wait_for 20 '[ "$(node_status a .arbiter.reason)" != null ]'
 after 0
 has says 'etcd down: one: '

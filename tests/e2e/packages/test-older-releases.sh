@@ -7,6 +7,8 @@
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/release-functions.sh
+
+LOCAL= DURABILITY= CACHE= # the first releases have no such settings
 require_command psktool qemu-io
 
 upgrade_node ()

@@ -9,6 +9,8 @@
 . tests/e2e/lib/snapshot-functions.sh
 . tests/e2e/lib/release-functions.sh
 
+LOCAL= # 06d5ebd has no local socket
+
 SIZE=8M
 
 # take_over NODE: the peer is down.

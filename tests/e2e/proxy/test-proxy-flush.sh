@@ -24,7 +24,7 @@ for n in range(10):
   forwarded=$(($(flushes) - before))
 }
 
-start_nodes
+start_nodes durability=write
 start_proxy
 flush_ten_times
 [ "$forwarded" -eq 0 ] || fail "durability=write: $forwarded flushes"

@@ -56,6 +56,7 @@ wait_for 20 "[ -S '$dir/proxy.sock' ]"
 
 nbdsh "$proxy_uri" "
 h.pwrite (b'1' * 4096, 0)
+h.flush ()
 open ('$dir/first', 'w').close ()
 while not os.path.exists ('$dir/moved'):
     time.sleep (0.01)

@@ -5,6 +5,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
+LOCAL=${LOCAL:+with-port} # the proxy reads snapshots
+
 require_command qemu-img qemu-nbd nbdinfo nbdcopy
 SIZE=48M
 name=a.b:c_d+e@f-g # all characters that a name may have

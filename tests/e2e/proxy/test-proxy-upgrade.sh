@@ -25,7 +25,7 @@ cp "$BUILD/duetproxy" "$dir/duetproxy"
 start_nodes
 rm -f "$dir/proxy.sock"
 start_server_of "$dir/duetproxy" proxy -U "$dir/proxy.sock" \
-  node="$(node_uri a)" node="$(node_uri b)" state="$dir/memory/state" \
+  node="$(proxied_uri a)" node="$(proxied_uri b)" state="$dir/memory/state" \
   "$(http_of proxy)"
 start_writer connections=4 depth=8
 for round in $(seq "$(short_or_long 1 3)"); do
@@ -34,10 +34,16 @@ for round in $(seq "$(short_or_long 1 3)"); do
 done
 
 # While no node serves, waiting requests are passed on to the new program.
+# Unflushed writes cannot be passed on, so they prevent the upgrade.
 wait_primary
 kill_nodes
-upgrade
-upgrade
+if [ "$DURABILITY" = flush ]; then
+  kill -USR2 "${pid[proxy]}"
+  wait_grep 'no node has answered a flush' "$dir/proxy.log"
+else
+  upgrade
+  upgrade
+fi
 start_node a
 start_node b
 wait_written 100

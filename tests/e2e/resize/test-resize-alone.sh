@@ -22,7 +22,7 @@ assert h.pread(512, ($1 << 20) - 512) == bytes(512)
 h.pwrite(b'end' * 100, ($1 << 20) - 300)"
 }
 
-start_nbdkit a -i 127.0.0.1 -p "${nbd_port[a]}" "$DUET" file="$dir/a.img" \
+start_plugin a --ip-addr=127.0.0.1 --port="${nbd_port[a]}" file="$dir/a.img" \
   size="$SIZE" peer=none control="$dir/a.ctl"
 wait_state a solo
 start_proxy state="$dir/proxy.state"

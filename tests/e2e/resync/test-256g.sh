@@ -13,7 +13,7 @@ rss ()
 # Without size=.
 start_big ()
 {
-  start_nbdkit "$1" -i 127.0.0.1 -p "${nbd_port[$1]}" "$DUET" \
+  start_plugin "$1" --ip-addr=127.0.0.1 --port="${nbd_port[$1]}" \
     file="$dir/$1.img" listen="127.0.0.1:${link_port[$1]}" \
     peer="127.0.0.1:${link_port[$(peer_of "$1")]}" control="$dir/$1.ctl"
 }

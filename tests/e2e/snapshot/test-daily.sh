@@ -16,4 +16,6 @@ timeout -k 10 $((${RUN_SECONDS:-0} + 200 * slack * patience)) \
   --nbdkit "$NBDKIT" --port "${nbd_port[a]}" \
   --links "${link_port[a]}" "${link_port[b]}" --patience "$slack" \
   ${runtime:+--preload "$runtime" "$BUILD/sanitizer-first.so"} \
+  ${LOCAL:+--local} --settings ${DURABILITY:+durability="$DURABILITY"} \
+  ${CACHE:+cache="$CACHE"} \
   --seed "${SEED:-1}" --steps "${STEPS:-$steps}" --seconds "${RUN_SECONDS:-0}"

@@ -57,7 +57,8 @@ client=$!
 tracked+=("$client")
 wait_for 10 "[ -e '$dir/idle' ]" || fail 'the client did not connect'
 ! rollback old || fail 'rolled back while a client of a proxy was connected'
-grep -q 'clients are connected: 127.0.0.1\.' "$dir/says" ||
+[ -z "$LOCAL" ] && named=127.0.0.1 || named="duetproxy (process ${pid[proxy]})"
+grep -qF "clients are connected: $named." "$dir/says" ||
   fail "$(cat "$dir/says")"
 touch "$dir/go"
 wait "$client"
@@ -88,6 +89,7 @@ nbdsh "$(node_uri a)" 'h.pwrite(os.urandom(12582912), 4194304)'
 stop_node a
 start_node a --filter=delay delay-write=600
 wait_insync
+wait_for 20 'ctl a switchover --to=this' || fail "$(cat "$dir/says")"
 nbdcopy "$(node_uri a)" "$dir/newest.raw"
 kill_node b
 wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"

@@ -13,7 +13,7 @@ start_volume ()
   mkdir -p "$dir/$2"
   printf '%s\n' 'node=a 127.0.0.1' 'node=b 127.0.0.2' \
     "control=$dir/$name.ctl" > "$dir/$2/$1.conf"
-  start_nbdkit "$name" -U "$dir/$name.sock" "$DUET" file="$dir/$name.img" \
+  start_plugin "$name" --unix="$dir/$name.sock" file="$dir/$name.img" \
     size=4M control="$dir/$name.ctl" "${@:3}"
 }
 

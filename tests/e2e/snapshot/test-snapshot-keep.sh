@@ -8,6 +8,8 @@
 . tests/e2e/lib/snapshot-functions.sh
 . tests/e2e/lib/writer-functions.sh
 
+LOCAL=${LOCAL:+with-port} # the proxy reads snapshots
+
 SIZE=16M
 
 is_whole ()

@@ -7,6 +7,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
+LOCAL=${LOCAL:+with-port} # the proxy reads snapshots
+
 require_command nbdcopy qemu-img
 SIZE=16M
 blocks=1024

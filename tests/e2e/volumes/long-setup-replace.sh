@@ -5,6 +5,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
+LOCAL= DURABILITY= CACHE= # the setup gets a pair that was made by hand
+
 start_these_hosts 'alpha beta gamma'
 for name in alpha beta gamma; do
   on_machine $name bash -e -c 'rm /etc/duet/pair.conf

@@ -8,6 +8,8 @@
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/hosts-functions.sh
 
+DURABILITY= # the command changes it to flush
+
 require_command psktool etcd etcdctl
 start_hosts
 etc=$(root_of alpha)/etc/duet

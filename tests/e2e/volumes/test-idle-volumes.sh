@@ -15,7 +15,7 @@ limit_ms=$((1000 * patience))
 # start_one NAME PEER
 start_one ()
 {
-  start_nbdkit "$1" -i 127.0.0.1 -p "${nbd_port[$1]}" "$DUET" \
+  start_plugin "$1" --ip-addr=127.0.0.1 --port="${nbd_port[$1]}" \
     file="$dir/$1.img" size="$SIZE" control="$dir/$1.ctl" \
     listen=127.0.0.1:"${link_port[$1]}" peer=127.0.0.1:"${link_port[$2]}"
 }
@@ -69,7 +69,7 @@ for ((n = 0; n < volumes; n++)); do
   done
   start_one "a$n" "b$n"
   start_one "b$n" "a$n"
-  start_proxy_to "p$n" "$(node_uri "a$n")" "$(node_uri "b$n")" -- \
+  start_proxy_to "p$n" "$(proxied_uri "a$n")" "$(proxied_uri "b$n")" -- \
     state="$dir/p$n.state"
 done
 

@@ -4,6 +4,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
+DURABILITY=write # this is its guarantee
+
 writes=50
 
 start_nodes

@@ -1,8 +1,0 @@
-#!/usr/bin/env bash
-# SPDX-License-Identifier: BSD-3-Clause
-# The tests of killed and stopped nodes also pass if the proxies use
-# the local sockets of the nodes.
-. "$(dirname "$0")/../lib/functions.sh"
-. tests/e2e/lib/local-functions.sh
-
-repeat_locally kill-both kill-primary kill-backup stop-primary
