@@ -79,13 +79,14 @@ help:
 # ------------------------------------------------------------------ tests
 
 .PHONY: check test tidy check-kernel check-network check-releases check-boot \
-  check-long check-proxmox
+  check-long check-proxmox check-trixie
 
 ## make check          deps, all, then unit and end-to-end tests
 ##   SAN=address       the same under ASan, UBSan and LSan
 ##   SAN=thread        the same under TSan
 ##   E2E= , UNIT=      without end-to-end tests, without unit tests;
 ##                     the simulator, stories and fuzzers run always
+##   ONLY=release      only the tests that depend on the Debian release
 ##   JOBS=6 KEEP=1     tests at a time; keep their folders
 check: deps-check
 	@$(MAKE) deps-optional
@@ -121,6 +122,12 @@ check-disks: deps-kernel
 check-network: deps
 	@$(MAKE) all tests
 	@BUILD=$(BUILD) tests/e2e/network.sh
+
+## make check-trixie   the packages, and the tests that depend on the release,
+##                     on a fresh Debian 13; root; tests the last commit
+check-trixie: deps-releases
+	@mkdir -p $(BUILD)
+	@BUILD=$(BUILD) tests/e2e/fresh.sh trixie deb ONLY=release
 
 ## make check-releases tests and packages on Debian 12 and 13; root, hours
 ##   RELEASES=trixie   only that one

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# fresh.sh SUITE: the README's `make check` passes on a fresh installation of
-# the Debian release SUITE, with the sources of the last commit.  `make
-# check-releases` runs this script.
+# fresh.sh SUITE [ARGUMENT...]: the README's `make check` passes on a fresh
+# installation of the Debian release SUITE, with the sources of the last commit,
+# and skips no test.  The ARGUMENTs are for make.  `make check-trixie` and `make
+# check-releases` run this script.
 #
 # debootstrap creates the root file system below build-deps/releases.  It is not
 # deleted if a test fails.  The tests run in their own PID and mount namespaces,
@@ -26,7 +27,7 @@ debootstrap "$suite" "$root" \
 git clone -q "$(git rev-parse --git-common-dir)" "$root/root/duet"
 git -C "$root/root/duet" checkout -q "$(git rev-parse HEAD)"
 
-echo "$suite: make check, for at most $limit: $log"
+echo "$suite: make ${*:2}${2:+ }check, for at most $limit: $log"
 status=0
 timeout --foreground -s KILL "$limit" \
   unshare --mount --pid --fork --kill-child --propagation private bash -e -c '
@@ -41,15 +42,19 @@ timeout --foreground -s KILL "$limit" \
     pivot_root . .
     umount -l .
     exec env -i -C /root HOME=/root DEBIAN_FRONTEND=noninteractive \
+      ${JOBS:+JOBS=$JOBS} \
       PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
       bash -e -c "apt-get update -q
         apt-get install -y -q git make
         cd duet
-        make check"
-  ' - "$root" >> "$log" 2>&1 < /dev/null || status=$?
+        make $2 check"
+  ' - "$root" "${*:2}" >> "$log" 2>&1 < /dev/null || status=$?
 [ "$status" != 137 ] || fail "$suite: make check takes longer than $limit"
-[ "$status" = 0 ] ||
-  fail "$suite: $(grep -E '^FAIL|passed,' "$log" || tail "$log")
-all logs: $root/root/duet/build/logs"
-echo "$suite: make check: $(tail -n 1 "$log")"
+totals=$(grep -aE '^[0-9]+ passed, ' "$log" | tail -n 1) || true
+if [ "$status" != 0 ] || [[ $totals != *' 0 skipped' ]]; then
+  grep -aE -A 4 '^(FAIL|skip) |: skip: ' "$log" || tail -n 40 "$log"
+  fail "$suite: the logs are in $root/root/duet/build/logs
+$totals"
+fi
 rm -rf "$root"
+echo "$totals"
