@@ -81,6 +81,19 @@ nbd_handshake_go (struct nbd_handshake *handshake, const char *name,
   return (size_t) (end - at);
 }
 
+size_t
+nbd_handshake_info (const char *name, uint8_t *at)
+{
+  size_t length = strlen (name);
+  uint8_t *end = put_option (at, NBD_OPT_INFO, 4 + length + 4);
+
+  assert (length < NBD_HANDSHAKE_NAME_MAX);
+  end = put_text (end, name, length);
+  end = nbd_put (end, 1, 2); /* number of information requests */
+  end = nbd_put (end, NBD_INFO_DESCRIPTION, 2);
+  return (size_t) (end - at);
+}
+
 /* ---------------------------------------------------------------- answers */
 
 /* Copies the description of the export.  The server may describe several

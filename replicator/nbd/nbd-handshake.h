@@ -71,6 +71,8 @@ size_t nbd_handshake_option (struct nbd_handshake *handshake, uint32_t option,
                              uint8_t *at);
 size_t nbd_handshake_go (struct nbd_handshake *handshake, const char *name,
                          uint8_t *at);
+/* The same for NBD_OPT_INFO, which only asks for the description of NAME. */
+size_t nbd_handshake_info (const char *name, uint8_t *at);
 
 /* Parses an answer.  COUNT bytes have arrived.  Sets *SIZE to the size of the
  * answer, unless the result is PART.

@@ -11,6 +11,7 @@
 #include "base/fileio.h"
 #include "base/free-space.h"
 #include "conf/mirrors.h"
+#include "duetctl/host/proxy-stalls.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
 #include "monitor.h"
@@ -300,6 +301,7 @@ problems_of_host (const struct settings *settings,
   *list = volumes_json (volumes, -1);
   if (*list == NULL)
     abort ();
+  proxy_stalls_add (*list);
   thin_status_renew ();
   if (settings->error[0] != '\0')
     problems_add (search.problems, PROBLEM_CONF, "monitor.rc", "%s",

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * proxy-stalls.h: asks the proxies of this host whether requests wait too long.
+ */
+#ifndef DUET_DUETCTL_PROXY_STALLS_H
+#define DUET_DUETCTL_PROXY_STALLS_H
+
+#include <jansson.h>
+
+/* LIST comes from volumes_json.  If the proxy of a volume reports a stall, or
+ * does not answer, the volume gets that problem and is not healthy.  Only
+ * proxies with clients are asked, so no proxy is started.
+ */
+void proxy_stalls_add (json_t *list);
+
+#endif /* DUET_DUETCTL_PROXY_STALLS_H */
