@@ -209,14 +209,13 @@ engine_end_reads (struct engine *engine)
 {
   struct uncached_read *reads[UNCACHED_READS];
   uint32_t count = uncached_end_reads (store_uncached (engine->store), reads);
-  bool is_current = store_check (engine->store) == 0;
 
   pthread_mutex_lock (&engine->lock);
   for (uint32_t i = 0; i < count; i++) {
     struct core_event done = { .type = EV_LOCAL_DONE,
                                .slot = slot_of (engine, reads[i]) };
 
-    if (is_current && reads[i]->is_complete)
+    if (reads[i]->is_complete)
       engine_step_locked (engine, &done);
     else
       engine_start_local_io (engine, &done.slot, 1);

@@ -120,17 +120,15 @@ carry_out_locally (struct engine *engine, const struct engine_request *request,
   }
 }
 
-/* Does the error of REQUEST mean that earlier writes are lost?  With
- * cache=none, a read can notice a failed writeback before any fdatasync does.
+/* Does the error of REQUEST mean that earlier writes are lost?  A read can
+ * notice a failed writeback before any fdatasync does.
  */
 static bool
 has_lost_writes (struct engine *engine, const struct engine_request *request)
 {
-  if (store_uncached (engine->store) != NULL)
-    return store_check (engine->store) == -1 &&
-      store_sync (engine->store) == -1;
-  return request->event.request.kind != REQ_READ &&
-    store_write_errors_are_fatal (engine->store);
+  return store_check (engine->store) == -1 ||
+    (request->event.request.kind != REQ_READ &&
+     store_write_errors_are_fatal (engine->store));
 }
 
 void
