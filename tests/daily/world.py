@@ -179,6 +179,9 @@ class World:
 
     def adopt(self, name: str, node: str) -> Snapshot:
         """Adds a snapshot to the model that a command has just created."""
+        # A write that the proxy sends again would count as a later change.
+        if self._handle is not None:
+            self.finish([self._handle.aio_flush()])
         entries = [entry for entry in self.pair.listed(node)
                    if entry['name'] == name and entry['here']]
         if len(entries) != 1:
