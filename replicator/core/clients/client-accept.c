@@ -367,7 +367,7 @@ admit (struct core *core, struct conn *conn)
     return true;
   if (!holder_assign_turn (core, conn))
     return false;
-  if (conn->open.take &&
+  if ((conn->open.take || conn->open.rollback != 0) &&
       (!core_may_serve (core) || !client_requests_acquire (core, conn)))
     return false;
   if (conn->open.release)

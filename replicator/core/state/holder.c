@@ -39,6 +39,10 @@
  * Connections without a proxy from one host are one client, and share a turn.
  * If another such client has the newest turn, the node assigns a new one.
  *
+ * A rollback fences all existing turns, but the holder's host stays the same.
+ * Otherwise a proxy that was away could resend its unflushed writes into the
+ * restored volume.
+ *
  * A proxy without clients never makes a node serve alone.  Its host does not
  * need the volume, and the other host may.
  *
@@ -473,13 +477,13 @@ assign_turn (struct core *core, struct conn *conn)
     return;
   if (next.turns == 0)
     next.turns = 1;
-  if (!conn->open.proxied)
+  if (!conn->open.proxied && conn->open.rollback == 0)
     plain = find_plain (core, conn, next.turns);
   if (plain != NULL && plain->open.client == conn->open.client) {
     conn->turn = plain->turn;
     return;
   }
-  if (conn->open.counts_turns || plain != NULL) {
+  if (conn->open.counts_turns || conn->open.rollback != 0 || plain != NULL) {
     next.turns++;
     set_holder (core, &next, false);
     conn->known = core->holder.number;
@@ -507,11 +511,11 @@ holder_may_write (struct core *core, struct conn *conn, struct gen_holder *next)
   bool same = is_held (now) && conn->open.client == now->client;
 
   *next = *now;
-  if (!holder_is_enforced (core) || conn->open.rollback != 0)
+  if (!holder_is_enforced (core))
     return true;
   if (!conn->has_turn)
     assign_turn (core, conn);
-  if (holds (now, conn))
+  if (conn->open.rollback != 0 ? now->turn >= conn->turn : holds (now, conn))
     return true;
   next->turn = conn->turn;
   /* If the volume's first client does not use fencing tokens, assign_turn gives
@@ -519,6 +523,8 @@ holder_may_write (struct core *core, struct conn *conn, struct gen_holder *next)
    */
   if (next->turns < next->turn)
     next->turns = next->turn;
+  if (conn->open.rollback != 0)
+    return false;
   next->client = conn->open.client;
   memcpy (next->host, conn->open.host, sizeof next->host);
   if (!same) {
