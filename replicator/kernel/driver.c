@@ -147,6 +147,12 @@ new_change (const struct driver *driver, uint32_t index, const char *backend)
 }
 
 int
+driver_check (struct driver *driver, uint32_t index, const char *backend)
+{
+  return send_message (driver, new_change (driver, index, backend), 0);
+}
+
+int
 driver_reconnect (struct driver *driver, uint32_t index, const char *backend,
                   int socket)
 {

@@ -42,6 +42,10 @@ void driver_create (struct driver *driver, uint32_t index);
  */
 int driver_connect (struct driver *driver, const struct driver_device *device,
                     int socket, uint64_t wait_s);
+/* Changes nothing.  Returns EINVAL if the device was disconnected, or if its
+ * backend identifier is no longer BACKEND.
+ */
+int driver_check (struct driver *driver, uint32_t index, const char *backend);
 /* Gives the device a new connection.  If the old one still works, the device
  * keeps using it, and the call succeeds.  Returns EINVAL if the device's
  * backend identifier is no longer BACKEND.

@@ -152,13 +152,15 @@ sub belongs_to($vmid, $host) {
 }
 
 # The cluster stores ssh host keys by node name.  Calls share a connection.
-sub peer_via() {
-    return join(' ', '--peer-via=ssh',
+sub peer_ssh() {
+    return ('ssh',
         @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => peer() }) },
         '-oHostName=' . PVE::Cluster::remote_node_ip(peer()),
         qw(-oControlMaster=auto -oControlPath=/run/duet-ssh-%C),
         qw(-oControlPersist=5 -oServerAliveInterval=3 -oServerAliveCountMax=2));
 }
+
+sub peer_via() { return '--peer-via=' . join(' ', peer_ssh()) }
 
 sub via_if_online() { return is_peer_online() ? peer_via() : '--peer-via=none' }
 
@@ -200,6 +202,44 @@ sub take($disk, @words) {
 sub refresh_records(@volumes) {
     my @options = @volumes ? '--volumes=' . join(',', @volumes) : ();
     eval { duetctl('take', '--refresh', cluster_state(), @options) } // warn $@;
+}
+
+# -------------------------------------------------------------------- devices
+
+# Returns the NBD device of VOLUME, or undef.  Only the kernel knows that
+# reliably, because udev updates the symlinks in /dev/duet later.
+sub nbd_device($volume) {
+    for my $path (glob('/sys/block/nbd*/backend')) {
+        open(my $backend, '<', $path) or next;
+        next if (<$backend> // '') ne "duet/$volume\n";
+        return "/dev/$1" if $path =~ m!/(nbd\d+)/!;
+    }
+    return undef;
+}
+
+# Waits for the unit, as Proxmox VE may map the volume again.
+sub detach_nbd($volume) {
+    return if !nbd_device($volume);
+    duetctl('detach', $volume);
+    systemctl('stop', "duet-attach\@$volume.service");
+}
+
+# Runs shell COMMANDS on the other host, if it is online, and ignores failures.
+sub try_on_peer(@commands) {
+    return if !is_peer_online();
+    run_command([peer_ssh(), '-oConnectTimeout=5', 'root@' . peer(),
+        join('; ', @commands)], noerr => 1, outfunc => sub {},
+        errfunc => sub {});
+}
+
+# vzdump, "pct mount" and other tasks on a stopped container leave its devices
+# attached.  These count as clients of the volume.  This function removes them
+# from the other host.  A device that is in use stays, and so the caller's next
+# command is refused.
+sub detach_on_peer($volume) {
+    try_on_peer("duetctl detach $volume && systemctl stop "
+        . "--job-mode=ignore-dependencies duet-attach\@$volume.service",
+        map { "duetctl detach $_ $volume" } qw(--loop --snapshots));
 }
 
 # ---------------------------------------------------------------------- names
@@ -327,6 +367,7 @@ sub alloc_image($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
 sub free_image($class, $storeid, $scfg, $volname, @) {
     check_pool($scfg, $volname);
     $class->deactivate_volume($storeid, $scfg, $volname);
+    detach_on_peer(volume($volname));
     duetctl('delete', volume($volname), qw(--data --yes --if-unused),
         other_host(disk($volname)->{vmid}), peer_via());
     return undef;
@@ -337,6 +378,7 @@ sub rename_volume($class, $scfg, $storeid, $volname, $vmid, $new = undef, @) {
     $new ||= $class->find_free_diskname($storeid, $scfg, $vmid);
     $new = join('/', disk($volname)->{base} // (), $new);
     $class->deactivate_volume($storeid, $scfg, $volname);
+    detach_on_peer(volume($volname));
     duetctl('rename', volume($volname), volume($new), peer_via());
     return "$storeid:$new";
 }
@@ -416,6 +458,10 @@ sub activate_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
     take_template($disk->{base}) if $disk->{base};
     # The guest may have moved while duetctl has waited.
     return 1 if !$starts || !is_local_guest($disk->{vmid});
+    # The last holder's device would be fenced, and fail when the guest returns.
+    my ($holder) = ($status->{holder}->{host} // '') =~ /^([^.]+)/;
+    detach_on_peer($disk->{volume})
+        if $holder && $holder ne PVE::INotify::nodename();
     duetctl('take', $disk->{volume}, qw(--writing --if-needed),
         cluster_state($disk->{vmid}), via_if_online());
     eval { undo_create_base($volname); 1 } or warn $@
@@ -439,15 +485,7 @@ sub map_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
     return duetctl('attach', '--loop', volume($volname), $snap // ())
         if $snap || system('modprobe -q nbd') != 0;
     duetctl('attach', volume($volname));
-    return '/dev/duet/' . volume($volname);
-}
-
-# Waits for the unit and for udev, as Proxmox VE may map the volume again.
-sub detach_nbd($volume) {
-    return if !-e "/dev/duet/$volume";
-    duetctl('detach', $volume);
-    systemctl('stop', "duet-attach\@$volume.service");
-    wait_until(sub { !-l "/dev/duet/$volume" });
+    return nbd_device(volume($volname)) // die "$volname was detached again\n";
 }
 
 sub unmap_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
@@ -479,7 +517,8 @@ sub volume_resize($class, $scfg, $storeid, $volname, $size, $running = 0, @) {
 # Makes the new size visible to the next client, or to a running container.
 sub resize_outside($disk, $size) {
     duetctl('detach', '--proxy', $disk->{volume});
-    if (open(my $device, '<', "/dev/duet/$disk->{volume}")) {
+    if (my $path = nbd_device($disk->{volume})) {
+        open(my $device, '<', $path) or die "$path: $!\n";
         wait_until(sub { sysseek($device, 0, POSIX::SEEK_END) >= $size })
             or die "$disk->{volume} has grown, but its device has not.\n";
     }
@@ -577,6 +616,7 @@ sub volume_snapshot($class, $scfg, $storeid, $volname, $snap, @) {
 sub volume_snapshot_delete($class, $scfg, $storeid, $volname, $snap, @) {
     # vzdump leaves the snapshot of a container mapped.
     $class->unmap_volume($storeid, $scfg, $volname, $snap);
+    try_on_peer('duetctl detach --snapshots ' . volume($volname));
     duetctl('snapshot', 'delete', $snap, volume($volname), via_if_online());
     return undef;
 }
@@ -595,6 +635,7 @@ sub volume_rollback_is_possible($class, $scfg, $storeid, $volname, $snap, @) {
 
 sub volume_snapshot_rollback($class, $scfg, $storeid, $volname, $snap, @) {
     $class->deactivate_volume($storeid, $scfg, $volname);
+    detach_on_peer(volume($volname));
     take(disk($volname), '--need=primary', '--if-unused');
     duetctl(qw(snapshot rollback --no-undo), $snap, volume($volname),
         other_host(disk($volname)->{vmid}));

@@ -138,6 +138,10 @@ struct driver;
 
 /* Returns false after printing an error. */
 bool nbd_device_open_driver (struct driver *driver);
+/* Checks that the device of VOLUME, if there is one, was not detached by force.
+ * Returns false after printing an error.
+ */
+bool nbd_device_check_usable (const char *volume);
 /* Removes the device of VOLUME; with FORCE, even if it is in use.  Returns the
  * exit status.  If there is no device, returns EXIT_NO_VOLUME silently.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd-device.c: removes the kernel's NBD device of a volume.
+ * nbd-device.c: checks and removes the kernel's NBD device of a volume.
  */
 #include <errno.h>
 #include <unistd.h>
@@ -30,6 +30,33 @@ nbd_device_open_driver (struct driver *driver)
   return status == 0;
 }
 
+/* After a forced detach, a device keeps its name until its last close.  It may
+ * even belong to a deleted volume of the same name.
+ */
+bool
+nbd_device_check_usable (const char *volume)
+{
+  char name[ATTACHMENT_NAME];
+  struct driver driver;
+  int index, status;
+
+  attachment_name (volume, name);
+  index = device_find (DEVICES, name);
+  if (index == DEVICE_NONE)
+    return true;
+  if (!nbd_device_open_driver (&driver))
+    return false;
+  status = driver_check (&driver, (uint32_t) index, name);
+  driver_close (&driver);
+  if (status != EINVAL || device_find (DEVICES, name) != index)
+    return true;
+  return fail_with (false,
+                    "%s: its previous device /dev/nbd%d was detached, but is "
+                    "still open.\nUnmount it, and stop the programs that use "
+                    "it.  Then attach the volume again.",
+                    volume, index);
+}
+
 int
 nbd_device_detach (const char *volume, bool force)
 {
@@ -56,7 +83,12 @@ nbd_device_detach (const char *volume, bool force)
     complain ("%s: the kernel does not detach /dev/nbd%d: %s", volume, index,
               strerror (status));
   /* Another volume may have taken the device already. */
-  else if (!device_is_connected (DEVICES, index))
+  else if (!device_is_connected (DEVICES, index)) {
     device_set_timeout (DEVICES, index, DEFAULT_IO_TIMEOUT_MS);
+    /* The kernel notifies udev before it removes the device's name, so udev may
+     * have kept the symlink.
+     */
+    device_announce (DEVICES, index);
+  }
   return status == 0 ? EXIT_OK : EXIT_REFUSED;
 }

@@ -7,6 +7,7 @@
  * starts the unit and waits for the device.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -124,18 +125,34 @@ await_device (const char *volume, const char *name)
   return index;
 }
 
+/* udev updates a symlink some time after a change.  Until then, the symlink can
+ * lead to the volume's previous device, which another volume may have now.
+ */
+static bool
+leads_to_device (const char *link, int index)
+{
+  CLEANUP_FREE char *target = realpath (link, NULL);
+
+  return target != NULL &&
+    strcmp (target, files_text ("/dev/nbd%d", index)) == 0;
+}
+
 static int
 show_device (const char *volume, const char *name, int index)
 {
   const char *link = files_text ("/dev/%s", name);
   uint64_t until_ms = clock_ms () + LINK_MS;
 
-  while (access (link, F_OK) == -1 && clock_ms () < until_ms)
+  while (!leads_to_device (link, index)) {
+    if (clock_ms () >= until_ms)
+      return fail_with (
+        EXIT_TIMEOUT,
+        "%s is attached as /dev/nbd%d, but udev has not made %s a link to\n"
+        "that device.  Before you use the link, run: udevadm trigger --settle "
+        "/dev/nbd%d",
+        volume, index, link, index);
     run_sleep_ms (POLL_MS);
-  if (access (link, F_OK) == -1)
-    return fail_with (EXIT_TIMEOUT,
-                      "%s is attached as /dev/nbd%d, but udev has not made %s.",
-                      volume, index, link);
+  }
   printf ("%s is /dev/nbd%d, %s\n", link, index,
           SIZE_OF (device_size (DEVICES, index)));
   return EXIT_OK;
@@ -156,6 +173,8 @@ run_attach (const struct command_line *line)
   if (!files_exists (files_text (PROXY_SOCKET, volume)) &&
       !volume_check_exists (volume))
     return EXIT_NO_VOLUME;
+  if (!nbd_device_check_usable (volume))
+    return EXIT_REFUSED;
   if (is_given (line, OPTION_FOREGROUND))
     return keep_attached (volume, index);
   if (!units_has_systemd ())

@@ -25,6 +25,15 @@ is_shutdown ()
   [ "$(systemctl is-system-running)" = stopping ]
 }
 
+# Prints the device of a volume, and fails if there is none.  The symlink in
+# /dev/duet may be missing, or still lead to the device of another volume.
+device_of ()
+{
+  file=$(grep -slxF "duet/$1" /sys/block/nbd*/backend | head -n 1)
+  file=${file%/backend}
+  [ -n "$file" ] && echo "/dev/${file##*/}"
+}
+
 unmount_only=
 volume=
 case $1 in
@@ -32,14 +41,14 @@ case $1 in
     unmount_only=yes
     shift ;;
   --last)
-    if [ ! -e "/dev/duet/$2" ] || ! is_shutdown; then
+    if ! device_of "$2" > /dev/null || ! is_shutdown; then
       exit 0
     fi
     exec duetctl detach --force "$2" ;;
   --volume)
     [ $# -gt 2 ] || exit 0
     volume=$2
-    device=$(readlink -e "/dev/duet/$volume") || exit 0 # it is not attached
+    device=$(device_of "$volume") || exit 0 # it is not attached
     set -- "$device" ;;
   *) set -- "/dev/${1#/dev/}" ;;
 esac

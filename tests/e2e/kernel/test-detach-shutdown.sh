@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # At shutdown, duet-detach ends programs that have the device open, and unmounts
 # a file system on a loop device on top of it.  At other times it does neither.
-# A loop device takes the place of the NBD device.
+# A loop device takes the place of the NBD device.  The volume's symlink is
+# outdated, and must not be used.
 . "$(dirname "$0")/../lib/functions.sh"
 require_root
 PATH=$PATH:/usr/sbin
@@ -19,9 +20,15 @@ sleep 1000 3< "$device" &
 program=$!
 tracked+=("$program")
 
-# The script runs with a /dev of its own, and with stubs for two commands.
+# The script gets its own /dev and /sys/block, and stubs for two commands.
 cp -a /dev/null "$device" "$upper" "$dir/dev/"
-ln -s "$device" "$dir/dev/duet/disk"
+cp -a "$device" "$dir/dev/nbd1"
+ln -s /dev/null "$dir/dev/duet/disk"
+mkdir -p "$dir"/block/nbd{0,1}
+echo duet/disk2 > "$dir/block/nbd0/backend"
+echo duet/disk > "$dir/block/nbd1/backend"
+ln -s "$(realpath "/sys/block/${device#/dev/}")" \
+  "$(realpath "/sys/block/${upper#/dev/}")" "$dir/block"
 echo 'echo "$SYSTEM"' > "$dir/bin/systemctl"
 echo 'echo "duetctl $*"' > "$dir/bin/duetctl"
 chmod +x "$dir"/bin/*
@@ -32,6 +39,7 @@ stop_unit ()
 {
   SYSTEM=$1 PATH=$dir/bin:$PATH unshare -m sh -c '
     mount -t tmpfs dev /dev && cp -a "$0/dev/." /dev &&
+      mount --bind "$0/block" /sys/block &&
       replicator/packaging/systemd/duet-detach.sh --volume disk 1' "$dir" \
     > "$dir/out" 2>&1
 }
