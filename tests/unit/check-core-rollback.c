@@ -240,6 +240,20 @@ START_TEST (a_resync_ends_after_the_peer_has_the_rollback)
 }
 END_TEST
 
+/* The backup has not confirmed the rollback, and could take over without it. */
+START_TEST (a_rollback_fails_if_the_link_is_lost)
+{
+  pair_with_snapshots ();
+  ask_for_rollback ();
+  link_down (false);
+  step ((struct core_event){
+    .type = EV_SNAPSHOT, .slot = SNAPSHOT_FOR_ME, .seq = SNAPSHOT });
+  ck_assert (w.told);
+  ck_assert_int_ne (w.error, 0);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -253,6 +267,7 @@ main (void)
   tcase_add_test (tests, a_rollback_waits_for_an_earlier_peer_command);
   tcase_add_test (tests, a_peer_that_connects_meanwhile_gets_the_rollback);
   tcase_add_test (tests, a_resync_ends_after_the_peer_has_the_rollback);
+  tcase_add_test (tests, a_rollback_fails_if_the_link_is_lost);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }
