@@ -13,6 +13,8 @@
 export GUEST_DISKS=yes
 . tests/e2e/lib/kernel-functions.sh
 
+# The proxy is on another machine.  Each test selects durability= and cache=.
+LOCAL=
 SIZE=32M
 WRITER=$BUILD/tests/tool-writer
 guest_cpus=1 guest_mib=768 guest_words='cryptomgr.notests=1 init_on_alloc=0'
