@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# boot-build.sh SUITE PACKAGES GUEST: builds the virtual machine that boot.sh
-# boots, in the folder GUEST.  It has the Debian release SUITE with systemd, its
-# own kernel, nbd-client and the packages from the folder PACKAGES.
+# boot-build.sh SUITE PACKAGES GUEST [VARIANT]: builds the virtual machine that
+# boot.sh boots, in the folder GUEST.  It has the Debian release SUITE with
+# systemd, its own kernel, nbd-client and the packages from the folder PACKAGES.
+# The script VARIANT is sourced.  It can set $variant, $more_packages and
+# $more_modules, and define add_files.
 #
 #   GUEST/vmlinux    the kernel, uncompressed so that it boots seconds faster
 #   GUEST/initrd     mounts the root file system
@@ -17,7 +19,7 @@
 set -eu -o pipefail
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=$PATH:/usr/sbin:/sbin
 
-[ $# -eq 3 ] || { echo "usage: $0 SUITE PACKAGES GUEST" >&2; exit 2; }
+[ $# -ge 3 ] || { echo "usage: $0 SUITE PACKAGES GUEST [VARIANT]" >&2; exit 2; }
 suite=$1
 packages=$(cd "$2" && pwd)
 mkdir -p "$3" build-deps/machines
@@ -27,6 +29,12 @@ mirror=${MIRROR:-http://deb.debian.org/debian}
 kernel=linux-image-cloud-amd64
 system=systemd,systemd-sysv,dbus,udev,kmod,ifupdown,iproute2,nbd-client,$kernel
 system+=,e2fsprogs,busybox-static,lz4,zstd
+variant='' more_packages='' more_modules=''
+# add_files ROOT: changes the guest's files, after the packages are installed.
+add_files () { :; }
+# shellcheck source=/dev/null
+[ $# -eq 3 ] || . "$4"
+base=$cache/$suite${variant:+-$variant}
 
 die ()
 {
@@ -57,26 +65,27 @@ in_system ()
 make_system ()
 {
   # An interrupted build may have left /proc mounted there.
-  rm -rf --one-file-system "${cache:?}/$suite"
+  rm -rf --one-file-system "${base:?}"
   debootstrap --variant=minbase --include="$system" \
-    "$suite" "$cache/$suite" "$mirror"
-  in_system "$cache/$suite" '
+    "$suite" "$base" "$mirror"
+  in_system "$base" '
     apt-get -q update
+    apt-get install -y -q --no-install-recommends '"${more_packages//,/ }"'
     apt-get install -y -q /run/packages/*.deb
     apt-get purge -y -q nbdkit-plugin-duet duet-tools
     apt-get clean
     rm -rf /var/lib/apt/lists/*'
-  echo "$system" > "$cache/$suite.complete"
+  echo "$system$more_packages" > "$base.complete"
 }
 
-exec 9> "$cache/lock"
+exec 9> "$base.lock"
 flock 9
-if [ "$(cat "$cache/$suite.complete" 2> /dev/null)" != "$system" ]; then
+if [ "$(cat "$base.complete" 2> /dev/null)" != "$system$more_packages" ]; then
   set +e
-  (set -e; make_system) > "$cache/$suite.log" 2>&1
+  (set -e; make_system) > "$base.log" 2>&1
   rc=$?
   set -e
-  [ "$rc" -eq 0 ] || die "cannot build Debian $suite, see $cache/$suite.log"
+  [ "$rc" -eq 0 ] || die "cannot build Debian $suite, see $base.log"
 fi
 
 # ------------------------------------------------------------ the machine
@@ -85,9 +94,10 @@ new=$(mktemp -d "$guest/new.XXXXXX")
 mkdir "$new"/{upper,work,root}
 trap 'cd /; umount "$new/root" 2> /dev/null; rm -rf "$new"' EXIT
 mount -t overlay overlay "$new/root" \
-  -o "lowerdir=$cache/$suite,upperdir=$new/upper,workdir=$new/work"
+  -o "lowerdir=$base,upperdir=$new/upper,workdir=$new/work"
 in_system "$new/root" 'dpkg -i --force-unsafe-io /run/packages/*.deb' \
   > "$guest/log" 2>&1 || die "packages cannot be installed: $guest/log"
+add_files "$new/root"
 
 cd "$new/root"
 echo '/dev/vda / ext4 errors=remount-ro 0 0' > etc/fstab
@@ -162,7 +172,7 @@ make_kernel ()
 keep_modules ()
 {
   local modules=$1 wanted file
-  wanted='ext4|virtio_(pci|blk|net)|virtio-rng|nbd|autofs4'
+  wanted='ext4|virtio_(pci|blk|net)|virtio-rng|nbd|autofs4'$more_modules
   for file in $(sed -nE "s/^(.*\\/($wanted)\\.ko[^:]*):/\\1/p" \
                 "$modules/modules.dep"); do
     mkdir -p "$new/kept/${file%/*}"
