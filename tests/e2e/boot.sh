@@ -8,64 +8,16 @@
 # put in /etc/fstab, as in the examples.  The machine is shut down, is booted
 # while no node runs, and loses power.  Finally it also runs a node.
 #
-# The machine is a QEMU guest with its own kernel (kernel-functions.sh).  The
+# The machine is a QEMU guest with its own kernel (boot-functions.sh).  The
 # nodes run outside the guest, each on its own host.
 . "$(dirname "$0")/lib/functions.sh"
-suite=$1
 GUEST=${GUEST:-$dir/guest}
-[ -e "$GUEST/complete" ] || tests/tools/boot-build.sh "$suite" "$2" "$GUEST"
-. tests/e2e/lib/kernel-functions.sh
-. tests/e2e/lib/etcd-functions.sh
+[ -e "$GUEST/complete" ] || tests/tools/boot-build.sh "$1" "$2" "$GUEST"
+. tests/e2e/lib/boot-functions.sh
 
-require_root
-require_command ip nft nsenter qemu-img
 SIZE=256M
-guest_cpus=1
-
-say ()
-{
-  echo "$suite, $SECONDS s: $*"
-}
 
 # ------------------------------------------------------------ the machine
-
-switch_on ()
-{
-  root_disk=(-drive "file=$dir/disk.qcow2,if=virtio,cache=unsafe")
-  guest_words='root=/dev/vda rw net.ifnames=0 \
-systemd.default_timeout_start_sec=900'
-  guest_net=tap,ifname=guest,script=no,downscript=no
-  at switch boot_guest
-}
-
-cut_power ()
-{
-  kill -KILL "$qemu"
-  wait "$qemu" 2> /dev/null || true
-}
-
-# on_guest COMMANDS: runs a script in the guest, up to the first failure.
-on_guest ()
-{
-  in_guest "bash -e -c \"\$(echo $(base64 -w 0 <<< "$1") | base64 -d)\""
-}
-
-# await COMMAND: repeats COMMAND in the guest until it succeeds.
-await ()
-{
-  patience_s=200 in_guest "until $1; do sleep 0.5; done"
-}
-
-# Reboots the guest and waits until QEMU exits (it runs with -no-reboot).
-shut_down ()
-{
-  local start_ms
-  start_ms=$(now_ms)
-  in_guest 'systemctl reboot --no-block'
-  wait_for 90 "! is_alive $qemu" || fail 'the guest does not shut down'
-  wait "$qemu" || fail "QEMU ended with status $?"
-  say "shut down in $(($(now_ms) - start_ms)) ms"
-}
 
 # Checks that no duet unit timed out or was killed before the last boot.
 ended_well ()
@@ -100,24 +52,7 @@ stop_both ()
   identical
 }
 
-# If the test has failed, prints the guest's systemd jobs and journal.
-show_guest ()
-{
-  [ "$status" -eq 0 ] || [ -z "${qemu:-}" ] || ! is_alive "$qemu" || (
-    patience=1
-    try_guest 20 "systemctl list-jobs; \
-      journalctl -b -o short-monotonic | tail -n 60"
-    echo "$said")
-}
-before_kills show_guest
-
-make_switch
-make_host a
-make_host b
-ip -n "$net-switch" tuntap add guest mode tap
-ip -n "$net-switch" link set dev guest master sw up
-qemu-img create -q -f qcow2 -F raw -b "$(realpath "$GUEST/root.img")" \
-  "$dir/disk.qcow2"
+make_machine a b
 start_both
 wait_insync
 
