@@ -3,9 +3,12 @@
  * pools.c: reads the lines pool=NAME [HOST:]FOLDER... and in-pool=NAME.
  */
 #include <ctype.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "pools.h"
 
@@ -100,6 +103,35 @@ pools_data_folder (const struct volume_conf *conf, const char *name,
   else
     snprintf (path, POOL_PATH, "%s", DATA_FOLDER);
   return path;
+}
+
+/* ------------------------------------------------------------------ mounts */
+
+bool
+pools_is_mount_point (const char *path)
+{
+  struct statx found;
+
+  return statx (AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &found) == 0 &&
+    (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+bool
+pools_is_missing (const struct volume_conf *conf, const char *name, char *why)
+{
+  char path[POOL_PATH] = DATA_FOLDER, host[CONF_HOST] = "this host";
+  bool needs_mount = pools_mount_point (conf, name, path) ||
+    access (POOL_DEFAULT_DROP_IN, F_OK) == 0;
+
+  if (!needs_mount || pools_is_mount_point (path))
+    return false;
+  if (conf != NULL)
+    conf_this_node (conf, host);
+  if (why != NULL)
+    snprintf (why, POOL_WHY,
+              "pool %s: no file system is mounted at %s on %s.  Mount it", name,
+              path, host);
+  return true;
 }
 
 /* ------------------------------------------------------------------ checks */

@@ -11,10 +11,12 @@
 #include "conf.h"
 
 /* The default pool needs no pool= line.  Its volumes are in DATA_FOLDER. */
-#define POOL_DEFAULT "default"
-#define DATA_FOLDER  "/var/lib/duet"
+#define POOL_DEFAULT         "default"
+#define DATA_FOLDER          "/var/lib/duet"
+/* If this drop-in exists, DATA_FOLDER must be a mount point. */
+#define POOL_DEFAULT_DROP_IN "/etc/systemd/system/duet@.service.d/pool.conf"
 
-enum { POOL_NAME = 64, POOL_PATH = 256 };
+enum { POOL_NAME = 64, POOL_PATH = 256, POOL_WHY = 640 };
 
 /* If LINE is a pool= line, copies the pool's name to NAME and returns true. */
 bool pools_get_name (const struct conf_line *line, char name[POOL_NAME]);
@@ -34,6 +36,16 @@ bool pools_mount_point (const struct volume_conf *conf, const char *name,
  */
 const char *pools_data_folder (const struct volume_conf *conf, const char *name,
                                char path[POOL_PATH]);
+
+bool pools_is_mount_point (const char *path);
+/* Does the pool NAME have a file system of its own, which is not mounted?  If
+ * so, writes a message for the user to WHY.  CONF and WHY may be NULL.
+ */
+bool pools_is_missing (const struct volume_conf *conf, const char *name,
+                       char *why);
+/* The same for the pool of the volume that CONF describes. */
+#define pools_is_missing_for(conf, why) \
+  pools_is_missing (conf, pools_of_volume (conf), why)
 
 /* Checks pool= and in-pool=.  CONF must have its nodes already.  Returns NULL,
  * or a wrong line with the reason in WRONG.

@@ -102,7 +102,7 @@ problems_without_node (const struct query *query)
 {
   const struct volume *volume = query->volume;
   json_t *problems = json_array ();
-  char text[CONF_ERROR];
+  char text[CONF_ERROR], why[POOL_WHY];
 
   if (volume->conf == NULL)
     problems_add (problems, PROBLEM_CONF, "", "%s", volume->error);
@@ -114,6 +114,8 @@ problems_without_node (const struct query *query)
   else if (query->failed == 0 || is_busy (query))
     problems_add (problems, PROBLEM_DOWN, "",
                   "does not answer: systemctl status duet@%s", volume->name);
+  else if (pools_is_missing_for (volume->conf, why))
+    problems_add (problems, PROBLEM_DOWN, "", "does not run: %s", why);
   else if (query->failed == ENOENT || query->failed == ECONNREFUSED)
     problems_add (problems, PROBLEM_DOWN, "",
                   "does not run: systemctl status duet@%s", volume->name);

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# after-install.sh UNITS SYSUSERS TMPFILES: runs after `make install` into these
-# folders.  Like the installation of a Debian package, it creates the user duet
-# and /etc/duet, makes systemd load the units, and enables the timers.
+# after-install.sh UNITS SYSUSERS TMPFILES LIBEXEC: runs after `make install`
+# into these folders.  Like the installation of a Debian package, it creates the
+# user duet and /etc/duet, guards the pools, makes systemd load the units, and
+# enables the timers.
 # Without root, it only prints the commands.
 set -euo pipefail
 
@@ -21,6 +22,7 @@ case $units in
                "ln -sf $units/$wants/duet* /etc/systemd/system/$wants/")
     ;;
 esac
+commands+=("$4/duet/duet-start --after-install")
 [ ! -d /run/systemd/system ] || commands+=('systemctl daemon-reload')
 for timer in duet-monitor.timer duet-verify.timer; do
   [ ! -d /run/systemd/system ] ||

@@ -58,7 +58,7 @@ install-files: installed
 	    > $(DESTDIR)$(own_place)/nbdkit; \
 	  chmod 755 $(DESTDIR)$(own_place)/nbdkit; }
 	install -m 644 $(MAN) $(DESTDIR)$(mandir)/man1
-	for unit in duet duetproxy duet-attach duet-mirror; do \
+	for unit in duet duetproxy duet-attach duet-mirror duet-pool; do \
 	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
 	    $(SYSTEMD)/$$unit@.service.in \
 	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
@@ -80,7 +80,7 @@ install-files: installed
 	install -m 644 README.md $(DESTDIR)$(docdir)
 	install -m 644 $(DOCUMENTS) $(DESTDIR)$(docdir)/docs
 	@[ -n '$(DESTDIR)' ] || $(PACKAGING)/after-install.sh $(unitdir) \
-	  $(sysusersdir) $(tmpfilesdir)
+	  $(sysusersdir) $(tmpfilesdir) $(libexecdir)
 
 # Volumes, configuration and keys stay.
 .PHONY: uninstall-files
@@ -91,7 +91,7 @@ uninstall-files:
 	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
-	    duet-mirror@.service duet-mirror@.timer \
+	    duet-mirror@.service duet-mirror@.timer duet-pool@.service \
 	    multi-user.target.wants/duet-finish.service) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules

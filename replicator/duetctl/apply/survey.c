@@ -193,13 +193,16 @@ describe (const struct wanted *wanted, const char *name,
   CLEANUP_FREE char *file = volume_file (name, conf);
   CLEANUP_FREE char *control = volume_control (name, conf);
   long pid = units_main_pid ("duet", name);
-  char id[ID_TEXT] = "";
+  char id[ID_TEXT] = "", why[POOL_WHY];
   bool has_copy;
   json_t *entry;
 
   if (file == NULL || control == NULL)
     abort ();
   has_copy = existing_volume_id (conf, file, id);
+  /* A missing pool may have the newest copy, so it must not count as empty. */
+  if (error == NULL && pools_is_missing_for (conf, why))
+    error = why;
   if (error != NULL)
     entry = json_pack ("{s:s}", "refused", error);
   else

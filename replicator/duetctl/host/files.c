@@ -45,12 +45,17 @@ files_exists (const char *path)
   return access (path, F_OK) == 0;
 }
 
+bool
+files_is_in_pool (const char *path)
+{
+  return strncmp (path, DATA_FOLDER "/", strlen (DATA_FOLDER "/")) == 0;
+}
+
 /* Returns the flags to open the first LENGTH bytes of PATH. */
 static int
 flags_for (const char *path, size_t length)
 {
-  bool is_below = length > strlen (DATA_FOLDER) &&
-    strncmp (path, DATA_FOLDER "/", strlen (DATA_FOLDER "/")) == 0;
+  bool is_below = length > strlen (DATA_FOLDER) && files_is_in_pool (path);
 
   return O_RDONLY | O_CLOEXEC | O_NONBLOCK | (is_below ? O_NOFOLLOW : 0);
 }
@@ -109,6 +114,11 @@ files_load (const char *path)
 bool
 files_save_text (const char *path, const char *text, mode_t mode)
 {
+  char why[POOL_WHY];
+
+  if (files_is_in_pool (path) && pools_is_missing (NULL, POOL_DEFAULT, why))
+    return fail_with (false, "%s.", why);
+
   CLEANUP_CLOSE int folder = open_folder (path, text != NULL);
   bool saved = folder == -1
     ? text == NULL && errno == ENOENT

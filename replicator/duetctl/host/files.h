@@ -4,7 +4,8 @@
  * error, unless its comment says otherwise.
  *
  * DATA_FOLDER belongs to the user duet, and duetctl runs as root.  So below
- * that folder, no read, change or deletion follows a symbolic link.
+ * that folder, no read, change or deletion follows a symbolic link.  While its
+ * pool is missing, no file is saved there.
  */
 #ifndef DUET_DUETCTL_FILES_H
 #define DUET_DUETCTL_FILES_H
@@ -24,6 +25,8 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 #define ATTACH_UNIT(name) files_text ("duet-attach@%s.service", name)
 
 bool files_exists (const char *path);
+/* Is PATH below DATA_FOLDER? */
+bool files_is_in_pool (const char *path);
 /* Returns an array with the paths that match PATTERN. */
 json_t *files_glob (const char *pattern);
 /* Returns NULL without a message if the file cannot be read. */

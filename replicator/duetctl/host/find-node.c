@@ -46,7 +46,7 @@ has_name (const struct running_node *node)
 static void
 report_no_node (const char *volume)
 {
-  char error[CONF_ERROR], host[CONF_HOST];
+  char error[CONF_ERROR], host[CONF_HOST], why[POOL_WHY];
   CLEANUP_CONF struct volume_conf *conf = volume_check_exists (volume)
     ? conf_files_read (volume)
     : NULL;
@@ -54,7 +54,10 @@ report_no_node (const char *volume)
   if (conf == NULL)
     return;
   bool two = conf->node_count == CONF_NODES;
-  if (conf_this_node (conf, host) != -1)
+  bool is_node = conf_this_node (conf, host) != -1;
+  if (is_node && pools_is_missing_for (conf, why))
+    complain ("%s: the node of this volume is not running: %s.", volume, why);
+  else if (is_node)
     complain (
       "%s: the node of this volume is not running: systemctl status duet@%s "
       "shows why.",

@@ -5,9 +5,17 @@
  * If a pool's file system is not mounted, its volumes look empty, and new data
  * would fill the file system below.  So no command and no node uses such a
  * pool.
+ *
+ * A drop-in of the template duet@.service ties all nodes to the default pool.
+ * It also records that this pool has its own file system: a missing ZFS pool
+ * leaves no other trace.  A node in a named pool has a drop-in with the same
+ * file name, which systemd uses instead.
+ *
+ * Only duet-pool@.service may name a pool's mount unit, as in After=.  If
+ * another unit did, systemd would ignore WantedBy= for a pool outside fstab.
  */
-#include <fcntl.h>
 #include <pwd.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 
 #include "base/fileio.h"
@@ -15,7 +23,8 @@
 #include "files.h"
 #include "pool.h"
 
-#define DROP_IN_FOLDER "/etc/systemd/system/duet@%s.service.d"
+#define UNITS          "/etc/systemd/system"
+#define DROP_IN_FOLDER UNITS "/duet@%s.service.d"
 #define DROP_IN        DROP_IN_FOLDER "/pool.conf"
 
 /* A character of a path takes up to four in the name of its mount unit. */
@@ -24,44 +33,26 @@ enum { MOUNT_UNIT = 4 * POOL_PATH };
 /* ------------------------------------------------------------------ folder */
 
 bool
-pool_is_mounted (const struct volume_conf *conf, const char *pool)
-{
-  char path[POOL_PATH];
-  struct statx found;
-
-  return !pools_mount_point (conf, pool, path) ||
-    (statx (AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &found) == 0 &&
-     (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
-}
-
-bool
 pool_check_mounted (const struct volume_conf *conf, const char *pool)
 {
-  char path[POOL_PATH], host[CONF_HOST];
+  char why[POOL_WHY];
 
-  if (!pools_mount_point (conf, pool, path) || pool_is_mounted (conf, pool))
-    return true;
-  conf_this_node (conf, host);
-  complain ("pool %s: no file system is mounted at %s on %s.  Mount it.", pool,
-            path, host);
-  return false;
+  return !pools_is_missing (conf, pool, why) || fail_with (false, "%s.", why);
 }
 
 json_t *
 pool_measure (const struct volume_conf *conf, const char *pool,
               const char *host)
 {
-  bool mounted = pool_is_mounted (conf, pool), known;
-  char folder[POOL_PATH];
+  bool mounted = !pools_is_missing (conf, pool, NULL), known;
+  char folder[POOL_PATH] = DATA_FOLDER;
+  bool is_default = !pools_mount_point (conf, pool, folder);
   struct free_space space;
 
-  if (pools_mount_point (conf, pool, folder))
-    known = mounted && free_space_of_path (folder, &space);
-  else
-    /* The default folder does not exist before the first volume. */
-    known = free_space_of_path (pools_data_folder (conf, pool, folder),
-                                &space) ||
-      free_space_of_path ("/var/lib", &space);
+  /* The default folder does not exist before the first volume. */
+  known = mounted &&
+    (free_space_of_path (folder, &space) ||
+     (is_default && free_space_of_path ("/var/lib", &space)));
   return json_pack (
     "{s:s, s:s, s:b, s:o?, s:o?}", "host", host, "folder", folder, "mounted",
     mounted, "free_bytes", known ? number_json (space.free_bytes) : NULL,
@@ -107,44 +98,116 @@ escape_path (const char *path, char name[MOUNT_UNIT])
   return name;
 }
 
-/* Returns the drop-in for a node whose data is in FOLDER, below the mount point
- * MOUNT.  The caller frees it.
- */
-static char *
-format_drop_in (const char *mount, const char *folder)
-{
-  bool is_home = strncmp (folder, "/home/", 6) == 0 ||
-    strncmp (folder, "/root/", 6) == 0;
-  char unit[MOUNT_UNIT];
+#define escaped(mount)    escape_path (mount, (char[MOUNT_UNIT]){ "" })
+#define starter_of(mount) files_text ("duet-pool@%s.service", escaped (mount))
+/* The link with which the mount unit wants UNIT. */
+#define link_of(mount, unit) \
+  files_text (UNITS "/%s.mount.wants/%s", escaped (mount), unit)
+#define starter_link(mount) link_of (mount, starter_of (mount))
 
-  return format_text ("# Written by duetctl for the pool of this volume.\n"
-                      "[Unit]\n"
-                      "RequiresMountsFor=%s\n"
-                      "AssertPathIsMountPoint=%s\n"
-                      "[Service]\n"
-                      "# A new disk does not have the folder yet.\n"
-                      "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
-                      "ReadWritePaths=%s\n"
-                      "%s"
-                      "[Install]\n"
-                      "# If the pool is mounted after the boot, start then.\n"
-                      "WantedBy=%s.mount\n",
-                      mount, mount, folder, folder,
-                      is_home ? "ProtectHome=read-only\n" : "",
-                      escape_path (mount, unit));
+/* Makes systemd start the nodes when MOUNT is mounted, and reloads systemd. */
+static bool
+enable_starter (const char *mount)
+{
+  return units_set_enabled (WORDS (starter_of (mount)), true);
 }
 
-/* Writes the drop-in, and makes systemd use it. */
-static bool
-install_drop_in (const char *volume, const char *text)
+/* Returns the lines that tie a node to the mount point MOUNT, and then MORE.
+ * The caller frees the result.
+ */
+static char *
+format_drop_in (const char *mount, const char *more)
 {
-  const char *path = files_text (DROP_IN, volume);
-  const char *units[] = { NODE_UNIT (volume), NULL };
+  return format_text (
+    "# Written by duetctl.  A node runs only if its pool is mounted.\n"
+    "[Unit]\n"
+    "RequiresMountsFor=%s\n"
+    "AssertPathIsMountPoint=%s\n"
+    "%s",
+    mount, mount, more);
+}
+
+/* Does a setting such as meta= name a file in the default pool? */
+static bool
+names_default_pool (const struct volume_conf *conf)
+{
+  for (size_t i = 0; i < conf->count; i++)
+    if (files_is_in_pool (conf->lines[i].value))
+      return true;
+  return false;
+}
+
+/* Returns the drop-in for the node of a volume in the named pool at MOUNT.  The
+ * caller frees it.
+ */
+static char *
+format_own_drop_in (const struct volume_conf *conf, const char *mount)
+{
+  char path[POOL_PATH];
+  const char *folder = pools_data_folder (conf, pools_of_volume (conf), path);
+  bool is_home = strncmp (folder, "/home/", 6) == 0 ||
+    strncmp (folder, "/root/", 6) == 0;
+  const char *service = files_text (
+    "[Service]\n"
+    "# A new disk does not have the folder yet.\n"
+    "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
+    "ReadWritePaths=%s\n"
+    "%s%s",
+    folder, folder, is_home ? "ProtectHome=read-only\n" : "",
+    names_default_pool (conf)
+      ? ""
+      : "# Do not depend on the default pool.\nStateDirectory=\n");
+
+  return format_drop_in (mount, service);
+}
+
+/* Stores the drop-in TEXT at PATH, and makes systemd use it. */
+static bool
+install_drop_in (const char *path, const char *text, const char *mount)
+{
   json_auto_t *old = conf_files_text (path);
 
-  if (old != NULL && strcmp (json_string_value (old), text) == 0)
+  if (old == NULL || strcmp (json_string_value (old), text) != 0)
+    return files_save_text (path, text, 0644) && enable_starter (mount);
+  return files_exists (starter_link (mount)) || enable_starter (mount);
+}
+
+bool
+pool_guard_default (void)
+{
+  CLEANUP_FREE char *text = format_drop_in (DATA_FOLDER, "");
+  /* The monitor and the commands for several volumes can run at once. */
+  FILE *lock = files_lock ("/run/duetctl-.pool.lock", LOCK_EX);
+  bool done = lock != NULL &&
+    install_drop_in (POOL_DEFAULT_DROP_IN, text, DATA_FOLDER);
+
+  if (lock != NULL)
+    fclose (lock);
+  return done;
+}
+
+bool
+pool_guard_default_if_mounted (void)
+{
+  bool is_guarded = files_exists (POOL_DEFAULT_DROP_IN) &&
+    files_exists (starter_link (DATA_FOLDER));
+
+  return is_guarded || !units_has_systemd () ||
+    !pools_is_mount_point (DATA_FOLDER) || pool_guard_default ();
+}
+
+bool
+pool_guard_named (const char *volume, const struct volume_conf *conf)
+{
+  char mount[POOL_PATH];
+  CLEANUP_FREE char *text = NULL;
+
+  if (!pools_mount_point (conf, pools_of_volume (conf), mount))
     return true;
-  return files_save_text (path, text, 0644) && units_set_enabled (units, true);
+  text = format_own_drop_in (conf, mount);
+  /* Older releases let the mount unit want the node. */
+  return files_save (link_of (mount, NODE_UNIT (volume)), NULL) &&
+    install_drop_in (files_text (DROP_IN, volume), text, mount);
 }
 
 bool
@@ -152,13 +215,10 @@ pool_prepare_unit (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   const char *pool = pools_of_volume (conf);
-  char mount[POOL_PATH], folder[POOL_PATH];
-  CLEANUP_FREE char *text = NULL;
 
-  if (!pools_mount_point (conf, pool, mount))
-    return true;
-  text = format_drop_in (mount, pools_data_folder (conf, pool, folder));
-  return pool_prepare_folder (conf, pool) && install_drop_in (volume, text);
+  return strcmp (pool, POOL_DEFAULT) == 0
+    ? pool_check_mounted (conf, pool) && pool_guard_default_if_mounted ()
+    : pool_prepare_folder (conf, pool) && pool_guard_named (volume, conf);
 }
 
 void
@@ -167,4 +227,32 @@ pool_remove_from_unit (const char *volume)
   fileio_replace (files_text (DROP_IN, volume), NULL, 0, FILEIO_OWN_GROUP);
   /* The folder stays if the administrator has drop-ins there. */
   fileio_remove (files_text (DROP_IN_FOLDER, volume));
+}
+
+void
+pool_forget (const struct volume_conf *conf, const char *pool)
+{
+  char mount[POOL_PATH];
+
+  if (pools_mount_point (conf, pool, mount) &&
+      files_exists (starter_link (mount)))
+    units_set_enabled (WORDS (starter_of (mount)), false);
+}
+
+bool
+pool_start_nodes (const char *mount)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
+  bool done = volumes_list (&volumes);
+
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+    char own[POOL_PATH] = DATA_FOLDER;
+
+    pools_mount_point (volume->conf, pools_of_volume (volume->conf), own);
+    if (strcmp (own, mount) == 0 && nodes_is_enabled (volume->name))
+      done &= run_program (WORDS ("systemctl", "start", "--no-block",
+                                  NODE_UNIT (volume->name))) == 0;
+  }
+  return done;
 }

@@ -11,9 +11,7 @@
 
 /* In all functions, CONF is pair.conf or a volume's configuration, or NULL. */
 
-/* Is the file system of POOL mounted?  True for the default pool. */
-bool pool_is_mounted (const struct volume_conf *conf, const char *pool);
-/* Like pool_is_mounted, but returns false after printing an error. */
+/* Returns false after printing an error if POOL is missing. */
 bool pool_check_mounted (const struct volume_conf *conf, const char *pool);
 /* Returns the state of POOL on this machine, which is called HOST. */
 json_t *pool_measure (const struct volume_conf *conf, const char *pool,
@@ -29,5 +27,20 @@ bool pool_prepare_folder (const struct volume_conf *conf, const char *pool);
 bool pool_prepare_unit (const char *volume);
 /* Undoes pool_prepare_unit.  Call this after the unit was disabled. */
 void pool_remove_from_unit (const char *volume);
+/* Disables the unit that starts the nodes of POOL, which has no volumes. */
+void pool_forget (const struct volume_conf *conf, const char *pool);
+
+/* These functions return false after printing an error. */
+
+/* From now on, the default pool must be mounted. */
+bool pool_guard_default (void);
+/* Calls pool_guard_default if that pool is a mount point now. */
+bool pool_guard_default_if_mounted (void);
+/* If VOLUME is in a named pool, ties its unit to that pool, even if missing. */
+bool pool_guard_named (const char *volume, const struct volume_conf *conf);
+/* Starts the enabled nodes of the pool at MOUNT, and does not wait for them. */
+bool pool_start_nodes (const char *mount);
+/* Repairs a host that an older release has set up (pool-repair.c). */
+bool pool_repair_host (void);
 
 #endif /* DUET_DUETCTL_POOL_H */

@@ -20,6 +20,7 @@
  */
 #include "catalog.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
 #include "retain.h"
@@ -141,7 +142,8 @@ check_at_mirror (const struct mirror *mirror, const json_t *order)
   bool is_released = mirror->settings == NULL && is_true (order, "yes");
   size_t count = expire_count (mirror, json_object_get (order, "settings"));
 
-  if (pair != NULL && !is_released && !catalog_check_pair (mirror, pair))
+  if (!pool_check_mounted (NULL, POOL_DEFAULT) ||
+      (pair != NULL && !is_released && !catalog_check_pair (mirror, pair)))
     return false;
   json_object_set_new (mirror->catalog, "unconfirmed",
                        json_boolean (pair == NULL && !is_released));

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/pool.h"
 #include "monitor.h"
 
 #define RUNTIME_FOLDER "/run/duet-monitor"
@@ -146,8 +147,11 @@ run_monitor (const struct command_line *line)
   /* Wait for other runs. */
   if (mkdir (RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST)
     lock = open (RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (lock != -1 && flock (lock, LOCK_EX) == 0)
+  if (lock != -1 && flock (lock, LOCK_EX) == 0) {
+    /* The administrator can mount a file system there at any time. */
+    pool_guard_default_if_mounted ();
     return check_host (&settings);
+  }
   complain (RUNTIME_FOLDER ": %s.  Run the command as root.", strerror (errno));
   return EXIT_REFUSED;
 }

@@ -137,6 +137,20 @@ check_pool (struct search *search, char *file)
   free (file);
 }
 
+/* Returns false if POOL is missing. */
+static bool
+check_mounted (struct search *search, const struct volume_conf *conf,
+               const char *pool)
+{
+  char folder[POOL_PATH], why[POOL_WHY];
+
+  if (!pools_is_missing (conf, pool, why))
+    return true;
+  problems_add (search->problems, PROBLEM_UNREADABLE,
+                pools_data_folder (conf, pool, folder), "%s", why);
+  return false;
+}
+
 /* ----------------------------------------------------------------- volumes */
 
 bool
@@ -243,7 +257,8 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
     add_to_host (search, volume->name, problem);
   if (json_array_size (problems) > 0)
     keep_unchecked (search, volume->name, entry);
-  if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1) {
+  if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1 &&
+      check_mounted (search, volume->conf, pools_of_volume (volume->conf))) {
     check_pool (search, volume_file (volume->name, volume->conf));
     check_pool (search, volume_snapshots (volume->name, volume->conf));
   }
@@ -310,8 +325,10 @@ problems_of_host (const struct settings *settings,
     check_volume (&search, &volumes->list[i], json_array_get (*list, i));
   check_tasks (&search);
   /* The units belong to the default folder. */
-  if (getenv ("DUET_CONF_DIR") == NULL)
+  if (getenv ("DUET_CONF_DIR") == NULL) {
     check_units (&search);
+    check_mounted (&search, NULL, POOL_DEFAULT);
+  }
   problems_add_mirrors (search.problems, mirrors);
   return search.problems;
 }

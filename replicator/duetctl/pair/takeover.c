@@ -48,6 +48,7 @@ struct takeover {
   struct volume_conf *conf;
   char *socket;
   bool is_refresh;
+  bool is_pool_missing; /* so the node of this host does not run */
   /* Set by examine: */
   json_t *status;                                /* of the node on this host */
   char own_record[RECORD], other_record[RECORD]; /* "": none */
@@ -265,16 +266,39 @@ read_record (struct takeover *takeover, const char *host, const char *given,
             given != NULL ? given : text_at (all, takeover->name));
 }
 
+/* Without its pool, this host can use only the other host's copy. */
+static enum action
+decide_without_pool (struct takeover *takeover)
+{
+  const char *other = takeover->other_name;
+  char why[POOL_WHY] = "";
+
+  pools_is_missing_for (takeover->conf, why);
+  if (takeover->request->need != NEED_DATA)
+    return refuse (takeover, "unusable", "%s, or move the guest to %s.", why,
+                   other);
+  if (takeover->own_record[0] != '\0')
+    return refuse (takeover, "unusable",
+                   "this host has served the volume alone, so that the copy of "
+                   "%s is outdated.  Its own copy is missing: %s.",
+                   other, why);
+  if (takeover->request->other != OTHER_ONLINE)
+    return refuse (takeover, "unusable", "%s, or start %s.", why, other);
+  return ACTION_NONE;
+}
+
 /* Queries the node, reads the records, and decides. */
 static int
 examine (struct takeover *takeover)
 {
   const struct takeover_request *request = takeover->request;
   const char *holder;
-  int status;
+  int status = EXIT_OK;
 
   json_decref (takeover->status);
-  takeover->status = ask_for_status (takeover->socket, &status);
+  takeover->status = takeover->is_pool_missing
+    ? json_pack ("{s:b}", "exclusive", take_is_exclusive (takeover->conf, NULL))
+    : ask_for_status (takeover->socket, &status);
   holder = text_at (json_object_get (takeover->status, "holder"), "host");
   takeover->is_connected = peer_is (takeover->status, "connected");
   takeover->is_free = holder[0] == '\0';
@@ -287,7 +311,8 @@ examine (struct takeover *takeover)
                takeover->other_record);
   takeover->is_outdated = is_outdated (takeover);
   takeover->cause = NULL;
-  takeover->action = decide (takeover);
+  takeover->action = takeover->is_pool_missing ? decide_without_pool (takeover)
+                                               : decide (takeover);
   return status;
 }
 
@@ -299,7 +324,8 @@ await_node (const struct takeover *takeover)
 {
   uint64_t until_ms = clock_ms () + START_MS;
 
-  while (takeover->request->records != NULL && clock_ms () < until_ms) {
+  while (takeover->request->records != NULL && !takeover->is_pool_missing &&
+         clock_ms () < until_ms) {
     CLEANUP_CLOSE int fd = socketfile_connect (takeover->socket, 0);
 
     if (fd != -1 || (errno != ENOENT && errno != ECONNREFUSED))
@@ -318,7 +344,7 @@ examine_patiently (struct takeover *takeover)
 
   while ((status = examine (takeover)) == EXIT_OK &&
          takeover->request->records != NULL && clock_ms () < until_ms &&
-         !is_state (takeover, "failed") &&
+         !is_state (takeover, "failed") && !takeover->is_pool_missing &&
          (is_online ? takeover->action != ACTION_NONE : takeover->is_connected))
     run_sleep_ms (POLL_MS);
   return status;
@@ -372,7 +398,7 @@ update (struct takeover *takeover, bool takes_over)
   int status = examine (takeover);
 
   if (status != EXIT_OK || takeover->request->records == NULL ||
-      takeover->request->no_quorum ||
+      takeover->request->no_quorum || takeover->is_pool_missing ||
       (is_state (takeover, "insync") && takeover->own_record[0] == '\0'))
     return status;
   lock = task_lock (RECORDS_LOCK, false);
@@ -474,7 +500,14 @@ find_problems (const struct takeover *takeover)
                                        PROBLEM_DIFFERENT, PROBLEM_UNREADABLE };
   const struct takeover_request *request = takeover->request;
   size_t count = request->snapshot != NULL ? 2 : sizeof kinds / sizeof *kinds;
+  char why[POOL_WHY];
 
+  if (pools_is_missing_for (takeover->conf, why)) {
+    json_t *problems = json_array ();
+
+    problems_add (problems, PROBLEM_DEGRADED, "", "%s", why);
+    return problems;
+  }
   for (uint64_t until_ms = clock_ms () + PROBLEM_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *status = ask_status_quietly (takeover->socket);
     json_auto_t *all = status != NULL ? problems_of_status (status) : NULL;
@@ -514,6 +547,8 @@ begin (struct takeover *takeover)
   takeover->own_name =
     takeover->conf->nodes[conf_this_node (takeover->conf, host)].name;
   takeover->socket = volume_control (takeover->name, takeover->conf);
+  takeover->is_pool_missing = pools_is_missing_for (takeover->conf, NULL) &&
+    access (takeover->socket, F_OK) == -1;
   return EXIT_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
 
 enum {
@@ -84,9 +85,15 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
 {
   int status;
   json_auto_t *node = ask_for_status (path, &status);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
 
   if (node == NULL)
     return status;
+  if (!pool_check_mounted (conf, pools_of_volume (conf)))
+    return fail_with (EXIT_REFUSED,
+                      "%s: not restarted, because its node runs without its "
+                      "pool.  Before you mount the pool, see pools.md.",
+                      volume);
   /* The first release does not report its version. */
   if (!always && has_key (node, "version") && !is_true (node, "replaced"))
     printf ("%s: runs the installed version, %s\n", volume,

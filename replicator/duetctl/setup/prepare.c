@@ -92,6 +92,14 @@ prepare_space (const struct setup *setup)
     (run_step (setup, HERE, step) && run_step (setup, THERE, step));
 }
 
+bool
+prepare_guards (const struct setup *setup)
+{
+  struct step step = { .words = { "guard_space" } };
+
+  return run_step (setup, HERE, step) && run_step (setup, THERE, step);
+}
+
 /* Runs FIRST on the host FROM, and gives its output to SECOND on the other. */
 static bool
 pipe_steps (const struct setup *setup, enum host from, struct step first,

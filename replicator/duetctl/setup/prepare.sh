@@ -258,23 +258,34 @@ has_space ()
   fi &> /dev/null
 }
 
+# bytes_per_inode DEVICE: a volume or a snapshot has at most three files, so
+# one inode for each MiB is enough.  A small file system gets 65,536 inodes, or
+# the usual one for 16 KiB if that gives fewer.
+bytes_per_inode ()
+{
+  local bytes=$(($(blockdev --getsize64 "$1") / 65536))
+  echo $((bytes < 16384 ? 16384 : bytes > 1048576 ? 1048576 : bytes))
+}
+
 # The volume gets its name after mkfs, so an existing one is never formatted.
 make_thin_volume ()
 {
   local group=${pool%/*} new=duet-unformatted
+  # The host must boot without the pool.  pool-repair.c has the same options.
+  local options=discard,nofail,x-systemd.device-timeout=60s
   if ! has_space; then
     lvs "$group/$new" &> /dev/null ||
       quietly lvcreate -V "$1" -T "$pool" -n $new
     quietly lvchange -ay "$group/$new"
-    quietly mkfs.ext4 -F "/dev/$group/$new"
+    quietly mkfs.ext4 -F -i "$(bytes_per_inode "/dev/$group/$new")" \
+      "/dev/$group/$new"
     quietly lvrename "$group" $new duet
   fi
   quietly lvchange -ay "$group/duet"
-  # A wrong line in fstab would stop the next boot.
   [[ $(blkid "/dev/$group/duet") = *' TYPE="ext4"'* ]] ||
     fail "$group/duet exists, and has no ext4.  Rename it, or mount it."
   findmnt --fstab -M $data &> /dev/null ||
-    append /etc/fstab "/dev/$group/duet $data ext4 discard 0 2"
+    append /etc/fstab "/dev/$group/duet $data ext4 $options 0 2"
   mkdir -p $data
   sync -f /etc $data
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
@@ -301,6 +312,15 @@ make_space ()
   fi
   findmnt -M $data > /dev/null ||
     fail "${pool%/*}/duet is not mounted at $data."
+}
+
+# Keeps duet from using $data while its file system is not mounted.  An older
+# release does not know the option (status 78), and its upgrade does this step.
+guard_space ()
+{
+  local output
+  output=$(exec -a duet-start duetctl --after-install 2>&1 < /dev/null 9>&-) ||
+    (($? == 78)) || fail "$output"
 }
 
 [ $UID = 0 ] || fail 'the setup needs root on both hosts.'

@@ -200,7 +200,7 @@ set_up (struct setup *setup, const struct command_line *line)
                       setup->destination);
   /* The logins are first, so that ssh stops asking for a password. */
   if (set_logins (setup, line) && prepare_space (setup) &&
-      prepare_packages (setup) &&
+      prepare_packages (setup) && prepare_guards (setup) &&
       (setup->hosts[HERE].pair != NULL || pair_text_create (setup)))
     status = change_pair (setup, line);
   if (status != EXIT_OK)

@@ -67,6 +67,8 @@ bool prepare_space (const struct setup *setup);
  * duet, drops each setting with which its nodes would not start.
  */
 bool prepare_packages (struct setup *setup);
+/* Makes both hosts safe against a missing pool.  They must have duet. */
+bool prepare_guards (const struct setup *setup);
 /* Lets root of each host log in on the other one, and tests that. */
 bool prepare_logins (const struct setup *setup);
 /* Tests the ports of PAIR in both directions. */

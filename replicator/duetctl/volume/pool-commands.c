@@ -203,5 +203,8 @@ run_pool_remove (const struct command_line *line)
               pair->path);
   else if (check_empty (name))
     text = new_text (pair, old, NULL);
-  return text != NULL ? change_both (line, pair, words, text) : EXIT_REFUSED;
+  if (text == NULL || change_both (line, pair, words, text) != EXIT_OK)
+    return EXIT_REFUSED;
+  pool_forget (pair, name);
+  return EXIT_OK;
 }

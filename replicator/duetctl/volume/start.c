@@ -13,6 +13,7 @@
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/pool.h"
 #include "conf/server-command.h"
 
 static int
@@ -27,6 +28,7 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
        bool print)
 {
   struct command *command = server_command_new (conf, volume, proxy);
+  char why[POOL_WHY];
   int status = EX_OK;
 
   if (!print)
@@ -35,6 +37,8 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
     status = refuse_start (command->error);
   else if (print)
     server_command_print (stdout, command);
+  else if (!proxy && pools_is_missing_for (conf, why))
+    status = refuse_start (why);
   else {
     server_command_print_converted (stderr, "duet-start: ", conf, proxy);
     /* With DUET_CONF, the plugin can report the line of an invalid parameter.
@@ -55,6 +59,10 @@ start_main (int count, char **words)
   bool print = count > 1 && strcmp (words[1], "--print") == 0;
   char error[CONF_ERROR];
 
+  if (count == 2 && strcmp (words[1], "--after-install") == 0)
+    return pool_repair_host () ? EX_OK : EX_CANTCREAT;
+  if (count == 3 && strcmp (words[1], "--after-mount") == 0)
+    return pool_start_nodes (words[2]) ? EX_OK : EX_UNAVAILABLE;
   words += 1 + print;
   count -= 1 + print;
   if (count != 2 ||

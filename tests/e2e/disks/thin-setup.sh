@@ -40,6 +40,16 @@ do
   in_guest "$before && $step make_space 400M"
   in_guest 'grep data /var/lib/duet/vm.img && grep duet.*discard /proc/mounts'
   in_guest 'grep duet /etc/fstab'
-  [ "$said" = '/dev/pve/duet /var/lib/duet ext4 discard 0 2' ] || fail "$said"
+  [ "$said" = "/dev/pve/duet /var/lib/duet ext4 \
+discard,nofail,x-systemd.device-timeout=60s 0 2" ] || fail "$said"
+done
+
+echo '--- few inodes, but enough for the snapshots of a small pool'
+in_guest 'stat -f -c %c /var/lib/duet'
+((said >= 25000 && said <= 26000)) || fail "400M have $said inodes"
+for sizes in 4G:65536 500G:1048576; do
+  in_guest "lvcreate -V ${sizes%:*} -T pve/data -n ${sizes%:*}"
+  in_guest "$step bytes_per_inode /dev/pve/${sizes%:*}"
+  [ "$said" = "${sizes#*:}" ] || fail "$sizes: $said"
 done
 cut_power

@@ -89,4 +89,6 @@ for name in alpha beta; do
   stores $name
   ! grep -r slow "$(root_of $name)"/etc/{duet,systemd/system} ||
     fail "$name still knows the pool"
+  ! find "$(root_of $name)/etc/systemd/system" -type l | grep slow ||
+    fail "$name still has a unit for the pool"
 done
