@@ -106,6 +106,10 @@ load_lvm ()
   in_guest 'modprobe dm-thin-pool no_space_timeout=1'
   in_guest "echo 'activation { udev_sync=0 udev_rules=0 monitoring=0 }' \
     > /etc/lvm/lvm.conf"
+  # The mount of busybox would pass systemd's options in fstab to the kernel.
+  in_guest "echo 'mount () { set -- \$(grep \" \$1 \" /etc/fstab); \
+    command mount -t \$3 -o \${4%%,nofail*} \$1 \$2; }' > /run/mount.sh"
+  in_guest 'export BASH_ENV=/run/mount.sh'
 }
 
 # make_thin_pool SIZE: the pool pve/data, as Proxmox VE's installer names it.
