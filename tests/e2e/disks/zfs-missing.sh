@@ -23,7 +23,7 @@ shut_down
 
 boot
 client_writes
-patience_s=200 in_guest 'duetctl wait insync vm --timeout=200'
+in_guest 'duetctl wait insync vm --timeout=200'
 upgrade_without_pool
 in_guest 'duetctl list'
 has_said "$why"

@@ -12,6 +12,7 @@ GUEST=$BUILD/guest-disks-systemd
 require_command socat
 SIZE=16M
 guest_mib=768
+patience_s=300 # one step can need a minute of processor time
 address[b]=10.77.0.21
 settings=(insecure=yes durability=flush cache=none clients=one dead=60s)
 pool_device=virtio-blk-pci,drive=pool,addr=9
@@ -26,7 +27,7 @@ boot ()
   switch_on -cpu Nehalem -monitor "unix:$dir/monitor,server=on,wait=off" \
     -drive "file=$dir/pool,format=raw,if=none,id=pool,cache=unsafe" \
     ${1:+-device "$pool_device"}
-  try_guest 200 'systemctl is-system-running --wait' || true
+  try_guest 300 'systemctl is-system-running --wait' || true
   [[ $said = running || $said = degraded ]] || fail "the system is in: $said"
   in_guest 'systemctl is-active multi-user.target'
   say "booted ${1:-without_pool}"
@@ -114,7 +115,7 @@ works_without_pool ()
 # The node must start without a command.
 works_with_pool ()
 {
-  patience_s=200 in_guest 'duetctl wait insync vm --timeout=200'
+  in_guest 'duetctl wait insync vm --timeout=200'
   in_guest 'mountpoint /var/lib/duet && cmp -n 1M data /var/lib/duet/vm.img'
   in_guest 'duetctl monitor'
   has_said 'no problems'

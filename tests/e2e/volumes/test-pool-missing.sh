@@ -126,3 +126,24 @@ rm -r "$(root_of gamma)/etc/systemd/system/duet@.service.d"
 on_machine gamma /usr/libexec/duet/duet-start --after-install
 succeeds gamma monitor
 says 'no problems'
+
+echo '--- an older release has booted without ZFS, and has created new files'
+# upgrade_after SECONDS: gamma has booted that long ago.
+upgrade_after ()
+{
+  on_machine gamma unshare --time --fork \
+    --boottime=$(($1 - $(sed "s/[.].*//" /proc/uptime))) \
+    /usr/libexec/duet/duet-start --after-install
+}
+guard=$(root_of gamma)/etc/systemd/system/duet@.service.d/pool.conf
+on_machine gamma bash -ec '
+  printf "%s\n" "node=gamma 192.0.2.3" size=1M > /etc/duet/vm.conf
+  systemctl enable --quiet duet@vm
+  touch -h -d yesterday /etc/systemd/system/multi-user.target.wants/duet@vm.*
+  touch /var/lib/duet/vm.img'
+born=$(stat -c %W "$(root_of gamma)/var/lib/duet/vm.img")
+wait_for 10 "((EPOCHSECONDS > born + 3))"
+upgrade_after 0
+[ ! -e "$guard" ] || fail 'data from before the boot counts as a missing pool'
+upgrade_after $((EPOCHSECONDS - born + 5))
+[ -e "$guard" ] || fail 'the missing pool was not noticed'
