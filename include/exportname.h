@@ -25,6 +25,9 @@
  *
  *   duet/1 snapshot=<name> id=<id> made=<ms since 1970> [since=<id of OLD>]
  *
+ * If the list of changes is void, all ranges count as written, and the
+ * description ends with " changes=void".
+ *
  * A proxy without clients sends "idle", if the node has "knows-idle" or turn=.
  * Then the proxy does not prevent a rollback.  With clients=one, it cannot make
  * a node serve alone.
@@ -185,6 +188,8 @@ bool exportname_is_claim (const char *name);
 
 #define EXPORTNAME_SNAPSHOT "snapshot/"
 #define EXPORTNAME_ROLLBACK "rollback/"
+
+#define EXPORTNAME_VOID " changes=void"
 
 /* Returns the snapshot name within the export name NAME, or NULL if the export
  * is not a snapshot.

@@ -35,7 +35,7 @@ snapshot_json (const struct engine_snapshot *snapshot)
   const struct snapshot_info *info = &snapshot->info;
 
   return json_pack (
-    "{s:s, s:o, s:I, s:I, s:s, s:b, s:o, s:I, s:I, s:o, s:I}", "name",
+    "{s:s, s:o, s:I, s:I, s:s, s:b, s:o, s:I, s:I, s:o, s:I, s:b}", "name",
     info->label.name, "id", id_json (info->label.id), "time_ms",
     (json_int_t) info->label.made_ms, "size_bytes", (json_int_t) info->size,
     "state", state_word (info->state), "here", snapshot->here, "peer",
@@ -44,7 +44,7 @@ snapshot_json (const struct engine_snapshot *snapshot)
     "changed_bytes", (json_int_t) info->changed_bytes, "disk_bytes",
     (json_int_t) info->disk_bytes, "error",
     info->error != 0 ? json_string (strerror (info->error)) : json_null (),
-    "copies", (json_int_t) snapshot->copies);
+    "copies", (json_int_t) snapshot->copies, "void", info->is_void);
 }
 
 json_t *

@@ -64,6 +64,9 @@ engine_admin (struct engine *engine, const struct core_command *command,
 
   engine_begin_turn (engine);
   r = engine_run_command (engine, command, error, error_size);
+  /* A full resync repairs the peer's copy, but does not report differences. */
+  if (r == 0 && command->kind == ADMIN_RESYNC)
+    engine_void_changes (engine, "a full resync has begun");
   engine_end_turn (engine);
   return r;
 }

@@ -69,6 +69,23 @@ read_blocks (struct engine *engine, const struct core_action *action,
   return 0;
 }
 
+/* After a crash, the copies differ only by writes, which the lists of changes
+ * have.  But a difference that a verify finds has another cause.
+ */
+static void
+note_difference (struct engine *engine)
+{
+  struct core_view view;
+
+  if (!snapshots_any (engine->snapshots.store))
+    return;
+  pthread_mutex_lock (&engine->lock);
+  core_view (engine->core, &view);
+  pthread_mutex_unlock (&engine->lock);
+  if (view.verify.active)
+    engine_void_changes (engine, "the copies differ");
+}
+
 void
 engine_read_chunk (struct engine *engine, const struct core_action *action)
 {
@@ -101,6 +118,9 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
     if (is_zeros (data, length))
       event.zeros |= UINT64_C (1) << i;
   }
+  if (action->compare &&
+      (event.blocks & ~event.unreadable & ~event.peer_unreadable) != 0)
+    note_difference (engine);
   engine_step (engine, &event);
 }
 

@@ -80,6 +80,12 @@ open_snapshots (struct engine *engine, uint64_t node)
   return true;
 }
 
+static void
+note_change (const struct store_config *config)
+{
+  snapshots_note_change (config->meta != NULL ? config->meta : config->file);
+}
+
 static bool
 open_parts (struct engine *engine, char *error, size_t error_size)
 {
@@ -92,6 +98,7 @@ open_parts (struct engine *engine, char *error, size_t error_size)
     .existing = config->existing,
     .moved = config->moved,
     .cache = config->cache,
+    .before_distrust = note_change,
   };
   struct link_config link_config = {
     .listen = config->listen,

@@ -22,6 +22,7 @@
  *   snapshot-status.c   the snapshots in the status
  *   snapshot-missed.c   deletions that the peer has missed
  *   snapshot-names.c    finds a snapshot by name
+ *   snapshot-void.c     makes a list of changes void on both nodes
  *   snapshot-read.c     clients that read a snapshot
  *   etcd-key.c          requests to etcd, for arbiter=etcd
  *   peer.c              frames from the peer
@@ -783,6 +784,14 @@ bool engine_wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot);
  * if it then lists the exports.  REASON may be NULL.
  */
 void engine_note_refusal (const char *reason);
+
+/* snapshot-void.c */
+/* Makes the newest list of changes void, and logs WHY.  LOCK is not held. */
+void engine_void_changes (struct engine *engine, const char *why);
+/* Makes the lists void that are void at the peer.  LOCK is not held. */
+void engine_adopt_void (struct engine *engine);
+/* Queues a job for that, if there is such a list. */
+void engine_queue_adopt_void_locked (struct engine *engine);
 
 /* snapshot-read.c */
 struct engine_conn *engine_open_snapshot (struct engine *engine,

@@ -146,9 +146,15 @@ engine_conn_describe (const struct engine_conn *conn, char *text)
     return;
   }
   length = describe_label (&conn->label, text);
-  if (conn->since != 0)
-    snprintf (text + length, EXPORTNAME_DESCRIPTION_MAX - (size_t) length,
-              " since=%016llx", (unsigned long long) conn->since);
+  if (conn->since == 0)
+    return;
+  bool is_void = snapshots_is_void (
+    conn->engine->snapshots.store,
+    (struct snapshot_interval){ conn->since, conn->snapshot });
+
+  snprintf (text + length, EXPORTNAME_DESCRIPTION_MAX - (size_t) length,
+            " since=%016llx%s", (unsigned long long) conn->since,
+            is_void ? EXPORTNAME_VOID : "");
 }
 
 bool

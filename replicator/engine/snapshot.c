@@ -24,7 +24,7 @@ encode (const struct snapshot_info *info, uint8_t *to)
   put_u64 (to + 8, info->label.made_ms);
   put_u64 (to + 16, info->size);
   put_u32 (to + 24, info->state);
-  put_u32 (to + 28, (uint32_t) info->error);
+  put_u32 (to + 28, (uint32_t) (info->is_void ? ESTALE : info->error));
   memcpy (to + 32, info->label.name, SNAPSHOT_NAME);
 }
 
@@ -37,6 +37,9 @@ decode (const uint8_t *from, struct snapshot_info *info)
     .state = (enum snapshot_state) get_u32 (from + 24),
     .error = (int) get_u32 (from + 28),
   };
+  info->is_void = info->state != SNAPSHOT_LOST && info->error == ESTALE;
+  if (info->is_void)
+    info->error = 0;
   memcpy (info->label.name, from + 32, SNAPSHOT_NAME);
   return info->label.id != 0 && info->state < SNAPSHOT_DELETED &&
     memchr (info->label.name, '\0', SNAPSHOT_NAME) != NULL &&
@@ -122,6 +125,7 @@ engine_receive_snapshots_locked (struct engine *engine,
       peer->list[peer->count++] = info;
   if (engine_listed_snapshot (peer, engine->snapshots.peer_creates) != NULL)
     engine->snapshots.peer_creates = 0;
+  engine_queue_adopt_void_locked (engine);
   engine_fetch_locked (engine);
 }
 
@@ -171,21 +175,32 @@ log_lost (struct engine *engine, const struct engine_snapshot_list *now)
       newest->label.name, fileio_error (newest->error, engine->config.file));
 }
 
-/* Reads this node's snapshots into LIST, and returns their total disk usage.
- * The byte counts in LIST are zeroed, because they vary constantly and would
- * make the list look changed.
- */
+/* Reads this node's snapshots into LIST, and returns their total disk usage. */
 static uint64_t
 read_list (const struct engine *engine, struct engine_snapshot_list *list)
 {
   uint64_t disk_bytes = 0;
 
   list->count = snapshots_list (engine->snapshots.store, list->list);
-  for (uint32_t i = 0; i < list->count; i++) {
+  for (uint32_t i = 0; i < list->count; i++)
     disk_bytes += list->list[i].disk_bytes;
-    list->list[i].changed_bytes = list->list[i].disk_bytes = 0;
-  }
   return disk_bytes;
+}
+
+/* Compares what the peer gets of two lists. */
+static bool
+is_same_list (const struct engine_snapshot_list *a,
+              const struct engine_snapshot_list *b)
+{
+  uint8_t label_a[WIRE_SNAPSHOT_LABEL], label_b[WIRE_SNAPSHOT_LABEL];
+  bool is_same = a->count == b->count;
+
+  for (uint32_t i = 0; i < a->count && is_same; i++) {
+    encode (&a->list[i], label_a);
+    encode (&b->list[i], label_b);
+    is_same = memcmp (label_a, label_b, sizeof label_a) == 0;
+  }
+  return is_same;
 }
 
 /* If this node's snapshots have changed, log those that were lost, and report
@@ -204,6 +219,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
 
   if (now == NULL)
     return;
+  engine_adopt_void (engine);
   pthread_mutex_lock (&engine->snapshots.polling);
   disk_bytes = read_list (engine, now);
   missed_count = snapshots_missed (engine->snapshots.store, missed);
@@ -218,8 +234,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
   engine->snapshots.nearly_full = nearly_full;
   engine_note_missed_locked (engine, missed, missed_count);
   if (rollback != engine->snapshots.rollback ||
-      limit != engine->snapshots.limit || now->count != local->count ||
-      memcmp (now->list, local->list, now->count * sizeof now->list[0]) != 0) {
+      limit != engine->snapshots.limit || !is_same_list (now, local)) {
     log_lost (engine, now);
     *local = *now;
     engine->snapshots.rollback = changed.seq = rollback;

@@ -74,6 +74,8 @@ chain_insert (struct chain *chain, uint32_t i, struct entry entry)
 void
 chain_remove (struct chain *chain, uint32_t i)
 {
+  if (i > 0)
+    chain->entries[i - 1].is_void |= chain->entries[i].is_void;
   memmove (&chain->entries[i], &chain->entries[i + 1],
            (--chain->count - i) * sizeof chain->entries[i]);
 }

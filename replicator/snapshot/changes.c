@@ -99,8 +99,8 @@ struct report {
   int (*changed) (void *opaque, uint64_t offset, uint64_t length);
   void *opaque;
   uint64_t size; /* of the volume at the end of the interval */
-  /* The part by which the volume has grown counts as changed.  It is emptied
-   * when it has been reported.
+  /* The part by which the volume has grown counts as changed.  If a list is
+   * void, that is the whole volume.  It is emptied when it has been reported.
    */
   struct piece_range grown;
   struct piece_range pending; /* the next run may extend this one */
@@ -158,7 +158,9 @@ measure (struct snapshots *snapshots, struct changes *changes,
   int error = find_interval (chain, changes, &from, &to);
 
   if (error == 0) {
-    uint64_t old_end = pieces_in (visible_size (chain->entries[from].snapshot));
+    uint64_t old_end = void_is_between (chain, from, to)
+      ? 0
+      : pieces_in (visible_size (chain->entries[from].snapshot));
 
     report->size = to < chain->count
       ? visible_size (chain->entries[to].snapshot)
@@ -195,4 +197,19 @@ snapshots_changes (
       report_run (&report, (struct piece_range){ NO_PIECE, NO_PIECE }) == -1)
     return -1;
   return flush (&report);
+}
+
+bool
+snapshots_is_void (struct snapshots *snapshots,
+                   struct snapshot_interval interval)
+{
+  const struct changes changes = { .interval = interval };
+  uint32_t from, to;
+
+  pthread_mutex_lock (&snapshots->lock);
+  bool is_void = find_interval (&snapshots->chain, &changes, &from, &to) == 0 &&
+    void_is_between (&snapshots->chain, from, to);
+
+  pthread_mutex_unlock (&snapshots->lock);
+  return is_void;
 }

@@ -68,7 +68,7 @@ commands_prepare (struct snapshots *snapshots, uint64_t id)
   snapshots->progress++;
   if (prepared->file == NULL ||
       folder_write_limit (snapshots, prepared) == -1 ||
-      folder_sync (snapshots) == -1) {
+      void_renew_stamp (snapshots) == -1 || folder_sync (snapshots) == -1) {
     drop_prepared (snapshots);
     return -1;
   }
@@ -140,7 +140,7 @@ append (struct snapshots *snapshots, const struct snapshot_label *label,
   snapshots->prepared->is_barrier = state == SNAPSHOT_DELETED;
   draft = index_begin (snapshots);
   chain_insert (draft, draft->count,
-                (struct entry){ snapshots->prepared, state, 0 });
+                (struct entry){ snapshots->prepared, state, 0, false });
   if (index_commit (snapshots) == -1) {
     undo_append (snapshots);
     return -1;

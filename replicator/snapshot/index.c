@@ -13,6 +13,9 @@
  *    16  u64      sequence; the slot with the higher one counts
  *    24  u64      node: id of the copy that the snapshots belong to
  *    32  u32      CRC32C of the slot and its extension, with this field 0
+ *    36  u16      first entry whose list of changes is void
+ *    38  u16      first entry after the last such one; 0: no list is void.
+ *                 The lists in between count as void too.
  *    40  u64      the snapshot of a rollback that is not finished, or 0
  *    48  u32      count of deletions and releases that the peer may have missed
  *    52  u32      count of those that the peer has confirmed
@@ -56,6 +59,7 @@ enum {
   ENTRY = 96,
   MISSED = 12,
   CRC_AT = 32,
+  VOID_AT = 36,
   MISSED_AT = HEAD + SNAPSHOTS_MAX * ENTRY,
   EXTENSION = (CHAIN_MAX - SNAPSHOTS_MAX) * ENTRY,
   /* In memory, the extension follows its slot. */
@@ -202,6 +206,9 @@ decode (struct snapshots *snapshots, const uint8_t *slot)
   for (uint32_t i = 0; i < get_u32 (slot + 12); i++)
     if (decode_entry (snapshots, slot + entry_at (i)) == -1)
       return -1;
+  for (uint32_t i = get_u16 (slot + VOID_AT);
+       i < least (get_u16 (slot + VOID_AT + 2), chain->count); i++)
+    chain->entries[i].is_void = true;
   uint64_t pending = get_u32 (slot + 48), count = pending + get_u32 (slot + 52);
 
   if (count <= SNAPSHOTS_MISSED)
@@ -281,6 +288,19 @@ encode_missed (const struct chain *chain, bool confirmed, uint32_t first,
 }
 
 static void
+encode_void (const struct chain *chain, uint8_t *slot)
+{
+  uint32_t first = 0, end = chain->count;
+
+  while (end > 0 && !chain->entries[end - 1].is_void)
+    end--;
+  while (first < end && !chain->entries[first].is_void)
+    first++;
+  put_u16 (slot + VOID_AT, (uint16_t) first);
+  put_u16 (slot + VOID_AT + 2, (uint16_t) end);
+}
+
+static void
 encode (const struct snapshots *snapshots, uint8_t *slot)
 {
   const struct chain *chain = &snapshots->draft;
@@ -291,6 +311,7 @@ encode (const struct snapshots *snapshots, uint8_t *slot)
   put_u32 (slot + 12, chain->count);
   put_u64 (slot + 16, snapshots->sequence + 1);
   put_u64 (slot + 24, snapshots->node);
+  encode_void (chain, slot);
   put_u64 (slot + 40, chain->rollback);
   put_u64 (slot + 56, chain->limit);
   for (uint32_t i = 0; i < chain->count; i++) {

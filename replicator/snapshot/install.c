@@ -246,9 +246,9 @@ insert_entry (const struct install *install, struct snapshot **replaced)
     chain_remove (draft, same);
     at--;
   }
-  chain_insert (
-    draft, at,
-    (struct entry){ install->snapshot, install->plan->info.state, 0 });
+  chain_insert (draft, at,
+                (struct entry){ install->snapshot, install->plan->info.state, 0,
+                                install->plan->info.is_void });
   if (r == 0 &&
       (folder_write_limit (snapshots, install->snapshot) == -1 ||
        rename_file (install) == -1 || folder_sync (snapshots) == -1 ||

@@ -62,7 +62,8 @@ struct snapshot {
 struct entry {
   struct snapshot *snapshot;
   enum snapshot_state state;
-  int error; /* errno that caused the loss; 0: not lost */
+  int error;    /* errno that caused the loss; 0: not lost */
+  bool is_void; /* more than its pieces may have changed, see void.c */
 };
 
 /* A deletion or release, see missed.c. */
@@ -116,6 +117,7 @@ struct snapshots {
    */
   bool keeps_released;
   bool may_have_partial; /* a file with FOLDER_NEW may exist */
+  uint64_t stamp;        /* of the file with FOLDER_STAMP */
 
   pthread_mutex_t index_lock;
   /* "index_lock" guards the following fields. */
@@ -181,6 +183,7 @@ void chain_put (struct snapshot *snapshot);
 void chain_lock_command (struct snapshots *snapshots);
 void chain_unlock_command (struct snapshots *snapshots);
 void chain_insert (struct chain *chain, uint32_t i, struct entry entry);
+/* If the entry's list is void, that of the preceding entry becomes void. */
 void chain_remove (struct chain *chain, uint32_t i);
 /* The following functions need "lock".  Those that search for an entry return
  * its index, or chain->count if there is none.
@@ -227,6 +230,8 @@ void batch_note_sync (struct snapshots *snapshots, uint64_t began_us);
 int batch_end (struct snapshots *snapshots, struct snapshot *snapshot, int r);
 
 /* folder.c */
+#define FOLDER_NAME  "%s.snapshots"
+#define FOLDER_STAMP "stamp" /* see void.c */
 #define FOLDER_OLD   "old"   /* file of a snapshot */
 #define FOLDER_NEW   "new"   /* file that is being received */
 #define FOLDER_LIMIT "limit" /* snapshot->limit */
@@ -326,6 +331,18 @@ struct changes {
 };
 /* Fails like snapshots_changes. */
 int changes_visit (struct snapshots *snapshots, const struct changes *changes);
+
+/* void.c */
+/* Is the list of an entry from FIRST up to END void?  Needs "lock". */
+bool void_is_between (const struct chain *chain, uint32_t first, uint32_t end);
+/* Makes the newest list void if the data has changed since the last run.
+ * Returns true if that list was complete before.
+ */
+bool void_open (struct snapshots *snapshots);
+/* Call this before a snapshot is added, with "command" and an index that is in
+ * order.  The caller syncs the folder.
+ */
+int void_renew_stamp (struct snapshots *snapshots);
 
 /* copy-on-write.c */
 /* Finds the first run in PIECES whose old content a write has to copy. */

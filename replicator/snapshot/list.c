@@ -37,6 +37,7 @@ list_describe (const struct chain *chain, uint32_t i,
     const struct snapshot *snapshot = chain->entries[i].snapshot;
 
     info->changed_bytes += snapshot->pieces.count * SNAPSHOT_PIECE;
+    info->is_void |= chain->entries[i].is_void;
     info->disk_bytes += piece_file_disk_bytes (snapshot->file);
   } while (++i < chain->count && chain->entries[i].state == SNAPSHOT_DELETED);
   info->changed_bytes = least (info->changed_bytes, info->size);

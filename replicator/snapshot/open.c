@@ -142,7 +142,7 @@ snapshots_open (struct store *store, const struct snapshots_config *config,
   why[0] = '\0';
   if (snapshots == NULL)
     return NULL;
-  if (asprintf (&snapshots->folder, "%s.snapshots", config->beside) == -1) {
+  if (asprintf (&snapshots->folder, FOLDER_NAME, config->beside) == -1) {
     free (snapshots);
     return NULL;
   }
@@ -161,6 +161,9 @@ snapshots_open (struct store *store, const struct snapshots_config *config,
     open_files (snapshots, why, why_size);
   else if (errno != ENOENT && errno != ENOTDIR)
     forget_all (snapshots, why, why_size);
+  if (void_open (snapshots) && why[0] == '\0')
+    snprintf (why, why_size,
+              "the data was changed or restored: " SNAPSHOT_VOID_TEXT);
   /* A crash can leave files that the index does not list. */
   folder_clean (snapshots, FOLDER_OLD, is_in_chain);
   folder_clean (snapshots, FOLDER_LIMIT, is_in_chain);

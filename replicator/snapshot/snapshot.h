@@ -72,6 +72,7 @@ struct snapshot_info {
   /* Bytes written between this snapshot and the next one, or until now. */
   uint64_t changed_bytes;
   uint64_t disk_bytes; /* size of its file on disk */
+  bool is_void;        /* the list of these changes may be incomplete */
 };
 
 struct snapshots_config {
@@ -82,8 +83,8 @@ struct snapshots_config {
 
 /* Reads the snapshots of this copy, and ignores those of another one.  Until
  * snapshots_close, STORE copies old content before each write.  If some
- * snapshots cannot be read, WHY explains it, and they are lost.  Otherwise WHY
- * is "".  Returns NULL if there is no memory.
+ * snapshots are lost, or a list of changes has become void, WHY explains it.
+ * Otherwise WHY is "".  Returns NULL if there is no memory.
  */
 struct snapshots *snapshots_open (struct store *store,
                                   const struct snapshots_config *config,
@@ -193,7 +194,8 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
  * ascending order, and stops if CHANGED returns -1.  The parts are aligned to
  * SNAPSHOT_PIECE (64 KiB), except at the end of the volume.  Fails with
  * ENOENT if one of the snapshots does not exist, with EINVAL if "to" is older
- * than "from", and with EIO if "from" is lost.
+ * than "from", and with EIO if "from" is lost.  If a list in INTERVAL is void,
+ * all of RANGE counts as written.
  */
 int snapshots_changes (struct snapshots *snapshots,
                        struct snapshot_interval interval,
@@ -201,6 +203,22 @@ int snapshots_changes (struct snapshots *snapshots,
                        int (*changed) (void *opaque, uint64_t offset,
                                        uint64_t length),
                        void *opaque);
+
+/* Is a list of changes in INTERVAL void? */
+bool snapshots_is_void (struct snapshots *snapshots,
+                        struct snapshot_interval interval);
+/* Makes the list of the changes after snapshot ID void, or the newest list if
+ * ID is 0.  Returns false if there is no such list, or if it was void already.
+ */
+bool snapshots_void (struct snapshots *snapshots, uint64_t id);
+/* Records durably that the next snapshots_open must make the newest list void.
+ * BESIDE is that of struct snapshots_config.
+ */
+void snapshots_note_change (const char *beside);
+
+#define SNAPSHOT_VOID_TEXT                                                  \
+  "a list of changes is void, so the next incremental backup and the next " \
+  "round of a mirror read all data"
 
 struct snapshot_write {
   uint64_t offset, length;

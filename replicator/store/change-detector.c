@@ -348,6 +348,18 @@ detector_begin_writes (struct change_detector *detector)
   return r;
 }
 
+int
+detector_save (struct change_detector *detector)
+{
+  if (!detector->begun)
+    return detector_begin_writes (detector);
+  pthread_mutex_lock (&detector->lock);
+  int r = save_fingerprint (detector);
+
+  pthread_mutex_unlock (&detector->lock);
+  return r;
+}
+
 void
 detector_stop (struct change_detector *detector, uint64_t size)
 {

@@ -45,6 +45,10 @@ struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
  * may call this function, and repeated calls are harmless.
  */
 int detector_begin_writes (struct change_detector *detector);
+/* Like detector_begin_writes, but always writes a new fingerprint.  The caller
+ * syncs the metadata.
+ */
+int detector_save (struct change_detector *detector);
 /* Call this when the node stops, after the data is durable.  Saves the
  * fingerprint of the data, which has SIZE bytes.  After an error, the next
  * start checks the data as after a crash.

@@ -84,6 +84,15 @@ fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted)
   return found->number != 0 && fits ? found : NULL;
 }
 
+uint64_t
+fingerprint_file_number (struct fingerprint_file *file)
+{
+  pthread_mutex_lock (&file->lock);
+  uint64_t number = file->number;
+  pthread_mutex_unlock (&file->lock);
+  return number;
+}
+
 static int
 write_locked (struct fingerprint_file *file)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * fingerprint-file.h: the two slots of the metadata file that hold the
- * fingerprint of the data.  Only metafile.c and change-detector.c use this
+ * fingerprint of the data.  Only the files of the store use this
  * header.  change-detector.c explains the fingerprint.
  */
 #ifndef DUET_FINGERPRINT_FILE_H
@@ -34,6 +34,9 @@ void fingerprint_file_read (struct fingerprint_file *file, uint64_t sequence);
  */
 const struct fingerprint *
 fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted);
+
+/* Returns the number of the newest fingerprint, or 0 if there is none. */
+uint64_t fingerprint_file_number (struct fingerprint_file *file);
 
 /* Writes FINGERPRINT, together with the superblock's current sequence number
  * and the write counter from the region map.  The fingerprint survives the end

@@ -87,6 +87,7 @@ struct store {
   struct change_detector *detector; /* NULL while the store is being opened */
   /* Why the data counts as changed by another program, or "". */
   char changed_why[STORE_WHY];
+  bool is_distrusted;
   struct unreadable unreadable;
 
   /* Both files have room for this, see store_grow. */

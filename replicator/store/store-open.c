@@ -338,6 +338,9 @@ check_identity (struct store *store, const struct store_config *config,
     identity_adopt (store, true);
     return 0;
   }
+  store->is_distrusted = true;
+  if (config->before_distrust != NULL)
+    config->before_distrust (config);
   return distrust (
     store, record, found != IDENTITY_MATCHES || change == DETECTED_CHANGE,
     found == IDENTITY_MATCHES || found == IDENTITY_OTHER_DISK, message);

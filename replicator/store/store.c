@@ -42,6 +42,7 @@
 #include "base/fileio.h"
 #include "change-detector.h"
 #include "disk-identity.h"
+#include "fingerprint-file.h"
 #include "format/zeros.h"
 #include "store-internal.h"
 
@@ -108,6 +109,27 @@ const char *
 store_changed_why (const struct store *store)
 {
   return store->changed_why;
+}
+
+bool
+store_is_distrusted (const struct store *store)
+{
+  return store->is_distrusted;
+}
+
+uint64_t
+store_stamp (const struct store *store)
+{
+  return fingerprint_file_number (metafile_fingerprints (store->meta));
+}
+
+int
+store_renew_stamp (struct store *store, uint64_t *stamp)
+{
+  if (detector_save (store->detector) == -1)
+    return -1;
+  *stamp = store_stamp (store);
+  return metafile_sync (store->meta);
 }
 
 void

@@ -39,6 +39,10 @@ struct store_config {
   bool existing;        /* a new volume uses the present content of the file */
   bool moved; /* the disk is accepted although it was not recognized */
   enum store_cache cache;
+  /* Called if the data may have changed since the last run, before the metadata
+   * accepts that data.  May be NULL.
+   */
+  void (*before_distrust) (const struct store_config *config);
 };
 
 /* Opens or creates both files and locks them, so that a second process is
@@ -93,6 +97,16 @@ uint32_t store_bad_pages (const struct store *store);
  * last run.  "" if none has.  Then all bits of the region map are set.
  */
 const char *store_changed_why (const struct store *store);
+/* Returns true if the data may differ from that of the last run, because it was
+ * changed, restored or moved.
+ */
+bool store_is_distrusted (const struct store *store);
+
+/* The stamp is a number in the metadata.  It decreases only if older metadata
+ * is restored.  store_renew_stamp increases it durably, and sets *STAMP.
+ */
+uint64_t store_stamp (const struct store *store);
+int store_renew_stamp (struct store *store, uint64_t *stamp);
 
 /* Protects the old content of the volume; the snapshots set this. */
 struct store_guard {

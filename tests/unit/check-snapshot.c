@@ -786,6 +786,68 @@ START_TEST (a_blocked_snapshot_refuses_readers)
 }
 END_TEST
 
+/* --- void lists -------------------------------------------------------- */
+
+static int
+add_length (void *sum, uint64_t offset, uint64_t length)
+{
+  (void) offset;
+  *(uint64_t *) sum += length;
+  return 0;
+}
+
+static uint64_t
+listed_bytes (uint64_t from, uint64_t to)
+{
+  uint64_t sum = 0;
+
+  ck_assert_int_eq (
+    snapshots_changes (snapshots, (struct snapshot_interval){ from, to },
+                       (struct snapshot_range){ 0, SIZE }, add_length, &sum),
+    0);
+  return sum;
+}
+
+START_TEST (a_void_list_outlasts_its_snapshot)
+{
+  open_all (SIZE);
+  for (uint64_t id = 1; id <= 4; id++) {
+    ck_assert_int_eq (make (id), 0);
+    fill (id * PIECE, 1, 1);
+  }
+  ck_assert (snapshots_void (snapshots, 3));
+  ck_assert (!snapshots_void (snapshots, 3));
+  reopen_all ();
+  ck_assert_uint_eq (listed_bytes (1, 3), 2 * PIECE);
+  ck_assert_uint_eq (listed_bytes (2, 4), SIZE);
+  ck_assert_int_eq (snapshots_delete (snapshots, 3), 0);
+  ck_assert_uint_eq (listed_bytes (2, 4), SIZE);
+  reclaim_all ();
+  reopen_all ();
+  ck_assert_uint_eq (listed_bytes (1, 2), PIECE);
+  ck_assert_uint_eq (listed_bytes (2, 4), SIZE);
+  ck_assert_uint_eq (listed_bytes (4, 0), PIECE);
+  assert_snapshot (2, 2 * PIECE, 3 * PIECE, 0);
+}
+END_TEST
+
+/* The node has crashed after the store accepted the changed data. */
+START_TEST (a_noted_change_makes_the_list_void_once)
+{
+  open_all (SIZE);
+  ck_assert_int_eq (make (1), 0);
+  close_all ();
+  snapshots_note_change (file);
+  open_all (0);
+  ck_assert_ptr_nonnull (strstr (why, "void"));
+  ck_assert_int_eq (make (2), 0);
+  reopen_all ();
+  ck_assert_str_eq (why, "");
+  ck_assert_uint_eq (listed_bytes (1, 2), SIZE);
+  ck_assert_uint_eq (listed_bytes (2, 0), 0);
+}
+END_TEST
+
 static Suite *
 snapshot_suite (void)
 {
@@ -817,6 +879,8 @@ snapshot_suite (void)
   tcase_add_test (tests, short_lived_snapshots_are_forgotten_first);
   tcase_add_test (tests, a_full_deletion_list_drops_the_newest);
   tcase_add_test (tests, a_blocked_snapshot_refuses_readers);
+  tcase_add_test (tests, a_void_list_outlasts_its_snapshot);
+  tcase_add_test (tests, a_noted_change_makes_the_list_void_once);
   suite_add_tcase (suite, tests);
   return suite;
 }

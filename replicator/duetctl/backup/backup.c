@@ -335,6 +335,9 @@ make_backup (struct backup *backup)
       !nbd_reader_make_plan (&backup->plan, backup->source.nbd,
                              options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
     return false;
+  if (backup->source.is_void)
+    printf ("The list of changes since %s is void, so all data is copied.\n",
+            options->since);
   if (backup->base != NULL)
     skip_added_holes (&backup->plan, backup->base_size);
   /* An older release may have left a part that others can read.  Some file
@@ -376,7 +379,9 @@ run_backup (const struct command_line *line)
   struct nbd_reader_backup_options options = backup_options (line);
   CLEANUP_FREE char *part = format_text ("%s.part", options.file);
   CLEANUP_FREE char *state = format_text ("%s.state", part);
-  struct backup backup = { &options, part, state, .source.nodes = &options };
+  struct backup backup = {
+    &options, part, state, .source = { .nodes = &options, .accepts_void = true }
+  };
   char took[SIZE_TEXT];
   uint64_t began_us = clock_us ();
   CLEANUP_FREE char *only = line->volume == NULL && line->socket == NULL

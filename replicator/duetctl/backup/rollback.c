@@ -424,10 +424,24 @@ rollback_finish (const char *volume)
 
 /* --------------------------------------------------------------- dry run */
 
+/* Is a list of changes void, from the snapshot NAME on? */
+static bool
+is_void_since (const char *path, const char *name)
+{
+  int ignored;
+  json_auto_t *all = snapshot_list (path, NULL, &ignored);
+  bool is_reached = false, is_void = false;
+
+  list_foreach (one, all) {
+    is_reached |= text_is (one, "name", name) || text_is (one, "id", name);
+    is_void |= is_reached && is_true (one, "void");
+  }
+  return is_void;
+}
+
 /* Returns an upper limit of the bytes that a rollback adds to each host, or 0
- * if only the other node knows the changes.  Each changed range needs room
- * once: either its data is copied to a snapshot, or it is a hole that gets
- * data.
+ * if this node does not know the changes.  Each changed range needs room once:
+ * either its data is copied to a snapshot, or it is a hole that gets data.
  */
 static uint64_t
 needed_bytes (const char *path, const char *name)
@@ -439,7 +453,7 @@ needed_bytes (const char *path, const char *name)
   int ignored;
 
   complain_silence (true);
-  if (pending_name (node) == NULL)
+  if (pending_name (node) == NULL && !is_void_since (path, name))
     changes = snapshot_ask_changes (path, name, NULL, &ignored);
   complain_silence (false);
   return least (

@@ -67,7 +67,13 @@ open_at (struct snapshot_source *source, const char *uri, bool only_backup)
   if ((!only_backup || (nbd_opt_list (nbd, look) != -1 && is_backup)) &&
       nbd_set_export_name (nbd, source->export) == 0 && nbd_opt_go (nbd) == 0)
     identity = nbd_get_export_description (nbd);
+  char *suffix = identity != NULL ? strstr (identity, EXPORTNAME_VOID) : NULL;
+
+  source->is_void = suffix != NULL;
+  if (source->is_void)
+    *suffix = '\0';
   if (identity != NULL && strstr (identity, " id=") != NULL &&
+      (!source->is_void || source->accepts_void) &&
       (source->identity[0] == '\0' ||
        strcmp (source->identity, identity) == 0)) {
     snprintf (source->identity, sizeof source->identity, "%s", identity);

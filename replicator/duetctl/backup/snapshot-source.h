@@ -10,13 +10,18 @@
 
 enum { SNAPSHOT_SOURCE_IDENTITY = 1024, SNAPSHOT_SOURCE_EXPORT = 256 };
 
-/* The caller sets "nodes", and leaves the other fields zero. */
+/* The caller sets the first two fields, and leaves the others zero. */
 struct snapshot_source {
   const struct nbd_reader_backup_options *nodes;
+  /* Accept a void list of changes, which has the whole volume.  Otherwise such
+   * a list counts as missing, so that the caller can compare the data instead.
+   */
+  bool accepts_void;
   char export[SNAPSHOT_SOURCE_EXPORT];
   /* Description of the snapshot, as its nodes report it. */
   char identity[SNAPSHOT_SOURCE_IDENTITY];
   bool answered; /* a node has answered, with or without the snapshot */
+  bool is_void;  /* the connected node's list of changes is void */
   struct nbd_handle *nbd;
   unsigned node; /* index of the connected node in nodes->from */
 };

@@ -108,7 +108,7 @@ delete_snapshots (const char *path)
     if (strcmp (entry->d_name, "index") == 0 ||
         (end != NULL &&
          (strcmp (end, ".old") == 0 || strcmp (end, ".new") == 0 ||
-          strcmp (end, ".limit") == 0)))
+          strcmp (end, ".limit") == 0 || strcmp (end, ".stamp") == 0)))
       unlinkat (dirfd (folder), entry->d_name, 0);
   }
   if (folder != NULL)
