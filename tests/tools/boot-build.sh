@@ -125,7 +125,7 @@ echo 'guest is ready' >&3
 while read -r number command <&3; do
   eval "$command" > /run/answer 2>&1 3>&-
   status=$?
-  sed 's/^/|/' /run/answer >&3
+  grep '' /run/answer | sed 's/^/|/' >&3 # grep ends the last line
   echo "$number $status" >&3
 done
 END

@@ -24,14 +24,15 @@ sub content {
         ? $1 : undef;
 }
 
+# With the version 0, PVE::Cluster caches neither the list nor a configuration.
 sub guests {
     my %ids;
     for my $file (glob "$folder/nodes/*/{qemu-server,lxc}/*.conf") {
         my ($node, $kind, $vmid) = $file =~ m!nodes/(.*)/(.*)/(\d+)\.conf$!;
         my $type = $kind eq 'lxc' ? 'lxc' : 'qemu';
-        $ids{$vmid} = { node => $node, type => $type, version => 1 };
+        $ids{$vmid} = { node => $node, type => $type, version => 0 };
     }
-    return { version => time, ids => \%ids };
+    return { version => 0, ids => \%ids };
 }
 
 sub members {
