@@ -132,8 +132,6 @@ sub pool_hosts($scfg) {
         . "setup --storage=$name --folder=FOLDER\n";
     my ($here, $peer) = @{ $pool->{hosts} };
     die "/etc/duet/pair.conf has only one host: run duet-proxmox\n" if !$peer;
-    die "pool $name: no file system is mounted at $here->{folder}.  Mount it.\n"
-        if !$here->{mounted};
     $peer_name = $peer->{host};
     return ($here, $peer);
 }
@@ -340,9 +338,21 @@ sub list_images($class, $storeid, $scfg, $vmid = undef, $volids = undef, @) {
     return \@images;
 }
 
+# Without its pool, this host has no node, but its proxy knows the size.
+sub volume_status($scfg, $disk) {
+    my $status = eval { duetctl_json('status', $disk->{volume}) };
+    return $status if $status;
+    my $error = $@;
+    die $error if (pool_hosts($scfg))[0]->{mounted};
+    run_command([qw(nbdinfo --size), "nbd+unix:///?socket=$disk->{socket}"],
+        noerr => 1, timeout => CREATE, errfunc => sub {},
+        outfunc => sub { $status = { size_bytes => $1 } if $_[0] =~ /^(\d+)/ });
+    return $status // die $error;
+}
+
 sub volume_size_info($class, $scfg, $storeid, $volname, @) {
     my $disk = disk($volname);
-    my $status = duetctl_json('status', $disk->{volume});
+    my $status = volume_status($scfg, $disk);
     my $size = disk_bytes($disk, $status->{size_bytes});
     my $used = int($status->{space}->{used_bytes} // 0);
     return wantarray ? ($size, $disk->{format}, $used, $disk->{base}) : $size;
@@ -684,12 +694,13 @@ sub status($class, $storeid, $scfg, @) {
     warn_of_problems($storeid, @volumes);
     refresh_records(map { $_->{volume} }
         grep { $_->{volname} && $_->{state} } @volumes);
-    my ($free, $total) = map { int($_) } @$here{qw(free_bytes total_bytes)};
+    my ($free, $total) = map { int($_ // 0) } @$here{qw(free_bytes total_bytes)};
     my $key = join('-', 'duet-space', $scfg->{pool} // ());
     PVE::Cluster::broadcast_node_kv($key, "$free $total");
     my $there = PVE::Cluster::get_node_kv($key, peer())->{ peer() } // '';
-    ($free, $total) = (int($1), int($2))
-        if $there =~ /^(\d+) (\d+)$/ && $1 < $free;
+    # A missing pool has no room, but the storage stays active for its guests.
+    ($free, $total) = (min($free, int($1)), int($2) || $total)
+        if $there =~ /^(\d+) (\d+)$/ && ($1 < $free || !$total);
     return ($total, $free, $total - $free, 1);
 }
 

@@ -86,9 +86,28 @@ warning="gamma lacks duet's plugin" does alpha status shop conf undef
 sed -i '$d' "$pve/nodes/gamma/ssh_known_hosts"
 
 is_refused 'still has volumes: vm-100-disk-1$' remove --storage=slow
+
+# Without its pool, a host starts guests on the other host's copies.
+belongs 100 alpha
+does alpha activate_volume slow slow-conf vm-100-disk-1
+run_io alpha nbd:unix:/run/duetproxy/vm-100-disk-1.sock 'write -P 7 0 4k'
+on_machine alpha systemctl stop duet@vm-100-disk-1
+on_machine alpha mount --mkdir --bind /srv/slow /disk
+on_machine alpha umount /srv/slow
+missing='no file system is mounted at /srv/slow'
+does alpha activate_storage slow slow-conf
+warning=$missing returns "[$((48 << 20)),0,$((48 << 20)),1]" \
+  alpha status slow slow-conf undef
+warning=$missing does alpha activate_volume slow slow-conf vm-100-disk-1
+run_io alpha nbd:unix:/run/duetproxy/vm-100-disk-1.sock 'read -P 7 0 4k'
+returns '[4194304,"raw",0,null]' \
+  alpha volume_size_info slow-conf slow vm-100-disk-1
+refuses "$missing" alpha alloc_image slow slow-conf 100 raw undef 4096
+on_machine alpha mount --bind /disk /srv/slow
+on_machine alpha systemctl start duet@vm-100-disk-1
+on_machine alpha duetctl wait insync vm-100-disk-1 --timeout=60
 does alpha free_image slow slow-conf vm-100-disk-1
 on_machine alpha umount /srv/slow
-refuses 'no file system is mounted' alpha activate_storage slow slow-conf
 succeeds remove --storage=slow
 ! grep slow "$pve/storage.cfg" "$(root_of beta)/etc/duet/pair.conf" ||
   fail 'the pool remains'
