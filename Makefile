@@ -112,10 +112,10 @@ check-kernel: deps-kernel
 	  $(MAKE) deps-libvirt || true)
 	@$(MAKE) $(all_processors) check-kernel-built
 
-## make check-disks    real ZFS and thin pools of LVM, in a virtual machine
+## make check-disks    real ZFS and thin pools of LVM, in virtual machines; root
 ##   DISKS=tests/e2e/disks/zfs-space.sh   run only those
 .PHONY: check-disks
-check-disks: deps-kernel
+check-disks: deps-releases
 	@$(MAKE) $(all_processors) check-disks-built
 
 ## make check-network  a pair on links with low speed, latency or loss
