@@ -275,6 +275,15 @@ survey_check_etcd (const struct volume_conf *conf)
   return problem == NULL;
 }
 
+/* With durability=flush, no node serves after a restart until etcd answers. */
+static bool
+needs_etcd (const json_t *volume)
+{
+  return survey_changes_arbiter (volume) ||
+    (survey_needs_restart (volume) &&
+     text_is (json_object_get (volume, "status"), "durability", "flush"));
+}
+
 /* Describes a volume of the pair, whose file NOW has TEXT. */
 static json_t *
 describe_converted (const struct wanted *wanted, const char *name,
@@ -293,8 +302,7 @@ describe_converted (const struct wanted *wanted, const char *name,
   entry = conf != NULL ? describe (wanted, name, conf)
                        : json_pack ("{s:s}", "refused", error);
   /* Files that this host does not have yet were tested on the other host. */
-  if (conf != NULL && survey_changes_arbiter (entry) &&
-      !lacks_key (wanted, conf))
+  if (conf != NULL && needs_etcd (entry) && !lacks_key (wanted, conf))
     json_object_set_new (entry, "refused", etcd_problem (conf));
   json_object_set_new (entry, "text", json_string (new));
   json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));

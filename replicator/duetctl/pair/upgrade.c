@@ -49,6 +49,20 @@ wait_insync (const char *path, const char *volume)
   }
 }
 
+/* With durability=flush, a restarted node needs a resync.  That needs a new
+ * generation, and no node serves until etcd has stored it.
+ */
+static bool
+needs_missing_etcd (const json_t *node)
+{
+  const json_t *arbiter = json_object_get (node, "arbiter");
+
+  return text_is (node, "durability", "flush") &&
+    (json_is_string (json_object_get (arbiter, "reason")) ||
+     (is_true (arbiter, "reached") &&
+      json_is_false (json_object_get (arbiter, "writable"))));
+}
+
 static int
 restart_member (const char *path, const char *volume, const json_t *node)
 {
@@ -61,6 +75,12 @@ restart_member (const char *path, const char *volume, const json_t *node)
               format_get_text (node, "reason"));
     return EXIT_REFUSED;
   }
+  if (needs_missing_etcd (node))
+    return fail_with (EXIT_REFUSED,
+                      "%s: not restarted, because the volume would stop until "
+                      "etcd works again.\nRepair or replace the witness "
+                      "(duetctl witness), and run this command again.",
+                      volume);
   if (format_status_is (node, "primary"))
     status = ask_to (
       path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"));

@@ -124,6 +124,12 @@ all_have '.arbiter.kind == "client"'
 echo 'Remove a witness that does not answer'
 succeeds beta witness add gamma --yes
 cut_power gamma
+# Without the witness, a restart of one node would stop the volume.
+await beta idle '.arbiter.reason != null'
+refused_at 1 'until etcd works again' beta restart idle
+on_machine alpha sh -c 'echo beat=150 >> /etc/duet/pair.conf'
+refused_at 1 'etcd cannot be used' alpha apply --yes
+on_machine alpha sed -i /^beat=150/d /etc/duet/pair.conf
 succeeds alpha witness remove --yes
 said 'stays on gamma'
 all_have '.arbiter.kind == "client"'
