@@ -79,7 +79,7 @@ help:
 # ------------------------------------------------------------------ tests
 
 .PHONY: check test tidy check-kernel check-network check-releases check-boot \
-  check-long check-proxmox check-trixie
+  check-long check-proxmox check-containers check-trixie
 
 ## make check          deps, all, then unit and end-to-end tests
 ##   SAN=address       the same under ASan, UBSan and LSan
@@ -148,6 +148,11 @@ check-boot: deps-releases
 check-proxmox: deps-proxmox
 	@$(MAKE) all deb
 	@tests/proxmox/acceptance.py $(DEB)
+
+## make check-containers  pct and vzdump with LXC; root; PVE_SRC=their sources
+check-containers: deps-releases
+	@$(MAKE) all deb
+	@BUILD=$(BUILD) tests/e2e/containers.sh $(DEB)
 
 # -------------------------------------------- simulation and random tests
 
