@@ -8,12 +8,6 @@
 
 enum { GROUP_MAX = CONF_VOLUME, SETTINGS_MAX = 8192, SLACK_S = 300 };
 
-bool
-catalog_is_mirrored (const json_t *entry)
-{
-  return !has_key (entry, "deleted") && !has_key (entry, "promoted");
-}
-
 uint64_t
 catalog_newest (const json_t *entry)
 {
@@ -100,12 +94,12 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
   uint64_t expires_s = number_at (entry, "expires_run_s");
 
   if (expires_s != 0 && catalog_newest (entry) != 0 &&
-      !has_key (entry, "promoted"))
+      life_allows (entry, LIFE_EXPIRE))
     return json_sprintf (
       "its last states expire within %d h.  To keep them, "
       "run at the mirror: duetctl mirror hold %s --volumes=%s",
       (int) ((expires_s - least (run_s, expires_s)) / 3600 + 1), mirror->name,
-      text_at (entry, "volume"));
+      text_at (entry, "copy"));
   if (number_at (entry, "damaged") > 0)
     return json_string ("states are damaged: see duetctl mirror states");
   if (is_true (entry, "missing"))
@@ -233,9 +227,7 @@ note_volume (const struct mirror *mirror, const json_t *volume)
   json_object_set_new (entry, "group", json_string (text_at (volume, "group")));
   if (json_dumpb (settings, NULL, 0, JSON_COMPACT) <= SETTINGS_MAX)
     json_object_set (entry, "settings", settings);
-  json_object_del (entry, "deleted");
-  json_object_del (entry, "deleted_run_s");
-  json_object_del (entry, "expires_run_s");
+  life_apply (entry, LIFE_LISTED);
 }
 
 /* A volume whose node is stopped has no id in the list. */
@@ -288,8 +280,8 @@ catalog_update (const struct mirror *mirror, const json_t *volumes)
       note_volume (mirror, one);
   /* A reinstalled host has no volumes, although nobody has deleted them. */
   catalog_foreach (mirror, one)
-    if (json_array_size (volumes) > 0 && catalog_is_mirrored (one) &&
-        !is_listed (one, volumes))
+    if (json_array_size (volumes) > 0 && !is_listed (one, volumes) &&
+        life_apply (one, LIFE_UNLISTED))
       set_number (one, "deleted", (uint64_t) time (NULL));
 }
 

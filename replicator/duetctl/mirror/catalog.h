@@ -20,7 +20,7 @@
  *   deleted_run_s, expires_run_s   run times of these events
  *   error, took_s       the result of the last round
  *   left_bytes, left_s  what remains of the running round
- *   promoted, step      the name of the promoted volume; see promote.c
+ *   promoted, step      the name of the promoted volume; see life.h
  *
  * The catalog also has the keys "format", "settings", "clock" (the run time),
  * "number" (of the newest copy), "unconfirmed" (see setup.c) and "error", which
@@ -29,6 +29,7 @@
 #ifndef DUET_DUETCTL_CATALOG_H
 #define DUET_DUETCTL_CATALOG_H
 
+#include "life.h"
 #include "line.h"
 
 #define catalog_entries(mirror) json_object_get ((mirror)->catalog, "volumes")
@@ -94,7 +95,7 @@ void catalog_update (const struct mirror *mirror, const json_t *volumes);
 json_t *catalog_add_entry (const struct mirror *mirror, const char *copy);
 
 /* Does the pair have the volume of ENTRY, and is its copy not promoted? */
-bool catalog_is_mirrored (const json_t *entry);
+#define catalog_is_mirrored(entry) life_allows (entry, LIFE_ROUND)
 /* Returns the name of the volume on this machine that has the states. */
 const char *catalog_local_name (const json_t *entry);
 /* Return the name of the newest state, or what the clock showed for it.  Return
@@ -194,12 +195,8 @@ int sync_mirror (struct mirror *mirror, enum round_mode mode);
 
 /* --------------------------------------------------------------- promote.c */
 
-/* Records that the pair has the content of ENTRY's promoted volume, in the
- * volume with this ID.  The caller then calls promote_finish.
- */
-void promote_note_return (json_t *entry, const char *id);
-/* Turns all such volumes into copies.  With ALL, also completes interrupted
- * promotions.  The caller holds the lock.
+/* Runs the steps that are left of returns and undos.  With ALL, also runs those
+ * of promotions.  The caller holds the lock.
  */
 bool promote_finish (const struct mirror *mirror, bool all);
 

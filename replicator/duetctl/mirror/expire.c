@@ -167,8 +167,8 @@ expire_deleted (const struct mirror *mirror)
   for (size_t i = json_array_size (entries); i-- > 0;) {
     json_t *entry = json_array_get (entries, i);
 
-    if (has_key (entry, "deleted") && !has_key (entry, "promoted") &&
-        has_expired (mirror, entry) && copy_delete (text_at (entry, "copy"))) {
+    if (life_allows (entry, LIFE_EXPIRE) && has_expired (mirror, entry) &&
+        copy_delete (text_at (entry, "copy"))) {
       disk_remove_entry (mirror, entry);
       json_array_remove (entries, i);
     }

@@ -109,8 +109,10 @@ struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
 bool mirror_has_peer (const char *volume);
 /* Checks that VOLUME has no client.  VIA reaches its peer, or is NULL. */
 bool mirror_check_idle (const char *volume, const char *via);
-/* Is VOLUME known to be as it was at SNAPSHOT? */
-bool mirror_is_unchanged (const char *volume, const char *snapshot);
+/* Returns the bytes that were written after SNAPSHOT, or UINT64_MAX. */
+uint64_t mirror_changed_bytes (const char *volume, const char *snapshot);
+#define mirror_is_unchanged(volume, snapshot) \
+  (mirror_changed_bytes (volume, snapshot) == 0)
 json_t *mirror_status (const char *volume);
 /* Returns the array that "duetctl snapshot list --json" prints. */
 json_t *mirror_snapshots (const char *volume);

@@ -122,14 +122,15 @@ mirror_set_rollback (const char *volume, const char *name, uint64_t size)
   return answer != NULL;
 }
 
-bool
-mirror_is_unchanged (const char *volume, const char *snapshot)
+uint64_t
+mirror_changed_bytes (const char *volume, const char *snapshot)
 {
-  json_auto_t *changes = ask_volume (
-    volume, json_pack ("{s:s, s:s}", "command", "changes", "from", snapshot));
+  CLEANUP_FREE char *socket = find_node (volume, (char[CONF_VOLUME]){ "" });
+  json_auto_t *changes = socket != NULL
+    ? snapshot_ask_changes (socket, snapshot, NULL, &(int){ 0 })
+    : NULL;
 
-  return changes != NULL &&
-    json_array_size (json_object_get (changes, "ranges")) == 0;
+  return changes != NULL ? snapshot_changed_bytes (changes) : UINT64_MAX;
 }
 
 void

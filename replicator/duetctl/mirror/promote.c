@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * promote.c: turns copies into ordinary volumes, and back.  The key "step" of a
- * catalog entry names the next step, so that each can be repeated:
- *
- *   to promote:  rollback (to "step_state"), rename, ordinary
- *   to go back:  copy, rename-back
+ * promote.c: turns copies into ordinary volumes, and back.  life.c decides the
+ * order of the steps, and this file runs them.
  */
 #include "catalog.h"
 #include "duetctl/commands.h"
@@ -20,23 +17,13 @@ save_steps (const struct mirror *mirror)
   bool has_step = false;
 
   catalog_foreach (mirror, entry)
-    has_step |= has_key (entry, "step");
+    has_step |= life_allows (entry, LIFE_STEP);
   if ((has_step && !task_write (mirror->name, TASK_PROMOTE, task)) ||
       !catalog_save (mirror) || !disk_save_role (mirror))
     return false;
   if (!has_step)
     task_end (mirror->name, TASK_PROMOTE);
   return true;
-}
-
-/* STEP is NULL after the last step. */
-static bool
-set_step (const struct mirror *mirror, json_t *entry, const char *step)
-{
-  json_object_del (entry, "step");
-  if (step != NULL)
-    json_object_set_new (entry, "step", json_string (step));
-  return save_steps (mirror);
 }
 
 static bool
@@ -68,50 +55,104 @@ save_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
  * That is only the rest of a round, and its snapshot would need room.
  */
 static bool
-run_steps (const struct mirror *mirror, json_t *entry)
+run_step (const struct mirror *mirror, const json_t *entry)
 {
   const char *copy = text_at (entry, "copy");
   const char *name = text_at (entry, "promoted");
   uint64_t time = number_at (entry, "step_state");
   const char *state = mirror_time_text (time);
 
-  if ((text_is (entry, "step", "rollback") &&
-       !(save_guest (mirror, entry, time) && copy_start (copy, 0) &&
-         mirror_set_rollback (copy, state, 0) &&
-         mirror_duetctl ("snapshot", "rollback", state, copy) &&
-         set_step (mirror, entry, "rename"))) ||
-      (text_is (entry, "step", "rename") &&
-       !(rename_to (copy, name) && set_step (mirror, entry, "ordinary"))) ||
-      !copy_configure (name, 0, false))
-    return fail_with (
-      false,
-      "%s is not promoted yet.  Fix the error, and run the same command again.",
-      name);
-  mirror_restore_template (name);
-  if (!set_step (mirror, entry, NULL))
-    return false;
-  printf ("%s: promoted, with the state %s\n", name, state);
-  return true;
+  switch (life_phase (entry)) {
+  case LIFE_ROLLBACK:
+    return save_guest (mirror, entry, time) && copy_start (copy, 0) &&
+      mirror_set_rollback (copy, state, 0) &&
+      mirror_duetctl ("snapshot", "rollback", state, copy);
+  case LIFE_UNDO_ROLLBACK:
+    return copy_start (copy, 0) && mirror_set_rollback (copy, "", 0);
+  case LIFE_RENAME:
+  case LIFE_UNDO_RENAME: return rename_to (copy, name);
+  case LIFE_ORDINARY:
+    if (!copy_configure (name, 0, false))
+      return false;
+    mirror_restore_template (name);
+    return true;
+  case LIFE_COPY:
+  case LIFE_UNDO_COPY: return copy_configure (name, 0, true);
+  case LIFE_RENAME_BACK:
+  case LIFE_UNDO_RENAME_BACK: return rename_to (name, copy);
+  default: return false;
+  }
 }
 
+/* Stops at LIFE_SAVE, which is a step of the whole group. */
 static bool
-end_promotion (const struct mirror *mirror, json_t *entry)
+run_steps (const struct mirror *mirror, json_t *entry)
 {
-  json_object_del (entry, "promoted");
-  json_object_del (entry, "step_state");
-  json_object_del (entry, "took_s");
-  return set_step (mirror, entry, NULL);
+  bool done = save_steps (mirror);
+
+  while (done && life_allows (entry, LIFE_STEP) &&
+         life_phase (entry) != LIFE_SAVE)
+    done = run_step (mirror, entry) && life_apply (entry, LIFE_STEP) &&
+      save_steps (mirror);
+  if (!done)
+    complain (
+      "%s is not %s yet.  Fix the error, and run the same command again.",
+      text_at (entry, "volume"),
+      life_goes_back (entry) ? "a part of the mirror" : "promoted");
+  else if (life_phase (entry) == LIFE_PROMOTED)
+    printf ("%s: promoted, with the state %s\n", text_at (entry, "promoted"),
+            mirror_time_text (number_at (entry, "step_state")));
+  return done;
 }
 
+/* Gives the returned volumes of FIRST's group one state.  It has the guest's
+ * configuration of the state that was promoted.
+ */
 static bool
-finish_return (const struct mirror *mirror, json_t *entry)
+save_group (const struct mirror *mirror, const json_t *first)
 {
-  const char *name = text_at (entry, "promoted");
+  json_auto_t *group = json_array (), *taken = json_object ();
 
-  return (!text_is (entry, "step", "copy") ||
-          (save_steps (mirror) && copy_configure (name, 0, true) &&
-           set_step (mirror, entry, "rename-back"))) &&
-    rename_to (name, text_at (entry, "copy")) && end_promotion (mirror, entry);
+  catalog_foreach (mirror, entry) {
+    if (!text_is (entry, "group", text_at (first, "group")) ||
+        life_phase (entry) < LIFE_COPY || life_phase (entry) > LIFE_SAVE)
+      continue;
+    if (life_phase (entry) != LIFE_SAVE ||
+        !copy_start (text_at (entry, "copy"), 0))
+      return false;
+    json_array_append (group, entry);
+    json_object_set_new (
+      taken, text_at (entry, "id"),
+      json_pack ("{s:o?}", "guest",
+                 disk_read (mirror, entry, number_at (entry, "step_state"),
+                            DISK_GUEST)));
+  }
+  disk_make_room (mirror, true);
+  if (!catalog_add_state (mirror, group, catalog_name_state (mirror, group, 0),
+                          taken))
+    return fail_with (false,
+                      "%s: its returned content is not a state yet.  Fix the "
+                      "error, and run: duetctl finish %s",
+                      text_at (first, "volume"), mirror->name);
+  list_foreach (entry, group) {
+    set_number (entry, "made", (uint64_t) time (NULL));
+    life_apply (entry, LIFE_STEP);
+  }
+  return save_steps (mirror);
+}
+
+bool
+promote_finish (const struct mirror *mirror, bool all)
+{
+  bool done = true;
+
+  catalog_foreach (mirror, entry)
+    if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
+      done &= run_steps (mirror, entry);
+  catalog_foreach (mirror, entry)
+    if (life_phase (entry) == LIFE_SAVE)
+      done &= save_group (mirror, entry);
+  return done;
 }
 
 /* ------------------------------------------------------------- the choice */
@@ -141,26 +182,50 @@ has_existed (const json_t *entry, uint64_t until)
   return state_until (entry, until) != 0 && (deleted == 0 || deleted > until);
 }
 
-/* Finds the volume NAME, or the copy NAME.  Of several volumes that have had
- * this name, prefers the one that existed at UNTIL, and then the newest.
+/* Returns the state whose hold "hold --undo" ends, or 0. */
+static uint64_t
+held_state (const struct mirror *mirror, const json_t *entry, uint64_t until)
+{
+  uint64_t found = 0;
+
+  list_foreach (state, json_object_get (entry, "states")) {
+    uint64_t time = (uint64_t) json_integer_value (state);
+
+    if (disk_has (mirror, entry, time, DISK_HELD) &&
+        (until == UINT64_MAX || time == state_until (entry, until)))
+      found = time;
+  }
+  return found;
+}
+
+/* Finds the volume NAME, or the copy NAME.  A name that several volumes have
+ * had selects none of them.
  */
 static json_t *
 find_named (const struct mirror *mirror, const char *name, uint64_t until)
 {
-  json_t *found = NULL;
+  json_auto_t *found = json_array ();
 
   catalog_foreach (mirror, entry)
     if ((text_is (entry, "volume", name) || text_is (entry, "copy", name)) &&
-        state_until (entry, until) != 0 &&
-        (has_existed (entry, until) != has_existed (found, until)
-           ? has_existed (entry, until)
-           : state_until (entry, until) > state_until (found, until)))
-      found = entry;
-  if (found == NULL)
-    complain ("%s: the mirror has no such state of this volume.  See: duetctl "
-              "mirror states %s",
-              name, mirror->name);
-  return found;
+        state_until (entry, until) != 0)
+      json_array_append (found, entry);
+  if (json_array_size (found) == 1)
+    return json_array_get (found, 0);
+  if (json_array_size (found) == 0)
+    return fail_with (NULL,
+                      "%s: the mirror has no such state of this volume.  See: "
+                      "duetctl mirror states %s",
+                      name, mirror->name);
+  complain ("%s: several volumes have had this name.  Select one:", name);
+  list_foreach (entry, found)
+    complain ("--volumes=%s: %s, with the newest state %s",
+              text_at (entry, "copy"),
+              has_key (entry, "promoted")    ? "promoted"
+                : has_key (entry, "deleted") ? "deleted"
+                                             : "on the pair",
+              mirror_time_text (catalog_newest (entry)));
+  return NULL;
 }
 
 /* Returns an array with the entries that the command line selects. */
@@ -178,15 +243,27 @@ choose_entries (const struct mirror *mirror, const char *volumes,
   catalog_foreach (mirror, one)
     if (names == NULL && has_existed (one, until))
       json_array_append (chosen, one);
+    else if (names == NULL && state_until (one, until) != 0)
+      printf ("%s: left out: deleted; use --volumes=%s\n",
+              text_at (one, "volume"), text_at (one, "copy"));
     else if (names == NULL)
-      printf ("%s: left out: %s\n", text_at (one, "volume"),
-              state_until (one, until) != 0 ? "deleted; use --volumes"
-                                            : "it has no such state");
+      printf ("%s: left out: it has no such state\n", text_at (one, "volume"));
   if (found && json_array_size (chosen) == 0)
     return fail_with (
       NULL, "%s: the mirror has no such state.  See: duetctl mirror states %s",
       mirror->name, mirror->name);
   return found ? json_incref (chosen) : NULL;
+}
+
+static bool
+check_phase (const struct mirror *mirror, const json_t *entry,
+             enum life_command command)
+{
+  return life_allows (entry, command) ||
+    fail_with (false,
+               "%s is still on its way back into the mirror.  Fix the error, "
+               "and run: duetctl finish %s",
+               text_at (entry, "volume"), mirror->name);
 }
 
 /* Checks that the name of ENTRY is free, and that its state TIME is whole.
@@ -231,15 +308,12 @@ begin_promotions (const struct mirror *mirror, json_t *chosen, uint64_t until)
         adopt_states (mirror, entry) && catalog_newest (entry) == 0)
       copy_delete (text_at (entry, "copy"));
   list_foreach (entry, chosen)
-    if (!has_key (entry, "promoted")) {
-      json_object_set (entry, "promoted", json_object_get (entry, "volume"));
-      json_object_set_new (entry, "step", json_string ("rollback"));
+    if (life_apply (entry, LIFE_PROMOTE)) {
       set_number (entry, "step_state", state_until (entry, until));
       json_array_clear (json_object_get (entry, "segments"));
     }
-    /* On a new machine, a promoted volume has no configuration yet. */
     else if (!is_volume (text_at (entry, "promoted")))
-      child_at (entry, "step", json_string ("ordinary"));
+      life_apply (entry, LIFE_REINSTALL);
   return copy_prepare_pair () && save_steps (mirror);
 }
 
@@ -252,16 +326,21 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
   bool done = true;
 
   list_foreach (entry, chosen)
-    if (!has_key (entry, "promoted"))
+    if (!check_phase (mirror, entry, LIFE_PROMOTE))
+      done = false;
+    else if (life_changes (entry, LIFE_PROMOTE))
       done &= check_promotion (mirror, line, entry, state_until (entry, until),
                                names);
-    else if (!has_key (entry, "step"))
+    else if (life_phase (entry) == LIFE_PROMOTED)
       printf ("%s: promoted already.  For another state, first use --undo.\n",
               text_at (entry, "promoted"));
   if (!done || is_given (line, OPTION_DRY_RUN))
     return done;
-  done = begin_promotions (mirror, chosen, until) &&
-    promote_finish (mirror, true);
+  if (!begin_promotions (mirror, chosen, until))
+    return false;
+  catalog_foreach (mirror, entry)
+    if (life_allows (entry, LIFE_STEP) && !life_goes_back (entry))
+      done &= run_steps (mirror, entry);
   if (done && files_exists (path))
     printf ("The configurations of the guests are in %s.\n", path);
   return done;
@@ -274,8 +353,13 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
   bool holds = !is_given (line, OPTION_UNDO);
 
   list_foreach (entry, chosen) {
-    uint64_t time = state_until (entry, until);
+    uint64_t time = holds ? state_until (entry, until)
+                          : held_state (mirror, entry, until);
 
+    if (time == 0) {
+      printf ("%s: no such state is held\n", text_at (entry, "volume"));
+      continue;
+    }
     if (!disk_write (mirror, entry, time, DISK_HELD,
                      holds ? json_true () : NULL))
       return false;
@@ -286,39 +370,54 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
   return catalog_save (mirror);
 }
 
-/* The next round compares all data, and overwrites what was written here. */
-static bool
-begin_undo (const struct mirror *mirror, json_t *entry)
+/* Returns the line that reports the undo, or NULL if it is not possible. */
+static json_t *
+check_undo (const json_t *entry)
 {
   const char *name = text_at (entry, "promoted");
-  const char *copy = text_at (entry, "copy");
+  const char *state = mirror_time_text (number_at (entry, "step_state"));
 
-  if (text_is (entry, "step", "rollback"))
-    return mirror_set_rollback (copy, "", 0) && end_promotion (mirror, entry);
   if (mirror_has_peer (name))
-    return fail_with (false, "%s has a second node now, so it stays promoted.",
+    return fail_with (NULL, "%s has a second node now, so it stays promoted.",
                       name);
-  return (!is_volume (name) || mirror_check_idle (name, NULL)) &&
-    (!text_is (entry, "step", "rename") || rename_to (copy, name)) &&
-    json_object_set_new (entry, "step", json_string ("copy")) == 0;
+  if (is_volume (name) && !mirror_check_idle (name, NULL))
+    return NULL;
+  complain_silence (true);
+  uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state);
+
+  complain_silence (false);
+  return json_sprintf (
+    "%s: a part of the mirror again; %s that were written after the state %s "
+    "are discarded",
+    name,
+    bytes != UINT64_MAX ? files_text ("up to %s", SIZE_OF (bytes))
+                        : "all bytes",
+    state);
 }
 
+/* The next round compares all data, and overwrites what was written here.  If
+ * one volume is refused, all stay promoted.
+ */
 static bool
 undo_chosen (const struct mirror *mirror, const json_t *chosen)
 {
-  json_auto_t *undone = json_array ();
+  json_auto_t *lines = json_array ();
   bool done = true;
 
+  list_foreach (entry, chosen)
+    done &= check_phase (mirror, entry, LIFE_UNDO) &&
+      (!life_changes (entry, LIFE_UNDO) ||
+       json_array_append_new (lines, check_undo (entry)) == 0);
+  if (!done)
+    return false;
   disk_make_room (mirror, true);
   list_foreach (entry, chosen)
-    if (has_key (entry, "promoted"))
-      done &= begin_undo (mirror, entry) &&
-        json_array_append (undone, entry) == 0;
+    life_apply (entry, LIFE_UNDO);
   if (!promote_finish (mirror, false))
     return false;
-  list_foreach (entry, undone)
-    printf ("%s: a part of the mirror again\n", text_at (entry, "volume"));
-  return done;
+  list_foreach (text, lines)
+    puts (json_string_value (text));
+  return true;
 }
 
 /* Reads the name of a state, or a local time such as "2026-03-01 12:00".
@@ -353,10 +452,12 @@ promote_or_hold (const struct command_line *line, bool holds)
   if (until == 0)
     return EXIT_USAGE;
   if (!mirror_open_catalog (&mirror, line->words[0]) ||
-      !(is_given (line, OPTION_DRY_RUN)
-          ? adopt_for_reading (&mirror, false)
-          : adopt_lock (&mirror, true) && promote_finish (&mirror, false)))
+      !(is_given (line, OPTION_DRY_RUN) ? adopt_for_reading (&mirror, false)
+                                        : adopt_lock (&mirror, true)))
     return EXIT_REFUSED;
+  /* A volume whose steps fail is refused below.  The others can continue. */
+  if (mirror.lock != NULL)
+    promote_finish (&mirror, false);
   chosen = undoes && volumes == NULL ? json_incref (catalog_entries (&mirror))
                                      : choose_entries (&mirror, volumes, until);
   return chosen != NULL &&
@@ -382,31 +483,6 @@ int
 run_mirror_hold (const struct command_line *line)
 {
   return promote_or_hold (line, true);
-}
-
-/* ----------------------------------------------------------- the way back */
-
-void
-promote_note_return (json_t *entry, const char *id)
-{
-  json_object_set_new (entry, "id", json_string (id));
-  json_object_set (entry, "volume", json_object_get (entry, "promoted"));
-  json_object_set_new (entry, "step", json_string ("copy"));
-  json_object_del (entry, "deleted");
-}
-
-bool
-promote_finish (const struct mirror *mirror, bool all)
-{
-  bool done = true;
-
-  catalog_foreach (mirror, entry)
-    if (text_is (entry, "step", "copy") ||
-        text_is (entry, "step", "rename-back"))
-      done &= finish_return (mirror, entry);
-    else if (all && has_key (entry, "step"))
-      done &= run_steps (mirror, entry);
-  return done;
 }
 
 int

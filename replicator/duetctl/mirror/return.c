@@ -6,7 +6,8 @@
  *
  * The pair compares hashes, so it gets only the pieces that differ.  It writes
  * them as a rollback to a snapshot of its old content.  So clients never see a
- * part of the result, and that snapshot undoes the command.
+ * part of the result, and that snapshot undoes the command.  The volumes of a
+ * group begin their rollbacks together, and become copies together.
  */
 #include "catalog.h"
 #include "duetctl/commands.h"
@@ -15,15 +16,23 @@
 
 /* ------------------------------------------------------------- the mirror */
 
+#define is_sent(entry) \
+  (life_changes (entry, LIFE_RETURN) && is_volume (text_at (entry, "promoted")))
+
 static json_t *
 list_promoted (struct mirror *mirror)
 {
   json_auto_t *list = json_array ();
 
   catalog_foreach (mirror, entry)
-    if (has_key (entry, "promoted") &&
-        is_volume (text_at (entry, "promoted")) && !has_key (entry, "step")) {
-      json_t *volume = source_volume (text_at (entry, "promoted"), "all");
+    if (!life_allows (entry, LIFE_RETURN))
+      return fail_with (NULL,
+                        "%s is not promoted yet.  First run at the mirror: "
+                        "duetctl finish %s",
+                        text_at (entry, "promoted"), mirror->name);
+    else if (is_sent (entry)) {
+      json_t *volume = source_volume (text_at (entry, "promoted"),
+                                      text_at (entry, "group"));
 
       json_object_set (volume, "settings",
                        child_at (entry, "settings", json_null ()));
@@ -37,17 +46,18 @@ list_promoted (struct mirror *mirror)
                     mirror->name, mirror->name);
 }
 
-/* RETURNED has the id that each volume has on the pair. */
-static void
-note_return (struct mirror *mirror, const struct sending *sending,
-             const json_t *returned)
+/* Returns the id of the volume NAME on the pair, if it can stop serving here.
+ * RETURNED has the id that each volume has on the pair.
+ */
+static const char *
+final_id (const struct source *source, const char *name, const json_t *returned)
 {
-  const char *id = string_at (returned, sending->id);
-  const char *name = sending->volume;
-  json_t *entry = catalog_find (mirror, "promoted", name);
+  const struct sending *sending = source->sendings;
 
-  if (id == NULL)
-    return;
+  while (sending != NULL && strcmp (sending->volume, name) != 0)
+    sending = sending->next;
+  if (sending == NULL || string_at (returned, sending->id) == NULL)
+    return NULL;
   complain_silence (true);
   bool is_final = mirror_check_idle (name, NULL) &&
     mirror_is_unchanged (name, sending->snapshot);
@@ -58,8 +68,51 @@ note_return (struct mirror *mirror, const struct sending *sending,
             "command again.\n",
             name);
   /* A volume that has got a peer at this site stays an ordinary volume. */
-  else if (!mirror_has_peer (name))
-    promote_note_return (entry, id);
+  return is_final && !mirror_has_peer (name) ? string_at (returned, sending->id)
+                                             : NULL;
+}
+
+/* From now on, the volume ID feeds the copy of ENTRY, and no other copy. */
+static void
+note_return (const struct mirror *mirror, json_t *entry, const char *id)
+{
+  catalog_foreach (mirror, other)
+    if (other != entry && text_is (other, "id", id)) {
+      json_object_set_new (other, "id", json_string ("replaced"));
+      if (life_apply (other, LIFE_UNLISTED))
+        set_number (other, "deleted", (uint64_t) time (NULL));
+    }
+  json_object_set_new (entry, "id", json_string (id));
+  json_object_set (entry, "volume", json_object_get (entry, "promoted"));
+  life_apply (entry, LIFE_RETURN);
+}
+
+/* If one volume of a group stays promoted, all of them stay. */
+static void
+note_returns (const struct source *source, const json_t *returned)
+{
+  json_auto_t *ids = json_object (), *staying = json_array ();
+
+  catalog_foreach (source->mirror, entry) {
+    const char *name = text_at (entry, "promoted");
+    const char *id = is_sent (entry) ? final_id (source, name, returned) : NULL;
+
+    if (id != NULL)
+      json_object_set_new (ids, name, json_string (id));
+    else if (is_sent (entry))
+      json_array_append_new (staying, json_string (text_at (entry, "group")));
+    else if (life_changes (entry, LIFE_RETURN))
+      printf ("%s: left out: the mirror has no volume of this name any more\n",
+              name);
+  }
+  object_foreach (name, id, ids) {
+    json_t *entry = catalog_find (source->mirror, "promoted", name);
+
+    if (list_has_text (staying, text_at (entry, "group")))
+      printf ("%s: stays promoted, with the rest of its group\n", name);
+    else
+      note_return (source->mirror, entry, json_string_value (id));
+  }
 }
 
 static bool
@@ -70,8 +123,7 @@ send_volumes (struct mirror *mirror, struct line *line)
   bool done;
 
   terminal_clear_line ();
-  for (struct sending *one = source.sendings; one != NULL; one = one->next)
-    note_return (mirror, one, json_object_get (result, "returned"));
+  note_returns (&source, json_object_get (result, "returned"));
   source_end (&source);
   catalog_foreach (mirror, entry)
     if (has_key (entry, "promoted") && is_volume (text_at (entry, "promoted")))
@@ -114,39 +166,102 @@ save_old (const char *volume, uint64_t time, char name[OWN_NAME], bool *resumes)
   return *resumes || mirror_snapshot (volume, "create", name);
 }
 
+/* One volume that the pair receives. */
+struct arrival {
+  struct transfer transfer;
+  const char *group; /* NULL after its turn */
+  json_t *settings;
+  char old[OWN_NAME];
+  bool is_new, resumes;
+};
+
+/* Changes nothing. */
+static bool
+check_arrival (const struct arrival *arrival, const char *via)
+{
+  const char *name = arrival->transfer.volume;
+  WATCHDOG (name);
+
+  if (!names_check_new (name))
+    return false;
+  if (!is_volume (name))
+    return settings_check_pool (name, arrival->transfer.size,
+                                arrival->settings);
+  json_auto_t *status = mirror_status (name);
+
+  return status != NULL && mirror_check_idle (name, via);
+}
+
+/* Afterwards, the volume refuses clients until it has the new content. */
+static bool
+begin_arrival (struct arrival *arrival, const char *via)
+{
+  struct transfer *transfer = &arrival->transfer;
+  const char *name = transfer->volume;
+
+  arrival->is_new = !is_volume (name);
+  transfer->rollback = arrival->old;
+  return (!arrival->is_new ||
+          settings_create (name, transfer->size, arrival->settings, via)) &&
+    take_over (name, via) &&
+    save_old (name, transfer->time, arrival->old, &arrival->resumes) &&
+    transfer_begin (transfer);
+}
+
 /* Returns the id of the volume on this pair, if it has the new content. */
 static json_t *
-receive_volume (struct transfer *transfer, json_t *settings, const char *via)
+receive_volume (struct arrival *arrival)
 {
+  struct transfer *transfer = &arrival->transfer;
   const char *name = transfer->volume;
-  bool is_new = !is_volume (name), resumes = false;
-  enum transfer_result result = TRANSFER_FAILED;
-  char old[OWN_NAME];
+  enum transfer_result result;
   json_auto_t *status = NULL;
 
-  transfer->rollback = old;
-  if ((!is_new || settings_create (name, transfer->size, settings, via)) &&
-      take_over (name, via) && save_old (name, transfer->time, old, &resumes))
-    while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
-      ;
+  while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
+    ;
   terminal_clear_line ();
   if (result != TRANSFER_DONE)
-    return fail_with (
-      NULL,
-      "%s was not returned.  Fix the error, and run the same command again.",
-      name);
+    return NULL;
   printf ("%s: returned; %s were written\n", name,
           SIZE_OF (transfer->written_bytes));
-  settings_show_missing (name, settings);
-  if (is_new ||
-      (transfer->written_bytes == 0 && !transfer->shrinks && !resumes))
-    mirror_snapshot (name, "delete", old);
+  settings_show_missing (name, arrival->settings);
+  if (arrival->is_new ||
+      (transfer->written_bytes == 0 && !transfer->shrinks && !arrival->resumes))
+    mirror_snapshot (name, "delete", arrival->old);
   else
-    printf ("%s: the snapshot %s has its old content\n", name, old);
+    printf ("%s: the snapshot %s has its old content\n", name, arrival->old);
   fflush (stdout);
   mirror_restore_template (name);
   status = mirror_status (name);
   return json_incref (json_object_get (status, "volume"));
+}
+
+/* Receives the volumes before END that are in the group of FIRST.  If all have
+ * arrived, adds their ids to RETURNED.
+ */
+static bool
+receive_group (struct arrival *first, const struct arrival *end,
+               json_t *returned, const char *via)
+{
+  const char *group = first->group;
+  json_auto_t *ids = json_object ();
+  bool done = !line_is_lost (first->transfer.line);
+
+  for (struct arrival *one = first; one < end && done; one++)
+    done = one->group == NULL || strcmp (one->group, group) != 0 ||
+      begin_arrival (one, via);
+  for (struct arrival *one = first; one < end; one++)
+    if (one->group != NULL && strcmp (one->group, group) == 0) {
+      done = done &&
+        json_object_set_new (ids, one->transfer.id, receive_volume (one)) == 0;
+      if (!done)
+        complain ("%s was not returned.  Fix the error, and run the same "
+                  "command again.",
+                  one->transfer.volume);
+      transfer_end (&one->transfer);
+      one->group = NULL;
+    }
+  return done && json_object_update (returned, ids) == 0;
 }
 
 /* Creates one snapshot of all VOLUMES at the source. */
@@ -174,24 +289,29 @@ receive_volumes (struct line *line, const char *via)
   json_auto_t *taken = survey != NULL ? take_snapshots (line, volumes, now)
                                       : NULL;
   json_t *returned = json_object ();
-  bool done = taken != NULL;
+  size_t count = taken != NULL ? json_array_size (volumes) : 0;
+  CLEANUP_FREE struct arrival *all = calloc (count + 1, sizeof *all);
+  bool is_possible = taken != NULL, done;
 
+  if (all == NULL)
+    abort ();
   list_foreach (volume, taken != NULL ? volumes : NULL) {
     const char *id = text_at (volume, "id");
-    json_t *settings = json_object_get (volume, "settings");
-    struct transfer transfer = {
-      .line = line,
-      .id = id,
-      .volume = text_at (volume, "volume"),
-      .time = now,
-      .size = number_at (json_object_get (taken, id), "size"),
-    };
 
-    done &= !line_is_lost (line) && names_check_new (transfer.volume) &&
-      json_object_set_new (returned, id,
-                           receive_volume (&transfer, settings, via)) == 0;
-    transfer_end (&transfer);
+    all[volume_i] = (struct arrival){
+      { line, id, text_at (volume, "volume"), .time = now,
+        .size = number_at (json_object_get (taken, id), "size") },
+      text_at (volume, "group"),
+      .settings = json_object_get (volume, "settings"),
+    };
+    is_possible &= check_arrival (&all[volume_i], via);
   }
+  if (!(done = is_possible) && taken != NULL)
+    complain ("no volume was returned.  Fix the error, and run the same "
+              "command again.");
+  for (size_t i = 0; i < count && is_possible; i++)
+    if (all[i].group != NULL)
+      done &= receive_group (&all[i], all + count, returned, via);
   answer = line_call (line,
                       json_pack ("{s:s, s:o, s:b}", "do", "end", "returned",
                                  returned, "complete", done));

@@ -36,7 +36,8 @@ struct round {
   struct mirror *mirror;
   enum round_mode mode;
   bool connects;            /* the mirror opens the connections */
-  json_t *done;             /* an array with the groups that have got a state */
+  json_t *done;             /* an array with the copies that have got a state */
+  json_t *listed;           /* the volumes of the pair, by name */
   uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
   uint64_t report_ms;       /* when the other hosts get the next report */
   /* The current connection. */
@@ -154,9 +155,9 @@ commit (struct round *round, struct job *job)
     set_number (entry, "made", job->made);
     set_number (entry, "took_s",
                 counts ? (clock_ms () - job->began_ms) / 1000 : 0);
+    if (!list_has_text (round->done, text_at (entry, "copy")))
+      json_array_append (round->done, json_object_get (entry, "copy"));
   }
-  if (!list_has_text (round->done, json_string_value (job->name)))
-    json_array_append (round->done, job->name);
   return true;
 }
 
@@ -241,7 +242,7 @@ is_due (const struct round *round, const json_t *entry)
     return round_is_due (round->mirror, tried);
   return round->mode == ROUND_SCHEDULED
     ? round_is_due (round->mirror, catalog_made (entry))
-    : !list_has_text (round->done, group);
+    : !list_has_text (round->done, text_at (entry, "copy"));
 }
 
 static void
@@ -286,6 +287,14 @@ survey (struct round *round)
   json_object_del (catalog, "unconfirmed");
   json_object_del (catalog, "error");
   catalog_update (round->mirror, volumes);
+  /* If a node is stopped, only the other host knows the id. */
+  list_foreach (one, volumes)
+    if (conf_is_volume (text_at (one, "volume")) &&
+        json_object_size (round->listed) < 2 * MIRROR_VOLUMES_MAX &&
+        (string_at (one, "id") != NULL ||
+         !has_key (round->listed, text_at (one, "volume"))))
+      json_object_set_new (round->listed, text_at (one, "volume"),
+                           json_string (text_at (one, "id")));
   round->pair_time = number_at (answer, "time");
   return save (round);
 }
@@ -416,6 +425,25 @@ run_line (struct round *round, struct line *line)
   save (round);
 }
 
+/* Returns why no round can give a state to the pair's volume NAME, or NULL. */
+static const char *
+why_left_out (const struct mirror *mirror, const char *name, const char *id)
+{
+  const json_t *entry = catalog_find (mirror, "id", id);
+
+  catalog_foreach (mirror, one)
+    if (id[0] == '\0' && text_is (one, "volume", name) &&
+        catalog_is_mirrored (one))
+      entry = one;
+  /* A volume may have been deleted during the round. */
+  if (entry != NULL && !has_key (entry, "promoted"))
+    return NULL;
+  if (entry != NULL || catalog_find (mirror, "promoted", name) != NULL)
+    return "it is promoted at the mirror.  See \"Return\" in docs/mirror.md.";
+  return id[0] == '\0' ? "its node does not answer.  Start it."
+                       : "the mirror has too many volumes.  Use --volumes.";
+}
+
 static json_t *
 result_of (const struct round *round)
 {
@@ -427,7 +455,7 @@ result_of (const struct round *round)
     json_t *error = json_object_get (entry, "error");
 
     if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
-        list_has_text (round->done, text_at (entry, "group")) ||
+        list_has_text (round->done, text_at (entry, "copy")) ||
         (round->mode == ROUND_SCHEDULED &&
          !round_is_due (mirror, catalog_made (entry))))
       continue;
@@ -436,14 +464,23 @@ result_of (const struct round *round)
       json_sprintf ("%s: no new state: %s", text_at (entry, "volume"),
                     error != NULL       ? json_string_value (error)
                       : general != NULL ? json_string_value (general)
-                                        : "another command has stopped the "
-                                          "round."));
+                      : mirror_is_wanted (mirror)
+                      ? "another command has stopped the round."
+                      : "the pair did not have it when the round began."));
+  }
+  object_foreach (name, id, round->mode >= ROUND_NOW ? round->listed : NULL) {
+    const char *why = why_left_out (mirror, name, json_string_value (id));
+
+    if (why != NULL)
+      json_array_append_new (errors,
+                             json_sprintf ("%s: no new state: %s", name, why));
   }
   if (json_array_size (errors) == 0 && json_array_size (round->done) == 0)
     json_array_append (errors, general);
-  return json_pack ("{s:s, s:o, s:o, s:o}", "do", "end", "report",
+  return json_pack ("{s:s, s:o, s:o, s:o, s:b}", "do", "end", "report",
                     catalog_report (mirror), "errors", errors,
-                    "different_bytes", number_json (round->different_bytes));
+                    "different_bytes", number_json (round->different_bytes),
+                    "idle", json_array_size (round->done) == 0);
 }
 
 /* Asks each host in turn.  Usually the first one has all volumes, and the other
@@ -472,8 +509,9 @@ fetch_all (struct round *round)
 json_t *
 round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
-  json_auto_t *done = json_array ();
-  struct round round = { mirror, mode, .connects = line == NULL, .done = done };
+  json_auto_t *done = json_array (), *listed = json_object ();
+  struct round round = { mirror, mode, .connects = line == NULL, .done = done,
+                         .listed = listed };
 
   /* A round that was killed has left its progress. */
   catalog_foreach (mirror, entry)

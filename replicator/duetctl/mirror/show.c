@@ -105,7 +105,8 @@ run_mirror_states (const struct command_line *line)
   done = adopt_for_reading (&mirror, false);
   catalog_foreach (&mirror, entry)
     if (catalog_newest (entry) != 0 &&
-        (names == NULL || list_has_text (names, text_at (entry, "volume"))))
+        (names == NULL || list_has_text (names, text_at (entry, "volume")) ||
+         list_has_text (names, text_at (entry, "copy"))))
       done &= add_states (&mirror, list, entry);
   if (is_given (line, OPTION_JSON))
     terminal_show_json (list);

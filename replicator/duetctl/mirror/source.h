@@ -43,6 +43,8 @@ json_t *source_list_pair (struct mirror *mirror);
 
 /* Returns an object with a volume's own settings; with ALL, also its ports. */
 json_t *settings_of (const struct volume_conf *conf, bool all);
+/* Checks that the pair has the pool that these SETTINGS name. */
+bool settings_check_pool (const char *name, uint64_t size, json_t *settings);
 /* Creates a volume on the pair, with the pool and the SETTINGS that it had. */
 bool settings_create (const char *name, uint64_t size, json_t *settings,
                       const char *via);

@@ -35,7 +35,9 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
     complain ("%s: %s differed from the pair.  The new state is repaired, but "
               "older states may be damaged.  Check the disks of the mirror.",
               mirror->name, SIZE_OF (different));
-  if (status == EXIT_OK && mode >= ROUND_NOW)
+  if (status == EXIT_OK && mode >= ROUND_NOW && is_true (result, "idle"))
+    printf ("%s: the pair has no volume for this mirror\n", mirror->name);
+  else if (status == EXIT_OK && mode >= ROUND_NOW)
     printf ("%s: the mirror has a new state%s\n", mirror->name,
             mode == ROUND_VERIFY ? ", and all its data equals the pair's" : "");
   json_decref (result);

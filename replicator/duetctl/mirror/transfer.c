@@ -43,14 +43,12 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
   return true;
 }
 
-static bool
-open_volume (struct transfer *transfer)
+bool
+transfer_begin (struct transfer *transfer)
 {
+  WATCHDOG (transfer->volume);
   json_auto_t *status = mirror_status (transfer->volume);
-  uint64_t size = number_at (status, "size_bytes");
-  const char *export = transfer->rollback != NULL
-    ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
-    : "";
+  uint64_t size = transfer->old_size = number_at (status, "size_bytes");
 
   transfer->shrinks = size > transfer->size;
   return status != NULL &&
@@ -59,10 +57,20 @@ open_volume (struct transfer *transfer)
                      transfer->volume)) &&
     (transfer->rollback == NULL ||
      mirror_set_rollback (transfer->volume, transfer->rollback,
-                          transfer->shrinks ? size : transfer->size)) &&
+                          transfer->shrinks ? size : transfer->size));
+}
+
+static bool
+open_volume (struct transfer *transfer)
+{
+  const char *export = transfer->rollback != NULL
+    ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
+    : "";
+
+  return (transfer->old_size != 0 || transfer_begin (transfer)) &&
     ((transfer->nbd = mirror_connect (transfer->volume, export)) != NULL ||
      complain_of_volume (transfer, ENOTCONN)) &&
-    (!transfer->shrinks || zero_rest (transfer, size));
+    (!transfer->shrinks || zero_rest (transfer, transfer->old_size));
 }
 
 void

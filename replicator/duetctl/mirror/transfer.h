@@ -29,6 +29,7 @@ struct transfer {
   struct progress progress;
 
   struct nbd_handle *nbd;
+  uint64_t old_size; /* 0 until transfer_begin */
   bool shrinks;
   uint64_t offset, end; /* what remains of the current segment */
   bool compares;
@@ -37,6 +38,8 @@ struct transfer {
 
 enum transfer_result { TRANSFER_FAILED, TRANSFER_CONTINUES, TRANSFER_DONE };
 
+/* Enlarges the volume, and begins the rollback.  The call is optional. */
+bool transfer_begin (struct transfer *transfer);
 /* Works for about MIRROR_STEP_MS. */
 enum transfer_result transfer_step (struct transfer *transfer);
 /* Sets all fields to zero. */

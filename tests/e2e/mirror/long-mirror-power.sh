@@ -66,7 +66,7 @@ succeeds gamma mirror return offsite --to=alpha --yes
 cut_all
 io alpha vm1 'read -P 2 0 1M'
 succeeds gamma wait serving "$copy" --timeout=120
-newest_has vm1 'read -P 1 0 1M'
+newest_has vm1 'read -P 2 0 1M'
 
 succeeds alpha mirror remove offsite
 succeeds gamma mirror remove offsite --data --yes

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-life.c: a model of one volume at a mirror follows the table of life.c.
+ * Commands come in any order, and each step can be interrupted.
+ */
+#include "check-suite.h"
+#include "splitmix.h"
+#include "duetctl/mirror/life.c"
+
+enum { MIXTURE = 0 }; /* the content during a round or a rollback */
+
+/* Each content is a number. */
+struct model {
+  json_t *entry;
+  unsigned content, newest_state, last_number;
+  unsigned served; /* what clients have left, until a state has it, or 0 */
+  bool has_old_name, is_ordinary, rolls_back;
+};
+
+static void
+replace_content (struct model *model, unsigned content)
+{
+  ck_assert_msg (model->served == 0, "served content is replaced");
+  ck_assert (!model->is_ordinary && !model->has_old_name);
+  model->content = content;
+}
+
+/* Does what promote.c does in this phase.  Only a rollback has a middle. */
+static void
+run_step (struct model *model, bool completes)
+{
+  switch (life_phase (model->entry)) {
+  case LIFE_ROLLBACK:
+    replace_content (model, completes ? model->newest_state : MIXTURE);
+    model->rolls_back = !completes;
+    break;
+  case LIFE_UNDO_ROLLBACK: model->rolls_back = false; break;
+  case LIFE_RENAME:
+  case LIFE_UNDO_RENAME: model->has_old_name = true; break;
+  case LIFE_ORDINARY:
+    ck_assert (model->has_old_name && model->content != MIXTURE);
+    model->is_ordinary = true;
+    break;
+  case LIFE_COPY:
+  case LIFE_UNDO_COPY:
+    ck_assert (model->has_old_name);
+    model->is_ordinary = false;
+    break;
+  case LIFE_RENAME_BACK:
+  case LIFE_UNDO_RENAME_BACK: model->has_old_name = false; break;
+  case LIFE_SAVE:
+    ck_assert (!model->is_ordinary && !model->has_old_name);
+    ck_assert (model->content != MIXTURE);
+    model->newest_state = model->content;
+    model->served = 0;
+    break;
+  default: ck_abort_msg ("this phase has no step");
+  }
+}
+
+static void
+run_command (struct model *model, enum life_command command, bool completes)
+{
+  json_auto_t *before = json_deep_copy (model->entry);
+  enum life_phase next = life_next (life_phase (before), command);
+
+  if (next == LIFE_REFUSED) {
+    ck_assert (!life_apply (model->entry, command));
+    ck_assert (json_equal (before, model->entry));
+    return;
+  }
+  if (command == LIFE_STEP)
+    run_step (model, completes);
+  if (command == LIFE_STEP && !completes)
+    return;
+  if (command == LIFE_ROUND || command == LIFE_EXPIRE) {
+    ck_assert (!model->rolls_back);
+    ck_assert ((command == LIFE_EXPIRE) == has_key (before, "deleted"));
+    replace_content (model, completes ? ++model->last_number : MIXTURE);
+    model->newest_state = completes ? model->content : model->newest_state;
+  }
+  life_apply (model->entry, command);
+  /* An undo takes a deleted volume back to LIFE_DELETED. */
+  if (next == LIFE_MIRRORED && command == LIFE_STEP &&
+      has_key (before, "deleted"))
+    next = LIFE_DELETED;
+  ck_assert_int_eq (life_phase (model->entry), next);
+  /* The administrator has agreed to lose the writes, also the last ones. */
+  if (command == LIFE_UNDO)
+    model->served = 0;
+}
+
+static void
+write_as_client (struct model *model)
+{
+  if (!model->is_ordinary)
+    return;
+  model->content = ++model->last_number;
+  if (life_phase (model->entry) != LIFE_UNDO_COPY)
+    model->served = model->content;
+}
+
+static void
+finish (struct model *model)
+{
+  for (int steps = 0; life_allows (model->entry, LIFE_STEP); steps++) {
+    ck_assert_int_lt (steps, 3);
+    run_command (model, LIFE_STEP, true);
+  }
+}
+
+START_TEST (only_an_undo_loses_served_content)
+{
+  json_auto_t *entry = json_pack ("{s:s}", "volume", "vm1");
+  struct model model = { entry, 1, 1, 1, .served = 0 };
+  uint64_t seed = (uint64_t) _i;
+  bool was_seen[LIFE_PHASES] = { false };
+
+  for (int i = 0; i < 3000; i++) {
+    uint64_t choice = splitmix_next (&seed) % (LIFE_COMMANDS + 4);
+
+    if (choice >= LIFE_COMMANDS + 2)
+      write_as_client (&model);
+    else
+      run_command (
+        &model, choice < LIFE_COMMANDS ? (enum life_command) choice : LIFE_STEP,
+        splitmix_next (&seed) % 3 != 0);
+    was_seen[life_phase (entry)] = true;
+    if (splitmix_next (&seed) % 50 != 0)
+      continue;
+    /* From each phase, a promotion serves the newest content. */
+    unsigned newest = model.served;
+
+    finish (&model);
+    run_command (&model, LIFE_PROMOTE, true);
+    finish (&model);
+    ck_assert (life_phase (entry) == LIFE_PROMOTED && model.is_ordinary);
+    ck_assert (newest == 0 || model.content == newest);
+  }
+  for (int phase = LIFE_MIRRORED; phase < LIFE_PHASES; phase++)
+    ck_assert_msg (was_seen[phase], "phase %d was not reached", phase);
+}
+END_TEST
+
+/* Earlier releases have the same steps for a return and for an undo. */
+START_TEST (earlier_catalogs_keep_their_phases)
+{
+  static const struct {
+    const char *step;
+    enum life_phase phase;
+  } earlier[] = {
+    { NULL, LIFE_PROMOTED },   { "rollback", LIFE_ROLLBACK },
+    { "rename", LIFE_RENAME }, { "ordinary", LIFE_ORDINARY },
+    { "copy", LIFE_COPY },     { "rename-back", LIFE_RENAME_BACK },
+  };
+
+  for (size_t i = 0; i < sizeof earlier / sizeof earlier[0]; i++) {
+    json_auto_t *entry = json_pack ("{s:s, s:i, s:s*}", "promoted", "vm1",
+                                    "deleted", 1, "step", earlier[i].step);
+
+    ck_assert_int_eq (life_phase (entry), earlier[i].phase);
+  }
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("life");
+  TCase *tcase = tcase_create ("life");
+
+  tcase_set_timeout (tcase, 60);
+  tcase_add_loop_test (
+    tcase, only_an_undo_loses_served_content, 0,
+    getenv ("LONG") != NULL && *getenv ("LONG") != '\0' ? 300 : 10);
+  tcase_add_test (tcase, earlier_catalogs_keep_their_phases);
+  suite_add_tcase (suite, tcase);
+
+  return run_suite (suite);
+}
