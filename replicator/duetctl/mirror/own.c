@@ -2,7 +2,8 @@
 /*
  * own.c: the snapshots that a mirror creates at the source, which are called
  * mirror.NAME.TIME.  A snapshot has content only while a round reads it.  Then
- * it is released, and only lists the later changes.
+ * it is released, and only lists the later changes.  A return leaves such a
+ * list on the pair too, which is called mirror.NAME.SOURCE.TIME.
  */
 #include "source.h"
 
@@ -14,10 +15,33 @@ static uint64_t
 time_of (const struct mirror *mirror, const json_t *snapshot)
 {
   const char *name = text_at (snapshot, "name");
-  const char *dot = strrchr (name, '.');
-  uint64_t time = dot != NULL ? mirror_time_of (dot + 1) : 0;
+  const char *start = files_text ("mirror.%s.", mirror->name);
+  const char *rest = name + strlen (start);
 
-  return strcmp (name, own_name (mirror, time)) == 0 ? time : 0;
+  if (strncmp (name, start, strlen (start)) != 0)
+    return 0;
+  if (strspn (rest, "0123456789abcdef") == OWN_ID && rest[OWN_ID] == '.')
+    rest += OWN_ID + 1;
+  uint64_t time = mirror_time_of (rest);
+
+  return strcmp (rest, mirror_time_text (time)) == 0 ? time : 0;
+}
+
+uint64_t
+own_last_return (const struct mirror *mirror, const char *volume,
+                 const char *id)
+{
+  json_auto_t *snapshots = mirror_snapshots (volume);
+  uint64_t last = 0;
+
+  list_foreach (snapshot, snapshots) {
+    uint64_t time = time_of (mirror, snapshot);
+
+    if (time > last &&
+        text_is (snapshot, "name", own_return_name (mirror, id, time)))
+      last = time;
+  }
+  return last;
 }
 
 static bool

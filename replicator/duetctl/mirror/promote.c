@@ -6,6 +6,7 @@
 #include "catalog.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
+#include "source.h"
 
 #define RECOVERED "recovered"
 
@@ -77,7 +78,11 @@ run_step (const struct mirror *mirror, const json_t *entry)
     mirror_restore_template (name);
     return true;
   case LIFE_COPY:
-  case LIFE_UNDO_COPY: return copy_configure (name, 0, true);
+  case LIFE_UNDO_COPY:
+    if (!copy_configure (name, 0, true))
+      return false;
+    own_tidy (mirror, name, OWN_NONE, 0);
+    return true;
   case LIFE_RENAME_BACK:
   case LIFE_UNDO_RENAME_BACK: return rename_to (name, copy);
   default: return false;

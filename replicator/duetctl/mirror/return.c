@@ -4,10 +4,12 @@
  * mirror is the source, and the pair sends the requests.  The command needs the
  * administrator's ssh login, because the mirror's key cannot write to a pair.
  *
- * The pair compares hashes, so it gets only the pieces that differ.  It writes
- * them as a rollback to a snapshot of its old content.  So clients never see a
- * part of the result, and that snapshot undoes the command.  The volumes of a
- * group begin their rollbacks together, and become copies together.
+ * As in a round, each side keeps a list of the changes since the last run.  If
+ * the pair's list is missing or not empty, the sides compare hashes.  The pair
+ * writes the data as a rollback to a snapshot of its old content.  So clients
+ * never see a part of the result, and that snapshot undoes the command.  The
+ * volumes of a group begin their rollbacks together, and become copies
+ * together.
  */
 #include "catalog.h"
 #include "duetctl/commands.h"
@@ -120,17 +122,19 @@ send_volumes (struct mirror *mirror, struct line *line)
 {
   struct source source = { mirror, line, list_promoted, .volumes = NULL };
   json_auto_t *result = source_serve (&source, ROUND_NOW);
+  json_t *staying = json_array ();
   bool done;
 
   terminal_clear_line ();
   note_returns (&source, json_object_get (result, "returned"));
   source_end (&source);
-  catalog_foreach (mirror, entry)
-    if (has_key (entry, "promoted") && is_volume (text_at (entry, "promoted")))
-      own_tidy (mirror, text_at (entry, "promoted"), OWN_NONE, 0);
   done = promote_finish (mirror, false) && is_true (result, "complete");
+  catalog_foreach (mirror, entry)
+    if (is_sent (entry))
+      json_array_append (staying, json_object_get (entry, "promoted"));
   fflush (stdout);
-  line_send (line, json_pack ("{s:b}", "complete", done), NULL);
+  line_send (
+    line, json_pack ("{s:b, s:o}", "complete", done, "staying", staying), NULL);
   return done;
 }
 
@@ -172,6 +176,8 @@ struct arrival {
   const char *group; /* NULL after its turn */
   json_t *settings;
   char old[OWN_NAME];
+  char last[OWN_NAME],
+    result[OWN_NAME]; /* of the last return, and of this one */
   bool is_new, resumes;
 };
 
@@ -217,6 +223,12 @@ receive_volume (struct arrival *arrival)
   enum transfer_result result;
   json_auto_t *status = NULL;
 
+  transfer->result = arrival->result;
+  complain_silence (true);
+  if (json_array_size (transfer->segments) > 0 &&
+      !mirror_is_unchanged (name, arrival->last))
+    json_array_clear (transfer->segments);
+  complain_silence (false);
   while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
     ;
   terminal_clear_line ();
@@ -264,21 +276,30 @@ receive_group (struct arrival *first, const struct arrival *end,
   return done && json_object_update (returned, ids) == 0;
 }
 
-/* Creates one snapshot of all VOLUMES at the source. */
+/* Returns an array for each of the VOLUMES, with the time of its last return if
+ * there was one.  Makes *NOW later than these times.
+ */
 static json_t *
-take_snapshots (struct line *line, const json_t *volumes, uint64_t now)
+last_returns (const struct mirror *mirror, const json_t *volumes, uint64_t *now)
 {
   json_t *keep = json_object ();
 
-  list_foreach (volume, volumes)
-    json_object_set_new (keep, text_at (volume, "id"), json_array ());
-  return line_call (line,
-                    json_pack ("{s:s, s:o, s:o}", "do", "snapshot", "time",
-                               number_json (now), "keep", keep));
+  list_foreach (volume, volumes) {
+    const char *name = text_at (volume, "volume"), *id = text_at (volume, "id");
+    uint64_t last = conf_is_volume (name) && is_volume (name)
+      ? own_last_return (mirror, name, id)
+      : 0;
+
+    json_object_set_new (
+      keep, id, json_pack ("[o*]", last != 0 ? number_json (last) : NULL));
+    *now = last >= *now ? last + 1 : *now;
+  }
+  return keep;
 }
 
 static bool
-receive_volumes (struct line *line, const char *via)
+receive_volumes (const struct mirror *mirror, struct line *line,
+                 const char *via)
 {
   uint64_t now = (uint64_t) time (NULL);
   json_auto_t *survey = line_receive_handshake (line) != ROUND_MODES
@@ -286,8 +307,14 @@ receive_volumes (struct line *line, const char *via)
     : NULL;
   json_t *volumes = json_object_get (survey, "volumes");
   json_auto_t *answer = NULL;
-  json_auto_t *taken = survey != NULL ? take_snapshots (line, volumes, now)
-                                      : NULL;
+  json_auto_t *keep = last_returns (mirror, volumes, &now);
+  json_auto_t *segments = json_object (),
+              *kept = json_pack ("[o]", number_json (now));
+  json_auto_t *taken = survey != NULL
+    ? line_call (line,
+                 json_pack ("{s:s, s:o, s:O}", "do", "snapshot", "time",
+                            number_json (now), "keep", keep))
+    : NULL;
   json_t *returned = json_object ();
   size_t count = taken != NULL ? json_array_size (volumes) : 0;
   CLEANUP_FREE struct arrival *all = calloc (count + 1, sizeof *all);
@@ -297,6 +324,7 @@ receive_volumes (struct line *line, const char *via)
     abort ();
   list_foreach (volume, taken != NULL ? volumes : NULL) {
     const char *id = text_at (volume, "id");
+    uint64_t last = list_number_at (json_object_get (keep, id), 0);
 
     all[volume_i] = (struct arrival){
       { line, id, text_at (volume, "volume"), .time = now,
@@ -304,6 +332,14 @@ receive_volumes (struct line *line, const char *via)
       text_at (volume, "group"),
       .settings = json_object_get (volume, "settings"),
     };
+    if (last != 0)
+      all[volume_i].transfer.segments = child_at (
+        segments, id,
+        json_pack ("[[o, o]]", number_json (INT64_MAX), number_json (last)));
+    snprintf (all[volume_i].last, OWN_NAME, "%s",
+              own_return_name (mirror, id, last));
+    snprintf (all[volume_i].result, OWN_NAME, "%s",
+              own_return_name (mirror, id, now));
     is_possible &= check_arrival (&all[volume_i], via);
   }
   if (!(done = is_possible) && taken != NULL)
@@ -315,6 +351,16 @@ receive_volumes (struct line *line, const char *via)
   answer = line_call (line,
                       json_pack ("{s:s, s:o, s:b}", "do", "end", "returned",
                                  returned, "complete", done));
+  /* A list costs time for each write, so it stays only for the next return. */
+  list_foreach (volume, done && answer != NULL ? volumes : NULL) {
+    const char *name = text_at (volume, "volume");
+
+    own_tidy (mirror, name,
+              list_has_text (json_object_get (answer, "staying"), name)
+                ? kept
+                : OWN_NONE,
+              0);
+  }
   return is_true (answer, "complete");
 }
 
@@ -331,7 +377,7 @@ run_mirror_return (const struct command_line *line)
   const char *const *words = WORDS ("mirror", "return", "--second",
                                     sends ? "--from=-" : "--to=-",
                                     line->words[0]);
-  mirror_auto_t mirror = { .name = NULL };
+  mirror_auto_t mirror = { .name = line->words[0] };
 
   if (sends == is_given (line, OPTION_FROM) ||
       (sends && is_given (line, OPTION_PEER_VIA)))
@@ -351,6 +397,6 @@ run_mirror_return (const struct command_line *line)
 
   done = sends ? mirror_open_catalog (&mirror, line->words[0]) &&
       adopt_lock (&mirror, true) && send_volumes (&mirror, other)
-               : receive_volumes (other, via != NULL ? via : "ssh");
+               : receive_volumes (&mirror, other, via != NULL ? via : "ssh");
   return done ? EXIT_OK : EXIT_REFUSED;
 }

@@ -54,10 +54,17 @@ void settings_show_missing (const char *name, json_t *settings);
 /* ------------------------------------------------------------------- own.c */
 
 /* The snapshots that a mirror creates at the source. */
-enum { OWN_NAME = 64 };
+enum { OWN_NAME = 64, OWN_ID = 8 };
 #define OWN_NONE json_null () /* for KEEP */
 #define own_name(mirror, time) \
   files_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
+/* On the pair: the content that a return has fetched from the volume ID. */
+#define own_return_name(mirror, id, time)                      \
+  files_text ("mirror.%s.%.*s.%s", (mirror)->name, OWN_ID, id, \
+              mirror_time_text (time))
+/* Returns the time of the newest such snapshot of VOLUME, or 0. */
+uint64_t own_last_return (const struct mirror *mirror, const char *volume,
+                          const char *id);
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
  * deletes the others.  If KEEP is NULL, releases all.  Skips those that were
  * made within a minute of the time SPARED, which may be 0.

@@ -328,6 +328,9 @@ finish (struct transfer *transfer)
 {
   mirror_disconnect (transfer->nbd);
   transfer->nbd = NULL;
+  if (transfer->result != NULL &&
+      mirror_snapshot (transfer->volume, "create", transfer->result))
+    mirror_snapshot (transfer->volume, "release", transfer->result);
   if ((transfer->shrinks || transfer->rollback != NULL) &&
       !mirror_set_rollback (transfer->volume, "", transfer->size))
     return false;

@@ -22,6 +22,8 @@ struct transfer {
    * clients are refused until the transfer has finished.
    */
   const char *rollback;
+  /* If not NULL, the name for a list of the changes after this transfer. */
+  const char *result;
   uint64_t time, size; /* of the snapshot at the source */
   json_t *segments;    /* or NULL; is updated when the data is durable */
 

@@ -27,12 +27,19 @@ start_guest ()
   wait_for 60 "[ -s $(root_of "$1")/run/guest.pid ]" || fail 'no guest'
 }
 
+# read_mib HOST: prints how much the node of the first disk has read.
+read_mib ()
+{
+  on_machine "$1" bash -c 'pid=$(systemctl show -P MainPID "duet@$1")
+    awk "/^rchar/ { print int(\$2 / 1048576) }" "/proc/$pid/io"' - "${disks[0]}"
+}
+
 mkdir -p "$guests"
 echo 'memory: 512' > "$guests/100.conf"
 start_sites
 for disk in "${disks[@]}"; do
-  succeeds alpha create "$disk" 4M --peer-via=ssh
-  io alpha "$disk" 'write -P 1 0 1M'
+  succeeds alpha create "$disk" 16M --peer-via=ssh
+  io alpha "$disk" 'write -P 1 0 16M'
 done
 succeeds alpha mirror add offsite --to=gamma
 succeeds alpha mirror sync offsite
@@ -62,12 +69,23 @@ start_guest gamma
 refused_at 1 'is in use' gamma mirror promote offsite --undo --yes
 succeeds gamma mirror return offsite --to=alpha --yes
 says "${disks[0]}: stays promoted"
+
+echo 'a repeated return reads only the changes, unless the pair was written'
+io gamma "${disks[0]}" 'write -P 5 2M 64k'
+io alpha "${disks[1]}" 'write -P 6 0 64k'
+before=$(($(read_mib alpha) + $(read_mib gamma)))
+succeeds gamma mirror return offsite --to=alpha --yes
+mib=$(($(read_mib alpha) + $(read_mib gamma) - before))
+[ $mib -lt 8 ] || fail "$mib MiB were read"
+io alpha "${disks[0]}" 'read -P 5 2M 64k'
+both_have alpha 2
 on_machine gamma systemctl stop guest
 both_have gamma 2
 
 echo 'a promotion after a return takes the returned content'
 succeeds gamma mirror return offsite --to=alpha --yes
-both_have alpha 2
+[[ $(snapshot_states alpha "${disks[0]}") != *released* ]] ||
+  fail 'a list of changes is left'
 [ "$(states "${disks[0]}" state)" = "$(states "${disks[1]}" state)" ] ||
   fail 'the guest has two times'
 on_machine gamma rm -r $recovered
