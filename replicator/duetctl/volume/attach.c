@@ -25,7 +25,7 @@ enum {
   POLL_MS = 100,
   /* After this time, tell the user what the command waits for. */
   REPORT_MS = 3000,
-  LINK_MS = 10000, /* how long to wait for udev's symlink */
+  LINK_MS = 30000, /* how long to wait for udev's symlink */
 };
 
 /* Returns the number in /dev/nbdN or nbdN, or DEVICE_NONE after printing an
