@@ -141,7 +141,7 @@ fail_over ()
   cluster_sees alpha offline
   move_guests alpha beta
   for id in $both; do
-    warning='is degraded|WARNINGS' task beta "pct start $id"
+    warning='is degraded|with 1 warning' task beta "pct start $id"
     runs_on_duet beta "$id"
     has_files beta "$id" a b c
     write_file beta "$id" d 1
