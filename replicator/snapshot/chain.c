@@ -74,10 +74,11 @@ chain_insert (struct chain *chain, uint32_t i, struct entry entry)
 void
 chain_remove (struct chain *chain, uint32_t i)
 {
+  struct entry *entry = chain->entries + i;
+
   if (i > 0)
-    chain->entries[i - 1].is_void |= chain->entries[i].is_void;
-  memmove (&chain->entries[i], &chain->entries[i + 1],
-           (--chain->count - i) * sizeof chain->entries[i]);
+    entry[-1].is_void |= entry->is_void;
+  memmove (entry, entry + 1, (--chain->count - i) * sizeof *entry);
 }
 
 uint32_t

@@ -18,7 +18,7 @@ cd "$(dirname "$0")/../.." || exit
 . tests/e2e/lib/functions.sh
 . tests/e2e/lib/volume-functions.sh
 
-LOCAL= DURABILITY= # it records the traffic on TCP
+LOCAL='' DURABILITY='' # it records the traffic on TCP
 require_command qemu-io qemu-img socat
 
 for target in stream core meta control duetctl exportname proxystate; do

@@ -22,7 +22,7 @@ if [ "${1:-}" = --round ]; then
   start_proxy_kind=$((RANDOM % 4))
   clients=$((2 + RANDOM % 3))
   if [ $start_proxy_kind -eq 0 ]; then
-    DURABILITY=write # several clients need it
+    DURABILITY='write' # several clients need it
     all_faults=(kill-primary kill-backup)
     start_cabled_pair dead=10000
     start_second_proxy

@@ -7,9 +7,9 @@
 #
 #   create   a host with sshd, on which root of the other hosts may log in
 #   trust    root's ssh accepts the keys of the other hosts
-#   install  duet from $BUILD, and a pair.conf for alpha and beta with each LINE.
-#            Other settings are those of e2e/lib/functions.sh: LOCAL,
-#            DURABILITY and CACHE, by default as after the setups
+#   install  duet from $BUILD, and a pair.conf for alpha and beta.  It has each
+#            LINE, and the settings LOCAL, DURABILITY and CACHE of
+#            e2e/lib/functions.sh, by default as after the setups
 set -euo pipefail
 umask 022
 step=$1 here=$2 upper=$2/upper key=$2/../key

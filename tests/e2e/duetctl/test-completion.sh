@@ -71,7 +71,7 @@ done < "$dir/commands"
 offers wait '' | sort | cmp - "$dir/states" || fail "states: $(offers wait '')"
 
 # Sockets for -s and files for dump-meta, of what is there.
-LOCAL= start_node a
+LOCAL='' start_node a
 mkdir "$dir/folder"
 expect "$dir/a.ctl" -s "$dir/a."
 expect "$dir/folder" --socket = "$dir/fo"

@@ -8,7 +8,7 @@
 . tests/e2e/lib/etcd-functions.sh
 . tests/e2e/lib/writer-functions.sh
 
-DURABILITY=write # its clients have no proxy and do not flush
+DURABILITY='write' # its clients have no proxy and do not flush
 
 start_both ()
 {

@@ -7,7 +7,7 @@
 . tests/e2e/lib/linear-functions.sh
 . tests/e2e/lib/etcd-functions.sh
 
-DURABILITY=write # with etcd, clients=any needs this
+DURABILITY='write' # with etcd, clients=any needs this
 
 # start_copy [PARAMETER...]: starts c, a copy of b, on the host of b.
 start_copy ()

@@ -232,7 +232,7 @@ restart_node ()
 # TCP.  Several clients need durability=write.
 start_pair_with_clients ()
 {
-  LOCAL= DURABILITY=write
+  LOCAL='' DURABILITY=write
   node_args+=("$@")
   [[ " $* " == *" tls-psk="* ]] || node_args+=(insecure=yes)
   restart_node a

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/linear-functions.sh
 
-DURABILITY=write # several clients need it
+DURABILITY='write' # several clients need it
 
 # Silence is no fault here: with several clients the network must hold.
 start_cabled_pair dead=10000

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/linear-functions.sh
 
-DURABILITY=write # several clients need it
+DURABILITY='write' # several clients need it
 
 switchovers=$(short_or_long 40 500)
 

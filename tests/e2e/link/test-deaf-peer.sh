@@ -4,7 +4,7 @@
 # answers that wait for it fill the memory, and the node goes on.
 . "$(dirname "$0")/../lib/functions.sh"
 
-DURABILITY=write # as the peer that tool-link plays
+DURABILITY='write' # as the peer that tool-link plays
 
 start_node a dead=60000
 before=$(node_status a .rss_bytes)

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib/net-functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-DURABILITY=write # with flush, writes are sent to the peer during a resync
+DURABILITY='write' # with flush, writes are sent to the peer during a resync
 
 sent_kib ()
 {

@@ -23,7 +23,7 @@ served_by ()
       > /dev/null
 }
 
-LOCAL= start_hosts primary=holder primary-delay=100
+LOCAL='' start_hosts primary=holder primary-delay=100
 on_machine alpha duetctl create disk 16M --peer-via=ssh
 use 'write -P 7 1M 1M'
 wait_for 30 'served_by alpha 192.0.2.1' || fail "$(cat "$dir/says")"

@@ -8,7 +8,7 @@
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/release-functions.sh
 
-LOCAL= DURABILITY= CACHE= # the first releases have no such settings
+LOCAL='' DURABILITY='' CACHE='' # the first releases lack these
 require_command psktool qemu-io
 
 upgrade_node ()

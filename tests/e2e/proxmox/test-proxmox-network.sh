@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
-LOCAL= DURABILITY= CACHE= # the setup must add these settings
+LOCAL='' DURABILITY='' CACHE='' # the setup must add these settings
 
 start_cluster
 disk=vm-100-disk-0

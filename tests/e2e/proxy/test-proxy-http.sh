@@ -7,7 +7,7 @@
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/http-functions.sh
 
-LOCAL= DURABILITY=write # it counts TCP connections and repeated requests
+LOCAL='' DURABILITY=write # it counts TCP connections and repeated requests
 require_command curl
 
 start_nodes

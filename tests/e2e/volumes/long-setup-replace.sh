@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
-LOCAL= DURABILITY= CACHE= # the setup gets a pair that was made by hand
+LOCAL='' DURABILITY='' CACHE='' # a pair that was made by hand
 
 start_these_hosts 'alpha beta gamma'
 for name in alpha beta gamma; do

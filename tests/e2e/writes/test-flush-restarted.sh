@@ -53,7 +53,7 @@ wait_grep 'unflushed writes' "$dir/$first.log" || fail "$first does not say why"
 "$DUETCTL" -s "$dir/$first.ctl" promote --force
 wait_state "$first" solo
 nbdsh "$proxy_uri" "$write; assert h.pread(5000, 0) == b'x' * 5000"
-DURABILITY=write
+DURABILITY='write'
 start_node "$second"
 wait_for 20 '[[ $(node_status $second .reason) == *"another durability="* ]]'
 wait_for 20 '[[ $(node_status $first .reason) == *"another durability="* ]]'

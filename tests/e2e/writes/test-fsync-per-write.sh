@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-DURABILITY=write # this is its guarantee
+DURABILITY='write' # this is its guarantee
 
 writes=50
 
