@@ -185,6 +185,7 @@ follow_is_due (struct sim *sim, uint64_t elapsed_ms)
     if (!node->alive || !is_on_holders_host (node) ||
         core_may_serve (node->core))
       continue;
+    sim->follow.due_ms = elapsed_ms;
     sim->follow.overdue = elapsed_ms > FOLLOW_OVERDUE_MS;
     if (elapsed_ms > FOLLOW_LIMIT_MS)
       sim_fail (sim, "liveness: the primary does not follow the holder");

@@ -368,7 +368,9 @@ poll_quiet (struct sim *sim, uint64_t elapsed_ms)
     return;
   resize_check_end (sim);
   if (wait && !maps_clear (sim)) {
-    if (elapsed_ms > 3 * QUIET_MS)
+    /* After a late switchover, the new primary first waits for its flush. */
+    if (elapsed_ms > 3 * QUIET_MS &&
+        elapsed_ms > sim->follow.due_ms + sim->flush.ms + QUIET_MS)
       sim_fail (sim, "liveness: region bits stay set though all is quiet");
     return;
   }

@@ -700,6 +700,7 @@ struct sim {
   struct {
     bool automatic;  /* the last accepted switchover was automatic */
     bool overdue;    /* the run only waits for such a switchover */
+    uint64_t due_ms; /* when in the quiet phase a switchover was last due */
     bool commanded;  /* since the last handshake: an operator's switchover */
     bool chosen;     /* such a switchover is in effect, */
     uint64_t epoch;  /* in this generation, */
