@@ -27,6 +27,7 @@ setup ()
 # If one host has an older release, neither host gets the setting.
 cat > "$(root_of beta)/usr/local/bin/duetctl" << 'END'
 #!/bin/sh
+[ "$1" != --after-install ] || exit 78
 ! grep -qs when-full "$DUET_CONF_DIR/pair.conf" && exec /usr/bin/duetctl "$@"
 END
 chmod +x "$(root_of beta)/usr/local/bin/duetctl"
