@@ -6,6 +6,13 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/missing-pool-functions.sh
 
+# run_documented START: runs the block of docs/pools.md that begins with START.
+run_documented ()
+{
+  on_guest "$(sed -n "/^    $1/,/^\$/s/^    //p" docs/pools.md |
+              sed s/VOLUME/vm/g)"
+}
+
 set_up '
   modprobe zfs
   echo zfs > /etc/modules-load.d/zfs.conf
@@ -29,12 +36,12 @@ in_guest 'duetctl list'
 has_said "$why"
 ! try_guest 60 'duetctl restart vm' || fail 'a running node was stopped'
 has_said 'runs without its pool'
-# The steps of docs/pools.md.
-on_guest "$(sed -n '/^    duetctl wait insync/,/^$/s/^    //p' docs/pools.md |
-            sed s/VOLUME/vm/g)"
+run_documented 'duetctl wait insync'
 works_without_pool
 plug_in_pool
 in_guest 'zpool import tank'
+await 'duetctl status vm | grep "paired with a different node"'
+run_documented 'systemctl stop'
 works_with_pool
 shut_down
 
