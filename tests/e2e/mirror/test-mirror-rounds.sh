@@ -91,8 +91,10 @@ refused_at 5 "data: the state $first is damaged" gamma verify --all
 refused_at 1 'is damaged.*--force' gamma mirror promote offsite
 succeeds alpha mirror sync offsite
 newest_has data 'read -P 2 0 32M'
-refused_at 5 '1 of 2 states match' gamma mirror verify offsite
-[ "$(states data damaged | xargs)" = 'true false' ] || fail 'wrong marks'
+# If a full hour has passed since the first state, retention keeps one more.
+refused_at 5 '1 of [23] states match' gamma mirror verify offsite
+[[ $(states data damaged | xargs) =~ ^(true ){1,2}false$ ]] ||
+  fail 'wrong marks'
 succeeds alpha monitor
 says 'states at risk'
 
