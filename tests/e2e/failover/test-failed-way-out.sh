@@ -7,6 +7,8 @@
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/volume-functions.sh
 
+DURABILITY='write' # each write must meet the failing fdatasync
+
 start_fragile_node a
 start_fragile_node b
 start_proxy state="$dir/proxy.state"
