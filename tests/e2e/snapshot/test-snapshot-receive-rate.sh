@@ -37,7 +37,8 @@ nbdsh "$proxy_uri" 'h.zero(24 << 20, 0)'
 start_node b "$rate"
 wait_for 30 '[ "$(node_status b .snapshots.receiving)" = monday ]'
 for name in a b; do
-  node_status "$name" '.warnings[]' | grep -q monday ||
+  # A node warns only after it has received the peer's list.
+  wait_for 10 "node_status $name '.warnings[]' | grep monday" ||
     fail "$name does not warn: $(node_status "$name" .warnings)"
 done
 [ "$(snapshots_of a .copies)" = 1 ] || fail 'a counts an incomplete copy'
