@@ -180,6 +180,9 @@ bool new_etcd_wait_for_keys (const struct apply *apply, json_t *names);
 bool step_run (struct apply *apply, enum host host, json_t *request);
 /* The same for this host, and then for the other one. */
 bool step_run_both (struct apply *apply, json_t *request);
+/* The same outside of "duetctl apply".  PEER is NULL if there is one host. */
+bool step_run_on_nodes (const char *via, const struct conf_node *peer,
+                        json_t *request);
 /* Replaces the SURVEYS of both hosts, for VOLUME, or for all if it is NULL.
  * The caller frees both, also after an error.  Returns false after printing an
  * error.

@@ -158,6 +158,16 @@ step_run_both (struct apply *apply, json_t *request)
 }
 
 bool
+step_run_on_nodes (const char *via, const struct conf_node *peer,
+                   json_t *request)
+{
+  struct apply apply = { .nodes[THERE] = peer, .peer_via = via };
+
+  return peer != NULL ? step_run_both (&apply, request)
+                      : step_run (&apply, HERE, request);
+}
+
+bool
 step_survey (struct apply *apply, const char *volume, json_t *surveys[HOSTS])
 {
   json_auto_t *request = json_pack ("{s:s, s:O, s:s*}", "step", "survey",

@@ -13,6 +13,7 @@
 
 #define KEEP_LINE  "when-full=keep-snapshots\n"
 #define COPY_LINES "clients=any\n" KEEP_LINE "proxy-snapshots-only=yes\n"
+#define key_path() files_text ("%s/mirror.psk", conf_folder ())
 
 /* Writes the configuration of a single node to TEXT, followed by MORE.  Creates
  * the key if it is missing.
@@ -20,7 +21,7 @@
 static bool
 describe_node (char text[PATH_MAX], const char *more)
 {
-  const char *path = files_text ("%s/mirror.psk", conf_folder ());
+  const char *path = key_path ();
   json_auto_t *key = shared_files_new_key ("duet");
   char host[CONF_HOST];
 
@@ -86,6 +87,14 @@ copy_delete (const char *name)
 {
   return !is_volume (name) ||
     mirror_duetctl ("delete", name, "--data", "--yes");
+}
+
+bool
+mirror_made_pair (const struct volume_conf *pair)
+{
+  const char *key = conf_value (pair, "nbd-tls-psk");
+
+  return key != NULL && pair->node_count == 1 && strcmp (key, key_path ()) == 0;
 }
 
 bool

@@ -81,6 +81,8 @@ int mirror_finish_promote (const char *name);
 int mirror_verify_all (void);
 /* Prints the age of each volume at each mirror, for duetctl list. */
 void mirror_show_ages (void);
+/* Has "promote" written this pair.conf, which has only one node? */
+bool mirror_made_pair (const struct volume_conf *pair);
 
 /* -------------------------------------------------------------- watchdog.c */
 

@@ -30,10 +30,11 @@ settings_of (const struct volume_conf *conf, bool all)
 }
 
 /* Gives both nodes a VOLUME.conf with LINES.  Both stop first, because some
- * settings must be equal.
+ * settings must be equal.  PEER is NULL for a volume with one node.
  */
 static bool
-configure (struct apply *pair, const char *name, json_t *lines)
+configure (const char *name, json_t *lines, const struct conf_node *peer,
+           const char *via)
 {
   static const char *const steps[] = { "stop", "conf", "start", "reload" };
   CLEANUP_FREE char *text = format_text ("%s", INHERIT_COMMENT);
@@ -41,15 +42,12 @@ configure (struct apply *pair, const char *name, json_t *lines)
   object_foreach (key, value, lines)
     format_append (&text, "%s=%s\n", key, json_string_value (value));
   for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
-    for (enum host host = HERE;
-         host < (pair->nodes[THERE] != NULL ? HOSTS : THERE); host++)
-      if (!step_run (pair, host,
-                     json_pack ("{s:s, s:s, s:s}", "step", steps[i], "volume",
-                                name, "text", text)))
-        return false;
-  return mirror_duetctl ("wait",
-                         pair->nodes[THERE] != NULL ? "insync" : "serving",
-                         name, "--timeout=60");
+    if (!step_run_on_nodes (via, peer,
+                            json_pack ("{s:s, s:s, s:s}", "step", steps[i],
+                                       "volume", name, "text", text)))
+      return false;
+  return mirror_duetctl ("wait", peer != NULL ? "insync" : "serving", name,
+                         "--timeout=60");
 }
 
 /* If the nodes refuse the SETTINGS, the new volume keeps the defaults.  So does
@@ -59,8 +57,7 @@ static bool
 restore (const char *name, json_t *settings, const char *via)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  struct apply pair = { .nodes[THERE] = volume_other_node (conf),
-                        .peer_via = via };
+  const struct conf_node *peer = volume_other_node (conf);
   json_auto_t *old = conf != NULL ? settings_of (conf, true) : NULL;
   json_auto_t *new = json_copy (old), *keys = list_split (RESTORED);
 
@@ -72,8 +69,8 @@ restore (const char *name, json_t *settings, const char *via)
       json_object_set_new (new, json_string_value (key), text_json (value));
   }
   return conf == NULL || json_equal (old, new) ||
-    task_exists (name, TASK_CREATE) || configure (&pair, name, new) ||
-    configure (&pair, name, old);
+    task_exists (name, TASK_CREATE) || configure (name, new, peer, via) ||
+    configure (name, old, peer, via);
 }
 
 /* Returns NULL for the default pool. */

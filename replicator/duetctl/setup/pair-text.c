@@ -95,19 +95,23 @@ pair_text_edit (const struct volume_conf *pair, const char *text,
 {
   const struct setup *setup = context;
   CLEANUP_FREE char *nodes = format_nodes ("", setup->hosts);
+  CLEANUP_FREE char *keys = format_text (
+    "tls-psk=%s/pair.psk\nnbd-tls-psk=%s/pair.nbd.psk\n", conf_folder (),
+    conf_folder ());
   const char *lines[CONF_LINES_MAX] = { NULL };
   char *result;
 
   for (size_t i = 0; pair != NULL && i < pair->count; i++)
     if (is_replaced (setup, pair->lines[i].key))
       lines[i] = pair->lines[i].line == pair->nodes[0].line ? nodes : "";
+    else if (mirror_made_pair (pair) &&
+             strcmp (pair->lines[i].key, "nbd-tls-psk") == 0)
+      lines[i] = keys;
   if (pair != NULL)
     result = edit_pair (pair, text, lines);
   else
-    result = format_text ("# After a change, run: duetctl apply\n%s"
-                          "tls-psk=%s/pair.psk\nnbd-tls-psk=%s/pair.nbd.psk\n"
-                          "clients=one\n",
-                          nodes, conf_folder (), conf_folder ());
+    result = format_text (
+      "# After a change, run: duetctl apply\n%s%sclients=one\n", nodes, keys);
   object_foreach (key, line, setup->settings)
     format_append (&result, "%s\n", json_string_value (line));
   return result;
@@ -127,7 +131,8 @@ create_key (const char *name)
 bool
 pair_text_create (const struct setup *setup)
 {
-  CLEANUP_FREE char *text = pair_text_edit (NULL, "", setup);
+  const struct setup_host *own = &setup->hosts[HERE];
+  CLEANUP_FREE char *text = pair_text_edit (own->pair, own->pair_text, setup);
 
   return create_key ("pair.psk") && create_key ("pair.nbd.psk") &&
     conf_files_write (setup->path, text);

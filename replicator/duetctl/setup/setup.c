@@ -49,6 +49,8 @@ read_pair (struct setup *setup, enum host host)
     return false;
   if (host == HERE && addresses_of (own->pair, own) == NULL)
     complain ("%s", nodes_explain_unlisted (own->pair, why));
+  else if (host == HERE && mirror_made_pair (own->pair))
+    return true;
   else if (own->pair->node_count != CONF_NODES ||
            addresses_of (own->pair, &setup->hosts[HERE]) == NULL)
     complain ("%s on %s does not describe a pair with %s.  Check the name of "
@@ -118,7 +120,7 @@ show_plan (const struct setup *setup, const char *witness)
   }
   if (setup->packages[0] != '\0')
     printf ("  install %s, as on this host\n", setup->packages);
-  if (pair != NULL && addresses_of (pair, there) == NULL)
+  if (!pair_text_is_new (pair) && addresses_of (pair, there) == NULL)
     printf ("  REPLACE the pair's other host\n");
   printf ("On both hosts:\n");
   if (setup->sets_logins)
@@ -201,7 +203,7 @@ set_up (struct setup *setup, const struct command_line *line)
   /* The logins are first, so that ssh stops asking for a password. */
   if (set_logins (setup, line) && prepare_space (setup) &&
       prepare_packages (setup) && prepare_guards (setup) &&
-      (setup->hosts[HERE].pair != NULL || pair_text_create (setup)))
+      (!pair_text_is_new (setup->hosts[HERE].pair) || pair_text_create (setup)))
     status = change_pair (setup, line);
   if (status != EXIT_OK)
     complain ("the setup is not complete.  Fix the cause, and run it again.");

@@ -12,6 +12,7 @@
 #define DUET_DUETCTL_SETUP_H
 
 #include "duetctl/apply/apply.h"
+#include "duetctl/mirror/mirror.h"
 
 /* The output of "prepare.sh describe", one line for each field. */
 struct setup_host {
@@ -38,6 +39,8 @@ struct setup {
 
 /* -------------------------------------------------------------- pair-text.c */
 
+/* Is PAIR missing, or is it the file of a promoted mirror, with one node? */
+#define pair_text_is_new(pair) ((pair) == NULL || mirror_made_pair (pair))
 /* Sets setup->settings and setup->sets_logins. */
 void pair_text_choose (struct setup *setup);
 /* Prints the new lines and their meaning. */
