@@ -15,8 +15,9 @@
 # checkout moved away.  Finally boot.sh boots a machine with its own kernel.
 . "$(dirname "$0")/lib/functions.sh"
 . tests/e2e/lib/guide-functions.sh
+. tests/e2e/lib/release-functions.sh
 
-first=1751a50 # the first release's sources
+first=$(release_commit 0.1)
 mirror=${MIRROR:-http://deb.debian.org/debian}
 cache=$PWD/build-deps/releases
 repository=$(git rev-parse --path-format=absolute --git-common-dir)

@@ -7,12 +7,24 @@
 require_command git make "${CC:-gcc}"
 [ -z "$SAN" ] || skip 'older releases are built without sanitizers'
 
-# build_older COMMIT PROGRAM...: build these programs from the git history, or
+# release_commit RELEASE: prints the commit of a release such as 0.4, from the
+# table in docs/upgrading.md.  Fails if the table does not have the release.
+release_commit ()
+{
+  sed -nE "s/^\| ${1//./\\.} \| \`.*\` \| ([0-9a-f]{12}) \|$/\1/p" \
+    docs/upgrading.md | grep .
+}
+
+# build_older RELEASE PROGRAM...: build these programs from the git history, or
 # use those of an earlier run.  They are in $older, and survive `make clean`.
+# RELEASE can also be a commit between two releases.
 build_older ()
 {
-  local sources=$PWD/build-deps/releases/$1 lock
-  git cat-file -e "$1^{commit}" 2> /dev/null ||
+  local commit=$1 sources lock
+  [[ $1 != *.* ]] || commit=$(release_commit "$1") ||
+    fail "docs/upgrading.md has no release $1"
+  sources=$PWD/build-deps/releases/$commit
+  git cat-file -e "$commit^{commit}" 2> /dev/null ||
     skip "this folder has no git history with the release $1"
   # Several tests may need the same release at the same time.
   mkdir -p build-deps/releases
@@ -20,7 +32,7 @@ build_older ()
   flock "$lock"
   if [ ! -e "$sources" ]; then
     mkdir "$dir/$1"
-    git archive "$1" | tar -x -C "$dir/$1"
+    git archive "$commit" | tar -x -C "$dir/$1"
     mv "$dir/$1" "$sources"
   fi
   older=$sources/build
