@@ -1,13 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Fills the tables of messages in messages.md from reason-table.h.
+"""Fills the lists of messages in messages.md from reason-table.h.
 
 Usage: update-messages.py REASON_TABLE DOCUMENT
 
-In DOCUMENT, a marker above each table names a section of REASON_TABLE.  The
-head of the table stays, and each comment of the section becomes a row, with the
-messages of the entries below it.  A message without a comment explains itself,
-and is not listed.
+In DOCUMENT, two markers enclose the messages of each section of REASON_TABLE.
+Each comment of the section becomes a row of a table, with the messages of the
+entries below it.  The messages without a comment follow as a list.
 
 In these comments, a link to "#heading" leads to DOCUMENT if DOCUMENT has the
 heading, and otherwise to recovery.md.
@@ -25,9 +24,10 @@ ENTRY = re.compile(
 ROW = re.compile(
     r'/\* (?P<comment>(?:(?!\*/).)*)\*/'
     rf'(?P<entries>(?:\n{ENTRY.pattern})+)', re.S)
-TABLE = re.compile(
-    r'(?P<head><!-- From reason-table.h: (?P<section>.+) -->\n'
-    r'\|.+\n[-|]+\n)(?:\|.*\n)*')
+BLOCK = re.compile(
+    r'(?P<begin><!-- From reason-table.h: (?P<section>.+) -->\n)'
+    r'(?:[|*].*\n|\n)*(?P<end><!-- end -->\n)')
+HEAD = '| message | explanation |\n|---|---|\n'
 
 
 class Mismatch(Exception):
@@ -40,19 +40,25 @@ def unquote(string: str) -> str:
     return re.sub(r'\\(["\\])', r'\1', text)
 
 
+def format_messages(entries: str) -> list[str]:
+    return ['`' + ': '.join(map(unquote, re.findall(STRING, strings))) + '`'
+            for _, strings in ENTRY.findall(entries)]
+
+
 def format_row(row: re.Match[str]) -> str:
-    messages = [': '.join(map(unquote, re.findall(STRING, strings)))
-                for _, strings in ENTRY.findall(row['entries'])]
-    cell = '<br>'.join(f'`{message}`' for message in messages)
+    cell = '<br>'.join(format_messages(row['entries']))
     comment = ' '.join(row['comment'].replace('\n * ', ' ').split())
     return f'| {cell} | {comment} |\n'
 
 
 def format_section(section: str) -> str:
-    if rest := ENTRY.sub('', ROW.sub('', section)).strip():
+    others = ROW.sub('', section)
+    if rest := ENTRY.sub('', others).strip():
         raise Mismatch(f'cannot read "{rest.splitlines()[0]}"; write it like '
                        'the other entries')
-    return ''.join(map(format_row, ROW.finditer(section)))
+    rows = ''.join(map(format_row, ROW.finditer(section)))
+    items = ''.join(f'* {message}\n' for message in format_messages(others))
+    return '\n'.join(filter(None, (rows and HEAD + rows, items)))
 
 
 def resolve_links(rows: str, document: str) -> str:
@@ -63,22 +69,23 @@ def resolve_links(rows: str, document: str) -> str:
                   else f'](recovery.md#{link[1]})', rows)
 
 
-def fill_tables(source: str, document: str) -> str:
+def fill_blocks(source: str, document: str) -> str:
     preamble, *parts = SECTION.split(source)
     names = parts[::2]
-    rows = dict(zip(names, map(format_section, parts[1::2])))
-    marked = [table['section'] for table in TABLE.finditer(document)]
+    texts = dict(zip(names, map(format_section, parts[1::2])))
+    marked = [block['section'] for block in BLOCK.finditer(document)]
     for name in names + marked:
-        if names.count(name) != 1 or marked.count(name) != bool(rows[name]):
+        if names.count(name) != 1 or marked.count(name) != 1:
             raise Mismatch(f'"{name}" must name exactly one section, and '
-                           'one table of the document if it has comments')
+                           'one pair of markers in the document')
     if entry := ENTRY.search(preamble):
         raise Mismatch(f'{entry[1]} is in no section; move it into one')
 
-    def fill(table: re.Match[str]) -> str:
-        return table['head'] + resolve_links(rows[table['section']], document)
+    def fill(block: re.Match[str]) -> str:
+        text = resolve_links(texts[block['section']], document)
+        return block['begin'] + text + block['end']
 
-    return TABLE.sub(fill, document)
+    return BLOCK.sub(fill, document)
 
 
 def main() -> None:
@@ -86,7 +93,7 @@ def main() -> None:
         sys.exit(__doc__)
     source, document = map(Path, sys.argv[1:])
     try:
-        text = fill_tables(source.read_text('utf-8'),
+        text = fill_blocks(source.read_text('utf-8'),
                            document.read_text('utf-8'))
         document.write_text(text, 'utf-8')
     except Mismatch as mismatch:

@@ -7,14 +7,15 @@
  * identifiers, and reasons.c includes it to define the texts.
  *
  * A comment above an entry adds what the message leaves out.  It also covers
- * the entries that follow without an empty line.  `make docs` turns each such
- * comment into a row of docs/messages.md, so it is Markdown.  A link to
+ * the entries that follow without an empty line.  `make docs` copies all
+ * entries to docs/messages.md, so a comment is Markdown.  A link to
  * "#heading" leads to messages.md if that page has the heading, and otherwise
  * to recovery.md.
  */
 
 /* --- Cloned clients */
 
+/* See [A client was cloned or restored](#a-client-was-cloned-or-restored). */
 ADVICE (CLIENT_CLONED,
         "a client is refused, because another one with the same proxy state is "
         "served",
@@ -39,6 +40,9 @@ REASON (SOLO_PEER_AWAY, "serving alone; the peer is away")
 ADVICE (SOLO_PEER_FAILED, "serving alone; the peer's disk has failed",
         "see the status of the peer")
 
+/* The volume has one current copy until the
+ * [resync](#a-resync-makes-no-progress) ends. Keep this node running.
+ */
 REASON (SOLO_RESYNC, "serving alone; the peer is being brought up to date")
 
 ADVICE (SOLO_PAUSED_HERE,
@@ -290,6 +294,9 @@ ADVICE (FAILED_EARLIER,
         "the store of this node failed earlier, and its copy needs a resync",
         "start the peer")
 
+/* As after a power cut, unflushed writes may be missing. Find out why the disk
+ * [has failed](#a-disk-has-failed).
+ */
 REASON (RECOVERED,
         "this copy has all writes that were durable when its disk failed, and "
         "is used again")
@@ -565,9 +572,15 @@ ADVICE (BLANK_BOTH_HAVE_DATA,
 
 /* --- etcd is the arbiter */
 
+/* The volume works, but stops if a node or the link fails too. Start or repair
+ * the witness.
+ */
 REASON (ETCD_SYNC_UNREACHED,
         "in sync; etcd cannot be reached: neither node could continue alone")
 
+/* Check this host's network first. If it works, start the other node or the
+ * witness.
+ */
 REASON (ETCD_ALONE_UNREACHED,
         "neither the peer nor etcd can be reached, so this node does not serve")
 
@@ -659,8 +672,10 @@ ADVICE (
 REASON (MANUAL,
         "takeover=manual: to promote this backup, run duetctl promote --force")
 
+/* See [The copies have diverged](#the-copies-have-diverged). */
 REASON (DIVERGED, "both copies were written independently")
 
+/* The other node has the current data. Start it, and wait for the resync. */
 REASON (INCOMPLETE, "this copy is not complete")
 
 ADVICE (PAUSED_PEER_NEWER,

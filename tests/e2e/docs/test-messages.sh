@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# docs/messages.md agrees with the code: its generated tables are up to date,
-# and the code uses each message.
+# docs/messages.md agrees with the code: its generated lists are up to date and
+# complete, and the code uses each message.
 . "$(dirname "$0")/../lib/functions.sh"
 
 table=replicator/format/reason-table.h
@@ -25,13 +25,27 @@ expect_refusal ()
 generate '' || fail "$(cat "$dir/error")"
 diff $document "$dir/new.md" || fail "$document is outdated: run make docs"
 
+# The compiler reads the table independently of the generator.
+count=0
+while IFS= read -r message; do
+  grep -qF -e "\`$message\`" $document || fail "not in $document: $message"
+  count=$((count + 1))
+done < <("${CC:-gcc}" -E -P '-DREASON(name, text)=text@' \
+           '-DADVICE(name, text, advice)=text ": " advice@' $table |
+           tr -d '\n' | sed -E 's/([^\\])" *"/\1/g; s/"@ */\n/g' |
+           sed 's/^ *"//; s/\\"/"/g')
+[ "$count" = "$(grep -cE '^(REASON|ADVICE) ' $table)" ] ||
+  fail "only $count messages were checked"
+
 # A new comment becomes a row, or is refused.  It is never left out.
 generate '/--- Rollback/a /* c */\nADVICE (NEW, "a", "b")\nREASON (TOO, "d")'
 grep -qxF '| `a: b`<br>`d` | c |' "$dir/new.md" || fail 'the new row is missing'
+generate '/--- Rollback/a REASON (NEW, "a")'
+grep -qxF '* `a`' "$dir/new.md" || fail 'a message without a comment is missing'
 expect_refusal '$a /* without an entry */' 'cannot read .*without an entry'
 expect_refusal '$a REASON (NEW, MACRO)' 'cannot read .*NEW'
 expect_refusal '1a REASON (NEW, "a")' 'NEW is in no section'
-expect_refusal '$a /* --- New */\n/* c */\nREASON (NEW, "a")' '"New" must name'
+expect_refusal '$a /* --- New */\nREASON (NEW, "a")' '"New" must name'
 
 unused=$(comm -23 \
   <(tr -d '\n' < $table | grep -oP '(REASON|ADVICE) \( *\K\w+' | sort) \
