@@ -41,7 +41,7 @@ all_processors = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
 # ------------------------------------------------------ build and install
 
-.PHONY: all demo install uninstall deb clean distclean help
+.PHONY: all demo install uninstall deb repository clean distclean help
 
 ## make all            plugins, duetctl, build/nbdkit, man pages
 ##   V=1               show the commands
@@ -65,6 +65,16 @@ uninstall: uninstall-files
 ## make deb            Debian packages, below build/deb
 deb: deps-deb
 	@$(MAKE) deb-built
+
+## make repository     add the packages to a signed apt repository
+##   KEY=              your gpg key
+##   REPOSITORY=build/repository
+##   PACKAGES="bookworm=FOLDER trixie=FOLDER"   default: those of make deb
+REPOSITORY = $(BUILD)/repository
+PACKAGES = $(shell . /etc/os-release && echo "$$VERSION_CODENAME")=$(DEB)
+repository: export REPOSITORY := $(REPOSITORY)
+repository: deps-repository
+	@$(PACKAGING)/repository.sh "$$KEY" "$$REPOSITORY" $(PACKAGES)
 
 ## make clean          all but build-deps/; distclean: that too
 clean:

@@ -12,11 +12,13 @@ DEPS := build-essential pkg-config nbdkit nbdkit-plugin-dev libnbd-dev \
   qemu-utils fio jq e2fsprogs
 # For Debian packages.
 DEPS_DEB := $(DEPS) debhelper
+# For `make repository`.
+DEPS_REPOSITORY := apt-utils gpg gpg-agent gpgv
 # For the tests.
 DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
   btrfs-progs etcd-server etcd-client nftables curl python3-prometheus-client \
   vde2 libjson-perl strace systemd dbus openssh-server fuse3 ca-certificates \
-  xfsprogs procps openssl faketime util-linux-extra
+  xfsprogs procps openssl faketime util-linux-extra $(DEPS_REPOSITORY)
 # For `make tidy`, CC=clang and `make fuzz`.
 DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
@@ -42,7 +44,7 @@ DEPS_PAGE := $(DEPS_CHECK) chromium
 DEPS_RELEASES := $(DEPS_KERNEL) debootstrap systemd-container
 
 .PHONY: deps deps-deb deps-check deps-dev deps-tidy deps-bench deps-kernel \
-  deps-libvirt deps-page deps-proxmox deps-releases
+  deps-libvirt deps-page deps-proxmox deps-releases deps-repository
 deps: WANTED := $(DEPS)
 deps-deb: WANTED := $(DEPS_DEB)
 deps-check: WANTED := $(DEPS_CHECK)
@@ -54,6 +56,7 @@ deps-libvirt: WANTED := $(DEPS_LIBVIRT)
 deps-page: WANTED := $(DEPS_PAGE)
 deps-proxmox: WANTED := $(DEPS_PROXMOX)
 deps-releases: WANTED := $(DEPS_RELEASES)
+deps-repository: WANTED := $(DEPS_REPOSITORY)
 deps deps-deb deps-check deps-dev deps-tidy deps-bench deps-kernel \
-deps-libvirt deps-page deps-proxmox deps-releases:
+deps-libvirt deps-page deps-proxmox deps-releases deps-repository:
 	@tests/tools/install-deps.sh $(WANTED)
