@@ -22,8 +22,8 @@ HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service
 TIMERS := duet-monitor.timer duet-verify.timer
 EXAMPLES := $(wildcard docs/examples/*)
 
-DOCUMENTS := $(filter-out docs/performance.md docs/testing.md,\
-  $(wildcard docs/*.md))
+DOCUMENTS := $(filter-out docs/contributing.md docs/performance.md \
+  docs/testing.md,$(wildcard docs/*.md))
 
 # All that is installed.
 .PHONY: installed

@@ -17,7 +17,7 @@ END
 
 mapfile -t sources < <(find replicator nbdkit-plugin -name '*.[ch]')
 wrong=$(tests/tools/references.py README.md docs/*.md docs/man/*.pod \
-          "${sources[@]}")
+          tests/*/README.md "${sources[@]}")
 [ -z "$wrong" ] || fail "$wrong"
 
 names=$(sed -n '/^## Tests of each failure/,/^## Two/p' docs/testing.md |
