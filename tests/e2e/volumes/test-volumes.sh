@@ -78,6 +78,10 @@ make_disk "$(root_of alpha)/root/disk.qcow2"
 on_machine beta bash -c 'socat TCP-LISTEN:7103,fork PIPE > /dev/null 2>&1 &'
 
 readme_at alpha
+for name in alpha beta; do
+  ! on_machine "$name" dpkg -s duet-proxmox &> /dev/null ||
+    fail "$name has the plugin for Proxmox VE"
+done
 counts beta vm1
 [ -z "$(on_machine beta dpkg --verify duet-tools nbdkit-plugin-duet |
         grep -v /usr/share/)" ] || fail 'beta has other files than the packages'
