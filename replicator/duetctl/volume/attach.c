@@ -19,7 +19,9 @@
 #include "kernel/attachment.h"
 
 /* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
-#define DEVICE_FOLDER "/run/duet-attach"
+#define DEVICE_FOLDER      "/run/duet-attach"
+/* The unit stores the cause of its failure here, for the waiting command. */
+#define CAUSE_FILE(volume) files_text (DEVICE_FOLDER "/failed/%s", volume)
 
 enum {
   POLL_MS = 100,
@@ -64,6 +66,7 @@ static int
 keep_attached (const char *volume, int index)
 {
   char error[ATTACHMENT_ERROR];
+  json_auto_t *cause = NULL, *failure = NULL;
   struct driver driver;
   struct attachment attachment = {
     .volume = volume,
@@ -72,16 +75,26 @@ keep_attached (const char *volume, int index)
     .index = index,
     .driver = &driver,
   };
-  bool attached;
+  bool has_driver, attached = false;
 
-  if (!nbd_device_open_driver (&driver))
-    return EXIT_REFUSED;
-  prepare_process ();
-  attached = attachment_keep (&attachment, error);
-  if (!attached)
-    complain ("%s: %s.", volume, error);
-  driver_close (&driver);
-  return attached ? EXIT_OK : EXIT_REFUSED;
+  complain_collect (true);
+  has_driver = nbd_device_open_driver (&driver);
+  cause = complain_take ();
+  complain_collect (false);
+  if (has_driver) {
+    prepare_process ();
+    attached = attachment_keep (&attachment, error);
+    driver_close (&driver);
+  }
+  if (attached)
+    return EXIT_OK;
+  failure = json_pack ("{s:s}", "cause",
+                       has_driver ? files_text ("%s.", error)
+                                  : json_string_value (cause));
+  complain ("%s: %s", volume, format_get_text (failure, "cause"));
+  if (geteuid () == 0)
+    files_save (CAUSE_FILE (volume), failure);
+  return EXIT_REFUSED;
 }
 
 /* ------------------------------------------------------------- in the unit */
@@ -98,6 +111,24 @@ save_device (const char *volume, int index)
                           index != DEVICE_NONE ? text : NULL, 0644);
 }
 
+/* Prints why the unit of VOLUME has failed.  systemd would restart it forever,
+ * so it is stopped, unless the user has enabled it.
+ */
+static void
+report_failure (const char *volume)
+{
+  json_auto_t *failure = files_load (CAUSE_FILE (volume));
+
+  if (failure != NULL)
+    complain ("%s is not attached: %s", volume,
+              format_get_text (failure, "cause"));
+  else
+    complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
+              volume, volume);
+  if (!units_is_enabled (ATTACH_UNIT (volume)))
+    units_run_job ("stop", "duet-attach", volume);
+}
+
 /* Waits until VOLUME has a device, and returns it.  Returns DEVICE_NONE after
  * printing an error.
  */
@@ -109,11 +140,11 @@ await_device (const char *volume, const char *name)
   int index;
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
-    if (!units_is_active (ATTACH_UNIT (volume)))
-      return fail_with (
-        DEVICE_NONE,
-        "%s is not attached: journalctl -u duet-attach@%s shows why.", volume,
-        volume);
+    if (files_exists (CAUSE_FILE (volume)) ||
+        !units_is_active (ATTACH_UNIT (volume))) {
+      report_failure (volume);
+      return DEVICE_NONE;
+    }
     if (!reported && clock_ms () >= began_ms + REPORT_MS) {
       reported = true;
       complain ("waiting until a node serves %s.  If you press ctrl-C, the "
@@ -189,7 +220,7 @@ run_attach (const struct command_line *line)
                       volume, found);
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
-  if (!save_device (volume, index) ||
+  if (!save_device (volume, index) || !files_save (CAUSE_FILE (volume), NULL) ||
       !units_start_if_inactive (ATTACH_UNIT (volume)))
     return EXIT_REFUSED;
   found = await_device (volume, name);
