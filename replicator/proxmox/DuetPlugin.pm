@@ -29,6 +29,7 @@ use constant {
     CREATE => 25, # seconds for a new volume; that lock expires after 60
     SECTOR => 512,
     ALL_POOLS => '*',
+    NOWHERE => '255.255.255.255', # the kernel refuses TCP, and sends nothing
     # Linked clones read this snapshot.  Users' snapshots have no dot.
     BASE => 'template.base',
 };
@@ -138,22 +139,28 @@ sub pool_hosts($scfg) {
 
 sub peer() { return $peer_name // (pool_hosts({}))[1]->{host} }
 
-# In the hook of a container, the cluster's state is not loaded yet.
-sub is_peer_online() {
+# Returns the cluster's entry for the other host, or undef if that host has left
+# the cluster.  In the hook of a container, the cluster's state is not loaded.
+sub peer_member() {
     PVE::Cluster::cfs_update(1);
-    return ((PVE::Cluster::get_members() // {})->{ peer() } // {})->{online};
+    return (PVE::Cluster::get_members() // {})->{ peer() };
 }
+
+sub is_peer_online() { return (peer_member() // {})->{online} }
 
 sub belongs_to($vmid, $host) {
     my $guest = (PVE::Cluster::get_vmlist() // {})->{ids}->{$vmid};
     return $guest && $guest->{node} eq $host;
 }
 
-# The cluster stores ssh host keys by node name.  Calls share a connection.
+# The cluster stores ssh host keys by node name.  Calls share a connection.  A
+# host that has left the cluster counts as switched off, because another machine
+# may have its address by now.
 sub peer_ssh() {
     return ('ssh',
         @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => peer() }) },
-        '-oHostName=' . PVE::Cluster::remote_node_ip(peer()),
+        '-oHostName='
+            . (peer_member() ? PVE::Cluster::remote_node_ip(peer()) : NOWHERE),
         qw(-oControlMaster=auto -oControlPath=/run/duet-ssh-%C),
         qw(-oControlPersist=5 -oServerAliveInterval=3 -oServerAliveCountMax=2));
 }

@@ -13,26 +13,69 @@ pve=$hosts_dir/pve # /etc/pve of both hosts
 
 # start_cluster [LINE...]: boots both hosts.  Each LINE is added to pair.conf.
 # The host $third is booted too, but is not in the cluster.
+# shellcheck disable=SC2120 # tests pass the lines
 start_cluster ()
 {
-  local name root unit from=replicator/proxmox
-  mkdir -p "$pve"/{ha,priv,nodes/{alpha,beta}/qemu-server}
+  local name
+  mkdir -p "$pve"/{ha,priv}
   ln -s nodes/alpha "$pve/local"
   start_these_hosts "alpha beta ${third:-}" "$@"
+  cluster_has alpha beta
   for name in alpha beta; do
-    root=$(root_of "$name")
+    install_proxmox "$name"
+  done
+}
+
+# install_proxmox NAME: the host gets the stand-in, and the files of the package
+# duet-proxmox.
+install_proxmox ()
+{
+  local root unit from=replicator/proxmox
+  root=$(root_of "$1")
+  cp -r tests/proxmox/stand-in/PVE "$root/usr/share/perl5/"
+  install -D -t "$root/usr/share/perl5/PVE/Storage/Custom" $from/DuetPlugin.pm
+  install tests/proxmox/stand-in/pvesm $from/duet-proxmox "$root/usr/sbin"
+  install tests/tools/call-plugin.pl "$root/usr/sbin/call-plugin"
+  for unit in duet duetproxy duet-attach; do
+    install -D -m 644 -t "$root/etc/systemd/system/$unit@.service.d" \
+      $from/proxmox.conf
+  done
+  sync_disks "$1"
+}
+
+# cluster_has NAME...: the effect of "pvecm add" and "pvecm delnode".
+cluster_has ()
+{
+  local name
+  for name; do
+    mkdir -p "$pve/nodes/$name/qemu-server"
     echo "$name $(cat "$hosts_dir/key.pub")" \
       > "$pve/nodes/$name/ssh_known_hosts"
-    cp -r tests/proxmox/stand-in/PVE "$root/usr/share/perl5/"
-    install -D -t "$root/usr/share/perl5/PVE/Storage/Custom" $from/DuetPlugin.pm
-    install tests/proxmox/stand-in/pvesm $from/duet-proxmox "$root/usr/sbin"
-    install tests/tools/call-plugin.pl "$root/usr/sbin/call-plugin"
-    for unit in duet duetproxy duet-attach; do
-      install -D -m 644 -t "$root/etc/systemd/system/$unit@.service.d" \
-        $from/proxmox.conf
-    done
-    sync_disks "$name"
+    echo "$name ${address[$name]}"
+  done > "$pve/members"
+}
+
+# start_three_hosts: all three have duet and the stand-in, but no pair.conf.
+# The cluster has alpha and beta, and its firewall is on.
+start_three_hosts ()
+{
+  local name
+  third=gamma start_cluster
+  install_proxmox gamma
+  mkdir "$pve/firewall"
+  printf '%s\n' '[OPTIONS]' 'enable: 1' > "$pve/firewall/cluster.fw"
+  cp "$hosts_dir/key.pub" "$pve/priv/authorized_keys"
+  for name in alpha beta gamma; do
+    on_machine "$name" rm /etc/duet/pair.conf
+    on_machine "$name" ln -sf /etc/pve/priv/authorized_keys .ssh/
   done
+  sync_disks alpha beta gamma
+}
+
+# proxmox_at NAME ARGUMENT...: runs duet-proxmox.  Its output is in $dir/says.
+proxmox_at ()
+{
+  on_machine "$1" duet-proxmox "${@:2}" > "$dir/says" 2>&1
 }
 
 # belongs VMID HOST: moves the guest's configuration to HOST.

@@ -70,8 +70,7 @@ does alpha status slow slow-conf undef
   fail "$(cat "$dir/returned")"
 
 # gamma joins.  The plugin warns until the setup has run again.
-mkdir "$pve/nodes/gamma"
-echo "gamma $(cat "$hosts_dir/key.pub")" > "$pve/nodes/gamma/ssh_known_hosts"
+cluster_has alpha beta gamma
 cluster_sees gamma offline
 succeeds setup
 grep -q 'gamma is offline' "$dir/says" || fail "$(cat "$dir/says")"

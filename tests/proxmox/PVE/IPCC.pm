@@ -4,6 +4,7 @@ package PVE::IPCC;
 # Mock of the pve-cluster module that talks to pmxcfs.  Both hosts share the
 # folder /etc/pve, so that PVE::Cluster works with its real locks.  A host is
 # offline if the HA manager's status file gives it a state other than "online".
+# The file "members" can list other hosts, each with its name and address.
 use strict;
 use warnings;
 
@@ -12,10 +13,6 @@ use JSON;
 use PVE::Cluster::IPCConst;
 
 my $folder = '/etc/pve';
-my %nodes = (
-    alpha => { id => 1, ip => '192.0.2.1' },
-    beta => { id => 2, ip => '192.0.2.2' },
-);
 
 sub content {
     my ($name) = @_;
@@ -37,11 +34,16 @@ sub guests {
 
 sub members {
     my $status = decode_json(content('ha/manager_status') // '{}');
-    for (keys %nodes) {
+    my %addresses = split(' ',
+        content('members') // 'alpha 192.0.2.1 beta 192.0.2.2');
+    my (%nodes, $count);
+    for (sort keys %addresses) {
         my $state = $status->{node_status}->{$_} // 'online';
-        $nodes{$_}->{online} = $state eq 'online' ? 1 : 0;
+        $nodes{$_} = { id => ++$count, ip => $addresses{$_},
+            online => $state eq 'online' ? 1 : 0 };
     }
-    my $cluster = { name => 'test', nodes => 2, quorate => 1, version => 2 };
+    my $cluster =
+        { name => 'test', nodes => $count, quorate => 1, version => 2 };
     return { version => time, nodelist => \%nodes, cluster => $cluster };
 }
 

@@ -10,10 +10,8 @@ use JSON;
 use PVE::INotify;
 use PVE::Tools;
 
-my %addresses = (alpha => '192.0.2.1', beta => '192.0.2.2');
-
 # The state of the cluster is unknown until a program calls cfs_update.
-my ($members, $guests);
+my ($members, $guests, %addresses);
 
 sub content {
     my $path = "/etc/pve/$_[0]";
@@ -22,7 +20,9 @@ sub content {
 }
 
 sub cfs_update {
-    $addresses{gamma} = '192.0.2.3' if -d '/etc/pve/nodes/gamma';
+    %addresses = split(' ',
+        content('members') // 'alpha 192.0.2.1 beta 192.0.2.2');
+    $members = {};
     my $states = decode_json(content('ha/manager_status') // '{}');
     for my $name (keys %addresses) {
         my $state = $states->{node_status}->{$name} // 'online';
