@@ -6,7 +6,7 @@
 # Pure: no system calls, clock, threads, allocation after start.
 # `make tidy` looks at what these objects import.
 PURE := $(sort $(wildcard $(foreach folder,\
-  core core/* format nbd proxy/core,replicator/$(folder)/*.c)))
+  core core/* format nbd proxy/core duetctl/decide,replicator/$(folder)/*.c)))
 
 # Shells: the I/O layers that carry out the decisions of the pure parts.
 SHELLS := $(sort $(wildcard $(foreach folder,\
@@ -14,8 +14,8 @@ SHELLS := $(sort $(wildcard $(foreach folder,\
     replicator/$(folder)/*.c)))
 
 LIBRARY := $(PURE) $(SHELLS)
-DUETCTL_SRC := $(sort $(wildcard $(foreach folder,\
-  duetctl duetctl/*,replicator/$(folder)/*.c)))
+DUETCTL_SRC := $(filter-out $(PURE),$(sort $(wildcard $(foreach folder,\
+  duetctl duetctl/*,replicator/$(folder)/*.c))))
 DUETPROXY_SRC := $(sort $(wildcard replicator/duetproxy/*.c))
 SOURCES += $(LIBRARY) $(DUETCTL_SRC) $(DUETPROXY_SRC)
 
@@ -45,7 +45,8 @@ $(call obj,replicator/admin/page.c): $(BUILD)/gen/page.inc
 $(call obj,replicator/admin/page.c): CPPFLAGS_ALL += -I$(BUILD)/gen
 
 # The scripts that duetctl runs on other hosts, as the bytes of an array.
-SCRIPTS := $(BUILD)/gen/instance.inc $(BUILD)/gen/prepare.inc
+SCRIPTS := $(addprefix $(BUILD)/gen/,instance.inc machine.inc prepare.inc)
+$(BUILD)/gen/machine.inc: replicator/duetctl/change/machine.sh
 $(BUILD)/gen/instance.inc: replicator/duetctl/witness/instance.sh
 $(BUILD)/gen/prepare.inc: replicator/duetctl/setup/prepare.sh
 $(SCRIPTS):
@@ -54,7 +55,7 @@ $(SCRIPTS):
 	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
 
 SCRIPT_SRC := $(addprefix replicator/duetctl/,\
-  witness/instance.c setup/prepare.c)
+  witness/instance.c change/facts.c setup/prepare.c)
 SCRIPT_OBJ := $(call obj,$(SCRIPT_SRC)) $(call checkobj,$(SCRIPT_SRC))
 $(SCRIPT_OBJ): $(SCRIPTS)
 $(SCRIPT_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen

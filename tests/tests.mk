@@ -35,7 +35,8 @@ tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
 $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
 
 # Optimizing a unit test takes longer than running it, except for large models.
-MODELS := %/check-speed.c %/check-snapshot.c %/check-snapshot-receive.c
+MODELS := %/check-decide.c %/check-speed.c \
+  %/check-snapshot.c %/check-snapshot-receive.c
 $(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 
 # The prerequisites of a program, whose archives may be in any order.

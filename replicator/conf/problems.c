@@ -223,6 +223,14 @@ problems_of_status (const json_t *status)
   check_paths (problems, json_object_get (status, "peer"));
   if (problems_reason (status) == REASON_ETCD_BOTH_BEHIND)
     problems_add (problems, PROBLEM_ETCD, "", "%s", text_at (status, "reason"));
+  /* A host that was off when it was retired can learn only this. */
+  if (strstr (text_at (status, "reason"), reason_text (REASON_TLS_KEY_HERE)) !=
+      NULL)
+    problems_add (
+      problems, PROBLEM_KEY, "",
+      "if another host has taken the place of this one, this one is "
+      "retired.  Its data stays, and is outdated.  See \"A retired "
+      "host\" in docs/recovery.md");
   check_arbiter (problems, json_object_get (status, "arbiter"));
   problems_add_mirrors (problems, json_object_get (status, "mirrors"));
   return problems;

@@ -249,6 +249,7 @@ int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);
 int run_setup (const struct command_line *line);
+int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);
 int run_finish (const struct command_line *line);
 int run_witness_add (const struct command_line *line);

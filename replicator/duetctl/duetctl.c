@@ -11,6 +11,7 @@
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
 #include "host/files.h"
+#include "record/record.h"
 #include "version.h"
 
 /* Runs the command on the other host, if that host is the primary and may be
@@ -60,6 +61,8 @@ run_at_node (struct command_line *line)
   if (line->volume == NULL && strcmp (line->command->name, "status") == 0 &&
       !is_given (line, OPTION_WATCH) && volumes_are_several ())
     return list_volumes (NULL, is_given (line, OPTION_JSON));
+  if (record_retires_this_host ())
+    complain (RECORD_RETIRED);
   found = scope == SCOPE_FUTURE_NODE ? find_future_node (line->volume, volume)
                                      : find_node (line->volume, volume);
   if (found == NULL)
@@ -141,6 +144,8 @@ main (int argc, char **argv)
     return start_main (argc, argv);
   if (!command_line_read_options (&line, argc, argv))
     return help_wrong_usage (NULL);
+  if (!remote_check_caller ())
+    return EXIT_UNREACHABLE;
   if (is_given (&line, OPTION_VERSION))
     return finish (show_versions (line.socket));
   return finish (run_command (&line, argc - optind, argv + optind));

@@ -24,11 +24,12 @@ LAYERS = [
     ["core/clients", "core/pair", "core/resync", "core/commands"],
     ["core"],
     ["duetctl/output"],
+    ["duetctl/record", "duetctl/decide"],
     ["duetctl/run"],
     ["duetctl/host"],
-    ["duetctl/apply", "duetctl/backup", "duetctl/mirror", "duetctl/monitor",
-     "duetctl/pair", "duetctl/setup", "duetctl/status", "duetctl/volume",
-     "duetctl/witness"],
+    ["duetctl/apply", "duetctl/backup", "duetctl/change", "duetctl/mirror",
+     "duetctl/monitor", "duetctl/pair", "duetctl/setup", "duetctl/status",
+     "duetctl/volume", "duetctl/witness"],
     ["duetctl"],
 ]
 CYCLE_MAX = {"format": 6, "core": 6, "duetctl": 3}

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * apply.c: the command "duetctl apply".  Its steps are:
+ * apply.c: the command "duetctl apply".  The work of its change (change.h) is:
  *
- *   survey both hosts, show the plan, and ask for confirmation
  *   write the task file (task.h)
  *   if the volumes move to another etcd, reserve their keys there
  *   copy pair.conf and the keys to the other host
@@ -19,6 +18,8 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/witness/instance.h"
+
+enum { PORTS_S = 5 };
 
 /* Takes PAIR, which may be NULL, and reads its keys.  Returns false after
  * printing an error.
@@ -38,10 +39,16 @@ load_pair (struct apply *apply, struct volume_conf *pair)
     return fail_with (false, "%s", nodes_explain_unlisted (pair, why));
   if (pair->node_count != CONF_NODES)
     return fail_with (false, "%s must have two node= lines.", pair->path);
-  apply->nodes[HERE] = &pair->nodes[me];
-  apply->nodes[THERE] = &pair->nodes[1 - me];
+  apply->host_count = (size_t) pair->node_count;
+  for (int i = 0; i < pair->node_count; i++)
+    apply->hosts[i].node = &pair->nodes[(me + i) % pair->node_count];
+  /* The survey reaches the hosts at the addresses of this file. */
+  for (size_t i = 1; i < apply->host_count; i++)
+    if (apply->change->targets[i].node != NULL)
+      apply->change->targets[i].node = apply->hosts[i].node;
   json_decref (apply->files);
   apply->files = shared_files_read (pair);
+  apply->has_fresh_keys = false;
   return apply->files != NULL;
 }
 
@@ -52,53 +59,48 @@ apply_use_pair (struct apply *apply, const char *text)
 
   if (pair == NULL)
     return false;
-  apply->old_pair = json_incref (json_object_get (apply->files, pair->path));
+  if (apply->old_pair == NULL)
+    apply->old_pair = json_incref (json_object_get (apply->files, pair->path));
   return load_pair (apply, pair) &&
     json_object_set_new (apply->files, pair->path, json_string (text)) == 0;
 }
 
-/* Reads pair.conf and the keys, and checks that the other host answers.  EDIT
- * may be NULL.  It runs first, because it may replace that host.  Returns the
- * exit status.
- */
-static int
-prepare (struct apply *apply, apply_editor *edit, const void *context)
-{
-  enum peer_answer peer;
-
-  if (!load_pair (apply, conf_files_read_pair ()))
-    return EXIT_REFUSED;
-  if (edit != NULL) {
-    CLEANUP_FREE char *text = edit (
-      apply->pair, format_get_text (apply->files, apply->pair->path), context);
-
-    if (!apply_use_pair (apply, text))
-      return EXIT_REFUSED;
-  }
-  if (apply->key_name != NULL && conf_find (apply->pair, "tls-psk") == NULL &&
-      conf_find (apply->pair, "nbd-tls-psk") == NULL)
-    return fail_with (EXIT_REFUSED,
-                      "--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
-                      apply->pair->path);
-  peer = remote_reach (apply->peer_via, apply->nodes[THERE]);
-  if (peer == PEER_AWAY)
-    complain ("%s cannot be reached at %s.  This command needs both hosts.",
-              apply->nodes[THERE]->name, apply->nodes[THERE]->address);
-  return peer == PEER_READY ? EXIT_OK : EXIT_UNREACHABLE;
-}
-
-static void
-clear (struct apply *apply)
+void
+apply_clear (struct apply *apply)
 {
   conf_free (apply->pair);
   json_decref (apply->files);
   json_decref (apply->confirmed);
   json_decref (apply->old_pair);
-  json_decref (apply->surveys[HERE]);
-  json_decref (apply->surveys[THERE]);
+  json_decref (apply->task);
+  free (apply->new_key_name);
+  apply_foreach (host, apply)
+    json_decref (host->survey);
+  *apply = (struct apply){ .change = apply->change, .line = apply->line };
 }
 
-#define CLEANUP_APPLY __attribute__ ((cleanup (clear)))
+bool
+apply_load (struct apply *apply, const char *peer_via)
+{
+  apply_clear (apply);
+  apply->task = task_read (PAIR_NAME, TASK_APPLY);
+  apply->peer_via = peer_via != NULL ? peer_via : "ssh";
+  apply->confirmed = json_object ();
+  apply->key_name = string_at (apply->task, "key_name");
+  apply->changes_witness = is_true (apply->task, "changes_witness");
+  json_object_update (apply->confirmed,
+                      json_object_get (apply->task, "confirmed"));
+  return load_pair (apply, conf_files_read_pair ());
+}
+
+void
+apply_add_hosts (struct apply *apply)
+{
+  for (size_t i = 1; i < apply->host_count; i++)
+    change_add (apply->change, ROLE_HOST,
+                (struct remote_target){ .via = apply->peer_via,
+                                        .node = apply->hosts[i].node });
+}
 
 /* --------------------------------------------------------------- the work */
 
@@ -111,10 +113,11 @@ converge_all (struct apply *apply, json_t *names)
   size_t count = json_object_size (names), number = 0, done = 0;
 
   /* This host is first, because a repeated command starts from its files. */
-  if (!step_run_both (
+  if (!step_run_all (
         apply,
         json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
     return false;
+  change_open_gate (apply->change);
   object_foreach (name, value, names) {
     enum converge_result result;
 
@@ -155,20 +158,62 @@ carry_out (struct apply *apply)
   if (apply->peer_is_lost)
     return fail_with (EXIT_UNREACHABLE,
                       "the command continues when %s is back.",
-                      apply->nodes[THERE]->name);
+                      apply->hosts[1].node->name);
   /* After other errors, automatic retries would restart nodes again and again.
    */
   task_end (PAIR_NAME, TASK_APPLY);
   return done ? EXIT_OK : EXIT_REFUSED;
 }
 
-/* Surveys both hosts, and checks the plan.  Returns the exit status. */
-static int
-survey (struct apply *apply)
+/* New keys restart the nodes, which may then need the witness to serve. */
+static void
+replace_retired_keys (struct apply *apply)
 {
-  if (step_survey (apply, NULL, apply->surveys) && plan_check (apply))
+  json_auto_t *problem = NULL;
+
+  if (!apply->change->plan.needs_keys || apply->has_fresh_keys)
+    return;
+  problem = survey_etcd_problem (apply->pair);
+  if (problem == NULL)
+    shared_files_replace_keys (apply);
+}
+
+int
+apply_check (struct apply *apply)
+{
+  replace_retired_keys (apply);
+  if (step_survey (apply, NULL) && plan_check (apply))
     return EXIT_OK;
   return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
+}
+
+static bool
+has_new_addresses (const struct apply *apply)
+{
+  object_foreach (name, volume,
+                  json_object_get (apply->hosts[0].survey, "volumes"))
+    if (survey_changes (volume, "peer=") || survey_changes (volume, "listen="))
+      return true;
+  return false;
+}
+
+int
+apply_preview (struct apply *apply, const struct command_line *line)
+{
+  int status = apply_check (apply);
+  bool any;
+
+  if (status != EXIT_OK)
+    return status;
+  if (has_new_addresses (apply) &&
+      !change_check_ports (apply->change, apply->pair, PORTS_S))
+    return EXIT_REFUSED;
+  any = plan_show_retired (apply->change);
+  if ((plan_show (apply) || any) && !is_given (line, OPTION_YES) &&
+      !terminal_confirm ("Apply this plan?"))
+    return EXIT_REFUSED;
+  json_object_update_new (apply->confirmed, plan_single_copies (apply));
+  return EXIT_OK;
 }
 
 /* ---------------------------------------------------------- the task file */
@@ -185,182 +230,199 @@ write_task (const struct apply *apply)
   return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 }
 
-/* Returns the command that TASK describes.  TASK may be NULL. */
-static struct apply
-apply_of_task (const json_t *task)
+int
+apply_execute (struct apply *apply)
 {
-  struct apply apply = {
-    .peer_via = format_get_text (task, "peer_via"),
-    .confirmed = json_object (),
-    .key_name = string_at (task, "key_name"),
-    .changes_witness = is_true (task, "changes_witness"),
-  };
+  const struct change *change = apply->change;
+  int status = apply_check (apply);
 
-  json_object_update (apply.confirmed, json_object_get (task, "confirmed"));
-  return apply;
+  if (status != EXIT_OK)
+    return status;
+  /* The user has agreed that a new host gets all volumes. */
+  if (change->request.kind == REQUEST_SETUP || change->plan.retiring > 0)
+    json_object_update_new (apply->confirmed, plan_single_copies (apply));
+  if (!shared_files_commit (apply->files) || !write_task (apply))
+    return EXIT_REFUSED;
+  task_finish_later ();
+  return carry_out (apply);
 }
 
-/* Is the text at KEY in TASK the present pair.conf? */
-static bool
-has_pair (const struct apply *apply, const json_t *task, const char *key)
+static int
+execute (struct change *change, size_t machine)
 {
-  return json_equal (json_object_get (task, key),
+  (void) machine;
+  return apply_execute (change->context);
+}
+
+/* Is the text at KEY in the task the present pair.conf? */
+static bool
+has_pair (const struct apply *apply, const char *key)
+{
+  return json_equal (json_object_get (apply->task, key),
                      json_object_get (apply->files, apply->pair->path));
 }
 
+/* Loads the command that has written the task of KIND.  Returns EXIT_NO_VOLUME
+ * if that command has ended meanwhile.
+ */
 static int
-resume (struct apply *apply, const json_t *task)
+load_task (struct apply *apply, enum task_kind kind)
 {
-  int status;
+  json_auto_t *task = task_read (PAIR_NAME, kind);
 
+  if (task == NULL)
+    return EXIT_NO_VOLUME;
+  if (!apply_load (apply, NULL))
+    return EXIT_REFUSED;
+  json_decref (apply->task);
+  apply->task = json_incref (task);
+  apply->key_name = string_at (task, "key_name");
+  apply->peer_via = format_get_text (task, "peer_via");
   /* The command may have been killed before it stored its new pair.conf. */
-  if (has_pair (apply, task, "old_pair") &&
+  if (has_pair (apply, "old_pair") &&
       !apply_use_pair (apply, text_at (task, "pair")))
     return EXIT_REFUSED;
-  if (!has_pair (apply, task, "pair")) {
-    complain (
+  if (kind == TASK_APPLY && !has_pair (apply, "pair"))
+    return fail_with (
+      EXIT_REFUSED,
       "%s has changed since its plan was confirmed.  Run duetctl apply.",
       apply->pair->path);
-    return EXIT_REFUSED;
-  }
-  status = survey (apply);
-  return status == EXIT_OK ? carry_out (apply) : status;
+  apply_add_hosts (apply);
+  return EXIT_OK;
 }
 
-/* Removes the witness of TASK, unless the pair has begun to use it. */
 static int
-undo_witness (struct apply *apply, const json_t *task)
+load_apply_task (struct change *change)
 {
-  return instance_undo (apply, format_get_text (task, "witness"))
+  return load_task (change->context, TASK_APPLY);
+}
+
+static int
+load_witness_task (struct change *change)
+{
+  return load_task (change->context, TASK_WITNESS);
+}
+
+/* Removes the witness of the task, unless the pair has begun to use it. */
+static int
+undo_witness (struct change *change, size_t machine)
+{
+  struct apply *apply = change->context;
+
+  (void) machine;
+  return instance_undo (apply, format_get_text (apply->task, "witness"))
     ? EXIT_OK
     : EXIT_REFUSED;
 }
 
 static int
-resume_locked (enum task_kind kind,
-               int (*work) (struct apply *, const json_t *task))
+resume (const struct change_hooks *hooks)
 {
-  CLEANUP_CLOSE int lock = task_lock (PAIR_NAME, true);
-  json_auto_t *task = lock != -1 ? task_read (PAIR_NAME, kind) : NULL;
-  CLEANUP_APPLY struct apply apply = apply_of_task (task);
+  struct change change = { .request.kind = REQUEST_RESUME, .hooks = hooks };
+  struct apply apply = { .change = &change };
   int status;
 
-  if (task == NULL)
-    return lock != -1 ? EXIT_OK : EXIT_REFUSED;
-  status = prepare (&apply, NULL, NULL);
-  return status == EXIT_OK ? work (&apply, task) : status;
+  change.context = &apply;
+  status = change_hosts (&change);
+  apply_clear (&apply);
+  return status == EXIT_NO_VOLUME ? EXIT_OK : status;
 }
 
 int
 apply_finish (const char *name)
 {
   (void) name;
-  return resume_locked (TASK_APPLY, resume);
+  return resume (&(struct change_hooks){ .load = load_apply_task,
+                                         .steps[STEP_WORK] = execute });
 }
 
 int
 apply_finish_witness (const char *name)
 {
   (void) name;
-  return resume_locked (TASK_WITNESS, undo_witness);
+  return resume (&(struct change_hooks){ .load = load_witness_task,
+                                         .steps[STEP_WORK] = undo_witness });
 }
 
 /* ------------------------------------------------------------ the command */
 
-/* Returns STATUS. */
-static int
-report_unchanged (const struct apply *apply, int status)
-{
-  complain ("nothing was changed.%s",
-            apply->old_pair != NULL
-              ? ""
-              : "  A node reads pair.conf when it starts, so undo any edit "
-                "that you do not apply.");
-  return status;
-}
-
 int
-apply_carry_out (struct apply *apply, const struct command_line *line)
+apply_change (struct apply *apply, const struct command_line *line)
 {
-  int status = survey (apply);
-
-  if (status != EXIT_OK)
-    return report_unchanged (apply, status);
-  if (plan_show (apply) && !is_given (line, OPTION_YES) &&
-      !terminal_confirm ("Apply this plan?"))
-    return report_unchanged (apply, EXIT_REFUSED);
-  if (!shared_files_commit (apply->files) || !write_task (apply))
-    return report_unchanged (apply, EXIT_REFUSED);
-  task_finish_later ();
-  return carry_out (apply);
-}
-
-static int
-run_locked (const struct command_line *line, apply_editor *edit,
-            const void *context,
-            int (*work) (struct apply *, const struct command_line *))
-{
-  CLEANUP_FREE char *key_name = shared_files_new_key_name ();
-  CLEANUP_APPLY struct apply apply = { .pair = NULL };
-  json_auto_t *task = NULL;
-  CLEANUP_CLOSE int lock = -1;
+  struct change *change = apply->change;
   int status;
 
   if (is_given (line, OPTION_PEER_VIA) && line->peer_via == NULL)
     return fail_with (EXIT_USAGE,
                       "--peer-via=none: this command needs both hosts.");
-  if (task_exists (PAIR_NAME, TASK_APPLY)) {
+  if (task_exists (PAIR_NAME, TASK_APPLY) && !change->only_checks) {
     printf ("An earlier command is not complete.  If it runs, it goes first: "
             "journalctl -fu duet-finish\n");
     fflush (stdout);
   }
-  lock = task_lock (PAIR_NAME, true);
-  if (lock == -1)
-    return EXIT_REFUSED;
-  task = task_read (PAIR_NAME, TASK_APPLY);
-  apply = apply_of_task (task);
-  apply.peer_via = line->peer_via != NULL ? line->peer_via : "ssh";
-  if (is_given (line, OPTION_NEW_KEYS) && apply.key_name == NULL)
-    apply.key_name = key_name;
-  status = prepare (&apply, edit, context);
-  return status == EXIT_OK ? work (&apply, line)
-                           : report_unchanged (&apply, status);
-}
-
-int
-apply_run (const struct command_line *line,
-           int (*work) (struct apply *, const struct command_line *))
-{
-  return run_locked (line, NULL, NULL, work);
-}
-
-int
-apply_edit (const struct command_line *line, apply_editor *edit,
-            const void *context)
-{
-  return run_locked (line, edit, context, apply_carry_out);
+  apply->line = line;
+  status = change_hosts (change);
+  if (status != EXIT_OK && !change->has_begun)
+    complain ("nothing was changed.%s",
+              change->request.kind != REQUEST_APPLY || apply->old_pair != NULL
+                ? ""
+                : "  A node reads pair.conf when it starts, so undo any edit "
+                  "that you do not apply.");
+  apply_clear (apply);
+  return status;
 }
 
 /* With --from, pair.conf changes only after the task is written.  So no node
  * starts with settings that its peer will not get.
  */
 static int
-apply_file (struct apply *apply, const struct command_line *line)
+load_command (struct change *change)
 {
+  struct apply *apply = change->context;
+  const struct command_line *line = apply->line;
   const char *path = line->options[OPTION_FROM];
   json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
 
   if (path != NULL && text == NULL)
     return fail_with (EXIT_REFUSED,
                       "--from=%s: this file cannot be read as text.", path);
-  if (text != NULL && !apply_use_pair (apply, json_string_value (text)))
+  if (!apply_load (apply, line->peer_via) ||
+      (text != NULL && !apply_use_pair (apply, json_string_value (text))))
     return EXIT_REFUSED;
-  return apply_carry_out (apply, line);
+  if (is_given (line, OPTION_NEW_KEYS) && apply->key_name == NULL)
+    apply->key_name = apply->new_key_name = shared_files_new_key_name ();
+  if (apply->key_name != NULL && conf_find (apply->pair, "tls-psk") == NULL &&
+      conf_find (apply->pair, "nbd-tls-psk") == NULL)
+    return fail_with (EXIT_REFUSED,
+                      "--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
+                      apply->pair->path);
+  apply_add_hosts (apply);
+  return EXIT_OK;
+}
+
+static int
+preview (struct change *change)
+{
+  struct apply *apply = change->context;
+
+  return apply_preview (apply, apply->line);
 }
 
 int
 run_apply (const struct command_line *line)
 {
-  return is_given (line, OPTION_SECOND) ? step_answer ()
-                                        : apply_run (line, apply_file);
+  static const struct change_hooks hooks = { load_command,
+                                             preview,
+                                             { [STEP_WORK] = execute } };
+  struct change change = { .request.kind = REQUEST_APPLY, .hooks = &hooks };
+  struct apply apply = { .change = &change };
+  int status;
+
+  if (is_given (line, OPTION_SECOND))
+    return step_answer ();
+  change.context = &apply;
+  status = apply_change (&apply, line);
+  if (status == EXIT_OK && change.needs_witness)
+    witness_renew (line->peer_via);
+  return status;
 }

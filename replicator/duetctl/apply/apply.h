@@ -17,21 +17,26 @@
 #ifndef DUET_DUETCTL_APPLY_H
 #define DUET_DUETCTL_APPLY_H
 
-#include "duetctl/host/files.h"
+#include "duetctl/change/change.h"
 
-enum host { HERE, THERE, HOSTS };
+struct command_line;
 
-/* Returns a new TEXT for PAIR, which the caller frees. */
-typedef char *apply_editor (const struct volume_conf *pair, const char *text,
-                            const void *context);
+/* A host of the pair, as pair.conf lists it. */
+struct apply_host {
+  const struct conf_node *node;
+  json_t *survey; /* the latest one of all volumes */
+  bool is_bare;   /* it does not have this duet yet, and is not asked */
+};
 
 struct apply {
   struct volume_conf *pair;
-  const struct conf_node *nodes[HOSTS];
+  struct apply_host hosts[HOSTS_MAX]; /* this host is the first one */
+  size_t host_count;
+  struct change *change;
+  const struct command_line *line;
   const char *peer_via;
   /* The text of pair.conf and of the shared keys, by path. */
   json_t *files;
-  json_t *surveys[HOSTS]; /* the latest ones of all volumes */
   /* The volumes whose only copy the user has confirmed, as keys. */
   json_t *confirmed;
   const char *key_name; /* name of the new keys; NULL: the keys stay */
@@ -39,35 +44,51 @@ struct apply {
   json_t *old_pair;
   bool changes_witness; /* unused witnesses are removed at the end */
   bool peer_is_lost;    /* ssh has failed */
+  bool has_fresh_keys;  /* they replace those of a retired host */
+  json_t *task;         /* that of an earlier command, or NULL */
+  char *new_key_name;
 };
 
-struct command_line;
+#define apply_foreach(host, apply)                     \
+  for (const struct apply_host *host = (apply)->hosts; \
+       host < (apply)->hosts + (apply)->host_count; host++)
 
-/* Locks the pair, reads pair.conf, and calls WORK.  Returns the exit status. */
-int apply_run (const struct command_line *line,
-               int (*work) (struct apply *, const struct command_line *));
-/* Carries out "duetctl apply" for the pair.conf that EDIT returns.  EDIT runs
- * while the pair is locked.  Returns the exit status.
+/* The two nodes of a volume: their hosts, and their entries in the surveys of
+ * these hosts.  An entry is NULL if the host lacks the volume.  The first node
+ * is the one on this host.
  */
-int apply_edit (const struct command_line *line, apply_editor *edit,
-                const void *context);
-/* Makes TEXT the pair.conf that both hosts will get.  Stores nothing.  Returns
+struct apply_volume {
+  const char *name;
+  const struct apply_host *hosts[CONF_NODES];
+  const json_t *entries[CONF_NODES];
+};
+
+/* The parts of a command that ends with a new pair.conf on all hosts. */
+
+/* Reads pair.conf, the keys, and the task of an earlier command.  Returns false
+ * after printing an error.
+ */
+bool apply_load (struct apply *apply, const char *peer_via);
+/* Adds the other hosts of that pair.conf to the survey of apply->change. */
+void apply_add_hosts (struct apply *apply);
+/* Makes TEXT the pair.conf that all hosts will get.  Stores nothing.  Returns
  * false after printing an error.
  */
 bool apply_use_pair (struct apply *apply, const char *text);
-/* Shows the plan, asks for confirmation, and carries the plan out.  Returns the
- * exit status.
+/* Compares the hosts with that file, and refuses what is not safe.  Changes
+ * nothing.  This function and the next ones return the exit status.
  */
-int apply_carry_out (struct apply *apply, const struct command_line *line);
+int apply_check (struct apply *apply);
+/* The same, and shows the plan, and asks. */
+int apply_preview (struct apply *apply, const struct command_line *line);
+/* Checks again, and makes the hosts match. */
+int apply_execute (struct apply *apply);
+/* Calls change_hosts for apply->change, and then clears APPLY. */
+int apply_change (struct apply *apply, const struct command_line *line);
+void apply_clear (struct apply *apply);
 /* Resume the tasks TASK_APPLY and TASK_WITNESS.  Return the exit status. */
 int apply_finish (const char *name);
 int apply_finish_witness (const char *name);
-
-static inline enum host
-apply_other_host (enum host host)
-{
-  return host == HERE ? THERE : HERE;
-}
 
 /* ------------------------------------------------------------------- edit */
 
@@ -104,11 +125,9 @@ struct volume_conf *edit_parse (const char *text);
 json_t *survey_host (const json_t *request);
 /* Returns the entry of the volume NAME in SURVEY, or NULL. */
 const json_t *survey_volume (const json_t *survey, const char *name);
-/* The entries of both hosts, which are valid until the end of the block. */
-#define survey_entries(apply, name)               \
-  ((const json_t *const[HOSTS]){                  \
-    survey_volume ((apply)->surveys[HERE], name), \
-    survey_volume ((apply)->surveys[THERE], name) })
+/* Finds the nodes of the volume NAME in the latest surveys. */
+struct apply_volume survey_find_nodes (const struct apply *apply,
+                                       const char *name);
 /* Does a setting of the node change that begins with START? */
 bool survey_changes (const json_t *volume, const char *start);
 bool survey_changes_arbiter (const json_t *volume);
@@ -117,6 +136,8 @@ bool survey_needs_restart (const json_t *volume);
 /* Returns a client of the etcd in CONF, or NULL with a message in ERROR. */
 struct arbiter *survey_open_etcd (const struct volume_conf *conf, char *error,
                                   size_t size);
+/* Returns NULL, or why this host cannot use the etcd in CONF. */
+json_t *survey_etcd_problem (const struct volume_conf *conf);
 /* Can this host use the etcd in CONF, if there is one?  Returns false after
  * printing an error.
  */
@@ -130,10 +151,12 @@ json_t *plan_volumes (const struct apply *apply);
  * error.
  */
 bool plan_check (const struct apply *apply);
-/* Prints the plan, and adds the volumes with one copy to apply->confirmed.
- * Returns false if there is nothing to change.
- */
-bool plan_show (struct apply *apply);
+/* Prints the plan.  Returns false if there is nothing to change. */
+bool plan_show (const struct apply *apply);
+/* Prints who is retired, and what that means.  Returns false if nobody is. */
+bool plan_show_retired (const struct change *change);
+/* Returns the volumes that have only one copy, as keys. */
+json_t *plan_single_copies (const struct apply *apply);
 
 /* --------------------------------------------------------------- converge */
 
@@ -148,25 +171,25 @@ enum converge_result {
  */
 enum converge_result converge_volume (struct apply *apply, const char *name);
 /* Must both nodes of a volume stop, because the old and the new settings cannot
- * connect?  VOLUMES are its entries in the surveys.
+ * connect?
  */
 bool converge_stops_both (const struct apply *apply,
-                          const json_t *const volumes[HOSTS]);
+                          const struct apply_volume *volume);
 
 /* --------------------------------------------------------------- new etcd */
 
 /* Does the node of this entry in a survey use another etcd than it should? */
 bool new_etcd_is_pending (const json_t *volume);
 /* Is that true for the node of either host? */
-bool new_etcd_any_is_pending (const json_t *const volumes[HOSTS]);
+bool new_etcd_any_is_pending (const struct apply_volume *volume);
 /* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
  * this before pair.conf is stored.  This function and the next two return false
  * after printing an error.
  */
 bool new_etcd_reserve (const struct apply *apply, json_t *names);
 /* Ends the reservation.  No node of the volume may use the previous etcd. */
-bool new_etcd_release (const struct apply *apply, const char *name,
-                       const json_t *const volumes[HOSTS]);
+bool new_etcd_release (const struct apply *apply,
+                       const struct apply_volume *volume);
 /* Waits until the nodes have written the keys of the volumes in NAMES.  Without
  * its key, a node cannot continue alone.
  */
@@ -177,18 +200,17 @@ bool new_etcd_wait_for_keys (const struct apply *apply, json_t *names);
 /* Sends REQUEST to HOST, and frees REQUEST.  step.c has the possible values of
  * its "step".  Returns false after printing an error.
  */
-bool step_run (struct apply *apply, enum host host, json_t *request);
-/* The same for this host, and then for the other one. */
-bool step_run_both (struct apply *apply, json_t *request);
+bool step_run (struct apply *apply, const struct apply_host *host,
+               json_t *request);
+/* The same for this host, and then for the others. */
+bool step_run_all (struct apply *apply, json_t *request);
 /* The same outside of "duetctl apply".  PEER is NULL if there is one host. */
 bool step_run_on_nodes (const char *via, const struct conf_node *peer,
                         json_t *request);
-/* Replaces the SURVEYS of both hosts, for VOLUME, or for all if it is NULL.
- * The caller frees both, also after an error.  Returns false after printing an
- * error.
+/* Replaces the surveys of all hosts, for VOLUME, or for all if it is NULL.
+ * Returns false after printing an error.
  */
-bool step_survey (struct apply *apply, const char *volume,
-                  json_t *surveys[HOSTS]);
+bool step_survey (struct apply *apply, const char *volume);
 /* Answers the request of the other host on standard input.  Returns the exit
  * status.
  */
@@ -211,6 +233,8 @@ bool shared_files_commit (json_t *files);
 void shared_files_random_hex (char *hex, size_t count);
 /* Returns the line of a key file with a new random key for the user NAME. */
 json_t *shared_files_new_key (const char *name);
+/* Replaces the pair's keys in apply->files by new ones. */
+void shared_files_replace_keys (struct apply *apply);
 /* Returns a name that no older key has.  The caller frees it. */
 char *shared_files_new_key_name (void);
 /* Moves the keys in apply->files one stage towards apply->key_name.  The stages

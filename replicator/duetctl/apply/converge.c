@@ -21,26 +21,30 @@ enum {
   SNAPSHOT_MS = 21600000, /* limit for the copy of one snapshot */
 };
 
+/* A node is its index in struct apply_volume. */
+enum { OWN_NODE, PEER_NODE };
+#define peer_of(node) (PEER_NODE - (node))
+
 struct work {
   struct apply *apply;
   const char *name;
-  const json_t *volumes[HOSTS]; /* from the surveys; NULL: the host lacks it */
-  char *control;                /* of the node on this host */
-  bool follows_holder;          /* primary=holder */
+  struct apply_volume volume;
+  char *control;       /* of the node on this host */
+  bool follows_holder; /* primary=holder */
 };
 
 static bool
-run_step (const struct work *work, enum host host, const char *step)
+run_step (const struct work *work, int node, const char *step)
 {
   return step_run (
-    work->apply, host,
+    work->apply, work->volume.hosts[node],
     json_pack ("{s:s, s:s}", "step", step, "volume", work->name));
 }
 
 static const json_t *
-status_of (const struct work *work, enum host host)
+status_of (const struct work *work, int node)
 {
-  return json_object_get (work->volumes[host], "status");
+  return json_object_get (work->volume.entries[node], "status");
 }
 
 /* ---------------------------------------------------------------- waiting */
@@ -74,9 +78,9 @@ confirm_copy (const struct work *work, const json_t *status)
   if (!is_true (work->apply->confirmed, work->name))
     return true;
   if (format_has_reason (status, REASON_BLANK_THERE_NOT_CHOSEN))
-    return run_step (work, HERE, "promote");
+    return run_step (work, OWN_NODE, "promote");
   if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN))
-    return run_step (work, THERE, "promote");
+    return run_step (work, PEER_NODE, "promote");
   return true;
 }
 
@@ -140,7 +144,7 @@ wait_in_sync (const struct work *work)
 
 bool
 converge_stops_both (const struct apply *apply,
-                     const json_t *const volumes[HOSTS])
+                     const struct apply_volume *volume)
 {
   static const char *const keys[] = {
     "listen=", "peer=",       "nbd-listen=", "nbd-port=", "tls-",
@@ -148,57 +152,58 @@ converge_stops_both (const struct apply *apply,
     "grace=",  "durability=", "clients=",
   };
 
-  for (enum host host = HERE; host < HOSTS; host++) {
-    if (is_true (volumes[host], "old_keys") && apply->key_name == NULL)
+  for (int node = 0; node < CONF_NODES; node++) {
+    if (is_true (volume->entries[node], "old_keys") && apply->key_name == NULL)
       return true;
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-      if (survey_changes (volumes[host], keys[i]))
+      if (survey_changes (volume->entries[node], keys[i]))
         return true;
   }
   return false;
 }
 
 static bool
-start_missing (const struct work *work, enum host host)
+start_missing (const struct work *work, int node)
 {
-  return is_true (work->volumes[host], "runs") ||
-    run_step (work, host, "start");
+  return is_true (work->volume.entries[node], "runs") ||
+    run_step (work, node, "start");
 }
 
 static bool
 reload_proxies (const struct work *work)
 {
-  for (enum host host = HERE; host < HOSTS; host++) {
-    const json_t *volume = work->volumes[host];
+  for (int node = 0; node < CONF_NODES; node++) {
+    const json_t *volume = work->volume.entries[node];
 
     if ((json_object_size (json_object_get (volume, "proxy")) > 0 ||
          (is_true (volume, "old_keys") && work->apply->key_name == NULL)) &&
-        !run_step (work, host, "reload"))
+        !run_step (work, node, "reload"))
       return false;
   }
   return true;
 }
 
-/* Returns the host that serves the volume, or this host if none does. */
-static enum host
-serving_host (const struct work *work)
+/* Returns the node that serves the volume, or the own one if none does. */
+static int
+serving_node (const struct work *work)
 {
-  return is_true (status_of (work, THERE), "serving") ? THERE : HERE;
+  return is_true (status_of (work, PEER_NODE), "serving") ? PEER_NODE
+                                                          : OWN_NODE;
 }
 
 static bool
 restart_together (const struct work *work)
 {
-  enum host server = serving_host (work), standby = apply_other_host (server);
-  bool stops = survey_needs_restart (work->volumes[standby]);
+  int server = serving_node (work), standby = peer_of (server);
+  bool stops = survey_needs_restart (work->volume.entries[standby]);
   bool done;
 
   if (stops && !run_step (work, standby, "stop"))
     return false;
-  done = (!survey_needs_restart (work->volumes[server]) ||
+  done = (!survey_needs_restart (work->volume.entries[server]) ||
           run_step (work, server, "restart")) &&
     start_missing (work, server) &&
-    new_etcd_release (work->apply, work->name, work->volumes);
+    new_etcd_release (work->apply, &work->volume);
   /* The standby starts also after an error, so that clients can use it. */
   return (stops ? run_step (work, standby, "start")
                 : start_missing (work, standby)) &&
@@ -206,27 +211,27 @@ restart_together (const struct work *work)
 }
 
 static bool
-is_primary (const struct work *work, enum host host)
+is_primary (const struct work *work, int node)
 {
-  json_auto_t *node = ask_status_quietly (work->control);
+  json_auto_t *own = ask_status_quietly (work->control);
 
-  return format_status_is (host == HERE ? node : json_object_get (node, "peer"),
-                           "primary");
+  return format_status_is (
+    node == OWN_NODE ? own : json_object_get (own, "peer"), "primary");
 }
 
-/* Makes HOST the primary, if the other host is.  Just after a restart, a node
+/* Makes NODE the primary, if its peer is.  Just after a restart, a node
  * can be too busy for that, so a refused switchover is repeated.  Returns false
  * after printing an error.
  */
 static bool
-switch_to (const struct work *work, enum host host)
+switch_to (const struct work *work, int node)
 {
   uint64_t until_ms = clock_ms () + SWITCH_MS;
   int status = EXIT_OK;
 
-  while (is_primary (work, apply_other_host (host))) {
+  while (is_primary (work, peer_of (node))) {
     json_t *answer = switchover_ask (work->control,
-                                     host == HERE ? "this" : "peer", false);
+                                     node == OWN_NODE ? "this" : "peer", false);
 
     if (json_object_get (answer, "error") == NULL || clock_ms () > until_ms) {
       json_decref (ask_check_answer (answer, &status));
@@ -238,27 +243,27 @@ switch_to (const struct work *work, enum host host)
   return status == EXIT_OK;
 }
 
-/* Restarts the node on HOST if it needs that, while the other node serves. */
+/* Restarts NODE if it needs that, while the other node serves. */
 static bool
-restart_one (const struct work *work, enum host host)
+restart_one (const struct work *work, int node)
 {
-  return !survey_needs_restart (work->volumes[host]) ||
-    (switch_to (work, apply_other_host (host)) &&
-     run_step (work, host, "restart") && wait_in_sync (work));
+  return !survey_needs_restart (work->volume.entries[node]) ||
+    (switch_to (work, peer_of (node)) && run_step (work, node, "restart") &&
+     wait_in_sync (work));
 }
 
 static bool
 restart_in_turn (const struct work *work)
 {
-  enum host server = serving_host (work);
+  int server = serving_node (work);
 
-  if (!restart_one (work, apply_other_host (server)) ||
-      !restart_one (work, server))
+  if (!restart_one (work, peer_of (server)) || !restart_one (work, server))
     return false;
   /* The volume works on either host, so a refusal here is only reported.  With
    * primary=holder, a switchover would keep the nodes from choosing.
    */
-  if (survey_needs_restart (work->volumes[server]) && !work->follows_holder)
+  if (survey_needs_restart (work->volume.entries[server]) &&
+      !work->follows_holder)
     switch_to (work, server);
   return reload_proxies (work);
 }
@@ -267,15 +272,15 @@ restart_in_turn (const struct work *work)
 
 /* Converts a complete VOLUME.conf, and copies a missing one. */
 static bool
-store_conf (const struct work *work, enum host host)
+store_conf (const struct work *work, int node)
 {
-  const json_t *volume = work->volumes[host];
+  const json_t *volume = work->volume.entries[node];
 
   if (volume != NULL && !is_true (volume, "converts"))
     return true;
   if (volume == NULL)
-    volume = work->volumes[apply_other_host (host)];
-  return step_run (work->apply, host,
+    volume = work->volume.entries[peer_of (node)];
+  return step_run (work->apply, work->volume.hosts[node],
                    json_pack ("{s:s, s:s, s:s}", "step", "conf", "volume",
                               work->name, "text",
                               format_get_text (volume, "text")));
@@ -287,19 +292,19 @@ store_conf (const struct work *work, enum host host)
 static bool
 check_volume (const struct work *work)
 {
-  for (enum host host = HERE; host < HOSTS; host++) {
-    const json_t *volume = work->volumes[host];
+  for (int node = 0; node < CONF_NODES; node++) {
+    const json_t *volume = work->volume.entries[node];
 
     if (volume != NULL && json_object_get (volume, "has_copy") == NULL)
       return fail_with (false, "%s: its configuration has changed meanwhile.",
                         work->name);
-    if (needs_operator (status_of (work, host))) {
-      report_state (work, "not changed", status_of (work, host));
+    if (needs_operator (status_of (work, node))) {
+      report_state (work, "not changed", status_of (work, node));
       return false;
     }
   }
-  if (is_true (work->volumes[HERE], "has_copy") ||
-      is_true (work->volumes[THERE], "has_copy"))
+  if (is_true (work->volume.entries[OWN_NODE], "has_copy") ||
+      is_true (work->volume.entries[PEER_NODE], "has_copy"))
     return true;
   /* Two blank nodes would create an empty volume under this name. */
   complain ("%s: not started, because neither host has its metadata.  Check "
@@ -315,13 +320,13 @@ check_volume (const struct work *work)
 static bool
 resync_needs_change (const struct work *work)
 {
-  if (new_etcd_is_pending (work->volumes[HERE]) !=
-      new_etcd_is_pending (work->volumes[THERE]))
+  if (new_etcd_is_pending (work->volume.entries[OWN_NODE]) !=
+      new_etcd_is_pending (work->volume.entries[PEER_NODE]))
     return true;
-  for (enum host host = HERE; host < HOSTS; host++) {
-    const json_t *arbiter = json_object_get (status_of (work, host), "arbiter");
+  for (int node = 0; node < CONF_NODES; node++) {
+    const json_t *arbiter = json_object_get (status_of (work, node), "arbiter");
 
-    if (survey_changes_arbiter (work->volumes[host]) &&
+    if (survey_changes_arbiter (work->volume.entries[node]) &&
         json_is_false (json_object_get (arbiter, "reached")))
       return true;
   }
@@ -331,14 +336,14 @@ resync_needs_change (const struct work *work)
 static enum converge_result
 converge (struct work *work)
 {
-  const json_t *peer = json_object_get (status_of (work, HERE), "peer");
+  const json_t *peer = json_object_get (status_of (work, OWN_NODE), "peer");
   CLEANUP_CONF struct volume_conf *conf = NULL;
   const char *primary;
   bool done;
 
   if (!check_volume (work))
     return CONVERGE_DEGRADED;
-  if (!store_conf (work, THERE) || !store_conf (work, HERE))
+  if (!store_conf (work, PEER_NODE) || !store_conf (work, OWN_NODE))
     return CONVERGE_FAILED;
   conf = volume_read_conf (work->name);
   work->control = volume_control (work->name, conf);
@@ -347,18 +352,18 @@ converge (struct work *work)
   if (work->control == NULL)
     abort ();
   /* After an interruption, both nodes may have moved already. */
-  if (!new_etcd_any_is_pending (work->volumes) &&
-      !new_etcd_release (work->apply, work->name, work->volumes))
+  if (!new_etcd_any_is_pending (&work->volume) &&
+      !new_etcd_release (work->apply, &work->volume))
     return CONVERGE_FAILED;
-  if (converge_stops_both (work->apply, work->volumes)) {
+  if (converge_stops_both (work->apply, &work->volume)) {
     /* Let a resync finish first: its source has the only current copy. */
     if (is_true (peer, "connected") && !resync_needs_change (work) &&
         !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     done = restart_together (work) && wait_in_sync (work);
   }
-  else if (!start_missing (work, HERE) || !start_missing (work, THERE) ||
-           !wait_in_sync (work))
+  else if (!start_missing (work, OWN_NODE) ||
+           !start_missing (work, PEER_NODE) || !wait_in_sync (work))
     return work->apply->peer_is_lost ? CONVERGE_FAILED : CONVERGE_DEGRADED;
   else
     done = restart_in_turn (work);
@@ -368,23 +373,27 @@ converge (struct work *work)
 enum converge_result
 converge_volume (struct apply *apply, const char *name)
 {
-  struct work work = { .apply = apply, .name = name };
+  /* The surveys of all volumes stay as they are. */
+  struct apply own = *apply;
+  struct work work = { .apply = &own, .name = name };
   enum converge_result result = CONVERGE_FAILED;
-  json_t *surveys[HOSTS] = { NULL, NULL };
   CLEANUP_CLOSE int lock = task_lock (name, true);
 
   if (lock == -1)
     return CONVERGE_DEGRADED;
-  if (step_survey (apply, name, surveys)) {
-    work.volumes[HERE] = survey_volume (surveys[HERE], name);
-    work.volumes[THERE] = survey_volume (surveys[THERE], name);
+  for (size_t i = 0; i < own.host_count; i++)
+    own.hosts[i].survey = NULL;
+  if (step_survey (&own, name)) {
+    work.volume = survey_find_nodes (&own, name);
     /* The volume may have been deleted since the plan was shown. */
-    result = work.volumes[HERE] == NULL && work.volumes[THERE] == NULL
+    result = work.volume.entries[OWN_NODE] == NULL &&
+        work.volume.entries[PEER_NODE] == NULL
       ? CONVERGE_DONE
       : converge (&work);
   }
-  json_decref (surveys[HERE]);
-  json_decref (surveys[THERE]);
+  apply_foreach (host, &own)
+    json_decref (host->survey);
+  apply->peer_is_lost = own.peer_is_lost;
   free (work.control);
   return result;
 }

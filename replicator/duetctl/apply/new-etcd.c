@@ -27,10 +27,10 @@ new_etcd_is_pending (const json_t *volume)
 }
 
 bool
-new_etcd_any_is_pending (const json_t *const volumes[HOSTS])
+new_etcd_any_is_pending (const struct apply_volume *volume)
 {
-  return new_etcd_is_pending (volumes[HERE]) ||
-    new_etcd_is_pending (volumes[THERE]);
+  return new_etcd_is_pending (volume->entries[0]) ||
+    new_etcd_is_pending (volume->entries[1]);
 }
 
 /* Repeats ACTION until it succeeds, if the volume gets an etcd.  After a
@@ -38,12 +38,12 @@ new_etcd_any_is_pending (const json_t *const volumes[HOSTS])
  * one attempt, and returns true.
  */
 static bool
-act_on_key (const struct apply *apply, const char *name,
-            const json_t *const volumes[HOSTS], key_action *action,
-            const char *problem)
+act_on_key (const struct apply *apply, const struct apply_volume *volume,
+            key_action *action, const char *problem)
 {
-  const json_t
-    *entry = volumes[is_true (volumes[HERE], "has_copy") ? HERE : THERE];
+  const char *name = volume->name;
+  const json_t *entry = volume
+                          ->entries[!is_true (volume->entries[0], "has_copy")];
   uint64_t id = strtoull (format_get_text (entry, "id"), NULL, 16);
   uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
   char error[CONF_ERROR];
@@ -71,10 +71,10 @@ bool
 new_etcd_reserve (const struct apply *apply, json_t *names)
 {
   object_foreach (name, value, names) {
-    const json_t *const *volumes = survey_entries (apply, name);
+    struct apply_volume volume = survey_find_nodes (apply, name);
 
-    if (new_etcd_any_is_pending (volumes) &&
-        !act_on_key (apply, name, volumes, arbiter_reserve,
+    if (new_etcd_any_is_pending (&volume) &&
+        !act_on_key (apply, &volume, arbiter_reserve,
                      "its key in the new etcd cannot be reserved"))
       return false;
   }
@@ -82,14 +82,12 @@ new_etcd_reserve (const struct apply *apply, json_t *names)
 }
 
 bool
-new_etcd_release (const struct apply *apply, const char *name,
-                  const json_t *const volumes[HOSTS])
+new_etcd_release (const struct apply *apply, const struct apply_volume *volume)
 {
   /* Other commands must work while etcd is down. */
-  bool is_required = apply->changes_witness ||
-    new_etcd_any_is_pending (volumes);
+  bool is_required = apply->changes_witness || new_etcd_any_is_pending (volume);
 
-  return act_on_key (apply, name, volumes, arbiter_release,
+  return act_on_key (apply, volume, arbiter_release,
                      is_required ? "its key in the new etcd stays reserved"
                                  : NULL);
 }
@@ -107,11 +105,11 @@ bool
 new_etcd_wait_for_keys (const struct apply *apply, json_t *names)
 {
   object_foreach (name, value, names) {
-    const json_t *const *volumes = survey_entries (apply, name);
+    struct apply_volume volume = survey_find_nodes (apply, name);
 
     /* The volume may have been deleted since the survey. */
     if (is_volume (name) &&
-        !act_on_key (apply, name, volumes, has_generation,
+        !act_on_key (apply, &volume, has_generation,
                      "its nodes have not written its key to etcd"))
       return false;
   }

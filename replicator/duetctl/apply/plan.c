@@ -7,22 +7,36 @@
 #include "conf/inherit.h"
 #include "duetctl/run/reach.h"
 
-static json_t *
-volumes_of (const struct apply *apply, enum host host)
-{
-  return json_object_get (apply->surveys[host], "volumes");
-}
+#define volumes_of(host) json_object_get ((host)->survey, "volumes")
 
 json_t *
 plan_volumes (const struct apply *apply)
 {
   json_t *names = json_object ();
 
-  for (enum host host = HERE; host < HOSTS; host++)
-    object_foreach (name, volume, volumes_of (apply, host))
-      if (!has_key (survey_volume (apply->surveys[HERE], name), "skipped") &&
-          !has_key (survey_volume (apply->surveys[THERE], name), "skipped"))
-        json_object_set_new (names, name, json_true ());
+  apply_foreach (host, apply)
+    object_foreach (name, entry, volumes_of (host))
+      json_object_set_new (names, name, json_true ());
+  apply_foreach (host, apply)
+    object_foreach (name, entry, volumes_of (host))
+      if (has_key (entry, "skipped"))
+        json_object_del (names, name);
+  return names;
+}
+
+json_t *
+plan_single_copies (const struct apply *apply)
+{
+  json_auto_t *all = plan_volumes (apply);
+  json_t *names = json_object ();
+
+  object_foreach (name, value, all) {
+    struct apply_volume volume = survey_find_nodes (apply, name);
+
+    if (is_true (volume.entries[0], "has_copy") !=
+        is_true (volume.entries[1], "has_copy"))
+      json_object_set_new (names, name, json_true ());
+  }
   return names;
 }
 
@@ -34,7 +48,8 @@ loses_key (const struct apply *apply, const json_t *volume)
 {
   static const char *const keys[] = { "tls-psk", "nbd-tls-psk" };
 
-  for (size_t i = 0; i < 2 && apply->key_name != NULL; i++) {
+  for (size_t i = 0;
+       i < 2 && (apply->key_name != NULL || apply->has_fresh_keys); i++) {
     const char *path = conf_value (apply->pair, keys[i]);
 
     if (path != NULL && strcmp (path, format_get_text (volume, keys[i])) == 0)
@@ -44,19 +59,16 @@ loses_key (const struct apply *apply, const json_t *volume)
 }
 
 static bool
-check_volume (const struct apply *apply, enum host host, const char *name)
+check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 {
-  const json_t *volume = survey_volume (apply->surveys[host], name);
-  const json_t *other = survey_entries (apply, name)[apply_other_host (host)];
-  const char *here = apply->nodes[host]->name;
-  const char *there = apply->nodes[apply_other_host (host)]->name;
+  const json_t *volume = nodes->entries[i], *other = nodes->entries[1 - i];
+  const char *name = nodes->name, *here = nodes->hosts[i]->node->name;
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
                                         "peer");
-  const char *peer_name = string_at (peer, "name");
   bool is_connected = is_true (peer, "connected");
   /* An interrupted command may have stopped or changed the other node. */
   bool is_continued = is_true (other, "has_copy") &&
-    is_true (apply->surveys[HERE], "applying");
+    is_true (apply->hosts[0].survey, "applying");
 
   if (string_at (volume, "refused") != NULL)
     complain ("%s on %s: %s", name, here, string_at (volume, "refused"));
@@ -64,11 +76,6 @@ check_volume (const struct apply *apply, enum host host, const char *name)
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
               name, here);
-  else if (is_true (volume, "has_copy") && peer_name != NULL && is_connected &&
-           !names_is_host (peer_name, there))
-    complain ("%s on %s is still connected to %s.  Switch that host off before "
-              "%s replaces it.",
-              name, here, peer_name, there);
   else if (survey_changes_arbiter (volume) && !is_connected && !is_continued)
     complain ("%s: the arbiter can change only while the nodes are connected.  "
               "Undo that change in pair.conf until they are.",
@@ -86,37 +93,35 @@ check_volume (const struct apply *apply, enum host host, const char *name)
 }
 
 static bool
-check_hosts (const struct apply *apply)
+check_host (const struct apply *apply, const struct apply_host *host)
 {
-  const struct conf_node *peer = apply->nodes[THERE];
-  bool moves = false;
+  const char *name = host->node->name;
+  const char *found = format_get_text (host->survey, "node");
 
-  object_foreach (name, volume, volumes_of (apply, HERE))
-    moves = moves || survey_changes (volume, "peer=") ||
-      survey_changes (volume, "listen=");
-  if (strcmp (format_get_text (apply->surveys[THERE], "node"), peer->name) != 0)
+  if (strcmp (found, name) != 0)
     complain ("%s %s leads to %s instead of %s.", apply->peer_via,
-              reach_address (peer),
-              format_get_text (apply->surveys[THERE], "node"), peer->name);
-  else if (is_true (apply->surveys[THERE], "applying"))
-    complain ("this command is not complete on %s.  Run it there.", peer->name);
-  else if (json_object_size (volumes_of (apply, HERE)) == 0 &&
-           json_object_size (volumes_of (apply, THERE)) > 0)
-    complain ("%s has volumes, and this host has none.  Run the command on %s.",
-              peer->name, peer->name);
+              reach_address (host->node), found, name);
+  else if (host != apply->hosts && is_true (host->survey, "applying"))
+    complain ("this command is not complete on %s.  Run it there.", name);
   else
-    return !moves || reach_check_port (peer, apply->pair->link_port);
+    return true;
   return false;
 }
 
 bool
 plan_check (const struct apply *apply)
 {
-  for (enum host host = HERE; host < HOSTS; host++)
-    object_foreach (name, volume, volumes_of (apply, host))
-      if (!check_volume (apply, host, name))
+  apply_foreach (host, apply) {
+    object_foreach (name, entry, volumes_of (host)) {
+      struct apply_volume volume = survey_find_nodes (apply, name);
+
+      if (!check_node (apply, &volume, host == volume.hosts[1]))
         return false;
-  return check_hosts (apply);
+    }
+    if (!check_host (apply, host))
+      return false;
+  }
+  return true;
 }
 
 /* ---------------------------------------------------------------- showing */
@@ -174,44 +179,68 @@ show_own_settings (const char *name, const json_t *volume)
 }
 
 static bool
-show_volume (struct apply *apply, const char *name)
+show_volume (const struct apply *apply, const char *name)
 {
-  const json_t *const *volumes = survey_entries (apply, name);
-  bool here = is_true (volumes[HERE], "has_copy"), any = false;
+  struct apply_volume volume = survey_find_nodes (apply, name);
+  int source = !is_true (volume.entries[0], "has_copy");
+  bool any = false;
 
-  show_own_settings (name, volumes[volumes[HERE] != NULL ? HERE : THERE]);
-  for (enum host host = HERE; host < HOSTS; host++)
-    any = show_steps (apply->nodes[host]->name, name, volumes[host]) || any;
-  if (converge_stops_both (apply, volumes))
+  show_own_settings (name, volume.entries[volume.entries[0] == NULL]);
+  for (int i = 0; i < CONF_NODES; i++)
+    any |= show_steps (volume.hosts[i]->node->name, name, volume.entries[i]);
+  if (converge_stops_both (apply, &volume))
     printf ("%s: clients wait while both nodes restart\n", name);
-  if (here == is_true (volumes[THERE], "has_copy"))
+  if (!is_true (volume.entries[source], "has_copy") ||
+      is_true (volume.entries[1 - source], "has_copy"))
     return any;
   printf ("%s: copy data and snapshots from %s to %s, which has no copy\n",
-          name, apply->nodes[here ? HERE : THERE]->name,
-          apply->nodes[here ? THERE : HERE]->name);
-  json_object_set_new (apply->confirmed, name, json_true ());
+          name, volume.hosts[source]->node->name,
+          volume.hosts[1 - source]->node->name);
   return true;
 }
 
 bool
-plan_show (struct apply *apply)
+plan_show_retired (const struct change *change)
+{
+  const struct decision *plan = &change->plan;
+  const uint64_t *secrets = change->facts.machines[0].secrets;
+
+  for (size_t i = 0; i < plan->retiring; i++)
+    printf ("  RETIRE the machine that has been %s: it loses its login here, "
+            "and keeps its data\n",
+            plan->record.retired[i].name);
+  if (plan->needs_keys)
+    printf (
+      "  replace the keys; clients on other machines need the new file\n");
+  if (plan->retiring > 0 &&
+      (secrets[SECRET_LINK] == 0 || secrets[SECRET_NBD] == 0))
+    printf (
+      "  WARNING: only pre-shared keys can keep that machine out.  Do not "
+      "switch it on\n");
+  return plan->retiring > 0 || plan->needs_keys;
+}
+
+bool
+plan_show (const struct apply *apply)
 {
   json_auto_t *names = plan_volumes (apply);
+  json_auto_t *single = plan_single_copies (apply);
   bool any = apply->key_name != NULL;
 
-  object_foreach (name, value,
-                  json_object_get (apply->surveys[THERE], "files")) {
-    printf ("copy %s to %s\n", name, apply->nodes[THERE]->name);
-    any = true;
-  }
-  for (enum host host = HERE; host < HOSTS; host++)
-    object_foreach (name, value, volumes_of (apply, host))
+  apply_foreach (host, apply) {
+    object_foreach (name, value, json_object_get (host->survey, "files"))
+      if (host != apply->hosts) {
+        printf ("copy %s to %s\n", name, host->node->name);
+        any = true;
+      }
+    object_foreach (name, value, volumes_of (host))
       if (string_at (value, "skipped") != NULL)
-        printf ("%s: skipped, because on %s %s\n", name,
-                apply->nodes[host]->name, string_at (value, "skipped"));
+        printf ("%s: skipped, because on %s %s\n", name, host->node->name,
+                string_at (value, "skipped"));
+  }
   object_foreach (name, value, names)
-    any = show_volume (apply, name) || any;
-  if (json_object_size (apply->confirmed) > 0)
+    any |= show_volume (apply, name);
+  if (json_object_size (single) > 0)
     printf ("If a lost copy had newer writes, these writes are lost.\n");
   if (apply->key_name != NULL)
     printf ("replace the keys; each node restarts three times while its peer "

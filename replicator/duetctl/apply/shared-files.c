@@ -88,8 +88,7 @@ shared_files_random_hex (char *hex, size_t count)
 {
   unsigned char bytes[KEY_BYTES];
 
-  if (getentropy (bytes, count) == -1)
-    abort ();
+  arc4random_buf (bytes, count);
   for (size_t i = 0; i < count; i++)
     snprintf (hex + 2 * i, 3, "%02x", bytes[i]);
 }
@@ -110,6 +109,21 @@ shared_files_new_key (const char *name)
 
   shared_files_random_hex (hex, KEY_BYTES);
   return json_sprintf ("%s:%s\n", name, hex);
+}
+
+void
+shared_files_replace_keys (struct apply *apply)
+{
+  CLEANUP_FREE char *name = shared_files_new_key_name ();
+  const char *paths[] = { conf_value (apply->pair, "tls-psk"),
+                          conf_value (apply->pair, "nbd-tls-psk") };
+
+  for (size_t i = 0; i < 2; i++)
+    if (paths[i] != NULL)
+      json_object_set_new (apply->files, paths[i], shared_files_new_key (name));
+  /* These keys also end an interrupted --new-keys. */
+  apply->key_name = NULL;
+  apply->has_fresh_keys = true;
 }
 
 static enum stage

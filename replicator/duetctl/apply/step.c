@@ -118,64 +118,74 @@ step_answer (void)
 }
 
 static json_t *
-ask_peer (struct apply *apply, const json_t *request)
+ask_host (struct apply *apply, const struct apply_host *host,
+          const json_t *request)
 {
-  const char *words[] = { "apply", "--second", NULL };
-  const struct conf_node *peer = apply->nodes[THERE];
-  json_t *answer = remote_send (apply->peer_via, peer, words, request);
+  json_t *answer;
 
+  if (host == apply->hosts)
+    return ask_here (request);
+  answer = remote_send (apply->peer_via, host->node,
+                        WORDS ("apply", "--second"), request);
   if (json_is_object (answer))
     return answer;
   if (answer == NULL) {
     apply->peer_is_lost = true;
     complain ("%s does not answer \"duetctl apply\".  Check that it runs, and "
               "that it has the same version of duet.",
-              peer->name);
+              host->node->name);
   }
   else
-    complain ("the error above has occurred on %s.", peer->name);
+    complain ("the error above has occurred on %s.", host->node->name);
   json_decref (answer);
   return NULL;
 }
 
 bool
-step_run (struct apply *apply, enum host host, json_t *request)
+step_run (struct apply *apply, const struct apply_host *host, json_t *request)
 {
-  json_auto_t *answer = host == HERE ? ask_here (request)
-                                     : ask_peer (apply, request);
+  json_auto_t *answer = ask_host (apply, host, request);
 
   json_decref (request);
   return answer != NULL;
 }
 
 bool
-step_run_both (struct apply *apply, json_t *request)
+step_run_all (struct apply *apply, json_t *request)
 {
   json_auto_t *shared = request;
 
-  return step_run (apply, HERE, json_incref (shared)) &&
-    step_run (apply, THERE, json_incref (shared));
+  apply_foreach (host, apply)
+    if (!step_run (apply, host, json_incref (shared)))
+      return false;
+  return true;
 }
 
 bool
 step_run_on_nodes (const char *via, const struct conf_node *peer,
                    json_t *request)
 {
-  struct apply apply = { .nodes[THERE] = peer, .peer_via = via };
+  struct apply apply = { .hosts[1].node = peer,
+                         .host_count = 1 + (peer != NULL),
+                         .peer_via = via };
 
-  return peer != NULL ? step_run_both (&apply, request)
-                      : step_run (&apply, HERE, request);
+  return step_run_all (&apply, request);
 }
 
 bool
-step_survey (struct apply *apply, const char *volume, json_t *surveys[HOSTS])
+step_survey (struct apply *apply, const char *volume)
 {
   json_auto_t *request = json_pack ("{s:s, s:O, s:s*}", "step", "survey",
                                     "files", apply->files, "volume", volume);
 
-  json_decref (surveys[HERE]);
-  json_decref (surveys[THERE]);
-  surveys[HERE] = survey_host (request);
-  surveys[THERE] = surveys[HERE] != NULL ? ask_peer (apply, request) : NULL;
-  return surveys[THERE] != NULL;
+  for (size_t i = 0; i < apply->host_count; i++) {
+    struct apply_host *host = &apply->hosts[i];
+
+    json_decref (host->survey);
+    host->survey = host->is_bare ? json_pack ("{s:s}", "node", host->node->name)
+                                 : ask_host (apply, host, request);
+    if (host->survey == NULL)
+      return false;
+  }
+  return true;
 }

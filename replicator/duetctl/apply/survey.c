@@ -237,11 +237,8 @@ survey_open_etcd (const struct volume_conf *conf, char *error, size_t size)
   return arbiter;
 }
 
-/* Reads a key from the etcd in CONF, if there is one.  Returns NULL, or the
- * reason why a node could not use this etcd.
- */
-static json_t *
-etcd_problem (const struct volume_conf *conf)
+json_t *
+survey_etcd_problem (const struct volume_conf *conf)
 {
   struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
   char error[OPTION_ERROR];
@@ -267,7 +264,7 @@ etcd_problem (const struct volume_conf *conf)
 bool
 survey_check_etcd (const struct volume_conf *conf)
 {
-  json_auto_t *problem = etcd_problem (conf);
+  json_auto_t *problem = survey_etcd_problem (conf);
 
   if (problem != NULL)
     complain ("%s.  Check that %s runs, and that the firewall allows its port.",
@@ -303,7 +300,7 @@ describe_converted (const struct wanted *wanted, const char *name,
                        : json_pack ("{s:s}", "refused", error);
   /* Files that this host does not have yet were tested on the other host. */
   if (conf != NULL && needs_etcd (entry) && !lacks_key (wanted, conf))
-    json_object_set_new (entry, "refused", etcd_problem (conf));
+    json_object_set_new (entry, "refused", survey_etcd_problem (conf));
   json_object_set_new (entry, "text", json_string (new));
   json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
   return entry;
@@ -458,6 +455,18 @@ const json_t *
 survey_volume (const json_t *survey, const char *name)
 {
   return json_object_get (json_object_get (survey, "volumes"), name);
+}
+
+struct apply_volume
+survey_find_nodes (const struct apply *apply, const char *name)
+{
+  struct apply_volume volume = { .name = name };
+
+  for (size_t i = 0; i < CONF_NODES; i++) {
+    volume.hosts[i] = &apply->hosts[i];
+    volume.entries[i] = survey_volume (apply->hosts[i].survey, name);
+  }
+  return volume;
 }
 
 bool

@@ -14,6 +14,7 @@
 #include "duetctl/host/proxy-stalls.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
+#include "duetctl/record/record.h"
 #include "monitor.h"
 
 enum {
@@ -285,6 +286,24 @@ check_tasks (struct search *search)
   }
 }
 
+static void
+check_record (struct search *search)
+{
+  const struct record *record = record_stored ();
+
+  if (record_retires_this_host ())
+    problems_add (search->problems, PROBLEM_RETIRED, PAIR_NAME, RECORD_RETIRED);
+  for (size_t i = 0; i < record->retired_count && !is_locked (PAIR_NAME); i++)
+    if (!record_retires_this_host () &&
+        (record->retired[i].may_log_in ||
+         (record->witness != 0 &&
+          record->retired[i].secrets[SECRET_WITNESS] == record->witness)))
+      problems_add (search->problems, PROBLEM_UNFINISHED, PAIR_NAME,
+                    "the retired host %s still has a login or a key.  Run the "
+                    "setup again",
+                    record->retired[i].name);
+}
+
 /* Finds the enabled nodes that have lost their configuration file. */
 static void
 check_units (struct search *search)
@@ -324,6 +343,7 @@ problems_of_host (const struct settings *settings,
   for (size_t i = 0; i < volumes->count; i++)
     check_volume (&search, &volumes->list[i], json_array_get (*list, i));
   check_tasks (&search);
+  check_record (&search);
   /* The units belong to the default folder. */
   if (getenv ("DUET_CONF_DIR") == NULL) {
     check_units (&search);

@@ -96,7 +96,7 @@ bool format_status_is (const json_t *status, const char *word);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);
-/* Asks the user to confirm by typing "yes". */
+/* Asks the user to confirm with "y" or "yes". */
 bool terminal_confirm (const char *question);
 bool terminal_is_used (void);
 void terminal_clear_line (void);

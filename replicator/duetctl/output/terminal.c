@@ -20,10 +20,12 @@ terminal_confirm (const char *question)
 {
   char line[16];
 
-  printf ("%s  Type yes: ", question);
+  printf ("%s  [y/N] ", question);
   fflush (stdout);
-  return fgets (line, sizeof line, stdin) != NULL &&
-    strcmp (line, "yes\n") == 0;
+  if (fgets (line, sizeof line, stdin) == NULL)
+    return false;
+  line[strcspn (line, "\r\n")] = '\0';
+  return strcasecmp (line, "y") == 0 || strcasecmp (line, "yes") == 0;
 }
 
 bool

@@ -12,17 +12,14 @@
 
 #include "base/clock.h"
 #include "duetctl/output/output.h"
-#include "net/paths.h"
 #include "reach.h"
 
 enum {
-  PORT_S = 5,
   SSH_S = 2,
-  SSH_PORT = 22,
   /* One command may call ssh many times.  It must not wait for a dead path each
    * time.
    */
-  REMEMBER_MS = 10000,
+  REMEMBER_MS = 60000,
 };
 
 enum answer { SILENT, CLOSED, OPEN };
@@ -31,10 +28,10 @@ enum answer { SILENT, CLOSED, OPEN };
  * connection.  OpenSSH 9.8 blocks hosts that connect and do not log in.
  */
 static enum answer
-probe (const char *address, unsigned port, time_t limit_s)
+probe (const char *address, unsigned port)
 {
   struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
-  struct timeval limit = { .tv_sec = limit_s };
+  struct timeval limit = { .tv_sec = SSH_S };
   struct linger reset = { .l_onoff = 1 };
   CLEANUP_FREE char *service = format_text ("%u", port);
   enum answer answer = SILENT;
@@ -62,43 +59,61 @@ probe (const char *address, unsigned port, time_t limit_s)
 bool
 reach_is_open (const char *address, unsigned port)
 {
-  return probe (address, port, SSH_S) == OPEN;
+  return probe (address, port) == OPEN;
 }
 
-bool
-reach_check_port (const struct conf_node *node, unsigned port)
+unsigned
+reach_ssh_port (const struct record_host *host)
 {
-  struct paths_text list;
+  return host != NULL && host->ssh_port != 0 ? host->ssh_port : SSH_PORT;
+}
 
-  paths_split (node->address, &list);
-  for (size_t i = 0; i < list.count; i++)
-    if (probe (list.items[i], port, PORT_S) == SILENT)
-      return fail_with (
-        false,
-        "%s cannot be reached at %s, port %u.  Check the network and "
-        "the firewall.",
-        node->name, list.items[i], port);
-  return true;
+/* Returns the addresses at which ssh may reach NODE, the best one first.  If
+ * pair.conf lacks the recorded address, the user may have changed it.
+ */
+static json_t *
+list_addresses (const struct conf_node *node, const struct record_host *host)
+{
+  const char *recorded = host != NULL ? host->ssh_address : "";
+  json_t *list = list_split (node->address);
+
+  list_foreach (one, list)
+    if (strcmp (json_string_value (one), recorded) == 0) {
+      json_array_remove (list, one_i);
+      json_array_insert_new (list, 0, json_string (recorded));
+      return list;
+    }
+  if (recorded[0] != '\0')
+    json_array_append_new (list, json_string (recorded));
+  return list;
 }
 
 const char *
 reach_address (const struct conf_node *node)
 {
-  static char tested[PATHS_MAX * PATHS_TEXT];
-  static struct paths_text list;
-  static const char *found;
+  static char *tested, *found;
   static uint64_t until_ms;
+  const struct record_host *host = record_find_name (node->name);
+  json_auto_t *list = list_addresses (node, host);
+  enum answer best = SILENT;
+  size_t chosen = 0;
 
-  if (strchr (node->address, ',') == NULL)
+  if (json_array_size (list) == 1)
     return node->address;
-  if (clock_ms () >= until_ms || strcmp (tested, node->address) != 0) {
-    snprintf (tested, sizeof tested, "%s", node->address);
-    paths_split (node->address, &list);
-    found = NULL;
-    for (size_t i = 0; i < list.count && found == NULL; i++)
-      if (probe (list.items[i], SSH_PORT, SSH_S) != SILENT)
-        found = list.items[i];
-    until_ms = clock_ms () + REMEMBER_MS;
+  if (clock_ms () < until_ms && strcmp (tested, node->address) == 0)
+    return found;
+  list_foreach (one, list) {
+    enum answer answer = best != OPEN
+      ? probe (json_string_value (one), reach_ssh_port (host))
+      : SILENT;
+
+    chosen = answer > best ? one_i : chosen;
+    best = answer > best ? answer : best;
   }
-  return found != NULL ? found : list.items[0];
+  free (tested);
+  free (found);
+  tested = format_text ("%s", node->address);
+  found = format_text ("%s", json_string_value (json_array_get (list, chosen)));
+  until_ms = clock_ms () + REMEMBER_MS;
+  return found;
 }

@@ -6,17 +6,18 @@
 #define DUET_DUETCTL_REACH_H
 
 #include "conf/conf.h"
+#include "duetctl/record/record.h"
+
+enum { SSH_PORT = 22 };
 
 /* Does a server listen on PORT?  The server does not notice the test. */
 bool reach_is_open (const char *address, unsigned port);
 
-/* Does NODE's host accept or refuse a connection to PORT on each path?  Prints
- * an error otherwise.
- */
-bool reach_check_port (const struct conf_node *node, unsigned port);
+/* Returns the port of HOST's ssh server.  HOST may be NULL. */
+unsigned reach_ssh_port (const struct record_host *host);
 
-/* Returns the address of NODE for ssh: the first one that answers, or else the
- * first one.  The text is valid until the next call.
+/* Returns the address of NODE for ssh: the first one on which a server
+ * listens, or else on which the host answers.  The text is valid until the next call.
  */
 const char *reach_address (const struct conf_node *node);
 

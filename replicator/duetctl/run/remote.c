@@ -2,7 +2,11 @@
 /*
  * remote.c: builds and runs all command lines of ssh.  Each call has a time
  * limit, so that a host without power does not block this one.
+ *
+ * The calls of one command share one login on each host, because firewalls and
+ * sshd limit the rate of logins.
  */
+#include <glob.h>
 #include <unistd.h>
 #include <wordexp.h>
 
@@ -13,6 +17,11 @@
 
 /* This variable keeps the two hosts from calling each other in turn. */
 #define CALLED "DUET_CALLED_BY_PEER"
+/* The ids of the calling host, and of the host that it expects. */
+#define CALLER "DUET_CALLER_ID"
+#define CALLEE "DUET_HOST_ID"
+/* The sockets of the shared logins, as a format for the process id. */
+#define SHARED "/run/duet-ssh-%ld-"
 /* A script prints this first.  Earlier text is from the login. */
 #define BEGIN  "duet-output-begins"
 
@@ -26,6 +35,13 @@ enum {
   COMMAND_MS = 150000,
   NOT_FOUND = 127, /* exit status of a shell if the program does not exist */
 };
+
+static struct {
+  const char *destination; /* of all nodes, or NULL */
+  bool skips_id;
+  pid_t sharing_pid;
+  json_t *answers; /* the results of remote_reach, by address */
+} calls;
 
 const char *
 remote_default_via (void)
@@ -68,6 +84,37 @@ is_ssh (const char *via)
   return strcmp (via, "ssh") == 0 || strncmp (via, "ssh ", 4) == 0;
 }
 
+static void
+end_logins (void)
+{
+  CLEANUP_FREE char *pattern = format_text (SHARED "*", (long) getpid ());
+  glob_t found;
+
+  if (glob (pattern, 0, NULL, &found) != 0)
+    return;
+  run_set_timeout (0);
+  for (size_t i = 0; i < found.gl_pathc; i++)
+    run_limited (
+      WORDS ("ssh", "-F/dev/null", "-Oexit", "-S", found.gl_pathv[i], "none"),
+      RUN_SILENT, REACH_MS);
+  globfree (&found);
+}
+
+/* If duetctl is killed, the logins end when they have been idle for a while. */
+static void
+share_login (char **text)
+{
+  if (access ("/run", W_OK) == -1)
+    return;
+  if (calls.sharing_pid == 0)
+    atexit (end_logins);
+  calls.sharing_pid = getpid ();
+  format_append (text,
+                 " -oControlMaster=auto -oControlPersist=120 "
+                 "-oControlPath=" SHARED "%%C",
+                 (long) calls.sharing_pid);
+}
+
 /* Returns the command "VIA OPTIONS HOST PROGRAM WORDS", which is valid until
  * the next call.  Returns NULL after printing an error.
  */
@@ -80,9 +127,10 @@ build (const char *via, const char *const *options, const char *host,
 
   append_words (&text, options, 1);
   /* For ssh, the first value of an option counts. */
-  if (is_ssh (via))
-    format_append (&text,
-                   " -T -oConnectTimeout=10 -oServerAliveInterval=10 --");
+  if (is_ssh (via)) {
+    share_login (&text);
+    format_append (&text, " -T -oConnectTimeout=10 -oServerAliveInterval=7 --");
+  }
   append_words (&text, WORDS (host), 1);
   format_append (&text, " %s", program);
   append_words (&text, words, 2);
@@ -98,13 +146,88 @@ build (const char *via, const char *const *options, const char *host,
 }
 
 static const char *const *
+build_for_target (const struct remote_target *target, const char *program,
+                  const char *const *words)
+{
+  const char *host = target->destination;
+  unsigned port = target->port;
+  CLEANUP_FREE char *option = NULL;
+
+  if (target->node != NULL && calls.destination != NULL)
+    host = calls.destination;
+  else if (target->node != NULL) {
+    host = reach_address (target->node);
+    port = reach_ssh_port (record_find_name (target->node->name));
+  }
+  if (port != 0 && port != SSH_PORT && is_ssh (target->via))
+    option = format_text ("-p%u", port);
+  return build (target->via, WORDS (option), host, program, words);
+}
+
+/* An older duetctl ignores the ids. */
+static const char *const *
 build_for_peer (const char *via, const struct conf_node *node,
                 const char *const *words)
 {
-  return build (via, NULL, reach_address (node),
-                remote_default_via () != NULL ? "env " CALLED "=1 duetctl"
-                                              : "duetctl",
-                words);
+  const struct record_host *host = record_find_name (node->name);
+  CLEANUP_FREE char *program = NULL;
+  char id[ID_TEXT];
+
+  if (remote_default_via () != NULL)
+    format_append (&program, " " CALLED "=1");
+  if (record_stored ()->id != 0)
+    format_append (&program, " " CALLER "=%s", id_text (record_own_id (), id));
+  if (host != NULL && !calls.skips_id)
+    format_append (&program, " " CALLEE "=%s", id_text (host->id, id));
+  CLEANUP_FREE char *call = program != NULL
+    ? format_text ("env%s duetctl", program)
+    : format_text ("duetctl");
+  return build_for_target (&(struct remote_target){ .via = via, .node = node },
+                           call, words);
+}
+
+static uint64_t
+take_id (const char *variable)
+{
+  const char *text = getenv (variable);
+  uint64_t id = text != NULL ? strtoull (text, NULL, 16) : 0;
+
+  unsetenv (variable);
+  return id;
+}
+
+bool
+remote_check_caller (void)
+{
+  uint64_t caller = take_id (CALLER), callee = take_id (CALLEE);
+  char name[CONF_HOST] = "";
+
+  gethostname (name, sizeof name - 1);
+  if (caller != 0 && record_has_retired (caller))
+    return fail_with (false,
+                      "%s refuses the command, because the pair has retired "
+                      "the calling host.  See \"A retired host\" in "
+                      "docs/recovery.md.",
+                      name);
+  if (callee != 0 && record_own_id () != 0 && callee != record_own_id ())
+    return fail_with (false,
+                      "the command has reached a machine called %s, which is "
+                      "not the host of the pair.  Check its address, or run: "
+                      "duetctl setup HOST",
+                      name);
+  return true;
+}
+
+void
+remote_accept_any_id (bool accepts)
+{
+  calls.skips_id = accepts;
+}
+
+void
+remote_pin (const char *destination)
+{
+  calls.destination = destination;
 }
 
 /* ---------------------------------------------------------- the other node */
@@ -209,11 +332,13 @@ has_ssh (const char *peer_via, const struct conf_node *node)
   unsigned port = remote_resolve (is_ssh (peer_via) ? peer_via : "ssh",
                                   reach_address (node), address);
 
+  if (port == SSH_PORT)
+    port = reach_ssh_port (record_find_name (node->name));
   return port != 0 && reach_is_open (address, port);
 }
 
-enum peer_answer
-remote_reach (const char *peer_via, const struct conf_node *node)
+static enum peer_answer
+try_login (const char *peer_via, const struct conf_node *node)
 {
   int status = run_there (peer_via, node, WORDS ("--version"), RUN_ERRORS,
                           isatty (STDIN_FILENO) != 0 ? PASSWORD_MS : REACH_MS);
@@ -227,49 +352,77 @@ remote_reach (const char *peer_via, const struct conf_node *node)
               peer_via);
   else if (!run_timed_out () && has_ssh (peer_via, node))
     complain ("%s is running, but %s %s refuses the login from this machine.\n"
-              "There, journalctl -u ssh shows why.",
+              "There, journalctl -u ssh shows why.  If the pair has retired "
+              "this machine, see \"A retired host\" in docs/recovery.md.",
               node->name, peer_via, reach_address (node));
   else
     return PEER_AWAY;
   return PEER_REFUSES;
 }
 
+enum peer_answer
+remote_reach (const char *peer_via, const struct conf_node *node)
+{
+  if (calls.answers == NULL)
+    calls.answers = json_object ();
+  if (!has_key (calls.answers, node->address))
+    set_number (calls.answers, node->address, try_login (peer_via, node));
+  return (enum peer_answer) number_at (calls.answers, node->address);
+}
+
 /* ------------------------------------------------------------- other hosts */
 
+/* The connection has a login of its own, because OPTIONS may name a key. */
 pid_t
 remote_start (const char *const *options, const char *host,
               const char *const *words, int socket, int errors)
 {
-  const char *const *command = build ("ssh", options, host, "duetctl", words);
+  const char *const *command = build (
+    "ssh -oControlPath=none -oServerAliveInterval=10", options, host, "duetctl",
+    words);
 
   return command != NULL ? run_start (command, socket, errors) : -1;
 }
 
 json_t *
-remote_script (const char *peer_via, const char *host, const char *script,
+remote_script (const struct remote_target *target, const char *script,
                const char *const *words, uint64_t limit_ms)
 {
-  const char *const *command = build (peer_via, NULL, host, "bash -s --",
-                                      words);
   CLEANUP_FREE char *input = format_text ("printf " BEGIN "; %s", script);
-  CLEANUP_FREE char *text = command != NULL
-    ? run_capture (command, input, false, limit_ms)
-    : NULL;
-  const char *begin = text != NULL ? strstr (text, BEGIN) : NULL;
+  const char *own[16] = { "bash", "-s", "--" };
+  const char *const *command = own;
+  CLEANUP_FREE char *text = NULL;
+  const char *begin;
 
+  if (target->via != NULL)
+    command = build_for_target (target, "bash -s --", words);
+  for (size_t i = 0; target->via == NULL && words[i] != NULL; i++)
+    own[3 + i] = words[i];
+  if (command != NULL)
+    text = run_capture (command, input, target->is_quiet, limit_ms);
+  begin = text != NULL ? strstr (text, BEGIN) : NULL;
   return begin != NULL ? text_json (begin + strlen (BEGIN)) : NULL;
 }
 
-bool
-remote_test_login (const char *peer_via, const char *host, const char *address,
-                   const char *port)
+pid_t
+remote_start_bash (const struct remote_target *target, const char *const *words,
+                   int socket)
 {
-  const char *options[] = { "-oBatchMode=yes", "-oIdentityAgent=none", "-p",
-                            port, NULL };
-  const char *const *login = build ("ssh", options, address, "true", NULL);
+  const char *const *command = build_for_target (target, "bash -c", words);
 
-  if (login != NULL && host != NULL)
-    login = build (peer_via, NULL, host, "", login);
+  return command != NULL ? run_start (command, socket, -1) : -1;
+}
+
+bool
+remote_test_login (const struct remote_target *from, const char *address,
+                   unsigned port)
+{
+  CLEANUP_FREE char *via = format_text (
+    "ssh -oControlPath=none -oBatchMode=yes -oIdentityAgent=none -p%u", port);
+  const char *const *login = build (via, NULL, address, "true", NULL);
+
+  if (login != NULL && from->via != NULL)
+    login = build_for_target (from, "", login);
   return login != NULL && run_limited (login, RUN_ERRORS, PASSWORD_MS) == 0;
 }
 

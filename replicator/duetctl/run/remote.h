@@ -22,7 +22,17 @@ enum peer_answer {
   PEER_REFUSES, /* ssh or duetctl has failed; a message was printed */
 };
 
-/* Can duetctl run on NODE?  PEER_VIA is the program that connects, like ssh. */
+/* Refuses a call from a retired host, or one that is meant for another host.
+ * Returns false after printing an error.
+ */
+bool remote_check_caller (void);
+/* A command that surveys the hosts checks their ids itself, and may change them.
+ */
+void remote_accept_any_id (bool accepts);
+/* From now on, DESTINATION replaces the addresses of the other node. */
+void remote_pin (const char *destination);
+
+/* Can duetctl run on NODE?  A command asks each node only once. */
 enum peer_answer remote_reach (const char *peer_via,
                                const struct conf_node *node);
 
@@ -54,17 +64,28 @@ int remote_forward (const char *peer_via, const struct conf_node *node,
  */
 pid_t remote_start (const char *const *options, const char *host,
                     const char *const *words, int socket, int errors);
-/* Runs the bash SCRIPT with the arguments WORDS at HOST.  Returns its output as
- * a JSON string, or NULL after an error.
+
+/* A machine on which scripts run.  It need not have duet. */
+struct remote_target {
+  const char *via;              /* NULL: this machine */
+  const struct conf_node *node; /* NULL: ssh's DESTINATION */
+  const char *destination;
+  unsigned port; /* for DESTINATION; 0: the default */
+  bool is_quiet; /* error messages are discarded */
+};
+
+/* Runs the bash SCRIPT with at most twelve arguments WORDS.  Returns its output
+ * as a JSON string, or NULL after an error.
  */
-json_t *remote_script (const char *peer_via, const char *host,
-                       const char *script, const char *const *words,
-                       uint64_t limit_ms);
-/* Can HOST log in at ADDRESS as duet's units do, without a terminal or an
- * agent?  If HOST is NULL, this host logs in.
+json_t *remote_script (const struct remote_target *target, const char *script,
+                       const char *const *words, uint64_t limit_ms);
+/* Like run_start, for "bash -c WORDS" on another machine. */
+pid_t remote_start_bash (const struct remote_target *target,
+                         const char *const *words, int socket);
+/* Can FROM log in at ADDRESS as duet's units do, without a terminal or an agent?
  */
-bool remote_test_login (const char *peer_via, const char *host,
-                        const char *address, const char *port);
+bool remote_test_login (const struct remote_target *from, const char *address,
+                        unsigned port);
 /* Finds the ADDRESS that ssh uses for HOST.  Returns the port, or 0 after an
  * error.
  */

@@ -5,79 +5,101 @@
  */
 #include "setup.h"
 
+/* duetctl(1) explains them. */
 static const struct setting {
-  const char *key, *value, *meaning;
+  const char *key, *value;
 } settings[] = {
-  { "overruled", "resync",
-    "After a takeover, the copies of the fenced host are resynced." },
-  { "when-full", "keep-snapshots",
-    "If the disk is full, writes fail, and snapshots stay." },
-  { "primary", "holder", "A client reads from the copy on its own host." },
-  { "same-host", "socket", "It reaches that copy without TCP and TLS." },
-  { "cache", "none", "The hosts do not cache what the client caches itself." },
-  { "peer-via", "ssh", "Commands reach the other host by ssh." },
-  { "durability", "flush",
-    "As on a local disk, a write is durable at the client's next flush." },
-  { "durability", "write", "Each write is durable before it is acknowledged." },
-  { 0 },
+  { "overruled", "resync" }, { "when-full", "keep-snapshots" },
+  { "primary", "holder" },   { "same-host", "socket" },
+  { "cache", "none" },       { 0 },
 };
 
-static bool
-is_mode (const struct setting *setting)
+static void
+add_setting (struct setup *setup, const char *key, const char *value)
 {
-  return strcmp (setting->key, "durability") == 0;
+  json_object_set_new (setup->settings, key,
+                       json_sprintf ("%s=%s", key, value));
+}
+
+bool
+pair_text_is_own_via (const char *via)
+{
+  int end = 0;
+
+  sscanf (via, "ssh -p %*[0-9]%n", &end);
+  return strcmp (via, "ssh") == 0 || (end > 0 && via[end] == '\0');
 }
 
 void
 pair_text_choose (struct setup *setup)
 {
-  const struct volume_conf *pair = setup->hosts[HERE].pair;
-  const char *port = setup->hosts[THERE].ssh_port;
-  const char *old_via = conf_value (pair, "peer-via");
-  char via[32] = "ssh";
+  const char *old_via = conf_value (setup->pair, "peer-via");
+  const char *port = setup->hosts[0].ssh_port, *via = "ssh";
 
   for (const struct setting *one = settings; one->key != NULL; one++)
-    if (is_mode (one) ? strcmp (one->value, setup->durability) == 0
-                      : conf_find (pair, one->key) == NULL)
-      json_object_set_new (setup->settings, one->key,
-                           json_sprintf ("%s=%s", one->key, one->value));
+    if (conf_find (setup->pair, one->key) == NULL)
+      add_setting (setup, one->key, one->value);
+  /* The record has the port of each host, but an older duetctl ignores it. */
+  for (size_t i = 1; i < setup->host_count; i++)
+    if (strcmp (setup->hosts[i].ssh_port, port) != 0)
+      port = "22";
+  CLEANUP_FREE char *with_port = format_text ("ssh -p %s", port);
   if (strcmp (port, "22") != 0)
-    snprintf (via, sizeof via, "ssh -p %s", port);
-  if (old_via == NULL)
-    json_object_set_new (setup->settings, "peer-via",
-                         json_sprintf ("peer-via=%s", via));
-  setup->sets_logins = old_via == NULL || strcmp (old_via, via) == 0;
+    via = with_port;
+  setup->sets_logins = old_via == NULL || pair_text_is_own_via (old_via);
+  if (setup->sets_logins && (old_via == NULL || strcmp (old_via, via) != 0))
+    add_setting (setup, "peer-via", via);
+  if (setup->durability[0] != '\0')
+    add_setting (setup, "durability", setup->durability);
 }
 
-/* Returns the node= lines, each after PREFIX, which the caller frees.  Their
- * order is the same whichever host runs the command.
+/* Returns the node= lines, which the caller frees.  Their order is the same
+ * whichever host runs the command.
  */
 static char *
-format_nodes (const char *prefix, const struct setup_host hosts[HOSTS])
+format_nodes (const struct setup *setup)
 {
-  int first = strcmp (hosts[HERE].name, hosts[THERE].name) > 0;
-  const struct setup_host *a = &hosts[first], *b = &hosts[1 - first];
+  const struct setup_host *last = NULL;
+  char *text = NULL;
 
-  return format_text ("%snode=%s %s\n%snode=%s %s\n", prefix, a->name,
-                      a->addresses, prefix, b->name, b->addresses);
+  for (size_t count = 0; count < setup->host_count; count++) {
+    const struct setup_host *next = NULL;
+
+    for (size_t i = 0; i < setup->host_count; i++)
+      if ((last == NULL || strcmp (setup->hosts[i].name, last->name) > 0) &&
+          (next == NULL || strcmp (setup->hosts[i].name, next->name) < 0))
+        next = &setup->hosts[i];
+    if (next != NULL)
+      format_append (&text, "node=%s %s\n", next->name, next->addresses);
+    last = next;
+  }
+  return text;
 }
 
 void
 pair_text_explain (const struct setup *setup)
 {
-  CLEANUP_FREE char *nodes = format_nodes ("  set ", setup->hosts);
-
   if (setup->sets_nodes)
-    printf ("%s", nodes);
-  if (setup->hosts[HERE].pair == NULL)
-    printf ("  set clients=one\n"
-            "      Only one host at a time can write to a volume.\n");
-  for (const struct setting *one = settings; one->key != NULL; one++) {
-    const char *line = format_get_text (setup->settings, one->key);
-
-    if (strstr (line, one->value) != NULL)
-      printf ("  set %s\n      %s\n", line, one->meaning);
+    printf ("  replicate between %s and %s%s\n", setup->hosts[0].addresses,
+            setup->hosts[1].addresses,
+            pair_text_is_new (setup->pair) ? ", encrypted" : "");
+  if (setup->durability[0] != '\0')
+    printf (strcmp (setup->durability, "flush") == 0
+              ? "  as on a local disk, make writes safe at the client's next "
+                "flush\n"
+              : "  make each write safe on both hosts before it is "
+                "acknowledged\n");
+  if (setup->pair == NULL) {
+    printf ("  let only one host at a time write to a volume\n"
+            "  write these and the recommended settings to %s\n",
+            setup->path);
+    return;
   }
+  printf ("  give both hosts this host's %s%s", setup->path,
+          json_object_size (setup->settings) > 0 ? ", with" : "");
+  object_foreach (key, line, setup->settings)
+    printf (" %s", json_string_value (line));
+  printf ("\n");
 }
 
 static bool
@@ -86,15 +108,15 @@ is_replaced (const struct setup *setup, const char *key)
   if (strcmp (key, "flush-after") == 0 || strcmp (key, "flush-every") == 0)
     return strcmp (setup->durability, "write") == 0;
   return json_object_get (setup->settings, key) != NULL ||
+    (setup->drops_via && strcmp (key, "peer-via") == 0) ||
     (setup->sets_nodes && strcmp (key, "node") == 0);
 }
 
 char *
-pair_text_edit (const struct volume_conf *pair, const char *text,
-                const void *context)
+pair_text_edit (const struct setup *setup, const struct volume_conf *pair,
+                const char *text)
 {
-  const struct setup *setup = context;
-  CLEANUP_FREE char *nodes = format_nodes ("", setup->hosts);
+  CLEANUP_FREE char *nodes = format_nodes (setup);
   CLEANUP_FREE char *keys = format_text (
     "tls-psk=%s/pair.psk\nnbd-tls-psk=%s/pair.nbd.psk\n", conf_folder (),
     conf_folder ());
@@ -131,9 +153,11 @@ create_key (const char *name)
 bool
 pair_text_create (const struct setup *setup)
 {
-  const struct setup_host *own = &setup->hosts[HERE];
-  CLEANUP_FREE char *text = pair_text_edit (own->pair, own->pair_text, setup);
+  CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair,
+                                            json_string_value (setup->text));
 
-  return create_key ("pair.psk") && create_key ("pair.nbd.psk") &&
+  /* The record of an earlier pair would count again beside the new file. */
+  return files_save (files_text ("%s/" RECORD_FILE, conf_folder ()), NULL) &&
+    create_key ("pair.psk") && create_key ("pair.nbd.psk") &&
     conf_files_write (setup->path, text);
 }

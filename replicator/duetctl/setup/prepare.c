@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * prepare.c: runs the steps of prepare.sh on both hosts.
+ * prepare.c: runs the steps of prepare.sh on the hosts.
  */
 #include "setup.h"
 
@@ -20,170 +20,202 @@ static const char script[] = {
 /* Returns the output, which the caller frees, or NULL after printing an error.
  */
 static char *
-output_of (const struct setup *setup, enum host host, struct step step)
+output_of (const struct setup *setup, size_t i, struct step step)
 {
-  const char *words[8] = { "bash", "-s", "--" };
   CLEANUP_FREE char *input = format_text ("%s%s", script,
                                           step.input != NULL ? step.input : "");
-  json_auto_t *output = NULL;
+  json_auto_t *output = remote_script (&setup->change.targets[i], input,
+                                       step.words, STEP_MS);
 
-  if (host == HERE) {
-    memcpy (words + 3, step.words, sizeof step.words);
-    return run_capture (words, input, false, STEP_MS);
-  }
-  output = remote_script (setup->via, setup->destination, input, step.words,
-                          STEP_MS);
   return output != NULL ? strdup (json_string_value (output)) : NULL;
 }
 
 static bool
-run_step (const struct setup *setup, enum host host, struct step step)
+run_step (const struct setup *setup, size_t i, struct step step)
 {
-  CLEANUP_FREE char *output = output_of (setup, host, step);
+  CLEANUP_FREE char *output = output_of (setup, i, step);
 
   return output != NULL;
 }
 
+/* Runs FIRST on the host FROM, and gives its output to SECOND on the host TO. */
 static bool
-describe (struct setup *setup, enum host host, const char *address)
+pipe_steps (const struct setup *setup, size_t from, struct step first,
+            size_t to, struct step second)
 {
-  struct setup_host *found = &setup->hosts[host];
-  struct step step = { .words = { "describe", setup->network, address } };
-  char *rest = output_of (setup, host, step);
+  CLEANUP_FREE char *output = output_of (setup, from, first);
 
-  found->name = strsep (&rest, "\n");
-  found->addresses = strsep (&rest, "\n");
-  found->client = strsep (&rest, "\n");
-  found->ssh_port = strsep (&rest, "\n");
-  found->system = strsep (&rest, "\n");
-  found->packages = strsep (&rest, "\n");
-  found->pair_text = rest;
+  second.input = output;
+  return output != NULL && run_step (setup, to, second);
+}
+
+/* ------------------------------------------------------------------ survey */
+
+static bool
+check_destination (const struct setup *setup, size_t i)
+{
+  const struct remote_target *target = &setup->change.targets[i];
+  json_auto_t *output = remote_script (target, "id -u", WORDS (NULL), STEP_MS);
+
+  if (output != NULL && strcmp (json_string_value (output), "0\n") == 0)
+    return true;
+  return fail_with (
+    false,
+    "root cannot log in on %s.  If that host runs, give it root's key:\n"
+    "  here:   [ -e ~/.ssh/id_ed25519 ] || ssh-keygen -t ed25519\n"
+    "  there:  add the line from ~/.ssh/id_ed25519.pub to "
+    "/root/.ssh/authorized_keys\n"
+    "Then \"ssh %s id -u\" prints 0.",
+    target->destination, target->destination);
+}
+
+/* For this host, OTHER has the connection to it. */
+static bool
+describe (struct setup *setup, size_t i, const struct setup_host *other)
+{
+  struct setup_host *host = &setup->hosts[i];
+  struct step step = { .words = { "describe", setup->network,
+                                  other != NULL ? other->client : NULL,
+                                  other != NULL ? other->ssh_port : NULL } };
+  char *rest;
+
+  free (host->output);
+  rest = host->output = output_of (setup, i, step);
+  if (rest == NULL)
+    return false;
+  snprintf (host->name, sizeof host->name, "%s", strsep (&rest, "\n"));
+  host->addresses = strsep (&rest, "\n");
+  host->client = strsep (&rest, "\n");
+  host->ssh_address = strsep (&rest, "\n");
+  host->ssh_port = strsep (&rest, "\n");
+  host->system = strsep (&rest, "\n");
+  host->packages = strsep (&rest, "\n");
   return rest != NULL;
 }
 
 bool
 prepare_survey (struct setup *setup)
 {
-  const struct setup_host *here = &setup->hosts[HERE];
+  const struct setup_host *own = &setup->hosts[0];
+  bool good = true;
 
-  if (describe (setup, THERE, NULL) &&
-      describe (setup, HERE, setup->hosts[THERE].client)) {
-    struct step step = { .words = { "needed", here->system, here->packages } };
+  for (size_t i = 1; good && i < setup->host_count; i++)
+    good = check_destination (setup, i) && describe (setup, i, NULL);
+  good = good && describe (setup, 0, &setup->hosts[1]);
+  for (size_t i = 1; good && i < setup->host_count; i++) {
+    struct step step = { .words = { "needed", own->system, own->packages } };
 
-    setup->packages = output_of (setup, THERE, step);
+    free (setup->hosts[i].missing);
+    setup->hosts[i].missing = output_of (setup, i, step);
+    good = setup->hosts[i].missing != NULL;
   }
-  return setup->packages != NULL;
+  return good;
 }
 
 char *
-prepare_plan_space (const struct setup *setup, enum host host)
+prepare_plan_space (const struct setup *setup, size_t i)
 {
   struct step step = { .words = { "plan_space", setup->size, setup->pool } };
 
-  return output_of (setup, host, step);
+  return output_of (setup, i, step);
 }
 
-bool
-prepare_space (const struct setup *setup)
-{
-  struct step step = { .words = { "make_space", setup->size, setup->pool } };
+/* ------------------------------------------------------------------- steps */
 
-  return setup->size[0] == '\0' ||
-    (run_step (setup, HERE, step) && run_step (setup, THERE, step));
-}
-
-bool
-prepare_guards (const struct setup *setup)
-{
-  struct step step = { .words = { "guard_space" } };
-
-  return run_step (setup, HERE, step) && run_step (setup, THERE, step);
-}
-
-/* Runs FIRST on the host FROM, and gives its output to SECOND on the other. */
 static bool
-pipe_steps (const struct setup *setup, enum host from, struct step first,
-            struct step second)
+give_packages (struct setup *setup, size_t i)
 {
-  CLEANUP_FREE char *output = output_of (setup, from, first);
-
-  second.input = output;
-  return output != NULL && run_step (setup, apply_other_host (from), second);
-}
-
-bool
-prepare_packages (struct setup *setup)
-{
-  struct step pack = { .words = { "pack", setup->packages } };
+  const struct setup_host *host = &setup->hosts[i];
+  struct step pack = { .words = { "pack", host->missing } };
   struct step install = { .words = { "install_packages" } };
   const char *key;
   json_t *line;
   void *next;
 
-  if (setup->packages[0] != '\0')
-    return pipe_steps (setup, HERE, pack, install);
+  if (host->missing[0] != '\0') {
+    printf ("Installing %s on %s\n", host->missing, host->name);
+    return pipe_steps (setup, 0, pack, i, install);
+  }
   json_object_foreach_safe (setup->settings, next, key, line) {
     struct step step = { .words = { "knows", json_string_value (line) } };
-    CLEANUP_FREE char *answer = output_of (setup, THERE, step);
+    CLEANUP_FREE char *answer = output_of (setup, i, step);
 
     if (answer == NULL)
       return false;
     if (strcmp (answer, "yes\n") != 0) {
       complain ("%s is not set, because duet is too old on %s.  Upgrade it.",
-                json_string_value (line), setup->hosts[THERE].name);
+                json_string_value (line), host->name);
       json_object_del (setup->settings, key);
     }
   }
   return true;
 }
 
-/* Tests whether root of HOST can log in at an address of the other host. */
-static bool
-check_login (const struct setup *setup, enum host host, const char *port)
+bool
+prepare_host (struct setup *setup, size_t i)
 {
-  const struct setup_host *other = &setup->hosts[apply_other_host (host)];
-  const char *from = host == THERE ? setup->destination : NULL;
-  json_auto_t *addresses = list_split (other->addresses);
+  struct step space = { .words = { "make_space", setup->size, setup->pool } };
+  struct step guard = { .words = { "guard_space" } };
 
-  list_foreach (address, addresses)
-    if (remote_test_login (setup->via, from, json_string_value (address), port))
+  printf ("Preparing %s\n", setup->hosts[i].name);
+  return (setup->size[0] == '\0' || run_step (setup, i, space)) &&
+    (i == 0 || give_packages (setup, i)) && run_step (setup, i, guard);
+}
+
+/* Gives the host TO the keys of root and of sshd on the host FROM. */
+static bool
+trust (const struct setup *setup, size_t from, size_t to)
+{
+  const struct setup_host *host = &setup->hosts[from];
+  bool is_listed = strstr (files_text (",%s,", host->addresses),
+                           files_text (",%s,", host->ssh_address)) != NULL;
+  struct step keys = { .words = { "public_keys" } };
+  struct step step = { .words = { "trust", host->name,
+                                  is_listed
+                                    ? host->addresses
+                                    : files_text ("%s,%s", host->addresses,
+                                                  host->ssh_address),
+                                  host->ssh_port } };
+
+  return pipe_steps (setup, from, keys, to, step);
+}
+
+static bool
+check_login (const struct setup *setup, size_t from, size_t to)
+{
+  const struct setup_host *host = &setup->hosts[to];
+  unsigned port = (unsigned) strtoul (host->ssh_port, NULL, 10);
+  json_auto_t *addresses = list_split (host->addresses);
+
+  if (remote_test_login (&setup->change.targets[from], host->ssh_address, port))
+    return true;
+  list_foreach (one, addresses)
+    if (strcmp (json_string_value (one), host->ssh_address) != 0 &&
+        remote_test_login (&setup->change.targets[from],
+                           json_string_value (one), port))
       return true;
-  complain ("%s: root cannot log in on %s (%s) with its key.  Check sshd "
-            "there.",
-            setup->hosts[host].name, other->name, other->addresses);
-  return false;
+  return fail_with (false,
+                    "%s: root cannot log in on %s (%s) with its key.  Check "
+                    "that sshd runs there, with PermitRootLogin "
+                    "prohibit-password.",
+                    setup->hosts[from].name, host->name, host->ssh_address);
+}
+
+static bool
+for_each_direction (const struct setup *setup,
+                    bool (*action) (const struct setup *, size_t, size_t))
+{
+  for (size_t from = 0; from < setup->host_count; from++)
+    for (size_t to = 0; to < setup->host_count; to++)
+      if (from != to && !action (setup, from, to))
+        return false;
+  return true;
 }
 
 bool
 prepare_logins (const struct setup *setup)
 {
-  const char *port = setup->hosts[THERE].ssh_port;
-  bool done = true;
-
-  for (enum host host = HERE; done && host < HOSTS; host++) {
-    const struct setup_host *own = &setup->hosts[host];
-    struct step keys = { .words = { "public_keys" } };
-    struct step trust = { .words = { "trust", own->name, own->addresses,
-                                     port } };
-
-    done = pipe_steps (setup, host, keys, trust);
-  }
-  return done && check_login (setup, HERE, port) &&
-    check_login (setup, THERE, port);
-}
-
-bool
-prepare_check_ports (const struct setup *setup, const struct volume_conf *pair)
-{
-  const char *ports = files_text ("%u %u", pair->link_port, pair->nbd_port);
-
-  for (enum host host = HERE; host < HOSTS; host++) {
-    const struct setup_host *other = &setup->hosts[apply_other_host (host)];
-    struct step step = { .words = { "check_ports", other->name,
-                                    other->addresses, ports } };
-
-    if (!run_step (setup, host, step))
-      return false;
-  }
-  return true;
+  printf ("Exchanging the keys for ssh\n");
+  return for_each_direction (setup, trust) &&
+    for_each_direction (setup, check_login);
 }

@@ -39,8 +39,23 @@ address_in ()
     sed -En '1s/.* inet6? ([0-9a-f.:]+).*/\1/p' || true
 }
 
-# describe NETWORK [ADDRESS]: prints the fields of struct setup_host.  ADDRESS
-# is this host's end of the ssh connection; the other host reads it from sshd.
+# own_sshd ADDRESS PORT: prints the address and the port at which sshd listens,
+# as similar to these as possible.
+own_sshd ()
+{
+  sshd -T 2> /dev/null | tr -d '][' | awk -v address="$1" -v port="$2" '
+    $1 == "listenaddress" {
+      at = p = $2; sub (/:[0-9]+$/, "", at); sub (/.*:/, "", p)
+      if (at == "0.0.0.0" || at == "::") at = address
+      rank = 1 + 2 * (at == address) + (p == port)
+      if (rank > best && at !~ /^127\.|^::1$/) { best = rank; found = at " " p }
+    }
+    END { print best ? found : address " " port }' || true
+}
+
+# describe NETWORK [ADDRESS PORT]: prints the fields of struct setup_host.
+# ADDRESS is this host's end of the ssh connection, and PORT is the other end's.
+# The other host reads them from sshd.
 describe ()
 {
   local client server port first second
@@ -49,36 +64,11 @@ describe ()
   first=$(address_in "${1:-$second}")
   [ -n "$first" ] || fail "this host has no address in ${1:-the network of \
 the ssh connection}.  Select the network for replication with --network=CIDR."
+  server=${second:-$first} port=${port:-22}
+  (($# < 3)) || read -r server port < <(own_sshd "$server" "$3")
   [ "$second" != "$first" ] || second=
   printf '%s\n' "${HOSTNAME%%.*}" "$first${second:+,$second}" "$client" \
-    "${port:-22}" "$(system)" "$(installed)"
-  [ ! -e /etc/duet/pair.conf ] || cat /etc/duet/pair.conf
-}
-
-# probe ADDRESS PORT: the status is 0 if the host answers, and 124 if it is
-# silent.  Unlike bash, Perl has errno, and each Debian has this module.
-probe ()
-{
-  timeout 3 perl -MIO::Socket::IP -e '
-    IO::Socket::IP->new (PeerHost => $ARGV[0], PeerPort => $ARGV[1])
-      or $!{ECONNREFUSED} or exit 1' -- "$@"
-}
-
-# check_ports NAME ADDRESSES PORTS: the host NAME must accept or refuse each
-# connection.  If packets are dropped, the attempts continue for a while,
-# because pve-firewall loads new rules only every ten seconds.
-check_ports ()
-{
-  local address port end=$((SECONDS + 30))
-  for address in ${2//,/ }; do
-    for port in $3; do
-      until probe "$address" "$port"; do
-        (($? == 124 && SECONDS < end)) ||
-          fail "$1 cannot be reached at $address, port $port.  Check the" \
-            "network, and allow TCP ports $port to $((port + 999))."
-      done
-    done
-  done
+    "$server" "$port" "$(system)" "$(installed)"
 }
 
 # ------------------------------------------------------------------------- ssh
@@ -149,6 +139,8 @@ needed ()
   fi
   for package in $2; do
     own=$(installed | sed -En "s/.*${package%=*}=([^ ]*).*/\1/p")
+    [[ $package != duet-proxmox=* || -n $own ||
+       -e /usr/share/perl5/PVE/Storage.pm ]] || continue
     dpkg --compare-versions "$own" ge "${package#*=}" ||
       names+=("${package%=*}")
   done
@@ -176,13 +168,24 @@ pack ()
   tar -c ./*.deb | base64
 }
 
+report_dpkg_lock ()
+{
+  local holder
+  holder=$(lslocks -nro COMMAND,PID,PATH 2> /dev/null |
+    sed -n 's, /var/lib/dpkg/lock-frontend$,,p') || true
+  [ -z "$holder" ] || echo "  $HOSTNAME waits for dpkg, which another program" \
+    "uses (${holder/ /, process })" >&2
+}
+
 # Installs the output of pack.
 install_packages ()
 {
   local apt=(apt-get install -y -q -o DPkg::Lock::Timeout=600)
   export DEBIAN_FRONTEND=noninteractive
   base64 -d | tar -x -C "$scratch"
+  report_dpkg_lock
   (quietly "${apt[@]}" "$scratch"/*.deb) 2> /dev/null || {
+    echo "  $HOSTNAME updates its package lists, and tries again" >&2
     # A power cut may have stopped dpkg, and a new host has no package lists.
     dpkg --configure -a &> /dev/null || true
     apt-get update &> /dev/null || true
@@ -203,14 +206,18 @@ knows ()
 
 # ----------------------------------------------------------------------- space
 
+list_pools ()
+{
+  { lvs --noheadings -o lv_full_name -S segtype=thin-pool || true
+    zpool list -H -o name || true; } 2> /dev/null | tr -d ' ' | paste -sd ' '
+}
+
 # choose_pool [POOL]: the default is the pool from the installer of Proxmox VE,
 # or else the only one.  Only the name of a thin pool has a slash.
 choose_pool ()
 {
   local all pool
-  all=$({ lvs --noheadings -o lv_full_name -S segtype=thin-pool || true
-          zpool list -H -o name || true; } 2> /dev/null | tr -d ' ' |
-          paste -sd ' ')
+  all=$(list_pools)
   [ -n "$all" ] || fail "--size needs a thin pool of LVM or a ZFS pool.  Omit" \
     "the option, and mount a file system at $data."
   (($# > 0)) || set -- pve/data rpool "$all"
@@ -237,7 +244,11 @@ plan_space ()
     fail "$data is in /etc/fstab, but not mounted.  Mount it."
   if [ -z "$1" ] && [ "$mount" = / ]; then
     echo "store volumes in $data, on the ROOT file system, which they can fill"
-    echo '  (to avoid that, give --size, or mount a file system there first)'
+    if [ -n "$(list_pools)" ] && [ -z "$(ls -A $data/ 2> /dev/null)" ]; then
+      echo '    (--size=500G would give them a file system of their own)'
+    else
+      echo '    (to avoid that, mount a file system there first)'
+    fi
   elif [ -z "$1" ]; then
     echo "store volumes in $data, on the file system $mount"
   elif [ -n "$(ls -A $data/ 2> /dev/null)" ]; then

@@ -2,26 +2,73 @@
 /*
  * setup.c: the command "duetctl setup".  It prepares both hosts, and leaves the
  * rest to "apply" and "witness".  duet-proxmox calls it with --second, and
- * prints its own advice at the end.
+ * prints its own advice at the end.  With --attempt, it only asks whether the
+ * setup would be refused.
  */
+#include <arpa/inet.h>
+
 #include "duetctl/commands.h"
+#include "duetctl/witness/instance.h"
 #include "setup.h"
 
 static const uint64_t MIB = 1 << 20;
 
+/* pve-firewall loads new rules only every ten seconds. */
+enum { PORTS_S = 30 };
+
 /* ------------------------------------------------------------------ survey */
 
-/* Returns NULL after printing an error. */
-static struct volume_conf *
-parse (const struct setup *setup, enum host host, const char *text)
+/* Reads the pair.conf of this host, if there is one.  Returns false after
+ * printing an error.
+ */
+static bool
+read_pair (struct setup *setup)
 {
-  struct volume_conf *pair;
+  char host[CONF_HOST], why[CONF_ERROR];
 
-  complain_about (setup->hosts[host].name);
-  pair = edit_parse (text);
-  complain_about (NULL);
-  return pair;
+  conf_free (setup->pair);
+  json_decref (setup->text);
+  setup->text = conf_files_text (setup->path);
+  setup->pair = NULL;
+  if (!files_exists (setup->path))
+    return true;
+  setup->pair = conf_files_read_pair ();
+  if (setup->pair == NULL)
+    return false;
+  if (conf_this_node (setup->pair, host) == -1)
+    return fail_with (false, "%s", nodes_explain_unlisted (setup->pair, why));
+  return pair_text_is_new (setup->pair) ||
+    setup->pair->node_count == CONF_NODES ||
+    fail_with (false, "%s must have two node= lines.", setup->path);
 }
+
+static int
+load (struct change *change)
+{
+  struct setup *setup = change->context;
+  struct remote_target target = { .via = setup->via,
+                                  .destination = setup->destination };
+
+  if (!read_pair (setup))
+    return EXIT_REFUSED;
+  change_add (change, ROLE_HOST, target);
+  setup->host_count = change->facts.count;
+  if (!prepare_survey (setup))
+    return EXIT_REFUSED;
+  for (size_t i = 0; i < setup->host_count; i++) {
+    struct machine *machine = &change->facts.machines[i];
+
+    machine->ssh_address = setup->hosts[i].ssh_address;
+    machine->ssh_port = (unsigned) strtoul (setup->hosts[i].ssh_port, NULL, 10);
+  }
+  if (setup->witness != NULL && strcmp (setup->witness, "none") != 0)
+    change_add (
+      change, ROLE_WITNESS,
+      (struct remote_target){ .via = "ssh", .destination = setup->witness });
+  return EXIT_OK;
+}
+
+/* -------------------------------------------------------------------- plan */
 
 /* Returns the addresses of HOST in PAIR, or NULL if it is not in the pair. */
 static const char *
@@ -33,183 +80,246 @@ addresses_of (const struct volume_conf *pair, const struct setup_host *host)
   return NULL;
 }
 
-/* Reads the pair.conf of HOST, if there is one.  The file of another pair must
- * not be overwritten.
- */
+/* Only the machine itself can judge a name, or an address with a zone. */
 static bool
-read_pair (struct setup *setup, enum host host)
+lacks_address (const struct machine *machine, const char *address)
 {
-  struct setup_host *own = &setup->hosts[host];
-  char why[CONF_ERROR];
+  int family = strchr (address, ':') != NULL ? AF_INET6 : AF_INET;
+  char plain[INET6_ADDRSTRLEN];
+  struct in6_addr binary;
 
-  if (own->pair_text[0] == '\0')
-    return true;
-  own->pair = parse (setup, host, own->pair_text);
-  if (own->pair == NULL)
-    return false;
-  if (host == HERE && addresses_of (own->pair, own) == NULL)
-    complain ("%s", nodes_explain_unlisted (own->pair, why));
-  else if (host == HERE && mirror_made_pair (own->pair))
-    return true;
-  else if (own->pair->node_count != CONF_NODES ||
-           addresses_of (own->pair, &setup->hosts[HERE]) == NULL)
-    complain ("%s on %s does not describe a pair with %s.  Check the name of "
-              "the host, and the node= lines.",
-              setup->path, own->name, setup->hosts[HERE].name);
-  else if (setup->hosts[HERE].pair == NULL)
-    complain ("%s has %s, and this host does not.  Run the setup on %s.",
-              own->name, setup->path, own->name);
-  else
-    return true;
-  return false;
+  return inet_pton (family, address, &binary) == 1 &&
+    !standing_has_text (&machine->addresses,
+                        inet_ntop (family, &binary, plain, sizeof plain));
 }
 
-/* The addresses of an existing pair may have a dead path.  That is reported,
- * but must not keep a reinstalled host from getting its volumes.
+/* A host that has none of its addresses gets new ones.  Returns false after
+ * printing an error if it has only some.
  */
 static bool
-check_new_text (const struct setup *setup)
+choose_addresses (struct setup *setup)
 {
-  const struct setup_host *here = &setup->hosts[HERE];
-  CLEANUP_FREE char *text = pair_text_edit (here->pair, here->pair_text, setup);
-  CLEANUP_CONF struct volume_conf *pair = parse (setup, HERE, text);
+  setup->sets_nodes = setup->network[0] != '\0';
+  for (size_t i = 0; i < setup->host_count && !setup->sets_nodes; i++) {
+    const char *listed = addresses_of (setup->pair, &setup->hosts[i]);
+    json_auto_t *addresses = listed != NULL ? list_split (listed) : NULL;
+    const char *lacking = NULL;
+    size_t count = 0;
 
-  return pair != NULL &&
-    (prepare_check_ports (setup, pair) || !setup->sets_nodes);
+    list_foreach (one, addresses)
+      if (lacks_address (&setup->change.facts.machines[i],
+                         json_string_value (one))) {
+        lacking = json_string_value (one);
+        count++;
+      }
+    setup->sets_nodes = count == json_array_size (addresses);
+    if (lacking != NULL && !setup->sets_nodes)
+      return fail_with (false,
+                        "%s does not have the address %s.  Configure its "
+                        "network first, or select one with --network.",
+                        setup->hosts[i].name, lacking);
+  }
+  for (size_t i = 0; i < setup->host_count && !setup->sets_nodes; i++)
+    setup->hosts[i].addresses = addresses_of (setup->pair, &setup->hosts[i]);
+  return true;
 }
 
-/* Decides what pair.conf gets.  Returns false after printing an error. */
+/* Prepares "apply" for the stored pair.conf with the setup's changes. */
 static bool
-make_plan (struct setup *setup)
+load_apply (struct setup *setup)
 {
-  struct setup_host *here = &setup->hosts[HERE], *there = &setup->hosts[THERE];
+  struct apply *apply = &setup->apply;
+  CLEANUP_FREE char *text = NULL;
 
-  if (names_is_host (here->name, there->name)) {
-    complain ("%s has the name of this host, %s.  A pair needs two hosts with "
-              "different names.",
-              setup->destination, here->name);
+  if (!apply_load (apply, setup->via))
     return false;
+  text = pair_text_edit (setup, apply->pair,
+                         text_at (apply->files, apply->pair->path));
+  return apply_use_pair (apply, text);
+}
+
+/* Makes the checks of "apply" as far as the hosts have duet already.  The
+ * addresses of an existing pair may have a dead path.  That is reported, but
+ * must not keep a reinstalled host from getting its volumes.
+ */
+static int
+check_new_text (struct setup *setup)
+{
+  struct change *change = &setup->change;
+  CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair,
+                                            json_string_value (setup->text));
+  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
+  int status = pair != NULL ? EXIT_OK : EXIT_REFUSED;
+
+  if (status == EXIT_OK && !pair_text_is_new (setup->pair)) {
+    if (!load_apply (setup))
+      return EXIT_REFUSED;
+    for (size_t i = 1; i < setup->host_count; i++)
+      setup->apply.hosts[i].is_bare = setup->hosts[i].missing[0] != '\0';
+    status = apply_check (&setup->apply);
   }
-  if (!read_pair (setup, HERE) || !read_pair (setup, THERE))
-    return false;
-  setup->sets_nodes = setup->network[0] != '\0' ||
-    addresses_of (here->pair, there) == NULL;
-  if (!setup->sets_nodes) {
-    here->addresses = addresses_of (here->pair, here);
-    there->addresses = addresses_of (here->pair, there);
-  }
-  if (here->pair == NULL && setup->durability[0] == '\0')
-    setup->durability = "flush";
-  pair_text_choose (setup);
-  return check_new_text (setup);
+  if (status == EXIT_OK && !change->only_checks &&
+      !change_check_ports (change, pair, PORTS_S) && setup->sets_nodes)
+    status = EXIT_REFUSED;
+  return status;
+}
+
+static void
+show_volumes (const struct setup *setup)
+{
+  const struct change *change = &setup->change;
+  size_t count = change->facts.machines[0].copy_count;
+
+  if (count > 0 && change->facts.machines[1].copy_count == 0)
+    printf ("  copy data and snapshots from %s to %s: %zu volume%s.  Newer "
+            "writes on a lost copy are lost\n",
+            setup->hosts[0].name, setup->hosts[1].name, count,
+            count == 1 ? "" : "s");
+  else if (count > 0 && pair_text_is_new (setup->pair))
+    printf ("  give the existing volumes these settings, and restart them\n");
+  else if (count > 0)
+    plan_show (&setup->apply);
 }
 
 /* Returns false after printing an error. */
 static bool
-show_plan (const struct setup *setup, const char *witness)
+show_plan (const struct setup *setup)
 {
-  const struct setup_host *there = &setup->hosts[THERE];
-  const struct volume_conf *pair = setup->hosts[HERE].pair;
+  CLEANUP_FREE char *spaces = NULL;
 
-  for (enum host host = HERE; host < HOSTS; host++) {
-    CLEANUP_FREE char *space = prepare_plan_space (setup, host);
+  for (size_t i = 0; i < setup->host_count; i++) {
+    CLEANUP_FREE char *space = prepare_plan_space (setup, i);
 
     if (space == NULL)
       return false;
-    printf ("On %s:\n  %s", setup->hosts[host].name, space);
+    format_append (&spaces, "  on %s, %s", setup->hosts[i].name, space);
   }
-  if (setup->packages[0] != '\0')
-    printf ("  install %s, as on this host\n", setup->packages);
-  if (!pair_text_is_new (pair) && addresses_of (pair, there) == NULL)
-    printf ("  REPLACE the pair's other host\n");
-  printf ("On both hosts:\n");
-  if (setup->sets_logins)
-    printf ("  let root of the other host log in with its ssh key\n");
-  printf (pair == NULL ? "  create keys, and %s\n"
-                       : "  make all volumes match this host's %s\n",
-          setup->path);
-  pair_text_explain (setup);
-  if (witness != NULL && strcmp (witness, "none") == 0)
-    printf ("  use no witness\n");
-  else if (witness != NULL)
-    printf ("On %s:\n  install etcd as the witness of all volumes\n", witness);
-  return true;
-}
-
-/* -------------------------------------------------------------------- work */
-
-/* A user who gives --peer-via may have no plain ssh between the hosts. */
-static bool
-set_logins (struct setup *setup, const struct command_line *line)
-{
-  if (!setup->sets_logins || prepare_logins (setup))
+  if (setup->change.only_checks)
     return true;
-  if (!is_given (line, OPTION_PEER_VIA))
-    return false;
-  complain ("commands for both hosts will need the option --peer-via.");
-  json_object_del (setup->settings, "peer-via");
+  printf ("The plan for %s and %s:\n", setup->hosts[0].name,
+          setup->hosts[1].name);
+  plan_show_retired (&setup->change);
+  for (size_t i = 1; i < setup->host_count; i++)
+    if (setup->hosts[i].missing[0] != '\0')
+      printf ("  install duet on %s, in the version of this host\n",
+              setup->hosts[i].name);
+  printf ("%s", spaces);
+  if (setup->sets_logins)
+    printf ("  let root of each host log in on the other one\n");
+  pair_text_explain (setup);
+  if (setup->witness != NULL && strcmp (setup->witness, "none") == 0)
+    printf ("  use no witness\n");
+  else if (setup->witness != NULL)
+    printf ("  make %s the witness, which decides if a host fails\n",
+            setup->witness);
+  show_volumes (setup);
   return true;
 }
 
-/* Runs "apply" and "witness".  Returns the exit status. */
 static int
-change_pair (const struct setup *setup, const struct command_line *line)
+preview (struct change *change)
 {
-  const char *witness = line->options[OPTION_WITNESS];
-  const char *via = string_at (setup->settings, "peer-via");
-  struct command_line next = { .words = { witness }, .peer_via = setup->via };
-  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  struct setup *setup = change->context;
   int status;
 
-  if (via != NULL && !is_given (line, OPTION_PEER_VIA))
-    next.peer_via = strchr (via, '=') + 1;
-  if (!volumes_list (&volumes))
+  if (!choose_addresses (setup))
     return EXIT_REFUSED;
-  /* At a terminal, the user also confirms the plan for existing volumes. */
-  if (is_given (line, OPTION_YES) || volumes.count == 0 ||
-      isatty (STDIN_FILENO) == 0)
-    next.options[OPTION_YES] = "";
-  status = apply_edit (&next, pair_text_edit, setup);
-  if (status != EXIT_OK || witness == NULL)
+  if (setup->pair == NULL && setup->durability[0] == '\0')
+    setup->durability = "flush";
+  pair_text_choose (setup);
+  status = check_new_text (setup);
+  if (status != EXIT_OK)
     return status;
-  next.options[OPTION_YES] = "";
-  return strcmp (witness, "none") == 0 ? run_witness_remove (&next)
-                                       : run_witness_replace (&next);
+  return show_plan (setup) &&
+      (change->only_checks || is_given (setup->apply.line, OPTION_YES) ||
+       terminal_confirm ("Continue?"))
+    ? EXIT_OK
+    : EXIT_REFUSED;
 }
 
-static void
-show_advice (const struct setup *setup, const struct command_line *line)
+/* ------------------------------------------------------------------- steps */
+
+static int
+prepare (struct change *change, size_t machine)
 {
-  if (!is_given (line, OPTION_WITNESS) &&
-      conf_find (setup->hosts[HERE].pair, "arbiter") == NULL)
-    printf ("The pair has no witness, so a failed host's volumes wait for "
-            "\"duetctl take\n--fence\".  To add one, run: duetctl witness add "
-            "root@HOST\n");
-  printf ("The pair is ready.  To create a volume, run:\n"
-          "  duetctl create data 10G\n");
+  struct setup *setup = change->context;
+
+  return prepare_host (setup, machine) &&
+      (machine > 0 || !pair_text_is_new (setup->pair) ||
+       pair_text_create (setup))
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+/* A user who gives --peer-via may have no plain ssh between the hosts. */
+static int
+trust (struct change *change, size_t machine)
+{
+  struct setup *setup = change->context;
+
+  (void) machine;
+  if (!setup->sets_logins || prepare_logins (setup))
+    return EXIT_OK;
+  if (!is_given (setup->apply.line, OPTION_PEER_VIA))
+    return EXIT_REFUSED;
+  complain ("commands for both hosts will need the option --peer-via.");
+  setup->drops_via = json_object_del (setup->settings, "peer-via") == 0;
+  return EXIT_OK;
+}
+
+static int
+work (struct change *change, size_t machine)
+{
+  struct setup *setup = change->context;
+
+  (void) machine;
+  printf ("Storing the settings and keys on both hosts\n");
+  return load_apply (setup) ? apply_execute (&setup->apply) : EXIT_REFUSED;
+}
+
+/* Returns the exit status. */
+static int
+change_witness (const struct setup *setup)
+{
+  struct command_line line = { .words = { setup->witness },
+                               .peer_via = setup->via,
+                               .options[OPTION_YES] = "" };
+
+  if (setup->witness == NULL && setup->change.needs_witness)
+    witness_renew (setup->via);
+  if (setup->witness == NULL)
+    return EXIT_OK;
+  return strcmp (setup->witness, "none") == 0 ? run_witness_remove (&line)
+                                              : run_witness_replace (&line);
 }
 
 static int
 set_up (struct setup *setup, const struct command_line *line)
 {
-  int status = EXIT_REFUSED;
+  bool is_second = is_given (line, OPTION_SECOND);
+  int status;
 
-  if (!prepare_survey (setup) || !make_plan (setup) ||
-      !show_plan (setup, line->options[OPTION_WITNESS]) ||
-      !(is_given (line, OPTION_YES) || terminal_confirm ("Continue?")))
-    return fail_with (EXIT_REFUSED,
-                      "the pair with %s was not set up or changed.",
-                      setup->destination);
-  /* The logins are first, so that ssh stops asking for a password. */
-  if (set_logins (setup, line) && prepare_space (setup) &&
-      prepare_packages (setup) && prepare_guards (setup) &&
-      (!pair_text_is_new (setup->hosts[HERE].pair) || pair_text_create (setup)))
-    status = change_pair (setup, line);
+  /* Then one login is enough, although pair.conf has other addresses. */
+  remote_pin (setup->destination);
+  if (!setup->change.only_checks)
+    printf ("Looking at this host and %s\n", setup->destination);
+  status = apply_change (&setup->apply, line);
+  if (!setup->change.has_begun)
+    return status == EXIT_OK ? EXIT_OK : EXIT_REFUSED;
+  if (status == EXIT_OK)
+    status = change_witness (setup);
   if (status != EXIT_OK)
-    complain ("the setup is not complete.  Fix the cause, and run it again.");
-  else if (!is_given (line, OPTION_SECOND))
-    show_advice (setup, line);
-  return status;
+    return fail_with (
+      status, "the setup is not complete.  Fix the cause, and run it again.");
+  if (!is_second && setup->witness == NULL &&
+      conf_find (setup->pair, "arbiter") == NULL)
+    printf ("The pair has no witness, so a failed host's volumes wait for "
+            "\"duetctl take\n--fence\".  To add one, run: duetctl witness add "
+            "root@HOST\n");
+  if (!is_second)
+    printf ("The pair is ready.  To create a volume, run:\n"
+            "  duetctl create data 10G\n");
+  return EXIT_OK;
 }
 
 /* ----------------------------------------------------------------- options */
@@ -248,15 +358,38 @@ read_options (struct setup *setup, const struct command_line *line)
   return false;
 }
 
+/* The port in a destination would lose against that in peer-via=. */
+static const char *
+choose_via (const struct command_line *line)
+{
+  return line->peer_via == NULL ||
+      (pair_text_is_own_via (line->peer_via) &&
+       strncmp (line->words[0], "ssh://", strlen ("ssh://")) == 0)
+    ? "ssh"
+    : line->peer_via;
+}
+
 int
 run_setup (const struct command_line *line)
 {
+  static const struct change_hooks hooks = {
+    load,
+    preview,
+    { [STEP_PREPARE] = prepare, [STEP_TRUST] = trust, [STEP_WORK] = work }
+  };
   struct setup setup = {
+    .change = { .request = { .kind = REQUEST_SETUP,
+                             .moves_witness = is_given (line, OPTION_WITNESS) },
+                .hooks = &hooks,
+                .context = &setup,
+                .only_checks = is_given (line, OPTION_ATTEMPT) },
+    .apply.change = &setup.change,
     .destination = line->words[0],
-    .via = line->peer_via != NULL ? line->peer_via : "ssh",
+    .via = choose_via (line),
     .network = value_of (line, OPTION_NETWORK),
     .durability = value_of (line, OPTION_DURABILITY),
     .pool = line->options[OPTION_FROM],
+    .witness = line->options[OPTION_WITNESS],
     .path = conf_path (PAIR_NAME),
     .settings = json_object (),
   };
@@ -265,12 +398,13 @@ run_setup (const struct command_line *line)
   /* In a log too, the plan must come before the errors of its steps. */
   setlinebuf (stdout);
   status = read_options (&setup, line) ? set_up (&setup, line) : EXIT_USAGE;
-  for (enum host host = HERE; host < HOSTS; host++) {
-    conf_free (setup.hosts[host].pair);
-    free (setup.hosts[host].name);
+  for (size_t i = 0; i < setup.host_count; i++) {
+    free (setup.hosts[i].output);
+    free (setup.hosts[i].missing);
   }
+  conf_free (setup.pair);
+  json_decref (setup.text);
   json_decref (setup.settings);
-  free (setup.packages);
   free (setup.path);
   return status;
 }

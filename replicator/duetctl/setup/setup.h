@@ -2,9 +2,10 @@
 /*
  * setup.h: "duetctl setup" makes two hosts a pair.
  *
- *   setup.c       the command: its plan, and the order of its steps
+ *   setup.c       the command: its part of the change (change.h)
  *   pair-text.c   the lines that it writes into pair.conf
- *   prepare.c     runs the steps of prepare.sh on both hosts
+ *   prepare.c     runs the steps of prepare.sh on the hosts
+ *   teardown.c    the command that takes a pair apart
  *
  * The command records no progress.  Each run does what is missing.
  */
@@ -16,24 +17,32 @@
 
 /* The output of "prepare.sh describe", one line for each field. */
 struct setup_host {
-  char *name;                    /* also the buffer of all other fields */
-  const char *addresses;         /* as in a node= line */
-  const char *client, *ssh_port; /* of the ssh connection to this host */
+  char *output;          /* the buffer of the other fields */
+  const char *addresses; /* as in a node= line */
+  const char *client;    /* of the ssh connection to this host */
+  const char *ssh_address, *ssh_port;
   const char *system, *packages;
-  const char *pair_text; /* all further lines; empty: there is no pair.conf */
-  struct volume_conf *pair; /* parsed from that text, or NULL */
+  char name[CONF_HOST];
+  char *missing; /* the names of the packages that the host needs */
 };
 
 struct setup {
+  struct change change;
+  struct apply apply;
   const char *destination, *via;
   const char *network, *durability; /* empty: not given */
   char size[VALUES_TEXT];           /* the same */
   const char *pool;                 /* --from, or NULL */
+  const char *witness;              /* --witness, or NULL */
   char *path;                       /* of pair.conf */
-  struct setup_host hosts[HOSTS];
-  char *packages;   /* the names of those that the other host needs */
+  json_t *text;                     /* its content, or NULL */
+  struct volume_conf *pair;         /* the same */
+  /* In the order of the change's machines. */
+  struct setup_host hosts[HOSTS_MAX];
+  size_t host_count;
   bool sets_nodes;  /* the node= lines are written anew */
   bool sets_logins; /* false: the pair has its own kind of peer-via= */
+  bool drops_via;   /* the hosts cannot use plain ssh */
   json_t *settings; /* the lines to add to pair.conf, by key */
 };
 
@@ -41,15 +50,17 @@ struct setup {
 
 /* Is PAIR missing, or is it the file of a promoted mirror, with one node? */
 #define pair_text_is_new(pair) ((pair) == NULL || mirror_made_pair (pair))
+/* Is VIA a value of peer-via= that the setup writes? */
+bool pair_text_is_own_via (const char *via);
 /* Sets setup->settings and setup->sets_logins. */
 void pair_text_choose (struct setup *setup);
-/* Prints the new lines and their meaning. */
+/* Prints the meaning of the new lines. */
 void pair_text_explain (const struct setup *setup);
-/* Returns the TEXT of PAIR with the changes of the struct setup CONTEXT.  PAIR
- * is NULL for a new pair.  The caller frees the result.
+/* Returns the TEXT of PAIR with the changes of SETUP.  PAIR is NULL for a new
+ * pair.  The caller frees the result.
  */
-char *pair_text_edit (const struct volume_conf *pair, const char *text,
-                      const void *context);
+char *pair_text_edit (const struct setup *setup, const struct volume_conf *pair,
+                      const char *text);
 /* Stores keys and a new pair.conf on this host.  Returns false after
  * printing an error.
  */
@@ -59,23 +70,18 @@ bool pair_text_create (const struct setup *setup);
 
 /* All these functions return false or NULL after printing an error. */
 
-/* Fills setup->hosts and setup->packages.  Changes nothing. */
+/* Fills setup->hosts.  Changes nothing. */
 bool prepare_survey (struct setup *setup);
-/* Returns the lines of the plan about the space on HOST, which the caller
+/* Returns the lines of the plan about the space on host I, which the caller
  * frees.
  */
-char *prepare_plan_space (const struct setup *setup, enum host host);
-bool prepare_space (const struct setup *setup);
-/* Installs setup->packages on the other host.  If that host keeps an older
- * duet, drops each setting with which its nodes would not start.
+char *prepare_plan_space (const struct setup *setup, size_t i);
+/* Gives host I its space and its packages, and makes it safe against a missing
+ * pool.  If it keeps an older duet, drops each setting with which its nodes would
+ * not start.
  */
-bool prepare_packages (struct setup *setup);
-/* Makes both hosts safe against a missing pool.  They must have duet. */
-bool prepare_guards (const struct setup *setup);
-/* Lets root of each host log in on the other one, and tests that. */
+bool prepare_host (struct setup *setup, size_t i);
+/* Lets root of each host log in on the others, and tests that. */
 bool prepare_logins (const struct setup *setup);
-/* Tests the ports of PAIR in both directions. */
-bool prepare_check_ports (const struct setup *setup,
-                          const struct volume_conf *pair);
 
 #endif /* DUET_DUETCTL_SETUP_H */

@@ -4,6 +4,7 @@
  * both hosts.
  */
 #include "conf/exposure.h"
+#include "duetctl/change/change.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
@@ -215,6 +216,13 @@ run_list (const struct command_line *line)
                                                           : NULL;
   bool json = is_given (line, OPTION_JSON);
 
+  /* The survey of another host needs only the copies. */
+  if (is_given (line, OPTION_SECOND)) {
+    json_auto_t *copies = facts_list_copies ();
+
+    return commands_needs_text (line, copies) || copies == NULL ? EXIT_REFUSED
+                                                                : EXIT_OK;
+  }
   return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
                                        : list_volumes (peer_via, json);
 }

@@ -291,7 +291,11 @@ show_problems (FILE *out, const json_t *status)
   json_auto_t *problems = problems_of_status (status);
 
   list_foreach (problem, problems)
-    fprintf (out, "problem     %s\n", text_at (problem, "kind"));
+    if (text_is (problem, "kind", PROBLEM_KEY))
+      fprintf (out, "problem     " PROBLEM_KEY ": %s\n",
+               text_at (problem, "text"));
+    else
+      fprintf (out, "problem     %s\n", text_at (problem, "kind"));
   list_foreach (warning, json_object_get (status, "warnings"))
     fprintf (out, "warning     %s\n", json_string_value (warning));
 }

@@ -585,7 +585,6 @@ create_volume (const struct volume_request *request)
 
   if (!check_request (request))
     return EXIT_USAGE;
-  run_set_timeout (request->timeout_ms);
   creation.pair = conf_files_read_pair ();
   if (creation.pair == NULL)
     return status;

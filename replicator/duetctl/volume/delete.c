@@ -17,6 +17,8 @@
 #include "duetctl/host/files.h"
 #include "base/fileio.h"
 #include "duetctl/status/clients.h"
+#include "conf/problems.h"
+#include "duetctl/record/record.h"
 #include "create.h"
 #include "delete.h"
 #include "duetctl/host/pool.h"
@@ -198,6 +200,17 @@ may_delete (const struct volume_request *request,
   return !request->if_unused || clients_check_none (clients);
 }
 
+/* The pair's volume of this name may be in use on the earlier peer. */
+static bool
+may_be_retired (const char *name, const struct volume_conf *conf)
+{
+  json_auto_t *status = volume_ask_status (name, conf);
+  json_auto_t *problems = problems_of_status (status);
+
+  return record_retires_this_host () ||
+    problems_find (problems, PROBLEM_KEY, NULL) != NULL;
+}
+
 static int
 delete_first (const struct volume_request *request,
               const struct volume_conf *conf, const struct conf_node *peer)
@@ -206,6 +219,8 @@ delete_first (const struct volume_request *request,
   enum peer_answer answer = PEER_READY;
   int status = EXIT_REFUSED;
 
+  if (request->peer_via == NULL && may_be_retired (request->name, conf))
+    peer = NULL;
   if (request->peer_via != NULL && peer != NULL)
     answer = remote_reach (request->peer_via, peer);
   if (answer == PEER_READY)

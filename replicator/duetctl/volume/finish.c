@@ -18,12 +18,34 @@ static int (*const resume[TASK_KINDS]) (const char *name) = {
   [TASK_ROLLBACK] = rollback_finish,
 };
 
+struct task {
+  enum task_kind kind;
+  const char *name;
+};
+
+static int
+resume_task (const void *argument)
+{
+  const struct task *task = argument;
+
+  return resume[task->kind](task->name);
+}
+
+/* A task of a volume has steps on this host that must not wait for the other
+ * one, so only this host is surveyed.  The other one checks the ids of each call.
+ */
 static int
 finish_task (enum task_kind kind, const char *name)
 {
+  struct task task = { kind, name };
+  struct change_work work = { .kind = REQUEST_OTHER,
+                              .run = resume_task,
+                              .argument = &task };
+
   if (!conf_is_volume (name) || !task_exists (name, kind))
     return EXIT_OK;
-  int status = resume[kind](name);
+  int status = kind <= TASK_CREATE ? change_volumes (&work)
+                                   : resume_task (&task);
   if (status == PEER_LOST || (status == EXIT_OK && task_exists (name, kind)))
     return EXIT_UNREACHABLE;
   return status;

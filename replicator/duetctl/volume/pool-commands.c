@@ -145,9 +145,10 @@ check_new_pool (const char *text, const char *name)
   return pair != NULL && pool_check_mounted (pair, name);
 }
 
-int
-run_pool_add (const struct command_line *line)
+static int
+add_pool (const void *argument)
 {
+  const struct command_line *line = argument;
   const char *name = line->words[0], *second = line->words[2];
   const char *words[] = { "pool",         "add",  "--second", name,
                           line->words[1], second, NULL };
@@ -186,9 +187,10 @@ check_empty (const char *pool)
   return empty;
 }
 
-int
-run_pool_remove (const struct command_line *line)
+static int
+remove_pool (const void *argument)
 {
+  const struct command_line *line = argument;
   const char *name = line->words[0];
   const char *words[] = { "pool", "remove", "--second", name, NULL };
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
@@ -207,4 +209,27 @@ run_pool_remove (const struct command_line *line)
     return EXIT_REFUSED;
   pool_forget (pair, name);
   return EXIT_OK;
+}
+
+/* On the second host, the command is a step of the first host's change. */
+static int
+change_pools (const struct command_line *line, int (*run) (const void *))
+{
+  struct change_work work = {
+    .kind = REQUEST_OTHER, .via = line->peer_via, .run = run, .argument = line
+  };
+
+  return is_given (line, OPTION_SECOND) ? run (line) : change_volumes (&work);
+}
+
+int
+run_pool_add (const struct command_line *line)
+{
+  return change_pools (line, add_pool);
+}
+
+int
+run_pool_remove (const struct command_line *line)
+{
+  return change_pools (line, remove_pool);
 }

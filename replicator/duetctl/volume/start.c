@@ -14,6 +14,7 @@
 #include "conf/exposure.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/record/record.h"
 #include "conf/server-command.h"
 
 static int
@@ -37,6 +38,8 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
     status = refuse_start (command->error);
   else if (print)
     server_command_print (stdout, command);
+  else if (!proxy && conf->pair != NULL && record_retires_this_host ())
+    status = refuse_start (RECORD_RETIRED);
   else if (!proxy && pools_is_missing_for (conf, why))
     status = refuse_start (why);
   else {

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "duetctl/change/change.h"
 #include "duetctl/commands.h"
 #include "volumes.h"
 
@@ -29,6 +30,29 @@ volume_request (const struct command_line *line)
     .data = is_given (line, OPTION_DATA),
     .confirmed = is_given (line, OPTION_YES),
   };
+}
+
+static int
+carry_out (const void *argument)
+{
+  const struct volume_request *request = argument;
+
+  if (request->size != NULL)
+    return create_volume (request);
+  return request->new_name != NULL ? rename_volume (request)
+                                   : delete_volume (request);
+}
+
+/* On the second node, the command is a step of the first node's change. */
+static int
+change_volume (enum request_kind kind, const struct volume_request *request)
+{
+  struct change_work work = { kind,          request->peer_via,
+                              request->name, request->new_name,
+                              carry_out,     request };
+
+  run_set_timeout (request->timeout_ms);
+  return request->second ? carry_out (request) : change_volumes (&work);
 }
 
 /* Parses TEXT, the value of --number (the volume's port offset).  If the value
@@ -64,7 +88,7 @@ run_create (const struct command_line *line)
   if (request.from != NULL && (request.second || request.keep))
     return fail_with (EXIT_USAGE,
                       "--from is only for a new volume, on its first node.");
-  return create_volume (&request);
+  return change_volume (REQUEST_CREATE, &request);
 }
 
 int
@@ -72,7 +96,7 @@ run_delete (const struct command_line *line)
 {
   const struct volume_request request = volume_request (line);
 
-  return delete_volume (&request);
+  return change_volume (REQUEST_DELETE, &request);
 }
 
 int
@@ -81,5 +105,5 @@ run_rename (const struct command_line *line)
   struct volume_request request = volume_request (line);
 
   request.new_name = line->words[1];
-  return rename_volume (&request);
+  return change_volume (REQUEST_RENAME, &request);
 }

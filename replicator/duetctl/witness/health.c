@@ -76,19 +76,19 @@ health_check_host (const struct volume_conf *pair)
 bool
 health_check_pair (struct apply *apply)
 {
-  json_t **surveys = apply->surveys;
-  bool good = survey_check_etcd (apply->pair) &&
-    step_survey (apply, NULL, surveys);
+  bool good = survey_check_etcd (apply->pair) && step_survey (apply, NULL);
 
-  object_foreach (name, here, json_object_get (surveys[HERE], "volumes")) {
-    const json_t *there = survey_volume (surveys[THERE], name);
+  object_foreach (name, entry,
+                  json_object_get (apply->hosts[0].survey, "volumes")) {
+    struct apply_volume volume = survey_find_nodes (apply, name);
 
     /* An interrupted command has yet to move this volume. */
-    if (survey_changes_arbiter (here) || survey_changes_arbiter (there))
+    if (survey_changes_arbiter (volume.entries[0]) ||
+        survey_changes_arbiter (volume.entries[1]))
       continue;
-    good = good &&
-      check_node (apply->pair, name, json_object_get (here, "status")) &&
-      check_node (apply->pair, name, json_object_get (there, "status"));
+    for (int i = 0; good && i < CONF_NODES; i++)
+      good = check_node (apply->pair, name,
+                         json_object_get (volume.entries[i], "status"));
   }
   return good;
 }

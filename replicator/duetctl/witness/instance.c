@@ -84,8 +84,10 @@ run_script (const struct instance *instance, const char *action,
             const char *address)
 {
   const char *words[] = { action, instance->id, address, NULL };
+  struct remote_target machine = { .via = "ssh",
+                                   .destination = instance->destination };
 
-  return remote_script ("ssh", instance->destination, script, words,
+  return remote_script (&machine, script, words,
                         address != NULL ? INSTALL_MS : COMMAND_MS);
 }
 
@@ -119,9 +121,9 @@ store_file (struct apply *apply, const struct instance *instance,
 {
   json_t *text = json_sprintf ("ssh=%s\n%s", instance->destination, output);
 
-  return step_run_both (apply,
-                        json_pack ("{s:s, s:{s:o}}", "step", "files", "files",
-                                   instance->path, text));
+  return step_run_all (apply,
+                       json_pack ("{s:s, s:{s:o}}", "step", "files", "files",
+                                  instance->path, text));
 }
 
 static bool
@@ -194,9 +196,11 @@ instance_remove (struct apply *apply, const struct instance *instance)
             "/var/lib/duet-witness/%s\n",
             instance->destination, id, id, id);
   /* This host is last, because a repeated command starts from its files. */
-  return step_run (apply, THERE,
-                   json_pack ("{s:s, s:s}", "step", "forget", "witness", id)) &&
-    instance_delete_file (id);
+  for (size_t i = 1; i < apply->host_count; i++)
+    if (!step_run (apply, &apply->hosts[i],
+                   json_pack ("{s:s, s:s}", "step", "forget", "witness", id)))
+      return false;
+  return instance_delete_file (id);
 }
 
 static bool

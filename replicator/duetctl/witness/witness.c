@@ -21,11 +21,11 @@ is_replaced (const char *key, bool keeps_etcd)
     (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
 }
 
-/* Moves all volumes to INSTANCE, which may be NULL.  Returns the exit status.
+/* Makes INSTANCE, which may be NULL, the witness in the next pair.conf.  Returns
+ * false after printing an error.
  */
-static int
-move_to (struct apply *apply, const struct command_line *line,
-         const struct instance *instance)
+static bool
+use_instance (struct apply *apply, const struct instance *instance)
 {
   const struct volume_conf *pair = apply->pair;
   const char *lines[CONF_LINES_MAX] = { NULL };
@@ -41,15 +41,19 @@ move_to (struct apply *apply, const struct command_line *line,
     format_append (
       &text, "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\netcd-key=%s\n",
       instance->url, instance->path, instance->path, instance->path);
-  if (!step_run_both (apply,
-                      json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) ||
-      !apply_use_pair (apply, text))
-    return EXIT_REFUSED;
   apply->changes_witness = true;
-  return apply_carry_out (apply, line);
+  return step_run_all (
+           apply, json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) &&
+    apply_use_pair (apply, text);
 }
 
 /* --------------------------------------------------------------- commands */
+
+struct move {
+  struct apply apply;
+  const char *destination; /* NULL: the witness is removed */
+  bool only_adds, needs_instance;
+};
 
 static bool
 read_current (const struct volume_conf *pair, struct instance *instance)
@@ -58,68 +62,91 @@ read_current (const struct volume_conf *pair, struct instance *instance)
 }
 
 static int
-move_to_new (struct apply *apply, const struct command_line *line)
+load (struct change *change)
 {
+  struct move *move = change->context;
+
+  if (!apply_load (&move->apply, move->apply.line->peer_via))
+    return EXIT_REFUSED;
+  apply_add_hosts (&move->apply);
+  return EXIT_OK;
+}
+
+static int
+preview (struct change *change)
+{
+  struct move *move = change->context;
+  struct apply *apply = &move->apply;
+  const char *url = conf_value (apply->pair, "etcd");
+  struct instance current;
+  /* Then the command was interrupted, or the witness has lost its data. */
+  bool is_same = move->destination != NULL &&
+    read_current (apply->pair, &current) &&
+    strcmp (current.destination, move->destination) == 0;
+  bool runs = false;
+
+  if (move->only_adds && url != NULL && !is_same)
+    return fail_with (EXIT_REFUSED,
+                      "the pair already uses the etcd at %s.  To change that, "
+                      "run: duetctl witness replace %s",
+                      url, move->destination);
+  if (is_same && !instance_start (&current, &runs))
+    return EXIT_UNREACHABLE;
+  /* A new instance is safe whatever has happened to the current one. */
+  move->needs_instance = move->destination != NULL &&
+    (!runs || change->plan.needs_witness || !health_check_pair (apply));
+  if (!move->needs_instance)
+    return use_instance (apply, is_same ? &current : NULL)
+      ? apply_preview (apply, apply->line)
+      : EXIT_REFUSED;
+  printf (
+    "%s becomes the witness.  Clients wait while the nodes of each volume "
+    "restart.\n",
+    move->destination);
+  return is_given (apply->line, OPTION_YES) || terminal_confirm ("Continue?")
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+static int
+work (struct change *change, size_t machine)
+{
+  struct move *move = change->context;
+  struct apply *apply = &move->apply;
   struct instance instance = { .path = "" };
   int status = EXIT_REFUSED;
 
+  (void) machine;
+  if (!move->needs_instance)
+    return apply_execute (apply);
   if (instance_remove_unused (apply, true) &&
-      instance_install (apply, line->words[0], &instance))
-    status = move_to (apply, line, &instance);
+      instance_install (apply, move->destination, &instance) &&
+      use_instance (apply, &instance))
+    status = apply_preview (
+      apply, &(struct command_line){ .options[OPTION_YES] = "" });
+  if (status == EXIT_OK)
+    status = apply_execute (apply);
   if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
     task_finish_later ();
   return status;
 }
 
-/* If the witness is already on this machine, the command was interrupted, or
- * the witness has lost its data.
- */
-static bool
-is_same_machine (const struct apply *apply, const struct command_line *line,
-                 struct instance *current)
-{
-  return read_current (apply->pair, current) &&
-    strcmp (current->destination, line->words[0]) == 0;
-}
-
 static int
-replace (struct apply *apply, const struct command_line *line)
+move_witness (const struct command_line *line, const char *destination,
+              bool only_adds)
 {
-  struct instance current;
-  bool runs = false;
+  static const struct change_hooks hooks = { load,
+                                             preview,
+                                             { [STEP_WORK] = work } };
+  struct change change = { .request.kind = REQUEST_WITNESS, .hooks = &hooks };
+  struct move move = { { .change = &change }, destination, only_adds, false };
   int status;
 
-  if (is_same_machine (apply, line, &current) &&
-      !instance_start (&current, &runs))
-    return EXIT_UNREACHABLE;
-  /* A new instance is safe whatever has happened to the current one. */
-  status = runs && health_check_pair (apply) ? move_to (apply, line, &current)
-                                             : move_to_new (apply, line);
-  if (status == EXIT_OK)
-    printf ("The witness is %s.\n", line->words[0]);
-  return status;
-}
-
-static int
-add (struct apply *apply, const struct command_line *line)
-{
-  const char *url = conf_value (apply->pair, "etcd");
-  struct instance current;
-
-  if (url == NULL || is_same_machine (apply, line, &current))
-    return replace (apply, line);
-  complain ("the pair already uses the etcd at %s.  To change that, run: "
-            "duetctl witness replace %s",
-            url, line->words[0]);
-  return EXIT_REFUSED;
-}
-
-static int
-remove_current (struct apply *apply, const struct command_line *line)
-{
-  int status = move_to (apply, line, NULL);
-
-  if (status == EXIT_OK)
+  change.context = &move;
+  status = apply_change (&move.apply, line);
+  if (status == EXIT_OK && destination != NULL)
+    printf ("The witness is %s.\n", destination);
+  else if (status == EXIT_OK)
     printf ("The pair has no witness.  %s\n", risk);
   return status;
 }
@@ -127,19 +154,35 @@ remove_current (struct apply *apply, const struct command_line *line)
 int
 run_witness_add (const struct command_line *line)
 {
-  return apply_run (line, add);
+  return move_witness (line, line->words[0], true);
 }
 
 int
 run_witness_replace (const struct command_line *line)
 {
-  return apply_run (line, replace);
+  return move_witness (line, line->words[0], false);
 }
 
 int
 run_witness_remove (const struct command_line *line)
 {
-  return apply_run (line, remove_current);
+  return move_witness (line, NULL, false);
+}
+
+void
+witness_renew (const char *peer_via)
+{
+  struct command_line line = { .peer_via = peer_via,
+                               .options[OPTION_YES] = "" };
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  struct instance current;
+
+  if (read_current (pair, &current) &&
+      move_witness (&line, current.destination, false) != EXIT_OK)
+    complain (
+      "the retired host still has the key of the witness.  Run: duetctl "
+      "witness replace %s",
+      current.destination);
 }
 
 int

@@ -1,0 +1,483 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * change.c: surveys, plans, executes and checks a change of the pair.
+ */
+#include "change.h"
+#include "duetctl/host/task.h"
+#include "duetctl/run/reach.h"
+#include "duetctl/volume/delete.h"
+
+enum { RETRY_MS = 500 };
+
+struct machine *
+change_add (struct change *change, enum role role, struct remote_target target)
+{
+  struct machine *machine = &change->facts.machines[change->facts.count];
+
+  change->is_lost[change->facts.count] = false;
+  change->targets[change->facts.count++] = target;
+  *machine = (struct machine){ .role = role };
+  return machine;
+}
+
+static void
+clear (struct change *change)
+{
+  lock_release (&change->gate);
+  lock_release (&change->pair_lock);
+  decide_free (&change->plan);
+  facts_free (change);
+  change->facts.count = 0;
+  remote_accept_any_id (false);
+}
+
+/* Takes the local LOCK, and finds the machines.  Returns the exit status. */
+static int
+begin (struct change *change, struct change_lock *lock)
+{
+  int status = lock_here (change, lock, lock == &change->gate);
+
+  record_forget ();
+  change_add (change, ROLE_HOST, (struct remote_target){ .via = NULL });
+  arc4random_buf (change->facts.fresh, sizeof change->facts.fresh);
+  remote_accept_any_id (request_changes_hosts (&change->request));
+  return status == EXIT_OK ? change->hooks->load (change) : status;
+}
+
+static int
+survey_and_plan (struct change *change)
+{
+  decide_free (&change->plan);
+  if (!facts_survey (change))
+    return EXIT_REFUSED;
+  decide (&change->facts, &change->request, &change->plan);
+  return change->plan.refusal == REFUSAL_NONE ? EXIT_OK
+                                              : refusal_report (change);
+}
+
+/* Adds the hosts that the plan retires to the survey, if they may still run. */
+static int
+survey_retiring (struct change *change)
+{
+  const struct record *stored = record_stored ();
+  const struct record *next = &change->plan.record;
+  size_t count = change->facts.count;
+
+  for (size_t i = 0; i < stored->host_count; i++) {
+    const struct record_host *host = &stored->hosts[i];
+    const char *address = host->ssh_address[0] != '\0' ? host->ssh_address
+                                                       : host->addresses[0];
+
+    if (standing_index (next->retired, change->plan.retiring, host->id) != -1 &&
+        address != NULL && reach_is_open (address, reach_ssh_port (host))) {
+      change_add (change, ROLE_FORMER,
+                  (struct remote_target){ .via = change->targets[1].via,
+                                          .port = host->ssh_port,
+                                          .destination = address,
+                                          .is_quiet = true });
+    }
+  }
+  return change->facts.count > count ? survey_and_plan (change) : EXIT_OK;
+}
+
+/* -------------------------------------------------------------------- steps */
+
+static int
+run_script (const struct change *change, size_t i, const char *const *words,
+            const char *input)
+{
+  json_auto_t *output = facts_run_script (change, i, words, input);
+
+  if (output != NULL)
+    return EXIT_OK;
+  return fail_with (EXIT_REFUSED, "%s: the step \"%s\" has failed.",
+                    change->facts.machines[i].name, words[0]);
+}
+
+static int
+identify (struct change *change, size_t i)
+{
+  char id[ID_TEXT];
+
+  return run_script (
+    change, i, WORDS ("identify", id_text (change->plan.ids[i], id)), NULL);
+}
+
+/* A task that waits for a retired host becomes one for this host alone. */
+static int
+end_tasks (struct change *change, size_t machine)
+{
+  const struct decision *plan = &change->plan;
+  int status = EXIT_OK;
+
+  (void) machine;
+  task_end (PAIR_NAME, TASK_POOL);
+  for (enum task_kind kind = TASK_RENAME; kind <= TASK_DELETE; kind++) {
+    json_auto_t *names = task_list (kind);
+
+    list_foreach (one, names) {
+      const char *name = json_string_value (one);
+      json_auto_t *task = task_read (name, kind);
+
+      for (size_t i = 0; i < plan->retiring && status == EXIT_OK; i++)
+        if (names_is_host (text_at (task, "peer"),
+                           plan->record.retired[i].name) &&
+            json_object_del (task, "peer_via") == 0)
+          status = !task_write (name, kind, task) ? EXIT_REFUSED
+            : kind == TASK_DELETE                 ? delete_finish (name)
+                                                  : rename_finish (name);
+    }
+  }
+  return status;
+}
+
+static int
+store_record (struct change *change, size_t i)
+{
+  json_auto_t *json = record_json (&change->plan.record);
+  CLEANUP_FREE char *text = json_dumps (json, JSON_INDENT (1));
+
+  return run_script (
+    change, i, WORDS ("store_record", text_at (change->answers[i], "stamp")),
+    text);
+}
+
+/* If the retired host fails here, the new keys still keep it out. */
+static int
+stop_retired (struct change *change, size_t i)
+{
+  const struct machine *machine = &change->facts.machines[i];
+  CLEANUP_FREE char *names = NULL;
+
+  printf ("Stopping the nodes on %s\n", machine->name);
+  for (size_t j = 0; j < machine->copy_count; j++)
+    format_append (&names, "%s\n", machine->copies[j].name);
+  if (store_record (change, i) == EXIT_OK)
+    run_script (change, i, WORDS ("stop"), names);
+  return EXIT_OK;
+}
+
+/* Runs FUNCTION with the keys of those logins of machine I that IS_MEANT. */
+static int
+remove_logins (struct change *change, size_t i, const char *function,
+               bool (*is_meant) (const struct facts *, const struct decision *,
+                                 size_t, const struct login *))
+{
+  const struct machine *machine = &change->facts.machines[i];
+  CLEANUP_FREE char *keys = NULL;
+
+  for (size_t j = 0; j < machine->login_count; j++)
+    if (is_meant (&change->facts, &change->plan, i, &machine->logins[j]))
+      format_append (&keys, "%s\n", facts_login_key (change, i, j));
+  return run_script (change, i, WORDS (function), keys);
+}
+
+static int
+revoke_logins (struct change *change, size_t i)
+{
+  return remove_logins (change, i, "revoke", decide_revokes);
+}
+
+static int
+forget (struct change *change, size_t i)
+{
+  return remove_logins (change, i, "forget", decide_forgets);
+}
+
+static int
+execute (struct change *change)
+{
+  static int (*const shared[STEP_KINDS]) (struct change *, size_t) = {
+    [STEP_IDENTIFY] = identify,    [STEP_END_TASKS] = end_tasks,
+    [STEP_RECORD] = store_record,  [STEP_STOP] = stop_retired,
+    [STEP_REVOKE] = revoke_logins, [STEP_FORGET] = forget,
+  };
+  int status = EXIT_OK;
+
+  for (size_t i = 0; i < change->plan.step_count && status == EXIT_OK; i++) {
+    const struct change_step *step = &change->plan.steps[i];
+
+    change->has_begun = true;
+    if (shared[step->kind] != NULL)
+      status = shared[step->kind](change, step->machine);
+    else if (change->hooks->steps[step->kind] != NULL)
+      status = change->hooks->steps[step->kind](change, step->machine);
+  }
+  return status;
+}
+
+/* Surveys again, and returns EXIT_OK only if the request is fulfilled. */
+static int
+check (struct change *change, uint64_t volume)
+{
+  run_set_timeout (0);
+  decide_free (&change->plan);
+  if (!facts_survey (change))
+    return EXIT_REFUSED;
+  decide_check (&change->facts, &change->request, volume, &change->plan);
+  if (change->plan.refusal != REFUSAL_NONE)
+    return refusal_report (change);
+  change->needs_witness = change->plan.needs_witness;
+  /* If another command has stored the record meanwhile, that one counts. */
+  for (size_t i = 0; i < change->facts.count; i++)
+    change->targets[i].is_quiet = true;
+  complain_silence (true);
+  execute (change);
+  complain_silence (false);
+  return EXIT_OK;
+}
+
+/* -------------------------------------------------------------------- hosts */
+
+/* Returns false if the command does not try again. */
+static bool
+back_off (const struct change *change, int status, unsigned *attempts)
+{
+  if (status != EXIT_TAKEN || change->is_optional)
+    return false;
+  if (++*attempts == 3)
+    complain ("waiting for a command on the other host.");
+  run_sleep_ms (arc4random_uniform (RETRY_MS));
+  return true;
+}
+
+/* Each command that includes this host holds its lock.  So the survey needs no
+ * other lock, and it shows whether the other machines may be locked at all.
+ */
+static int
+lock_and_plan (struct change *change)
+{
+  unsigned attempts = 0;
+  int status;
+
+  do {
+    clear (change);
+    status = begin (change, &change->pair_lock);
+    if (status == EXIT_OK)
+      status = survey_and_plan (change);
+    if (status == EXIT_OK)
+      status = survey_retiring (change);
+    if (status == EXIT_OK)
+      status = lock_others (change, &change->pair_lock);
+  } while (back_off (change, status, &attempts));
+  return status;
+}
+
+/* Returns what the user's consent depends on.  The caller frees it. */
+static char *
+summarize (const struct change *change)
+{
+  char *text = format_text ("%zu", change->plan.retiring);
+
+  for (size_t i = 0; i < change->facts.count; i++)
+    if (change->facts.machines[i].role == ROLE_HOST)
+      format_append (&text, " %" PRIx64 " %" PRIx64 " %d",
+                     change->facts.machines[i].token,
+                     change->facts.machines[i].conf, change->plan.standings[i]);
+  return text;
+}
+
+/* Commands for volumes may have run while the user read the plan. */
+static int
+close_gate (struct change *change)
+{
+  CLEANUP_FREE char *before = summarize (change), *after = NULL;
+  unsigned attempts = 0;
+  int status;
+
+  do {
+    status = lock_here (change, &change->gate, false);
+    if (status == EXIT_OK)
+      status = lock_others (change, &change->gate);
+    if (status != EXIT_OK)
+      lock_release (&change->gate);
+  } while (back_off (change, status, &attempts));
+  if (status == EXIT_OK)
+    status = survey_and_plan (change);
+  after = summarize (change);
+  if (status != EXIT_OK || strcmp (before, after) == 0)
+    return status;
+  return fail_with (EXIT_REFUSED,
+                    "another command has changed the pair meanwhile.  Run this "
+                    "one again.");
+}
+
+void
+change_open_gate (struct change *change)
+{
+  lock_release (&change->gate);
+}
+
+int
+change_hosts (struct change *change)
+{
+  int status = lock_and_plan (change);
+
+  if (status == EXIT_OK && change->hooks->preview != NULL)
+    status = change->hooks->preview (change);
+  if (status == EXIT_OK && !change->only_checks)
+    status = close_gate (change);
+  if (status == EXIT_OK && !change->only_checks)
+    status = execute (change);
+  /* After a teardown, no login is left for a survey. */
+  if (status == EXIT_OK && change->has_begun &&
+      change->request.kind != REQUEST_TEARDOWN)
+    status = check (change, 0);
+  clear (change);
+  record_forget ();
+  return status;
+}
+
+static const struct conf_node *
+find_node_of (const struct volume_conf *pair, const struct machine *machine)
+{
+  for (int i = 1; i < pair->node_count; i++)
+    if (names_is_host (pair->nodes[i].name, machine->name))
+      return &pair->nodes[i];
+  return &pair->nodes[0];
+}
+
+bool
+change_check_ports (struct change *change, const struct volume_conf *pair,
+                    unsigned seconds)
+{
+  const char *ports = files_text ("%u %u", pair->link_port, pair->nbd_port);
+  const struct facts *facts = &change->facts;
+  bool good = true;
+
+  for (size_t i = facts->count; good && i-- > 0;) {
+    const struct conf_node *node = find_node_of (pair, &facts->machines[i]);
+    json_auto_t *listener = NULL, *ended = NULL;
+
+    if (facts->machines[i].role != ROLE_HOST)
+      continue;
+    listener = facts_run_script (change, i,
+                                 WORDS ("listen", node->address, ports), NULL);
+    if (listener == NULL)
+      return false;
+    for (size_t j = 0; good && j < facts->count; j++)
+      if (j != i && facts->machines[j].role == ROLE_HOST) {
+        json_auto_t *output = facts_run_script (
+          change, j,
+          WORDS ("check_ports", node->name, node->address, ports,
+                 files_text ("%u", seconds)),
+          NULL);
+
+        good = output != NULL;
+      }
+    ended = facts_run_script (
+      change, i, WORDS ("kill", json_string_value (listener)), NULL);
+  }
+  return good;
+}
+
+/* ------------------------------------------------------------------ volumes */
+
+struct job {
+  const struct change_work *work;
+  struct volume_conf *pair;
+};
+
+static int
+load_job (struct change *change)
+{
+  const struct job *job = change->context;
+  const struct conf_node *peer = volume_other_node (job->pair);
+
+  if (peer != NULL && job->work->via != NULL)
+    change_add (change, ROLE_HOST,
+                (struct remote_target){ .via = job->work->via, .node = peer });
+  return EXIT_OK;
+}
+
+static int
+run_job (struct change *change, size_t machine)
+{
+  const struct job *job = change->context;
+
+  (void) machine;
+  return job->work->run (job->work->argument);
+}
+
+/* A pair of an earlier release gets its ids here.  If that fails, the next
+ * command tries again.
+ */
+static void
+give_ids (struct job *job)
+{
+  static const struct change_hooks hooks = { .load = load_job };
+  struct change change = { .request.kind = REQUEST_RESUME,
+                           .hooks = &hooks,
+                           .context = job,
+                           .is_optional = true };
+
+  complain_silence (true);
+  change_hosts (&change);
+  complain_silence (false);
+}
+
+/* A volume with other nodes is no business of the pair. */
+static bool
+is_for_pair (const struct change_work *work, const struct volume_conf *pair)
+{
+  CLEANUP_CONF struct volume_conf *conf = work->name != NULL
+    ? volume_read_conf (work->name)
+    : NULL;
+
+  return pair != NULL && facts_is_of_pair (conf, pair);
+}
+
+static int
+change_job (struct change *change, const struct change_work *work)
+{
+  const struct volume_copy *copy = NULL;
+  int status = begin (change, &change->gate);
+
+  if (status == EXIT_OK)
+    status = survey_and_plan (change);
+  if (status != EXIT_OK && run_timed_out ())
+    status = EXIT_TIMEOUT;
+  if (status != EXIT_OK)
+    return fail_with (status, "nothing was changed.");
+  if (work->kind == REQUEST_DELETE || work->kind == REQUEST_RENAME)
+    copy = decide_find_copy (&change->facts.machines[0], 0, work->name);
+  status = execute (change);
+  if (status != EXIT_OK)
+    return status;
+  /* The command has said that it waits for a host, which is not asked again. */
+  if (work->name != NULL &&
+      (task_exists (work->name, TASK_CREATE) ||
+       task_exists (work->name, TASK_DELETE))) {
+    change->request.volume = NULL;
+    for (size_t i = 1; i < change->facts.count; i++)
+      change->is_lost[i] = true;
+  }
+  return check (change, copy != NULL ? copy->id : 0);
+}
+
+int
+change_volumes (const struct change_work *work)
+{
+  static const struct change_hooks hooks = { .load = load_job,
+                                             .steps[STEP_WORK] = run_job };
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  struct job job = { work, pair };
+  struct change change = {
+    .request = { .kind = work->kind,
+                 .volume = work->new_name != NULL ? work->new_name : work->name,
+                 .is_local = work->via == NULL },
+    .hooks = &hooks,
+    .context = &job,
+  };
+  bool needs_ids;
+  int status;
+
+  if (!is_for_pair (work, pair))
+    return work->run (work->argument);
+  status = change_job (&change, work);
+  needs_ids = status == EXIT_OK && change.plan.needs_ids;
+  clear (&change);
+  if (needs_ids)
+    give_ids (&job);
+  return status;
+}

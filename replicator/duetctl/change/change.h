@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * change.h: the way of each command that changes the pair: survey, plan,
+ * execute, check.  decide/ makes the decisions.
+ *
+ *   change.c    the order of these phases, and the steps that commands share
+ *   facts.c     the survey; machine.sh runs on each machine
+ *   lock.c      the locks of the pair
+ *   refusal.c   the messages for refusals
+ *
+ * The pair's lock is a file on each host.  A command that changes hosts holds
+ * all of them.  While it changes the record and pair.conf, it also holds the
+ * gate.  The commands for volumes share the gate of their own host, so they can
+ * run beside each other, and beside a resync that takes hours.
+ */
+#ifndef DUET_DUETCTL_CHANGE_H
+#define DUET_DUETCTL_CHANGE_H
+
+#include "duetctl/decide/decide.h"
+#include "duetctl/host/files.h"
+
+/* A lock on some machines. */
+struct change_lock {
+  int fds[MACHINES_MAX];
+  pid_t pids[MACHINES_MAX]; /* of ssh; 0: the lock is on this host */
+  size_t count;
+};
+
+struct change;
+
+/* The part of a command that differs.  Each returns the exit status. */
+struct change_hooks {
+  /* Reads pair.conf, and calls change_add for each other machine. */
+  int (*load) (struct change *change);
+  /* Makes further checks, shows the plan, and asks.  Changes nothing. */
+  int (*preview) (struct change *change);
+  /* STEP_PREPARE, STEP_TRUST and STEP_WORK. */
+  int (*steps[STEP_KINDS]) (struct change *change, size_t machine);
+};
+
+struct change {
+  struct change_request request;
+  const struct change_hooks *hooks; /* only "load" is required */
+  void *context;
+  bool only_checks; /* the command ends after the preview */
+  bool is_optional; /* the command does not wait for locks */
+
+  struct remote_target targets[MACHINES_MAX];
+  bool is_lost[MACHINES_MAX];    /* the machine is not asked again */
+  json_t *answers[MACHINES_MAX]; /* have the texts of the facts */
+  struct facts facts;
+  struct decision plan;
+  struct change_lock pair_lock, gate;
+  bool has_begun;     /* a step has run */
+  bool needs_witness; /* at the end: a retired host has the witness's key */
+};
+
+/* ----------------------------------------------------------------- change.c */
+
+/* Carries out a command that changes hosts.  Returns the exit status. */
+int change_hosts (struct change *change);
+/* Adds a machine to the survey, and returns it.  TARGET is copied. */
+struct machine *change_add (struct change *change, enum role role,
+                            struct remote_target target);
+/* Lets commands for volumes run again. */
+void change_open_gate (struct change *change);
+/* Tests the ports of PAIR between all hosts, for at most SECONDS in each
+ * direction.  Returns false after printing an error.
+ */
+bool change_check_ports (struct change *change, const struct volume_conf *pair,
+                         unsigned seconds);
+
+/* A command that leaves the hosts as they are. */
+struct change_work {
+  enum request_kind kind;
+  const char *via;             /* NULL: only this host is surveyed */
+  const char *name, *new_name; /* of the volume; both may be NULL */
+  int (*run) (const void *argument);
+  const void *argument;
+};
+
+/* Calls work->run, unless the plan is a refusal.  Returns the exit status. */
+int change_volumes (const struct change_work *work);
+
+/* ------------------------------------------------------------------ facts.c */
+
+/* Surveys all machines of CHANGE again.  Returns false after printing an error
+ * if this machine has failed.
+ */
+bool facts_survey (struct change *change);
+void facts_free (struct change *change);
+/* Runs a function of machine.sh on machine I, with the standard INPUT, which may
+ * be NULL.  Returns the output, or NULL after an error.
+ */
+json_t *facts_run_script (const struct change *change, size_t i,
+                          const char *const *words, const char *input);
+/* Returns the public key of the login with this INDEX on machine I. */
+const char *facts_login_key (const struct change *change, size_t i,
+                             size_t index);
+/* Does the volume with CONF belong to PAIR?  True if one of them is NULL: a host
+ * without a pair would bring all its volumes into one.
+ */
+bool facts_is_of_pair (const struct volume_conf *conf,
+                       const struct volume_conf *pair);
+/* Lists the pair's volumes on this host.  Returns NULL after printing an error.
+ */
+json_t *facts_list_copies (void);
+
+/* ------------------------------------------------------------------- lock.c */
+
+/* Takes the pair's lock, or its gate, on this host.  Waits unless the change is
+ * optional.  Returns the exit status.
+ */
+int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
+/* Takes it on the other machines that the plan changes.  Returns EXIT_TAKEN without a message if one
+ * is busy; the caller then releases all, so that two commands cannot block each
+ * other.
+ */
+int lock_others (struct change *change, struct change_lock *lock);
+void lock_release (struct change_lock *lock);
+
+/* ---------------------------------------------------------------- refusal.c */
+
+/* Prints the refusal of change->plan.  Returns the exit status. */
+int refusal_report (const struct change *change);
+
+#endif /* DUET_DUETCTL_CHANGE_H */

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * lock.c: locks a file on several hosts.
+ *
+ * On another host, a shell holds the lock while heartbeats arrive.  So the lock
+ * ends if this host loses its power.
+ */
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include "change.h"
+
+enum { POLL_MS = 50, ANSWER_MS = 30000, HEARTBEAT_MS = 3000 };
+
+static const char holder[] =
+  "umask 077; exec 9>> \"$0\"; flock -n 9 || exec echo duet-lock:busy; "
+  "echo duet-lock:taken; while read -rt 20; do :; done";
+
+/* Earlier releases lock the same file for "duetctl apply". */
+static const char *
+path_of (const struct change *change, const struct change_lock *lock)
+{
+  return lock == &change->gate ? "/run/duetctl.lock"
+                               : "/run/duetctl-" PAIR_NAME ".lock";
+}
+
+int
+lock_here (struct change *change, struct change_lock *lock, bool is_shared)
+{
+  const char *path = path_of (change, lock);
+  int fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+  if (fd == -1)
+    return fail_with (EXIT_REFUSED, "%s: %s", path, strerror (errno));
+  lock->fds[0] = fd;
+  lock->pids[0] = 0;
+  lock->count = 1;
+  for (int polls = 0;
+       flock (fd, (is_shared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0; polls++) {
+    if (errno != EWOULDBLOCK)
+      return fail_with (EXIT_REFUSED, "%s: %s", path, strerror (errno));
+    if (change->is_optional || run_timed_out ())
+      return fail_with (EXIT_TIMEOUT,
+                        "another command still changes the pair.");
+    if (polls == 1000 / POLL_MS)
+      complain ("waiting for another command, which changes the pair: fuser "
+                "%s shows it.",
+                path);
+    run_sleep_ms (POLL_MS);
+  }
+  return EXIT_OK;
+}
+
+/* Ends when the other end of the socket is closed, and closes the socket. */
+static void *
+send_heartbeats (void *argument)
+{
+  struct pollfd end = { .fd = (int) (intptr_t) argument, .events = POLLRDHUP };
+
+  while (poll (&end, 1, HEARTBEAT_MS) <= 0)
+    send (end.fd, "\n", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+  close (end.fd);
+  return NULL;
+}
+
+/* A login script may print text before the answer. */
+static int
+read_answer (int fd)
+{
+  struct pollfd input = { .fd = fd, .events = POLLIN };
+  char last[sizeof "duet-lock:"] = "";
+
+  while (poll (&input, 1, ANSWER_MS) == 1 &&
+         read (fd, last + sizeof last - 1, 1) == 1) {
+    if (memcmp (last, "duet-lock:", sizeof last - 1) == 0)
+      return last[sizeof last - 1] == 't' ? EXIT_OK : EXIT_TAKEN;
+    memmove (last, last + 1, sizeof last - 1);
+  }
+  return EXIT_UNREACHABLE;
+}
+
+static int
+lock_other (struct change *change, struct change_lock *lock, size_t i)
+{
+  int ends[2], status;
+  pthread_t thread;
+  pid_t pid;
+
+  if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
+    return EXIT_UNREACHABLE;
+  pid = remote_start_bash (&change->targets[i],
+                           WORDS (holder, path_of (change, lock)), ends[1]);
+  close (ends[1]);
+  lock->fds[lock->count] = ends[0];
+  lock->pids[lock->count++] = pid;
+  status = read_answer (ends[0]);
+  if (status != EXIT_OK)
+    return status;
+  if (pthread_create (
+        &thread, NULL, send_heartbeats,
+        (void *) (intptr_t) fcntl (ends[0], F_DUPFD_CLOEXEC, 0)) != 0)
+    return EXIT_UNREACHABLE;
+  pthread_detach (thread);
+  return EXIT_OK;
+}
+
+int
+lock_others (struct change *change, struct change_lock *lock)
+{
+  int status = EXIT_OK;
+
+  for (size_t i = 1; i < change->facts.count && status == EXIT_OK; i++) {
+    if (decide_changes (&change->plan, i))
+      status = lock_other (change, lock, i);
+    if (status == EXIT_UNREACHABLE)
+      complain ("%s could not be locked.  Check that it runs, and try again.",
+                change->facts.machines[i].name);
+  }
+  return status;
+}
+
+void
+lock_release (struct change_lock *lock)
+{
+  while (lock->count > 0) {
+    size_t i = --lock->count;
+
+    if (lock->pids[i] != 0)
+      shutdown (lock->fds[i], SHUT_RDWR);
+    close (lock->fds[i]);
+    if (lock->pids[i] > 0 && kill (lock->pids[i], SIGTERM) == 0)
+      waitpid (lock->pids[i], NULL, 0);
+  }
+}

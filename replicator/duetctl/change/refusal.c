@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * refusal.c: tells the user why a plan is refused, or what it has not achieved.
+ */
+#include "change.h"
+
+/* $H is the machine that the refusal is about, and $V is the volume. */
+static const char *const texts[REFUSALS] = {
+  [REFUSAL_AWAY] = "$H cannot be reached.  This command needs both hosts.",
+  [REFUSAL_RETIRED] = RECORD_RETIRED,
+  [REFUSAL_FOREIGN] =
+    "$H is a host of another pair.  Check the name and the address.  If that "
+    "pair is no longer needed, run there: duetctl teardown",
+  [REFUSAL_NOT_MEMBER] =
+    "$H is not the host that the pair has recorded.  Check its address.  If it "
+    "is the successor, run on the remaining host: duetctl setup NEW-HOST",
+  [REFUSAL_SAME_NAME] = "$H has the name of this host.  A pair needs two hosts "
+                        "with different names.",
+  [REFUSAL_CLONE] =
+    "$H is a clone of a host that runs, or is this host itself.  Check its "
+    "address.  A clone needs a new installation before it can join the pair.",
+  [REFUSAL_DIRECTION] = "$H has the pair's configuration or volumes, and this "
+                        "host has none.  Run the command on $H.",
+  [REFUSAL_CONNECTED] =
+    "the volumes are still connected to the pair's other host.  Switch that "
+    "host off before $H replaces it.",
+  [REFUSAL_LAST_COPY] = "$H has the only current copy of $V.  Keep that host "
+                        "until the copies are in sync: duetctl status $V",
+  [REFUSAL_STRAY_VOLUME] =
+    "$H has an old copy of $V, which the pair cannot use.  Save "
+    "its data if you need it.  Then run on $H only: duetctl delete $V --data "
+    "--peer-via=none",
+  [REFUSAL_OTHER_VOLUME] = "$H has another volume with the name $V.  Rename it "
+                           "there: duetctl rename $V NEW --peer-via=none",
+  [REFUSAL_TWO_VOTES] =
+    "$H would be a host and the witness, and its failure would stop all volumes."
+    "  Run the setup with --witness=root@OTHER, or with --witness=none.",
+  [REFUSAL_HAS_VOLUMES] = "$H still has volumes: see duetctl list there.  "
+                          "Delete them first.",
+  [REFUSAL_NOT_RECORDED] = "$H does not have its id.  Run the command again.",
+  [REFUSAL_OLD_KEYS] =
+    "$H still uses keys that a retired host has.  They are replaced only while "
+    "the witness answers.  Check duetctl witness, and run the command again.",
+  [REFUSAL_OLD_LOGIN] =
+    "a retired host can still log in on $H.  Remove its key "
+    "from root's authorized_keys there.",
+  [REFUSAL_FILES_DIFFER] = "$H has other keys than this host.  Run: duetctl "
+                           "apply",
+  [REFUSAL_VOLUME_MISSING] =
+    "$V: $H does not have the volume.  Run the command "
+    "again.",
+  [REFUSAL_VOLUME_REMAINS] =
+    "$V: $H still has the volume under this name.  Run "
+    "the command again.",
+};
+
+static const char *
+name_of (const struct change *change, size_t i)
+{
+  const struct remote_target *target = &change->targets[i];
+
+  if (target->node != NULL)
+    return target->node->name;
+  return target->destination != NULL && !target->is_quiet
+    ? target->destination
+    : change->facts.machines[i].name;
+}
+
+int
+refusal_report (const struct change *change)
+{
+  const struct decision *plan = &change->plan;
+  const struct remote_target *target = &change->targets[plan->machine];
+  const char *host = name_of (change, plan->machine);
+  CLEANUP_FREE char *text = NULL;
+
+  /* remote_reach has explained a refused login. */
+  if (plan->refusal == REFUSAL_AWAY && target->node != NULL &&
+      remote_reach (target->via, target->node) == PEER_REFUSES)
+    return EXIT_UNREACHABLE;
+  for (const char *at = texts[plan->refusal]; *at != '\0'; at++)
+    if (*at == '$')
+      format_append (&text, "%s", *++at == 'H' ? host : plan->volume);
+    else
+      format_append (&text, "%c", *at);
+  complain ("%s", text);
+  return plan->refusal == REFUSAL_AWAY && target->node != NULL
+    ? EXIT_UNREACHABLE
+    : EXIT_REFUSED;
+}

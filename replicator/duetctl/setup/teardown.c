@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * teardown.c: the command "duetctl teardown", which takes a pair without volumes
+ * apart.
+ */
+#include "duetctl/commands.h"
+#include "duetctl/witness/instance.h"
+
+struct teardown {
+  const struct command_line *line;
+  struct volume_conf *pair;
+};
+
+static int
+load (struct change *change)
+{
+  struct teardown *teardown = change->context;
+  const char *via = teardown->line->peer_via;
+  const struct conf_node *peer;
+
+  conf_free (teardown->pair);
+  teardown->pair = conf_files_read_pair ();
+  peer = volume_other_node (teardown->pair);
+  if (peer != NULL && !change->request.is_local)
+    change_add (
+      change, ROLE_HOST,
+      (struct remote_target){ .via = via != NULL ? via : "ssh", .node = peer });
+  return teardown->pair != NULL ? EXIT_OK : EXIT_REFUSED;
+}
+
+static int
+preview (struct change *change)
+{
+  const struct teardown *teardown = change->context;
+  struct instance witness;
+
+  for (size_t i = 0; i < change->facts.count; i++)
+    printf (
+      "On %s, delete pair.conf, the keys, and root's login from the other "
+      "host.\n",
+      change->facts.machines[i].name);
+  if (instance_read (conf_value (teardown->pair, "etcd-ca"), &witness))
+    printf (change->request.is_local
+              ? "The witness on %s stays, because another host may use it.\n"
+              : "On %s, remove the witness.\n",
+            witness.destination);
+  return is_given (teardown->line, OPTION_YES) || terminal_confirm ("Continue?")
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+static int
+remove_witness (struct change *change, size_t machine)
+{
+  (void) machine;
+  return change->request.is_local ||
+      instance_remove_unused (&(struct apply){ .pair = NULL }, false)
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+int
+run_teardown (const struct command_line *line)
+{
+  static const struct change_hooks hooks = { load,
+                                             preview,
+                                             { [STEP_WORK] = remove_witness } };
+  struct teardown teardown = { line, NULL };
+  struct change change = {
+    .request = { .kind = REQUEST_TEARDOWN,
+                 .is_local = is_given (line, OPTION_PEER_VIA) &&
+                   line->peer_via == NULL },
+    .hooks = &hooks,
+    .context = &teardown,
+  };
+  int status = change_hosts (&change);
+
+  conf_free (teardown.pair);
+  if (status == EXIT_OK)
+    printf ("Done.  The packages, and the files in %s, stay.\n", DATA_FOLDER);
+  else if (!change.has_begun)
+    complain ("nothing was changed.%s",
+              status == EXIT_UNREACHABLE
+                ? "  To clear only this host, add --peer-via=none."
+                : "");
+  return status;
+}
