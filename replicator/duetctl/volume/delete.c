@@ -17,7 +17,6 @@
 #include "duetctl/host/files.h"
 #include "base/fileio.h"
 #include "duetctl/status/clients.h"
-#include "conf/problems.h"
 #include "duetctl/record/record.h"
 #include "create.h"
 #include "delete.h"
@@ -200,17 +199,6 @@ may_delete (const struct volume_request *request,
   return !request->if_unused || clients_check_none (clients);
 }
 
-/* The pair's volume of this name may be in use on the earlier peer. */
-static bool
-may_be_retired (const char *name, const struct volume_conf *conf)
-{
-  json_auto_t *status = volume_ask_status (name, conf);
-  json_auto_t *problems = problems_of_status (status);
-
-  return record_retires_this_host () ||
-    problems_find (problems, PROBLEM_KEY, NULL) != NULL;
-}
-
 static int
 delete_first (const struct volume_request *request,
               const struct volume_conf *conf, const struct conf_node *peer)
@@ -219,7 +207,7 @@ delete_first (const struct volume_request *request,
   enum peer_answer answer = PEER_READY;
   int status = EXIT_REFUSED;
 
-  if (request->peer_via == NULL && may_be_retired (request->name, conf))
+  if (request->peer_via == NULL && record_retires_this_host ())
     peer = NULL;
   if (request->peer_via != NULL && peer != NULL)
     answer = remote_reach (request->peer_via, peer);
@@ -234,7 +222,7 @@ delete_first (const struct volume_request *request,
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
   if (status == EXIT_OK && peer != NULL && string_at (task, "peer_via") == NULL)
-    printf ("Run the same command on %s.\n", peer->name);
+    printf ("Run the same command on %s, unless this host is retired.\n", peer->name);
   return status == PEER_LOST ? EXIT_OK : status;
 }
 

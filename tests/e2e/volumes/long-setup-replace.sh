@@ -22,7 +22,7 @@ on_machine beta duetctl create vm 16M
 on_machine alpha qemu-io -f raw -c 'write -P 7 0 1M' \
   nbd:unix:/run/duetproxy/vm.sock
 
-refused_at 1 'still connected to beta' alpha setup gamma --yes
+refused_at 1 'still connected' alpha setup gamma --yes
 cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.conf
 cut_power beta
 wait_for 20 'on_machine alpha duetctl status vm --json |

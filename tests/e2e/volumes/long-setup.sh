@@ -32,9 +32,9 @@ refused_at 1 'different names' alpha setup beta --yes
 on_machine beta hostname beta
 printf '%s\n' 'node=beta 192.0.2.2' 'node=gamma 192.0.2.3' |
   install -D /dev/stdin "$(root_of beta)/etc/duet/pair.conf"
-refused_at 1 'not describe a pair with alpha' alpha setup beta --yes
+refused_at 1 'host of another pair' alpha setup beta --yes
 on_machine beta sed -i 's/gamma.*/alpha 192.0.2.1/' /etc/duet/pair.conf
-refused_at 1 'Run the setup on beta' alpha setup beta --yes
+refused_at 1 'Run the command on beta' alpha setup beta --yes
 on_machine beta rm -r /etc/duet
 
 echo '--- the firewall of alpha is closed, and then opens during the setup'

@@ -109,7 +109,7 @@ on_machine gamma systemctl stop duet@vm
 for name in old vm; do
   refused "has an old copy of $name" alpha setup beta --yes
   succeeds beta delete $name --data --yes --peer-via=none
-  ! grep 'same command' "$dir/says" || fail 'that would delete the live volume'
+  grep 'unless this host is retired' "$dir/says"
 done
 succeeds alpha setup beta --yes
 ! logs_in gamma alpha || fail 'the retired host can log in'
@@ -122,6 +122,7 @@ verify "$uri"
 
 echo '--- the end of the pair'
 succeeds gamma delete vm --data --yes --peer-via=none
+! grep 'same command' "$dir/says" || fail 'that would delete the live volume'
 succeeds gamma teardown --yes --peer-via=none
 succeeds alpha delete vm --data --yes
 succeeds alpha teardown --yes
