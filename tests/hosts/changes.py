@@ -39,7 +39,8 @@ def change(world: World, text: str) -> Iterator[None]:
     faults.wait_until_healed(world)
     for member in world.cluster.members:
         after = checksums(world, member)
-        if changed := [one for one in before if after[one] != before[one]]:
+        if changed := [one for one in before.keys() & after.keys()
+                       if after[one] != before[one]]:
             raise Broken("wrong data on %s in %s" % (member, changed))
     world.verify_guests()
 
@@ -48,13 +49,30 @@ def any_host(world: World) -> Member:
     return world.random.choice(world.cluster.members)
 
 
-def reinstall(world: World, is_killed: bool) -> None:
-    """The running guests leave the host first.  Other guests stay."""
-    cluster, member = world.cluster, any_host(world)
+def evacuate(world: World, member: Member) -> None:
+    """The running guests leave the host.  Other guests stay."""
     for guest in world.running(member):
         steps.migrate(world, guest)
     faults.wake_guests(world)
     world.wait_for_guests()
+
+
+def spread_guests(world: World) -> None:
+    for guest in world.running():
+        if world.chance(0.5):
+            steps.migrate(world, guest)
+
+
+def finish_new_host(world: World, member: Member) -> None:
+    """Call when the setup has succeeded.  It may have had a power cut."""
+    world.cluster.start_services(member)
+    command.maybe_cut_all(world)
+    faults.restart_guests(world)
+
+
+def reinstall(world: World, is_killed: bool) -> None:
+    cluster, member = world.cluster, any_host(world)
+    evacuate(world, member)
     with change(world, "reinstall %s" % member):
         if world.chance(0.5):
             faults.stop_host(world, member)
@@ -63,14 +81,11 @@ def reinstall(world: World, is_killed: bool) -> None:
         world.is_healthy = False
         faults.distrust(world, member)
         faults.wait_until_noticed(world)
-        cluster.reinstall(member)
-        # Until the end, the new host cannot boot as a host with guests.
-        command.run(world, member.peer, "./" + SETUP, is_killed, may_cut=False)
-        cluster.start_services(member)
-        command.maybe_cut_all(world)
-    for guest in world.running():
-        if world.chance(0.5):
-            steps.migrate(world, guest)
+        cluster.reinstall(member, member.name, member.number)
+        cluster.add_node(member)
+        command.run(world, member.peer, "./" + SETUP, is_killed, heals=False)
+        finish_new_host(world, member)
+    spread_guests(world)
 
 
 def new_network(world: World, is_killed: bool) -> None:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Two test hosts as a Proxmox VE cluster with a third vote.  The cluster's
 network is eth0, and duet replicates over eth1.  eth0 is duet's second path.
-Two more machines can become the witness."""
+Two spare machines can replace a host, and two more can become the witness."""
 import contextlib
 import errno
 import glob
@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 import disks
 import host
+from network import DEVICES, Network
 from rules import PATIENCE, Broken, Refused, wait_for
 from witness import Witness
 
@@ -23,6 +24,9 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 STORE = "duet"
 DISK_MIB = 320
 POLL_SECONDS = 10               # the interval of pvestatd
+# The names and the last bytes of the addresses that hosts can have.
+NAMES, NUMBERS = ["alpha", "beta", "epsilon", "zeta"], [1, 2, 5, 6]
+WITNESSES = {"gamma": 103, "delta": 104}
 
 
 def replace_file(path: str, text: str) -> None:
@@ -35,17 +39,54 @@ class Member:
     """A host with the services of Proxmox VE."""
     peer: "Member"
 
-    def __init__(self, machine: host.Host) -> None:
+    def __init__(self, machine: host.Host, number: int) -> None:
         self.machine = machine
         self.name = machine.name
+        self.number = number        # the last byte of its addresses
+        self.is_retired = False     # it has the files of a former host
         self.is_up = False
         self.data_disk = disks.Disk(machine.folder, "disk")
         self.is_full = False
-        self.has_duet = False
+        self.has_duet = False       # it has the storage, and starts guests
         self.polling = threading.Lock()     # held while pvestatd polls
 
     def __str__(self) -> str:
         return self.name
+
+    def address(self) -> str:
+        return "192.0.2.%d" % self.number
+
+    def label(self) -> str:
+        """Several machines may have the same name."""
+        return "%s(.%d)" % (self.name, self.number)
+
+    def runs(self) -> bool:
+        """Unlike is_up, this does not depend on what the cluster sees."""
+        return bool(self.machine.process
+                    and self.machine.process.poll() is None)
+
+    def create_keys(self) -> None:
+        """Root knows only the witnesses, and the cluster manages its logins."""
+        host.shell("""cd "$1"
+            for key in home/.ssh/id_ed25519 upper/etc/ssh/ssh_host_ed25519_key
+            do
+              rm -f $key $key.pub
+              ssh-keygen -q -t ed25519 -N '' -C "root@$2" -f $key
+            done
+            echo "203.0.113.* $(cat ../key.pub)" > home/.ssh/known_hosts
+            cat home/.ssh/id_ed25519.pub >> ../pve/priv/authorized_keys
+            ln -sf /etc/pve/priv/authorized_keys home/.ssh/""",
+                   self.machine.folder, self.name)
+
+    def host_key(self) -> str:
+        return host.shell('cut -d " " -f 1,2 "$1"/upper/etc/ssh/*_key.pub',
+                          self.machine.folder)
+
+    def trust(self, other: "Member") -> None:
+        """Root accepts the key of OTHER for each address that it has now."""
+        for address in other.run("hostname -I").split():
+            self.run("ssh-keygen -R {0}; echo {0} {1} >> .ssh/known_hosts; "
+                     "sync -f .ssh".format(address, other.host_key()))
 
     def install(self, source: Optional[str]) -> None:
         """Installs Proxmox VE from SOURCE, or its stand-in."""
@@ -66,10 +107,25 @@ class Member:
         for program in pvesm, HERE + "/stop-guests.sh":
             shutil.copy(program, upper + "usr/sbin")
 
-    def erase(self) -> None:
+    def erase(self, name: str) -> None:
         """Leaves the files of a new host.  The host must be off."""
-        self.has_duet = False
+        self.name = self.machine.name = name
+        self.has_duet = self.is_retired = False
         self.machine.replace_disks()
+
+    def copy_from(self, original: "Member", name: str, has_id: bool) -> None:
+        """Makes this host a clone, with its own machine id if HAS_ID."""
+        self.erase(name)
+        original.freeze()
+        host.shell("""rm -r "$2"/system/{upper,home,conf}
+            cp -a "$1"/system/{upper,home,conf} "$2/system"
+            cp -a "$1/disk/." "$2/disk" """,
+                   original.machine.folder, self.machine.folder)
+        original.thaw()
+        etc = self.machine.folder + "/upper/etc/"
+        replace_file(etc + "hostname", name + "\n")
+        if has_id:
+            replace_file(etc + "machine-id", os.urandom(16).hex() + "\n")
 
     def journal(self) -> str:
         return self.machine.journal("-o", "short-precise") + "\n"
@@ -179,35 +235,35 @@ class Member:
 class Cluster:
     def __init__(self, packages: str, source: Optional[str],
                  dead_ms: int, file_system: str) -> None:
-        self.members = [Member(one) for one in
-                        host.create_pair(DISK_MIB, file_system)]
+        folder = host.create_folder()
+        self.switches = Network()
+        self.machines = [
+            Member(host.Host(name, folder, DISK_MIB, file_system), number)
+            for name, number in zip(NAMES, NUMBERS)]
+        self.members, self.spares = self.machines[:2], self.machines[2:]
+        self.nodes: List[Member] = []           # the hosts of the cluster
         alpha, beta = self.members
         alpha.peer, beta.peer = beta, alpha
         self.third_machines = [
-            Witness(name, number, [alpha.machine, beta.machine])
-            for number, name in enumerate(["gamma", "delta"])]
+            Witness(host.Host(name, folder, DISK_MIB, file_system), number,
+                    self.switches) for name, number in WITNESSES.items()]
         self.witness: Optional[Witness] = None
         self.packages, self.source = packages, source
-        self.subnet = -1                        # of eth1
-        self.folder = alpha.machine.folder + "/../pve"
+        self.subnet = 0                         # of eth1
+        self.folder = folder + "/pve"
         self.dead_seconds = dead_ms / 1000
         self.is_link_cut = False                # on both paths
         self.is_cable_out = False               # only eth1
         self.error: Optional[str] = None        # of pvestatd
-        host.shell('ip -n "$1" link add eth1 type veth peer eth1 netns "$2"',
-                   alpha.machine.network, beta.machine.network)
         os.mkdir(self.folder + "/ha")
-        self.add_subnet()
+        os.mkdir(self.folder + "/firewall")
+        replace_file(self.folder + "/firewall/cluster.fw",
+                     "[OPTIONS]\nenable: 1\n")
+        for one in self.machines:
+            self.switches.plug(one.machine, DEVICES)
         for one in self.members:
-            os.mkdir("%s/nodes/%s/qemu-server" % (self.folder, one))
-            one.set_cable("eth1", "up")
-            # The plugin has 25 seconds to create a disk.  On a busy machine, it
-            # cannot spend ten of them on waiting for a host that is off.
-            host.shell("""for device in eth0 eth1; do
-                ip -n "$1" ntable change name arp_cache dev $device retrans 250
-                done""", one.machine.network)
             self.install(one)
-            one.machine.boot()
+            self.add_node(one)
             one.run("dpkg -i --no-triggers ./*.deb")
         alpha.run("duet-proxmox setup --yes --network=" + self.network())
         for one in self.members:
@@ -215,16 +271,19 @@ class Cluster:
                     ">> /etc/duet/pair.conf; sync /etc/duet/pair.conf"
                     % (dead_ms, dead_ms))
             self.start_services(one)
-            one.is_up = True
-        self.publish_members()
-        for one in self.members:
+        for one in self.machines:
             threading.Thread(target=self.pvestatd, args=(one,),
                              daemon=True).start()
 
     def install(self, member: Member) -> None:
-        """Installs Proxmox VE, and copies duet's packages to root's home."""
+        """Installs Proxmox VE, and boots the host."""
         member.install(self.source)
-        member.machine.prepare("trust")
+        member.create_keys()
+        self.copy_packages(member)
+        self.set_addresses(member)
+        self.boot(member)
+
+    def copy_packages(self, member: Member) -> None:
         for path in (*glob.glob(self.packages + "/*.deb"),
                      *glob.glob(self.packages + "/duet-proxmox")):
             shutil.copy(path, member.machine.folder + "/home")
@@ -235,21 +294,59 @@ class Cluster:
                    "sync /etc/systemd/system/multi-user.target.wants")
         member.has_duet = True
 
-    def reinstall(self, member: Member) -> None:
-        """The host is off.  It returns to the cluster without duet."""
-        member.erase()
+    def reinstall(self, member: Member, name: str, number: int) -> None:
+        """The host is off.  It boots without duet."""
+        member.erase(name)
+        member.number = number
         self.install(member)
-        self.connect(member)
-        member.machine.boot()
-        self.join(member)
+
+    def add_node(self, member: Member) -> None:
+        """The effect of "pvecm add", also for a reinstalled host."""
+        folder = "%s/nodes/%s" % (self.folder, member)
+        os.makedirs(folder + "/qemu-server", exist_ok=True)
+        replace_file(folder + "/ssh_known_hosts",
+                     "%s %s\n" % (member, member.host_key()))
+        self.nodes = [one for one in self.nodes if one is not member] + [member]
+        self.publish_members()
+
+    def remove_node(self, member: Member) -> None:
+        """The effect of "pvecm delnode"."""
+        self.nodes = [one for one in self.nodes if one is not member]
+        self.publish_members()
+
+    def replace(self, old: Member, new: Member) -> None:
+        """From now on, the test regards NEW as a host of the pair."""
+        self.members[self.members.index(old)] = new
+        self.spares[self.spares.index(new)] = old
+        new.peer, old.peer.peer = old.peer, new
+        old.has_duet = new.is_retired = False
+        old.is_retired = True
+
+    def free_names(self) -> List[str]:
+        return sorted(set(NAMES) - {one.name for one in self.nodes})
+
+    def free_numbers(self) -> List[int]:
+        return sorted(set(NUMBERS) - {one.number for one in self.machines
+                                      if one.runs() or one in self.nodes})
+
+    def set_addresses(self, member: Member) -> None:
+        host.shell("""for device in eth0 eth1 eth2; do
+              ip -n "$1" addr flush dev $device
+            done
+            ip -n "$1" addr add "$2/24" dev eth0
+            ip -n "$1" addr add "$3/29" dev eth1
+            ip -n "$1" addr add "203.0.113.$4/24" dev eth2""",
+                   member.machine.network, member.address(),
+                   self.address_of(member), str(member.number))
+        self.switches.forget_neighbours()
 
     def network(self) -> str:
         return "198.51.100.%d/29" % (8 * self.subnet)
 
     def address_of(self, member: Member, subnet: Optional[int] = None) -> str:
         """Returns the address on eth1, by default in the newest subnet."""
-        first = 8 * (self.subnet if subnet is None else subnet) + 1
-        return "198.51.100.%d" % (first + self.members.index(member))
+        first = 8 * (self.subnet if subnet is None else subnet)
+        return "198.51.100.%d" % (first + member.number)
 
     def change_addresses(self, action: str, subnet: int) -> None:
         for one in self.members:
@@ -275,12 +372,17 @@ class Cluster:
     def up(self) -> List[Member]:
         return [one for one in self.members if one.is_up]
 
+    def used_machines(self) -> List[Member]:
+        return [one for one in self.machines if one.machine.process]
+
     def is_connected(self) -> bool:
         return len(self.up()) == 2 and not self.is_link_cut
 
     def publish_members(self) -> None:
         states = {one.name: "online" if one.is_up else "unknown"
-                  for one in self.members}
+                  for one in self.nodes}
+        replace_file(self.folder + "/members", "".join(
+            "%s %s\n" % (one, one.address()) for one in self.nodes))
         replace_file(self.folder + "/ha/manager_status", json.dumps({
             "node_status": states, "service_status": {},
             "timestamp": int(time.time())}))
@@ -325,11 +427,12 @@ class Cluster:
             self.publish_members()
 
     def disconnect(self, member: Member) -> None:
-        for device in *map(str, self.third_machines), "eth1", "eth0":
+        for device in reversed(DEVICES):
             member.set_cable(device, "down")
+        self.switches.forget_neighbours()
 
     def connect(self, member: Member) -> None:
-        for device in *map(str, self.third_machines), "eth0":
+        for device in "eth2", "eth0":
             member.set_cable(device, "up")
         self.update_cable(member)
 
@@ -356,7 +459,7 @@ class Cluster:
     def boot(self, member: Member) -> None:
         self.connect(member)
         member.machine.boot()
-        wait_for(lambda: "" if os.path.exists(
+        wait_for(lambda: "" if not member.has_duet or os.path.exists(
             member.machine.path("/run/pve-guests"))
             else "the boot of %s does not end" % member)
         self.join(member)
@@ -365,11 +468,14 @@ class Cluster:
         replace_file(folder + "/steps", "\n".join(history) + "\n")
         with contextlib.suppress(FileNotFoundError):
             shutil.copy(self.folder + "/../command.log", folder)
-        for one in self.members:
-            with open("%s/%s.status" % (folder, one), "w") as file, \
+        for one in self.used_machines():
+            prefix = "%s/%s" % (folder, os.path.basename(one.machine.folder))
+            with open(prefix + ".status", "w") as file, \
                     contextlib.suppress(AssertionError):
-                file.write(one.machine.run(
-                    """tail /etc/pve/duet*; df /var/lib/duet
+                file.write(one.label() + "\n")
+                file.write("" if not one.runs() else one.machine.run(
+                    """tail -n 99 /etc/pve/duet* /etc/duet/pair.{conf,json,*ing}
+                    df /var/lib/duet
                     ls -ls /var/lib/duet /var/lib/duetproxy /etc/duet
                     systemctl list-jobs; ps -e --forest -o pid,stat,args
                     duetctl list
@@ -379,5 +485,5 @@ class Cluster:
                       duetctl status "$volume"
                       duetctl snapshot list "$volume"
                     done""", check=False).stdout)
-            with open("%s/%s.journal" % (folder, one), "w") as file:
+            with open(prefix + ".journal", "w") as file:
                 file.write(one.journal())

@@ -117,7 +117,6 @@ def cut_power(world: World, members: List[Member]) -> None:
 
 
 def cut_during(world: World, command: Command, steps: int) -> None:
-    """After the boot, the pair must heal without a command."""
     at = command.at
     members = world.random.choice([[at], [at.peer], [at, at.peer]])
     wait_for_moment(world, command, steps)
@@ -127,21 +126,23 @@ def cut_during(world: World, command: Command, steps: int) -> None:
     wait_for(lambda: "the command hangs: " + command.output()[-700:]
              if command.runs() else "", 0.2)
     world.cluster.expire_locks()
-    wait_for(lambda: faults.task_problem(world), 1)
-    faults.restart_guests(world)
 
 
 def run(world: World, at: Member, line: str, is_killed: bool,
-        passes: int = 1, may_cut: bool = True) -> None:
-    """The command LINE goes through all volumes PASSES times."""
+        passes: int = 1, heals: bool = True) -> None:
+    """The command LINE goes through all volumes PASSES times.  If HEALS, the
+    pair must return to two copies after a power cut, without a command."""
     steps = passes * len(world.guests)
-    if is_killed and may_cut and world.chance(world.cut_chance):
+    if is_killed and world.chance(world.cut_chance):
         cut_during(world, Command(world, at, line), steps)
+        if heals:
+            wait_for(lambda: faults.task_problem(world), 1)
+            faults.restart_guests(world)
     elif is_killed:
         kill(world, Command(world, at, line), steps)
     Command(world, at, line).finish()
     world.commands += 1
-    if may_cut:
+    if heals:
         maybe_cut_all(world)
 
 

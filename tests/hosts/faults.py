@@ -87,17 +87,18 @@ def switch_off(world: World, *members: Member) -> None:
             assert guest.workload
             guest.workload.stopping.set()
     world.cluster.switch_off(*members)
+    world.power_cuts += 1
     for member in members:
         end_guests(world, member)
 
 
-def recover(world: World, member: Member) -> None:
+def recover(world: World, member: Member, chance: float = 0.7) -> None:
     """High availability, or the administrator, moves most guests of MEMBER to
     the other host."""
     if not member.peer.is_up:
         return
     for guest in list(world.guests):
-        if guest.owner is member and world.chance(0.7):
+        if guest.owner is member and world.chance(chance):
             world.log("%s: recover %s" % (member.peer, guest))
             steps.move_config(world, guest)
             guest.content.lose_isolated_writes()

@@ -1,9 +1,9 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: BSD-3-Clause
-"""A random test of two whole hosts with duet's packages.  Guests write and
-verify, while steps of users, faults and changes of the pair follow each other.
-The test uses the storage code of Proxmox VE if PVE_SRC names its sources, and
-otherwise a stand-in.  It needs root."""
+"""A random test of whole hosts with duet's packages.  Guests write and verify,
+while steps of users, faults, changes of the pair and mistakes follow each
+other.  The test uses the storage code of Proxmox VE if PVE_SRC names its
+sources, and otherwise a stand-in.  It needs root."""
 import argparse
 import os
 import random
@@ -24,7 +24,9 @@ import changes                                                  # noqa: E402
 import cuts                                                     # noqa: E402
 import faults                                                   # noqa: E402
 import steps                                                    # noqa: E402
+import successor                                                # noqa: E402
 import tour                                                     # noqa: E402
+import upgrade                                                  # noqa: E402
 from cluster import Cluster, Member                             # noqa: E402
 from rules import Broken, wait_for                              # noqa: E402
 from world import World                                         # noqa: E402
@@ -34,12 +36,13 @@ Fault = Callable[[World, Member], faults.Repairs]
 SINGLE_FAULTS: List[Fault] = [faults.hung_disk, faults.full_pools,
                               *[cuts.cut_in_step] * 6]
 ALL_FAULTS = faults.FAULTS + faults.WITNESS_FAULTS + SINGLE_FAULTS
+ALL_CHANGES = changes.CHANGES + successor.CHANGES
 FILE_SYSTEMS = ["ext4", "xfs"]
 
 
 def parse_arguments() -> argparse.Namespace:
     names = sorted({one.__name__ for one in ALL_FAULTS})
-    known = sorted({one.__name__ for one in changes.CHANGES})
+    known = sorted({one.__name__ for one in ALL_CHANGES})
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("packages", help="folder with the output of `make deb`")
     parser.add_argument("--seconds", type=int, default=600,
@@ -55,10 +58,13 @@ def parse_arguments() -> argparse.Namespace:
                         help="instead of random rounds, make each change of "
                         "the pair: undisturbed, killed and repeated, or both")
     parser.add_argument("--plan", nargs="+", metavar="FAULT",
-                        help="instead of random rounds, cause these faults, or "
-                        "power cuts such as rename:during:both (%s)" % ":".join(
-                            map("|".join, (cuts.STEPS, cuts.MOMENTS,
-                                           cuts.HOSTS))))
+                        help="instead of random rounds, cause these faults, "
+                        "changes, or power cuts such as rename:during:both (%s)"
+                        % ":".join(map("|".join, (cuts.STEPS, cuts.MOMENTS,
+                                                  cuts.HOSTS))))
+    parser.add_argument("--upgrade-from", metavar="FOLDER",
+                        help="instead of random rounds, begin with these older "
+                        "packages, and upgrade one host after the other")
     parser.add_argument("--cuts", type=float, default=0.4, metavar="CHANCE",
                         help="of a power cut during a change, and after it")
     parser.add_argument("--file-system", choices=FILE_SYSTEMS,
@@ -101,7 +107,7 @@ def witness_round(world: World, fault: Fault) -> None:
 
 def check_no_crash(world: World) -> None:
     """systemd restarts a node or proxy so fast that guests may not notice."""
-    for member in world.cluster.members:
+    for member in world.cluster.used_machines():
         crash = re.search(r"duet\S*\.service: .*status=\d+/(SEGV|ABRT|BUS|FPE)",
                           member.journal())
         if crash:
@@ -113,8 +119,7 @@ def play(world: World, arguments: argparse.Namespace) -> int:
     end = time.monotonic() + arguments.seconds
     kinds = [one for one in ALL_FAULTS if one.__name__ in arguments.faults]
     seconds = [one for one in kinds if one in faults.FAULTS]
-    wanted = [one for one in changes.CHANGES
-              if one.__name__ in arguments.changes]
+    wanted = [one for one in ALL_CHANGES if one.__name__ in arguments.changes]
     deck: List[Fault] = []
     change_deck: List[changes.Change] = []
     rounds = 0
@@ -123,7 +128,7 @@ def play(world: World, arguments: argparse.Namespace) -> int:
     while time.monotonic() < end and rounds < arguments.rounds:
         deck = deck or world.random.sample(kinds, len(kinds))
         steps.random_steps(world, 2)
-        if wanted and world.chance(0.4):
+        if wanted and world.chance(0.8):
             change_deck = change_deck or world.random.sample(wanted,
                                                              len(wanted))
             changes.random_change(world, change_deck.pop())
@@ -145,12 +150,15 @@ def play(world: World, arguments: argparse.Namespace) -> int:
 def follow_plan(world: World, plan: List[str]) -> int:
     """Each fault is repaired before the next one begins."""
     known = {one.__name__: one for one in ALL_FAULTS}
+    known_changes = {one.__name__: one for one in ALL_CHANGES}
     for _ in range(2):
         steps.create(world)
     for item in plan:
         faults.wait_until_healed(world)
         if ":" in item:
             cuts.cut_step(world, *item.split(":"))
+        elif item in known_changes:
+            changes.random_change(world, known_changes[item])
         elif known[item] in faults.WITNESS_FAULTS:
             witness_round(world, known[item])
         else:
@@ -178,7 +186,8 @@ def main() -> int:
     print("seed %d, on %s, with %s" % (
         arguments.seed, file_system,
         "Proxmox VE's code" if source else "the stand-in"), flush=True)
-    cluster = Cluster(arguments.packages, source, arguments.dead, file_system)
+    cluster = Cluster(arguments.upgrade_from or arguments.packages, source,
+                      arguments.dead, file_system)
     world = World(cluster, arguments.seed, arguments.without)
     world.cut_chance = arguments.cuts
     try:
@@ -187,6 +196,9 @@ def main() -> int:
                                arguments.changes)
         elif arguments.plan:
             rounds = follow_plan(world, arguments.plan)
+        elif arguments.upgrade_from:
+            rounds = upgrade.play(world, arguments.packages)
+            verify_all(world)
         else:
             rounds = play(world, arguments)
         check_no_crash(world)
@@ -201,9 +213,10 @@ def main() -> int:
         print("Steps, journals and status are in %s." % folder)
         return 1
     world.log("seed %d: no rule was broken in %d rounds, with %d steps of "
-              "which %d were refused for a cause, and %d commands of which %d "
-              "were killed" % (arguments.seed, rounds, world.attempts,
-                               world.refusals, world.commands, world.kills))
+              "which %d were refused for a cause, %d commands of which %d were "
+              "killed, %d mistakes, and %d power cuts"
+              % (arguments.seed, rounds, world.attempts, world.refusals,
+                 world.commands, world.kills, world.mistakes, world.power_cuts))
     return 0
 
 

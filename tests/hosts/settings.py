@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Checks that the addresses, keys and witness of the pair are in effect in the
-running nodes and proxies of all volumes."""
+running nodes and proxies of all volumes, and in the cluster's files."""
 import glob
 import os
+import re
 from typing import Any, Dict, Iterator, List
 from urllib.parse import urlsplit
 
-import host
 from cluster import Member
 from rules import Broken, wait_for
 from world import World
@@ -48,6 +48,25 @@ def file_problems(world: World) -> Iterator[str]:
             yield "%s keeps the unused witnesses %s" % (one, sorted(unused))
 
 
+def cluster_problems(world: World) -> Iterator[str]:
+    """Only the pair's hosts have the storage, and rules in the firewall."""
+    cluster = world.cluster
+    with open(cluster.folder + "/storage.cfg") as file:
+        found = [set(one.split(",")) for one in
+                 re.findall(r"nodes (\S+)", file.read())]
+    if found != [{one.name for one in cluster.members}]:
+        yield "the storages have the hosts %s" % found
+    wanted = {one.name: {one.peer.address(), cluster.address_of(one.peer)}
+              for one in cluster.members}
+    rules = {}
+    for path in glob.glob(cluster.folder + "/nodes/*/host.fw"):
+        with open(path) as file:
+            if addresses := re.findall(r"-source (\S+)", file.read()):
+                rules[path.split("/")[-2]] = set(addresses)
+    if rules != wanted:
+        yield "the firewall allows %s" % rules
+
+
 def process_problems(world: World, member: Member) -> Iterator[str]:
     """The status shows neither the proxy's addresses nor the URL of etcd."""
     cluster = world.cluster
@@ -68,7 +87,7 @@ def process_problems(world: World, member: Member) -> Iterator[str]:
 def status_problems(world: World, member: Member) -> Iterator[str]:
     cluster = world.cluster
     paths = [(cluster.address_of(member.peer), True, True),
-             (host.ADDRESSES[member.peer.name], True, False)]
+             (member.peer.address(), True, False)]
     for name, status in statuses(world, member).items():
         found = [(one["address"].split(":")[0], one["up"], one["current"])
                  for one in status["peer"]["paths"]]
@@ -83,7 +102,7 @@ def status_problems(world: World, member: Member) -> Iterator[str]:
 def check(world: World) -> None:
     """Call when a command has ended.  Only the status may need time."""
     members = world.cluster.members
-    for problem in file_problems(world):
+    for problem in (*file_problems(world), *cluster_problems(world)):
         raise Broken(problem)
     for member in members:
         for problem in process_problems(world, member):

@@ -178,7 +178,7 @@ def migrate(world: World, guest: Guest) -> None:
     guest has resumed on the destination."""
     source, target, workload = guest.owner, guest.owner.peer, guest.workload
     assert workload
-    uri = "tcp:%s:%d" % (host.ADDRESSES[target.name], host.MIGRATION_PORT)
+    uri = "tcp:%s:%d" % (target.address(), host.MIGRATION_PORT)
     with world.attempt("migrate %s from %s" % (guest, source), target, guest):
         try:
             current_on = set(guest.current_on)

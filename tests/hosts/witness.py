@@ -1,31 +1,27 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A third machine, on which duet can install a witness.  Each host has a cable
-of its own to it, so the machine is independent of the paths between them."""
+"""A machine on which duet can install a witness.  Its network is independent of
+the paths between the hosts."""
 import glob
 import os
 from typing import List
 
 import host
+from network import Network
 
 
 class Witness:
-    def __init__(self, name: str, number: int, hosts: List[host.Host]) -> None:
-        """NUMBER selects the subnet, and is 0 or 1."""
-        self.machine = host.Host(name, os.path.dirname(hosts[0].folder),
-                                 hosts[0].disk_mib, hosts[0].file_system)
-        self.name = name        # also that of the hosts' network device
-        self.address = "203.0.113.%d" % (128 * number + 3)
+    def __init__(self, machine: host.Host, number: int,
+                 network: Network) -> None:
+        self.machine = machine
+        self.name = machine.name
+        self.address = "203.0.113.%d" % number
         self.destination = "root@" + self.address
         self.is_up = False
-        host.shell('ip -n "$1" addr add "$2" dev lo', self.machine.network,
-                   self.address)
-        for offset, one in enumerate(hosts, 128 * number + 1):
-            host.shell("""ip -n "$1" link add "$2" type veth peer "$4" netns $3
-                ip -n "$1" addr add "$5/25" dev "$2"
-                ip -n "$1" link set "$2" up
-                ip -n "$3" link set "$4" up
-                ip -n "$3" route add "$5" dev "$4" """, one.network, name,
-                       self.machine.network, one.name, "203.0.113.%d" % offset)
+        network.plug(machine, ["eth2"])
+        host.shell("""ip -n "$1" addr add "$2/24" dev eth2
+            ip -n "$1" link set eth2 up
+            ln -sf /etc/pve/priv/authorized_keys "$3/home/.ssh/" """,
+                   machine.network, self.address, machine.folder)
 
     def __str__(self) -> str:
         return self.name

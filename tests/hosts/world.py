@@ -71,6 +71,7 @@ class World:
         self.were_full: Set[Member] = set()     # in the same time
         self.history: List[str] = []
         self.attempts = self.refusals = self.commands = self.kills = 0
+        self.mistakes = self.power_cuts = 0
         self.must_interrupt = False     # no command may end before its kill
         self.cut_chance = 0.0   # of a power cut during or after such a command
         self.lost_witnesses: Set[str] = set()   # ids that cannot be removed

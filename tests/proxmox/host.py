@@ -187,12 +187,18 @@ def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
         shutil.copy(package, host.folder + "/home")
 
 
-def create_pair(disk_mib: int, file_system: str = "ext4") -> List[Host]:
-    """Creates and connects the hosts alpha and beta, but does not boot them."""
+def create_folder() -> str:
+    """Returns a temporary folder for hosts, with their common /etc/pve."""
     folder = tempfile.mkdtemp(prefix="duet-hosts.")
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     shell('cd "$1"; mkdir -p pve/nodes pve/priv; ln -s nodes/local pve/local',
           folder)
+    return folder
+
+
+def create_pair(disk_mib: int, file_system: str = "ext4") -> List[Host]:
+    """Creates and connects the hosts alpha and beta, but does not boot them."""
+    folder = create_folder()
     hosts = [Host(name, folder, disk_mib, file_system) for name in ADDRESSES]
     shell('ip -n "$1" link add eth0 type veth peer name eth0 netns "$2"',
           *(host.network for host in hosts))

@@ -47,3 +47,15 @@ start_older_node ()
 {
   CACHE='' DUET=$older/nbdkit-duet-plugin.so start_node "$@"
 }
+
+# build_older_packages RELEASE: the packages of that release are in $older/deb.
+# They contain the nbdkit of this build, which is not compiled again.
+build_older_packages ()
+{
+  build_older "$1" build/duetctl
+  [ ! -e "$older/deb/duet-proxmox" ] || return 0
+  touch -d 2000-01-01 "$older/../replicator/packaging/build-nbdkit.sh"
+  ln -sfn "$(realpath "$BUILD/nbdkit")" "$older/nbdkit"
+  build_older "$1" installed
+  DEB_BUILD_OPTIONS=noautodbgsym build_older "$1" deb-built PREBUILT=yes
+}
