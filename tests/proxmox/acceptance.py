@@ -151,6 +151,12 @@ def _() -> None:
             [ "$1" != update ] || ln -sf /usr/bin/apt-get "$0"
             exit 100""")
         os.fchmod(file.fileno(), 0o755)
+    # duetctl can refuse a first setup only after its installation.
+    refused = alpha.run("./duet-proxmox setup --yes --network=10.9.0.0/24",
+                        check=False, timeout=400)
+    assert "no address in 10.9" in refused.stdout, refused.stdout
+    for at in both:
+        at.run("! dpkg -s duet-tools && [ ! -e /etc/pve/storage.cfg ]")
     for command in "echo y | ./duet-proxmox", "./duet-proxmox --yes":
         alpha.run("%s setup --storage=%s" % (command, STORE), timeout=400)
     for at in both:

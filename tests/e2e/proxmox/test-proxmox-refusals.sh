@@ -41,7 +41,7 @@ logins_on ()
 }
 
 is_refused 'nothing was changed' alpha setup test.deb
-is_refused 'no address in 10.9' alpha setup --yes --network=10.9.0.0/24
+is_refused 'no address in 10.9' alpha setup --yes --network=10.9.0.0/24 test.deb
 is_refused 'a name begins with a letter' alpha setup --yes --storage=1 test.deb
 is_refused 'mounted at /srv on alpha' alpha setup --yes --storage=slow \
   --folder=/srv test.deb
@@ -79,6 +79,7 @@ is_refused 'select one with --peer' gamma setup --yes test.deb
 is_refused 'alpha belongs to a pair' gamma setup --yes --peer=alpha test.deb
 is_refused 'alpha belongs to a pair' gamma setup --yes --peer=alpha \
   --storage=other test.deb
+is_refused 'still connected' alpha setup --yes --peer=gamma test.deb
 is_refused 'not in a pair with that one' alpha remove --yes --peer=gamma
 is_refused 'still has volumes' alpha remove --yes
 # duetctl refuses only after the firewall was opened.
