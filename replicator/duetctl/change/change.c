@@ -259,6 +259,9 @@ lock_and_plan (struct change *change)
       status = survey_retiring (change);
     if (status == EXIT_OK)
       status = lock_others (change, &change->pair_lock);
+    /* The command on the other host needs this host's lock meanwhile. */
+    if (status == EXIT_TAKEN)
+      lock_release (&change->pair_lock);
   } while (back_off (change, status, &attempts));
   return status;
 }
