@@ -61,13 +61,13 @@ def choose_successor(world: World, old: Member) -> Member:
     return new
 
 
-def clear_stray_volumes(world: World, at: Member, new: Member) -> None:
-    """The pair may have deleted or renamed volumes of a retired machine."""
-    strays = set(new.volumes()) - set(at.volumes()) if new.is_retired else []
-    if strays:
+def clear_old_copies(world: World, at: Member, new: Member) -> None:
+    """Only the administrator deletes the volumes of a retired machine."""
+    names = sorted(new.volumes()) if new.is_retired else []
+    if names:
         mistakes.must_refuse(world, at, mistakes.setup_with(new),
-                             "the pair does not have", new.machine)
-    for name in sorted(strays):
+                             "has an old copy", new.machine)
+    for name in names:
         new.run("duetctl delete %s --data --yes --peer-via=none" % name)
 
 
@@ -95,7 +95,7 @@ def replace_host(world: World, is_killed: bool) -> None:
         if world.chance(0.4):
             mistakes.must_refuse(world, new, mistakes.setup_with(at),
                                  "belongs to|retired", new.machine)
-        clear_stray_volumes(world, at, new)
+        clear_old_copies(world, at, new)
         cluster.replace(old, new)
         line = "%s --network=%s" % (mistakes.setup_with(new), cluster.network())
         if not is_killed and world.chance(0.4):
