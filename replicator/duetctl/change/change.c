@@ -61,6 +61,9 @@ survey_retiring (struct change *change)
 {
   const struct record *stored = record_stored ();
   const struct record *next = &change->plan.record;
+  /* The command's own --peer-via may lead only to the successor. */
+  const char *via = remote_default_via () != NULL ? remote_default_via ()
+                                                  : change->targets[1].via;
   size_t count = change->facts.count;
 
   for (size_t i = 0; i < stored->host_count; i++) {
@@ -71,7 +74,7 @@ survey_retiring (struct change *change)
     if (standing_index (next->retired, change->plan.retiring, host->id) != -1 &&
         address != NULL && reach_is_open (address, reach_ssh_port (host))) {
       change_add (change, ROLE_FORMER,
-                  (struct remote_target){ .via = change->targets[1].via,
+                  (struct remote_target){ .via = via,
                                           .port = host->ssh_port,
                                           .destination = address,
                                           .is_quiet = true });

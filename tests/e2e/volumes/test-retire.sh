@@ -111,7 +111,8 @@ for name in old vm; do
   succeeds beta delete $name --data --yes --peer-via=none
   grep 'unless this host is retired' "$dir/says"
 done
-succeeds alpha setup beta --yes
+# As in duet-proxmox, this option leads only to the successor.
+succeeds alpha setup beta --yes --peer-via='ssh -oHostName=192.0.2.2'
 ! logs_in gamma alpha || fail 'the retired host can log in'
 on_machine gamma duetctl list | grep 'this host is retired'
 ! on_machine gamma systemctl start duet@vm || fail 'a retired node starts'
