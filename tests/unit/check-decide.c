@@ -463,6 +463,19 @@ is_as_good (const struct data *data, const struct data *other)
   return data->id == other->id && (data->is_ahead || !other->is_ahead);
 }
 
+/* OTHER must have nothing to lose, or be a present or an earlier partner. */
+static bool
+may_change (const struct box *own, const struct box *other)
+{
+  const struct record *record = &other->record;
+
+  return !other->has_pair || (!has_volumes (other) && record->id == 0) ||
+    is_ancestor (other->group, own->group) ||
+    (is_ancestor (own->group, other->group) &&
+     standing_index (record->retired, record->retired_count, own->id) == -1 &&
+     (own->id != 0 || own->key == other->key));
+}
+
 /* Checks what an accepted plan is about to do. */
 static void
 check_plan (const struct command *command)
@@ -472,14 +485,10 @@ check_plan (const struct command *command)
   bool takes_hosts = command->request.kind < REQUEST_TEARDOWN;
   bool is_new = command->plan.standings[1] != STANDING_MEMBER;
 
-  if (peer != NULL && peer->has_pair &&
-      (has_volumes (peer) || peer->record.id != 0))
-    rule ("D1: a host of another pair is changed",
-          is_ancestor (peer->group, own->group) ||
-            (is_ancestor (own->group, peer->group) &&
-             standing_index (peer->record.retired, peer->record.retired_count,
-                             own->id) == -1 &&
-             (own->id != 0 || own->key == peer->key)));
+  rule ("D1: a host of another pair is changed",
+        peer == NULL || may_change (own, peer));
+  rule ("D1: a host of another pair is stopped",
+        !decide_changes (&command->plan, 2) || may_change (own, former));
   for (size_t i = 0; i < command->plan.step_count; i++) {
     struct change_step step = command->plan.steps[i];
 
@@ -819,7 +828,7 @@ START_TEST (the_rules_hold)
 {
   uint64_t first = number_from ("SEED", 1);
   uint64_t count = number_from ("SEEDS",
-                                (uint64_t) short_or_long (3000, 100000));
+                                (uint64_t) short_or_long (10000, 100000));
 
   traces = number_from ("TRACE", 0) != 0;
   for (uint64_t seed = first; seed < first + count; seed++)

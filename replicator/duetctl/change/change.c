@@ -7,8 +7,6 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 
-enum { RETRY_MS = 500 };
-
 struct machine *
 change_add (struct change *change, enum role role, struct remote_target target)
 {
@@ -232,25 +230,12 @@ check (struct change *change, uint64_t volume)
 
 /* -------------------------------------------------------------------- hosts */
 
-/* Returns false if the command does not try again. */
-static bool
-back_off (const struct change *change, int status, unsigned *attempts)
-{
-  if (status != EXIT_TAKEN || change->is_optional)
-    return false;
-  if (++*attempts == 3)
-    complain ("waiting for a command on the other host.");
-  run_sleep_ms (arc4random_uniform (RETRY_MS));
-  return true;
-}
-
 /* Each command that includes this host holds its lock.  So the survey needs no
  * other lock, and it shows whether the other machines may be locked at all.
  */
 static int
 lock_and_plan (struct change *change)
 {
-  unsigned attempts = 0;
   int status;
 
   do {
@@ -262,10 +247,7 @@ lock_and_plan (struct change *change)
       status = survey_retiring (change);
     if (status == EXIT_OK)
       status = lock_others (change, &change->pair_lock);
-    /* The command on the other host needs this host's lock meanwhile. */
-    if (status == EXIT_TAKEN)
-      lock_release (&change->pair_lock);
-  } while (back_off (change, status, &attempts));
+  } while (status == EXIT_TAKEN && !change->is_optional);
   return status;
 }
 
@@ -288,16 +270,13 @@ static int
 close_gate (struct change *change)
 {
   CLEANUP_FREE char *before = summarize (change), *after = NULL;
-  unsigned attempts = 0;
   int status;
 
   do {
     status = lock_here (change, &change->gate, false);
     if (status == EXIT_OK)
       status = lock_others (change, &change->gate);
-    if (status != EXIT_OK)
-      lock_release (&change->gate);
-  } while (back_off (change, status, &attempts));
+  } while (status == EXIT_TAKEN && !change->is_optional);
   if (status == EXIT_OK)
     status = survey_and_plan (change);
   after = summarize (change);

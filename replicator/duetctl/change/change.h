@@ -112,9 +112,9 @@ json_t *facts_list_copies (void);
  * optional.  Returns the exit status.
  */
 int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
-/* Takes it on the other machines that the plan changes.  Returns EXIT_TAKEN without a message if one
- * is busy; the caller then releases all, so that two commands cannot block each
- * other.
+/* Takes it on the other machines that the plan changes.  If one is busy, waits.
+ * If that has cost the lock of this host, returns EXIT_TAKEN without a message,
+ * and the caller begins again.
  */
 int lock_others (struct change *change, struct change_lock *lock);
 void lock_release (struct change_lock *lock);

@@ -15,7 +15,7 @@
 
 #include "change.h"
 
-enum { POLL_MS = 50, ANSWER_MS = 30000, HEARTBEAT_MS = 3000 };
+enum { POLL_MS = 50, RETRY_MS = 1000, ANSWER_MS = 30000, HEARTBEAT_MS = 3000 };
 
 static const char holder[] =
   "umask 077; exec 9>> \"$0\"; flock -n 9 || exec echo duet-lock:busy; "
@@ -109,6 +109,50 @@ lock_other (struct change *change, struct change_lock *lock, size_t i)
   return EXIT_OK;
 }
 
+static void
+release_last (struct change_lock *lock)
+{
+  size_t i = --lock->count;
+
+  if (lock->pids[i] != 0)
+    shutdown (lock->fds[i], SHUT_RDWR);
+  close (lock->fds[i]);
+  if (lock->pids[i] > 0 && kill (lock->pids[i], SIGTERM) == 0)
+    waitpid (lock->pids[i], NULL, 0);
+}
+
+void
+lock_release (struct change_lock *lock)
+{
+  while (lock->count > 0)
+    release_last (lock);
+}
+
+/* Of two commands that wait for each other's host, that with the lower token
+ * keeps its own.  A command for a volume may need the gates of both hosts, so
+ * nobody keeps a gate.  Returns like lock_others.
+ */
+static int
+wait_for (struct change *change, struct change_lock *lock, size_t i)
+{
+  const struct machine *machines = change->facts.machines;
+  size_t kept = lock != &change->gate && machines[0].token < machines[i].token;
+  int status = EXIT_TAKEN;
+
+  for (int tries = 1; status == EXIT_TAKEN; tries++) {
+    while (lock->count > kept)
+      release_last (lock);
+    if (tries == 5)
+      complain ("waiting for a command on %s.", machines[i].name);
+    run_sleep_ms (arc4random_uniform (RETRY_MS));
+    status = lock_other (change, lock, i);
+  }
+  if (status != EXIT_OK || (kept == 1 && i == 1))
+    return status;
+  lock_release (lock);
+  return EXIT_TAKEN;
+}
+
 int
 lock_others (struct change *change, struct change_lock *lock)
 {
@@ -117,23 +161,11 @@ lock_others (struct change *change, struct change_lock *lock)
   for (size_t i = 1; i < change->facts.count && status == EXIT_OK; i++) {
     if (decide_changes (&change->plan, i))
       status = lock_other (change, lock, i);
+    if (status == EXIT_TAKEN && !change->is_optional)
+      status = wait_for (change, lock, i);
     if (status == EXIT_UNREACHABLE)
       complain ("%s could not be locked.  Check that it runs, and try again.",
                 change->facts.machines[i].name);
   }
   return status;
-}
-
-void
-lock_release (struct change_lock *lock)
-{
-  while (lock->count > 0) {
-    size_t i = --lock->count;
-
-    if (lock->pids[i] != 0)
-      shutdown (lock->fds[i], SHUT_RDWR);
-    close (lock->fds[i]);
-    if (lock->pids[i] > 0 && kill (lock->pids[i], SIGTERM) == 0)
-      waitpid (lock->pids[i], NULL, 0);
-  }
 }

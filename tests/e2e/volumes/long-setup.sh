@@ -55,6 +55,12 @@ for file in "$(root_of alpha)"/{etc/duet/pair.psk,root/.ssh/authorized_keys} \
 done
 on_machine alpha nft 'flush set ip firewall closed
   add element ip firewall closed { 10809 timeout 10s }'
+# sshd does not listen on that network, and has another port on each host.
+on_machine alpha sh -c 'echo ListenAddress 192.0.2.1:2222 >> /etc/ssh/sshd_config
+  systemctl restart ssh'
+on_machine beta sh -c 'echo ListenAddress 192.0.2.2 >> /etc/ssh/sshd_config
+  systemctl restart ssh'
+refused_at 1 'a host and the witness' alpha setup beta --witness=beta --yes
 succeeds 'duetctl create' $network --witness=gamma
 on_machine beta grep -x 'node=beta 198.51.100.2,192.0.2.2' /etc/duet/pair.conf
 on_machine beta duetctl create vm 16M
@@ -72,7 +78,16 @@ on_machine alpha bash -c "$print_files" | diff "$dir/before" -
 
 echo '--- beta is reinstalled'
 reinstall beta
+refused_at 1 'gamma would be a host and the witness' alpha setup gamma --yes
+ip -n "$net-beta" addr del 198.51.100.2/24 dev eth0
+refused_at 1 'beta does not have the address 198.51.100.2' alpha setup beta --yes
+ip -n "$net-beta" addr add 198.51.100.2/24 dev eth0
+secrets='cd /etc/duet; sha256sum ./*.psk ./*.pem'
+on_machine alpha sh -c "$secrets" > "$dir/secrets"
 succeeds 'copy data and snapshots from alpha to beta'
+! on_machine alpha sh -c "$secrets" | grep -xFf "$dir/secrets" ||
+  fail 'the earlier system has a key of the pair'
+on_machine alpha duetctl monitor | grep 'no problems'
 cmp "$hosts_dir"/{alpha,beta}/disk/vm.img
 on_machine beta duetctl delete vm --yes --data
 no_trace_of vm
@@ -82,7 +97,7 @@ make_newer
 cp "$dir"/duet/build/deb/*.deb "$(root_of beta)/root"
 on_machine beta bash -c 'dpkg -i ./*.deb'
 succeeds 'is ready'
-on_machine beta duetctl setup alpha --yes
+on_machine beta duetctl setup ssh://192.0.2.1:2222 --yes
 for name in alpha beta; do
   on_machine $name dpkg-query -W duet-tools | grep '\.1$' || fail "$name is old"
 done

@@ -74,6 +74,11 @@ succeeds beta create old 16M
 cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.json
 jq -e '[.hosts, .volumes | length] == [2, 2]' \
   "$(root_of beta)/etc/duet/pair.json"
+
+echo '--- the same command on both hosts at once'
+on_machine alpha duetctl setup beta --yes > "$dir/first" 2>&1 &
+succeeds beta setup "${address[alpha]}" --yes
+wait $! || fail "$(cat "$dir/first")"
 uri="nbd+unix:///?socket=$(root_of alpha)/run/duetproxy/vm.sock"
 start_paced_writer "$uri" connections=1 depth=2 max=8192
 wait_written 20
