@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Links between the pages, the sections that messages and man pages name, and
-# the tests that docs/testing.md lists for each failure exist.
+# the tests that docs/testing.md and docs/security.md give as proofs exist.
 . "$(dirname "$0")/../lib/functions.sh"
 
 cat > "$dir/wrong.md" << 'END'
@@ -21,7 +21,8 @@ wrong=$(tests/tools/references.py README.md docs/*.md docs/man/*.pod \
 [ -z "$wrong" ] || fail "$wrong"
 
 names=$(sed -n '/^## Tests of each failure/,/^## Two/p' docs/testing.md |
-          grep -oP '\b(test|check)-[a-z0-9-]+')
+          grep -oP '\b(test|check)-[a-z0-9-]+'
+        grep -oP '\b(test|long)-[a-z0-9-]+' docs/security.md)
 for name in $names; do
   compgen -G "tests/e2e/*/$name.sh" > /dev/null ||
     [ -e "tests/unit/$name.c" ] ||

@@ -20,6 +20,15 @@ logs_in ()
   on_machine "$1" ssh -oBatchMode=yes "${address[$2]}" true 2> /dev/null
 }
 
+# opens NAME: can the host NAME open vm on alpha with its own key?
+opens ()
+{
+  local key=/etc/duet/pair.nbd.psk user
+  IFS=: read -r user _ < "$(root_of "$1")$key"
+  on_machine "$1" nbdinfo --size \
+    "nbds://$user@${address[alpha]}/?tls-psk-file=$key"
+}
+
 # Prints what a refused command must not change.
 state ()
 {
@@ -75,6 +84,18 @@ cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.json
 jq -e '[.hosts, .volumes | length] == [2, 2]' \
   "$(root_of beta)/etc/duet/pair.json"
 
+echo '--- the ports of the user duet, and the access of other users'
+on_machine alpha sh -c 'ss -Hltne | grep "uid:$(id -u duet) "' |
+  awk '{ print $4 }' | sort |
+  diff - <(printf "${address[alpha]}:%s\n" 10809 10810 7100 7101) ||
+  fail 'other ports are open'
+for file in /etc/duet/pair.{,nbd.}psk /var/lib/duet/vm.img \
+            /run/duet/vm/{control,local} /run/duetproxy/vm.sock; do
+  on_machine alpha test -e "$file" || fail "$file is missing"
+  on_machine alpha setpriv --reuid=65534 --regid=65534 --clear-groups \
+    sh -c '[ ! -r "$0" ] && [ ! -w "$0" ]' "$file" || fail "$file is open"
+done
+
 echo '--- the same command on both hosts at once'
 on_machine alpha duetctl setup beta --yes > "$dir/first" 2>&1 &
 succeeds beta setup "${address[alpha]}" --yes
@@ -101,6 +122,8 @@ wait_for 30 'on_machine beta duetctl status vm | grep "this one is retired"' ||
   fail "$(on_machine beta duetctl status vm)"
 ! logs_in beta alpha || fail 'the retired host can log in'
 logs_in gamma alpha
+opens gamma
+! opens beta || fail 'the retired host can open the volume'
 succeeds alpha wait insync vm --timeout=1
 [ -s "$(root_of beta)/var/lib/duet/vm.img" ] || fail 'its data is gone'
 # The hosts of a Proxmox VE cluster can always log in.
