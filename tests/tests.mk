@@ -186,5 +186,6 @@ demo-built: all $(TOOLS)
 
 .PHONY: tidy-built
 tidy-built: $(call obj,$(PURE) $(DUETCTL_SRC))
-	@SOURCES='$(SOURCES)' PURE='$(call obj,$(PURE))' \
+	@SOURCES='$(SOURCES)' \
+	  PURE='$(call obj,$(PURE) replicator/duetctl/mirror/life.c)' \
 	  DUETCTL='$(call obj,$(DUETCTL_SRC))' tests/tidy.sh

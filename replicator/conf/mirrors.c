@@ -295,6 +295,29 @@ error_row (const struct files *files, const char *name)
   return row;
 }
 
+/* Returns NULL unless the last monthly verify has had a problem. */
+static json_t *
+verify_row (const struct files *files)
+{
+  char text[TEXT_MAX];
+  json_auto_t *last = json_load_file (
+    path_of (files, MIRRORS_VERIFIED, (char[PATH_MAX]){ "" }), 0, NULL);
+
+  if (!has_key (last, "problem"))
+    return NULL;
+  json_t *row = missing_row (files, "*");
+
+  snprintf (text, sizeof text,
+            "the monthly verify %.100s: journalctl -u duet-verify shows more.  "
+            "Fix the cause, and run here: duetctl mirror verify %.100s",
+            text_at (last, "problem"), files->name);
+  json_object_update_new (row,
+                          json_pack ("{s:b, s:b, s:o}", "late", false,
+                                     "warning", true, "text",
+                                     text_json (text)));
+  return row;
+}
+
 static void
 add_all (json_t *list, const struct files *files)
 {
@@ -304,6 +327,7 @@ add_all (json_t *list, const struct files *files)
 
   if (files->error[0] != '\0')
     json_array_append_new (list, error_row (files, "*"));
+  json_array_append_new (list, verify_row (files));
   list_foreach (volume, json_object_get (files->report, "volumes")) {
     if (volume_i == VOLUMES_MAX)
       break;

@@ -16,14 +16,16 @@
 #define MIRRORS_FOLDER   "/var/lib/duet-mirror"
 #define MIRRORS_REPORT   "report.json"
 #define MIRRORS_SETTINGS "settings.json"
-#define MIRRORS_CATALOG  "catalog.json" /* exists only at the mirror */
+#define MIRRORS_VERIFIED "verified.json" /* the last comparison with the pair */
+#define MIRRORS_CATALOG  "catalog.json"  /* exists only at the mirror */
 
 /* Can a volume with CONF be mirrored from this host?  CONF may be NULL. */
 bool mirrors_can_cover (const struct volume_conf *conf);
 
 /* Returns an array with an object for each volume of each mirror.  duetctl(1)
  * lists its keys.  A volume that a report should have and lacks is listed too.
- * If a file of a mirror cannot be read, the volume "*" is late.
+ * If a file of a mirror cannot be read, the volume "*" is late.  If the monthly
+ * verify has failed, that volume has a warning.
  */
 json_t *mirrors_list (void);
 /* The same for one volume.  NAME is NULL if the volume has no configuration

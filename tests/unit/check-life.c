@@ -58,6 +58,18 @@ run_step (struct model *model, bool completes)
   }
 }
 
+/* Sets the keys as round.c does if it has no segments. */
+static void
+note_round (json_t *entry, bool completes)
+{
+  life_forget_content (entry);
+  if (!completes)
+    return;
+  json_object_del (entry, "writing");
+  json_object_del (entry, "compares");
+  set_number (entry, "took_s", 0);
+}
+
 static void
 run_command (struct model *model, enum life_command command, bool completes)
 {
@@ -69,6 +81,8 @@ run_command (struct model *model, enum life_command command, bool completes)
     ck_assert (json_equal (before, model->entry));
     return;
   }
+  if (command == LIFE_RESCUE && !life_needs_rescue (model->entry))
+    return;
   if (command == LIFE_STEP)
     run_step (model, completes);
   if (command == LIFE_STEP && !completes)
@@ -79,6 +93,8 @@ run_command (struct model *model, enum life_command command, bool completes)
     replace_content (model, completes ? ++model->last_number : MIXTURE);
     model->newest_state = completes ? model->content : model->newest_state;
   }
+  if (command == LIFE_ROUND)
+    note_round (model->entry, completes);
   life_apply (model->entry, command);
   /* An undo takes a deleted volume back to LIFE_DELETED. */
   if (next == LIFE_MIRRORED && command == LIFE_STEP &&
@@ -109,17 +125,36 @@ finish (struct model *model)
   }
 }
 
+/* An earlier release makes no state.  The first command after the upgrade
+ * does that, whichever it is.
+ */
+static void
+return_as_earlier_release (struct model *model)
+{
+  if (life_phase (model->entry) != LIFE_PROMOTED ||
+      is_true (model->entry, "compares"))
+    return;
+  json_object_del (model->entry, "promoted");
+  json_object_del (model->entry, "took_s");
+  model->is_ordinary = model->has_old_name = false;
+  ck_assert (life_needs_rescue (model->entry));
+  run_command (model, LIFE_RESCUE, true);
+}
+
 START_TEST (only_an_undo_loses_served_content)
 {
-  json_auto_t *entry = json_pack ("{s:s}", "volume", "vm1");
+  json_auto_t *entry = json_pack ("{s:s, s:[i], s:i}", "volume", "vm1",
+                                  "states", 1, "took_s", 0);
   struct model model = { entry, 1, 1, 1, .served = 0 };
   uint64_t seed = (uint64_t) _i;
   bool was_seen[LIFE_PHASES] = { false };
 
   for (int i = 0; i < 3000; i++) {
-    uint64_t choice = splitmix_next (&seed) % (LIFE_COMMANDS + 4);
+    uint64_t choice = splitmix_next (&seed) % (LIFE_COMMANDS + 5);
 
-    if (choice >= LIFE_COMMANDS + 2)
+    if (choice == LIFE_COMMANDS + 4)
+      return_as_earlier_release (&model);
+    else if (choice >= LIFE_COMMANDS + 2)
       write_as_client (&model);
     else
       run_command (

@@ -67,6 +67,7 @@ adopt_states (const struct mirror *mirror, json_t *entry)
        !mirror_is_unchanged (copy, mirror_time_text (catalog_newest (entry)))))
     json_array_clear (json_object_get (entry, "segments"));
   json_object_set (entry, "node", node);
+  json_object_set (entry, "copy_id", json_object_get (status, "volume"));
   return true;
 }
 
@@ -95,6 +96,27 @@ adopt_copy (const struct mirror *mirror, const char *copy)
   if (catalog_find (mirror, "id", text_at (origin, "id")) != NULL)
     json_object_del (origin, "id");
   json_object_update (entry, origin);
+  life_forget_content (entry);
+}
+
+/* Follows a rename of the promoted volume of ENTRY.  Returns false if the user
+ * has deleted it.  Another volume may have its name now.
+ */
+static bool
+follow_promoted (json_t *entry)
+{
+  char name[CONF_VOLUME];
+
+  snprintf (name, sizeof name, "%s", text_at (entry, "promoted"));
+  const char *id = mirror_id_of (name);
+
+  if (files_exists (copy_image (text_at (entry, "copy"))) ||
+      (id[0] == '\0' && (is_volume (name) || files_exists (copy_image (name)))))
+    return true;
+  /* Earlier releases have not recorded the id. */
+  child_at (entry, "copy_id", json_string (id));
+  return mirror_find_volume (text_at (entry, "copy_id"), name) &&
+    json_object_set_new (entry, "promoted", json_string (name)) == 0;
 }
 
 /* Adopts the copies that the catalog or this machine lacks, or ALL.  Without
@@ -106,6 +128,12 @@ adopt_copies (const struct mirror *mirror, bool all)
   json_auto_t *copies = disk_copies (mirror->name);
   size_t count = 0;
 
+  for (size_t i = json_array_size (catalog_entries (mirror)); i-- > 0;) {
+    json_t *one = json_array_get (catalog_entries (mirror), i);
+
+    if (has_key (one, "promoted") && !follow_promoted (one))
+      count += mirror->lock == NULL || disk_remove_entry (mirror, i);
+  }
   list_foreach (one, copies) {
     const char *copy = json_string_value (one);
     json_t *entry = catalog_find (mirror, "copy", copy);

@@ -100,6 +100,10 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
       "run at the mirror: duetctl mirror hold %s --volumes=%s",
       (int) ((expires_s - least (run_s, expires_s)) / 3600 + 1), mirror->name,
       text_at (entry, "copy"));
+  if (is_true (entry, "written") && life_phase (entry) == LIFE_PROMOTED)
+    return json_string ("the pair has written it too, so the sites differ.  "
+                        "Stop its guest at one site.  Then run duetctl mirror "
+                        "return, or duetctl mirror promote --undo");
   if (number_at (entry, "damaged") > 0)
     return json_string ("states are damaged: see duetctl mirror states");
   if (is_true (entry, "missing"))
@@ -160,8 +164,8 @@ catalog_add_entry (const struct mirror *mirror, const char *copy)
   return entry;
 }
 
-static json_t *
-add_entry (const struct mirror *mirror, const json_t *volume)
+json_t *
+catalog_add_volume (const struct mirror *mirror, const json_t *volume)
 {
   uint64_t number = number_at (mirror->catalog, "number");
   char copy[CONF_VOLUME];
@@ -210,20 +214,17 @@ find_entry (const struct mirror *mirror, const json_t *volume)
 static void
 note_volume (const struct mirror *mirror, const json_t *volume)
 {
-  json_t *name = json_object_get (volume, "volume");
   json_t *settings = json_object_get (volume, "settings");
   json_t *entry = find_entry (mirror, volume);
 
-  /* "mirror return" may have created this volume from a promoted one. */
-  if (entry == NULL &&
-      catalog_find (mirror, "promoted", json_string_value (name)) == NULL)
-    entry = add_entry (mirror, volume);
-  if (entry == NULL)
+  if (entry == NULL && (entry = catalog_add_volume (mirror, volume)) == NULL)
     return;
   /* A running transfer points to the id. */
   if (text_at (entry, "id")[0] == '\0')
     json_object_set (entry, "id", json_object_get (volume, "id"));
-  json_object_set (entry, "volume", name);
+  json_object_set (entry, "volume", json_object_get (volume, "volume"));
+  json_object_set (entry, "written",
+                   json_boolean (is_true (volume, "written")));
   json_object_set_new (entry, "group", json_string (text_at (volume, "group")));
   if (json_dumpb (settings, NULL, 0, JSON_COMPACT) <= SETTINGS_MAX)
     json_object_set (entry, "settings", settings);
@@ -264,17 +265,6 @@ void
 catalog_update (const struct mirror *mirror, const json_t *volumes)
 {
   advance_run_time (mirror);
-  /* The user has deleted a promoted volume, so the mirror starts again. */
-  for (size_t i = json_array_size (catalog_entries (mirror)); i-- > 0;) {
-    json_t *one = json_array_get (catalog_entries (mirror), i);
-
-    if (has_key (one, "promoted") && !is_volume (catalog_local_name (one)) &&
-        !files_exists (copy_image (text_at (one, "promoted"))) &&
-        !files_exists (copy_image (text_at (one, "copy")))) {
-      disk_remove_entry (mirror, one);
-      json_array_remove (catalog_entries (mirror), i);
-    }
-  }
   list_foreach (one, volumes)
     if (is_valid (one))
       note_volume (mirror, one);

@@ -7,6 +7,7 @@
  *   id, volume, group   the volume on the pair; the id is "" if it is unknown
  *   settings            its own lines of VOLUME.conf (settings.c)
  *   copy, node          the name of its copy, and the id of that copy's node
+ *   copy_id             the copy's own volume id, which a promotion keeps
  *   added, deleted      since when the pair has, or lacks, the volume
  *   states              the times of the complete states, in order of creation
  *   dropped             the times of snapshots that are to be deleted
@@ -21,6 +22,7 @@
  *   error, took_s       the result of the last round
  *   left_bytes, left_s  what remains of the running round
  *   promoted, step      the name of the promoted volume; see life.h
+ *   written             the pair has written it since its last round or return
  *
  * The catalog also has the keys "format", "settings", "clock" (the run time),
  * "number" (of the newest copy), "unconfirmed" (see setup.c) and "error", which
@@ -66,8 +68,8 @@ json_t *disk_read (const struct mirror *mirror, const json_t *entry,
 /* If CONTENT is NULL, deletes the file. */
 bool disk_write (const struct mirror *mirror, const json_t *entry,
                  uint64_t time, enum disk_file file, const json_t *content);
-/* Deletes the files of all states of ENTRY. */
-void disk_remove_entry (const struct mirror *mirror, const json_t *entry);
+/* Deletes an entry of the catalog, and the files of all its states. */
+bool disk_remove_entry (const struct mirror *mirror, size_t index);
 
 /* Two files reserve room: one for the catalog and the expiry, and one for the
  * administrator's commands.  A round sends data only if both exist.
@@ -93,6 +95,8 @@ bool catalog_check_pair (const struct mirror *mirror, const json_t *volumes);
 /* Follows new, renamed and deleted volumes, and advances the run time. */
 void catalog_update (const struct mirror *mirror, const json_t *volumes);
 json_t *catalog_add_entry (const struct mirror *mirror, const char *copy);
+/* The same with a new name for the copy of VOLUME.  Fails without a message. */
+json_t *catalog_add_volume (const struct mirror *mirror, const json_t *volume);
 
 /* Does the pair have the volume of ENTRY, and is its copy not promoted? */
 #define catalog_is_mirrored(entry) life_allows (entry, LIFE_ROUND)
@@ -156,6 +160,10 @@ void expire_deleted (const struct mirror *mirror);
  */
 bool copy_start (const char *name, uint64_t size);
 bool copy_delete (const char *name);
+/* Checks that the volume NAME has no second node, or one with the same data. */
+bool copy_check_peer (const char *name);
+/* Makes the ordinary volume NAME a copy.  Deletes its second node with data. */
+bool copy_take_back (const char *name);
 
 /* Checks that this machine can have ordinary volumes.  If it has no pair.conf,
  * writes one with a single node.
@@ -179,22 +187,15 @@ bool sums_step (const struct mirror *mirror, json_t *entry);
  */
 int sums_verify (struct mirror *mirror, struct line *line);
 
-/* ----------------------------------------------------------------- round.c */
+/* ------------------------------------------------------------------ sync.c */
 
-/* Is a volume due whose newest state has this time? */
-bool round_is_due (const struct mirror *mirror, uint64_t newest);
-/* Runs a round at the mirror, and returns the request "end" with its result.
- * LINE is that of a host that has connected.  If it is NULL, the mirror
- * connects to the hosts.  The caller holds the lock.
- */
-json_t *round_run (struct mirror *mirror, enum round_mode mode,
-                   struct line *line);
-
-/* In sync.c: connects, and runs a round.  Returns the exit status. */
+/* Connects, and runs a round.  Returns the exit status. */
 int sync_mirror (struct mirror *mirror, enum round_mode mode);
 
 /* --------------------------------------------------------------- promote.c */
 
+/* Saves the catalog.  If a step is left, a task lets the next boot continue. */
+bool promote_save (const struct mirror *mirror);
 /* Runs the steps that are left of returns and undos.  With ALL, also runs those
  * of promotions.  The caller holds the lock.
  */

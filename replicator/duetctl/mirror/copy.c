@@ -90,6 +90,50 @@ copy_delete (const char *name)
 }
 
 bool
+copy_check_peer (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  const struct conf_node *peer = volume_other_node (conf);
+  json_auto_t *status = volume_ask_status (name, conf);
+
+  if (peer == NULL ||
+      (format_status_is (status, "insync") &&
+       number_at (json_object_get (status, "snapshots"), "one_copy") == 0) ||
+      !volume_is_on_peer (mirror_via (), peer, name, true))
+    return true;
+  return fail_with (false,
+                    "%s stays promoted, because its copy on %s may have other "
+                    "data.  Run the same command after: duetctl wait insync "
+                    "%s --snapshots",
+                    name, peer->name, name);
+}
+
+bool
+copy_take_back (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  const struct conf_node *peer = volume_other_node (conf);
+  int deleted = copy_check_peer (name) ? EXIT_OK : EXIT_REFUSED;
+
+  if (deleted == EXIT_OK && peer != NULL)
+    deleted = remote_run (
+      mirror_via (), peer,
+      WORDS ("delete", name, "--yes", "--second", "--data", "--if-unused"));
+  if ((deleted != EXIT_OK && deleted != EXIT_NO_VOLUME) ||
+      !copy_configure (name, 0, true))
+    return false;
+  /* A node that has had a peer needs this, and each other node refuses it. */
+  run_quietly (WORDS ("/proc/self/exe", "promote", name, "--force"));
+  struct nbd_handle *nbd = mirror_connect (name, "");
+  bool serves = nbd != NULL;
+
+  mirror_disconnect (nbd);
+  return serves ||
+    fail_with (false, "%s: its node does not serve: see duetctl status %s.",
+               name, name);
+}
+
+bool
 mirror_made_pair (const struct volume_conf *pair)
 {
   const char *key = conf_value (pair, "nbd-tls-psk");

@@ -176,12 +176,15 @@ disk_write (const struct mirror *mirror, const json_t *entry, uint64_t time,
     files_save (path, content);
 }
 
-void
-disk_remove_entry (const struct mirror *mirror, const json_t *entry)
+bool
+disk_remove_entry (const struct mirror *mirror, size_t index)
 {
+  const json_t *entry = json_array_get (catalog_entries (mirror), index);
+
   for (enum disk_file file = 0; file < DISK_FILES; file++)
     files_remove (home_path (
       mirror, files_text ("%s/%s", folders[file], text_at (entry, "copy"))));
+  return json_array_remove (catalog_entries (mirror), index) == 0;
 }
 
 /* ------------------------------------------------------------ a full disk */

@@ -168,9 +168,7 @@ expire_deleted (const struct mirror *mirror)
     json_t *entry = json_array_get (entries, i);
 
     if (life_allows (entry, LIFE_EXPIRE) && has_expired (mirror, entry) &&
-        copy_delete (text_at (entry, "copy"))) {
-      disk_remove_entry (mirror, entry);
-      json_array_remove (entries, i);
-    }
+        copy_delete (text_at (entry, "copy")))
+      disk_remove_entry (mirror, i);
   }
 }

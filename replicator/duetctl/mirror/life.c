@@ -14,7 +14,7 @@ enum { SAME = LIFE_PHASES };
 #define UNDOING   RETURNING, [LIFE_UNDO] = SAME
 #define IS_COPY                                                                \
   [LIFE_PROMOTE] = LIFE_ROLLBACK, [LIFE_REINSTALL] = SAME, [LIFE_UNDO] = SAME, \
-  [LIFE_RETURN] = SAME
+  [LIFE_RETURN] = SAME, [LIFE_RESCUE] = LIFE_SAVE
 
 /* A phase refuses each command that its row does not name. */
 /* clang-format off */
@@ -71,6 +71,25 @@ life_next (enum life_phase phase, enum life_command command)
     : (enum life_phase) table[phase].next[command];
 }
 
+void
+life_forget_content (json_t *entry)
+{
+  json_object_set_new (entry, "writing", json_true ());
+  json_object_set_new (entry, "compares", json_true ());
+}
+
+/* Each return deletes "took_s" and the segments.  The next round begins with
+ * the keys of life_forget_content.
+ */
+bool
+life_needs_rescue (const json_t *entry)
+{
+  return life_allows (entry, LIFE_RESCUE) && !has_key (entry, "took_s") &&
+    json_array_size (json_object_get (entry, "states")) > 0 &&
+    json_array_size (json_object_get (entry, "segments")) == 0 &&
+    !(is_true (entry, "writing") && is_true (entry, "compares"));
+}
+
 bool
 life_apply (json_t *entry, enum life_command command)
 {
@@ -85,15 +104,17 @@ life_apply (json_t *entry, enum life_command command)
   if (!changes)
     return false;
   json_object_del (entry, "step");
+  json_object_del (entry, "written");
   if (table[next].step != NULL)
     json_object_set_new (entry, "step", json_string (table[next].step));
   if (next == LIFE_DELETED)
     json_object_set_new (entry, "deleted", json_integer (1));
-  else if (next == LIFE_ROLLBACK)
+  else if (next == LIFE_ROLLBACK || command == LIFE_RESCUE)
     json_object_set (entry, "promoted", json_object_get (entry, "volume"));
   else if (next == LIFE_MIRRORED && json_object_del (entry, "promoted") == 0) {
     json_object_del (entry, "step_state");
     json_object_del (entry, "took_s");
+    life_forget_content (entry);
   }
   return true;
 }

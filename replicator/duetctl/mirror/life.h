@@ -42,6 +42,7 @@ enum life_command {
   LIFE_REINSTALL, /* promote, on a machine that lacks its configuration */
   LIFE_UNDO,
   LIFE_RETURN, /* the pair has received its final content */
+  LIFE_RESCUE, /* an earlier release has returned it, and has made no state */
   LIFE_STEP,   /* the step of this phase has succeeded */
   LIFE_COMMANDS
 };
@@ -53,6 +54,11 @@ enum life_phase life_next (enum life_phase phase, enum life_command command);
  * LIFE_UNLISTED, the caller sets "deleted" to the time.
  */
 bool life_apply (json_t *entry, enum life_command command);
+
+/* Records that only the states count, and not the copy's present content. */
+void life_forget_content (json_t *entry);
+/* Does ENTRY need LIFE_RESCUE? */
+bool life_needs_rescue (const json_t *entry);
 
 #define life_allows(entry, command) \
   (life_next (life_phase (entry), command) != LIFE_REFUSED)

@@ -121,6 +121,8 @@ mirror_unlock (struct mirror *mirror)
 bool
 mirror_is_wanted (const struct mirror *mirror)
 {
+  if (mirror->lock == NULL)
+    return false;
   FILE *wanted = files_lock (mirror_path (mirror->name, "wanted"),
                              LOCK_EX | LOCK_NB);
 

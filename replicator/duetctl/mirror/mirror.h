@@ -62,7 +62,7 @@ bool mirror_save_report (const struct mirror *mirror, const json_t *report);
  */
 bool mirror_lock (struct mirror *mirror, bool wait);
 void mirror_unlock (struct mirror *mirror);
-/* Does another process wait in mirror_lock? */
+/* Does another process wait for the lock that this one holds? */
 bool mirror_is_wanted (const struct mirror *mirror);
 
 /* The name of a state is its time in UTC, such as 2026-03-01T12:00:05Z. */
@@ -77,8 +77,8 @@ uint64_t mirror_time_of (const char *text);
 /* Resume the tasks of "add" and "promote".  Return the exit status. */
 int mirror_finish_add (const char *name);
 int mirror_finish_promote (const char *name);
-/* Checks the states of all mirrors here.  Returns the exit status. */
-int mirror_verify_all (void);
+/* Verifies all mirrors of this machine.  Returns the exit status. */
+int mirror_verify_all (bool is_scheduled);
 /* Prints the age of each volume at each mirror, for duetctl list. */
 void mirror_show_ages (void);
 /* Has "promote" written this pair.conf, which has only one node? */
@@ -108,13 +108,24 @@ bool mirror_plan (struct plan *plan, struct nbd_handle *nbd,
                   enum plan_kind kind, uint64_t begin, uint64_t end);
 /* Returns the first planned range from AT on.  At the end, its length is 0. */
 struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
-bool mirror_has_peer (const char *volume);
+/* Reads the id of VOLUME from its metadata.  Returns "" if that fails. */
+#define mirror_id_of(volume) mirror_read_id (volume, (char[ID_TEXT]){ "" })
+const char *mirror_read_id (const char *volume, char id[ID_TEXT]);
+/* Finds the ordinary volume with this ID, without a message.  Tries NAME first,
+ * and replaces it by the result.
+ */
+bool mirror_find_volume (const char *id, char name[CONF_VOLUME]);
+/* Returns the program with which this host reaches its peer unattended. */
+const char *mirror_via (void);
 /* Checks that VOLUME has no client.  VIA reaches its peer, or is NULL. */
 bool mirror_check_idle (const char *volume, const char *via);
-/* Returns the bytes that were written after SNAPSHOT, or UINT64_MAX. */
-uint64_t mirror_changed_bytes (const char *volume, const char *snapshot);
+/* Returns the bytes before the offset END that were written after SNAPSHOT.
+ * Returns UINT64_MAX without a message if they are unknown.
+ */
+uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
+                               uint64_t end);
 #define mirror_is_unchanged(volume, snapshot) \
-  (mirror_changed_bytes (volume, snapshot) == 0)
+  (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
 json_t *mirror_status (const char *volume);
 /* Returns the array that "duetctl snapshot list --json" prints. */
 json_t *mirror_snapshots (const char *volume);
@@ -128,6 +139,9 @@ bool mirror_set_rollback (const char *volume, const char *name, uint64_t size);
 #define mirror_duetctl(...)                                              \
   (run_limited (WORDS ("/proc/self/exe", __VA_ARGS__), RUN_ERRORS, 0) == \
    EXIT_OK)
+#define mirror_enlarge(volume, old_size, size) \
+  ((old_size) >= (size) ||                     \
+   mirror_duetctl ("resize", files_text ("%" PRIu64, size), volume))
 /* Creates the snapshot that the linked clones of a template need, if VOLUME is
  * a template of Proxmox VE.
  */

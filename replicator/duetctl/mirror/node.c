@@ -4,6 +4,7 @@
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/status/clients.h"
+#include "duetctl/volume/create.h"
 #include "mirror.h"
 
 int
@@ -14,12 +15,38 @@ mirror_this_node (const char *volume)
   return conf != NULL ? conf_this_node (conf, (char[CONF_HOST]){ "" }) : -1;
 }
 
-bool
-mirror_has_peer (const char *volume)
+const char *
+mirror_read_id (const char *volume, char id[ID_TEXT])
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  CLEANUP_FREE char *file = volume_file (volume, conf);
 
-  return volume_other_node (conf) != NULL;
+  return conf != NULL && existing_volume_id (conf, file, id) ? id : "";
+}
+
+bool
+mirror_find_volume (const char *id, char name[CONF_VOLUME])
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (id[0] == '\0' || strcmp (mirror_id_of (name), id) == 0)
+    return id[0] != '\0';
+  volumes_list (&volumes);
+  for (size_t i = 0; i < volumes.count; i++)
+    if (mirrors_can_cover (volumes.list[i].conf) &&
+        strcmp (mirror_id_of (volumes.list[i].name), id) == 0)
+      return snprintf (name, CONF_VOLUME, "%s", volumes.list[i].name) > 0;
+  return false;
+}
+
+const char *
+mirror_via (void)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  const char *via = conf_value (pair, "peer-via");
+  static char text[PATH_MAX];
+
+  return files_format (text, "%s", via != NULL ? via : "ssh -oBatchMode=yes");
 }
 
 bool
@@ -123,14 +150,21 @@ mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 }
 
 uint64_t
-mirror_changed_bytes (const char *volume, const char *snapshot)
+mirror_changed_bytes (const char *volume, const char *snapshot, uint64_t end)
 {
+  uint64_t bytes = 0;
+
+  complain_silence (true);
   CLEANUP_FREE char *socket = find_node (volume, (char[CONF_VOLUME]){ "" });
   json_auto_t *changes = socket != NULL
     ? snapshot_ask_changes (socket, snapshot, NULL, &(int){ 0 })
     : NULL;
 
-  return changes != NULL ? snapshot_changed_bytes (changes) : UINT64_MAX;
+  complain_silence (false);
+  list_foreach (range, json_object_get (changes, "ranges"))
+    bytes += least (list_number_at (range, 1),
+                    end - least (end, list_number_at (range, 0)));
+  return changes != NULL ? bytes : UINT64_MAX;
 }
 
 void

@@ -28,20 +28,17 @@ time_of (const struct mirror *mirror, const json_t *snapshot)
 }
 
 uint64_t
-own_last_return (const struct mirror *mirror, const char *volume,
-                 const char *id)
+own_newest (const struct mirror *mirror, const char *volume,
+            char name[OWN_NAME])
 {
   json_auto_t *snapshots = mirror_snapshots (volume);
-  uint64_t last = 0;
+  const json_t *newest = NULL;
 
-  list_foreach (snapshot, snapshots) {
-    uint64_t time = time_of (mirror, snapshot);
-
-    if (time > last &&
-        text_is (snapshot, "name", own_return_name (mirror, id, time)))
-      last = time;
-  }
-  return last;
+  list_foreach (snapshot, snapshots)
+    if (time_of (mirror, snapshot) != 0)
+      newest = snapshot;
+  snprintf (name, OWN_NAME, "%s", text_at (newest, "name"));
+  return newest != NULL ? time_of (mirror, newest) : 0;
 }
 
 static bool

@@ -10,9 +10,8 @@
 
 #define RECOVERED "recovered"
 
-/* As long as a step is left, a task lets the next boot continue. */
-static bool
-save_steps (const struct mirror *mirror)
+bool
+promote_save (const struct mirror *mirror)
 {
   json_auto_t *task = json_object ();
   bool has_step = false;
@@ -79,7 +78,7 @@ run_step (const struct mirror *mirror, const json_t *entry)
     return true;
   case LIFE_COPY:
   case LIFE_UNDO_COPY:
-    if (!copy_configure (name, 0, true))
+    if (!copy_take_back (name))
       return false;
     own_tidy (mirror, name, OWN_NONE, 0);
     return true;
@@ -93,12 +92,12 @@ run_step (const struct mirror *mirror, const json_t *entry)
 static bool
 run_steps (const struct mirror *mirror, json_t *entry)
 {
-  bool done = save_steps (mirror);
+  bool done = promote_save (mirror);
 
   while (done && life_allows (entry, LIFE_STEP) &&
          life_phase (entry) != LIFE_SAVE)
     done = run_step (mirror, entry) && life_apply (entry, LIFE_STEP) &&
-      save_steps (mirror);
+      promote_save (mirror);
   if (!done)
     complain (
       "%s is not %s yet.  Fix the error, and run the same command again.",
@@ -143,7 +142,7 @@ save_group (const struct mirror *mirror, const json_t *first)
     set_number (entry, "made", (uint64_t) time (NULL));
     life_apply (entry, LIFE_STEP);
   }
-  return save_steps (mirror);
+  return promote_save (mirror);
 }
 
 bool
@@ -151,6 +150,18 @@ promote_finish (const struct mirror *mirror, bool all)
 {
   bool done = true;
 
+  /* An entry that was adopted looks the same, and its copy may be a mixture.
+   * But only a machine with a pair.conf can have promoted it since.
+   */
+  catalog_foreach (mirror, entry)
+    if (life_needs_rescue (entry) &&
+        (number_at (entry, "added") <= catalog_newest (entry) ||
+         is_volume (PAIR_NAME))) {
+      set_number (entry, "step_state", catalog_newest (entry));
+      life_apply (entry, LIFE_RESCUE);
+      printf ("%s: its content after the last return or undo becomes a state\n",
+              text_at (entry, "volume"));
+    }
   catalog_foreach (mirror, entry)
     if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
       done &= run_steps (mirror, entry);
@@ -212,7 +223,8 @@ find_named (const struct mirror *mirror, const char *name, uint64_t until)
   json_auto_t *found = json_array ();
 
   catalog_foreach (mirror, entry)
-    if ((text_is (entry, "volume", name) || text_is (entry, "copy", name)) &&
+    if ((text_is (entry, "volume", name) || text_is (entry, "copy", name) ||
+         text_is (entry, "promoted", name)) &&
         state_until (entry, until) != 0)
       json_array_append (found, entry);
   if (json_array_size (found) == 1)
@@ -271,20 +283,24 @@ check_phase (const struct mirror *mirror, const json_t *entry,
                text_at (entry, "volume"), mirror->name);
 }
 
-/* Checks that the name of ENTRY is free, and that its state TIME is whole.
- * NAMES is an array with the names of the entries before it.
- */
+/* Checks that the name of ENTRY is free, and that its state is whole. */
 static bool
 check_promotion (const struct mirror *mirror, const struct command_line *line,
-                 const json_t *entry, uint64_t time, json_t *names)
+                 const json_t *chosen, const json_t *entry, uint64_t until)
 {
   const char *name = text_at (entry, "volume");
-  bool is_taken = is_volume (name) || list_has_text (names, name);
+  const json_t *first = list_find (chosen, "group", text_at (entry, "group"));
+  uint64_t time = state_until (entry, until);
+  bool is_taken = is_volume (name) ||
+    list_find (chosen, "volume", name) != entry;
   bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
   json_auto_t *warning = catalog_warning (mirror, entry);
   const char *state = mirror_time_text (time);
 
-  json_array_append_new (names, json_string (name));
+  if (first != NULL && state_until (first, until) != time)
+    complain ("%s: its state is from another time than that of %s.  To get "
+              "one time, select the earlier state with --state.",
+              name, text_at (first, "volume"));
   if (is_given (line, OPTION_DRY_RUN))
     printf ("%s: would get the state %s\n", name, state);
   if (is_taken)
@@ -319,14 +335,13 @@ begin_promotions (const struct mirror *mirror, json_t *chosen, uint64_t until)
     }
     else if (!is_volume (text_at (entry, "promoted")))
       life_apply (entry, LIFE_REINSTALL);
-  return copy_prepare_pair () && save_steps (mirror);
+  return copy_prepare_pair () && promote_save (mirror);
 }
 
 static bool
 promote_chosen (struct mirror *mirror, const struct command_line *line,
                 json_t *chosen, uint64_t until)
 {
-  json_auto_t *names = json_array ();
   const char *path = mirror_path (mirror->name, RECOVERED);
   bool done = true;
 
@@ -334,8 +349,7 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
     if (!check_phase (mirror, entry, LIFE_PROMOTE))
       done = false;
     else if (life_changes (entry, LIFE_PROMOTE))
-      done &= check_promotion (mirror, line, entry, state_until (entry, until),
-                               names);
+      done &= check_promotion (mirror, line, chosen, entry, until);
     else if (life_phase (entry) == LIFE_PROMOTED)
       printf ("%s: promoted already.  For another state, first use --undo.\n",
               text_at (entry, "promoted"));
@@ -382,15 +396,12 @@ check_undo (const json_t *entry)
   const char *name = text_at (entry, "promoted");
   const char *state = mirror_time_text (number_at (entry, "step_state"));
 
-  if (mirror_has_peer (name))
-    return fail_with (NULL, "%s has a second node now, so it stays promoted.",
-                      name);
-  if (is_volume (name) && !mirror_check_idle (name, NULL))
+  if (is_volume (name) &&
+      (!mirror_check_idle (name, mirror_via ()) || !copy_check_peer (name)))
     return NULL;
-  complain_silence (true);
-  uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state);
+  uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state,
+                                         UINT64_MAX);
 
-  complain_silence (false);
   return json_sprintf (
     "%s: a part of the mirror again; %s that were written after the state %s "
     "are discarded",
@@ -496,7 +507,7 @@ mirror_finish_promote (const char *name)
   mirror_auto_t mirror = { .name = NULL };
   bool done = mirror_open_catalog (&mirror, name) &&
     adopt_lock (&mirror, true) && promote_finish (&mirror, true) &&
-    save_steps (&mirror);
+    promote_save (&mirror);
 
   return done ? EXIT_OK : EXIT_REFUSED;
 }

@@ -4,79 +4,124 @@
  * mirror is the source, and the pair sends the requests.  The command needs the
  * administrator's ssh login, because the mirror's key cannot write to a pair.
  *
- * As in a round, each side keeps a list of the changes since the last run.  If
- * the pair's list is missing or not empty, the sides compare hashes.  The pair
- * writes the data as a rollback to a snapshot of its old content.  So clients
- * never see a part of the result, and that snapshot undoes the command.  The
- * volumes of a group begin their rollbacks together, and become copies
- * together.
+ * The pair runs the jobs of round.c, with a catalog that exists only in memory.
+ * Each side keeps a list of the changes since the last return.  If the pair's
+ * list is missing or not empty, the sides compare hashes.  The pair writes the
+ * data as a rollback to a snapshot of its old content.  So clients never see a
+ * part of the result, and that snapshot undoes the command.  The volumes of a
+ * group begin and end their rollbacks together, and become copies together.
  */
-#include "catalog.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/param.h>
+
 #include "duetctl/commands.h"
+#include "duetctl/host/task.h"
+#include "round.h"
 #include "source.h"
-#include "transfer.h"
+
+#define OLD "before-return."
 
 /* ------------------------------------------------------------- the mirror */
 
-#define is_sent(entry) \
-  (life_changes (entry, LIFE_RETURN) && is_volume (text_at (entry, "promoted")))
+/* Adds to VOLUME what the pair needs.  "origin" is its id on the pair. */
+static void
+describe_promoted (json_t *volume, json_t *entry)
+{
+  const char *state = mirror_time_text (number_at (entry, "step_state"));
 
+  json_object_set (volume, "origin", json_object_get (entry, "id"));
+  json_object_set (volume, "settings",
+                   child_at (entry, "settings", json_null ()));
+  set_number (
+    volume, "changed_bytes",
+    mirror_changed_bytes (text_at (volume, "volume"), state, UINT64_MAX));
+}
+
+/* Lists the promoted volumes, and the disks that their guests have got here. */
 static json_t *
 list_promoted (struct mirror *mirror)
 {
-  json_auto_t *list = json_array ();
+  json_auto_t *all = source_list_pair (
+    &(struct mirror){ .name = mirror->name });
+  json_auto_t *list = json_array (), *groups = json_object ();
 
-  catalog_foreach (mirror, entry)
+  catalog_foreach (mirror, entry) {
+    const char *name = text_at (entry, "promoted");
+    json_t *volume = list_find (all, "volume", name);
+
     if (!life_allows (entry, LIFE_RETURN))
       return fail_with (NULL,
                         "%s is not promoted yet.  First run at the mirror: "
                         "duetctl finish %s",
-                        text_at (entry, "promoted"), mirror->name);
-    else if (is_sent (entry)) {
-      json_t *volume = source_volume (text_at (entry, "promoted"),
-                                      text_at (entry, "group"));
-
-      json_object_set (volume, "settings",
-                       child_at (entry, "settings", json_null ()));
-      json_array_append_new (list, volume);
+                        name, mirror->name);
+    if (life_changes (entry, LIFE_RETURN) && volume == NULL)
+      printf ("%s: left out: it is no volume of the mirror's machine\n", name);
+    else if (life_changes (entry, LIFE_RETURN)) {
+      describe_promoted (volume, entry);
+      json_object_set (
+        groups, text_at (volume, "group"),
+        json_object_get (text_is (entry, "group", "all") ? entry : volume,
+                         "group"));
+    }
+  }
+  list_foreach (volume, all)
+    if (json_object_set (volume, "group",
+                         json_object_get (groups, text_at (volume, "group"))) ==
+        -1)
+      printf ("%s: left out: it does not come from this mirror\n",
+              text_at (volume, "volume"));
+    else if (string_at (volume, "id") == NULL)
+      return fail_with (NULL, "%s: its node does not answer.  Start it.",
+                        text_at (volume, "volume"));
+    else {
+      child_at (volume, "origin", json_string ("none"));
+      json_array_append (list, volume);
     }
   if (json_array_size (list) > 0)
     return json_incref (list);
-  return fail_with (NULL,
-                    "%s has no promoted volume.  First run at the mirror: "
-                    "duetctl mirror promote %s",
-                    mirror->name, mirror->name);
+  return fail_with (
+    NULL, "%s has no promoted volume.  See: duetctl mirror list", mirror->name);
 }
 
-/* Returns the id of the volume NAME on the pair, if it can stop serving here.
- * RETURNED has the id that each volume has on the pair.
- */
-static const char *
-final_id (const struct source *source, const char *name, const json_t *returned)
+/* Has the pair got the last write of the volume that SENDING has sent? */
+static bool
+is_final (const struct sending *sending)
 {
-  const struct sending *sending = source->sendings;
-
-  while (sending != NULL && strcmp (sending->volume, name) != 0)
-    sending = sending->next;
-  if (sending == NULL || string_at (returned, sending->id) == NULL)
-    return NULL;
   complain_silence (true);
-  bool is_final = mirror_check_idle (name, NULL) &&
-    mirror_is_unchanged (name, sending->snapshot);
+  bool is_idle = mirror_check_idle (sending->volume, mirror_via ());
 
   complain_silence (false);
-  if (!is_final)
-    printf ("%s: still in use at the mirror.  Stop its guest, and run the same "
-            "command again.\n",
-            name);
-  /* A volume that has got a peer at this site stays an ordinary volume. */
-  return is_final && !mirror_has_peer (name) ? string_at (returned, sending->id)
-                                             : NULL;
+  if (is_idle && mirror_is_unchanged (sending->volume, sending->snapshot))
+    return true;
+  printf ("%s: still in use at the mirror.  Stop its guest, and run the same "
+          "command again.\n",
+          sending->volume);
+  return false;
 }
 
-/* From now on, the volume ID feeds the copy of ENTRY, and no other copy. */
+/* Returns the entry of VOLUME.  A disk that was added here gets a new one, or
+ * NULL if its data is not on the mirror's disk.
+ */
+static json_t *
+entry_of (const struct mirror *mirror, const json_t *volume, bool adds)
+{
+  const char *name = text_at (volume, "volume");
+  json_t *entry = catalog_find (mirror, "promoted", name);
+
+  if (entry != NULL || !adds)
+    return entry;
+  if (files_exists (copy_image (name)))
+    entry = catalog_add_volume (mirror, volume);
+  if (json_object_set_new (entry, "promoted", json_string (name)) == -1)
+    printf ("%s: its volume at the mirror is left over.  Delete it.\n", name);
+  return entry;
+}
+
+/* From now on, the pair's volume ID belongs to ENTRY, and to no other one. */
 static void
-note_return (const struct mirror *mirror, json_t *entry, const char *id)
+note_return (const struct mirror *mirror, json_t *entry, const json_t *volume,
+             const char *id)
 {
   catalog_foreach (mirror, other)
     if (other != entry && text_is (other, "id", id)) {
@@ -85,36 +130,51 @@ note_return (const struct mirror *mirror, json_t *entry, const char *id)
         set_number (other, "deleted", (uint64_t) time (NULL));
     }
   json_object_set_new (entry, "id", json_string (id));
-  json_object_set (entry, "volume", json_object_get (entry, "promoted"));
-  life_apply (entry, LIFE_RETURN);
+  json_object_set (entry, "volume", json_object_get (volume, "volume"));
+  json_object_set (entry, "group", json_object_get (volume, "group"));
+  json_object_del (entry, "written");
 }
 
-/* If one volume of a group stays promoted, all of them stay. */
-static void
-note_returns (const struct source *source, const json_t *returned)
+/* RETURNED has the id that each volume has on the pair.  If one volume of a
+ * group stays promoted, all of them stay.  Adds their names to STAYING.
+ */
+static bool
+note_returns (const struct source *source, const json_t *returned,
+              json_t *staying)
 {
-  json_auto_t *ids = json_object (), *staying = json_array ();
+  json_auto_t *groups = json_object (); /* that stay */
+  bool done = true;
 
-  catalog_foreach (source->mirror, entry) {
-    const char *name = text_at (entry, "promoted");
-    const char *id = is_sent (entry) ? final_id (source, name, returned) : NULL;
+  list_foreach (volume, source->volumes) {
+    const char *id = text_at (volume, "id");
+    const struct sending *sending = source->sendings;
 
-    if (id != NULL)
-      json_object_set_new (ids, name, json_string (id));
-    else if (is_sent (entry))
-      json_array_append_new (staying, json_string (text_at (entry, "group")));
-    else if (life_changes (entry, LIFE_RETURN))
-      printf ("%s: left out: the mirror has no volume of this name any more\n",
-              name);
+    while (sending != NULL && strcmp (sending->id, id) != 0)
+      sending = sending->next;
+    if (sending != NULL && string_at (returned, id) != NULL &&
+        is_final (sending)) {
+      if (copy_check_peer (sending->volume))
+        continue;
+      done = false;
+    }
+    json_object_set (groups, text_at (volume, "group"), json_true ());
   }
-  object_foreach (name, id, ids) {
-    json_t *entry = catalog_find (source->mirror, "promoted", name);
+  list_foreach (volume, source->volumes) {
+    const char *id = string_at (returned, text_at (volume, "id"));
+    bool stays = has_key (groups, text_at (volume, "group"));
+    json_t *entry = entry_of (source->mirror, volume, !stays);
 
-    if (list_has_text (staying, text_at (entry, "group")))
-      printf ("%s: stays promoted, with the rest of its group\n", name);
-    else
-      note_return (source->mirror, entry, json_string_value (id));
+    if (entry != NULL && id != NULL)
+      note_return (source->mirror, entry, volume, id);
+    if (stays) {
+      printf ("%s: stays promoted, as all of its group\n",
+              text_at (volume, "volume"));
+      json_array_append (staying, json_object_get (volume, "volume"));
+    }
+    else if (entry != NULL)
+      life_apply (entry, LIFE_RETURN);
   }
+  return promote_save (source->mirror) && done;
 }
 
 static bool
@@ -123,22 +183,199 @@ send_volumes (struct mirror *mirror, struct line *line)
   struct source source = { mirror, line, list_promoted, .volumes = NULL };
   json_auto_t *result = source_serve (&source, ROUND_NOW);
   json_t *staying = json_array ();
-  bool done;
 
   terminal_clear_line ();
-  note_returns (&source, json_object_get (result, "returned"));
+  disk_make_room (mirror, true);
+  bool done = note_returns (&source, json_object_get (result, "returned"),
+                            staying);
+
   source_end (&source);
-  done = promote_finish (mirror, false) && is_true (result, "complete");
-  catalog_foreach (mirror, entry)
-    if (is_sent (entry))
-      json_array_append (staying, json_object_get (entry, "promoted"));
+  done &= promote_finish (mirror, false) && is_true (result, "complete");
   fflush (stdout);
   line_send (
     line, json_pack ("{s:b, s:o}", "complete", done, "staying", staying), NULL);
   return done;
 }
 
-/* --------------------------------------------------------------- the pair */
+/* ------------------------------------------------------ the pair: checks */
+
+/* Besides those of catalog.h, the entries on the pair have these keys:
+ *
+ *   found, old_size  the volume that gets the data, if it exists, and its size
+ *   last             its list of the changes since the last return
+ *   rollback         the snapshot of its old content
+ *   resumes          an interrupted command has created that snapshot
+ *   pool, used_bytes, changed_bytes   for the check of the free space
+ */
+#define via_of(mirror) text_at ((mirror)->catalog, "via")
+
+/* Describes FOUND, the pair's volume for ENTRY.  Returns false unless it is
+ * idle.  Sets *NOW to a time after its last return.
+ */
+static bool
+describe_found (const struct mirror *mirror, json_t *entry, const char *found,
+                uint64_t *now)
+{
+  WATCHDOG (found);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (found);
+  json_auto_t *status = mirror_status (found);
+  const char *running = text_at (json_object_get (status, "snapshots"),
+                                 "rollback");
+  char last[OWN_NAME];
+
+  if (status == NULL || !mirror_check_idle (found, via_of (mirror)))
+    return false;
+  uint64_t time = own_newest (mirror, found, last);
+
+  json_object_update_new (
+    entry,
+    json_pack (
+      "{s:s, s:s, s:O*, s:O*}", "found", found, "pool",
+      conf_find (conf, "file") == NULL ? pools_of_volume (conf) : "",
+      "old_size", json_object_get (status, "size_bytes"), "used_bytes",
+      json_object_get (json_object_get (status, "space"), "used_bytes")));
+  if (strncmp (running, OLD, strlen (OLD)) == 0)
+    json_object_update_new (
+      entry, json_pack ("{s:s, s:b}", "rollback", running, "resumes", true));
+  if (strcmp (last, own_return_name (mirror, text_at (entry, "id"), time)) != 0)
+    return true;
+  *now = MAX (*now, time + 1);
+  return json_object_update_new (entry,
+                                 json_pack ("{s:s, s:[[o, o]]}", "last", last,
+                                            "segments", number_json (INT64_MAX),
+                                            number_json (time))) == 0;
+}
+
+/* The used bytes in a node's status are some seconds old. */
+static bool
+is_empty (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_FREE char *file = volume_file (name, conf);
+  CLEANUP_CLOSE int fd = open (file, O_RDONLY | O_CLOEXEC);
+
+  return fd != -1 && lseek (fd, 0, SEEK_DATA) == -1 && errno == ENXIO;
+}
+
+/* Adds an entry for VOLUME, which the mirror has listed.  The pair's volume is
+ * found by its id.  Another volume of that name is taken only if it is empty,
+ * or if a return has written it.  An earlier release sends no id.
+ */
+static bool
+add_arrival (const struct mirror *mirror, const json_t *volume, uint64_t *now)
+{
+  const char *name = text_at (volume, "volume"),
+             *id = text_at (volume, "origin");
+  char found[CONF_VOLUME];
+
+  if (!names_check_new (name))
+    return false;
+  snprintf (found, sizeof found, "%s", name);
+  bool is_origin = mirror_find_volume (id, found);
+  bool is_ambiguous = catalog_find (mirror, "found", found) != NULL ||
+    (strcmp (found, name) != 0 && is_volume (name));
+  json_t *settings = json_object_get (volume, "settings");
+  json_t *entry = json_pack (
+    "{s:s, s:s, s:s, s:O?, s:s, s:o, s:[]}", "id", text_at (volume, "id"),
+    "copy", name, "group", text_at (volume, "group"), "settings", settings,
+    "pool", settings_pool (settings), "changed_bytes",
+    number_json (number_at (volume, "changed_bytes")), "segments");
+
+  json_array_append_new (catalog_entries (mirror), entry);
+  if (!is_volume (found))
+    return true;
+  if (!describe_found (mirror, entry, found, now))
+    return false;
+  if (!is_ambiguous &&
+      (is_origin || id[0] == '\0' || has_key (entry, "last") ||
+       is_true (entry, "resumes") || is_empty (found)))
+    return true;
+  return fail_with (false,
+                    "%s: on the pair, another volume has this name.  Rename "
+                    "or delete that volume.",
+                    name);
+}
+
+/* Returns the bytes that ENTRY needs on each host.  The result of a comparison
+ * is unknown, so the changes at the mirror stand for it.
+ */
+static uint64_t
+needed_bytes (struct line *line, const json_t *entry)
+{
+  const json_t *segment = json_array_get (json_object_get (entry, "segments"),
+                                          0);
+  json_auto_t *plan = line_call (
+    line,
+    json_pack ("{s:s, s:s, s:o, s:o}", "do", "plan", "id",
+               text_at (entry, "id"), "end", number_json (INT64_MAX), "since",
+               number_json (list_number_at (segment, 1))));
+  uint64_t bytes = number_at (plan, "bytes");
+  uint64_t changed = is_true (entry, "resumes")
+    ? 0
+    : number_at (entry, "changed_bytes");
+
+  return is_true (plan, "compare")
+    ? MAX (bytes - least (bytes, number_at (entry, "used_bytes")),
+           least (bytes, changed))
+    : bytes;
+}
+
+/* A host whose free space is unknown passes. */
+static bool
+check_pools (const struct mirror *mirror, struct line *line)
+{
+  json_auto_t *pools = is_volume (PAIR_NAME)
+    ? run_for_json (WORDS ("/proc/self/exe", "pool", "list", "--json",
+                           files_text ("--peer-via=%s", via_of (mirror))))
+    : NULL;
+  bool fits = true;
+
+  catalog_foreach (mirror, entry) {
+    const char *name = text_at (entry, "copy"),
+               *wanted = text_at (entry, "pool");
+    json_t *pool = list_find (pools, "pool", wanted);
+
+    /* The default pool may be too small, or may lack the encryption. */
+    if (pool == NULL && pools != NULL && !has_key (entry, "found"))
+      fits = fail_with (
+        false,
+        "%s was in the pool %s, which the pair lacks.  Add "
+        "that pool, or first run on the pair: duetctl create %s 1M",
+        name, wanted, name);
+    else if (pool != NULL)
+      set_number (pool, "needed",
+                  number_at (pool, "needed") + needed_bytes (line, entry));
+  }
+  list_foreach (pool, pools)
+    list_foreach (host, json_object_get (pool, "hosts"))
+      if (number_at (pool, "needed") > number_at (host, "free_bytes") &&
+          json_is_boolean (json_object_get (host, "mounted")))
+        fits = fail_with (false,
+                          "the volumes need %s in the pool %s, and %s has room "
+                          "for %s.  Mount the pool, or make room in it.",
+                          SIZE_AT (pool, "needed"), text_at (pool, "pool"),
+                          text_at (host, "host"), SIZE_AT (host, "free_bytes"));
+  return fits && !line_is_lost (line);
+}
+
+/* -------------------------------------------------------- the pair: jobs */
+
+/* Gives the pair a volume with the name of ENTRY. */
+static bool
+provide_volume (json_t *entry, uint64_t size, const char *via)
+{
+  const char *name = text_at (entry, "copy"),
+             *found = string_at (entry, "found");
+
+  if (found == NULL)
+    return set_number (entry, "old_size", size) == 0 &&
+      settings_create (name, size, json_object_get (entry, "settings"), via);
+  if (strcmp (found, name) == 0)
+    return true;
+  printf ("%s: its name on the pair was %s\n", name, found);
+  return mirror_duetctl ("rename", found, name,
+                         files_text ("--peer-via=%s", via));
+}
 
 /* Lets the node of this host serve, and checks that the volume has no client.
  */
@@ -153,214 +390,139 @@ take_over (const char *name, const char *via)
      mirror_duetctl ("switchover", name, "--to=this"));
 }
 
-/* Creates the snapshot of the old content.  An interrupted command has one, and
- * then *RESUMES is set.
+/* Afterwards, the volume refuses clients until it has the new content.  A
+ * volume cannot grow during a rollback, so an interrupted one is undone first.
  */
 static bool
-save_old (const char *volume, uint64_t time, char name[OWN_NAME], bool *resumes)
+begin_arrival (const struct job *job, json_t *entry, const char *via)
 {
-  static const char start[] = "before-return.";
-  json_auto_t *status = mirror_status (volume);
-  const char *running = text_at (json_object_get (status, "snapshots"),
-                                 "rollback");
+  const char *name = text_at (entry, "copy");
+  const char *old = json_string_value (child_at (
+    entry, "rollback", json_sprintf (OLD "%s", mirror_time_text (job->time))));
+  uint64_t size = number_at (job_taken (job, entry), "size");
 
-  *resumes = strncmp (running, start, strlen (start)) == 0;
-  snprintf (name, OWN_NAME, "%s%s", *resumes ? "" : start,
-            *resumes ? running : mirror_time_text (time));
-  return *resumes || mirror_snapshot (volume, "create", name);
-}
-
-/* One volume that the pair receives. */
-struct arrival {
-  struct transfer transfer;
-  const char *group; /* NULL after its turn */
-  json_t *settings;
-  char old[OWN_NAME];
-  char last[OWN_NAME],
-    result[OWN_NAME]; /* of the last return, and of this one */
-  bool is_new, resumes;
-};
-
-/* Changes nothing. */
-static bool
-check_arrival (const struct arrival *arrival, const char *via)
-{
-  const char *name = arrival->transfer.volume;
-  WATCHDOG (name);
-
-  if (!names_check_new (name))
+  if (!provide_volume (entry, size, via) || !take_over (name, via))
     return false;
-  if (!is_volume (name))
-    return settings_check_pool (name, arrival->transfer.size,
-                                arrival->settings);
-  json_auto_t *status = mirror_status (name);
+  uint64_t old_size = number_at (entry, "old_size");
+  bool has_old = !is_true (entry, "resumes")
+    ? mirror_snapshot (name, "create", old)
+    : old_size >= size ||
+      mirror_duetctl ("snapshot", "rollback", old, name, "--no-undo");
 
-  return status != NULL && mirror_check_idle (name, via);
+  if (!has_old || !mirror_enlarge (name, old_size, size) ||
+      !mirror_set_rollback (name, old, MAX (old_size, size)))
+    return false;
+  if (mirror_changed_bytes (name, text_at (entry, "last"), old_size) != 0)
+    json_array_clear (json_object_get (entry, "segments"));
+  return true;
 }
 
-/* Afterwards, the volume refuses clients until it has the new content. */
 static bool
-begin_arrival (struct arrival *arrival, const char *via)
+begin_group (struct round *round, struct job *job, json_t *next)
 {
-  struct transfer *transfer = &arrival->transfer;
-  const char *name = transfer->volume;
-
-  arrival->is_new = !is_volume (name);
-  transfer->rollback = arrival->old;
-  return (!arrival->is_new ||
-          settings_create (name, transfer->size, arrival->settings, via)) &&
-    take_over (name, via) &&
-    save_old (name, transfer->time, arrival->old, &arrival->resumes) &&
-    transfer_begin (transfer);
+  list_foreach (entry, job->entries)
+    if (next == json_array_get (job->entries, 0) &&
+        !begin_arrival (job, entry, via_of (round->mirror)))
+      return false;
+  return true;
 }
 
-/* Returns the id of the volume on this pair, if it has the new content. */
-static json_t *
-receive_volume (struct arrival *arrival)
+/* Starts the list of changes for the next return, and admits clients. */
+static bool
+end_arrival (const struct mirror *mirror, const struct job *job, json_t *entry)
 {
-  struct transfer *transfer = &arrival->transfer;
-  const char *name = transfer->volume;
-  enum transfer_result result;
-  json_auto_t *status = NULL;
+  const char *name = text_at (entry, "copy"),
+             *old = text_at (entry, "rollback");
+  const json_t *taken = job_taken (job, entry);
+  json_auto_t *keep = json_pack ("[o]", number_json (job->time));
 
-  transfer->result = arrival->result;
-  complain_silence (true);
-  if (json_array_size (transfer->segments) > 0 &&
-      !mirror_is_unchanged (name, arrival->last))
-    json_array_clear (transfer->segments);
-  complain_silence (false);
-  while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
-    ;
-  terminal_clear_line ();
-  if (result != TRANSFER_DONE)
-    return NULL;
+  mirror_snapshot (name, "create",
+                   own_return_name (mirror, text_at (entry, "id"), job->time));
+  if (!mirror_set_rollback (name, "", number_at (taken, "size")))
+    return false;
+  own_tidy (mirror, name, keep, 0);
   printf ("%s: returned; %s were written\n", name,
-          SIZE_OF (transfer->written_bytes));
-  settings_show_missing (name, arrival->settings);
-  if (arrival->is_new ||
-      (transfer->written_bytes == 0 && !transfer->shrinks && !arrival->resumes))
-    mirror_snapshot (name, "delete", arrival->old);
+          SIZE_AT (taken, "written_bytes"));
+  settings_show_missing (name, json_object_get (entry, "settings"));
+  if (has_key (entry, "found") &&
+      (number_at (taken, "written_bytes") > 0 || is_true (entry, "resumes") ||
+       number_at (entry, "old_size") > number_at (taken, "size")))
+    printf ("%s: the snapshot %s has its old content\n", name, old);
   else
-    printf ("%s: the snapshot %s has its old content\n", name, arrival->old);
+    mirror_snapshot (name, "delete", old);
   fflush (stdout);
   mirror_restore_template (name);
-  status = mirror_status (name);
-  return json_incref (json_object_get (status, "volume"));
+  return true;
 }
 
-/* Receives the volumes before END that are in the group of FIRST.  If all have
- * arrived, adds their ids to RETURNED.
- */
-static bool
-receive_group (struct arrival *first, const struct arrival *end,
-               json_t *returned, const char *via)
+static void
+end_group (struct round *round, struct job *job, bool is_complete)
 {
-  const char *group = first->group;
-  json_auto_t *ids = json_object ();
-  bool done = !line_is_lost (first->transfer.line);
-
-  for (struct arrival *one = first; one < end && done; one++)
-    done = one->group == NULL || strcmp (one->group, group) != 0 ||
-      begin_arrival (one, via);
-  for (struct arrival *one = first; one < end; one++)
-    if (one->group != NULL && strcmp (one->group, group) == 0) {
-      done = done &&
-        json_object_set_new (ids, one->transfer.id, receive_volume (one)) == 0;
-      if (!done)
-        complain ("%s was not returned.  Fix the error, and run the same "
-                  "command again.",
-                  one->transfer.volume);
-      transfer_end (&one->transfer);
-      one->group = NULL;
-    }
-  return done && json_object_update (returned, ids) == 0;
+  terminal_clear_line ();
+  list_foreach (entry, job->entries)
+    is_complete = is_complete && end_arrival (round->mirror, job, entry);
+  list_foreach (entry, job->entries)
+    if (is_complete)
+      json_object_set_new (
+        round->done, text_at (entry, "id"),
+        json_string (mirror_id_of (text_at (entry, "copy"))));
+    else if (has_key (entry, "rollback"))
+      complain ("%s may refuse clients until it is returned.  For its old "
+                "content, run on the pair: duetctl snapshot rollback %s %s",
+                text_at (entry, "copy"), text_at (entry, "rollback"),
+                text_at (entry, "copy"));
 }
 
-/* Returns an array for each of the VOLUMES, with the time of its last return if
- * there was one.  Makes *NOW later than these times.
- */
-static json_t *
-last_returns (const struct mirror *mirror, const json_t *volumes, uint64_t *now)
-{
-  json_t *keep = json_object ();
-
-  list_foreach (volume, volumes) {
-    const char *name = text_at (volume, "volume"), *id = text_at (volume, "id");
-    uint64_t last = conf_is_volume (name) && is_volume (name)
-      ? own_last_return (mirror, name, id)
-      : 0;
-
-    json_object_set_new (
-      keep, id, json_pack ("[o*]", last != 0 ? number_json (last) : NULL));
-    *now = last >= *now ? last + 1 : *now;
-  }
-  return keep;
-}
-
+/* Checks all volumes, and takes their snapshots.  Changes nothing here. */
 static bool
-receive_volumes (const struct mirror *mirror, struct line *line,
-                 const char *via)
+prepare_jobs (struct round *round)
 {
   uint64_t now = (uint64_t) time (NULL);
-  json_auto_t *survey = line_receive_handshake (line) != ROUND_MODES
-    ? line_call (line, json_pack ("{s:s}", "do", "survey"))
+  json_auto_t *survey = line_receive_handshake (round->line) != ROUND_MODES
+    ? line_call (round->line, json_pack ("{s:s}", "do", "survey"))
     : NULL;
-  json_t *volumes = json_object_get (survey, "volumes");
-  json_auto_t *answer = NULL;
-  json_auto_t *keep = last_returns (mirror, volumes, &now);
-  json_auto_t *segments = json_object (),
-              *kept = json_pack ("[o]", number_json (now));
-  json_auto_t *taken = survey != NULL
-    ? line_call (line,
-                 json_pack ("{s:s, s:o, s:O}", "do", "snapshot", "time",
-                            number_json (now), "keep", keep))
-    : NULL;
-  json_t *returned = json_object ();
-  size_t count = taken != NULL ? json_array_size (volumes) : 0;
-  CLEANUP_FREE struct arrival *all = calloc (count + 1, sizeof *all);
-  bool is_possible = taken != NULL, done;
+  bool is_possible = survey != NULL;
 
-  if (all == NULL)
-    abort ();
-  list_foreach (volume, taken != NULL ? volumes : NULL) {
-    const char *id = text_at (volume, "id");
-    uint64_t last = list_number_at (json_object_get (keep, id), 0);
-
-    all[volume_i] = (struct arrival){
-      { line, id, text_at (volume, "volume"), .time = now,
-        .size = number_at (json_object_get (taken, id), "size") },
-      text_at (volume, "group"),
-      .settings = json_object_get (volume, "settings"),
-    };
-    if (last != 0)
-      all[volume_i].transfer.segments = child_at (
-        segments, id,
-        json_pack ("[[o, o]]", number_json (INT64_MAX), number_json (last)));
-    snprintf (all[volume_i].last, OWN_NAME, "%s",
-              own_return_name (mirror, id, last));
-    snprintf (all[volume_i].result, OWN_NAME, "%s",
-              own_return_name (mirror, id, now));
-    is_possible &= check_arrival (&all[volume_i], via);
+  list_foreach (volume, json_object_get (survey, "volumes"))
+    is_possible &= add_arrival (round->mirror, volume, &now);
+  round_add_jobs (round);
+  for (struct job *job = round->jobs; job != NULL; job = job->next) {
+    job->time = now;
+    is_possible = is_possible && round_take_snapshots (round, job);
   }
-  if (!(done = is_possible) && taken != NULL)
-    complain ("no volume was returned.  Fix the error, and run the same "
-              "command again.");
-  for (size_t i = 0; i < count && is_possible; i++)
-    if (all[i].group != NULL)
-      done &= receive_group (&all[i], all + count, returned, via);
-  answer = line_call (line,
-                      json_pack ("{s:s, s:o, s:b}", "do", "end", "returned",
-                                 returned, "complete", done));
+  return is_possible && check_pools (round->mirror, round->line);
+}
+
+static bool
+receive_volumes (struct mirror *mirror, struct line *line, const char *via)
+{
+  static const struct receiver pair = { begin_group, end_group, NULL };
+  json_auto_t *ids = json_object ();
+  struct round round = { mirror, ROUND_NOW, &pair, .line = line, .done = ids };
+  /* An earlier return may not have noticed yet that its line is lost. */
+  CLEANUP_CLOSE int lock = task_lock (files_text ("%s.return", mirror->name),
+                                      true);
+
+  mirror->catalog = json_pack ("{s:[], s:s}", "volumes", "via", via);
+  bool done = lock != -1 && prepare_jobs (&round) && round_run_jobs (&round) &&
+    json_object_size (ids) == json_array_size (catalog_entries (mirror));
+
+  round_end_jobs (&round);
+  if (!done)
+    complain ("%s returned.  Fix the error, and run the same command again.",
+              json_object_size (ids) == 0 ? "no volume was"
+                                          : "not all volumes were");
+  json_auto_t *answer = line_call (line,
+                                   json_pack ("{s:s, s:O, s:b}", "do", "end",
+                                              "returned", ids, "complete",
+                                              done));
+
   /* A list costs time for each write, so it stays only for the next return. */
-  list_foreach (volume, done && answer != NULL ? volumes : NULL) {
-    const char *name = text_at (volume, "volume");
-
-    own_tidy (mirror, name,
-              list_has_text (json_object_get (answer, "staying"), name)
-                ? kept
-                : OWN_NONE,
-              0);
-  }
+  catalog_foreach (mirror, entry)
+    if (answer != NULL && has_key (ids, text_at (entry, "id")) &&
+        !list_has_text (json_object_get (answer, "staying"),
+                        text_at (entry, "copy")))
+      own_tidy (mirror, text_at (entry, "copy"), OWN_NONE, 0);
   return is_true (answer, "complete");
 }
 
@@ -372,7 +534,7 @@ run_mirror_return (const struct command_line *line)
   bool sends = is_given (line, OPTION_TO), done;
   bool is_second = is_given (line, OPTION_SECOND);
   const char *host = line->options[sends ? OPTION_TO : OPTION_FROM];
-  const char *via = line->peer_via;
+  const char *via = is_second ? mirror_via () : line->peer_via;
   /* The other side runs the same command with the opposite direction. */
   const char *const *words = WORDS ("mirror", "return", "--second",
                                     sends ? "--from=-" : "--to=-",

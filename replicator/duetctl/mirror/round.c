@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * round.c: the work of the mirror.  A job gives one group a new state:
+ * round.c: runs the jobs.  At the mirror, a job gives one group a new state:
  *
  *   the source creates a snapshot of all volumes of the group
  *   each copy is made equal to its snapshot, with checkpoints
@@ -11,43 +11,12 @@
  * The jobs take turns, and other groups start again when they are due.  So the
  * first transfer of a large volume does not delay all others for days.
  */
-#include "catalog.h"
-#include "transfer.h"
+#include "round.h"
 
 /* Pause between reports during a long round.  An attempt to reach a host that
  * is away stops the round for some seconds, so it is repeated less often.
  */
 enum { REPORT_MS = 60 * 1000, REPORT_AWAY_MS = 10 * REPORT_MS };
-
-struct job {
-  struct job *next;
-  json_t *name;                  /* of the group */
-  json_t *entries;               /* its volumes in the catalog */
-  json_t *taken;                 /* the answer to "snapshot" */
-  uint64_t time, made, began_ms; /* "made" is what the clock showed */
-  bool is_first; /* the first job of this group on this connection */
-  size_t index;  /* of the volume that is being transferred */
-  bool verifies;
-  struct transfer transfer;
-};
-
-/* A round can use both hosts of the pair, one after the other. */
-struct round {
-  struct mirror *mirror;
-  enum round_mode mode;
-  bool connects;            /* the mirror opens the connections */
-  json_t *done;             /* an array with the copies that have got a state */
-  json_t *listed;           /* the volumes of the pair, by name */
-  uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
-  uint64_t report_ms;       /* when the other hosts get the next report */
-  /* The current connection. */
-  size_t host;
-  struct line *line;
-  struct job *jobs;
-  json_t *tried;      /* for each group, the time of its last job */
-  uint64_t pair_time; /* from the last survey */
-  bool has_failed;    /* the catalog cannot be saved */
-};
 
 bool
 round_is_due (const struct mirror *mirror, uint64_t newest)
@@ -84,13 +53,9 @@ request_for (const struct job *job, const char *what)
                     number_json (job->time), "keep", keep);
 }
 
-static bool
-take_snapshots (struct round *round, struct job *job)
+bool
+round_take_snapshots (struct round *round, struct job *job)
 {
-  if (!disk_reserve (round->mirror))
-    return false;
-  job->time = catalog_name_state (round->mirror, job->entries,
-                                  round->pair_time);
   job->made = (uint64_t) time (NULL);
   job->began_ms = clock_ms ();
   job->taken = line_call (round->line, request_for (job, "snapshot"));
@@ -98,10 +63,9 @@ take_snapshots (struct round *round, struct job *job)
 }
 
 static bool
-begin_transfer (struct round *round, struct job *job, json_t *entry)
+begin_copy (struct round *round, struct job *job, json_t *entry)
 {
-  const char *id = text_at (entry, "id");
-  uint64_t size = number_at (json_object_get (job->taken, id), "size");
+  uint64_t size = number_at (job_taken (job, entry), "size");
 
   if (!copy_start (text_at (entry, "copy"), size) ||
       !adopt_states (round->mirror, entry))
@@ -110,14 +74,6 @@ begin_transfer (struct round *round, struct job *job, json_t *entry)
       job->verifies)
     json_object_set_new (entry, "compares", json_true ());
   json_object_set_new (entry, "writing", json_true ());
-  job->transfer = (struct transfer){
-    .line = round->line,
-    .id = id,
-    .volume = text_at (entry, "copy"),
-    .time = job->time,
-    .size = size,
-    .segments = job->verifies ? NULL : json_object_get (entry, "segments"),
-  };
   return save (round);
 }
 
@@ -126,15 +82,27 @@ step_volume (struct round *round, struct job *job)
 {
   json_t *entry = json_array_get (job->entries, job->index);
   struct transfer *transfer = &job->transfer;
-  enum transfer_result result = transfer->line != NULL ||
-      begin_transfer (round, job, entry)
-    ? transfer_step (transfer)
-    : TRANSFER_FAILED;
+
+  if (transfer->line == NULL) {
+    if (!round->receiver->begin (round, job, entry))
+      return TRANSFER_FAILED;
+    *transfer = (struct transfer){
+      .line = round->line,
+      .id = text_at (entry, "id"),
+      .volume = text_at (entry, "copy"),
+      .rollback = string_at (entry, "rollback"),
+      .time = job->time,
+      .size = number_at (job_taken (job, entry), "size"),
+      .segments = job->verifies ? NULL : json_object_get (entry, "segments"),
+    };
+  }
+  enum transfer_result result = transfer_step (transfer);
 
   set_number (entry, "left_bytes", transfer->progress.left_bytes);
   set_number (entry, "left_s", progress_left_s (&transfer->progress));
   if (result != TRANSFER_DONE)
     return result;
+  set_number (job_taken (job, entry), "written_bytes", transfer->written_bytes);
   if (job->verifies)
     round->different_bytes += transfer->written_bytes;
   transfer_end (&job->transfer);
@@ -166,8 +134,13 @@ step_job (struct round *round, struct job *job)
 {
   enum transfer_result result = TRANSFER_DONE;
 
-  if (job->taken == NULL && !take_snapshots (round, job))
-    return TRANSFER_FAILED;
+  /* A return has taken all its snapshots before. */
+  if (job->taken == NULL) {
+    job->time = catalog_name_state (round->mirror, job->entries,
+                                    round->pair_time);
+    if (!disk_reserve (round->mirror) || !round_take_snapshots (round, job))
+      return TRANSFER_FAILED;
+  }
   while (result == TRANSFER_DONE && job->index < json_array_size (job->entries))
     result = step_volume (round, job);
   return result;
@@ -186,14 +159,13 @@ thin_out (struct round *round, const json_t *group)
       expire_delete_dropped (round->mirror, entry);
 }
 
-/* Records the result of the job at *AT, and frees the job. */
+/* Records the result of JOB in the catalog. */
 static void
-end_job (struct round *round, struct job **at, bool has_state)
+end_copies (struct round *round, struct job *job, bool is_complete)
 {
+  bool has_state = is_complete && commit (round, job);
   json_auto_t *error = complain_take ();
-  struct job *job = *at;
 
-  transfer_end (&job->transfer);
   list_foreach (entry, job->entries) {
     json_object_del (entry, "left_bytes");
     if (has_state)
@@ -210,6 +182,15 @@ end_job (struct round *round, struct job **at, bool has_state)
   /* The next job repeats a "tidy" that has failed. */
   if (!round->has_failed && (has_state || !line_is_lost (round->line)))
     json_decref (complain_take ());
+}
+
+static void
+end_job (struct round *round, struct job **at, bool is_complete)
+{
+  struct job *job = *at;
+
+  transfer_end (&job->transfer);
+  round->receiver->end (round, job, is_complete);
   *at = job->next;
   json_decref (job->name);
   json_decref (job->entries);
@@ -306,8 +287,8 @@ can_continue (const struct round *round)
     !mirror_is_wanted (round->mirror);
 }
 
-static void
-add_due_jobs (struct round *round)
+void
+round_add_jobs (struct round *round)
 {
   catalog_foreach (round->mirror, entry)
     if (round->mode != ROUND_SURVEY && is_due (round, entry))
@@ -366,29 +347,35 @@ checkpoint (struct round *round)
   for (const struct job *job = round->jobs; job != NULL; job = job->next)
     has_first_job |= job->is_first;
   if (has_first_job)
-    add_due_jobs (round);
+    round_add_jobs (round);
   return true;
 }
 
-/* Lets the jobs take turns.  Returns false if a survey has failed. */
-static bool
-run_jobs (struct round *round)
+bool
+round_run_jobs (struct round *round)
 {
   struct job **at = &round->jobs;
   enum transfer_result result;
 
-  add_due_jobs (round);
   while (round->jobs != NULL && can_continue (round)) {
     if (*at == NULL)
       at = &round->jobs;
     if ((result = step_job (round, *at)) != TRANSFER_CONTINUES)
-      end_job (round, at, result == TRANSFER_DONE && commit (round, *at));
-    else if (checkpoint (round))
+      end_job (round, at, result == TRANSFER_DONE);
+    else if (round->receiver->checkpoint == NULL ||
+             round->receiver->checkpoint (round))
       at = &(*at)->next;
     else
       return false;
   }
   return true;
+}
+
+void
+round_end_jobs (struct round *round)
+{
+  while (round->jobs != NULL)
+    end_job (round, &round->jobs, false);
 }
 
 /* Does what the host at LINE can do.  The catalog records all errors. */
@@ -406,11 +393,13 @@ run_line (struct round *round, struct line *line)
   complain_collect (true);
   is_listed = (!round->connects ||
                line_receive_handshake (line) != ROUND_MODES) &&
-    survey (round) && run_jobs (round);
+    survey (round);
+  if (is_listed)
+    round_add_jobs (round);
+  is_listed = is_listed && round_run_jobs (round);
   if (!is_listed || round->has_failed || line_is_lost (line))
     json_object_set_new (round->mirror->catalog, "error", complain_take ());
-  while (round->jobs != NULL)
-    end_job (round, &round->jobs, false);
+  round_end_jobs (round);
   /* Missing checksums get at most one interval of each round. */
   uint64_t until_ms = clock_ms () + 1000 * interval_s;
 
@@ -438,7 +427,7 @@ why_left_out (const struct mirror *mirror, const char *name, const char *id)
   /* A volume may have been deleted during the round. */
   if (entry != NULL && !has_key (entry, "promoted"))
     return NULL;
-  if (entry != NULL || catalog_find (mirror, "promoted", name) != NULL)
+  if (entry != NULL)
     return "it is promoted at the mirror.  See \"Return\" in docs/mirror.md.";
   return id[0] == '\0' ? "its node does not answer.  Start it."
                        : "the mirror has too many volumes.  Use --volumes.";
@@ -509,9 +498,11 @@ fetch_all (struct round *round)
 json_t *
 round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
+  static const struct receiver copies = { begin_copy, end_copies, checkpoint };
   json_auto_t *done = json_array (), *listed = json_object ();
-  struct round round = { mirror, mode, .connects = line == NULL, .done = done,
-                         .listed = listed };
+  struct round round = { mirror,       mode,
+                         &copies,      .connects = line == NULL,
+                         .done = done, .listed = listed };
 
   /* A round that was killed has left its progress. */
   catalog_foreach (mirror, entry)

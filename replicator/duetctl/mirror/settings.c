@@ -73,45 +73,25 @@ restore (const char *name, json_t *settings, const char *via)
     configure (name, old, peer, via);
 }
 
-/* Returns NULL for the default pool. */
-static const char *
-pool_of (const json_t *settings)
+const char *
+settings_pool (const json_t *settings)
 {
   const char *pool = text_at (settings, "in-pool");
 
-  return conf_is_volume (pool) && strcmp (pool, POOL_DEFAULT) != 0 ? pool
-                                                                   : NULL;
-}
-
-/* The default pool may be too small, or may lack the encryption. */
-bool
-settings_check_pool (const char *name, uint64_t size, json_t *settings)
-{
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  const char *pool = pool_of (settings);
-  char bytes[VALUES_TEXT];
-
-  values_size_text (size, bytes);
-  if (pool == NULL || pair == NULL || pools_find (pair, pool) != NULL)
-    return true;
-  return fail_with (
-    false,
-    "%s was in the pool %s, which the pair lacks.  Add that pool, or first "
-    "run on the pair: duetctl create %s %s",
-    name, pool, name, bytes);
+  return conf_is_volume (pool) ? pool : POOL_DEFAULT;
 }
 
 bool
 settings_create (const char *name, uint64_t size, json_t *settings,
                  const char *via)
 {
-  const char *pool = pool_of (settings);
-  char bytes[VALUES_TEXT];
+  const char *pool = settings_pool (settings);
 
-  values_size_text (size, bytes);
   return mirror_duetctl (
-           "create", name, bytes, files_text ("--peer-via=%s", via),
-           pool != NULL ? files_text ("--pool=%s", pool) : NULL) &&
+           "create", name, values_size_text (size, (char[VALUES_TEXT]){ "" }),
+           files_text ("--peer-via=%s", via),
+           strcmp (pool, POOL_DEFAULT) != 0 ? files_text ("--pool=%s", pool)
+                                            : NULL) &&
     restore (name, settings, via);
 }
 

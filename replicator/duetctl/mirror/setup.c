@@ -496,6 +496,7 @@ run_mirror_remove (const struct command_line *line)
       !access_remove (name) ||
       !files_save (mirror_path (name, MIRRORS_SETTINGS), NULL) ||
       !files_save (mirror_path (name, MIRRORS_REPORT), NULL) ||
+      !files_save (mirror_path (name, MIRRORS_VERIFIED), NULL) ||
       !(mirror.catalog != NULL ? remove_at_mirror (&mirror, with_data)
                                : remove_on_pair (&mirror, line)))
     return EXIT_REFUSED;

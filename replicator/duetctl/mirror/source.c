@@ -24,7 +24,7 @@ guest_of (const char *name)
   return dash == '-' ? guest : 0;
 }
 
-json_t *
+static json_t *
 source_volume (const char *name, const char *group)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
@@ -76,7 +76,6 @@ source_list_pair (struct mirror *mirror)
   list = json_array ();
   for (size_t i = 0; i < volumes.count; i++)
     if (mirrors_can_cover (volumes.list[i].conf)) {
-
       json_auto_t *volume = source_volume (volumes.list[i].name,
                                            all ? NULL : "all");
 
@@ -125,13 +124,11 @@ query_other_host (struct source *source)
   const char *words[] = { "pool", "list", "--json", NULL };
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const struct conf_node *peer = volume_other_node (pair);
-  const char *via = remote_default_via ();
   uint64_t pause_ms = QUERY_MAX_MS;
   json_auto_t *pools = NULL;
 
-  if (peer != NULL && (via == NULL || strcmp (via, "none") != 0))
-    pools = remote_ask_quietly (via != NULL ? via : "ssh -oBatchMode=yes", peer,
-                                words);
+  if (peer != NULL && strcmp (mirror_via (), "none") != 0)
+    pools = remote_ask_quietly (mirror_via (), peer, words);
   for (struct sending *one = source->sendings; one != NULL; one = one->next) {
     json_t *hosts = json_object_get (list_find (pools, "pool", one->pool),
                                      "hosts");
@@ -218,10 +215,19 @@ save_report (const struct source *source, const json_t *request)
 static json_t *
 answer_survey (struct source *source, const json_t *request)
 {
+  json_t *reported = json_object_get (json_object_get (request, "report"),
+                                      "volumes");
+  char last[OWN_NAME];
+
   json_decref (source->volumes);
   source->volumes = source->list (source->mirror);
   if (source->volumes == NULL)
     return NULL;
+  list_foreach (one, source->volumes)
+    if (is_true (list_find (reported, "id", text_at (one, "id")), "promoted") &&
+        (own_newest (source->mirror, text_at (one, "volume"), last) == 0 ||
+         !mirror_is_unchanged (text_at (one, "volume"), last)))
+      json_object_set_new (one, "written", json_true ());
   save_report (source, request);
   /* For fills_host.  A survey follows each checkpoint. */
   thin_status_renew ();

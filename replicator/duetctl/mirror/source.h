@@ -14,9 +14,7 @@
 struct source {
   struct mirror *mirror;
   struct line *line;
-  /* Returns the volumes that the other side may read, as source_volume
-   * describes them.
-   */
+  /* Returns the volumes that the other side may read. */
   json_t *(*list) (struct mirror *mirror);
   json_t *volumes; /* the last result of "list" */
   struct sending *sendings;
@@ -29,13 +27,9 @@ struct source {
 json_t *source_serve (struct source *source, enum round_mode mode);
 void source_end (struct source *source);
 
-/* Describes the volume NAME with the keys "volume", "id", "settings" and
- * "group".  The id is null if the node does not answer.  If GROUP is NULL, the
- * disks of a guest of Proxmox VE form a group.
- */
-json_t *source_volume (const char *name, const char *group);
-/* Lists the volumes that a mirror covers, on the pair.  If MIRROR has no
- * settings, lists all.
+/* Lists the volumes that a mirror covers, with the keys "volume", "id" (null if
+ * the node does not answer), "settings" and "group".  If MIRROR has no
+ * settings, lists all, and the disks of a guest of Proxmox VE form a group.
  */
 json_t *source_list_pair (struct mirror *mirror);
 
@@ -43,8 +37,8 @@ json_t *source_list_pair (struct mirror *mirror);
 
 /* Returns an object with a volume's own settings; with ALL, also its ports. */
 json_t *settings_of (const struct volume_conf *conf, bool all);
-/* Checks that the pair has the pool that these SETTINGS name. */
-bool settings_check_pool (const char *name, uint64_t size, json_t *settings);
+/* Returns the pool that these SETTINGS name. */
+const char *settings_pool (const json_t *settings);
 /* Creates a volume on the pair, with the pool and the SETTINGS that it had. */
 bool settings_create (const char *name, uint64_t size, json_t *settings,
                       const char *via);
@@ -62,9 +56,9 @@ enum { OWN_NAME = 64, OWN_ID = 8 };
 #define own_return_name(mirror, id, time)                      \
   files_text ("mirror.%s.%.*s.%s", (mirror)->name, OWN_ID, id, \
               mirror_time_text (time))
-/* Returns the time of the newest such snapshot of VOLUME, or 0. */
-uint64_t own_last_return (const struct mirror *mirror, const char *volume,
-                          const char *id);
+/* Returns the time of the last one of VOLUME, or 0.  Sets its NAME. */
+uint64_t own_newest (const struct mirror *mirror, const char *volume,
+                     char name[OWN_NAME]);
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
  * deletes the others.  If KEEP is NULL, releases all.  Skips those that were
  * made within a minute of the time SPARED, which may be 0.

@@ -4,13 +4,15 @@
  * In both cases, the mirror sends the requests, and the pair answers them.
  */
 #include <sched.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 
-#include "catalog.h"
 #include "duetctl/commands.h"
+#include "round.h"
 #include "source.h"
 
 enum { NICENESS = 10 }; /* of a round and its ssh: guests go first */
+enum { RECENT_S = 14 * 24 * 3600 }; /* as for the monthly verify of a volume */
 
 /* Prints the RESULT of a round, and frees it.  Returns the exit status. */
 static int
@@ -18,11 +20,11 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 {
   uint64_t different = number_at (result, "different_bytes");
   const json_t *errors = json_object_get (result, "errors");
-  int status = result == NULL      ? EXIT_UNREACHABLE
-    : is_true (result, "damaged")  ? EXIT_DIFFERENT
-    : json_array_size (errors) > 0 ? EXIT_REFUSED
-    : different > 0                ? EXIT_DIFFERENT
-                                   : EXIT_OK;
+  int status = result == NULL                      ? EXIT_UNREACHABLE
+    : is_true (result, "damaged") || different > 0 ? EXIT_DIFFERENT
+    : is_true (result, "busy")                     ? EXIT_TAKEN
+    : json_array_size (errors) > 0                 ? EXIT_REFUSED
+                                                   : EXIT_OK;
 
   terminal_clear_line ();
   list_foreach (error, errors) {
@@ -126,6 +128,17 @@ serve_pair (struct mirror *mirror, struct line *line)
 
   if (mode == ROUND_MODES)
     return;
+  /* Both hosts start the monthly verify.  The lock ends with this process. */
+  if (mode == ROUND_VERIFY &&
+      files_lock (mirror_path (mirror->name, "verify"), LOCK_EX | LOCK_NB) ==
+        NULL) {
+    line_send (line,
+               json_pack ("{s:s, s:b, s:[s]}", "do", "end", "busy", true,
+                          "errors",
+                          "another verify runs.  Wait for its result."),
+               NULL);
+    return;
+  }
   complain_collect (true);
   int status = mode == ROUND_VERIFY ? sums_verify (mirror, line) : EXIT_OK;
   json_auto_t *error = complain_take ();
@@ -139,14 +152,13 @@ serve_pair (struct mirror *mirror, struct line *line)
 }
 
 static int
-sync_opened (struct mirror *mirror, const struct command_line *line,
-             enum round_mode mode)
+sync_opened (struct mirror *mirror, bool is_second, enum round_mode mode)
 {
   if (mirror->settings == NULL)
     return fail_with (EXIT_REFUSED,
                       "%s is not set up here.  See: duetctl mirror add --help",
                       mirror->name);
-  if (is_given (line, OPTION_SECOND)) {
+  if (is_second) {
     line_auto_t *other = line_accept ();
 
     if (mirror->catalog != NULL)
@@ -171,53 +183,99 @@ sync_opened (struct mirror *mirror, const struct command_line *line,
     mirror->name);
 }
 
-static int
-sync_named (const struct command_line *line, enum round_mode mode)
+static bool
+open_with_low_priority (struct mirror *mirror, const char *name)
 {
-  mirror_auto_t mirror = { .name = NULL };
-
-  if (!mirror_open (&mirror, line->words[0]))
-    return EXIT_REFUSED;
   if (getpriority (PRIO_PROCESS, 0) < NICENESS)
     setpriority (PRIO_PROCESS, 0, NICENESS);
   /* With SCHED_BATCH, a process that wakes up does not preempt another one. */
   if (sched_getscheduler (0) == SCHED_OTHER)
     sched_setscheduler (0, SCHED_BATCH, &(struct sched_param){ 0 });
-  if (mode != ROUND_VERIFY || mirror.catalog == NULL)
-    return sync_opened (&mirror, line, mode);
-  int checked = sums_verify (&mirror, NULL);
-  int compared = access_count_hosts (&mirror) > 0 ? sync_mirror (&mirror, mode)
-                                                  : EXIT_OK;
-
-  return checked != EXIT_OK ? checked : compared;
+  return mirror_open (mirror, name);
 }
 
 int
 run_mirror_sync (const struct command_line *line)
 {
-  return sync_named (
-    line, is_given (line, OPTION_SCHEDULED) ? ROUND_SCHEDULED : ROUND_NOW);
+  mirror_auto_t mirror = { .name = NULL };
+
+  return open_with_low_priority (&mirror, line->words[0])
+    ? sync_opened (&mirror, is_given (line, OPTION_SECOND),
+                   is_given (line, OPTION_SCHEDULED) ? ROUND_SCHEDULED
+                                                     : ROUND_NOW)
+    : EXIT_REFUSED;
+}
+
+/* Compares all data with the pair.  conf/mirrors.c reports the problem of a
+ * scheduled run, until a later run succeeds.
+ */
+static int
+compare (struct mirror *mirror, bool is_scheduled)
+{
+  const char *path = mirror_path (mirror->name, MIRRORS_VERIFIED);
+  json_auto_t *last = files_load (path), *record = json_object ();
+  uint64_t now = (uint64_t) time (NULL);
+
+  if (is_scheduled && now - number_at (last, "time") < RECENT_S)
+    return EXIT_OK;
+  int status = sync_opened (mirror, false, ROUND_VERIFY);
+
+  if (status == EXIT_TAKEN)
+    status = is_scheduled ? EXIT_OK : EXIT_REFUSED;
+  if (status == EXIT_OK || status == EXIT_DIFFERENT)
+    set_number (record, "time", now);
+  if (status != EXIT_OK)
+    json_object_set_new (record, "problem",
+                         json_string (status == EXIT_DIFFERENT
+                                        ? "has found a difference or a damage"
+                                        : "could not compare with the pair"));
+  if (status == EXIT_OK || (is_scheduled && !run_was_interrupted ()))
+    files_publish (path, record);
+  return status;
+}
+
+/* With ALL, it is no error if the other site opens the connections. */
+static int
+verify (const char *name, bool all, bool is_scheduled)
+{
+  mirror_auto_t mirror = { .name = NULL };
+
+  if (!open_with_low_priority (&mirror, name))
+    return EXIT_REFUSED;
+  int checked = mirror.catalog != NULL ? sums_verify (&mirror, NULL) : EXIT_OK;
+  int compared = access_count_hosts (&mirror) > 0 ||
+      (!all && mirror.catalog == NULL)
+    ? compare (&mirror, is_scheduled)
+    : EXIT_OK;
+
+  return checked != EXIT_OK ? checked : compared;
 }
 
 int
 run_mirror_verify (const struct command_line *line)
 {
-  return sync_named (line, ROUND_VERIFY);
+  return verify (line->words[0], false, false);
 }
 
 int
-mirror_verify_all (void)
+mirror_verify_all (bool is_scheduled)
 {
-  json_auto_t *paths = files_glob (DATA_FOLDER "/*" DISK_END);
+  json_auto_t *names = json_object ();
+  json_auto_t *paths = files_glob ("{" DATA_FOLDER "/*" DISK_END
+                                   "," MIRRORS_FOLDER "/*}");
   int status = EXIT_OK;
 
   list_foreach (path, paths) {
-    char *name = files_text ("%s", basename (json_string_value (path)));
-    mirror_auto_t mirror = { .name = NULL };
+    const char *name = basename (json_string_value (path));
 
-    *strrchr (name, '.') = '\0';
-    int one = mirror_open_catalog (&mirror, name) ? sums_verify (&mirror, NULL)
-                                                  : EXIT_REFUSED;
+    json_object_set_new (names,
+                         files_text ("%.*s", (int) strcspn (name, "."), name),
+                         json_true ());
+  }
+  object_foreach (name, value, names) {
+    int one = run_was_interrupted () || !conf_is_volume (name)
+      ? EXIT_OK
+      : verify (name, true, is_scheduled);
 
     status = status != EXIT_OK ? status : one;
   }

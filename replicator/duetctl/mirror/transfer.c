@@ -43,34 +43,21 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
   return true;
 }
 
-bool
-transfer_begin (struct transfer *transfer)
-{
-  WATCHDOG (transfer->volume);
-  json_auto_t *status = mirror_status (transfer->volume);
-  uint64_t size = transfer->old_size = number_at (status, "size_bytes");
-
-  transfer->shrinks = size > transfer->size;
-  return status != NULL &&
-    (size >= transfer->size ||
-     mirror_duetctl ("resize", files_text ("%" PRIu64, transfer->size),
-                     transfer->volume)) &&
-    (transfer->rollback == NULL ||
-     mirror_set_rollback (transfer->volume, transfer->rollback,
-                          transfer->shrinks ? size : transfer->size));
-}
-
 static bool
 open_volume (struct transfer *transfer)
 {
+  json_auto_t *status = mirror_status (transfer->volume);
+  uint64_t size = number_at (status, "size_bytes");
   const char *export = transfer->rollback != NULL
     ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
     : "";
 
-  return (transfer->old_size != 0 || transfer_begin (transfer)) &&
+  transfer->shrinks = size > transfer->size;
+  return status != NULL &&
+    mirror_enlarge (transfer->volume, size, transfer->size) &&
     ((transfer->nbd = mirror_connect (transfer->volume, export)) != NULL ||
      complain_of_volume (transfer, ENOTCONN)) &&
-    (!transfer->shrinks || zero_rest (transfer, transfer->old_size));
+    (!transfer->shrinks || zero_rest (transfer, size));
 }
 
 void
@@ -328,10 +315,7 @@ finish (struct transfer *transfer)
 {
   mirror_disconnect (transfer->nbd);
   transfer->nbd = NULL;
-  if (transfer->result != NULL &&
-      mirror_snapshot (transfer->volume, "create", transfer->result))
-    mirror_snapshot (transfer->volume, "release", transfer->result);
-  if ((transfer->shrinks || transfer->rollback != NULL) &&
+  if (transfer->shrinks && transfer->rollback == NULL &&
       !mirror_set_rollback (transfer->volume, "", transfer->size))
     return false;
   set_segment (transfer, INT64_MAX);

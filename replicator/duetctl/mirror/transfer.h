@@ -18,12 +18,8 @@ struct transfer {
   struct line *line;
   const char *id;     /* of the volume at the source */
   const char *volume; /* the volume on this machine */
-  /* If not NULL, the data is written as a rollback to this snapshot, so that
-   * clients are refused until the transfer has finished.
-   */
+  /* NULL, or the snapshot of a rollback that the caller begins and ends. */
   const char *rollback;
-  /* If not NULL, the name for a list of the changes after this transfer. */
-  const char *result;
   uint64_t time, size; /* of the snapshot at the source */
   json_t *segments;    /* or NULL; is updated when the data is durable */
 
@@ -31,7 +27,6 @@ struct transfer {
   struct progress progress;
 
   struct nbd_handle *nbd;
-  uint64_t old_size; /* 0 until transfer_begin */
   bool shrinks;
   uint64_t offset, end; /* what remains of the current segment */
   bool compares;
@@ -40,8 +35,6 @@ struct transfer {
 
 enum transfer_result { TRANSFER_FAILED, TRANSFER_CONTINUES, TRANSFER_DONE };
 
-/* Enlarges the volume, and begins the rollback.  The call is optional. */
-bool transfer_begin (struct transfer *transfer);
 /* Works for about MIRROR_STEP_MS. */
 enum transfer_result transfer_step (struct transfer *transfer);
 /* Sets all fields to zero. */

@@ -291,7 +291,7 @@ run_verify_all (const struct command_line *line)
 
   run_catch_signals ();
   status = for_each_volume (&(struct target){ .line = line }, verify_one);
-  of_mirrors = mirror_verify_all ();
+  of_mirrors = mirror_verify_all (is_given (line, OPTION_SCHEDULED));
   /* duetctl monitor finds damaged states in the mirror's report. */
   if (of_mirrors == EXIT_DIFFERENT && is_given (line, OPTION_SCHEDULED))
     of_mirrors = EXIT_OK;

@@ -125,3 +125,20 @@ mirror_is_well ()
       fail "$name: $(cat "$dir/says")"
   done
 }
+
+programs=(duetctl duetproxy nbdkit-duet-plugin.so)
+
+# install_from HOST FOLDER: replaces the programs, and restarts $volumes.
+install_from ()
+{
+  local program path volume
+  for program in "${programs[@]}"; do
+    path=$(cd "$hosts_dir/$1/upper" && find usr -type f -name "$program" \
+             ! -path '*/share/*')
+    cp --remove-destination "$2/$program" "$(root_of "$1")/${path:?}"
+  done
+  on_machine "$1" systemctl try-restart 'duet@*' 'duetproxy@*.service'
+  for volume in "${volumes[@]}"; do
+    succeeds alpha wait insync "$volume" --timeout=120
+  done
+}

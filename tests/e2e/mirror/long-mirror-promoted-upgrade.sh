@@ -1,48 +1,88 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The duetctl of an earlier release promotes a volume.  The volume returns with
-# an earlier duetctl on either side, and the mirror keeps all states.
+# A mirror of an earlier release is upgraded while one volume is promoted, and
+# just after another one has returned.  It keeps all states and all content.
+# A return also works with an earlier release on either side.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/mirror-functions.sh
 . tests/e2e/lib/release-functions.sh
 
-# use HOST FOLDER: replaces duetctl.
-use ()
-{
-  cp --remove-destination "$2/duetctl" "$(root_of "$1")/${path:?}"
-}
+CACHE= # dabd9366 does not know it
 
-# returns PATTERN: writes PATTERN at the mirror, and sends it to the pair.
+# returns VOLUME PATTERN: writes PATTERN at the mirror, and returns the volume.
 returns ()
 {
-  io gamma vm1 "write -P $1 0 1M"
+  io gamma "$1" "write -P $2 0 1M"
   succeeds gamma mirror return offsite --to=alpha --yes
-  io alpha vm1 "read -P $1 0 1M"
+  io alpha "$1" "read -P $2 0 1M"
 }
 
-build_older add82b3b build/duetctl
+all_states ()
+{
+  on_machine gamma duetctl mirror states offsite --json |
+    jq -r '.[] | "\(.volume) \(.state)"' | sort
+}
+
 start_sites
-path=$(cd "$hosts_dir/gamma/upper" && find usr -type f -name duetctl \
-         ! -path '*/share/*')
-succeeds alpha create vm1 4M --peer-via=ssh
-use gamma "$older"
-succeeds alpha mirror add offsite --to=gamma
-new_state 1
-first=$(states vm1 state)
+for release in dabd9366 add82b3b; do
+  echo "$release"
+  build_older $release "${programs[@]/#/build/}"
+  volumes=()
+  for name in alpha beta gamma; do
+    install_from $name "$older"
+  done
+  volumes=(vm1 vm2 vm3)
+  for volume in "${volumes[@]}"; do
+    succeeds alpha create "$volume" 4M --peer-via=ssh
+  done
+  succeeds alpha mirror add offsite --to=gamma
+  new_state 1
+  first=$(states vm1 state)
+  new_state 2
+  succeeds gamma mirror promote offsite --volumes=vm2
+  returns vm2 3
+  succeeds gamma mirror promote offsite --volumes=vm1
+  io gamma vm1 'write -P 4 1M 1M'
+  before=$(all_states)
 
-echo 'an earlier mirror, and a new pair'
-succeeds gamma mirror promote offsite
-returns 2
-new_state 3
+  echo 'the mirror is upgraded'
+  install_from gamma "$BUILD"
+  [ "$(all_states)" = "$before" ] || fail "other states: $(all_states)"
+  succeeds gamma mirror promote offsite --volumes=vm2
+  io gamma vm2 'read -P 3 0 1M'
+  [ "$(states vm3 state | wc -l)" = 2 ] || fail 'vm3 has got a state'
+  succeeds gamma mirror verify offsite
 
-echo 'the mirror is upgraded while the volume is promoted; an earlier pair'
-succeeds gamma mirror promote offsite
-use gamma "$BUILD"
-use alpha "$older"
-refused_at 1 'it is promoted' alpha mirror sync offsite
-returns 4
-newest_has vm1 'read -P 4 0 1M'
-new_state 5
-succeeds alpha mirror verify offsite
-state_has vm1 "$first" 1
-newest_has vm1 'read -P 5 0 1M'
+  echo 'an earlier pair'
+  returns vm1 5
+  io alpha vm1 'read -P 4 1M 1M'
+  newest_has vm1 'read -P 5 0 1M'
+  [ -z "$(comm -23 <(echo "$before") <(all_states))" ] || fail 'states are lost'
+  succeeds gamma mirror promote offsite --volumes=vm1
+  refused_at 1 'it is promoted' alpha mirror sync offsite
+  succeeds gamma mirror promote offsite --undo --yes
+
+  echo 'the pair is upgraded'
+  for name in alpha beta; do
+    install_from $name "$BUILD"
+  done
+  new_state 6
+  succeeds alpha mirror verify offsite
+  state_has vm1 "$first" 1
+  newest_has vm1 'read -P 6 0 1M'
+  succeeds alpha mirror remove offsite
+  succeeds gamma mirror remove offsite --data --yes
+
+  echo 'an earlier mirror'
+  install_from gamma "$older"
+  succeeds alpha mirror add offsite --to=gamma --volumes=vm1
+  new_state 7
+  succeeds gamma mirror promote offsite
+  returns vm1 8
+  new_state 9
+  succeeds alpha mirror remove offsite
+  succeeds gamma mirror remove offsite --data --yes
+  for volume in "${volumes[@]}"; do
+    succeeds alpha delete "$volume" --data --yes --peer-via=ssh
+  done
+done

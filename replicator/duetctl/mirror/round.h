@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * round.h: a round fetches the volumes of a catalog, with one job for each
+ * group.  The receiver is the mirror or, in a return, the pair.
+ */
+#ifndef DUET_DUETCTL_ROUND_H
+#define DUET_DUETCTL_ROUND_H
+
+#include "catalog.h"
+#include "transfer.h"
+
+struct job {
+  struct job *next;
+  json_t *name;                  /* of the group */
+  json_t *entries;               /* its volumes in the catalog */
+  json_t *taken;                 /* the answer to "snapshot" */
+  uint64_t time, made, began_ms; /* "made" is what the clock showed */
+  bool is_first; /* the first job of this group on this connection */
+  size_t index;  /* of the volume that is being transferred */
+  bool verifies;
+  struct transfer transfer;
+};
+
+/* What the source has answered about the snapshot of ENTRY. */
+#define job_taken(job, entry) \
+  json_object_get ((job)->taken, text_at (entry, "id"))
+
+/* A round of the mirror can use both hosts of the pair in turn. */
+struct round {
+  struct mirror *mirror;
+  enum round_mode mode;
+  const struct receiver *receiver;
+  bool connects;            /* the mirror opens the connections */
+  json_t *done;             /* the receiver's record of the complete volumes */
+  json_t *listed;           /* the volumes of the pair, by name */
+  uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
+  uint64_t report_ms;       /* when the other hosts get the next report */
+  /* The current connection. */
+  size_t host;
+  struct line *line;
+  struct job *jobs;
+  json_t *tried;      /* for each group, the time of its last job */
+  uint64_t pair_time; /* from the last survey */
+  bool has_failed;    /* the catalog cannot be saved */
+};
+
+/* What differs between the mirror and the pair. */
+struct receiver {
+  /* Prepares the copy of ENTRY, which is the next one of JOB. */
+  bool (*begin) (struct round *round, struct job *job, json_t *entry);
+  /* If IS_COMPLETE is true, all copies of JOB equal their snapshots. */
+  void (*end) (struct round *round, struct job *job, bool is_complete);
+  bool (*checkpoint) (struct round *round); /* may be NULL */
+};
+
+/* Adds a job for each group that is due. */
+void round_add_jobs (struct round *round);
+/* Lets the source create the snapshots of JOB, named by job->time. */
+bool round_take_snapshots (struct round *round, struct job *job);
+/* Lets the jobs take turns.  Returns false if a checkpoint has failed. */
+bool round_run_jobs (struct round *round);
+/* Ends the jobs that are left, as failed. */
+void round_end_jobs (struct round *round);
+
+/* Is a volume due whose newest state has this time? */
+bool round_is_due (const struct mirror *mirror, uint64_t newest);
+/* Runs a round at the mirror, and returns the request "end" with its result.
+ * LINE is that of a host that has connected.  If it is NULL, the mirror
+ * connects to the hosts.  The caller holds the lock.
+ */
+json_t *round_run (struct mirror *mirror, enum round_mode mode,
+                   struct line *line);
+
+#endif /* DUET_DUETCTL_ROUND_H */
