@@ -17,11 +17,12 @@ import traceback
 from sites import PATIENCE
 
 import administrator
+import disasters
 import faults
 from world import World
 
 FILE_SYSTEMS = ["ext4", "xfs"]
-STEPS = faults.STEPS + administrator.STEPS
+STEPS = faults.STEPS + administrator.STEPS + disasters.STEPS
 
 
 @contextlib.contextmanager
@@ -32,7 +33,7 @@ def time_limit(world):
         for machine in world.sites.all:
             machine.stop()
 
-    timer = threading.Timer(3 * PATIENCE, stop_hosts)
+    timer = threading.Timer(5 * PATIENCE, stop_hosts)
     timer.start()
     try:
         yield
@@ -82,13 +83,16 @@ def main():
     parser.add_argument("--plan", nargs="+", choices=names, default=[],
                         metavar="STEP", help="instead of random steps, these "
                         "in this order, with short pauses")
+    parser.add_argument("--pause", type=float, default=1, metavar="FACTOR",
+                        help="longer pauses lower the load")
     parser.add_argument("--file-system", choices=FILE_SYSTEMS,
                         help="of all disks; by default, odd seeds have xfs")
     arguments = parser.parse_args()
     file_system = arguments.file_system or FILE_SYSTEMS[arguments.seed % 2]
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print("seed %d, on %s" % (arguments.seed, file_system), flush=True)
-    world = World(arguments.seed, file_system, 0.1 if arguments.plan else 1)
+    world = World(arguments.seed, file_system,
+                  0.1 if arguments.plan else arguments.pause)
     try:
         count = play(world, arguments)
     except (Exception, KeyboardInterrupt):
