@@ -73,10 +73,13 @@ class Member:
               rm -f $key $key.pub
               ssh-keygen -q -t ed25519 -N '' -C "root@$2" -f $key
             done
-            echo "203.0.113.* $(cat ../key.pub)" > home/.ssh/known_hosts
+            for number in "${@:3}"; do
+              echo "203.0.113.$number $(cat ../key.pub)"
+            done > home/.ssh/known_hosts
             cat home/.ssh/id_ed25519.pub >> ../pve/priv/authorized_keys
             ln -sf /etc/pve/priv/authorized_keys home/.ssh/""",
-                   self.machine.folder, self.name)
+                   self.machine.folder, self.name,
+                   *map(str, WITNESSES.values()))
 
     def host_key(self) -> str:
         return host.shell('cut -d " " -f 1,2 "$1"/upper/etc/ssh/*_key.pub',
@@ -284,9 +287,10 @@ class Cluster:
         self.boot(member)
 
     def copy_packages(self, member: Member) -> None:
-        for path in (*glob.glob(self.packages + "/*.deb"),
-                     *glob.glob(self.packages + "/duet-proxmox")):
-            shutil.copy(path, member.machine.folder + "/home")
+        host.shell("""cp "$1"/*.deb "$2"
+            dpkg-deb --fsys-tarfile "$1"/duet-proxmox_*.deb |
+              tar -x -C "$2" --strip-components=3 ./usr/sbin/duet-proxmox""",
+                   self.packages, member.machine.folder + "/home")
 
     def start_services(self, member: Member) -> None:
         """Call when the host has duet's storage plugin."""
