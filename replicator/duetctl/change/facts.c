@@ -202,7 +202,7 @@ read_logins (json_t *answer, struct machine *machine)
   struct login *logins = allocate (json_array_size (lines), sizeof *logins);
 
   list_foreach (key, lines_at (answer, "key"))
-    if (key_i < sizeof machine->own_keys / sizeof machine->own_keys[0])
+    if (key_i < OWN_KEYS)
       machine->own_keys[key_i] = hash_of (json_string_value (key));
   list_foreach (line, lines) {
     char *comment = files_text ("%s", json_string_value (line));

@@ -53,8 +53,14 @@ stamp ()
 describe_logins ()
 {
   local file key
-  for file in ~root/.ssh/id_{rsa,ed25519,ecdsa}.pub; do
-    [ ! -r "$file" ] || { read -r _ key _ < "$file"; echo "key $key"; } || true
+  for file in ~root/.ssh/id_{rsa,ed25519,ecdsa}; do
+    [ ! -e "$file" ] || [ -e "$file.pub" ] ||
+      ssh-keygen -y -P '' -f "$file" 2> /dev/null |
+      sed -E 's/^[^ ]* ([^ ]*).*/key \1/' || true
+  done
+  for file in ~root/.ssh/*.pub; do
+    read -r _ key _ < "$file" || true
+    echo "key $key"
   done
   [ ! -r $logins ] || [[ -L $logins && $(realpath $logins) = /etc/pve/* ]] ||
     sed -En 's/^([^#]*[ "])?(ssh|ecdsa)-[^ ]+ +(AAAA[^ ]+) */login \3 /p' $logins

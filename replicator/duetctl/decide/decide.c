@@ -220,8 +220,10 @@ check_members (const struct facts *facts, const struct change_request *request,
 static bool
 owns_key (const struct machine *machine, uint64_t key)
 {
-  return key == machine->own_keys[0] || key == machine->own_keys[1] ||
-    key == machine->own_keys[2];
+  for (size_t i = 0; i < OWN_KEYS; i++)
+    if (machine->own_keys[i] == key)
+      return true;
+  return false;
 }
 
 static bool

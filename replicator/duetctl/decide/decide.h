@@ -17,6 +17,7 @@
 
 /* Each host and its predecessor, and the witness. */
 enum { MACHINES_MAX = 2 * HOSTS_MAX + 1 };
+enum { OWN_KEYS = 16 };
 
 /* ------------------------------------------------------------------- facts */
 
@@ -59,7 +60,7 @@ struct machine {
   uint64_t id;    /* 0: none */
   const char *name;
   struct texts addresses;
-  uint64_t own_keys[3]; /* root's public keys, as in struct login */
+  uint64_t own_keys[OWN_KEYS]; /* root's public keys, as in struct login */
   struct login *logins;
   size_t login_count;
   bool runs_witness; /* that of the machine on which the command runs */

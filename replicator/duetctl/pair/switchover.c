@@ -31,7 +31,7 @@ switchover_target (const char *to, const json_t *node)
 }
 
 /* The node has stopped waiting for a switchover that can still complete.  Waits
- * until this node serves (HERE is true), or its peer, and then changes ANSWER
+ * until this node serves ("here"), or its peer, and then changes ANSWER
  * to a success.
  */
 static void
