@@ -297,7 +297,7 @@ survey (struct command *command)
 static void
 make_plan (struct command *command)
 {
-  const struct record *stored = &command->boxes[0]->record;
+  const struct box *own = command->boxes[0];
   struct decision *plan = &command->plan;
 
   for (size_t i = 0; i < COUNT (command->facts.fresh); i++)
@@ -306,11 +306,14 @@ make_plan (struct command *command)
   command->boxes[2] = NULL;
   survey (command);
   decide (&command->facts, &command->request, plan);
-  for (size_t i = 0; i < stored->host_count; i++)
+  for (size_t i = 0; i < plan->retiring && command->boxes[2] == NULL; i++) {
+    const struct record_host *host = &plan->record.retired[i];
+
+    command->boxes[2] = box_at (host->addresses[0]);
     if (command->boxes[2] == NULL &&
-        standing_index (plan->record.retired, plan->retiring,
-                        stored->hosts[i].id) != -1)
-      command->boxes[2] = box_at (stored->hosts[i].addresses[0]);
+        own->node_names[peer_line (own)] == host->name)
+      command->boxes[2] = box_at (own->node_addresses[peer_line (own)]);
+  }
   if (command->boxes[2] == NULL)
     return;
   command->facts.count = 3;

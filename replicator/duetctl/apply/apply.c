@@ -423,6 +423,6 @@ run_apply (const struct command_line *line)
   change.context = &apply;
   status = apply_change (&apply, line);
   if (status == EXIT_OK && change.needs_witness)
-    witness_renew (line->peer_via);
+    status = witness_renew (line->peer_via);
   return status;
 }

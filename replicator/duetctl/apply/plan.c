@@ -199,24 +199,47 @@ show_volume (const struct apply *apply, const char *name)
   return true;
 }
 
+/* Does a retired host keep a key, or need none? */
+static bool
+keeps_access (const struct change *change)
+{
+  const uint64_t *secrets = change->facts.machines[0].secrets;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  bool keeps = secrets[SECRET_LINK] == 0 || secrets[SECRET_NBD] == 0;
+
+  volumes_list (&volumes);
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
+
+    keeps |= conf != NULL && conf->pair != NULL &&
+      (!inherit_is_same (conf, conf->pair, "tls-psk") ||
+       !inherit_is_same (conf, conf->pair, "nbd-tls-psk"));
+  }
+  return keeps;
+}
+
 bool
 plan_show_retired (const struct change *change)
 {
   const struct decision *plan = &change->plan;
-  const uint64_t *secrets = change->facts.machines[0].secrets;
+  bool is_there = false;
 
+  for (size_t i = 0; i < change->facts.count; i++)
+    is_there |= plan->standings[i] == STANDING_MOVED ||
+      (change->facts.machines[i].role == ROLE_FORMER &&
+       decide_changes (plan, i));
   for (size_t i = 0; i < plan->retiring; i++)
     printf ("  RETIRE the machine that has been %s: it loses its login here, "
             "and keeps its data\n",
             plan->record.retired[i].name);
+  if (plan->retiring > 0 && !is_there)
+    printf ("    (it does not answer, so make sure that it is off)\n");
   if (plan->needs_keys)
     printf (
       "  replace the keys; clients on other machines need the new file\n");
-  if (plan->retiring > 0 &&
-      (secrets[SECRET_LINK] == 0 || secrets[SECRET_NBD] == 0))
-    printf (
-      "  WARNING: only pre-shared keys can keep that machine out.  Do not "
-      "switch it on\n");
+  if (plan->retiring > 0 && keeps_access (change))
+    printf ("  WARNING: it keeps access to each volume that does not use the "
+            "pre-shared keys of pair.conf.  Do not switch it on\n");
   return plan->retiring > 0 || plan->needs_keys;
 }
 

@@ -53,31 +53,59 @@ survey_and_plan (struct change *change)
                                               : refusal_report (change);
 }
 
-/* Adds the hosts that the plan retires to the survey, if they may still run. */
+/* Returns the addresses that the record and pair.conf have for HOST. */
+static json_t *
+addresses_of (const struct record_host *host)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  const struct conf_node *peer = volume_other_node (pair);
+  json_t *list = json_array ();
+
+  if (host->ssh_address[0] != '\0')
+    json_array_append_new (list, json_string (host->ssh_address));
+  for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++)
+    if (!list_has_text (list, host->addresses[i]))
+      json_array_append_new (list, json_string (host->addresses[i]));
+  if (peer != NULL && names_is_host (peer->name, host->name)) {
+    json_auto_t *listed = list_split (peer->address);
+
+    list_foreach (one, listed)
+      if (!list_has_text (list, json_string_value (one)))
+        json_array_append (list, one);
+  }
+  return list;
+}
+
+/* Adds a host that the plan retires to the survey, if it may still run. */
+static void
+add_former (struct change *change, const struct record_host *host)
+{
+  json_auto_t *addresses = addresses_of (host);
+  size_t i = change->facts.count;
+
+  list_foreach (one, addresses)
+    if (reach_is_open (json_string_value (one), reach_ssh_port (host))) {
+      /* The command's own --peer-via may lead only to the successor. */
+      const char *via = remote_default_via ();
+
+      snprintf (change->addresses[i], CONF_HOST, "%s", json_string_value (one));
+      change_add (change, ROLE_FORMER,
+                  (struct remote_target){
+                    .via = via != NULL ? via : change->targets[1].via,
+                    .destination = change->addresses[i],
+                    .port = host->ssh_port,
+                    .is_quiet = true });
+      return;
+    }
+}
+
 static int
 survey_retiring (struct change *change)
 {
-  const struct record *stored = record_stored ();
-  const struct record *next = &change->plan.record;
-  /* The command's own --peer-via may lead only to the successor. */
-  const char *via = remote_default_via () != NULL ? remote_default_via ()
-                                                  : change->targets[1].via;
   size_t count = change->facts.count;
 
-  for (size_t i = 0; i < stored->host_count; i++) {
-    const struct record_host *host = &stored->hosts[i];
-    const char *address = host->ssh_address[0] != '\0' ? host->ssh_address
-                                                       : host->addresses[0];
-
-    if (standing_index (next->retired, change->plan.retiring, host->id) != -1 &&
-        address != NULL && reach_is_open (address, reach_ssh_port (host))) {
-      change_add (change, ROLE_FORMER,
-                  (struct remote_target){ .via = via,
-                                          .port = host->ssh_port,
-                                          .destination = address,
-                                          .is_quiet = true });
-    }
-  }
+  for (size_t i = 0; i < change->plan.retiring; i++)
+    add_former (change, &change->plan.record.retired[i]);
   return change->facts.count > count ? survey_and_plan (change) : EXIT_OK;
 }
 
@@ -198,6 +226,10 @@ execute (struct change *change)
   for (size_t i = 0; i < change->plan.step_count && status == EXIT_OK; i++) {
     const struct change_step *step = &change->plan.steps[i];
 
+    if (!lock_is_held (&change->pair_lock))
+      return fail_with (EXIT_REFUSED,
+                        "the lock on the other host has ended, because its "
+                        "connection was lost.  Run the command again.");
     change->has_begun = true;
     if (shared[step->kind] != NULL)
       status = shared[step->kind](change, step->machine);

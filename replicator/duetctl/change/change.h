@@ -46,8 +46,9 @@ struct change {
   bool is_optional; /* the command does not wait for locks */
 
   struct remote_target targets[MACHINES_MAX];
-  bool is_lost[MACHINES_MAX];    /* the machine is not asked again */
-  json_t *answers[MACHINES_MAX]; /* have the texts of the facts */
+  char addresses[MACHINES_MAX][CONF_HOST]; /* of the former hosts */
+  bool is_lost[MACHINES_MAX];              /* the machine is not asked again */
+  json_t *answers[MACHINES_MAX];           /* have the texts of the facts */
   struct facts facts;
   struct decision plan;
   struct change_lock pair_lock, gate;
@@ -117,6 +118,7 @@ int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
  * and the caller begins again.
  */
 int lock_others (struct change *change, struct change_lock *lock);
+bool lock_is_held (const struct change_lock *lock);
 void lock_release (struct change_lock *lock);
 
 /* ---------------------------------------------------------------- refusal.c */

@@ -64,9 +64,11 @@ facts_list_copies (void)
     if (file != NULL && existing_read_metadata (volume->conf, file, &meta))
       json_object_update_new (
         entry,
-        json_pack ("{s:o, s:o, s:o, s:b}", "id", id_json (meta.volume), "node",
-                   id_json (meta.node), "peer_node", id_json (meta.peer),
-                   "outdated", meta.outdated || meta.data != DATA_CURRENT));
+        json_pack ("{s:o, s:o, s:o, s:o, s:b}", "id", id_json (meta.volume),
+                   "node", id_json (meta.node), "peer_node",
+                   id_json (meta.peer), "epoch",
+                   number_json (gen_current (&meta).epoch), "outdated",
+                   meta.outdated || meta.data != DATA_CURRENT));
     json_array_append (copies, entry);
   }
   return copies;
@@ -239,6 +241,7 @@ read_copies (json_t *answer, const json_t *list, struct machine *machine)
       .id = strtoull (text_at (entry, "id"), NULL, 16),
       .node = strtoull (text_at (entry, "node"), NULL, 16),
       .peer = strtoull (text_at (entry, "peer_node"), NULL, 16),
+      .epoch = number_at (entry, "epoch"),
       .is_connected = peer_is (entry, "connected"),
       .is_outdated = is_true (entry, "outdated"),
       .is_serving = is_true (entry, "serving"),

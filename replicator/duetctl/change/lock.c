@@ -109,6 +109,16 @@ lock_other (struct change *change, struct change_lock *lock, size_t i)
   return EXIT_OK;
 }
 
+bool
+lock_is_held (const struct change_lock *lock)
+{
+  for (size_t i = 1; i < lock->count; i++)
+    if (poll (&(struct pollfd){ .fd = lock->fds[i], .events = POLLRDHUP }, 1,
+              0) == 1)
+      return false;
+  return true;
+}
+
 static void
 release_last (struct change_lock *lock)
 {

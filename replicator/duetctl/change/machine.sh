@@ -29,7 +29,8 @@ describe_key ()
 
 describe_pair ()
 {
-  local line text pattern="^[[:blank:]]*([a-z-]+)[[:blank:]]*=[ \"']*([^\"'#]*)"
+  local line text
+  local pattern="^[[:blank:]]*([a-z-]+)[[:blank:]]*=[ \"']*([^\"'#]*)"
   text=$(tr -cd '\t\n -~' < "$folder/pair.conf")
   echo "conf $(cksum <<< "$text")"
   while IFS= read -r line; do
@@ -46,7 +47,8 @@ describe_pair ()
 
 stamp ()
 {
-  [ ! -e "$folder/pair.json" ] || cksum < "$folder/pair.json"
+  [[ ! -e $folder/pair.conf || ! -e $folder/pair.json ]] ||
+    cksum < "$folder/pair.json"
 }
 
 # A cluster of Proxmox VE manages the logins of its hosts itself.
@@ -63,19 +65,22 @@ describe_logins ()
     echo "key $key"
   done
   [ ! -r $logins ] || [[ -L $logins && $(realpath $logins) = /etc/pve/* ]] ||
-    sed -En 's/^([^#]*[ "])?(ssh|ecdsa)-[^ ]+ +(AAAA[^ ]+) */login \3 /p' $logins
+    sed -En 's/^([^#]*[ "])?(ssh|ecdsa)-[^ ]+ +(AAAA[^ ]+) */login \3 /p' \
+      $logins
 }
 
 # describe [list]: prints the lines that facts.c reads.
 describe ()
 {
-  local id bound file
+  local id bound boot file
   echo "name ${DUET_NODE:-$HOSTNAME}"
-  echo "token $machine $HOSTNAME $(readlink /proc/self/ns/net) $folder"
+  # A clone differs in the first, and a container in the second.
+  read -r boot < /proc/sys/kernel/random/boot_id
+  echo "token $boot $(readlink /proc/self/ns/net) $HOSTNAME $folder"
   ! read -r id bound 2> /dev/null < "$folder/host.id" ||
     [ "$bound" != "$machine" ] || echo "id $id"
-  ip -o address show scope global 2> /dev/null |
-    sed -En 's/.* inet6? ([0-9a-f.:]+).*/address \1/p' || true
+  ip -o address show 2> /dev/null | sed -En '/scope host| fe80:/d
+    s/.* inet6? ([0-9a-f.:]+).*/address \1/p' || true
   for file in /var/lib/duet-witness/*; do
     echo "instance ${file##*/}"
   done
@@ -134,10 +139,7 @@ revoke ()
 # Reads names of volumes.  duet-start keeps their units from starting again.
 stop ()
 {
-  local name
-  while read -r name; do
-    systemctl stop "duet@$name.service"
-  done
+  sed 's/.*/duet@&.service/' | xargs -r systemctl stop
 }
 
 # Reads keys like revoke.  A volume with other nodes may use a file of the pair.

@@ -94,7 +94,8 @@ is_kept (const struct facts *facts, const struct decision *plan,
                                                       theirs->id, theirs->name);
 
     if (is_host (plan, i) && own != NULL && own->id != 0 && !own->is_outdated &&
-        (own->is_serving || !theirs->is_serving))
+        (own->is_serving ||
+         (!theirs->is_serving && own->epoch >= theirs->epoch)))
       return true;
   }
   return false;
@@ -106,9 +107,16 @@ is_former (const struct facts *facts, const struct decision *plan, size_t i)
 {
   const struct machine *former = &facts->machines[i];
 
-  if (former->role != ROLE_FORMER || !former->answers ||
-      standing_index (plan->record.hosts, plan->record.host_count,
-                      former->id) == -1)
+  if (former->role != ROLE_FORMER || !former->answers)
+    return false;
+  /* Without ids, the volumes or the keys show that it is the former host. */
+  if (former->id != 0 && plan->record.id != 0
+        ? standing_index (plan->record.hosts, plan->record.host_count,
+                          former->id) == -1
+        : !standing_is_peer (facts, i) &&
+          (former->secrets[SECRET_LINK] == 0 ||
+           former->secrets[SECRET_LINK] !=
+             facts->machines[0].secrets[SECRET_LINK]))
     return false;
   for_each_machine (j, facts)
     if (is_host (plan, j) && facts->machines[j].token == former->token)
@@ -123,11 +131,14 @@ check_former (const struct facts *facts, size_t i, struct decision *plan)
 
   if (standing_is_retired (former, &facts->machines[0]))
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
+  if (former->record.id != 0 && plan->record.id == 0)
+    standing_refuse (plan, REFUSAL_DIRECTION, i, NULL);
   for_each_machine (j, facts)
-    if (plan->ids[j] == former->id)
+    if (former->id != 0 && plan->ids[j] == former->id)
       standing_refuse (plan, REFUSAL_CLONE, j, NULL);
   for (size_t j = 0; j < former->copy_count; j++)
-    if (former->copies[j].id != 0 && !former->copies[j].is_outdated &&
+    if ((former->copies[j].id != 0 || former->copies[j].is_serving) &&
+        !former->copies[j].is_outdated &&
         !is_kept (facts, plan, &former->copies[j]))
       standing_refuse (plan, REFUSAL_LAST_COPY, i, former->copies[j].name);
 }
@@ -141,7 +152,7 @@ check_unconnected (const struct facts *facts, size_t i, struct decision *plan)
   const struct machine *newcomer = &facts->machines[i];
 
   /* With other keys, its peer is no host of this pair. */
-  if (standing_is_connected (newcomer) &&
+  if (standing_is_connected (newcomer) && newcomer->conf != 0 &&
       newcomer->secrets[SECRET_LINK] != facts->machines[0].secrets[SECRET_LINK])
     standing_refuse (plan, REFUSAL_FOREIGN, i, NULL);
   for_each_machine (j, facts)

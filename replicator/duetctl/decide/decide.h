@@ -33,6 +33,7 @@ struct volume_copy {
    * no data, or if an older duetctl has answered.
    */
   uint64_t id, node, peer;
+  uint64_t epoch; /* of its generation */
   bool is_connected, is_outdated;
   bool is_serving;
 };
@@ -213,6 +214,8 @@ bool standing_has_text (const struct texts *texts, const char *text);
 /* Is MACHINE retired, as far as JUDGE knows? */
 bool standing_is_retired (const struct machine *judge,
                           const struct machine *machine);
+/* Does machine I have the peer of a node of the first machine? */
+bool standing_is_peer (const struct facts *facts, size_t i);
 bool standing_is_connected (const struct machine *machine);
 /* Does a retired host of RECORD have this SECRET of MACHINE? */
 bool standing_shares_secret (const struct record *record,

@@ -70,6 +70,7 @@ standing_refuse (struct decision *plan, enum refusal refusal, size_t machine,
 struct comparison {
   size_t shared, foreign;
   bool is_clone; /* a node of OTHER has the id of a node of SELF */
+  bool is_peer;  /* it is the peer of such a node */
 };
 
 static struct comparison
@@ -84,11 +85,21 @@ compare_copies (const struct machine *self, const struct machine *other)
       if (self->copies[j].id == theirs->id) {
         result.shared++;
         result.is_clone |= self->copies[j].node == theirs->node;
+        result.is_peer |= self->copies[j].peer == theirs->node;
       }
+    /* An older duetctl sends no ids. */
+    result.is_peer |= theirs->id == 0 && theirs->is_connected &&
+      strcmp (self->peer_name, other->name) == 0;
     result.foreign += theirs->id != 0;
   }
   result.foreign -= result.shared;
   return result;
+}
+
+bool
+standing_is_peer (const struct facts *facts, size_t i)
+{
+  return compare_copies (&facts->machines[0], &facts->machines[i]).is_peer;
 }
 
 /* Does the pair.conf of OTHER name one of the addresses of SELF? */
@@ -114,7 +125,8 @@ is_same_pair (const struct machine *self, const struct machine *other,
 
   if (self->record.id != 0 && other->record.id != 0)
     return self->record.id == other->record.id;
-  if (copies.shared > 0 || standing_has_retired_keys (&self->record, other) ||
+  if (copies.shared > 0 || (copies.is_peer && lists_address (other, self)) ||
+      standing_has_retired_keys (&self->record, other) ||
       standing_has_retired_keys (&other->record, self))
     return true;
   if (own == theirs || own == 0 || theirs == 0)
@@ -244,7 +256,8 @@ find_standing (const struct facts *facts, size_t i, struct decision *plan)
   int index;
 
   if (plan->ids[i] == 0) {
-    if (machine->conf == 0)
+    /* A pair that was made by hand may have no pair.conf. */
+    if (machine->conf == 0 && (i == 0 || !standing_is_peer (facts, i)))
       return i == 0 ? STANDING_MEMBER : STANDING_BLANK;
     if (retires (record, machine->id) ||
         standing_is_retired (&facts->machines[0], machine))

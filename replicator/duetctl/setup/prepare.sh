@@ -337,6 +337,7 @@ guard_space ()
 [ $UID = 0 ] || fail 'the setup needs root on both hosts.'
 # A step of an interrupted setup may still run.
 exec 9> /run/duet-setup.lock
+flock -w 2 9 || echo "  $HOSTNAME waits for a step of an earlier setup" >&2
 flock -w 600 9 || fail 'an earlier setup still runs.'
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT

@@ -286,11 +286,24 @@ change_witness (const struct setup *setup)
                                .options[OPTION_YES] = "" };
 
   if (setup->witness == NULL && setup->change.needs_witness)
-    witness_renew (setup->via);
+    return witness_renew (setup->via);
   if (setup->witness == NULL)
     return EXIT_OK;
   return strcmp (setup->witness, "none") == 0 ? run_witness_remove (&line)
                                               : run_witness_replace (&line);
+}
+
+/* Without its witness, the pair gets neither its resync nor new keys.  The move
+ * to another witness then completes both.
+ */
+static bool
+waits_for_witness (const struct setup *setup)
+{
+  json_auto_t *problem = setup->witness != NULL && setup->pair != NULL
+    ? survey_etcd_problem (setup->pair)
+    : NULL;
+
+  return problem != NULL;
 }
 
 static int
@@ -306,7 +319,7 @@ set_up (struct setup *setup, const struct command_line *line)
   status = apply_change (&setup->apply, line);
   if (!setup->change.has_begun)
     return status == EXIT_OK ? EXIT_OK : EXIT_REFUSED;
-  if (status == EXIT_OK)
+  if (status == EXIT_OK || waits_for_witness (setup))
     status = change_witness (setup);
   if (status != EXIT_OK)
     return fail_with (

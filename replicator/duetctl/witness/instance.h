@@ -52,8 +52,8 @@ bool instance_remove_unused (struct apply *apply, bool only_incomplete);
 bool instance_delete_file (const char *id);
 
 /* Gives the pair a new instance on the same machine, because a retired host has
- * the key of the present one.  Reports a failure.  This is in witness.c.
+ * the key of the present one.  Returns the exit status.  This is in witness.c.
  */
-void witness_renew (const char *peer_via);
+int witness_renew (const char *peer_via);
 
 #endif /* DUET_DUETCTL_INSTANCE_H */

@@ -108,6 +108,24 @@ preview (struct change *change)
     : EXIT_REFUSED;
 }
 
+/* The user has agreed to the witness, but not to an edit of pair.conf that is
+ * not applied yet, or to the loss of a copy.
+ */
+static int
+preview_rest (struct apply *apply)
+{
+  const struct facts *facts = &apply->change->facts;
+  struct command_line agreed = { .options[OPTION_YES] = "" };
+  int status = apply_check (apply);
+  json_auto_t *single = plan_single_copies (apply);
+  bool asks = json_object_size (single) > 0;
+
+  for (size_t i = 1; i < facts->count; i++)
+    asks |= facts->machines[i].conf != facts->machines[0].conf;
+  return status == EXIT_OK ? apply_preview (apply, asks ? apply->line : &agreed)
+                           : status;
+}
+
 static int
 work (struct change *change, size_t machine)
 {
@@ -122,8 +140,7 @@ work (struct change *change, size_t machine)
   if (instance_remove_unused (apply, true) &&
       instance_install (apply, move->destination, &instance) &&
       use_instance (apply, &instance))
-    status = apply_preview (
-      apply, &(struct command_line){ .options[OPTION_YES] = "" });
+    status = preview_rest (apply);
   if (status == EXIT_OK)
     status = apply_execute (apply);
   if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
@@ -169,7 +186,7 @@ run_witness_remove (const struct command_line *line)
   return move_witness (line, NULL, false);
 }
 
-void
+int
 witness_renew (const char *peer_via)
 {
   struct command_line line = { .peer_via = peer_via,
@@ -177,12 +194,13 @@ witness_renew (const char *peer_via)
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   struct instance current;
 
-  if (read_current (pair, &current) &&
-      move_witness (&line, current.destination, false) != EXIT_OK)
-    complain (
-      "the retired host still has the key of the witness.  Run: duetctl "
-      "witness replace %s",
-      current.destination);
+  if (!read_current (pair, &current) ||
+      move_witness (&line, current.destination, false) == EXIT_OK)
+    return EXIT_OK;
+  return fail_with (EXIT_REFUSED,
+                    "the retired host still has the key of the witness.  Run: "
+                    "duetctl witness replace %s",
+                    current.destination);
 }
 
 int

@@ -89,6 +89,16 @@ succeeds 'copy data and snapshots from alpha to beta'
   fail 'the earlier system has a key of the pair'
 on_machine alpha duetctl monitor | grep 'no problems'
 cmp "$hosts_dir"/{alpha,beta}/disk/vm.img
+
+echo '--- beta is reinstalled again, and the witness is lost too'
+reinstall beta
+on_machine gamma sh -c 'systemctl stop "duet-witness-*"
+  rm -r /var/lib/duet-witness/*'
+on_machine alpha sh -c "$secrets" > "$dir/secrets"
+succeeds 'is ready' --witness=gamma
+! on_machine alpha sh -c "$secrets" | grep -xFf "$dir/secrets" ||
+  fail 'the earlier system has a key of the pair'
+cmp "$hosts_dir"/{alpha,beta}/disk/vm.img
 on_machine beta duetctl delete vm --yes --data
 no_trace_of vm
 
