@@ -59,10 +59,12 @@ needs_operator (const json_t *status)
     is_true (status, "paused");
 }
 
+/* While etcd does not answer, a resync never ends. */
 static bool
 is_resyncing (const json_t *status)
 {
   return peer_is (status, "connected") &&
+    string_at (json_object_get (status, "arbiter"), "reason") == NULL &&
     (json_is_object (json_object_get (status, "resync")) ||
      format_status_is (status, "syncing"));
 }
