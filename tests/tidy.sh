@@ -214,7 +214,7 @@ complain_lines < <(
 
 complain_lines < <(
   tests/sim/planted.py tests/sim/mutants.txt replicator/core/{,*/}*.c \
-    replicator/{format,nbd,proxy/core}/*.c)
+    replicator/{format,nbd,proxy/core,duetctl/decide}/*.c)
 
 # ----------------------------------------------------------------- pure
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * check-decide.c: the simulator of duetctl/decide/.  An administrator runs
- * commands on eight machines, often on the wrong ones, and two at once.  Machines
- * lose their power after any step, and are reinstalled, cloned and renumbered.
+ * commands on eight machines, often on the wrong ones, and two at once.
+ * Machines lose their power after any step, and are reinstalled, cloned and
+ * renumbered.
  *
- * The model knows by itself who belongs together.  Each change of hosts begins a
- * group, whose parent is the group before.  The rules are:
+ * The model knows by itself who belongs together.  Each change of hosts begins
+ * a group, whose parent is the group before.  The rules are:
  *
  *   D1  no last current copy is deleted, or leaves the pair while its host runs
  *   D2  a refusal changes nothing, and comes before the first step
@@ -92,7 +93,7 @@ static bool traces;
 #define pick(count)    (fresh () % (count))
 #define number_of(box) ((box) != NULL ? (int) ((box) -world.boxes) : -1)
 
-/* ------------------------------------------------------------------ machines */
+/* ----------------------------------------------------------------- machines */
 
 static struct box *
 box_at (const char *address)
@@ -229,7 +230,7 @@ make_older_pair (struct box *a, struct box *b)
   trust (b, a);
 }
 
-/* -------------------------------------------------------------------- survey */
+/* ------------------------------------------------------------------- survey */
 
 static void
 describe (struct command *command, size_t i, enum role role)
@@ -322,7 +323,7 @@ make_plan (struct command *command)
   decide (&command->facts, &command->request, plan);
 }
 
-/* --------------------------------------------------------------------- steps */
+/* -------------------------------------------------------------------- steps */
 
 static void
 store_record (struct command *command, struct box *box)
@@ -452,7 +453,7 @@ run_step (struct command *command, struct change_step step, bool is_cut)
   resync ();
 }
 
-/* --------------------------------------------------------------------- rules */
+/* -------------------------------------------------------------------- rules */
 
 static bool
 has_volumes (const struct box *box)
@@ -560,7 +561,7 @@ check_success (const struct command *command)
   }
 }
 
-/* ------------------------------------------------------------------ commands */
+/* ----------------------------------------------------------------- commands */
 
 static void
 end (struct command *command)
@@ -724,7 +725,7 @@ start (struct command *command, struct box *own, struct box *other)
     decide_free (&command->plan);
 }
 
-/* -------------------------------------------------------------------- events */
+/* ------------------------------------------------------------------- events */
 
 static void
 switch_on (struct box *box)

@@ -90,16 +90,16 @@ int change_volumes (const struct change_work *work);
  */
 bool facts_survey (struct change *change);
 void facts_free (struct change *change);
-/* Runs a function of machine.sh on machine I, with the standard INPUT, which may
- * be NULL.  Returns the output, or NULL after an error.
+/* Runs a function of machine.sh on machine I, with the standard INPUT, which
+ * may be NULL.  Returns the output, or NULL after an error.
  */
 json_t *facts_run_script (const struct change *change, size_t i,
                           const char *const *words, const char *input);
 /* Returns the public key of the login with this INDEX on machine I. */
 const char *facts_login_key (const struct change *change, size_t i,
                              size_t index);
-/* Does the volume with CONF belong to PAIR?  True if one of them is NULL: a host
- * without a pair would bring all its volumes into one.
+/* Does the volume with CONF belong to PAIR?  True if one of them is NULL: a
+ * host without a pair would bring all its volumes into one.
  */
 bool facts_is_of_pair (const struct volume_conf *conf,
                        const struct volume_conf *pair);

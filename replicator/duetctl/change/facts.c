@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * facts.c: surveys machines, and converts their answers for decide/.  It changes
- * nothing.
+ * facts.c: surveys machines, and converts their answers for decide/.  It
+ * changes nothing.
  */
 #include <ctype.h>
 #include <xxhash.h>
@@ -30,7 +30,7 @@ facts_run_script (const struct change *change, size_t i,
                                                            : STEP_MS);
 }
 
-/* -------------------------------------------------------- this host's copies */
+/* ------------------------------------------------------- this host's copies */
 
 bool
 facts_is_of_pair (const struct volume_conf *conf,

@@ -33,8 +33,8 @@ static const char *const texts[REFUSALS] = {
   [REFUSAL_OTHER_VOLUME] = "$H has another volume with the name $V.  Rename it "
                            "there: duetctl rename $V NEW --peer-via=none",
   [REFUSAL_TWO_VOTES] =
-    "$H would be a host and the witness, and its failure would stop all volumes."
-    "  Run the setup with --witness=root@OTHER, or with --witness=none.",
+    "$H would be a host and the witness, and its failure would stop all "
+    "volumes.  Run the setup with --witness=root@OTHER, or --witness=none.",
   [REFUSAL_HAS_VOLUMES] = "$H still has volumes: see duetctl list there.  "
                           "Delete them first.",
   [REFUSAL_NOT_RECORDED] = "$H does not have its id.  Run the command again.",

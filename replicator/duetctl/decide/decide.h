@@ -29,8 +29,8 @@ struct texts {
 /* A volume of the pair, as one machine has it. */
 struct volume_copy {
   const char *name;
-  /* The ids of the volume, its node, and that node's peer.  They are 0 if it has
-   * no data, or if an older duetctl has answered.
+  /* The ids of the volume, its node, and that node's peer.  They are 0 if it
+   * has no data, or if an older duetctl has answered.
    */
   uint64_t id, node, peer;
   uint64_t epoch; /* of its generation */

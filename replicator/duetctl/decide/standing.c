@@ -64,7 +64,7 @@ standing_refuse (struct decision *plan, enum refusal refusal, size_t machine,
   plan->volume = volume != NULL ? volume : "";
 }
 
-/* ------------------------------------------------------- machines without ids */
+/* ----------------------------------------------------- machines without ids */
 
 /* Counts the volumes of OTHER that SELF has too, and those that it lacks. */
 struct comparison {
@@ -171,7 +171,8 @@ has_other_partners (const struct record *record, const struct machine *machine)
   return false;
 }
 
-/* Until the keys are replaced, they say nothing about a machine without an id. */
+/* Until the keys are replaced, they say nothing about a machine without an id.
+ */
 bool
 standing_is_retired (const struct machine *judge, const struct machine *machine)
 {

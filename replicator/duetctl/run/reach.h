@@ -17,7 +17,8 @@ bool reach_is_open (const char *address, unsigned port);
 unsigned reach_ssh_port (const struct record_host *host);
 
 /* Returns the address of NODE for ssh: the first one on which a server
- * listens, or else on which the host answers.  The text is valid until the next call.
+ * listens, or else on which the host answers.  The text is valid until the next
+ * call.
  */
 const char *reach_address (const struct conf_node *node);
 

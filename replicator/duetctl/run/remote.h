@@ -26,7 +26,8 @@ enum peer_answer {
  * Returns false after printing an error.
  */
 bool remote_check_caller (void);
-/* A command that surveys the hosts checks their ids itself, and may change them.
+/* A command that surveys the hosts checks their ids itself, and may change
+ * them.
  */
 void remote_accept_any_id (bool accepts);
 /* From now on, DESTINATION replaces the addresses of the other node. */
@@ -82,7 +83,8 @@ json_t *remote_script (const struct remote_target *target, const char *script,
 /* Like run_start, for "bash -c WORDS" on another machine. */
 pid_t remote_start_bash (const struct remote_target *target,
                          const char *const *words, int socket);
-/* Can FROM log in at ADDRESS as duet's units do, without a terminal or an agent?
+/* Can FROM log in at ADDRESS as duet's units do, without a terminal or an
+ * agent?
  */
 bool remote_test_login (const struct remote_target *from, const char *address,
                         unsigned port);

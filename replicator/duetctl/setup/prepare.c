@@ -38,7 +38,8 @@ run_step (const struct setup *setup, size_t i, struct step step)
   return output != NULL;
 }
 
-/* Runs FIRST on the host FROM, and gives its output to SECOND on the host TO. */
+/* Runs FIRST on the host FROM, and gives its output to SECOND on the host TO.
+ */
 static bool
 pipe_steps (const struct setup *setup, size_t from, struct step first,
             size_t to, struct step second)

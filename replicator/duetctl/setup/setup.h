@@ -77,8 +77,8 @@ bool prepare_survey (struct setup *setup);
  */
 char *prepare_plan_space (const struct setup *setup, size_t i);
 /* Gives host I its space and its packages, and makes it safe against a missing
- * pool.  If it keeps an older duet, drops each setting with which its nodes would
- * not start.
+ * pool.  If it keeps an older duet, drops each setting with which its nodes
+ * would not start.
  */
 bool prepare_host (struct setup *setup, size_t i);
 /* Lets root of each host log in on the others, and tests that. */

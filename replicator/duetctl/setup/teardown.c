@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * teardown.c: the command "duetctl teardown", which takes a pair without volumes
- * apart.
+ * teardown.c: the command "duetctl teardown", which takes a pair without
+ * volumes apart.
  */
 #include "duetctl/commands.h"
 #include "duetctl/witness/instance.h"

@@ -222,7 +222,8 @@ delete_first (const struct volume_request *request,
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
   if (status == EXIT_OK && peer != NULL && string_at (task, "peer_via") == NULL)
-    printf ("Run the same command on %s, unless this host is retired.\n", peer->name);
+    printf ("Run the same command on %s, unless this host is retired.\n",
+            peer->name);
   return status == PEER_LOST ? EXIT_OK : status;
 }
 

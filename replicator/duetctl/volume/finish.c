@@ -32,7 +32,8 @@ resume_task (const void *argument)
 }
 
 /* A task of a volume has steps on this host that must not wait for the other
- * one, so only this host is surveyed.  The other one checks the ids of each call.
+ * one, so only this host is surveyed.  The other one checks the ids of each
+ * call.
  */
 static int
 finish_task (enum task_kind kind, const char *name)

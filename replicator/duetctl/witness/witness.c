@@ -21,8 +21,8 @@ is_replaced (const char *key, bool keeps_etcd)
     (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
 }
 
-/* Makes INSTANCE, which may be NULL, the witness in the next pair.conf.  Returns
- * false after printing an error.
+/* Makes INSTANCE, which may be NULL, the witness in the next pair.conf.
+ * Returns false after printing an error.
  */
 static bool
 use_instance (struct apply *apply, const struct instance *instance)

@@ -56,7 +56,8 @@ done
 on_machine alpha nft 'flush set ip firewall closed
   add element ip firewall closed { 10809 timeout 10s }'
 # sshd does not listen on that network, and has another port on each host.
-on_machine alpha sh -c 'echo ListenAddress 192.0.2.1:2222 >> /etc/ssh/sshd_config
+on_machine alpha sh -c \
+  'echo ListenAddress 192.0.2.1:2222 >> /etc/ssh/sshd_config
   systemctl restart ssh'
 on_machine beta sh -c 'echo ListenAddress 192.0.2.2 >> /etc/ssh/sshd_config
   systemctl restart ssh'
@@ -80,7 +81,8 @@ echo '--- beta is reinstalled'
 reinstall beta
 refused_at 1 'gamma would be a host and the witness' alpha setup gamma --yes
 ip -n "$net-beta" addr del 198.51.100.2/24 dev eth0
-refused_at 1 'beta does not have the address 198.51.100.2' alpha setup beta --yes
+refused_at 1 'beta does not have the address 198.51.100.2' \
+  alpha setup beta --yes
 ip -n "$net-beta" addr add 198.51.100.2/24 dev eth0
 secrets='cd /etc/duet; sha256sum ./*.psk ./*.pem'
 on_machine alpha sh -c "$secrets" > "$dir/secrets"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# "duetctl setup" retires a host while a client writes.  The old host returns, is
-# refused, and says why.  Later it succeeds its own successor.  "duetctl teardown"
-# leaves nothing of the pair.
+# "duetctl setup" retires a host while a client writes.  The old host returns,
+# is refused, and says why.  Later it succeeds its own successor.  "duetctl
+# teardown" leaves nothing of the pair.
 . "$(dirname "$0")/../lib/functions.sh"
 # Both files define cut_power.  This test needs the one for hosts.
 . tests/e2e/lib/writer-functions.sh
@@ -55,7 +55,7 @@ count_logins ()
 running=(alpha beta gamma)
 start_these_hosts "${running[*]}"
 for name in "${running[@]}"; do
-  on_machine "$name" sh -c 'rm /etc/duet/pair.conf .ssh/id_* .ssh/authorized_keys
+  on_machine "$name" sh -c 'rm /etc/duet/pair.conf .ssh/id_* .ssh/authorized*
     ssh-keygen -q -t ed25519 -N "" -f .ssh/id_ed25519'
 done
 refused_at 1 'add the line from ~/.ssh/id_ed25519.pub' alpha setup beta --yes
