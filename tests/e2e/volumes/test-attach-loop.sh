@@ -62,7 +62,7 @@ on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
 
 # attach starts its units too.  The hosts have no NBD driver.
 on_machine alpha systemctl stop duetproxy@disk.socket
-refused_at 1 'journalctl -u duet-attach@disk' alpha attach disk
+refused_at 1 'disk is not attached: ' alpha attach disk
 on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
 on_machine alpha systemctl stop duet-attach@disk
 # If the unit fails quickly, its start fails too.
