@@ -3,6 +3,7 @@
 write.  The commands for both hosts must work from either one meanwhile."""
 import changes
 import faults
+import mistakes
 import steps
 import successor
 from cluster import Member
@@ -48,6 +49,10 @@ def upgrade(world: World, member: Member) -> None:
     with changes.change(world, "upgrade %s" % member):
         member.run("rm ./*.deb")
         world.cluster.copy_packages(member)
+        # The new duetctl decides before it is installed.
+        mistakes.must_refuse(world, member, "./duet-proxmox setup", "Continue")
+        mistakes.must_refuse(world, member, "./%s --network=10.9.0.0/24"
+                             % changes.SETUP, "no address in 10.9")
         with member.polling:
             member.run("dpkg -i --no-triggers ./*.deb && "
                        "systemctl restart pvedaemon && duetctl upgrade")

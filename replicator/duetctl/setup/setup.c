@@ -154,8 +154,10 @@ check_new_text (struct setup *setup)
   if (status == EXIT_OK && !pair_text_is_new (setup->pair)) {
     if (!load_apply (setup))
       return EXIT_REFUSED;
+    /* duet-proxmox asks a duetctl that is newer than the installed packages. */
     for (size_t i = 1; i < setup->host_count; i++)
-      setup->apply.hosts[i].is_bare = setup->hosts[i].missing[0] != '\0';
+      setup->apply.hosts[i].is_bare = change->only_checks ||
+        setup->hosts[i].missing[0] != '\0';
     status = apply_check (&setup->apply);
   }
   if (status == EXIT_OK && !change->only_checks &&
