@@ -58,6 +58,10 @@ def upgrade(world: World, member: Member) -> None:
                        "systemctl restart pvedaemon && duetctl upgrade")
         for guest in world.running(member):
             member.run("systemctl reload duetproxy@" + guest.volume())
+        # An older host was not asked, but the plan must not deny its copies.
+        mistakes.must_refuse(world, member,
+                             "duetctl setup " + member.peer.address(),
+                             "^(?!.*has no copy).*Continue")
 
 
 def play(world: World, packages: str) -> int:

@@ -177,7 +177,8 @@ show_volumes (const struct setup *setup)
             "writes on a lost copy are lost\n",
             setup->hosts[0].name, setup->hosts[1].name, count,
             count == 1 ? "" : "s");
-  else if (count > 0 && pair_text_is_new (setup->pair))
+  else if (count > 0 &&
+           (pair_text_is_new (setup->pair) || setup->apply.hosts[1].is_bare))
     printf ("  give the existing volumes these settings, and restart them\n");
   else if (count > 0)
     plan_show (&setup->apply);
