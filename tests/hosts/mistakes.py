@@ -185,7 +185,8 @@ def third_host(world: World, _: bool) -> None:
 
 
 def two_commands(world: World, _: bool) -> None:
-    """Each host runs a command.  A volume exists if its creation succeeded."""
+    """Each host runs a command.  A volume exists if its creation succeeded.  An
+    equal request that overlaps with it counts as a repetition, and succeeds."""
     lines = ["duetctl apply --new-keys --yes", changes.SETUP,
              "duetctl create one 4M", "duetctl create two 4M"]
     jobs = [(one, world.random.choice(lines)) for one in world.cluster.members]
@@ -194,10 +195,7 @@ def two_commands(world: World, _: bool) -> None:
     with changes.change(world, "two commands at once"):
         done = [line for (_, line), has_succeeded
                 in zip(jobs, at_once(world, *jobs)) if has_succeeded]
-        created = [one.split()[2] for one in done if " create " in one]
-        if len(created) != len(set(created)):
-            raise Broken("both hosts have created the volume " + created[0])
-        for name in created:
+        for name in sorted({one.split()[2] for one in done if "create" in one}):
             for member in world.cluster.members:
                 member.run("duetctl wait insync --timeout=120 " + name)
             at.run("duetctl delete --data --yes " + name)
