@@ -23,15 +23,14 @@ help_show (void)
 {
   const struct duetctl_command *command;
 
-  printf ("Usage: duetctl COMMAND [VOLUME] [OPTION...] [--help]\n");
+  printf (
+    "Usage: duetctl [-s SOCKET] COMMAND [VOLUME] [OPTION...] [--help]; man duetctl\n");
   for (enum command_group group = 0; group < GROUPS; group++) {
     printf ("%s:\n", headings[group]);
     for (command = duetctl_commands; command->name != NULL; command++)
       if (command->group == group)
         printf ("  %-11s %s\n", command->name, command->summary);
   }
-  printf (
-    "-s SOCKET names a node that was started by hand.  More: man duetctl\n");
 }
 
 static void

@@ -51,7 +51,8 @@ struct box {
   struct record record;
   struct record_volume recorded[2 * VOLUMES];
   struct data data[VOLUMES];
-  unsigned group; /* 0: none */
+  unsigned group;        /* 0: none */
+  unsigned record_group; /* differs if it has been told of its retirement */
 };
 
 struct command {
@@ -331,6 +332,7 @@ store_record (struct command *command, struct box *box)
   const struct record *record = &command->plan.record;
 
   box->record = *record;
+  box->record_group = command->group;
   memcpy (box->recorded, record->volumes,
           record->volume_count * sizeof box->recorded[0]);
 }
@@ -580,7 +582,9 @@ static unsigned
 choose_group (const struct command *command)
 {
   const struct box *own = command->boxes[0], *peer = command->boxes[1];
-  unsigned group = own->has_pair ? own->group : 0;
+  unsigned group = !own->has_pair ? 0
+    : own->record.id != 0         ? own->record_group
+                                  : own->group;
 
   if (peer != NULL && peer->has_pair && group != 0 &&
       is_ancestor (group, peer->group))

@@ -133,6 +133,9 @@ check_former (const struct facts *facts, size_t i, struct decision *plan)
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
   if (former->record.id != 0 && plan->record.id == 0)
     standing_refuse (plan, REFUSAL_DIRECTION, i, NULL);
+  /* It, or this host, may be a clone that has found another partner. */
+  if (standing_has_other_partners (&plan->record, former))
+    standing_refuse (plan, REFUSAL_FOREIGN, i, NULL);
   for_each_machine (j, facts)
     if (former->id != 0 && plan->ids[j] == former->id)
       standing_refuse (plan, REFUSAL_CLONE, j, NULL);

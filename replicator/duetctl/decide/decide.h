@@ -216,6 +216,9 @@ bool standing_is_retired (const struct machine *judge,
                           const struct machine *machine);
 /* Does machine I have the peer of a node of the first machine? */
 bool standing_is_peer (const struct facts *facts, size_t i);
+/* Has MACHINE become part of another pair since it left RECORD? */
+bool standing_has_other_partners (const struct record *record,
+                                  const struct machine *machine);
 bool standing_is_connected (const struct machine *machine);
 /* Does a retired host of RECORD have this SECRET of MACHINE? */
 bool standing_shares_secret (const struct record *record,

@@ -158,9 +158,9 @@ descends (const struct record *newer, const struct record *older)
   return differs || newer->revision > older->revision;
 }
 
-/* Has MACHINE become part of another pair since it left RECORD? */
-static bool
-has_other_partners (const struct record *record, const struct machine *machine)
+bool
+standing_has_other_partners (const struct record *record,
+                             const struct machine *machine)
 {
   for (size_t i = 0; i < machine->record.host_count; i++) {
     uint64_t id = machine->record.hosts[i].id;
@@ -206,7 +206,7 @@ compare_record (const struct facts *facts, size_t i,
   else if (other->record.id != 0 &&
            (plan->record.id == 0 || descends (&other->record, &plan->record)))
     plan->record = other->record;
-  else if (has_other_partners (&plan->record, other))
+  else if (standing_has_other_partners (&plan->record, other))
     standing_refuse (plan, REFUSAL_FOREIGN, i, NULL);
 }
 

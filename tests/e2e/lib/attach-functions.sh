@@ -15,6 +15,8 @@ exec 3<> "$dir/requests"
 
 start_attachment ()
 {
+  # await must not find a line of the previous process.
+  : > "$dir/attachment.log"
   "$BUILD/tests/tool-attach" disk "$dir/proxy.sock" "$devices" \
     < "$dir/requests" > "$dir/attachment.log" 2>&1 &
   attachment=$!
