@@ -475,7 +475,9 @@ may_change (const struct box *own, const struct box *other)
 {
   const struct record *record = &other->record;
 
-  return !other->has_pair || (!has_volumes (other) && record->id == 0) ||
+  return !other->has_pair ||
+    (!has_volumes (other) &&
+     (record->id == 0 || is_ancestor (other->record_group, own->group))) ||
     is_ancestor (other->group, own->group) ||
     (is_ancestor (own->group, other->group) &&
      standing_index (record->retired, record->retired_count, own->id) == -1 &&

@@ -210,7 +210,7 @@ apply_preview (struct apply *apply, const struct command_line *line)
     return EXIT_REFUSED;
   any = plan_show_retired (apply->change);
   if ((plan_show (apply) || any) && !is_given (line, OPTION_YES) &&
-      !terminal_confirm ("Apply this plan?"))
+      !terminal_agree ("Apply this plan?"))
     return EXIT_REFUSED;
   json_object_update_new (apply->confirmed, plan_single_copies (apply));
   return EXIT_OK;

@@ -19,8 +19,8 @@ static const char *const texts[REFUSALS] = {
   [REFUSAL_CLONE] =
     "$H is a clone of a host that runs, or is this host itself.  Check its "
     "address.  A clone needs a new installation before it can join the pair.",
-  [REFUSAL_DIRECTION] = "$H has the pair's configuration or volumes, and this "
-                        "host has none.  Run the command on $H.",
+  [REFUSAL_DIRECTION] = "$H has configuration or volumes of the pair that this "
+                        "host lacks.  Run the command on $H.",
   [REFUSAL_CONNECTED] =
     "the volumes are still connected to the pair's other host.  Switch that "
     "host off before $H replaces it.",

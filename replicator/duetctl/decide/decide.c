@@ -311,6 +311,7 @@ retire_unrecorded (const struct facts *facts, size_t i, struct decision *plan)
   struct record_host host = { .id = facts->fresh[MACHINES_MAX + i],
                               .name = facts->machines[i].name,
                               .ssh_address = "" };
+  bool has_login = false;
 
   for (size_t j = 0; j < self->node_names.count; j++)
     if (strcmp (self->node_names.items[j], self->name) != 0 &&
@@ -319,8 +320,11 @@ retire_unrecorded (const struct facts *facts, size_t i, struct decision *plan)
   /* The user may have edited pair.conf already. */
   if (self->peer_name[0] != '\0')
     host.name = self->peer_name;
+  for (size_t j = 0; j < self->login_count; j++)
+    has_login |= strcmp (self->logins[j].host, host.name) == 0 &&
+      !owns_key (&facts->machines[i], self->logins[j].key);
   if (self->node_names.count > 1 &&
-      (self->copy_count > 0 ||
+      (self->copy_count > 0 || has_login ||
        strcmp (host.name, facts->machines[i].name) != 0))
     retire (facts, host, plan);
 }

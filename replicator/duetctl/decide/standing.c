@@ -171,7 +171,8 @@ standing_has_other_partners (const struct record *record,
   return false;
 }
 
-/* Until the keys are replaced, they say nothing about a machine without an id.
+/* Until the keys are replaced, they say nothing about a machine to which an
+ * interrupted command has given a new id.
  */
 bool
 standing_is_retired (const struct machine *judge, const struct machine *machine)
@@ -181,7 +182,7 @@ standing_is_retired (const struct machine *judge, const struct machine *machine)
   return retires (record, machine->id) ||
     (index_in (record, machine->id) == -1 &&
      standing_has_retired_keys (record, machine) &&
-     (retires (record, judge->id) || judge->id == 0 ||
+     (retires (record, judge->id) || machine->id == 0 ||
       machine->secrets[SECRET_LINK] != judge->secrets[SECRET_LINK]));
 }
 
@@ -203,6 +204,11 @@ compare_record (const struct facts *facts, size_t i,
     standing_refuse (plan, REFUSAL_FOREIGN, i, NULL);
   else if (standing_is_retired (other, self))
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
+  /* This host was restored, or is a clone, and would bring back old files. */
+  else if (standing_has_retired_keys (&other->record, self) &&
+           !standing_has_retired_keys (&other->record, other) &&
+           index_in (&other->record, other->id) != -1)
+    standing_refuse (plan, REFUSAL_DIRECTION, i, NULL);
   else if (other->record.id != 0 &&
            (plan->record.id == 0 || descends (&other->record, &plan->record)))
     plan->record = other->record;

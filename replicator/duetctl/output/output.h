@@ -96,8 +96,10 @@ bool format_status_is (const json_t *status, const char *word);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);
-/* Asks the user to confirm with "y" or "yes". */
+/* Asks the user to confirm by typing "yes". */
 bool terminal_confirm (const char *question);
+/* The same for a plan that deletes no data; "y" is enough. */
+bool terminal_agree (const char *question);
 bool terminal_is_used (void);
 void terminal_clear_line (void);
 /* Shows the progress in percent, rounded down, so that 100 % means complete. */

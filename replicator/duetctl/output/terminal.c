@@ -20,6 +20,17 @@ terminal_confirm (const char *question)
 {
   char line[16];
 
+  printf ("%s  Type yes: ", question);
+  fflush (stdout);
+  return fgets (line, sizeof line, stdin) != NULL &&
+    strcmp (line, "yes\n") == 0;
+}
+
+bool
+terminal_agree (const char *question)
+{
+  char line[16];
+
   printf ("%s  [y/N] ", question);
   fflush (stdout);
   if (fgets (line, sizeof line, stdin) == NULL)

@@ -235,7 +235,7 @@ preview (struct change *change)
     return status;
   return show_plan (setup) &&
       (change->only_checks || is_given (setup->apply.line, OPTION_YES) ||
-       terminal_confirm ("Continue?"))
+       terminal_agree ("Continue?"))
     ? EXIT_OK
     : EXIT_REFUSED;
 }

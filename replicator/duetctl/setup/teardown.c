@@ -44,7 +44,7 @@ preview (struct change *change)
               ? "The witness on %s stays, because another host may use it.\n"
               : "On %s, remove the witness.\n",
             witness.destination);
-  return is_given (teardown->line, OPTION_YES) || terminal_confirm ("Continue?")
+  return is_given (teardown->line, OPTION_YES) || terminal_agree ("Continue?")
     ? EXIT_OK
     : EXIT_REFUSED;
 }

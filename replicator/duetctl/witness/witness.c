@@ -103,7 +103,7 @@ preview (struct change *change)
     "%s becomes the witness.  Clients wait while the nodes of each volume "
     "restart.\n",
     move->destination);
-  return is_given (apply->line, OPTION_YES) || terminal_confirm ("Continue?")
+  return is_given (apply->line, OPTION_YES) || terminal_agree ("Continue?")
     ? EXIT_OK
     : EXIT_REFUSED;
 }
