@@ -23,8 +23,8 @@ help_show (void)
 {
   const struct duetctl_command *command;
 
-  printf (
-    "Usage: duetctl [-s SOCKET] COMMAND [VOLUME] [OPTION...] [--help]; man duetctl\n");
+  printf ("Usage: duetctl [-s SOCKET] COMMAND [VOLUME] [OPTION...] [--help]; "
+          "man duetctl\n");
   for (enum command_group group = 0; group < GROUPS; group++) {
     printf ("%s:\n", headings[group]);
     for (command = duetctl_commands; command->name != NULL; command++)
