@@ -142,6 +142,19 @@ stop ()
   sed 's/.*/duet@&.service/' | xargs -r systemctl stop
 }
 
+# Reads the paths of the pair's witness files, and deletes other unused ones.
+drop_witnesses ()
+{
+  local file known
+  known=$(cat)
+  cd "$folder"
+  for file in witness-*.pem; do
+    [[ $known = *"/$file"* ]] || grep -qsF "/$file" ./*.conf /dev/null ||
+      rm "$file"
+  done
+  sync .
+}
+
 # Reads keys like revoke.  A volume with other nodes may use a file of the pair.
 forget ()
 {

@@ -270,14 +270,36 @@ trust (struct change *change, size_t machine)
   return EXIT_OK;
 }
 
+/* A host that was retired may have the key of an earlier witness. */
+static int
+drop_old_witnesses (const struct setup *setup)
+{
+  json_auto_t *paths = files_glob (
+    files_text ("%s/witness-*.pem", conf_folder ()));
+  CLEANUP_FREE char *known = NULL;
+
+  list_foreach (path, paths)
+    format_append (&known, "%s\n", json_string_value (path));
+  for (size_t i = 1; i < setup->host_count; i++) {
+    json_auto_t *output = facts_run_script (&setup->change, i,
+                                            WORDS ("drop_witnesses"), known);
+
+    if (output == NULL)
+      return EXIT_REFUSED;
+  }
+  return EXIT_OK;
+}
+
 static int
 work (struct change *change, size_t machine)
 {
   struct setup *setup = change->context;
+  int status;
 
   (void) machine;
   printf ("Storing the settings and keys on both hosts\n");
-  return load_apply (setup) ? apply_execute (&setup->apply) : EXIT_REFUSED;
+  status = load_apply (setup) ? apply_execute (&setup->apply) : EXIT_REFUSED;
+  return status == EXIT_OK ? drop_old_witnesses (setup) : status;
 }
 
 /* Returns the exit status. */

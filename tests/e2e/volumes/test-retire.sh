@@ -139,8 +139,11 @@ for name in old vm; do
   succeeds beta delete $name --data --yes --peer-via=none
   grep 'unless this host is retired' "$dir/says"
 done
+old_witness=$(root_of beta)/etc/duet/witness-0123abcd.pem
+echo ssh=gamma > "$old_witness"
 # As in duet-proxmox, this option leads only to the successor.
 succeeds alpha setup beta --yes --peer-via='ssh -oHostName=192.0.2.2'
+[ ! -e "$old_witness" ] || fail 'beta keeps the key of an earlier witness'
 ! logs_in gamma alpha || fail 'the retired host can log in'
 on_machine gamma duetctl list | grep 'this host is retired'
 ! on_machine gamma systemctl start duet@vm || fail 'a retired node starts'
