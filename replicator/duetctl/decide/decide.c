@@ -131,7 +131,8 @@ check_former (const struct facts *facts, size_t i, struct decision *plan)
 
   if (standing_is_retired (former, &facts->machines[0]))
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
-  if (former->record.id != 0 && plan->record.id == 0)
+  if ((former->record.id != 0 && plan->record.id == 0) ||
+      standing_is_behind (former, &facts->machines[0]))
     standing_refuse (plan, REFUSAL_DIRECTION, i, NULL);
   /* It, or this host, may be a clone that has found another partner. */
   if (standing_has_other_partners (&plan->record, former))
@@ -440,7 +441,7 @@ is_same_host (const struct record_host *a, const struct record_host *b)
 static bool
 is_same_record (const struct record *a, const struct record *b)
 {
-  bool same = a->id == b->id && a->witness == b->witness &&
+  bool same = a->id == b->id && a->key == b->key && a->witness == b->witness &&
     a->host_count == b->host_count && a->retired_count == b->retired_count &&
     a->volume_count == b->volume_count;
 
@@ -506,6 +507,9 @@ update_record (const struct facts *facts, const struct change_request *request,
   for (size_t i = 0; i < record->retired_count; i++)
     if (members == record->host_count && !has_logins)
       record->retired[i].may_log_in = false;
+  /* Only these commands compare the keys of all hosts. */
+  if (request_changes_hosts (request))
+    record->key = facts->machines[0].secrets[SECRET_LINK];
   record->witness = facts->machines[0].secrets[SECRET_WITNESS];
   list_volumes (facts, plan);
 }

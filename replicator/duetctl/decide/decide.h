@@ -219,6 +219,11 @@ bool standing_is_peer (const struct facts *facts, size_t i);
 /* Has MACHINE become part of another pair since it left RECORD? */
 bool standing_has_other_partners (const struct record *record,
                                   const struct machine *machine);
+/* Does the host JUDGE have newer keys than MACHINE?  Then a command on MACHINE
+ * would bring back old files.
+ */
+bool standing_is_behind (const struct machine *judge,
+                         const struct machine *machine);
 bool standing_is_connected (const struct machine *machine);
 /* Does a retired host of RECORD have this SECRET of MACHINE? */
 bool standing_shares_secret (const struct record *record,

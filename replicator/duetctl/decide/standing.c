@@ -171,6 +171,14 @@ standing_has_other_partners (const struct record *record,
   return false;
 }
 
+/* A successor may have the record before it has the pair's key. */
+static bool
+has_newer_key (const struct machine *judge, const struct machine *machine)
+{
+  return judge->secrets[SECRET_LINK] == judge->record.key &&
+    machine->secrets[SECRET_LINK] != judge->record.key;
+}
+
 /* Until the keys are replaced, they say nothing about a machine to which an
  * interrupted command has given a new id.
  */
@@ -183,7 +191,16 @@ standing_is_retired (const struct machine *judge, const struct machine *machine)
     (index_in (record, machine->id) == -1 &&
      standing_has_retired_keys (record, machine) &&
      (retires (record, judge->id) || machine->id == 0 ||
-      machine->secrets[SECRET_LINK] != judge->secrets[SECRET_LINK]));
+      has_newer_key (judge, machine)));
+}
+
+bool
+standing_is_behind (const struct machine *judge, const struct machine *machine)
+{
+  const struct record *record = &judge->record;
+
+  return standing_has_retired_keys (record, machine) &&
+    has_newer_key (judge, machine) && index_in (record, judge->id) != -1;
 }
 
 /* Takes the record of machine I if it is newer than that of PLAN. */
@@ -204,10 +221,7 @@ compare_record (const struct facts *facts, size_t i,
     standing_refuse (plan, REFUSAL_FOREIGN, i, NULL);
   else if (standing_is_retired (other, self))
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
-  /* This host was restored, or is a clone, and would bring back old files. */
-  else if (standing_has_retired_keys (&other->record, self) &&
-           !standing_has_retired_keys (&other->record, other) &&
-           index_in (&other->record, other->id) != -1)
+  else if (standing_is_behind (other, self))
     standing_refuse (plan, REFUSAL_DIRECTION, i, NULL);
   else if (other->record.id != 0 &&
            (plan->record.id == 0 || descends (&other->record, &plan->record)))

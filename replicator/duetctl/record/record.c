@@ -53,6 +53,7 @@ record_parse (const json_t *json, struct record *record)
     return false;
   record->id = id_at (json, "id");
   record->revision = number_at (json, "revision");
+  record->key = id_at (json, "key");
   record->witness = id_at (json, "witness");
   record->host_count = parse_hosts (json_object_get (json, "hosts"),
                                     record->hosts, HOSTS_MAX);
@@ -104,11 +105,12 @@ record_json (const struct record *record)
                                       id_json (record->volumes[i].id), "name",
                                       record->volumes[i].name));
   return json_pack (
-    "{s:i, s:o, s:o, s:o, s:o, s:o, s:o}", "format", 1, "id",
+    "{s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "format", 1, "id",
     id_json (record->id), "revision", number_json (record->revision), "hosts",
     hosts_json (record->hosts, record->host_count, false), "retired",
-    hosts_json (record->retired, record->retired_count, true), "witness",
-    id_or_null_json (record->witness), "volumes", volumes);
+    hosts_json (record->retired, record->retired_count, true), "key",
+    id_json (record->key), "witness", id_or_null_json (record->witness),
+    "volumes", volumes);
 }
 
 /* ------------------------------------------------------------ this machine */

@@ -51,6 +51,7 @@ struct record {
   struct record_host retired[RETIRED_MAX]; /* the latest one first */
   struct record_volume *volumes;           /* the owner frees it */
   size_t host_count, retired_count, volume_count;
+  uint64_t key;     /* the SECRET_LINK of its hosts */
   uint64_t witness; /* the id of its instance; 0: none */
 };
 
