@@ -273,6 +273,7 @@ static enum standing
 find_standing (const struct facts *facts, size_t i, struct decision *plan)
 {
   const struct machine *machine = &facts->machines[i];
+  const struct machine *self = &facts->machines[0];
   const struct record *record = &plan->record;
   int index;
 
@@ -280,19 +281,18 @@ find_standing (const struct facts *facts, size_t i, struct decision *plan)
     /* A pair that was made by hand may have no pair.conf. */
     if (machine->conf == 0 && (i == 0 || !standing_is_peer (facts, i)))
       return i == 0 ? STANDING_MEMBER : STANDING_BLANK;
-    if (retires (record, machine->id) ||
-        standing_is_retired (&facts->machines[0], machine))
+    if (retires (record, machine->id) || standing_is_retired (self, machine))
       return STANDING_RETURNED;
+    /* A reinstalled host may have got some pair.conf by hand. */
+    if (i > 0 && machine->copy_count == 0 &&
+        (record->id != 0 ? machine->id == 0 : self->copy_count > 0) &&
+        machine->secrets[SECRET_LINK] != self->secrets[SECRET_LINK])
+      return STANDING_BLANK;
     if (record->id == 0)
       return STANDING_MEMBER;
     /* An interrupted command has given it a new id. */
     if (machine->id != 0)
       return STANDING_MOVED;
-    /* A reinstalled host may have got some pair.conf by hand. */
-    if (i > 0 && machine->copy_count == 0 &&
-        machine->secrets[SECRET_LINK] !=
-          facts->machines[0].secrets[SECRET_LINK])
-      return STANDING_BLANK;
     plan->ids[i] = find_place (plan, machine);
   }
   index = index_in (record, plan->ids[i]);
