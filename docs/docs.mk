@@ -13,7 +13,8 @@ $(BUILD)/man/%.1: docs/man/%.pod
 
 .PHONY: docs-update
 docs-update: $(PLUGINS) $(BUILD)/nbdkit
-	docs/update-messages.py replicator/format/reason-table.h docs/messages.md
+	docs/update-messages.py replicator/shared/format/reason-table.h \
+	  docs/messages.md
 	docs/update-options.sh $(BUILD) duet docs/man/nbdkit-duet-plugin.pod
 	docs/update-options.sh $(BUILD) duetproxy \
 	  docs/man/nbdkit-duetproxy-plugin.pod

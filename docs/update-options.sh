@@ -2,14 +2,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # update-options.sh: fills the synopsis in a plugin's man page from the plugin's
-# --help, which comes from replicator/conf/table.c.
+# --help, which comes from replicator/shared/conf/table.c.
 #
 # Usage: update-options.sh BUILD_FOLDER PLUGIN MAN_PAGE
 set -euo pipefail
 
 [ $# -eq 3 ] || { sed -n 's/^# \(Usage: \)/\1/p' "$0" >&2; exit 2; }
 build=$1 plugin=$2 page=$3
-marker='=for comment From replicator/conf/table.c, by make docs:'
+marker='=for comment From replicator/shared/conf/table.c, by make docs:'
 command=" nbdkit $plugin "
 indent=${command//?/ }
 columns=72 # man indents the synopsis by 7 columns

@@ -374,7 +374,7 @@ struct engine_status {
   uint64_t stalls; /* number of stalls since the start */
   /* Problems that do not stop the node. */
   char warnings[ENGINE_WARNINGS][ENGINE_REASON];
-  /* If set, the warning is a problem of this kind: see conf/problems.h. */
+  /* If set, the warning is a problem of this kind: see health/problems.h. */
   const char *warning_kinds[ENGINE_WARNINGS];
   uint32_t warning_count;
   /* Names of the connected clients, without duplicates. */

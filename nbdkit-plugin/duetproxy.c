@@ -19,7 +19,7 @@
 #define NBDKIT_API_VERSION 2
 #include <nbdkit-plugin.h>
 
-#include "admin/http.h"
+#include "http/http.h"
 #include "client-sockets.h"
 #include "connections.h"
 #include "exportname.h"

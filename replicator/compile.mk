@@ -16,7 +16,8 @@ is_clang := $(findstring clang,$(notdir $(CC)))
 BUILD := build$(if $(is_clang),-clang)$(if $(SAN),-$(SAN))
 
 CFLAGS ?= -O2 -g
-CPPFLAGS_ALL = -D_GNU_SOURCE -Iinclude -Ireplicator $(CPPFLAGS)
+CPPFLAGS_ALL = -D_GNU_SOURCE -Iinclude -Ireplicator -Ireplicator/node \
+  -Ireplicator/shared $(CPPFLAGS)
 CFLAGS_ALL = -std=c11 $(CFLAGS) -fPIC -fvisibility=hidden -pthread \
   -Wall -Wextra -Wshadow -Wvla -Wconversion -Wstrict-prototypes -Werror
 LDFLAGS_ALL = -pthread -Wl,--as-needed $(LDFLAGS)

@@ -3,20 +3,20 @@
 # replicator.mk: builds the library, duetctl and duetproxy.  New files in the
 # folders named here need no entry.
 
+sources_in = $(sort $(wildcard $(1:%=replicator/%/*.c)))
+
 # Pure: no system calls, clock, threads, allocation after start.
 # `make tidy` looks at what these objects import.
-PURE := $(sort $(wildcard $(foreach folder,\
-  core core/* format nbd proxy/core duetctl/decide,replicator/$(folder)/*.c)))
+PURE := $(call sources_in,node/core node/core/* shared/format shared/nbd \
+  proxy/core duetctl/decide)
 
 # Shells: the I/O layers that carry out the decisions of the pure parts.
-SHELLS := $(sort $(wildcard $(foreach folder,\
-  base engine store snapshot link arbiter admin proxy conf net kernel local,\
-    replicator/$(folder)/*.c)))
+SHELLS := $(filter-out $(PURE),\
+  $(call sources_in,node/* shared/* proxy duetctl/attach))
 
 LIBRARY := $(PURE) $(SHELLS)
-DUETCTL_SRC := $(filter-out $(PURE),$(sort $(wildcard $(foreach folder,\
-  duetctl duetctl/*,replicator/$(folder)/*.c))))
-DUETPROXY_SRC := $(sort $(wildcard replicator/duetproxy/*.c))
+DUETCTL_SRC := $(filter-out $(LIBRARY),$(call sources_in,duetctl duetctl/*))
+DUETPROXY_SRC := $(call sources_in,proxy/program)
 SOURCES += $(LIBRARY) $(DUETCTL_SRC) $(DUETPROXY_SRC)
 
 # The version is linked only into the installed programs, so that the tests
@@ -36,13 +36,14 @@ $(BUILD)/obj/version.o: $(BUILD)/version include/version.h
 	  $(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -x c -c -o $@ -
 
 # The status page, converted so that page.c can include it.
-$(BUILD)/gen/page.inc: replicator/admin/page.pl replicator/admin/page.html
+PAGE := replicator/node/monitoring
+$(BUILD)/gen/page.inc: $(PAGE)/page.pl $(PAGE)/page.html
 	@mkdir -p $(@D)
 	$(call say,PAGE)
 	$(Q)perl $^ > $@
 
-$(call obj,replicator/admin/page.c): $(BUILD)/gen/page.inc
-$(call obj,replicator/admin/page.c): CPPFLAGS_ALL += -I$(BUILD)/gen
+$(call obj,$(PAGE)/page.c): $(BUILD)/gen/page.inc
+$(call obj,$(PAGE)/page.c): CPPFLAGS_ALL += -I$(BUILD)/gen
 
 # The scripts that duetctl runs on other hosts, as the bytes of an array.
 SCRIPTS := $(addprefix $(BUILD)/gen/,instance.inc machine.inc prepare.inc)

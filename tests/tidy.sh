@@ -94,14 +94,19 @@ complain_lines < <(
 declare -A room_of=([core.h]=core [wire.h]=format [exportname.h]=format
                     [engine.h]=engine [version.h]=base)
 edges=
-for folder in replicator/*/; do
+declare -A is_room
+rooms=(replicator/{duetctl,packaging,proxmox,proxy,node/*,shared/*}/)
+for folder in "${rooms[@]}"; do
+  is_room[$(basename "$folder")]=yes
+done
+for folder in "${rooms[@]}"; do
   room=$(basename "$folder")
   [ -e "$folder/README.md" ] ||
     { complain "$folder: no README.md that says what belongs there"; continue; }
   allowed=$(sed -n 's/^Includes: //p' "$folder/README.md")
   while IFS=: read -r file header; do
     other=${room_of[$header]:-${header%%/*}}
-    [ "$other" != "$room" ] && [ -d "replicator/$other" ] &&
+    [ "$other" != "$room" ] && [ -n "${is_room[$other]:-}" ] &&
       [ ! -e "$(dirname "$file")/$header" ] || continue
     edges+="$room $other"$'\n'
     [[ $allowed == *"\`$other/\`"* ]] ||
@@ -110,7 +115,7 @@ for folder in replicator/*/; do
              sed 's/#include "\(.*\)"/\1/')
 done
 complain_lines < <(
-  find replicator -maxdepth 1 -name '*.[ch]' |
+  find replicator{,/node,/shared} -maxdepth 1 -name '*.[ch]' |
     sed 's/$/: move it into the folder of its subject/')
 tsort <<< "$edges" > /dev/null 2>&1 ||
   complain "replicator/: folders include each other in a circle:" \
@@ -122,11 +127,11 @@ tsort <<< "$edges" > /dev/null 2>&1 ||
 # such a cast the compiler lets nobody change it.
 while read -r type owner; do
   complain_lines < <(
-    grep -rnE "\((struct|enum) $type \*\)" replicator/core |
+    grep -rnE "\((struct|enum) $type \*\)" replicator/node/core |
       grep -v "^[^:]*/$owner:" | sed "s|\$|: only $owner may do this|")
 done < <(
   sed -nE 's,^ *OWNED (struct|enum) (\w+) .*/\* ([a-z-]+\.c).*,\2 \3,p' \
-    replicator/core/internal.h)
+    replicator/node/core/internal.h)
 
 # ---------------------------------------------------------------- layers
 
@@ -162,11 +167,11 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
   cppcheck --quiet --std=c11 --language=c --inline-suppr -j 2 \
     --enable=warning,performance,portability \
     --suppress=missingInclude --suppress=unmatchedSuppression \
-    --suppress='*:replicator/admin/http.c' --suppress=varFuncNullUB \
+    --suppress='*:replicator/shared/http/http.c' --suppress=varFuncNullUB \
     --template='{file}:{line}: {message} ({id})' \
     --include="$queue" -D_GNU_SOURCE \
     '-Djson_object_foreach(o,k,v)=while(next(o,&k,&v))' \
-    -Iinclude -Ireplicator -Itests "${new_c[@]}" 2>&1)
+    -Iinclude -Ireplicator{,/node,/shared} -Itests "${new_c[@]}" 2>&1)
 # Variables go to and from the functions that tests source, and wait_for.
 [ ${#new_scripts[@]} -eq 0 ] || complain_lines < <(
   shellcheck -x -f gcc --severity=warning -e SC2034,SC2154 \
@@ -213,8 +218,8 @@ complain_lines < <(
 # --------------------------------------------------------- planted bugs
 
 complain_lines < <(
-  tests/sim/planted.py tests/sim/mutants.txt replicator/core/{,*/}*.c \
-    replicator/{format,nbd,proxy/core,duetctl/decide}/*.c)
+  tests/sim/planted.py tests/sim/mutants.txt replicator/node/core/{,*/}*.c \
+    replicator/{shared/{format,nbd},proxy/core,duetctl/decide}/*.c)
 
 # ----------------------------------------------------------------- pure
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admin/http.h"
-#include "admin/metrics.h"
+#include "http/http.h"
+#include "http/metrics.h"
 #include "http.h"
 #include "status.h"
 #include "version.h"

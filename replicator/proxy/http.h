@@ -14,7 +14,7 @@ struct proxy;
 
 /* Creates an HTTP server that listens on ADDRESS (HOST:PORT) and reports
  * PROXY's metrics, status and health.  Start and free the server as
- * admin/http.h describes, and stop it before you stop the proxy.  If EXPOSE is
+ * http/http.h describes, and stop it before you stop the proxy.  If EXPOSE is
  * true, ADDRESS may be reachable from other machines.  On failure, returns NULL
  * with a message in ERROR.
  */

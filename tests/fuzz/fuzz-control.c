@@ -8,7 +8,7 @@
  */
 #include <jansson.h>
 
-#include "admin/control.h"
+#include "control/control.h"
 #include "engine.h"
 #include "fake-engine.h"
 #include "fuzz-socket.h"

@@ -7,7 +7,7 @@
 #include "fuzz-socket.h"
 
 /* clang-format off: this include must come last */
-#include "admin/http.c"
+#include "http/http.c"
 /* clang-format on */
 
 enum {

@@ -36,7 +36,7 @@ fake_node (void)
 #define send(fd, bytes, length, flags) ((void) (fd), (ssize_t) (length))
 #define conf_this_node(conf, host)     ((void) (host), 0)
 /* clang-format off: these includes must follow the macros */
-#include "conf/volumes-status.c"
+#include "health/volumes-status.c"
 #include "net/control-query.c"
 /* clang-format on */
 

@@ -67,5 +67,5 @@ sim-coverage-built:
 	@BUILD=$(BUILD) GCOV='$(GCOV)' SEEDS=$(COVERAGE_SEEDS) \
 	  SOURCES='$(filter-out %/invariants.c %/meta.c %/exportname.c,$(PURE))' \
 	  COMPILE='$(CC) $(CPPFLAGS_ALL) $(CFLAGS_PC) $(CFLAGS_ALL)' \
-	  SIM_SOURCES='$(SIM_SRC) replicator/core/invariants.c' LIBS='$(LIBS_CORE)' \
-	  tests/sim/sim-coverage.sh
+	  SIM_SOURCES='$(SIM_SRC) replicator/node/core/invariants.c' \
+	  LIBS='$(LIBS_CORE)' tests/sim/sim-coverage.sh

@@ -12,6 +12,7 @@ lists the files from the bottom to the top; the files of a cycle share a line.
 """
 
 import functools
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -33,6 +34,7 @@ LAYERS = [
     ["duetctl"],
 ]
 CYCLE_MAX = {"format": 6, "core": 6, "duetctl": 3}
+PREFIX = re.compile(r".*replicator/(node/|shared/)?")
 
 LAYER_OF = {folder: number
             for number, folders in enumerate(LAYERS) for folder in folders}
@@ -44,7 +46,8 @@ Calls = dict[Path, dict[Path, str]]
 @functools.cache
 def layer(source: Path) -> int:
     """A file that reads duetctl's command line is a command, in any folder."""
-    if '"duetctl/commands.h"' in ("replicator" / source).read_text():
+    if source.parts[0] == "duetctl" and \
+            '"duetctl/commands.h"' in ("replicator" / source).read_text():
         return LAYER_OF["duetctl"]
     return LAYER_OF[str(source.parent)]
 
@@ -53,7 +56,7 @@ def read_calls(objects: list[str]) -> Calls:
     defined: dict[str, Path] = {}
     used: dict[Path, list[str]] = {}
     for name in objects:
-        source = Path(name.rpartition("replicator/")[2]).with_suffix(".c")
+        source = Path(PREFIX.sub("", name)).with_suffix(".c")
         if source.parts[0] not in CYCLE_MAX:
             continue
         if str(source.parent) not in LAYER_OF:

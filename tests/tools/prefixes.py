@@ -20,15 +20,15 @@ from pathlib import Path
 # These prefixes stay, because files in tests/lint-exempt.txt use them.
 # The key is a file, or a folder with everything below it.
 ESTABLISHED = {
-    "replicator/admin/snapshots.c": ["answer"],
-    "replicator/core/structures/bitmaps-regions.c": ["bitmaps"],
-    "replicator/core/structures/range-locks.c": ["ranges"],
+    "replicator/node/control/snapshots.c": ["answer"],
+    "replicator/node/core/structures/bitmaps-regions.c": ["bitmaps"],
+    "replicator/node/core/structures/range-locks.c": ["ranges"],
     "replicator/duetctl": ["run"],  # run_NAME is the command NAME
     "replicator/duetctl/host/find-node.c": ["find_future_node"],
     "replicator/duetctl/host/volumes.c": ["is_volume"],
-    "replicator/format/generation.c": ["gen"],
-    "replicator/store/change-detector.c": ["detector"],
-    "replicator/store/disk-identity.c": ["identity"],
+    "replicator/shared/format/generation.c": ["gen"],
+    "replicator/node/store/change-detector.c": ["detector"],
+    "replicator/node/store/disk-identity.c": ["identity"],
 }
 
 DEFINITION = re.compile(r"^(?!static)\w[\w *]*\n(\w+) \([^{;]*\)\n\{", re.M)
@@ -49,7 +49,7 @@ def interfaces(source: Path, headers: list[Path]) -> list[str]:
 
     HEADERS are the headers that declare the function.
     """
-    if source.is_relative_to("replicator/core"):
+    if source.is_relative_to("replicator/node/core"):
         return [name_of(h) for h in headers if h.parent == Path("include")]
     return [name_of(path) for path in (*headers, *source.parents[:-2])]
 

@@ -36,7 +36,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "kernel/attachment.h"
+#include "duetctl/attach/attachment.h"
 #include "nbd/nbd-client.h"
 
 enum { BLOCK = 4096, REQUESTS = 64, FAMILY = 77, SIMPLE_MAGIC = 0x67446698 };

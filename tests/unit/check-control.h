@@ -17,7 +17,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "admin/control.h"
+#include "control/control.h"
 #include "engine.h"
 #include "fake-engine.h"
 #include "temp-folder.h"

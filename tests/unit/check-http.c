@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "admin/http.h"
+#include "http/http.h"
 #include "check-suite.h"
 #include "free-port.h"
 

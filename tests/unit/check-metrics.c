@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "admin/metrics.h"
+#include "http/metrics.h"
 #include "check-suite.h"
 
 /* The text of METRICS; valid until the next call. */

@@ -5,7 +5,7 @@
  */
 #include "base/json-values.h"
 #include "check-suite.h"
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "format/reasons.h"
 
 #define DEAD_PATH "'paths': [{'up': true}, {'address': 'x', 'up': false}]"

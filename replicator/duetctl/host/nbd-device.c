@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "host.h"
-#include "kernel/attachment.h"
-#include "kernel/detach.h"
+#include "duetctl/attach/attachment.h"
+#include "duetctl/attach/detach.h"
 
 enum { DEFAULT_IO_TIMEOUT_MS = 30000 }; /* the kernel's default */
 

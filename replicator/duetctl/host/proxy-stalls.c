@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "files.h"
 #include "host.h"
 #include "nbd/nbd-handshake.h"

@@ -82,7 +82,7 @@ bool disk_make_room (const struct mirror *mirror, bool is_command);
 
 /* Saves the catalog, and the report for this machine. */
 bool catalog_save (const struct mirror *mirror);
-/* Returns the report that conf/mirrors.c reads. */
+/* Returns the report that health/mirrors.c reads. */
 json_t *catalog_report (const struct mirror *mirror);
 /* Returns the settings, also after "mirror remove" or on a new machine. */
 const json_t *catalog_settings (const struct mirror *mirror);

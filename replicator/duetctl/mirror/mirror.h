@@ -10,7 +10,7 @@
 #define DUET_DUETCTL_MIRROR_H
 
 #include "base/clock.h"
-#include "conf/mirrors.h"
+#include "health/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/nbd-reader.h"

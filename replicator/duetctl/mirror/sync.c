@@ -206,7 +206,7 @@ run_mirror_sync (const struct command_line *line)
     : EXIT_REFUSED;
 }
 
-/* Compares all data with the pair.  conf/mirrors.c reports the problem of a
+/* Compares all data with the pair.  health/mirrors.c reports the problem of a
  * scheduled run, until a later run succeeds.
  */
 static int

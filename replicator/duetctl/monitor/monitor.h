@@ -12,7 +12,7 @@
 #ifndef DUET_DUETCTL_MONITOR_H
 #define DUET_DUETCTL_MONITOR_H
 
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "duetctl/host/files.h"
 
 /* This folder is outside the pools, which may be full or unmounted. */

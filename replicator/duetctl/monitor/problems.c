@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * problems.c: collects the problems of this host, for "duetctl list" and for
- * the mail.  conf/problems.c judges each node.  This file adds what no node can
- * know: units, tasks, pools, and the monthly verify.
+ * the mail.  health/problems.c judges each node.  This file adds what no node
+ * can know: units, tasks, pools, and the monthly verify.
  */
 #include <libgen.h>
 #include <sys/file.h>
@@ -10,7 +10,7 @@
 
 #include "base/fileio.h"
 #include "base/free-space.h"
-#include "conf/mirrors.h"
+#include "health/mirrors.h"
 #include "duetctl/host/proxy-stalls.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"

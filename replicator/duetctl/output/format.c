@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "output.h"
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "base/values.h"
 
 char *

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/task.h"
 #include "duetctl/volume/create.h"

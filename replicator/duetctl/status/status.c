@@ -4,7 +4,7 @@
  */
 #include <sys/ioctl.h>
 
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "duetctl/duetctl.h"
 #include "status.h"
 

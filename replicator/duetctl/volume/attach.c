@@ -3,7 +3,7 @@
  * attach.c: makes a volume a block device of this machine, /dev/duet/VOLUME.
  *
  * The unit duet-attach@VOLUME runs this command with --foreground, which keeps
- * the device connected (kernel/attachment.h).  Without that option, the command
+ * the device connected (attach/attachment.h).  Without that option, the command
  * starts the unit and waits for the device.
  */
 #include <stdio.h>
@@ -16,7 +16,7 @@
 #include "duetctl/host/files.h"
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "kernel/attachment.h"
+#include "duetctl/attach/attachment.h"
 
 /* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
 #define DEVICE_FOLDER      "/run/duet-attach"

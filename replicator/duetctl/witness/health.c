@@ -3,7 +3,7 @@
  * health.c: compares the keys in the witness with the status of the nodes.
  */
 #include "arbiter/arbiter.h"
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "health.h"
 
 /* A node notices a missing or old key only at its next read, seconds later. */

@@ -4,7 +4,7 @@
 # complete, and the code uses each message.
 . "$(dirname "$0")/../lib/functions.sh"
 
-table=replicator/format/reason-table.h
+table=replicator/shared/format/reason-table.h
 document=docs/messages.md
 
 # generate SED_SCRIPT: updates $dir/new.md from an edited copy of the table.

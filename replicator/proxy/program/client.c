@@ -443,7 +443,7 @@ clients_end_silent (struct clients *clients)
 }
 
 /* Returns true if the client asked for the size but did not open the volume.
- * kernel/attachment.c keeps such a connection open to learn of a resize: the
+ * attach/attachment.c keeps such a connection open to learn of a resize: the
  * proxy closes the connection when the volume grows.
  */
 static bool

@@ -10,7 +10,7 @@
 #include "base/notice.h"
 #include "base/process.h"
 #include "exportname.h"
-#include "internal.h"
+#include "local-internal.h"
 
 enum {
   SILENT_S = 5,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * internal.h: the state of the local server.
+ * local-internal.h: the state of the local server.
  *
  * local->mutex guards everything that is not marked otherwise.  The loop holds
  * it while it receives, and the engine's threads hold it while they send

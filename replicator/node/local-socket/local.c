@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/jobs.h"
 #include "base/thread.h"
-#include "internal.h"
+#include "local-internal.h"
 
 enum {
   TRIM_MS = 5000,        /* how often unused memory is returned */

@@ -53,7 +53,7 @@ void clients_end_silent (struct clients *clients);
 
 /* If the volume has grown, lets clients access the added part.  Also closes the
  * connections that asked for the size without opening the volume.
- * kernel/attachment.c keeps such a connection open, and takes its closing as a
+ * attach/attachment.c keeps such a connection open, and takes its closing as a
  * sign that the size changed.  Called at the end of each event loop iteration.
  */
 void clients_grow (struct clients *clients);

@@ -10,7 +10,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-#include "internal.h"
+#include "local-internal.h"
 
 enum {
   TASKS_MAX = 256,       /* requests in progress, for each client */

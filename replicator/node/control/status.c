@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "conf/mirrors.h"
-#include "conf/problems.h"
+#include "health/mirrors.h"
+#include "health/problems.h"
 #include "engine.h"
 #include "core/structures/bitmaps.h"
 #include "status.h"

@@ -16,7 +16,7 @@
 #include "base/json-lists.h"
 #include "base/values.h"
 #include "mirrors.h"
-#include "volumes.h"
+#include "conf/volumes.h"
 
 enum {
   /* A mirror is late if it has missed a whole round, plus this time or one more

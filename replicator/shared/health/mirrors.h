@@ -10,7 +10,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "conf.h"
+#include "conf/conf.h"
 
 /* Each mirror has a folder of its name in this folder. */
 #define MIRRORS_FOLDER   "/var/lib/duet-mirror"

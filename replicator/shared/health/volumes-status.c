@@ -16,9 +16,9 @@
 #include "base/values.h"
 #include "format/reasons.h"
 #include "net/control-query.h"
-#include "nodes.h"
+#include "conf/nodes.h"
 #include "problems.h"
-#include "volumes.h"
+#include "conf/volumes.h"
 
 enum { BUSY_MS = 20 }; /* pause before a busy node is asked again */
 

@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "admin/http.h"
+#include "http/http.h"
 #include "client.h"
 #include "conf/exposure.h"
 #include "reread-conf.h"

@@ -8,16 +8,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "commands.h"
+#include "control/commands.h"
 #include "engine.h"
 #include "history.h"
-#include "http.h"
-#include "metrics.h"
+#include "http/http.h"
+#include "http/metrics.h"
 #include "node-http.h"
 #include "page.h"
-#include "status.h"
+#include "control/status.h"
 #include "version.h"
-#include "conf/problems.h"
+#include "health/problems.h"
 #include "conf/volumes.h"
 #include "base/json-values.h"
 
