@@ -23,11 +23,7 @@ deb-built: $(BUILD)/version $(BUILD)/nbdkit
 	    $(DEB)/duet/build; \
 	  cp -rL --preserve=timestamps $(addprefix $(BUILD)/obj/,replicator \
 	    nbdkit-plugin version.o) $(DEB)/duet/build/obj; }
-	{ echo "duet ($$(cat $(BUILD)/version)) unstable; urgency=medium"; \
-	  echo; echo '  * Upgrading: docs/upgrading.md'; echo; \
-	  echo " -- The duet authors <duet@example.org> " \
-	    "$$(cd $(DEB)/duet && $(PACKAGING)/version.sh --date)"; \
-	} > $(DEB)/duet/debian/changelog
+	cd $(DEB)/duet && $(PACKAGING)/maintainer.sh
 	if [ -n '$(own_nbdkit)' ]; then \
 	  mkdir -p $(DEB)/duet/build-deps/nbdkit && \
 	  cp -r '$(own_nbdkit)' $(DEB)/duet/build-deps/nbdkit/inst && \

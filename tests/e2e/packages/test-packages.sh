@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The Debian packages are built, lintian finds no error in them, and from a
+# The Debian packages are built, lintian has no warning for them, and from a
 # scratch root that they were unpacked into, the command lines of the units
 # start a pair and a proxy, which say when they are ready; a file system's
 # worth of requests goes through, and a node is killed.
@@ -14,9 +14,19 @@ require_command dpkg-buildpackage dh lintian socat systemd-analyze
 
 copy_sources
 in_copy make deb > "$dir/deb.out" 2>&1 || fail "$(tail -n 20 "$dir/deb.out")"
-lintian --fail-on error "$dir"/duet/build/deb/*.deb > "$dir/lintian.out" 2>&1 ||
-  fail "$(cat "$dir/lintian.out")"
+lintian --fail-on error,warning "$dir"/duet/build/deb/*.deb \
+  > "$dir/lintian.out" 2>&1 || fail "$(cat "$dir/lintian.out")"
 cat "$dir/lintian.out"
+
+# The maintainer is the person who builds.
+mkdir "$dir/named"
+cp -a replicator/packaging/debian "$BUILD/version" "$dir/named"
+(cd "$dir/named"
+ DEBFULLNAME='A & B/C' DEBEMAIL=a@example.org \
+   "$OLDPWD/replicator/packaging/maintainer.sh"
+ grep -x 'Maintainer: A & B/C <a@example.org>' debian/control
+ [ "$(dpkg-parsechangelog -S Maintainer)" = 'A & B/C <a@example.org>' ]
+ ! grep -r malformed-contact debian) || fail 'the builder is not the maintainer'
 for found in "$dir"/duet/build/deb/*.deb; do
   dpkg-deb -x "$found" "$dir/root"
 done
