@@ -184,6 +184,22 @@ open_sockets (char *error, size_t error_size)
   return local != NULL;
 }
 
+/* Any local program can take the port, so a busy one does not stop the node. */
+static bool
+open_http (char *error, size_t error_size)
+{
+  if (options.http.address == NULL)
+    return true;
+  http = node_http_new (options.http.address, options.http.expose, error,
+                        error_size);
+  if (http != NULL || errno != EADDRINUSE)
+    return http != NULL;
+  notice_error ("http=%s: the port is in use, so this node has no status page "
+                "and no metrics.  Free the port, and restart the node",
+                options.http.address);
+  return true;
+}
+
 static int
 duet_get_ready (void)
 {
@@ -205,12 +221,8 @@ duet_get_ready (void)
    * its own.  nbdkit opens its other sockets later.
    */
   client_sockets_note (true);
-  if (options.http.address != NULL) {
-    http = node_http_new (options.http.address, options.http.expose, error,
-                          sizeof error);
-    if (http == NULL)
-      return refuse_start (error);
-  }
+  if (!open_http (error, sizeof error))
+    return refuse_start (error);
   engine = engine_new (&options.config, error, sizeof error);
   if (engine == NULL)
     return refuse_start (error);

@@ -81,7 +81,7 @@ enum { NUMBER_MAX = 999 };
 
 /* Checks the ports that the volume NAME would get with the port offset NUMBER.
  * Returns one that another volume or a program uses on this node, or 0 if all
- * are free.  PAIR is the content of pair.conf.
+ * are free.  PAIR is pair.conf, or the file of an existing volume.
  */
 unsigned ports_find_taken (const struct volumes *volumes, const char *name,
                            const struct volume_conf *pair, long number);

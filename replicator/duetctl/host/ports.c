@@ -87,8 +87,10 @@ ports_find_taken (const struct volumes *volumes, const char *name,
 {
   for (size_t k = 0; k < KEYS; k++) {
     unsigned port = ports_of_number (pair, keys[k], number);
+    /* An existing volume cannot choose another port, and starts without it. */
+    bool is_optional = pair->pair != NULL && strcmp (keys[k], "http") == 0;
 
-    if (port == 0)
+    if (port == 0 || is_optional)
       continue;
     if (port > UINT16_MAX || is_in_conf (volumes, name, port) ||
         task_has_port (port) || is_listened_on (AF_INET, port) ||

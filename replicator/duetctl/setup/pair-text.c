@@ -5,6 +5,11 @@
  */
 #include "setup.h"
 
+/* Only a new pair gets this line, so that its user can remove it permanently.
+ * The 1000 ports from here overlap neither with the link's nor with NBD's.
+ */
+#define HTTP_LINE "http=127.0.0.1:17100\n"
+
 /* duetctl(1) explains them. */
 static const struct setting {
   const char *key, *value;
@@ -91,6 +96,7 @@ pair_text_explain (const struct setup *setup)
                 "acknowledged\n");
   if (setup->pair == NULL) {
     printf ("  let only one host at a time write to a volume\n"
+            "  serve status pages and metrics, on loopback only\n"
             "  write these and the recommended settings to %s\n",
             setup->path);
     return;
@@ -133,7 +139,8 @@ pair_text_edit (const struct setup *setup, const struct volume_conf *pair,
     result = edit_pair (pair, text, lines);
   else
     result = format_text (
-      "# After a change, run: duetctl apply\n%s%sclients=one\n", nodes, keys);
+      "# After a change, run: duetctl apply\n%s%sclients=one\n" HTTP_LINE,
+      nodes, keys);
   object_foreach (key, line, setup->settings)
     format_append (&result, "%s\n", json_string_value (line));
   return result;

@@ -116,6 +116,15 @@ stop_nbdkit proxy
 # Orderly, with connections open.
 stop_node a
 
+# A node whose port is in use starts without the server.
+start_node b "$(http_of b)"
+start_node a "$(http_of b)"
+wait_insync
+grep -q "http=.*:${http_port[b]}: the port is in use" "$dir/a.log" ||
+  fail 'the log does not report the port'
+stop_node b
+stop_node a
+
 # Only loopback unless told.
 start_node a http=0.0.0.0:"${http_port[a]}" http-expose=yes
 health_says a '^[a-z]*: ' -H 'Host: any.example'

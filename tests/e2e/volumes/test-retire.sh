@@ -8,6 +8,8 @@
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/hosts-functions.sh
 
+require_command curl socat
+
 succeeds ()
 {
   duetctl_at "$@" || fail "$(cat "$dir/says")"
@@ -74,6 +76,7 @@ on_host_input alpha duetctl setup beta <<< y > "$dir/says" 2>&1 ||
   fail "$(cat "$dir/says")"
 cat "$dir/says"
 grep 'waits up to 30 seconds for port 7100 of beta' "$dir/says"
+page=$(grep -o 'http://.*' "$dir/says")
 # One login for the command, and one that tests root's key.
 [ "$(count_logins beta)" = 2 ] || fail "$(count_logins beta) logins"
 echo dead=3s | tee -a {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.conf
@@ -84,10 +87,19 @@ cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.json
 jq -e '[.hosts, .volumes | length] == [2, 2]' \
   "$(root_of beta)/etc/duet/pair.json"
 
+echo '--- the status page and the metrics, at the address that the setup prints'
+for name in alpha beta; do
+  on_machine "$name" curl -fsS "$page" | grep '<title>duet' ||
+    fail "$name has no page at $page"
+  on_machine "$name" curl -fsS "${page}metrics" | grep -x 'duet_link_up 1' ||
+    fail "$name has no metrics at $page"
+done
+
 echo '--- the ports of the user duet, and the access of other users'
 on_machine alpha sh -c 'ss -Hltne | grep "uid:$(id -u duet) "' |
   awk '{ print $4 }' | sort |
-  diff - <(printf "${address[alpha]}:%s\n" 10809 10810 7100 7101) ||
+  diff - <({ printf "${address[alpha]}:%s\n" 10809 10810 7100 7101
+             printf '127.0.0.1:%s\n' 17100 17101; } | sort) ||
   fail 'other ports are open'
 for file in /etc/duet/pair.{,nbd.}psk /var/lib/duet/vm.img \
             /run/duet/vm/{control,local} /run/duetproxy/vm.sock; do
@@ -111,6 +123,9 @@ cut_power beta
 wait_for 20 'on_machine alpha duetctl list --json |
   jq -e "all (.peer.connected == false)"' || fail 'alpha is still connected'
 succeeds alpha delete old --data --yes
+# A program with the port of the status page must not keep the volume away.
+on_machine gamma systemd-run socat TCP-LISTEN:17100,fork /dev/null
+wait_for 10 'on_machine gamma ss -Hltn | grep :17100'
 succeeds alpha setup gamma --yes
 grep 'RETIRE the machine that has been beta' "$dir/says"
 [ ! -e "$(root_of alpha)/etc/duet/old.deleting" ] || fail 'a task still waits'
