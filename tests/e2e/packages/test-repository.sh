@@ -5,29 +5,7 @@
 # index and another key.  A refused `make repository` changes nothing.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/setup-functions.sh
-
-require_command apt-ftparchive gpg gpgv gpgconf
-suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
-case $suite in
-  bookworm) other=trixie ;;
-  trixie) other=bookworm ;;
-  *) skip 'this is neither Debian 12 nor 13' ;;
-esac
-repository="$dir/a repository"
-
-export GNUPGHOME=$dir/gnupg
-mkdir -m 700 "$GNUPGHOME"
-at_exit 'gpgconf --kill gpg-agent'
-for name in 'test key one' 'test key two'; do
-  gpg -q --batch --passphrase '' --quick-generate-key "$name" ed25519 sign
-done
-
-# publish [VARIABLE=VALUE...]
-publish ()
-{
-  in_copy make repository KEY='test key one' REPOSITORY="$repository" "$@" \
-    > "$dir/says" 2>&1
-}
+. tests/e2e/lib/repository-functions.sh
 
 checksums ()
 {
@@ -42,13 +20,6 @@ refused ()
   ! publish "${@:2}" || fail "accepted: ${*:2}"
   grep -q "$1" "$dir/says" || fail "${*:2}: $(cat "$dir/says")"
   [ "$(checksums)" = "$before" ] || fail "${*:2} has changed the repository"
-}
-
-# Gives the host an unchanged copy of the repository.
-upload ()
-{
-  rm -rf "$copy"
-  cp -R "$repository" "$copy"
 }
 
 on_host ()
@@ -97,33 +68,29 @@ make_machines alpha
 make_newer
 publish PACKAGES="$other=$packages" || fail "$(cat "$dir/says")"
 
-copy=$(root_of alpha)/srv/repository
-documented=$(sed -n '/^## Install with apt/,/^URL/s/^    //p' \
-               docs/upgrading.md | sed 's,URL,file:/srv/repository,')
-on_host 'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/*'
-cp "$repository/duet.gpg" "$(root_of alpha)/root"
+documented=$(upgrading_commands 'Install with apt')
 
-upload
+upload alpha
 printf changed | dd of="$(echo "$copy/pool/$suite"/duet-tools_*.deb)" \
   bs=1 seek=50000 conv=notrunc status=none
 apt_refuses 'Hash Sum mismatch'
 
-upload
+upload alpha
 index=$(echo "$copy/dists/$suite"/main/binary-*/Packages)
 sed -i 's/^Priority: optional/Priority: required/' "$index"
 gzip --keep --force "$index"
 apt_refuses 'Hash Sum mismatch|File has unexpected size'
 
-upload
+upload alpha
 sed -i 's/^Label: duet/Label: else/' "$copy/dists/$suite/InRelease"
 apt_refuses 'is not signed'
 
-upload
+upload alpha
 publish KEY='test key two' REPOSITORY="$copy" PACKAGES="$other=$packages" ||
   fail "$(cat "$dir/says")"
 apt_refuses 'is not signed'
 
-upload
+upload alpha
 on_host "$documented" || fail "$(cat "$dir/says")"
 ! grep '^[WE]: ' "$dir/says" || fail 'apt has complained'
 [ "$(installed_version)" = "$version" ] || fail "$(installed_version)"
@@ -131,7 +98,7 @@ on_machine alpha duetctl --version | grep -F "$version"
 
 # A new version is installed as an upgrade, and the previous one stays.
 publish || fail "$(cat "$dir/says")"
-upload
+upload alpha
 on_host 'apt-get update && apt-get upgrade -y' || fail "$(cat "$dir/says")"
 [ "$(installed_version)" = "$version.1" ] || fail "$(installed_version)"
 on_host "apt-get download duet-tools=$version" || fail "$(cat "$dir/says")"

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Two hosts install release 0.5 from a signed repository, and become a pair.
+# The commands of docs/upgrading.md upgrade one host after the other.  A client
+# keeps its connection meanwhile, and loses no write.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/writer-functions.sh
+. tests/e2e/lib/setup-functions.sh
+. tests/e2e/lib/release-functions.sh
+. tests/e2e/lib/repository-functions.sh
+
+# runs NAME COMMANDS
+runs ()
+{
+  on_machine "$1" bash -e -c "$2" > "$dir/says" 2>&1 ||
+    fail "$1: $2: $(cat "$dir/says")"
+  cat "$dir/says"
+}
+
+# publish_for_hosts PACKAGES: adds them to the repository, and copies that.
+publish_for_hosts ()
+{
+  local name
+  publish PACKAGES="$suite=$1" || fail "$(cat "$dir/says")"
+  for name in alpha beta; do
+    upload "$name"
+  done
+}
+
+# has_version NAME VERSION: do the packages and all nodes of the host have it?
+has_version ()
+{
+  runs "$1" "dpkg-query -W -f '\${Version}\n' duet-tools nbdkit-plugin-duet
+    for volume in vm idle; do duetctl status \$volume --json | jq -r .version
+    done"
+  [ "$(sort -u "$dir/says")" = "$2" ] || fail "$1 does not run $2"
+}
+
+# Prints the inode of the program that alpha's proxy runs.
+proxy_program ()
+{
+  on_machine alpha sh -c \
+    'stat -Lc %i "/proc/$(systemctl show -P MainPID duetproxy@vm.service)/exe"'
+}
+
+build_older_packages 0.5
+make_packages
+make_machines alpha beta
+reset_logins
+old=$(cat "$older/version") new=$(cat "$BUILD/version")
+
+publish_for_hosts "$older/deb"
+for name in alpha beta; do
+  runs $name "$(upgrading_commands 'Install with apt')"
+done
+runs alpha 'duetctl setup beta --yes
+  duetctl create vm 16M
+  duetctl create idle 16M'
+uri="nbd+unix:///?socket=$(root_of alpha)/run/duetproxy/vm.sock"
+start_paced_writer "$uri" connections=1 depth=4
+wait_written 100
+old_proxy=$(proxy_program)
+
+publish_for_hosts "$dir/duet/build/deb"
+for name in alpha beta; do
+  has_version $name "$old"
+  runs $name "$(upgrading_commands 'From 0.5')"
+  has_version $name "$new"
+  wait_written 100
+done
+[ "$(proxy_program)" != "$old_proxy" ] || fail 'the old proxy still runs'
+
+stop_writer
+runs alpha 'duetctl wait insync vm --timeout=60'
+verify "$uri"
+cmp "$hosts_dir"/{alpha,beta}/disk/vm.img
