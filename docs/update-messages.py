@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Fills the lists of messages in messages.md from reason-table.h.
+"""Fills the lists of messages in messages.md from the sources.
 
-Usage: update-messages.py REASON_TABLE DOCUMENT
+Usage: update-messages.py REASON_TABLE DOCUMENT REFUSALS...
 
 In DOCUMENT, two markers enclose the messages of each section of REASON_TABLE.
 Each comment of the section becomes a row of a table, with the messages of the
@@ -10,6 +10,9 @@ entries below it.  The messages without a comment follow as a list.
 
 In these comments, a link to "#heading" leads to DOCUMENT if DOCUMENT has the
 heading, and otherwise to recovery.md.
+
+The files REFUSALS have duetctl's table of refusals, and the macros in it.  They
+become one more section.
 """
 
 import re
@@ -25,7 +28,7 @@ ROW = re.compile(
     r'/\* (?P<comment>(?:(?!\*/).)*)\*/'
     rf'(?P<entries>(?:\n{ENTRY.pattern})+)', re.S)
 BLOCK = re.compile(
-    r'(?P<begin><!-- From reason-table.h: (?P<section>.+) -->\n)'
+    r'(?P<begin><!-- From [\w.-]+: (?P<section>.+) -->\n)'
     r'(?:[|*].*\n|\n)*(?P<end><!-- end -->\n)')
 HEAD = '| message | explanation |\n|---|---|\n'
 
@@ -69,6 +72,19 @@ def resolve_links(rows: str, document: str) -> str:
                   else f'](recovery.md#{link[1]})', rows)
 
 
+def refusals_as_section(source: str) -> str:
+    """Returns duetctl's refusals in the format of REASON_TABLE."""
+    macros = dict(re.findall(rf'#define (\w+)\s+({STRING})',
+                             source.replace('\\\n', '\n')))
+    section = '\n/* --- Refused changes of the pair */\n'
+    for name, value in re.findall(rf'\[REFUSAL_(\w+)\] =\s*({STRING}|\w*)',
+                                  source):
+        text = macros.get(value, value)
+        text = text.replace('$H', 'HOST').replace('$V', 'VOLUME')
+        section += f'REASON ({name}, {text})\n'
+    return section
+
+
 def fill_blocks(source: str, document: str) -> str:
     preamble, *parts = SECTION.split(source)
     names = parts[::2]
@@ -89,11 +105,13 @@ def fill_blocks(source: str, document: str) -> str:
 
 
 def main() -> None:
-    if len(sys.argv) != 3:
+    if len(sys.argv) < 4:
         sys.exit(__doc__)
-    source, document = map(Path, sys.argv[1:])
+    source, document, *others = map(Path, sys.argv[1:])
     try:
-        text = fill_blocks(source.read_text('utf-8'),
+        refusals = refusals_as_section(
+            ''.join(path.read_text('utf-8') for path in others))
+        text = fill_blocks(source.read_text('utf-8') + refusals,
                            document.read_text('utf-8'))
         document.write_text(text, 'utf-8')
     except Mismatch as mismatch:

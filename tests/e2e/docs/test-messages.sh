@@ -6,13 +6,15 @@
 
 table=replicator/shared/format/reason-table.h
 document=docs/messages.md
+refusals=(replicator/duetctl/{change/refusal.c,record/record.h})
 
 # generate SED_SCRIPT: updates $dir/new.md from an edited copy of the table.
 generate ()
 {
   sed "$1" $table > "$dir/table.h"
   cp $document "$dir/new.md"
-  docs/update-messages.py "$dir/table.h" "$dir/new.md" 2> "$dir/error"
+  docs/update-messages.py "$dir/table.h" "$dir/new.md" "${refusals[@]}" \
+    2> "$dir/error"
 }
 
 # expect_refusal SED_SCRIPT MESSAGE
@@ -36,6 +38,8 @@ done < <("${CC:-gcc}" -E -P '-DREASON(name, text)=text@' \
            sed 's/^ *"//; s/\\"/"/g')
 [ "$count" = "$(grep -cE '^(REASON|ADVICE) ' $table)" ] ||
   fail "only $count messages were checked"
+[ "$(sed -n '/From refusal.c/,/<!-- end/p' $document | grep -c '^\* `')" = \
+  "$(grep -c '^  \[REFUSAL_' "${refusals[0]}")" ] || fail 'a refusal is missing'
 
 # A new comment becomes a row, or is refused.  It is never left out.
 generate '/--- Rollback/a /* c */\nADVICE (NEW, "a", "b")\nREASON (TOO, "d")'
