@@ -44,7 +44,7 @@ act_on_key (const struct apply *apply, const struct apply_volume *volume,
   const char *name = volume->name;
   const json_t *entry = volume
                           ->entries[!is_true (volume->entries[0], "has_copy")];
-  uint64_t id = strtoull (format_get_text (entry, "id"), NULL, 16);
+  uint64_t id = id_at (entry, "id");
   uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
   char error[CONF_ERROR];
   CLEANUP_FREE char *path = format_text ("%s/%s.conf", conf_folder (), name);

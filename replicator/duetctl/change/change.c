@@ -7,15 +7,14 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 
-struct machine *
+void
 change_add (struct change *change, enum role role, struct remote_target target)
 {
-  struct machine *machine = &change->facts.machines[change->facts.count];
+  size_t i = change->facts.count++;
 
-  change->is_lost[change->facts.count] = false;
-  change->targets[change->facts.count++] = target;
-  *machine = (struct machine){ .role = role };
-  return machine;
+  change->facts.machines[i] = (struct machine){ .role = role };
+  change->is_lost[i] = false;
+  change->targets[i] = target;
 }
 
 static void

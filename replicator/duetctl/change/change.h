@@ -60,9 +60,9 @@ struct change {
 
 /* Carries out a command that changes hosts.  Returns the exit status. */
 int change_hosts (struct change *change);
-/* Adds a machine to the survey, and returns it.  TARGET is copied. */
-struct machine *change_add (struct change *change, enum role role,
-                            struct remote_target target);
+/* Adds a machine to the survey.  TARGET is copied. */
+void change_add (struct change *change, enum role role,
+                 struct remote_target target);
 /* Lets commands for volumes run again. */
 void change_open_gate (struct change *change);
 /* Tests the ports of PAIR between all hosts, for at most SECONDS in each

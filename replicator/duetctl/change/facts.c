@@ -25,9 +25,7 @@ facts_run_script (const struct change *change, size_t i,
   CLEANUP_FREE char *text = format_text ("%s%s", script,
                                          input != NULL ? input : "");
 
-  return remote_script (&change->targets[i], text, words,
-                        strcmp (words[0], "describe") == 0 ? DESCRIBE_MS
-                                                           : STEP_MS);
+  return remote_script (&change->targets[i], text, words, STEP_MS);
 }
 
 /* ------------------------------------------------------- this host's copies */
@@ -238,9 +236,9 @@ read_copies (json_t *answer, const json_t *list, struct machine *machine)
 
     copies[entry_i] = (struct volume_copy){
       .name = text_at (entry, "volume"),
-      .id = strtoull (text_at (entry, "id"), NULL, 16),
-      .node = strtoull (text_at (entry, "node"), NULL, 16),
-      .peer = strtoull (text_at (entry, "peer_node"), NULL, 16),
+      .id = id_at (entry, "id"),
+      .node = id_at (entry, "node"),
+      .peer = id_at (entry, "peer_node"),
       .epoch = number_at (entry, "epoch"),
       .is_connected = peer_is (entry, "connected"),
       .is_outdated = is_true (entry, "outdated"),
@@ -325,30 +323,36 @@ forget_answer (struct change *change, size_t i)
   };
 }
 
-static void
-survey_one (struct change *change, size_t i)
+static struct run_capture
+start_survey (const struct change *change, size_t i)
 {
   const struct remote_target *target = &change->targets[i];
-  json_auto_t *output = NULL;
 
-  forget_answer (change, i);
-  if (!change->is_lost[i] &&
-      (target->node == NULL ||
-       remote_reach (target->via, target->node) == PEER_READY))
-    output = facts_run_script (change, i,
-                               WORDS ("describe", i > 0 ? "list" : NULL), NULL);
-  change->is_lost[i] = output == NULL;
-  if (output == NULL)
-    return;
-  change->answers[i] = split_lines (json_string_value (output));
-  read_answer (change, i);
+  if (change->is_lost[i] ||
+      (target->node != NULL &&
+       remote_reach (target->via, target->node) != PEER_READY))
+    return (struct run_capture){ .child = 0 };
+  return remote_script_start (
+    target, script, WORDS ("describe", i > 0 ? "list" : NULL), DESCRIBE_MS);
 }
 
 bool
 facts_survey (struct change *change)
 {
+  struct run_capture scripts[MACHINES_MAX];
+
+  facts_free (change);
   for (size_t i = 0; i < change->facts.count; i++)
-    survey_one (change, i);
+    scripts[i] = start_survey (change, i);
+  for (size_t i = 0; i < change->facts.count; i++) {
+    json_auto_t *output = remote_script_end (scripts[i]);
+
+    change->is_lost[i] = output == NULL;
+    if (output != NULL) {
+      change->answers[i] = split_lines (json_string_value (output));
+      read_answer (change, i);
+    }
+  }
   return change->facts.machines[0].knows_copies ||
     fail_with (false, "this host could not be examined.");
 }

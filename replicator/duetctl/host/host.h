@@ -100,9 +100,9 @@ unsigned ports_of_number (const struct volume_conf *pair, const char *key,
  */
 int units_start (const char *name);
 bool units_stop (const char *name);
-/* Enables or disables up to four UNITS durably.  The list ends with NULL.  No
- * other code may run "systemctl enable" or "disable".  Returns false after
- * printing an error.
+/* Enables or disables up to four UNITS durably.  The list may begin with an
+ * option of systemctl, and ends with NULL.  No other code may run "systemctl
+ * enable" or "disable".  Returns false after printing an error.
  */
 bool units_set_enabled (const char *const *units, bool enabled);
 bool units_has_systemd (void);

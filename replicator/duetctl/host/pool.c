@@ -224,9 +224,14 @@ pool_prepare_unit (const char *volume)
 void
 pool_remove_from_unit (const char *volume)
 {
+  bool had_drop_in = files_exists (files_text (DROP_IN, volume));
+
   fileio_replace (files_text (DROP_IN, volume), NULL, 0, FILEIO_OWN_GROUP);
   /* The folder stays if the administrator has drop-ins there. */
   fileio_remove (files_text (DROP_IN_FOLDER, volume));
+  /* A failed unit stays loaded, and the next volume may get its name. */
+  if (had_drop_in && units_has_systemd ())
+    run_program (WORDS ("systemctl", "daemon-reload"));
 }
 
 void

@@ -3,6 +3,7 @@
  * units.c: starts and stops the systemd units of a volume on this machine.
  */
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -14,7 +15,8 @@
 #define UNIT_FOLDER "/etc/systemd/system"
 
 enum {
-  UNITS_MAX = 4,            /* units in one call of systemctl */
+  UNITS_MAX = 4, /* units in one call of systemctl */
+  SETSID_MS = 5000,
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
 
@@ -65,6 +67,27 @@ units_set_enabled (const char *const *units, bool enabled)
   return sync_links () && changed;
 }
 
+static void
+reload_in_background (void)
+{
+  run_set_timeout (0);
+  run_limited (WORDS ("setsid", "--fork", "systemctl", "daemon-reload"),
+               RUN_SILENT, SETSID_MS);
+}
+
+/* A reload of systemd takes longer than the start of a node, and the start does
+ * not need it.  So it happens once, after this command.
+ */
+static bool
+enable_instances (const char *node, const char *socket)
+{
+  static bool will_reload;
+
+  if (!will_reload && units_has_systemd ())
+    will_reload = atexit (reload_in_background) == 0;
+  return units_set_enabled (WORDS ("--no-reload", node, socket), true);
+}
+
 /* Starts or stops UNIT without waiting for other jobs.  The caller may belong
  * to a unit that is being stopped and is ordered after UNIT.  An ordinary job
  * would then wait for its own caller.
@@ -83,10 +106,9 @@ run_job (const char *verb, const char *unit)
 static bool
 enable_and_start (const char *node, const char *socket)
 {
-  const char *units[] = { node, socket, NULL };
   bool enabled = units_is_enabled (node) && units_is_enabled (socket)
     ? sync_links ()
-    : units_set_enabled (units, true);
+    : enable_instances (node, socket);
 
   return enabled && run_job ("start", socket) == 0 &&
     run_job ("start", node) == 0;

@@ -8,9 +8,6 @@
 #include "duetctl/output/output.h"
 #include "record.h"
 
-#define id_of(json)        strtoull (text_or_empty (json), NULL, 16)
-#define id_at(object, key) id_of (json_object_get (object, key))
-
 static const char *
 text_or_empty (const json_t *json)
 {
@@ -38,7 +35,7 @@ parse_hosts (const json_t *list, struct record_host *hosts, size_t most)
         hosts[i].addresses[one_i] = text_or_empty (one);
     list_foreach (one, json_object_get (json, "secrets"))
       if (one_i < SECRETS)
-        hosts[i].secrets[one_i] = id_of (one);
+        hosts[i].secrets[one_i] = strtoull (text_or_empty (one), NULL, 16);
   }
   return count;
 }

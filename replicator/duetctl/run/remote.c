@@ -38,8 +38,7 @@ enum {
 
 static struct {
   const char *destination; /* of all nodes, or NULL */
-  bool skips_id;
-  pid_t sharing_pid;
+  bool skips_id, shares_logins;
   json_t *answers; /* the results of remote_reach, by address */
 } calls;
 
@@ -106,13 +105,12 @@ share_login (char **text)
 {
   if (access ("/run", W_OK) == -1)
     return;
-  if (calls.sharing_pid == 0)
-    atexit (end_logins);
-  calls.sharing_pid = getpid ();
+  if (!calls.shares_logins)
+    calls.shares_logins = atexit (end_logins) == 0;
   format_append (text,
                  " -oControlMaster=auto -oControlPersist=120 "
                  "-oControlPath=" SHARED "%%C",
-                 (long) calls.sharing_pid);
+                 (long) getpid ());
 }
 
 /* Returns the command "VIA OPTIONS HOST PROGRAM WORDS", which is valid until
@@ -384,23 +382,29 @@ remote_start (const char *const *options, const char *host,
   return command != NULL ? run_start (command, socket, errors) : -1;
 }
 
-json_t *
-remote_script (const struct remote_target *target, const char *script,
-               const char *const *words, uint64_t limit_ms)
+struct run_capture
+remote_script_start (const struct remote_target *target, const char *script,
+                     const char *const *words, uint64_t limit_ms)
 {
   CLEANUP_FREE char *input = format_text ("printf " BEGIN "; %s", script);
   const char *own[16] = { "bash", "-s", "--" };
   const char *const *command = own;
-  CLEANUP_FREE char *text = NULL;
-  const char *begin;
 
   if (target->via != NULL)
     command = build_for_target (target, "bash -s --", words);
   for (size_t i = 0; target->via == NULL && words[i] != NULL; i++)
     own[3 + i] = words[i];
-  if (command != NULL)
-    text = run_capture (command, input, target->is_quiet, limit_ms);
-  begin = text != NULL ? strstr (text, BEGIN) : NULL;
+  return command != NULL
+    ? run_capture_start (command, input, target->is_quiet, limit_ms)
+    : (struct run_capture){ .child = 0 };
+}
+
+json_t *
+remote_script_end (struct run_capture script)
+{
+  CLEANUP_FREE char *text = run_capture_end (script);
+  const char *begin = text != NULL ? strstr (text, BEGIN) : NULL;
+
   return begin != NULL ? text_json (begin + strlen (BEGIN)) : NULL;
 }
 

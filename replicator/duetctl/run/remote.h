@@ -75,11 +75,14 @@ struct remote_target {
   bool is_quiet; /* error messages are discarded */
 };
 
-/* Runs the bash SCRIPT with at most twelve arguments WORDS.  Returns its output
- * as a JSON string, or NULL after an error.
- */
-json_t *remote_script (const struct remote_target *target, const char *script,
-                       const char *const *words, uint64_t limit_ms);
+/* Starts the bash SCRIPT with at most twelve arguments WORDS. */
+struct run_capture remote_script_start (const struct remote_target *target,
+                                        const char *script,
+                                        const char *const *words,
+                                        uint64_t limit_ms);
+/* Returns its output as a JSON string, or NULL after an error. */
+json_t *remote_script_end (struct run_capture script);
+#define remote_script(...) remote_script_end (remote_script_start (__VA_ARGS__))
 /* Like run_start, for "bash -c WORDS" on another machine. */
 pid_t remote_start_bash (const struct remote_target *target,
                          const char *const *words, int socket);

@@ -144,9 +144,9 @@ end_program (pid_t child)
 }
 
 static int
-wait_for_program (const struct program *program, pid_t child)
+wait_for_program (pid_t child, uint64_t limit_ms)
 {
-  uint64_t until_ms = clock_ms () + program->limit_ms;
+  uint64_t until_ms = clock_ms () + limit_ms;
   bool late = false, signalled = false;
   int status = -1;
   pid_t ended;
@@ -157,7 +157,7 @@ wait_for_program (const struct program *program, pid_t child)
   while ((ended = waitpid (child, &status, WNOHANG)) == 0 ||
          (ended == -1 && errno == EINTR)) {
     late = late || run_timed_out () ||
-      (program->limit_ms != 0 && clock_ms () >= until_ms);
+      (limit_ms != 0 && clock_ms () >= until_ms);
     if ((late || run_was_interrupted ()) && !signalled) {
       end_program (child);
       until_ms = clock_ms () + 2000;
@@ -196,7 +196,7 @@ run (const struct program *program)
 {
   pid_t child = start (program);
 
-  return child != -1 ? wait_for_program (program, child) : RUN_FAILED;
+  return child != -1 ? wait_for_program (child, program->limit_ms) : RUN_FAILED;
 }
 
 pid_t
@@ -242,9 +242,9 @@ run_with_input (const char *const *words, int input, uint64_t limit_ms)
 /* The output goes to a file in memory.  A pipe could become full, because it is
  * read only after the program's end.  /tmp can be full, too.
  */
-char *
-run_capture (const char *const *words, const char *input, bool is_quiet,
-             uint64_t limit_ms)
+struct run_capture
+run_capture_start (const char *const *words, const char *input, bool is_quiet,
+                   uint64_t limit_ms)
 {
   int in = memfd_create ("input", MFD_CLOEXEC);
   struct program program = { .words = words,
@@ -252,23 +252,44 @@ run_capture (const char *const *words, const char *input, bool is_quiet,
                              .output = memfd_create ("output", MFD_CLOEXEC),
                              .no_errors = is_quiet,
                              .limit_ms = limit_ms };
-  char *text = NULL;
+  pid_t child = -1;
 
   if (in == -1 || program.output == -1 ||
       fileio_write (in, input, strlen (input), 0) != 0)
     complain ("%s cannot be started: %s", words[0], strerror (errno));
-  else if (run (&program) == 0) {
-    size_t length = (size_t) lseek (program.output, 0, SEEK_END);
+  else
+    child = start (&program);
+  close (in);
+  if (child == -1)
+    close (program.output);
+  return (struct run_capture){ child, program.output, limit_ms };
+}
+
+char *
+run_capture_end (struct run_capture capture)
+{
+  char *text = NULL;
+
+  if (capture.child <= 0)
+    return NULL;
+  if (wait_for_program (capture.child, capture.limit_ms) == 0) {
+    size_t length = (size_t) lseek (capture.output, 0, SEEK_END);
 
     text = length <= OUTPUT_MAX ? calloc (1, length + 1) : NULL;
     if (text == NULL)
-      complain ("%s has printed too much: %zu bytes.", words[0], length);
+      complain ("a program has printed too much: %zu bytes.", length);
     else
-      fileio_read_up_to (program.output, text, length, 0);
+      fileio_read_up_to (capture.output, text, length, 0);
   }
-  close (in);
-  close (program.output);
+  close (capture.output);
   return text;
+}
+
+char *
+run_capture (const char *const *words, const char *input, bool is_quiet,
+             uint64_t limit_ms)
+{
+  return run_capture_end (run_capture_start (words, input, is_quiet, limit_ms));
 }
 
 json_t *

@@ -44,6 +44,16 @@ json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
  */
 char *run_capture (const char *const *words, const char *input, bool is_quiet,
                    uint64_t limit_ms);
+/* The two halves of run_capture, for programs that run at the same time. */
+struct run_capture {
+  pid_t child; /* not positive: no program was started */
+  int output;
+  uint64_t limit_ms;
+};
+struct run_capture run_capture_start (const char *const *words,
+                                      const char *input, bool is_quiet,
+                                      uint64_t limit_ms);
+char *run_capture_end (struct run_capture capture);
 /* Like run_capture, but returns a JSON string. */
 json_t *run_for_text (const char *const *words, const char *input,
                       uint64_t limit_ms);

@@ -31,7 +31,7 @@
 #include "base/values.h"
 
 enum {
-  POLL_MS = 100,
+  POLL_MS = 20,
   CONNECT_MS = 10000, /* how long to wait for the nodes to connect */
   SERVE_MS = 60000,   /* how long to wait until the volume serves */
   UNDO_MS = 10000,    /* with --timeout: limit for the deletion on the peer */

@@ -20,8 +20,7 @@ has_lost_key (const struct volume_conf *conf, const json_t *status)
     return false;
   arbiter = survey_open_etcd (conf, error, sizeof error);
   if (arbiter != NULL)
-    arbiter_read (arbiter, strtoull (text_at (status, "volume"), NULL, 16),
-                  &answer);
+    arbiter_read (arbiter, id_at (status, "volume"), &answer);
   arbiter_free (arbiter);
   return answer.result == ARBITER_DONE &&
     (!answer.understood || answer.value.gen.epoch < epoch);
