@@ -233,14 +233,10 @@ write_task (const struct apply *apply)
 int
 apply_execute (struct apply *apply)
 {
-  const struct change *change = apply->change;
   int status = apply_check (apply);
 
   if (status != EXIT_OK)
     return status;
-  /* The user has agreed that a new host gets all volumes. */
-  if (change->request.kind == REQUEST_SETUP || change->plan.retiring > 0)
-    json_object_update_new (apply->confirmed, plan_single_copies (apply));
   if (!shared_files_commit (apply->files) || !write_task (apply))
     return EXIT_REFUSED;
   task_finish_later ();

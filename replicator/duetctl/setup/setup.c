@@ -166,22 +166,35 @@ check_new_text (struct setup *setup)
   return status;
 }
 
+/* Only a host with this duet can tell which of its volumes have lost their
+ * data.  Such a volume waits for the next run, whose plan names it.
+ */
 static void
 show_volumes (const struct setup *setup)
 {
-  const struct change *change = &setup->change;
-  size_t count = change->facts.machines[0].copy_count;
+  const struct machine *self = &setup->change.facts.machines[0];
+  const struct machine *other = &setup->change.facts.machines[1];
+  size_t count;
 
-  if (count > 0 && change->facts.machines[1].copy_count == 0)
+  if (self->copy_count > 0 && other->copy_count > 0 &&
+      !pair_text_is_new (setup->pair) && !setup->apply.hosts[1].is_bare) {
+    plan_show (&setup->apply);
+    json_object_update_new (setup->confirmed,
+                            plan_single_copies (&setup->apply));
+    return;
+  }
+  for (size_t i = 0; i < self->copy_count; i++)
+    if (decide_find_copy (other, 0, self->copies[i].name) == NULL)
+      json_object_set_new (setup->confirmed, self->copies[i].name,
+                           json_true ());
+  count = json_object_size (setup->confirmed);
+  if (count > 0)
     printf ("  copy data and snapshots from %s to %s: %zu volume%s.  Newer "
             "writes on a lost copy are lost\n",
             setup->hosts[0].name, setup->hosts[1].name, count,
             count == 1 ? "" : "s");
-  else if (count > 0 &&
-           (pair_text_is_new (setup->pair) || setup->apply.hosts[1].is_bare))
+  if (count < self->copy_count)
     printf ("  give the existing volumes these settings, and restart them\n");
-  else if (count > 0)
-    plan_show (&setup->apply);
 }
 
 /* Returns false after printing an error. */
@@ -298,7 +311,10 @@ work (struct change *change, size_t machine)
 
   (void) machine;
   printf ("Storing the settings and keys on both hosts\n");
-  status = load_apply (setup) ? apply_execute (&setup->apply) : EXIT_REFUSED;
+  if (!load_apply (setup))
+    return EXIT_REFUSED;
+  json_object_update (setup->apply.confirmed, setup->confirmed);
+  status = apply_execute (&setup->apply);
   return status == EXIT_OK ? drop_old_witnesses (setup) : status;
 }
 
@@ -434,6 +450,7 @@ run_setup (const struct command_line *line)
     .witness = line->options[OPTION_WITNESS],
     .path = conf_path (PAIR_NAME),
     .settings = json_object (),
+    .confirmed = json_object (),
   };
   int status;
 
@@ -447,6 +464,7 @@ run_setup (const struct command_line *line)
   conf_free (setup.pair);
   json_decref (setup.text);
   json_decref (setup.settings);
+  json_decref (setup.confirmed);
   free (setup.path);
   return status;
 }

@@ -40,10 +40,11 @@ struct setup {
   /* In the order of the change's machines. */
   struct setup_host hosts[HOSTS_MAX];
   size_t host_count;
-  bool sets_nodes;  /* the node= lines are written anew */
-  bool sets_logins; /* false: the pair has its own kind of peer-via= */
-  bool drops_via;   /* the hosts cannot use plain ssh */
-  json_t *settings; /* the lines to add to pair.conf, by key */
+  bool sets_nodes;   /* the node= lines are written anew */
+  bool sets_logins;  /* false: the pair has its own kind of peer-via= */
+  bool drops_via;    /* the hosts cannot use plain ssh */
+  json_t *settings;  /* the lines to add to pair.conf, by key */
+  json_t *confirmed; /* as in struct apply: those that the plan has shown */
 };
 
 /* -------------------------------------------------------------- pair-text.c */

@@ -108,8 +108,17 @@ echo '--- the newer version wins'
 make_newer
 cp "$dir"/duet/build/deb/*.deb "$(root_of beta)/root"
 on_machine beta bash -c 'dpkg -i ./*.deb'
-succeeds 'is ready'
-on_machine beta duetctl setup ssh://192.0.2.1:2222 --yes
+succeeds 'is ready' --witness=none
+
+echo '--- a remaining copy is confirmed only if the plan has named it'
+on_machine alpha duetctl create vm 16M
+cut_power alpha
+rm "$hosts_dir"/alpha/disk/vm.img*
+give_power alpha
+wait_for 30 'on_machine alpha duetctl status vm'
+refused_at 1 'vm: not in sync' beta setup ssh://192.0.2.1:2222 --yes
+on_machine beta duetctl setup ssh://192.0.2.1:2222 --yes |
+  grep 'vm: copy data and snapshots from beta to alpha'
 for name in alpha beta; do
   on_machine $name dpkg-query -W duet-tools | grep '\.1$' || fail "$name is old"
 done
