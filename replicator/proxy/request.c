@@ -577,7 +577,10 @@ requests_saved (struct proxy *proxy)
   for (request = TAILQ_FIRST (&proxy->unsaved); request != NULL;
        request = next) {
     next = TAILQ_NEXT (request, queue);
-    if (last_served_is_durable (&proxy->last_served, request->change))
-      end (request, request->error);
+    if (!last_served_is_durable (&proxy->last_served, request->change))
+      continue;
+    end (request, request->error);
+    /* users_step may wait for this answer, and has had its turn. */
+    proxy_kick (proxy->kick);
   }
 }
