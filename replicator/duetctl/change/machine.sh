@@ -73,6 +73,9 @@ describe_logins ()
 describe ()
 {
   local id bound boot file
+  # The nodes are asked meanwhile.
+  exec 3< <(exec 2> /dev/null < /dev/null
+    (($# == 0)) || duetctl list --json --second || duetctl list --json)
   echo "name ${DUET_NODE:-$HOSTNAME}"
   # A clone differs in the first, and a container in the second.
   read -r boot < /proc/sys/kernel/random/boot_id
@@ -90,16 +93,16 @@ describe ()
     describe_pair
     [ ! -e "$folder/pair.json" ] || sed 's/^/record /' "$folder/pair.json"
   fi
-  (($# == 0)) || { duetctl list --json --second || duetctl list --json; } \
-    2> /dev/null < /dev/null | sed 's/^/copies /' || true
+  sed 's/^/copies /' <&3
 }
 
 # ----------------------------------------------------------------------- steps
 
-# replace FILE: gives FILE the standard input.  Nodes may read the file.
+# replace FILE TEXT: nodes may read the file.
 replace ()
 {
-  (umask 027 && cat > "$1.new")
+  umask 027
+  printf '%s\n' "$2" > "$1.new"
   chgrp --reference="$folder" "$1.new"
   sync "$1.new"
   mv "$1.new" "$1"
@@ -109,7 +112,7 @@ replace ()
 # identify ID
 identify ()
 {
-  replace "$folder/host.id" <<< "$1 $machine"
+  replace "$folder/host.id" "$1 $machine"
 }
 
 # store_record STAMP: fails if the record has changed since the survey.
@@ -122,7 +125,7 @@ store_record ()
   flock 9
   [ "$(stamp)" = "$1" ] ||
     fail "another command has changed $folder/pair.json.  Run this one again."
-  replace "$folder/pair.json" <<< "$text"
+  replace "$folder/pair.json" "$text"
 }
 
 # Reads keys, and turns their lines into comments.

@@ -13,6 +13,7 @@
 #include "pool.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
+#define NODE_LINK   UNIT_FOLDER "/multi-user.target.wants/%s"
 
 enum {
   UNITS_MAX = 4, /* units in one call of systemctl */
@@ -88,16 +89,13 @@ enable_instances (const char *node, const char *socket)
   return units_set_enabled (WORDS ("--no-reload", node, socket), true);
 }
 
-/* Starts or stops UNIT without waiting for other jobs.  The caller may belong
- * to a unit that is being stopped and is ordered after UNIT.  An ordinary job
+/* Starts or stops units without waiting for other jobs.  The caller may belong
+ * to a unit that is being stopped and is ordered after them.  An ordinary job
  * would then wait for its own caller.
  */
-static int
-run_job (const char *verb, const char *unit)
-{
-  return run_program (WORDS ("systemctl", verb, "--quiet",
-                             "--job-mode=ignore-dependencies", unit));
-}
+#define run_job(verb, ...)                          \
+  run_program (WORDS ("systemctl", verb, "--quiet", \
+                      "--job-mode=ignore-dependencies", __VA_ARGS__))
 
 /* Enables and starts both units.  "duetctl finish" retries as long as the peer
  * is away, and each "systemctl enable" would reload systemd.  So units that are
@@ -106,12 +104,12 @@ run_job (const char *verb, const char *unit)
 static bool
 enable_and_start (const char *node, const char *socket)
 {
-  bool enabled = units_is_enabled (node) && units_is_enabled (socket)
+  bool enabled = files_exists (files_text (NODE_LINK, node)) &&
+      units_is_enabled (socket)
     ? sync_links ()
     : enable_instances (node, socket);
 
-  return enabled && run_job ("start", socket) == 0 &&
-    run_job ("start", node) == 0;
+  return enabled && run_job ("start", socket, node) == 0;
 }
 
 bool
