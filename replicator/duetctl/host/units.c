@@ -77,7 +77,8 @@ reload_in_background (void)
 }
 
 /* A reload of systemd takes longer than the start of a node, and the start does
- * not need it.  So it happens once, after this command.
+ * not need it.  So it happens once, after this command.  With --no-reload
+ * instead of --root, systemd 257 would warn about each unit until then.
  */
 static bool
 enable_instances (const char *node, const char *socket)
@@ -86,7 +87,7 @@ enable_instances (const char *node, const char *socket)
 
   if (!will_reload && units_has_systemd ())
     will_reload = atexit (reload_in_background) == 0;
-  return units_set_enabled (WORDS ("--no-reload", node, socket), true);
+  return units_set_enabled (WORDS ("--root=/", node, socket), true);
 }
 
 /* Starts or stops units without waiting for other jobs.  The caller may belong
