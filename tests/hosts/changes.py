@@ -109,14 +109,19 @@ def new_keys(world: World, is_killed: bool) -> None:
 def use_witness(world: World, witness: Optional[Witness],
                 is_killed: bool) -> None:
     cluster = world.cluster
+    # No resync ends without the witness, so only the command heals the pair.
+    is_lost = cluster.witness is not None and not cluster.witness.is_up
     words = "remove"
     if witness:
         witness.boot()
         words = "%s %s" % ("replace" if cluster.witness else "add",
                            witness.destination)
     command.run(world, any_host(world), "duetctl witness %s --yes" % words,
-                is_killed)
+                is_killed, heals=not is_lost)
     cluster.witness = witness
+    if is_lost:
+        command.maybe_cut_all(world)
+        faults.restart_guests(world)
 
 
 def other_machine(world: World) -> Witness:
