@@ -23,6 +23,8 @@ mount_all ()
   mount -t proc proc /proc
   mount -t sysfs sys /sys
   mount -t devtmpfs dev /dev
+  # systemd makes this link on a real host.  bash needs it for <(...).
+  ln -sfn /proc/self/fd /dev/fd
 }
 
 has_word ()
