@@ -99,8 +99,8 @@ enable_instances (const char *node, const char *socket)
                       "--job-mode=ignore-dependencies", __VA_ARGS__))
 
 /* Enables and starts both units.  "duetctl finish" retries as long as the peer
- * is away, and each "systemctl enable" would reload systemd.  So units that are
- * enabled already are only started.
+ * is away, and each enable_instances ends with a reload of systemd.  So enabled
+ * units are only started.  The node's link spares a new volume the queries.
  */
 static bool
 enable_and_start (const char *node, const char *socket)
