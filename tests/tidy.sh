@@ -95,7 +95,8 @@ declare -A room_of=([core.h]=core [wire.h]=format [exportname.h]=format
                     [engine.h]=engine [version.h]=base)
 edges=
 declare -A is_room
-rooms=(replicator/{duetctl,packaging,proxmox,proxy,node/*,shared/*}/)
+rooms=(replicator/{duetctl{,/attach},proxy{,/program},node/*,shared/*}/
+       replicator/{packaging,proxmox}/)
 for folder in "${rooms[@]}"; do
   is_room[$(basename "$folder")]=yes
 done
