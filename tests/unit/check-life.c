@@ -131,9 +131,9 @@ finish (struct model *model)
 static void
 return_as_earlier_release (struct model *model)
 {
-  if (life_phase (model->entry) != LIFE_PROMOTED ||
-      is_true (model->entry, "compares"))
+  if (life_phase (model->entry) != LIFE_PROMOTED)
     return;
+  json_object_del (model->entry, "saves_returns");
   json_object_del (model->entry, "promoted");
   json_object_del (model->entry, "took_s");
   model->is_ordinary = model->has_old_name = false;

@@ -92,6 +92,7 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
 {
   uint64_t run_s = catalog_run_s (mirror);
   uint64_t expires_s = number_at (entry, "expires_run_s");
+  uint64_t late = number_at (entry, "late_state");
 
   if (expires_s != 0 && catalog_newest (entry) != 0 &&
       life_allows (entry, LIFE_EXPIRE))
@@ -109,6 +110,12 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
   if (is_true (entry, "missing"))
     return json_string ("states are missing on the data disk of the mirror.  "
                         "To accept that, run duetctl mirror add again");
+  if (late != 0 && disk_has (mirror, entry, late, DISK_HELD))
+    return json_sprintf (
+      "its guest may have written at the mirror after the return, and only a "
+      "held state has these writes.  Save them, and run at the mirror: duetctl "
+      "mirror hold %s --undo --volumes=%s --state=%s",
+      mirror->name, text_at (entry, "copy"), mirror_time_text (late));
   if (catalog_newest (entry) > catalog_made (entry) + SLACK_S)
     return json_string ("the clock of the mirror was set back: check it");
   return catalog_is_mirrored (entry)
@@ -226,6 +233,9 @@ note_volume (const struct mirror *mirror, const json_t *volume)
   json_object_set (entry, "written",
                    json_boolean (is_true (volume, "written")));
   json_object_set_new (entry, "group", json_string (text_at (volume, "group")));
+  json_object_del (entry, "only_on");
+  if (strlen (text_at (volume, "only_on")) < CONF_HOST)
+    json_object_set (entry, "only_on", json_object_get (volume, "only_on"));
   if (json_dumpb (settings, NULL, 0, JSON_COMPACT) <= SETTINGS_MAX)
     json_object_set (entry, "settings", settings);
   life_apply (entry, LIFE_LISTED);
@@ -262,7 +272,8 @@ catalog_check_pair (const struct mirror *mirror, const json_t *volumes)
 }
 
 void
-catalog_update (const struct mirror *mirror, const json_t *volumes)
+catalog_update (const struct mirror *mirror, const json_t *volumes,
+                const char *peer)
 {
   advance_run_time (mirror);
   list_foreach (one, volumes)
@@ -271,7 +282,7 @@ catalog_update (const struct mirror *mirror, const json_t *volumes)
   /* A reinstalled host has no volumes, although nobody has deleted them. */
   catalog_foreach (mirror, one)
     if (json_array_size (volumes) > 0 && !is_listed (one, volumes) &&
-        life_apply (one, LIFE_UNLISTED))
+        !catalog_is_only_on (one, peer) && life_apply (one, LIFE_UNLISTED))
       set_number (one, "deleted", (uint64_t) time (NULL));
 }
 

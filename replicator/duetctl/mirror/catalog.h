@@ -22,6 +22,10 @@
  *   error, took_s       the result of the last round
  *   left_bytes, left_s  what remains of the running round
  *   promoted, step      the name of the promoted volume; see life.h
+ *   saves_returns       no earlier release has returned it since its last round
+ *   is_doubtful         the content that is rescued may be a mixture
+ *   is_late, late_state it was written after its return; the state with that
+ *   only_on             the host of the pair that has it, unless both have it
  *   written             the pair has written it since its last round or return
  *
  * The catalog also has the keys "format", "settings", "clock" (the run time),
@@ -92,14 +96,19 @@ uint64_t catalog_run_s (const struct mirror *mirror);
  * the mirror has states, and none of them belongs to these volumes.
  */
 bool catalog_check_pair (const struct mirror *mirror, const json_t *volumes);
-/* Follows new, renamed and deleted volumes, and advances the run time. */
-void catalog_update (const struct mirror *mirror, const json_t *volumes);
+/* Follows new, renamed and deleted volumes, and advances the run time.  PEER is
+ * the other host of the one that has listed VOLUMES, or empty.
+ */
+void catalog_update (const struct mirror *mirror, const json_t *volumes,
+                     const char *peer);
 json_t *catalog_add_entry (const struct mirror *mirror, const char *copy);
 /* The same with a new name for the copy of VOLUME.  Fails without a message. */
 json_t *catalog_add_volume (const struct mirror *mirror, const json_t *volume);
 
 /* Does the pair have the volume of ENTRY, and is its copy not promoted? */
 #define catalog_is_mirrored(entry) life_allows (entry, LIFE_ROUND)
+#define catalog_is_only_on(entry, host) \
+  ((host)[0] != '\0' && text_is (entry, "only_on", host))
 /* Returns the name of the volume on this machine that has the states. */
 const char *catalog_local_name (const json_t *entry);
 /* Return the name of the newest state, or what the clock showed for it.  Return

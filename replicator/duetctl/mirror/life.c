@@ -76,10 +76,11 @@ life_forget_content (json_t *entry)
 {
   json_object_set_new (entry, "writing", json_true ());
   json_object_set_new (entry, "compares", json_true ());
+  json_object_set_new (entry, "saves_returns", json_true ());
 }
 
-/* Each return deletes "took_s" and the segments.  The next round begins with
- * the keys of life_forget_content.
+/* Each return deletes "took_s" and the segments.  An earlier release never sets
+ * "saves_returns", but it can leave the other keys of life_forget_content.
  */
 bool
 life_needs_rescue (const json_t *entry)
@@ -87,7 +88,7 @@ life_needs_rescue (const json_t *entry)
   return life_allows (entry, LIFE_RESCUE) && !has_key (entry, "took_s") &&
     json_array_size (json_object_get (entry, "states")) > 0 &&
     json_array_size (json_object_get (entry, "segments")) == 0 &&
-    !(is_true (entry, "writing") && is_true (entry, "compares"));
+    !is_true (entry, "saves_returns");
 }
 
 bool

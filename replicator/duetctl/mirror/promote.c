@@ -51,11 +51,25 @@ save_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
                      0600);
 }
 
+/* If a return was interrupted here, a guest may have started again, and the
+ * pair lacks its writes.  Only the list of the return's changes shows that.
+ */
+static bool
+note_late_writes (const struct mirror *mirror, json_t *entry, const char *name)
+{
+  char sent[OWN_NAME];
+
+  if (own_newest (mirror, name, sent) == 0 || mirror_is_unchanged (name, sent))
+    return true;
+  json_object_set_new (entry, "is_late", json_true ());
+  return promote_save (mirror);
+}
+
 /* A rollback that has begun already creates no snapshot of the present content.
  * That is only the rest of a round, and its snapshot would need room.
  */
 static bool
-run_step (const struct mirror *mirror, const json_t *entry)
+run_step (const struct mirror *mirror, json_t *entry)
 {
   const char *copy = text_at (entry, "copy");
   const char *name = text_at (entry, "promoted");
@@ -78,7 +92,9 @@ run_step (const struct mirror *mirror, const json_t *entry)
     return true;
   case LIFE_COPY:
   case LIFE_UNDO_COPY:
-    if (!copy_take_back (name))
+    if (!copy_take_back (name) ||
+        (life_phase (entry) == LIFE_COPY &&
+         !note_late_writes (mirror, entry, name)))
       return false;
     own_tidy (mirror, name, OWN_NONE, 0);
     return true;
@@ -110,12 +126,14 @@ run_steps (const struct mirror *mirror, json_t *entry)
 }
 
 /* Gives the returned volumes of FIRST's group one state.  It has the guest's
- * configuration of the state that was promoted.
+ * configuration of the state that was promoted.  A state with writes that the
+ * pair lacks is held.
  */
 static bool
 save_group (const struct mirror *mirror, const json_t *first)
 {
   json_auto_t *group = json_array (), *taken = json_object ();
+  bool is_late = false;
 
   catalog_foreach (mirror, entry) {
     if (!text_is (entry, "group", text_at (first, "group")) ||
@@ -125,6 +143,7 @@ save_group (const struct mirror *mirror, const json_t *first)
         !copy_start (text_at (entry, "copy"), 0))
       return false;
     json_array_append (group, entry);
+    is_late |= is_true (entry, "is_late");
     json_object_set_new (
       taken, text_at (entry, "id"),
       json_pack ("{s:o?}", "guest",
@@ -132,8 +151,15 @@ save_group (const struct mirror *mirror, const json_t *first)
                             DISK_GUEST)));
   }
   disk_make_room (mirror, true);
-  if (!catalog_add_state (mirror, group, catalog_name_state (mirror, group, 0),
-                          taken))
+  uint64_t state = catalog_name_state (mirror, group, 0);
+  bool is_marked = true;
+
+  list_foreach (entry, group)
+    is_marked &= (!is_late ||
+                  disk_write (mirror, entry, state, DISK_HELD, json_true ())) &&
+      (!is_true (entry, "is_doubtful") ||
+       disk_write (mirror, entry, state, DISK_DAMAGED, json_true ()));
+  if (!is_marked || !catalog_add_state (mirror, group, state, taken))
     return fail_with (false,
                       "%s: its returned content is not a state yet.  Fix the "
                       "error, and run: duetctl finish %s",
@@ -141,8 +167,16 @@ save_group (const struct mirror *mirror, const json_t *first)
   list_foreach (entry, group) {
     set_number (entry, "made", (uint64_t) time (NULL));
     life_apply (entry, LIFE_STEP);
+    json_object_del (entry, "is_doubtful");
+    json_object_del (entry, "is_late");
+    if (is_late)
+      set_number (entry, "late_state", state);
   }
-  return promote_save (mirror);
+  if (is_late)
+    complain ("%s: its guest may have written here after the return.  Only the "
+              "held state %s has these writes.",
+              text_at (first, "volume"), mirror_time_text (state));
+  return promote_save (mirror) && !is_late;
 }
 
 bool
@@ -157,6 +191,13 @@ promote_finish (const struct mirror *mirror, bool all)
     if (life_needs_rescue (entry) &&
         (number_at (entry, "added") <= catalog_newest (entry) ||
          is_volume (PAIR_NAME))) {
+      if (is_true (entry, "writing") && is_true (entry, "compares")) {
+        json_object_set_new (entry, "is_doubtful", json_true ());
+        complain ("%s: an earlier release has interrupted a round before or "
+                  "after the last return.  So the next state may be a mixture, "
+                  "and counts as damaged.",
+                  text_at (entry, "volume"));
+      }
       set_number (entry, "step_state", catalog_newest (entry));
       life_apply (entry, LIFE_RESCUE);
       printf ("%s: its content after the last return or undo becomes a state\n",

@@ -62,17 +62,38 @@ round_take_snapshots (struct round *round, struct job *job)
   return job->taken != NULL;
 }
 
+/* The source may have lost writes that an interrupted round has copied, for
+ * example by a forced promotion.  Then it has lost that round's snapshot too.
+ */
+static bool
+check_segments (struct round *round, const json_t *entry, json_t *segments)
+{
+  if (json_array_size (segments) < 2)
+    return true;
+  json_auto_t *plan = line_call (
+    round->line,
+    json_pack ("{s:s, s:s, s:O}", "do", "plan", "id", text_at (entry, "id"),
+               "since", json_array_get (json_array_get (segments, 0), 1)));
+
+  if (is_true (plan, "compare"))
+    json_array_clear (segments);
+  return plan != NULL;
+}
+
 static bool
 begin_copy (struct round *round, struct job *job, json_t *entry)
 {
   uint64_t size = number_at (job_taken (job, entry), "size");
+  json_t *segments = json_object_get (entry, "segments");
 
   if (!copy_start (text_at (entry, "copy"), size) ||
-      !adopt_states (round->mirror, entry))
+      !adopt_states (round->mirror, entry) ||
+      !check_segments (round, entry, segments))
     return false;
-  if (json_array_size (json_object_get (entry, "segments")) == 0 ||
-      job->verifies)
-    json_object_set_new (entry, "compares", json_true ());
+  if (json_array_size (segments) == 0 || job->verifies)
+    life_forget_content (entry);
+  else
+    transfer_set_segment (segments, 0, job->time);
   json_object_set_new (entry, "writing", json_true ());
   return save (round);
 }
@@ -212,12 +233,26 @@ has_job (const struct round *round, const json_t *entry)
 }
 
 static bool
+is_elsewhere (const struct round *round, const json_t *entry)
+{
+  return catalog_is_only_on (entry, round->peer);
+}
+
+/* A volume that only the other host has must not hold up its group. */
+static bool
+is_available (const struct round *round, const json_t *entry)
+{
+  return catalog_is_mirrored (entry) && !has_job (round, entry) &&
+    !is_elsewhere (round, entry);
+}
+
+static bool
 is_due (const struct round *round, const json_t *entry)
 {
   const char *group = text_at (entry, "group");
   uint64_t tried = number_at (round->tried, group);
 
-  if (!catalog_is_mirrored (entry) || has_job (round, entry))
+  if (!is_available (round, entry))
     return false;
   if (tried != 0)
     return round_is_due (round->mirror, tried);
@@ -237,7 +272,7 @@ add_job (struct round *round, json_t *name)
   job->entries = json_array ();
   job->is_first = !has_key (round->tried, json_string_value (name));
   catalog_foreach (round->mirror, entry)
-    if (catalog_is_mirrored (entry) && !has_job (round, entry) &&
+    if (is_available (round, entry) &&
         json_equal (json_object_get (entry, "group"), name))
       json_array_append (job->entries, entry);
   set_number (round->tried, json_string_value (name), (uint64_t) time (NULL));
@@ -267,7 +302,8 @@ survey (struct round *round)
     return false;
   json_object_del (catalog, "unconfirmed");
   json_object_del (catalog, "error");
-  catalog_update (round->mirror, volumes);
+  snprintf (round->peer, sizeof round->peer, "%s", text_at (answer, "peer"));
+  catalog_update (round->mirror, volumes, round->peer);
   /* If a node is stopped, only the other host knows the id. */
   list_foreach (one, volumes)
     if (conf_is_volume (text_at (one, "volume")) &&
@@ -433,6 +469,25 @@ why_left_out (const struct mirror *mirror, const char *name, const char *id)
                        : "the mirror has too many volumes.  Use --volumes.";
 }
 
+/* If a host connects, the volumes of its peer are left to that one.  Returns
+ * true if ERRORS has only these afterwards.
+ */
+static bool
+add_elsewhere (const struct round *round, json_t *errors)
+{
+  size_t count = json_array_size (errors);
+
+  catalog_foreach (round->mirror, entry)
+    if (!round->connects && round->mode >= ROUND_NOW &&
+        catalog_is_mirrored (entry) && is_elsewhere (round, entry))
+      json_array_append_new (
+        errors,
+        json_sprintf ("%s: no new state: only %s has it.  Run the command "
+                      "there too.",
+                      text_at (entry, "volume"), round->peer));
+  return count == 0 && json_array_size (errors) > 0;
+}
+
 static json_t *
 result_of (const struct round *round)
 {
@@ -444,6 +499,7 @@ result_of (const struct round *round)
     json_t *error = json_object_get (entry, "error");
 
     if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
+        (!round->connects && is_elsewhere (round, entry)) ||
         list_has_text (round->done, text_at (entry, "copy")) ||
         (round->mode == ROUND_SCHEDULED &&
          !round_is_due (mirror, catalog_made (entry))))
@@ -464,10 +520,17 @@ result_of (const struct round *round)
       json_array_append_new (errors,
                              json_sprintf ("%s: no new state: %s", name, why));
   }
+  if (round->has_failed)
+    json_array_append_new (
+      errors,
+      json_string ("the mirror cannot save its catalog, so new states may be "
+                   "lost.  Check its disks."));
   if (json_array_size (errors) == 0 && json_array_size (round->done) == 0)
     json_array_append (errors, general);
-  return json_pack ("{s:s, s:o, s:o, s:o, s:b}", "do", "end", "report",
-                    catalog_report (mirror), "errors", errors,
+  bool is_left = add_elsewhere (round, errors) && round->mode == ROUND_VERIFY;
+
+  return json_pack ("{s:s, s:o, s:o, s:b, s:o, s:b}", "do", "end", "report",
+                    catalog_report (mirror), "errors", errors, "busy", is_left,
                     "different_bytes", number_json (round->different_bytes),
                     "idle", json_array_size (round->done) == 0);
 }

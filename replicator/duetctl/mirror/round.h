@@ -39,9 +39,10 @@ struct round {
   size_t host;
   struct line *line;
   struct job *jobs;
-  json_t *tried;      /* for each group, the time of its last job */
-  uint64_t pair_time; /* from the last survey */
-  bool has_failed;    /* the catalog cannot be saved */
+  json_t *tried;        /* for each group, the time of its last job */
+  uint64_t pair_time;   /* from the last survey */
+  char peer[CONF_HOST]; /* the same: the pair's other host, or empty */
+  bool has_failed;      /* the catalog cannot be saved */
 };
 
 /* What differs between the mirror and the pair. */

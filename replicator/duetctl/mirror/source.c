@@ -24,13 +24,29 @@ guest_of (const char *name)
   return dash == '-' ? guest : 0;
 }
 
+/* Returns the name of this host, if the other host of PAIR has no node in CONF.
+ */
+static const char *
+only_host (const struct volume_conf *conf, const struct volume_conf *pair)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  const struct conf_node *other = volume_other_node (conf);
+
+  if (peer == NULL ||
+      (other != NULL && names_is_host (other->name, peer->name)))
+    return NULL;
+  return pair->nodes[peer == pair->nodes].name;
+}
+
 static json_t *
 source_volume (const char *name, const char *group)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   json_auto_t *status = volume_ask_status (name, conf);
 
-  return json_pack ("{s:s, s:o*, s:O?, s:o}", "volume", name, "settings",
+  return json_pack ("{s:s, s:s*, s:o*, s:O?, s:o}", "volume", name, "only_on",
+                    only_host (conf, pair), "settings",
                     conf != NULL ? settings_of (conf, false) : NULL, "id",
                     json_object_get (status, "volume"), "group",
                     group != NULL ? json_string (group)
@@ -217,6 +233,8 @@ answer_survey (struct source *source, const json_t *request)
 {
   json_t *reported = json_object_get (json_object_get (request, "report"),
                                       "volumes");
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  const struct conf_node *peer = volume_other_node (pair);
   char last[OWN_NAME];
 
   json_decref (source->volumes);
@@ -233,7 +251,8 @@ answer_survey (struct source *source, const json_t *request)
   thin_status_renew ();
   if (source->sendings != NULL && clock_ms () >= source->query_ms)
     query_other_host (source);
-  return json_pack ("{s:O, s:I}", "volumes", source->volumes, "time",
+  return json_pack ("{s:O, s:s*, s:I}", "volumes", source->volumes, "peer",
+                    peer != NULL ? peer->name : NULL, "time",
                     (json_int_t) time (NULL));
 }
 

@@ -144,8 +144,10 @@ serve_pair (struct mirror *mirror, struct line *line)
   json_auto_t *error = complain_take ();
   json_t *result = lock_and_run (mirror, mode, line);
 
-  if (status != EXIT_OK)
+  if (status != EXIT_OK) {
     json_array_append (json_object_get (result, "errors"), error);
+    json_object_del (result, "busy");
+  }
   json_object_set_new (result, "damaged",
                        json_boolean (status == EXIT_DIFFERENT));
   line_send (line, result, NULL);

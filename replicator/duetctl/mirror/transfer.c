@@ -293,12 +293,9 @@ begin_segment (struct transfer *transfer)
                   transfer->end));
 }
 
-/* Records that the volume equals the snapshot up to END. */
-static void
-set_segment (struct transfer *transfer, uint64_t end)
+void
+transfer_set_segment (json_t *segments, uint64_t end, uint64_t time)
 {
-  json_t *segments = transfer->segments;
-
   while (json_array_size (segments) > 0 &&
          list_number_at (json_array_get (segments, 0), 0) <= end)
     json_array_remove (segments, 0);
@@ -306,8 +303,7 @@ set_segment (struct transfer *transfer, uint64_t end)
   if (json_array_size (segments) == MIRROR_SEGMENTS)
     json_array_remove (segments, 0);
   json_array_insert_new (
-    segments, 0,
-    json_pack ("[o, o]", number_json (end), number_json (transfer->time)));
+    segments, 0, json_pack ("[o, o]", number_json (end), number_json (time)));
 }
 
 static bool
@@ -318,7 +314,7 @@ finish (struct transfer *transfer)
   if (transfer->shrinks && transfer->rollback == NULL &&
       !mirror_set_rollback (transfer->volume, "", transfer->size))
     return false;
-  set_segment (transfer, INT64_MAX);
+  transfer_set_segment (transfer->segments, INT64_MAX, transfer->time);
   transfer->progress.left_bytes = 0;
   return true;
 }
@@ -343,6 +339,7 @@ transfer_step (struct transfer *transfer)
   if (transfer->offset == transfer->size)
     return finish (transfer) ? TRANSFER_DONE : TRANSFER_FAILED;
   if (transfer->offset >= PIECE)
-    set_segment (transfer, transfer->offset / PIECE * PIECE);
+    transfer_set_segment (transfer->segments, transfer->offset / PIECE * PIECE,
+                          transfer->time);
   return TRANSFER_CONTINUES;
 }

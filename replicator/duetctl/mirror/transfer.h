@@ -7,6 +7,8 @@
  * that the source has written later.  Beyond the last segment, the content is
  * unknown.  A finished transfer leaves one segment.  An interrupted one leaves
  * one more, so that the next transfer continues even with a newer snapshot.
+ * It may have written beyond that segment, which can even be empty.  So the
+ * later segments count only if the source knows the snapshot of the first one.
  */
 #ifndef DUET_DUETCTL_TRANSFER_H
 #define DUET_DUETCTL_TRANSFER_H
@@ -37,6 +39,8 @@ enum transfer_result { TRANSFER_FAILED, TRANSFER_CONTINUES, TRANSFER_DONE };
 
 /* Works for about MIRROR_STEP_MS. */
 enum transfer_result transfer_step (struct transfer *transfer);
+/* Records that the volume equals the snapshot TIME up to END. */
+void transfer_set_segment (json_t *segments, uint64_t end, uint64_t time);
 /* Sets all fields to zero. */
 void transfer_end (struct transfer *transfer);
 
