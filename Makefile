@@ -158,6 +158,8 @@ check-boot: deps-releases
 check-proxmox: deps-proxmox
 	@$(MAKE) all deb
 	@tests/proxmox/acceptance.py $(DEB)
+	@BUILD=$(BUILD) HA_SRC='$(PVE_SRC)/pve-ha-manager' TIMEOUT=600 \
+	  tests/run.sh tests/e2e/proxmox/test-proxmox-ha.sh
 
 ## make check-containers  pct and vzdump with LXC; root; PVE_SRC=their sources
 check-containers: deps-releases

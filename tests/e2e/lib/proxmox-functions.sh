@@ -35,6 +35,8 @@ install_proxmox ()
   cp -r tests/proxmox/stand-in/PVE "$root/usr/share/perl5/"
   install -D -t "$root/usr/share/perl5/PVE/Storage/Custom" $from/DuetPlugin.pm
   install tests/proxmox/stand-in/pvesm $from/duet-proxmox "$root/usr/sbin"
+  install -D -t "$root/usr/libexec" $from/duet-ha-rule
+  cp $from/duet-ha-rule.{service,timer} "$root/usr/lib/systemd/system"
   install tests/tools/call-plugin.pl "$root/usr/sbin/call-plugin"
   for unit in duet duetproxy duet-attach; do
     install -D -m 644 -t "$root/etc/systemd/system/$unit@.service.d" \

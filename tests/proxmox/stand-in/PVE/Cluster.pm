@@ -57,6 +57,12 @@ sub cfs_lock_firewall {
     return PVE::Tools::lock_file("/etc/pve/priv/$scope", $timeout, $code);
 }
 
+sub log_msg {
+    my ($priority, $user, $message) = @_;
+    open(my $log, '>>', '/etc/pve/.log') or die "/etc/pve/.log: $!\n";
+    print $log "$message\n";
+}
+
 sub broadcast_node_kv {
     my ($key, $value) = @_;
     my $path = '/etc/pve/.values/' . PVE::INotify::nodename() . "-kv-$key";
