@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures what a guest gets on two hosts, relative to a local disk.
+"""Measures what a guest gets on two hosts, relative to one copy.
 
     namespace of a -- veth, 1 Gbit/s in each direction -- namespace of b
 
 The link and the NBD ports have keys, and each host has a proxy.  The files are
-in memory, and fdatasync sleeps for the flush time.  The local disk is nbdkit's
+in memory, and fdatasync sleeps for the flush time.  The one copy is nbdkit's
 file plugin with the same flush time.  It takes turns with the volumes.
 """
 
@@ -274,7 +274,7 @@ def rates(results: Results, job: str, name: str,
 
 
 def relative(results: Results, job: str, mode: str) -> float:
-    """Returns the median rate of JOB in MODE, relative to the local disk."""
+    """Returns the median rate of JOB in MODE, relative to the one copy."""
     found = ratios(rates(results, job, mode), rates(results, job, 'local'))
     return float(found['median']) if found else math.nan
 

@@ -38,7 +38,7 @@ TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
          'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd')
-SSD_MS = '2'  # the flush time of the README's figures
+SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
                    r'(<!-- end -->\n)')
@@ -114,9 +114,9 @@ def machine(results: Results) -> str:
 
 
 def real_disk(results: Results) -> str:
-    return (table(['relative to the local disk', 'duet'],
-                  (row[:2] for row in disk.rows(results['disk'])))
-            + '\n' + machine(results))
+    return (table(disk.HEAD, disk.rows(results['disk'])) + '\n'
+            + paragraph(disk.page_cache(results['disk'])) + '\n'
+            + machine(results))
 
 
 def in_memory(results: Results) -> str:
@@ -128,7 +128,7 @@ def two_hosts(results: Results) -> str:
     part = results['hosts']
     columns = [(ms, 'flush') for ms in part['flush_ms']] + [(SSD_MS, 'write')]
     resyncs = part['flush_ms'][SSD_MS]['resyncs']
-    return table(['relative to the local disk', *(
+    return table(["relative to nbdkit's file plugin", *(
         f'{ms} ms' + ', `durability=write`' * (mode == 'write')
         for ms, mode in columns)], (
         [job.label, *(number(hosts.relative(part['flush_ms'][ms], name, mode))
@@ -230,28 +230,25 @@ def versus_drbd(results: Results) -> str:
 
 
 def summary_of_disk(results: Results) -> str:
-    rows = sorted((disk.relative(results['disk'], name), job.label)
-                  for name, job in disk.JOBS.items())
+    def times(job: str, name: str = 'duet') -> str:
+        return f'{disk.relative(results["disk"], job, name):.2f}'
+
     return paragraph(
-        'On a real disk with empty caches, a guest gets between '
-        f'**{rows[0][0]:.2f} times** the rate of a local disk ({rows[0][1]}) '
-        f'and **{rows[-1][0]:.2f} times** ({rows[-1][1]}).')
+        'Compared with one local file on a real disk, with empty caches, a '
+        f'guest gets **{times("read-1")} times** the small reads, '
+        f'**{times("read-1m")} times** the large reads, and '
+        f'**{times("commit")} times** the small writes with a flush. '
+        'qemu-storage-daemon, which serves one copy over NBD, gets '
+        f'{times("read-1", "daemon")}, {times("read-1m", "daemon")} and '
+        f'{times("commit", "daemon")} times.')
 
 
-def summary_of_hosts(results: Results) -> str:
+def summary_of_drbd(results: Results) -> str:
     one, many = (drbd.relative(results['drbd'], job, 'proxy')
                  for job in ('depth-1', 'depth-32'))
-    reads, commits, writes = (
-        hosts.relative(results['hosts']['flush_ms'][SSD_MS], job, 'flush')
-        for job in ('read-1m', 'commit', 'write-1'))
     return paragraph(
-        'On two hosts with 1 Gbit/s, cached data and the flush time of an SSD, '
-        f'a guest gets **{number(reads)} '
-        f'times** the large reads of a local disk, **{number(commits)} times** '
-        f'its commits, and only **{number(writes)} times** its small writes '
-        '(4 KiB at depth 1, `durability=flush`). In emulated machines, one '
-        f'writer gets **{number(one)} times** the rate of DRBD, and 32 writers '
-        f'get **{number(many)} times**.')
+        f'In emulated machines, one writer gets **{number(one)} times** the '
+        f'rate of DRBD, and 32 writers get **{number(many)} times**.')
 
 
 def summary(results: Results) -> str:
@@ -270,7 +267,7 @@ def summary(results: Results) -> str:
 BLOCKS_OF_DISK = {'real disk': real_disk, 'in memory': in_memory,
                   'summary of disk': summary_of_disk}
 BLOCKS_OF_HOSTS = {'two hosts': two_hosts, 'drbd': versus_drbd,
-                   'summary of hosts': summary_of_hosts}
+                   'summary of drbd': summary_of_drbd}
 BLOCKS: dict[str, Callable[[Results], str]] = {
     **BLOCKS_OF_DISK, **BLOCKS_OF_HOSTS, 'machine': machine,
     'requests': requests, 'pauses': pauses, 'mirror': rounds_of_mirror,

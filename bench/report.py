@@ -194,9 +194,9 @@ def processor_lines(results: dict) -> list[str]:
 def disk_lines(results: dict) -> list[str]:
     if why := results['disk'].get('skipped'):
         return ['', f'A real disk: skipped: {why}']
-    return section('A guest on a real disk, with empty caches',
-                   ['relative to the local disk', 'duet', 'goal'],
-                   disk.rows(results['disk']))
+    return [*section('A guest on a real disk, with empty caches', disk.HEAD,
+                     disk.rows(results['disk'])),
+            '', disk.page_cache(results['disk'])]
 
 
 def limits_lines(results: dict) -> list[str]:
@@ -213,7 +213,7 @@ def hosts_lines(results: dict) -> list[str]:
     return [line for flush_ms, figures in found['flush_ms'].items()
             for line in section(
                 f'A guest on two hosts, if a flush takes {flush_ms} ms',
-                ['relative to a local disk',
+                ["relative to nbdkit's file plugin",
                  *(f'durability={mode}' for mode in hosts.MODES), 'goal'],
                 hosts.rows(figures, found['cable_bytes_per_second']))]
 

@@ -35,7 +35,8 @@ wrong=$(jq -r '
     lines: (.lines | .skipped or (.lines | length == 1 and
       all (.[]; .p99_ms > 0 and .round_trip_ms > 10 and .write_p50_ms > 10 and
         all (.bytes_per_second[][]; . > 0)))),
-    disk: (.disk | .skipped or ([.jobs[][][]] | length == 16 and all (. > 0))),
+    disk: (.disk | .skipped or (([.jobs[][][]] | length == 27 and
+      all (.per_second > 0)) and all (.jobs[].duet[]; .cpu_us > 0))),
     limits: (.limits | .skipped or
       (all (.jobs[][][]; sane) and all (.seconds_per_gib[]; . > 0))),
     hosts: (.hosts | .skipped or (.flush_ms["2"] |
@@ -91,7 +92,7 @@ if jq -e '.jobs.jobs["write-32"].mirror and
   jq '{mode, machine, hosts}' "$dir/out/results.json" \
     > "$dir/hosts/results.json"
   bench/manual.py --into "$dir/pages" "$dir/hosts" "$dir/more"
-  grep -q '^On two hosts' "$dir/pages/README.md" &&
+  grep -q '^In emulated machines' "$dir/pages/README.md" &&
     ! grep -q '^With 32' "$dir/pages/README.md" ||
     fail 'the parts hosts and drbd do not fill exactly their blocks'
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
