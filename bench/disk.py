@@ -105,7 +105,8 @@ def qemu_seconds(job: Job, target: Target, data: int, turn: int) -> float:
     areas: dict[str, dict[str, int]] = {
         'data': {'size': data}, 'volume': {},
         'new': {'offset': data + first, 'size': amount}}
-    image = {'driver': 'raw', 'file': target.qemu, **areas[job.area]}
+    image: dict[str, Any] = {'driver': 'raw', 'file': target.qemu,
+                             **areas[job.area]}
     words = ['qemu-img', 'bench', '-t', 'none', '-s', str(job.size),
              '-d', str(job.depth), '-c', str(amount // job.size)]
     if job.size < MIB:
