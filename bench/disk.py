@@ -107,8 +107,9 @@ def qemu_seconds(job: Job, target: Target, data: int, turn: int) -> float:
         'new': {'offset': data + first, 'size': amount}}
     image: dict[str, Any] = {'driver': 'raw', 'file': target.qemu,
                              **areas[job.area]}
-    words = ['qemu-img', 'bench', '-t', 'none', '-s', str(job.size),
-             '-d', str(job.depth), '-c', str(amount // job.size)]
+    words = ['qemu-img', 'bench', '-f', 'raw', '-t', 'none',
+             '-s', str(job.size), '-d', str(job.depth),
+             '-c', str(amount // job.size)]
     if job.size < MIB:
         length = data * (SPARSE if job.area == 'volume' else 1)
         words += ['-S', str(STEP),
@@ -118,7 +119,7 @@ def qemu_seconds(job: Job, target: Target, data: int, turn: int) -> float:
     output = output_of([*words, 'json:' + json.dumps(image)])
     found = re.search(r'completed in ([\d.]+) seconds', output)
     if not found:
-        raise Failure(f'qemu-img bench has printed no time: {output}')
+        raise Failure(f'qemu-img has printed no time: {output}')
     # It prints whole milliseconds.
     return max(float(found[1]), 0.001)
 
