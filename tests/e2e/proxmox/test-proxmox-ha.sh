@@ -119,15 +119,21 @@ is_recovered_on ()
     fail "$release: not recovered on $1: $(tail -n 30 "$dir/says")"
 }
 
-warnings ()
+# logged COUNT PATTERN: so many lines of the cluster's log match, for each
+# release so far.  The real module also writes them to the journal.
+logged ()
 {
-  grep -ac "may move $1 to gamma.* \"mine\" strictly to alpha and beta" \
-    "$pve/.log" || true
+  local log=$pve/.log
+  if [ -n "${HA_SRC:-}" ]; then
+    on_machine alpha journalctl --sync
+    on_machine alpha journalctl -o cat | grep '<root@pam>' > "$log" || true
+  fi
+  [ "$(grep -c "$2" "$log")" = $(($1 * (10 - release))) ] ||
+    fail "$release: '$2' in the cluster's log: $(cat "$log")"
 }
 
 for release in 9 8; do
   ha_manager_of $release
-  rm -f "$pve/.log"
   guest vm 100 'scsi0: duet:vm-100-disk-0,size=1G'
   guest vm 101 '#scsi1: duet:note' 'scsi0: not-duet:vm-101-disk-0' \
     'unused0: duet:vm-101-disk-1' '[old]' 'scsi1: duet:vm-101-disk-1'
@@ -180,13 +186,13 @@ for release in 9 8; do
   for name in alpha beta alpha; do
     ! timer_runs $name || fail "$name accepts the rule"
   done
-  [ "$(warnings vm:103)" = 1 ] || fail "the log: $(cat "$pve/.log")"
+  logged 1 'may move vm:103 to gamma.* "mine" strictly to alpha and beta'
   confines 'alpha:2 beta' 'ct:102 vm:100'
   ha "${make_strict[@]}"
   timer_runs alpha
   sed -i 's/nodes alpha$/nodes alpha,left/' "$pve"/ha/*.cfg
-  ! timer_runs alpha && grep -aq 'cannot move vm:103 to beta' "$pve/.log" ||
-    fail "a rule with a former host: $(cat "$pve/.log")"
+  ! timer_runs alpha || fail 'a rule with a former host is accepted'
+  logged 1 'cannot move vm:103 to beta'
   sed -i 's/nodes alpha,left/nodes alpha/' "$pve"/ha/*.cfg
 
   # A disabled rule of the user gets its guests too.
@@ -209,8 +215,8 @@ for release in 9 8; do
   timer_runs beta
   confines 'alpha beta' 'ct:102 vm:100'
   sed -i '/nodes delta/d' "$pve/storage.cfg"
-  ! timer_runs alpha && grep -aq 'pvesm set far --nodes' "$pve/.log" ||
-    fail "a storage for all hosts: $(cat "$pve/.log")"
+  ! timer_runs alpha || fail 'a storage for all hosts is accepted'
+  logged 1 'pvesm set far --nodes'
   sed -i '/^duet: far/d' "$pve/storage.cfg"
 
   # Success is checked.

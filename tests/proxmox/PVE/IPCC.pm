@@ -69,11 +69,6 @@ sub ipcc_send_rec {
         $! = defined($text) ? 0 : ENOENT;
         return $text;
     }
-    if ($request == CFS_IPC_LOG_CLUSTER_MSG) {
-        open(my $log, '>>', "$folder/.log") or die "$folder/.log: $!\n";
-        print $log "$data\n";
-        return '';
-    }
     my ($key, $rest) = unpack('Z[256]Z*', $data);
     if ($request == CFS_IPC_SET_STATUS) {
         my $node = PVE::INotify::nodename();
