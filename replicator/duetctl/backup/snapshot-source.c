@@ -2,19 +2,14 @@
 /*
  * snapshot-source.c: chooses the node from which a snapshot is read.
  */
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-
 #include "base/clock.h"
 #include "exportname.h"
-#include "net/keepalive.h"
 #include "snapshot-source.h"
 
 enum {
   RETRY_MS = 500,     /* pause between searches for a node with the snapshot */
   TIMEOUT_MS = 30000, /* time limit for finding a node */
   READ_TRIES = 3,     /* attempts to read one piece, for each node */
-  DEAD_S = 10,        /* a machine that is silent for this time is dead */
 };
 
 void
@@ -34,19 +29,6 @@ look_for_backup (void *opaque, const char *name, const char *description)
   return 0;
 }
 
-/* Lets a read fail soon if the node's machine has lost its power.  A slow node
- * stays connected, because its kernel acknowledges the small requests.
- */
-static void
-watch_machine (struct nbd_handle *nbd)
-{
-  int fd = nbd_aio_get_fd (nbd);
-
-  keepalive_start (fd, DEAD_S / 2, 1, DEAD_S / 2);
-  setsockopt (fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ DEAD_S * 1000 },
-              sizeof (int));
-}
-
 /* Opens the snapshot on the node at URI.  Fails if it differs from the snapshot
  * that was opened earlier, or if ONLY_BACKUP is true and the node is not in the
  * state "backup".
@@ -62,7 +44,6 @@ open_at (struct snapshot_source *source, const char *uri, bool only_backup)
 
   if (nbd == NULL)
     return false;
-  watch_machine (nbd);
   source->answered = true;
   if ((!only_backup || (nbd_opt_list (nbd, look) != -1 && is_backup)) &&
       nbd_set_export_name (nbd, source->export) == 0 && nbd_opt_go (nbd) == 0)

@@ -4,6 +4,8 @@
  * them.
  * Also determines which parts of an export must be copied.
  */
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +16,7 @@
 #include "conf/uri.h"
 #include "nbd-reader.h"
 #include "exportname.h"
+#include "net/keepalive.h"
 
 /* Bytes per block status request.  NBD allows less than 4 GiB. */
 #define BLOCK_STATUS_BYTES (UINT64_C (4095) << 20)
@@ -24,6 +27,7 @@ enum {
   /* Time allowed for a reconnected node to delete obsolete snapshots. */
   CATCH_UP_MS = 5000,
   RETRY_MS = 200,
+  DEAD_S = 10, /* a machine that is silent for this time is dead */
 };
 
 /* Connects with a short time limit.  If a machine is off, TCP would wait for
@@ -107,11 +111,34 @@ connect_to_any_path (const char *uri)
 }
 
 struct nbd_handle *
-nbd_reader_connect (const char *uri)
+nbd_reader_connect_to_write (const char *uri)
 {
   struct nbd_handle *nbd = connect_to_any_path (uri);
 
   return nbd != NULL ? nbd : connect_to (uri, true);
+}
+
+/* Lets a read fail soon if the node's machine has lost its power.  A slow node
+ * stays connected, because its kernel acknowledges the small requests.
+ */
+static void
+watch_machine (struct nbd_handle *nbd)
+{
+  int fd = nbd_aio_get_fd (nbd);
+
+  keepalive_start (fd, DEAD_S / 2, 1, DEAD_S / 2);
+  setsockopt (fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ DEAD_S * 1000 },
+              sizeof (int));
+}
+
+struct nbd_handle *
+nbd_reader_connect (const char *uri)
+{
+  struct nbd_handle *nbd = nbd_reader_connect_to_write (uri);
+
+  if (nbd != NULL)
+    watch_machine (nbd);
+  return nbd;
 }
 
 /* ------------------------------------------------------------- snapshots */
