@@ -41,7 +41,13 @@ show_new (const json_t *answer, struct seen *seen, bool json)
 
   if (strncmp (boot, seen->boot, sizeof seen->boot - 1) != 0) {
     snprintf (seen->boot, sizeof seen->boot, "%s", boot);
-    seen->number = 0;
+    /* The request had a number of the previous process, so the answer lacks
+     * the first events.  The next request gets all.
+     */
+    if (seen->number != 0) {
+      seen->number = 0;
+      return;
+    }
   }
   list_foreach (event, json_object_get (answer, "events")) {
     uint64_t this = number_at (event, "number");

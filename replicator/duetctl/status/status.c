@@ -392,10 +392,13 @@ static void
 draw (const char *table, bool first)
 {
   enum { INDENT = 12 };
-  struct winsize size = { .ws_row = 24, .ws_col = 80 };
+  struct winsize size;
   int row = 1;
 
-  ioctl (STDOUT_FILENO, TIOCGWINSZ, &size);
+  /* A serial console reports the size 0. */
+  if (ioctl (STDOUT_FILENO, TIOCGWINSZ, &size) == -1 || size.ws_row == 0 ||
+      size.ws_col == 0)
+    size = (struct winsize){ .ws_row = 24, .ws_col = 80 };
   printf ("%s", first ? "\033[2J\033[H" : "\033[H");
   while (row < size.ws_row && *table != '\0') {
     int length = (int) strcspn (table, "\n"), indent = 0;

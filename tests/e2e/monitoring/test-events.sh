@@ -54,13 +54,26 @@ wait_for 20 "[ \$(jq -s '[.[] | select (.what == \"start\")] | length' \
   '$dir/events') = 2 ]" || fail 'the second start is not told'
 is_alive "$follower" || fail 'the follower has ended'
 
-# Hundreds of changes: the last 256 are kept.
+# The new process has more events than the follower has seen of the old one.
+wait_insync
+kill -STOP "$follower"
+kill_node a
+start_node a takeover=any
 last ()
 {
   "$DUETCTL" -s "$dir/a.ctl" events --json --once | tail -n 1 | jq .number
 }
 wait_insync
 nbdsh "$(node_uri b)" pass
+until [ "$(last)" -gt "$(tail -n 1 "$dir/events" | jq .number)" ]; do
+  "$DUETCTL" -s "$dir/a.ctl" switchover > "$dir/says" 2>&1 ||
+    fail "no switchover: $(cat "$dir/says")"
+done
+kill -CONT "$follower"
+wait_for 20 "[ \$(grep -c '\"what\":\"start\"' '$dir/events') = 3 ]" ||
+  fail "the first events are missing: $(cat "$dir/events")"
+
+# Hundreds of changes: the last 256 are kept.
 until [ "$(last)" -gt 280 ]; do
   "$DUETCTL" -s "$dir/a.ctl" switchover > "$dir/says" 2>&1 ||
     fail "no switchover: $(cat "$dir/says")"

@@ -51,6 +51,12 @@ script -qefc "'$DUETCTL' -s '$dir/a.ctl' wait failed --timeout=1" \
 grep -qE 'resync +\[#*\.*\] [0-9]+ %|both copies' "$dir/screen" ||
   fail "$(cat "$dir/screen")"
 
+# A serial console has no size.
+script -qefc "stty rows 0 cols 0; '$DUETCTL' -s '$dir/a.ctl' status --watch=1" \
+  "$dir/screen" > /dev/null
+grep -q 'state  *primary\|state  *solo' "$dir/screen" ||
+  fail "$(cat "$dir/screen")"
+
 # Not on a terminal: one table after the other.
 "$DUETCTL" -s "$dir/a.ctl" status --watch=3 > "$dir/tables"
 [ "$(grep -c '^volume ' "$dir/tables")" = 3 ] || fail 'not three tables'
