@@ -458,6 +458,12 @@ take (struct takeover *takeover)
   return status != EXIT_OK ? status : stored;
 }
 
+static int
+report_refusal (const struct takeover *takeover)
+{
+  return fail_with (EXIT_REFUSED, "%s: %s", takeover->name, takeover->message);
+}
+
 /* Does what was decided.  Each step decides again, and may refuse. */
 static int
 carry_out (struct takeover *takeover)
@@ -475,8 +481,12 @@ carry_out (struct takeover *takeover)
   /* The record comes first, in case this host fails during the takeover. */
   if (takes_over && (status = update (takeover, true)) != EXIT_OK)
     return status;
-  if (takeover->action == ACTION_REFUSE)
-    return update (takeover, false);
+  /* The update decides again, but the volume was not taken in any case. */
+  if (takeover->action == ACTION_REFUSE) {
+    status = report_refusal (takeover);
+    update (takeover, false);
+    return status;
+  }
   if (takeover->action != ACTION_NONE ||
       (request->if_needed && take_is_needed (takeover->name)))
     status = take (takeover);
@@ -576,7 +586,7 @@ make_usable (struct takeover *takeover)
       (status = carry_out (takeover)) != EXIT_OK)
     return status;
   if (takeover->cause != NULL)
-    return fail_with (EXIT_REFUSED, "%s: %s", name, takeover->message);
+    return report_refusal (takeover);
   return access (proxy, F_OK) == 0 || units_start_proxy (name) ? EXIT_OK
                                                                : EXIT_REFUSED;
 }

@@ -294,16 +294,22 @@ write_task (const struct creation *creation)
 
 /* Deletes what this command has created on this node, except its task file.
  * The configuration is last, because without it the data would block the name.
+ * If the node still runs or its data stays, returns false after printing an
+ * error.
  */
-static void
+static bool
 undo_creation (const struct creation *creation)
 {
   const char *name = creation->request->name;
 
-  units_stop (name);
-  if (!creation->keeps_data)
-    delete_data (name, creation->file);
-  fileio_replace (creation->path, NULL, 0, FILEIO_OWN_GROUP);
+  if (units_stop (name) &&
+      (creation->keeps_data || delete_data (name, creation->file)) &&
+      files_save (creation->path, NULL))
+    return true;
+  return fail_with (false,
+                    "%s: the incomplete volume is still there.  To cancel it: "
+                    "duetctl delete %s",
+                    name, name);
 }
 
 /* Copies the image to the volume's data.  Returns the exit status. */
@@ -331,9 +337,8 @@ cancel_task (const struct creation *creation, bool undo_here, const char *id)
   const struct volume_request *request = creation->request;
   bool planned = creation->may_be_on_peer && delete_plan_on_peer (creation, id);
 
-  if (undo_here)
-    undo_creation (creation);
-  task_end (request->name, TASK_CREATE);
+  if (!undo_here || undo_creation (creation))
+    task_end (request->name, TASK_CREATE);
   run_set_timeout (request->timeout_ms != 0 ? UNDO_MS : 0);
   if (planned)
     delete_resume (request->name, true);
@@ -539,9 +544,9 @@ create_locked (struct creation *creation, const struct existing *before)
   else {
     creation->keeps_data = creation->request->keep || now.keep;
     creation->may_be_on_peer = now.begun && is_on_peer (creation);
-    if (now.exists || now.begun)
-      undo_creation (creation);
-    status = create_from_scratch (creation);
+    status = (!now.exists && !now.begun) || undo_creation (creation)
+      ? create_from_scratch (creation)
+      : EXIT_REFUSED;
   }
   conf_free (now.conf);
   return status;

@@ -92,29 +92,42 @@ delete_configured (const struct volume_conf *conf)
      delete_proxy_state (conf_value (conf, "proxy-state")));
 }
 
+static bool
+is_snapshot_file (const char *name)
+{
+  const char *end = strrchr (name, '.');
+
+  return strcmp (name, "index") == 0 ||
+    (end != NULL &&
+     (strcmp (end, ".old") == 0 || strcmp (end, ".new") == 0 ||
+      strcmp (end, ".limit") == 0 || strcmp (end, ".stamp") == 0));
+}
+
 /* Deletes the snapshot folder PATH.  Files that a node did not create are left
- * alone, and the folder then stays as well.
+ * alone, and the folder then stays as well.  So does a mount point.  Returns
+ * false after printing an error.
  */
 static bool
 delete_snapshots (const char *path)
 {
-  DIR *folder = path != NULL ? opendir (path) : NULL;
+  DIR *folder = opendir (path);
   const struct dirent *entry;
+  bool deleted = true;
 
-  if (path == NULL || (folder == NULL && errno != ENOENT))
-    return false;
-  while (folder != NULL && (entry = readdir (folder)) != NULL) {
-    const char *end = strrchr (entry->d_name, '.');
-
-    if (strcmp (entry->d_name, "index") == 0 ||
-        (end != NULL &&
-         (strcmp (end, ".old") == 0 || strcmp (end, ".new") == 0 ||
-          strcmp (end, ".limit") == 0 || strcmp (end, ".stamp") == 0)))
-      unlinkat (dirfd (folder), entry->d_name, 0);
-  }
-  if (folder != NULL)
-    closedir (folder);
-  return delete_file (path, "");
+  if (folder == NULL)
+    return errno == ENOENT ? delete_file (path, "")
+                           : fail_with (false, "%s: %s", path, strerror (errno));
+  while (deleted && (entry = readdir (folder)) != NULL)
+    deleted = !is_snapshot_file (entry->d_name) ||
+      unlinkat (dirfd (folder), entry->d_name, 0) == 0 ||
+      fail_with (false, "%s/%s: %s", path, entry->d_name, strerror (errno));
+  closedir (folder);
+  if (!deleted || fileio_remove (path) == 0)
+    return deleted;
+  if ((errno != ENOTEMPTY && errno != EBUSY) || fileio_commit (path) == -1)
+    return fail_with (false, "%s: %s", path, strerror (errno));
+  printf ("%s stays, because it has other files or is a mount point.\n", path);
+  return true;
 }
 
 bool
@@ -140,7 +153,7 @@ delete_here (const char *name, const char *file, bool with_data)
     return EXIT_REFUSED;
   if (data &&
       (!delete_data (name, file) || !delete_configured (conf) ||
-       !delete_snapshots (snapshots)))
+       snapshots == NULL || !delete_snapshots (snapshots)))
     return EXIT_REFUSED;
   if (path != NULL && !files_save (path, NULL))
     return EXIT_REFUSED;
@@ -151,6 +164,39 @@ delete_here (const char *name, const char *file, bool with_data)
 }
 
 /* ------------------------------------------------------------ the command */
+
+/* Can VOLUME.conf have chosen another place than the default for the files? */
+static bool
+may_name_place (const char *name)
+{
+  CLEANUP_FREE char *path = conf_path (name);
+  json_auto_t *json = conf_files_text (path);
+  const char *text = json_string_value (json);
+
+  return text == NULL || strstr (text, "in-pool") != NULL ||
+    strstr (text, "file=") != NULL || strstr (text, "meta=") != NULL;
+}
+
+/* Checks that the files of the volume NAME can be found.  If its configuration
+ * is invalid, CONF is NULL, and only the default place is known.  A file there
+ * can be the last copy of an earlier volume of this name.
+ */
+static bool
+check_place (const char *name, const struct volume_conf *conf)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  CLEANUP_FREE char *file = volume_file (name, NULL);
+
+  if (conf != NULL || !is_volume (name) ||
+      (!may_name_place (name) && (pair != NULL || !is_volume (PAIR_NAME)) &&
+       file != NULL && access (file, F_OK) == 0))
+    return pool_check_mounted (conf, pools_of_volume (conf));
+  conf_free (conf_files_read (name));
+  return fail_with (false,
+                    "%s: its data cannot be found without a valid "
+                    "configuration.  Correct the error first.",
+                    name);
+}
 
 /* Is this the volume to delete, and not a newer one of the same name? */
 static bool
@@ -174,6 +220,9 @@ delete_second (const struct volume_request *request,
   struct client_query clients = { .volume = request->name, .conf = conf };
   int status = EXIT_NO_VOLUME;
 
+  if (conf == NULL && is_volume (request->name) &&
+      !check_place (request->name, conf))
+    return EXIT_REFUSED;
   if (file != NULL &&
       (is_volume (request->name) || task_exists (request->name, TASK_CREATE)) &&
       is_requested_volume (request, conf, file))
@@ -189,7 +238,7 @@ static bool
 may_delete (const struct volume_request *request,
             const struct client_query *clients)
 {
-  if (!pool_check_mounted (clients->conf, pools_of_volume (clients->conf)))
+  if (!check_place (request->name, clients->conf))
     return false;
   if (!request->confirmed) {
     show_volume (request, clients);

@@ -91,6 +91,16 @@ run_pool_list (const struct command_line *line)
 
 /* ------------------------------------------------------------- add, remove */
 
+/* Reads pair.conf under *LOCK, so that no other command's line is lost.
+ * Returns NULL after printing an error.
+ */
+static struct volume_conf *
+read_locked (const struct command_line *line, int *lock)
+{
+  *lock = pool_task_lock (!is_given (line, OPTION_SECOND));
+  return *lock != -1 ? conf_files_read_pair () : NULL;
+}
+
 /* Returns the text of PAIR without the line OMITTED, and with the line
  * pool=ADDED.  Both may be NULL.  The caller frees the result.  Returns NULL
  * after printing an error.
@@ -152,7 +162,8 @@ add_pool (const void *argument)
   const char *name = line->words[0], *second = line->words[2];
   const char *words[] = { "pool",         "add",  "--second", name,
                           line->words[1], second, NULL };
-  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  CLEANUP_CLOSE int lock = -1;
+  CLEANUP_CONF struct volume_conf *pair = read_locked (line, &lock);
   const struct conf_line *old;
   CLEANUP_FREE char *text = NULL;
   CLEANUP_FREE char *value = format_text ("%s %s%s%s", name, line->words[1],
@@ -193,7 +204,8 @@ remove_pool (const void *argument)
   const struct command_line *line = argument;
   const char *name = line->words[0];
   const char *words[] = { "pool", "remove", "--second", name, NULL };
-  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  CLEANUP_CLOSE int lock = -1;
+  CLEANUP_CONF struct volume_conf *pair = read_locked (line, &lock);
   const struct conf_line *old = pair != NULL ? pools_find (pair, name) : NULL;
   CLEANUP_FREE char *text = NULL;
 

@@ -52,9 +52,15 @@ resume (void)
 }
 
 int
+pool_task_lock (bool first)
+{
+  return task_lock (LOCK, first);
+}
+
+int
 pool_task_finish (const char *name)
 {
-  CLEANUP_CLOSE int lock = task_lock (LOCK, true);
+  CLEANUP_CLOSE int lock = pool_task_lock (true);
 
   (void) name;
   return lock != -1 ? resume () : EXIT_REFUSED;
@@ -104,13 +110,9 @@ pool_task_change (const struct volume_conf *pair, const char *pool,
 {
   const struct conf_node *peer = volume_other_node (pair);
   bool done;
-  CLEANUP_CLOSE int lock = -1;
 
   if (peer == NULL || peer_via == NULL)
     return store_pair (pair, text);
-  lock = task_lock (LOCK, true);
-  if (lock == -1)
-    return false;
   done = change_peer (peer, pool, peer_via, words) == EXIT_OK &&
     store_pair (pair, text);
   if (done)

@@ -427,7 +427,10 @@ rename_locked (const struct volume_request *request)
   if (rename_undo (name, false) != EXIT_OK ||
       rename_undo (request->new_name, false) != EXIT_OK)
     return EXIT_REFUSED;
-  conf = volume_read_conf (is_volume (name) ? name : request->new_name);
+  conf = is_volume (name) ? conf_files_read (name)
+                          : volume_read_conf (request->new_name);
+  if (conf == NULL && is_volume (name))
+    return EXIT_REFUSED;
   status = conf != NULL ? rename_checked (request, conf) : EXIT_NO_VOLUME;
   if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
     volume_report_missing (name);

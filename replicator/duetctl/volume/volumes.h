@@ -60,11 +60,13 @@ int list_volumes (const char *peer_via, bool json);
 
 /* Runs the pool command WORDS on the other host, unless PEER_VIA is NULL.  Then
  * stores TEXT as pair.conf of this host.  Returns false after printing an
- * error.
+ * error.  The caller has read PAIR under pool_task_lock.
  */
 bool pool_task_change (const struct volume_conf *pair, const char *pool,
                        const char *peer_via, const char *const *words,
                        const char *text);
+/* Like task_lock, for the pool= lines. */
+int pool_task_lock (bool first);
 /* Resumes the task (task.h) of pool_task_change.  Returns the exit status, or
  * PEER_LOST.
  */

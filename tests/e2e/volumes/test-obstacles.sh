@@ -1,0 +1,115 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Commands meet a second command, an invalid configuration, foreign files, a
+# node that does not stop, and records that change.  Each either does all its
+# work, or says why not and keeps the data.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+
+start_hosts peer-via=ssh
+alpha=$(root_of alpha) beta=$(root_of beta)
+
+# works PART NAME ARGUMENT...
+works () { refused_at 0 "$@"; }
+
+two_pools_at_once ()
+{
+  local pool lock commands=()
+  exec {lock}>> "$alpha/run/duetctl-pair.pools.lock"
+  flock "$lock"
+  for pool in slow fast; do
+    mount_pool alpha /srv/$pool 64
+    mount_pool beta /srv/$pool 64
+    on_machine alpha duetctl pool add $pool /srv/$pool {lock}>&- &
+    commands+=($!)
+  done
+  wait_for 60 '[ "$(on_machine alpha find /proc -maxdepth 3 -path "*/fd/*" \
+    -lname "*.pools.lock" {lock}>&- 2> /dev/null | wc -l)" = 2 ]' ||
+    fail 'the commands do not wait for the lock'
+  flock --unlock "$lock"
+  wait "${commands[0]}"
+  wait "${commands[1]}"
+  [ "$(grep -c ^pool= "$alpha/etc/duet/pair.conf")" = 2 ] ||
+    fail "$(cat "$alpha/etc/duet/pair.conf")"
+  cmp {"$alpha","$beta"}/etc/duet/pair.conf
+}
+
+invalid_configuration ()
+{
+  works '' alpha create vm 16M --pool=slow
+  # A deleted volume of this name has left its data in the default pool.
+  echo old | tee {"$alpha","$beta"}/var/lib/duet/vm.img
+  echo 'cahce=none' | tee -a {"$alpha","$beta"}/etc/duet/vm.conf
+  refused_at 1 'vm.conf:.*cahce' alpha delete vm --data --yes
+  refused_at 1 'vm.conf:.*cahce' alpha rename vm other
+  sed -i /cahce/d "$alpha/etc/duet/vm.conf"
+  refused_at 1 'not deleted on beta yet' alpha delete vm --data --yes
+  sed -i /cahce/d "$beta/etc/duet/vm.conf"
+  works '' alpha delete vm --data --yes
+  ! find {"$alpha","$beta"}/srv/slow -name 'vm*' | grep . || fail 'data remains'
+  rm {"$alpha","$beta"}/var/lib/duet/vm.img
+
+  works '' alpha create vm 16M
+  echo 'cahce=none' | tee -a {"$alpha","$beta"}/etc/duet/vm.conf
+  works 'vm: deleted' alpha delete vm --data --yes
+  no_trace_of vm
+}
+
+foreign_file ()
+{
+  local folder=$alpha/var/lib/duet/vm.img.snapshots
+  works '' alpha create vm 16M
+  mkdir -p "$folder"
+  touch "$folder"/{notes.txt,0123456789abcdef.old}
+  works 'snapshots stays' alpha delete vm --data --yes
+  [ "$(ls "$folder")" = notes.txt ] || fail "$(ls "$folder")"
+  rm -r "$folder"
+  no_trace_of vm
+}
+
+# The proxy's failure ends the creation when the node runs already.
+node_does_not_stop ()
+{
+  local units=$alpha/etc/systemd/system
+  mkdir "$units"/{duet@vm.service.d,duetproxy@vm.socket.d}
+  printf '%s\n' '[Unit]' RefuseManualStop=yes > "$units/duet@vm.service.d/x.conf"
+  printf '%s\n' '[Socket]' ExecStartPre=false \
+    > "$units/duetproxy@vm.socket.d/x.conf"
+  on_machine alpha systemctl daemon-reload
+  refused_at 1 'incomplete volume is still there' alpha create vm 16M
+  ls "$alpha"/{etc/duet/vm.conf,var/lib/duet/vm.img}
+  rm -r "$units"/{duet@vm.service.d,duetproxy@vm.socket.d}
+  on_machine alpha systemctl daemon-reload
+  works 'vm: deleted' alpha delete vm --yes
+  no_trace_of vm
+}
+
+# beta's record appears after the first decision, and vanishes when alpha has
+# stored its own.  Each read of that file gets a new pipe.
+record_comes_and_goes ()
+{
+  local records=$alpha/root/records
+  works '' alpha create vm 16M
+  cut_power beta
+  wait_for 60 'duetctl_at alpha status vm --json;
+    jq -e ".peer.connected | not" "$dir/says"'
+  mkfifo "$records.beta"
+  (
+    for ((read = 0; ; read++)); do
+      exec 3> "$records.beta"
+      mkfifo "$records.next"
+      mv "$records.next" "$records.beta"
+      [ $read = 0 ] || [ -e "$records.alpha" ] || echo vm >&3
+      exec 3>&-
+    done
+  ) &
+  tracked+=($!)
+  refused_at 1 'is outdated' alpha take vm --other-host=fenced --writing \
+    --records=/root/records.
+}
+
+for part in ${PARTS:-two_pools_at_once invalid_configuration foreign_file \
+  node_does_not_stop record_comes_and_goes}; do
+  echo "--- $part"
+  $part
+done
