@@ -110,15 +110,17 @@ own_record (const struct takeover *takeover)
 {
   const char *old = takeover->own_record;
   const json_t *status = takeover->status;
+  size_t members = json_array_size (json_object_get (status, "members"));
   /* Older nodes do not report "written_alone". */
   bool is_newer = takeover->request->writing ||
     !json_is_false (json_object_get (status, "written_alone")) ||
     (old[0] != '\0' && takeover->is_held_here);
 
-  if (json_array_size (json_object_get (status, "members")) != 1 ||
-      is_state (takeover, "syncing"))
+  if (members > 1 || is_state (takeover, "syncing"))
     return NULL;
-  if (!is_state (takeover, "solo") && !is_true (status, "overrules"))
+  /* If this copy is lost and has no members, the other one stays outdated. */
+  if (members == 0 ||
+      (!is_state (takeover, "solo") && !is_true (status, "overrules")))
     return old[0] != '\0' ? text_json (old) : NULL;
   if (!is_newer)
     return NULL;

@@ -47,6 +47,7 @@ for name in "${volumes[@]:0:2}"; do
   await_status alpha "$name" '.reason | test ("peer is blank")'
 done
 echo "${volumes[1]}" > "$pve/duet-alone.beta"
+warning='is blank' does beta status shop conf undef
 warning='peer is blank' does alpha status shop conf undef
 has_status alpha "${volumes[1]}" '.state == "candidate"' ||
   fail 'an outdated copy is used'
