@@ -133,11 +133,18 @@ sub pool_hosts($scfg) {
         . "setup --storage=$name --folder=FOLDER\n";
     my ($here, $peer) = @{ $pool->{hosts} };
     die "/etc/duet/pair.conf has only one host: run duet-proxmox\n" if !$peer;
-    $peer_name = $peer->{host};
+    # The name in pair.conf may have a domain, or capital letters.
+    my ($name_there) = $peer->{host} =~ /^([^.]*)/;
+    PVE::Cluster::cfs_update(1);
+    $peer_name = (first { lc($_) eq lc($name_there) }
+        keys %{ PVE::Cluster::get_members() // {} }) // $name_there;
     return ($here, $peer);
 }
 
-sub peer() { return $peer_name // (pool_hosts({}))[1]->{host} }
+sub peer() {
+    pool_hosts({}) if !defined($peer_name);
+    return $peer_name;
+}
 
 # Returns the cluster's entry for the other host, or undef if that host has left
 # the cluster.  In the hook of a container, the cluster's state is not loaded.
@@ -728,13 +735,31 @@ sub check_stream($format, $since = undef, $with_snapshots = 0, @) {
 sub volume_export($class, $scfg, $storeid, $handle, $volname, $format,
     $snap = undef, @more) {
     check_stream($format, @more);
+    # "pvesm export" does not activate the volume.
+    my $disk = disk($volname);
+    take($disk, $snap || ());
+    take_template($disk->{base}) if $disk->{base};
     my $size = $class->volume_size_info($scfg, $storeid, $volname);
     my $path = $class->path($scfg, $volname, $storeid, $snap);
-    my @server = (qw(qemu-nbd -r -f), disk($volname)->{format}, $path);
+    my @server = (qw(qemu-nbd -r -f), $disk->{format}, $path);
     PVE::Storage::Plugin::write_common_header($handle, $size);
     # Without cat, nbdcopy would overwrite the header in a regular file.
     run_command([['nbdcopy', '--', '[', @server, ']', '-'], ['cat']],
         output => '>&' . fileno($handle));
+}
+
+# nbdcopy takes the end of a truncated stream for the end of the disk.
+sub copy_stream($handle, $size, $socket) {
+    my $copied = 0;
+    my @copy = (qw(nbdcopy --destination-is-zero -),
+        "nbd+unix:///?socket=$socket");
+    run_command([[qw(dd bs=1M)], \@copy], input => '<&' . fileno($handle),
+        errfunc => sub($line) {
+            if ($line =~ /^(\d+) bytes? /) { $copied = $1 }
+            elsif ($line !~ / records (in|out)$/) { warn "$line\n" }
+        });
+    die "the stream ends after $copied of $size bytes: transfer it again\n"
+        if $copied < $size;
 }
 
 sub volume_import($class, $scfg, $storeid, $handle, $volname, $format,
@@ -750,10 +775,7 @@ sub volume_import($class, $scfg, $storeid, $handle, $volname, $format,
     my ($size) = PVE::Storage::Plugin::read_common_header($handle) =~ /^(\d+)$/;
     $name = $class->alloc_image($storeid, $scfg, $disk->{vmid}, 'raw', $name,
         $size / 1024);
-    my @copy = (qw(nbdcopy --destination-is-zero -),
-        'nbd+unix:///?socket=' . disk($name)->{socket});
-    do_or_undo(
-        sub { run_command([['cat'], \@copy], input => '<&' . fileno($handle)) },
+    do_or_undo(sub { copy_stream($handle, $size, disk($name)->{socket}) },
         sub { $class->free_image($storeid, $scfg, $name) });
     $name = $class->create_base($storeid, $scfg, $name) if $disk->{is_base};
     return "$storeid:$name";

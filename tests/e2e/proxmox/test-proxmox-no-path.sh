@@ -65,6 +65,11 @@ has_status beta any .serving || fail 'no takeover with clients=any'
 # Only the guest's own host takes a volume, and only if the other host does not
 # use it.
 refuses 'link to alpha is interrupted' beta activate_volume shop conf $disk
+# pair.conf may spell the other host's name differently.
+conf=$(root_of beta)/etc/duet/pair.conf
+sed -i.plain 's/^node=alpha /node=Alpha.example.com /' "$conf"
+refuses 'link to Alpha' beta activate_volume shop conf $disk
+mv "$conf.plain" "$conf"
 refuses 'in use on beta' alpha activate_volume shop conf $open
 [ ! -s "$pve/duet-alone.alpha" ] || fail "$(cat "$pve/duet-alone.alpha")"
 
@@ -77,6 +82,8 @@ done
 warning='' does alpha deactivate_volume shop conf $disk
 belongs 100 beta
 refuses 'this host is outdated' beta activate_volume shop conf $disk
+refuses 'this host is outdated' beta \
+  volume_export conf shop output $disk raw+size
 
 # A guest that has not written can still move.
 does alpha activate_volume shop conf $idle

@@ -71,6 +71,13 @@ cat "$dir/first"
 [ "$(grep -c '^duet:' "$pve/storage.cfg")" = 1 ] || fail 'not one storage'
 cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.psk
 on_machine alpha dpkg --purge duet-test
+
+# Another package lies beside duet's.
+on_machine alpha bash -ec 'mkdir files; cp test.deb files
+  cp /usr/sbin/duet-proxmox files
+  files/duet-proxmox setup --yes' > "$dir/says" 2>&1 ||
+  fail "$(cat "$dir/says")"
+! on_machine alpha dpkg-query -W duet-test || fail 'a foreign package'
 does alpha alloc_image duet conf 100 raw undef 4096
 
 # gamma joins, and the setup runs there by mistake.

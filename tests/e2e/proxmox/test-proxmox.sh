@@ -126,6 +126,12 @@ for name in vm-101-disk-0 base-103-disk-0; do
   use alpha "$name" 'read -P 1 0 1M'
 done
 
+! on_machine beta bash -c 'head -c 100000 stream |
+  call-plugin volume_import conf shop input vm-104-disk-0 raw+size' \
+  2> "$dir/says" && grep -q 'ends after 99992 of' "$dir/says" ||
+  fail "a truncated stream: $(cat "$dir/says")"
+no_trace_of vm-104-disk-0
+
 # Deleted disks leave no files behind.
 for name in vm-100-disk-1 vm-9-state-Before_2 base-100-disk-0; do
   does alpha free_image shop conf "$name"
