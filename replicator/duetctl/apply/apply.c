@@ -104,20 +104,12 @@ apply_add_hosts (struct apply *apply)
 
 /* --------------------------------------------------------------- the work */
 
-/* Stores the shared files, and converges the volumes in NAMES.  Returns false
- * after printing an error.
- */
+/* Returns false after printing an error. */
 static bool
-converge_all (struct apply *apply, json_t *names)
+converge_volumes (struct apply *apply, json_t *names)
 {
   size_t count = json_object_size (names), number = 0, done = 0;
 
-  /* This host is first, because a repeated command starts from its files. */
-  if (!step_run_all (
-        apply,
-        json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
-    return false;
-  change_open_gate (apply->change);
   object_foreach (name, value, names) {
     enum converge_result result;
 
@@ -136,6 +128,40 @@ converge_all (struct apply *apply, json_t *names)
   return done == count;
 }
 
+/* Stores the shared files, and converges the volumes in NAMES.  Other commands
+ * may create or rename volumes meanwhile.  These are converged too, and added
+ * to NAMES.  The gate is closed before and after a successful call.  Returns
+ * false after printing an error.
+ */
+static bool
+converge_all (struct apply *apply, json_t *names)
+{
+  json_auto_t *next = json_copy (names);
+
+  /* This host is first, because a repeated command starts from its files. */
+  if (!step_run_all (
+        apply,
+        json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
+    return false;
+  do {
+    change_open_gate (apply->change);
+    if (!converge_volumes (apply, next))
+      return false;
+
+    int status = change_close_gate (apply->change);
+
+    apply->peer_is_lost |= status == EXIT_UNREACHABLE;
+    if (status != EXIT_OK || !step_survey (apply, NULL))
+      return false;
+    json_decref (next);
+    next = plan_volumes (apply);
+    object_foreach (name, value, names)
+      json_object_del (next, name);
+    json_object_update (names, next);
+  } while (json_object_size (next) > 0);
+  return true;
+}
+
 /* Carries out the task for the surveyed volumes.  Returns the exit status. */
 static int
 carry_out (struct apply *apply)
@@ -149,12 +175,14 @@ carry_out (struct apply *apply)
     printf ("new keys, stage %s\n", stage);
     done = converge_all (apply, names);
   }
+  change_open_gate (apply->change);
   if (done && apply->changes_witness)
     done = new_etcd_wait_for_keys (apply, names) &&
       instance_remove_unused (apply, false);
+  json_auto_t *present = plan_volumes (apply);
   if (done)
     printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
-            json_object_size (names));
+            json_object_size (present));
   if (apply->peer_is_lost)
     return fail_with (EXIT_UNREACHABLE,
                       "the command continues when %s is back.",

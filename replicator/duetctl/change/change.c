@@ -296,11 +296,9 @@ summarize (const struct change *change)
   return text;
 }
 
-/* Commands for volumes may have run while the user read the plan. */
-static int
-close_gate (struct change *change)
+int
+change_close_gate (struct change *change)
 {
-  CLEANUP_FREE char *before = summarize (change), *after = NULL;
   int status;
 
   do {
@@ -308,6 +306,16 @@ close_gate (struct change *change)
     if (status == EXIT_OK)
       status = lock_others (change, &change->gate);
   } while (status == EXIT_TAKEN && !change->is_optional);
+  return status;
+}
+
+/* Commands for volumes may have run while the user read the plan. */
+static int
+plan_again (struct change *change)
+{
+  CLEANUP_FREE char *before = summarize (change), *after = NULL;
+  int status = change_close_gate (change);
+
   if (status == EXIT_OK)
     status = survey_and_plan (change);
   after = summarize (change);
@@ -332,7 +340,7 @@ change_hosts (struct change *change)
   if (status == EXIT_OK && change->hooks->preview != NULL)
     status = change->hooks->preview (change);
   if (status == EXIT_OK && !change->only_checks)
-    status = close_gate (change);
+    status = plan_again (change);
   if (status == EXIT_OK && !change->only_checks)
     status = execute (change);
   /* After a teardown, no login is left for a survey. */

@@ -63,6 +63,10 @@ int change_hosts (struct change *change);
 /* Adds a machine to the survey.  TARGET is copied. */
 void change_add (struct change *change, enum role role,
                  struct remote_target target);
+/* Waits for the running commands for volumes, and blocks new ones.  Returns the
+ * exit status.
+ */
+int change_close_gate (struct change *change);
 /* Lets commands for volumes run again. */
 void change_open_gate (struct change *change);
 /* Tests the ports of PAIR between all hosts, for at most SECONDS in each

@@ -169,7 +169,9 @@ lock_others (struct change *change, struct change_lock *lock)
   int status = EXIT_OK;
 
   for (size_t i = 1; i < change->facts.count && status == EXIT_OK; i++) {
-    if (decide_changes (&change->plan, i))
+    /* A retiring host may be off when the later steps run. */
+    if (decide_changes (&change->plan, i) &&
+        (!change->has_begun || change->facts.machines[i].role == ROLE_HOST))
       status = lock_other (change, lock, i);
     if (status == EXIT_TAKEN && !change->is_optional)
       status = wait_for (change, lock, i);

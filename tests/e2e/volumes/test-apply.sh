@@ -148,6 +148,18 @@ for key in pair.psk pair.nbd.psk; do
   ! grep -qFf "$dir/old.psk" "$etc/$key" || fail "$key has the old key"
 done
 
+echo 'A volume that is created and renamed while the keys change'
+exec {lock}>> "$(root_of alpha)/run/duetctl-used.lock"
+flock "$lock"
+on_machine alpha duetctl apply --yes --new-keys > "$dir/keys" 2>&1 &
+wait_for 90 "grep -q '2/2] used' '$dir/keys'" || fail "$(cat "$dir/keys")"
+succeeds beta create early 16M --peer-via=ssh
+succeeds beta rename early late --peer-via=ssh
+flock --unlock "$lock"
+wait $! || fail "$(cat "$dir/keys")"
+succeeds alpha apply < /dev/null
+succeeds alpha delete late --data --yes --peer-via=ssh
+
 echo 'A key that was replaced by hand'
 on_machine alpha sh -c 'sed -i "s/:..../:0000/" /etc/duet/*.psk'
 applies
