@@ -151,6 +151,8 @@ json_t *plan_volumes (const struct apply *apply);
  * error.
  */
 bool plan_check (const struct apply *apply);
+/* The check for another arbiter, before pair.conf can name that arbiter. */
+bool plan_check_connected (const struct apply *apply);
 /* Prints the plan.  Returns false if there is nothing to change. */
 bool plan_show (const struct apply *apply);
 /* Prints who is retired, and what that means.  Returns false if nobody is. */

@@ -124,6 +124,27 @@ plan_check (const struct apply *apply)
   return true;
 }
 
+bool
+plan_check_connected (const struct apply *apply)
+{
+  json_auto_t *names = plan_volumes (apply);
+
+  if (is_true (apply->hosts[0].survey, "applying"))
+    return true;
+  apply_foreach (host, apply)
+    object_foreach (name, value, names) {
+      const json_t *status = json_object_get (
+        survey_volume (host->survey, name), "status");
+
+      if (json_is_object (status) && !peer_is (status, "connected"))
+        return fail_with (false,
+                          "%s: the witness can change only while the nodes are "
+                          "connected.  See: duetctl status %s",
+                          name, name);
+    }
+  return true;
+}
+
 /* ---------------------------------------------------------------- showing */
 
 /* Prints the settings of a node that are new, or those that are old. */

@@ -296,6 +296,8 @@ check_record (struct search *search)
   for (size_t i = 0; i < record->retired_count && !is_locked (PAIR_NAME); i++)
     if (!record_retires_this_host () &&
         (record->retired[i].may_log_in ||
+         (record->key != 0 &&
+          record->retired[i].secrets[SECRET_LINK] == record->key) ||
          (record->witness != 0 &&
           record->retired[i].secrets[SECRET_WITNESS] == record->witness)))
       problems_add (search->problems, PROBLEM_UNFINISHED, PAIR_NAME,

@@ -138,6 +138,14 @@ load_apply (struct setup *setup)
   return apply_use_pair (apply, text);
 }
 
+static bool
+has_lost_witness (const struct setup *setup)
+{
+  json_auto_t *problem = survey_etcd_problem (setup->pair);
+
+  return problem != NULL;
+}
+
 /* Makes the checks of "apply" as far as the hosts have duet already.  The
  * addresses of an existing pair may have a dead path.  That is reported, but
  * must not keep a reinstalled host from getting its volumes.
@@ -159,6 +167,9 @@ check_new_text (struct setup *setup)
       setup->apply.hosts[i].is_bare = change->only_checks ||
         setup->hosts[i].missing[0] != '\0';
     status = apply_check (&setup->apply);
+    if (status != EXIT_OK && has_lost_witness (setup))
+      complain ("if the witness is lost, see \"If the witness and a host are "
+                "down\" in docs/failover.md.  Then run the setup again.");
   }
   if (status == EXIT_OK && !change->only_checks &&
       !change_check_ports (change, pair, PORTS_S) && setup->sets_nodes)
@@ -314,6 +325,7 @@ work (struct change *change, size_t machine)
   if (!load_apply (setup))
     return EXIT_REFUSED;
   json_object_update (setup->apply.confirmed, setup->confirmed);
+  setup->is_prepared = true;
   status = apply_execute (&setup->apply);
   return status == EXIT_OK ? drop_old_witnesses (setup) : status;
 }
@@ -334,19 +346,6 @@ change_witness (const struct setup *setup)
                                               : run_witness_replace (&line);
 }
 
-/* Without its witness, the pair gets neither its resync nor new keys.  The move
- * to another witness then completes both.
- */
-static bool
-waits_for_witness (const struct setup *setup)
-{
-  json_auto_t *problem = setup->witness != NULL && setup->pair != NULL
-    ? survey_etcd_problem (setup->pair)
-    : NULL;
-
-  return problem != NULL;
-}
-
 static int
 set_up (struct setup *setup, const struct command_line *line)
 {
@@ -360,7 +359,12 @@ set_up (struct setup *setup, const struct command_line *line)
   status = apply_change (&setup->apply, line);
   if (!setup->change.has_begun)
     return status == EXIT_OK ? EXIT_OK : EXIT_REFUSED;
-  if (status == EXIT_OK || waits_for_witness (setup))
+  /* Without its witness, the pair gets neither its resync nor new keys.  The
+   * move to another witness then completes both, but no earlier step.
+   */
+  if (status == EXIT_OK ||
+      (setup->is_prepared && setup->witness != NULL &&
+       has_lost_witness (setup)))
     status = change_witness (setup);
   if (status != EXIT_OK)
     return fail_with (

@@ -43,6 +43,7 @@ struct setup {
   bool sets_nodes;   /* the node= lines are written anew */
   bool sets_logins;  /* false: the pair has its own kind of peer-via= */
   bool drops_via;    /* the hosts cannot use plain ssh */
+  bool is_prepared;  /* the steps before "apply" have succeeded */
   json_t *settings;  /* the lines to add to pair.conf, by key */
   json_t *confirmed; /* as in struct apply: those that the plan has shown */
 };

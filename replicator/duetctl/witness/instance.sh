@@ -196,6 +196,8 @@ install_instance ()
   [ ! -e "/etc/duet/witness-$id.pem" ] ||
     fail 'this is a host of the pair.  Give a third machine.'
   [[ $host != *:* ]] || host="[$host]"
+  ! lslocks -nro PATH 2> /dev/null | grep -qx /var/lib/dpkg/lock-frontend ||
+    echo "$HOSTNAME may have to wait for dpkg, which another program uses" >&2
   [ -x /usr/bin/etcd ] || quietly install_etcd
   command -v openssl > /dev/null || quietly apt_install openssl
   command -v ss > /dev/null || quietly apt_install iproute2
@@ -243,6 +245,7 @@ main ()
     fail 'the witness needs Debian with systemd.  Give another machine.'
   # The script of an interrupted command may still run.
   exec 9> /run/duet-witness.lock
+  flock -w 2 9 || echo "$HOSTNAME waits for an earlier command" >&2
   flock 9
   "$1_instance" "${@:3}"
   sync -f /etc /usr /var/lib

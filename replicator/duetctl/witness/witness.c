@@ -99,6 +99,8 @@ preview (struct change *change)
     return use_instance (apply, is_same ? &current : NULL)
       ? apply_preview (apply, apply->line)
       : EXIT_REFUSED;
+  if (!step_survey (apply, NULL) || !plan_check_connected (apply))
+    return EXIT_REFUSED;
   printf (
     "%s becomes the witness.  Clients wait while the nodes of each volume "
     "restart.\n",

@@ -53,6 +53,12 @@ refused_at 1 'nothing was changed' alpha witness add gamma
 cut beta gamma
 refused_at 1 'occurred on beta' alpha witness add gamma --yes
 repair_network
+on_machine beta systemctl stop duet@idle
+await alpha idle '.peer.connected | not'
+refused_at 1 'idle: .*nodes are connected' alpha witness add gamma --yes
+! grep 'install etcd' "$dir/says" || fail 'the refusal comes too late'
+on_machine beta systemctl start duet@idle
+succeeds alpha wait insync idle --timeout=60
 cmp "$dir/pair.conf" "$etc/pair.conf"
 has_instances 0
 

@@ -97,6 +97,10 @@ reinstall beta
 on_machine gamma sh -c 'systemctl stop "duet-witness-*"
   rm -r /var/lib/duet-witness/*'
 on_machine alpha sh -c "$secrets" > "$dir/secrets"
+ln -s /bin/false "$(root_of beta)/usr/local/bin/apt-get"
+refused_at 1 'not complete' alpha setup beta --yes --witness=none
+! grep 'no witness\.' "$dir/says" || fail 'the setup has continued'
+rm "$(root_of beta)/usr/local/bin/apt-get"
 succeeds 'is ready' --witness=gamma
 ! on_machine alpha sh -c "$secrets" | grep -xFf "$dir/secrets" ||
   fail 'the earlier system has a key of the pair'

@@ -130,6 +130,14 @@ succeeds alpha setup gamma --yes
 grep 'RETIRE the machine that has been beta' "$dir/says"
 [ ! -e "$(root_of alpha)/etc/duet/old.deleting" ] || fail 'a task still waits'
 wait_written 20
+# The monitor is silent, unless the record shows that the keys have stayed.
+record=$(root_of alpha)/etc/duet/pair.json
+! on_machine alpha duetctl monitor | grep 'retired host' || fail 'a false alarm'
+cp "$record" "$dir/record"
+jq '.key = .retired[0].secrets[0]' "$dir/record" > "$record"
+duetctl_at alpha monitor || true
+grep 'retired host beta still has' "$dir/says"
+cp "$dir/record" "$record"
 
 echo '--- beta returns'
 give_power beta
