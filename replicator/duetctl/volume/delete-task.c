@@ -34,14 +34,19 @@ delete_make_task (const struct volume_request *request,
 {
   json_auto_t *before = task_read (request->name, TASK_DELETE);
   CLEANUP_FREE char *file = volume_file (request->name, conf);
-  bool disposable = conf != NULL && file != NULL &&
+  json_auto_t *begun = task_read (request->name, TASK_CREATE);
+  /* A copy that is only blank may have a peer with the last copy. */
+  bool is_unfinished = begun != NULL && !is_true (begun, "keep") &&
+    conf != NULL && file != NULL &&
     delete_loses_nothing (request->name, conf, file);
+  bool disposable = is_unfinished && before == NULL;
+  const json_t *earlier = conf == NULL || is_unfinished ? before : NULL;
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
-    request->data || disposable || (conf == NULL && is_true (before, "data")),
-    "unused", 0, "file", file, "peer_via", request->peer_via, "peer",
-    peer != NULL ? peer->name : NULL, "address",
-    peer != NULL ? peer->address : NULL, "ports", "ids");
+    request->data || disposable || is_true (earlier, "data"), "unused",
+    !request->data && (disposable || is_true (earlier, "unused")), "file", file,
+    "peer_via", request->peer_via, "peer", peer != NULL ? peer->name : NULL,
+    "address", peer != NULL ? peer->address : NULL, "ports", "ids");
 
   if (conf == NULL && string_at (before, "file") != NULL)
     json_object_set (task, "file", json_object_get (before, "file"));

@@ -49,10 +49,15 @@ show_volume (const struct volume_request *request,
 static bool
 delete_file (const char *start, const char *end)
 {
-  if (start == NULL || strncmp (start, "/dev/", 5) == 0 ||
-      fileio_remove (files_text ("%s%s", start, end)) == 0)
+  if (start == NULL || strncmp (start, "/dev/", 5) == 0)
     return true;
-  return fail_with (false, "%s%s: %s", start, end, strerror (errno));
+
+  const char *path = files_text ("%s%s", start, end);
+  int error = fileio_remove (path) == 0 ? 0 : errno;
+
+  /* A read-only file system refuses to delete even a missing file. */
+  return error == 0 || (error == EROFS && access (path, F_OK) == -1) ||
+    fail_with (false, "%s: %s", path, strerror (error));
 }
 
 bool
@@ -115,8 +120,9 @@ delete_snapshots (const char *path)
   bool deleted = true;
 
   if (folder == NULL)
-    return errno == ENOENT ? delete_file (path, "")
-                           : fail_with (false, "%s: %s", path, strerror (errno));
+    return errno == ENOENT
+      ? delete_file (path, "")
+      : fail_with (false, "%s: %s", path, strerror (errno));
   while (deleted && (entry = readdir (folder)) != NULL)
     deleted = !is_snapshot_file (entry->d_name) ||
       unlinkat (dirfd (folder), entry->d_name, 0) == 0 ||

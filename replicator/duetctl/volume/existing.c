@@ -12,6 +12,7 @@
 #include "format/meta.h"
 #include "create.h"
 #include "duetctl/host/task.h"
+#include "duetctl/record/record.h"
 #include "base/fileio.h"
 #include "store/metafile.h"
 
@@ -160,6 +161,17 @@ existing_find_volume (const struct creation *creation)
   return found;
 }
 
+static bool
+is_in_record (const char *name)
+{
+  const struct record *record = record_stored ();
+
+  for (size_t i = 0; i < record->volume_count; i++)
+    if (strcmp (record->volumes[i].name, name) == 0)
+      return true;
+  return false;
+}
+
 bool
 existing_is_unfinished (const struct creation *creation,
                         const struct existing *found)
@@ -178,6 +190,9 @@ existing_is_unfinished (const struct creation *creation,
       (request->second &&
        found->conf->link_port ==
          ports_of_number (creation->pair, "link-port", creation->number));
+  /* The copy of a complete volume is blank after its disk was replaced. */
+  if (!found->begun && !request->second && is_in_record (request->name))
+    return false;
   /* If a command of the other node arrives late, it must not delete a volume
    * that works.
    */
