@@ -104,12 +104,12 @@ check_answer (json_t *entry, int fd, uint64_t until_ms)
 }
 
 /* Returns an object whose keys are the paths of the unix sockets that have
- * accepted a client.
+ * a client.  If a proxy cannot start, its clients wait to be accepted.
  */
 static json_t *
 find_used_sockets (void)
 {
-  enum { CONNECTED = 3 }; /* SS_CONNECTED of linux/net.h */
+  enum { CONNECTING = 2, CONNECTED = 3 }; /* as in linux/net.h */
   FILE *sockets = fopen ("/proc/net/unix", "re");
   json_t *paths = json_object ();
   char line[512], path[128];
@@ -120,7 +120,7 @@ find_used_sockets (void)
   /* Columns: Num RefCount Protocol Flags Type St Inode Path */
   while (fgets (line, sizeof line, sockets) != NULL)
     if (sscanf (line, "%*s %*s %*s %*s %*s %x %*s %127s", &state, path) == 2 &&
-        state == CONNECTED)
+        (state == CONNECTING || state == CONNECTED))
       json_object_set_new (paths, path, json_true ());
   fclose (sockets);
   return paths;

@@ -237,6 +237,22 @@ keep_unchecked (struct search *search, const char *name, const json_t *entry)
       add_to_host (search, name, problem);
 }
 
+/* A running node needs these files only at its next start. */
+static void
+check_key_files (struct search *search, const struct volume_conf *conf)
+{
+  for (size_t i = 0; i < conf->count; i++) {
+    const struct conf_line *line = &conf->lines[i];
+
+    if (conf_is_key_file (line) && access (line->value, F_OK) == -1 &&
+        errno == ENOENT)
+      problems_add (search->problems, PROBLEM_CONF, line->value,
+                    "this key file is missing, so the nodes cannot start "
+                    "again.  Copy it from the other host, or correct %s:%u",
+                    line->path, line->line);
+  }
+}
+
 /* ENTRY is the volume's object in the result of volumes_json. */
 static void
 check_volume (struct search *search, const struct volume *volume, json_t *entry)
@@ -245,7 +261,13 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
   char host[CONF_HOST];
 
   if (is_expected (search, volume, problems)) {
+    /* The clients of this host may still use the other host's node. */
+    json_auto_t *stall = json_deep_copy (
+      problems_find (problems, PROBLEM_STALLED, NULL));
+
     json_array_clear (problems);
+    if (json_array_append (problems, stall) == 0)
+      add_to_host (search, volume->name, stall);
     return;
   }
   /* A state that should be brief causes a mail if it lasts. */
@@ -253,13 +275,20 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
       !is_true (entry, "healthy"))
     problems_add (problems, PROBLEM_DEGRADED, "", "%s",
                   text_at (entry, "problem"));
+  /* "degraded" may have been reported while this node still served. */
+  if (search->previous != NULL && text_is (entry, "state", "failed") &&
+      !peer_is (entry, "serving"))
+    problems_add (problems, PROBLEM_DOWN, "",
+                  "it has failed, and no serving peer is connected");
   check_verify (problems, volume, entry);
   list_foreach (problem, problems)
     add_to_host (search, volume->name, problem);
   if (json_array_size (problems) > 0)
     keep_unchecked (search, volume->name, entry);
-  if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1 &&
-      check_mounted (search, volume->conf, pools_of_volume (volume->conf))) {
+  if (volume->conf == NULL || conf_this_node (volume->conf, host) == -1)
+    return;
+  check_key_files (search, volume->conf);
+  if (check_mounted (search, volume->conf, pools_of_volume (volume->conf))) {
     check_pool (search, volume_file (volume->name, volume->conf));
     check_pool (search, volume_snapshots (volume->name, volume->conf));
   }

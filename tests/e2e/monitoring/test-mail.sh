@@ -308,3 +308,11 @@ after 1
 after 5 'configuration error (1)'
 has mail bad.conf:2
 ! grep -q $'[\033\377]' "$dir/mail" || fail "$(cat -v "$dir/mail")"
+rm "$dir/conf/bad.conf"
+
+echo 'the only node that serves fails'
+forget_all
+truncate -s 1M "$pool/a.img"
+wait_state a failed
+after 0
+after 5 'degraded (1), node down (1)'

@@ -79,7 +79,8 @@ pid[proxy]=$!
 wait_for 20 "qemu-io -f raw -c 'write 0 4k' '$proxy_uri'"
 mkfifo "$dir/guest"
 qemu-io -f raw "$proxy_uri" <> "$dir/guest" > "$dir/guest.out" &
-tracked+=("$!")
+guest=$!
+tracked+=("$guest")
 echo 'write 0 4k' > "$dir/guest"
 wait_grep wrote "$dir/guest.out"
 wait_for 10 '[ "$(listed .healthy)" = true ]' || fail "$(listed .problems)"
@@ -131,3 +132,16 @@ is_listed 'stalled repeatedly, the last time for' || fail "$(counted)"
 ctl a status
 grep -q '^problem  *requests stall' "$dir/says" || fail "$(cat "$dir/says")"
 grep -q '^warning .*check the disks' "$dir/says" || fail "$(cat "$dir/says")"
+
+echo 'A proxy accepts no client, and the node of its host is disabled'
+kill "$guest"
+wait_for 20 "! grep -q ' 03 .*/$volume.sock' /proc/net/unix"
+kill_nbdkit proxy STOP
+start_write
+wait_grep " 02 .*/$volume.sock" /proc/net/unix
+stop_node a
+is_listed 'the proxy has clients, but does not answer' || fail "$(listed .)"
+install -D /bin/false "$dir/bin/systemctl"
+PATH=$dir/bin:$PATH listed '.problems[].kind' > "$dir/says"
+[ "$(cat "$dir/says")" = 'requests stall' ] || fail "$(cat "$dir/says")"
+kill_nbdkit proxy CONT
