@@ -155,8 +155,9 @@ converge_all (struct apply *apply, json_t *names)
       return false;
     json_decref (next);
     next = plan_volumes (apply);
-    object_foreach (name, value, names)
-      json_object_del (next, name);
+    object_foreach (name, id, names)
+      if (json_equal (id, json_object_get (next, name)))
+        json_object_del (next, name);
     json_object_update (names, next);
   } while (json_object_size (next) > 0);
   return true;

@@ -145,7 +145,9 @@ bool survey_check_etcd (const struct volume_conf *conf);
 
 /* ------------------------------------------------------------------- plan */
 
-/* Returns an object whose keys are the volumes that the command works on. */
+/* Returns the volumes that the command works on: an object with the id, or "",
+ * for each name.
+ */
 json_t *plan_volumes (const struct apply *apply);
 /* Can the differences be applied safely?  Returns false after printing an
  * error.

@@ -16,7 +16,8 @@ plan_volumes (const struct apply *apply)
 
   apply_foreach (host, apply)
     object_foreach (name, entry, volumes_of (host))
-      json_object_set_new (names, name, json_true ());
+      if (id_at (names, name) == 0)
+        json_object_set_new (names, name, json_string (text_at (entry, "id")));
   apply_foreach (host, apply)
     object_foreach (name, entry, volumes_of (host))
       if (has_key (entry, "skipped"))

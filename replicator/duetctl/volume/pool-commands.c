@@ -7,6 +7,7 @@
 #include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
 #include "duetctl/status/status.h"
 #include "volumes.h"
@@ -98,7 +99,15 @@ static struct volume_conf *
 read_locked (const struct command_line *line, int *lock)
 {
   *lock = pool_task_lock (!is_given (line, OPTION_SECOND));
-  return *lock != -1 ? conf_files_read_pair () : NULL;
+  if (*lock == -1)
+    return fail_with (NULL, "run one command for pools at a time.");
+  /* That command stores its own text of pair.conf again for each stage. */
+  if (task_exists (PAIR_NAME, TASK_APPLY))
+    return fail_with (
+      NULL,
+      "a change of pair.conf is not complete.  Run this command "
+      "after: duetctl finish");
+  return conf_files_read_pair ();
 }
 
 /* Returns the text of PAIR without the line OMITTED, and with the line

@@ -100,7 +100,7 @@ preview (struct change *change)
       ? apply_preview (apply, apply->line)
       : EXIT_REFUSED;
   if (!step_survey (apply, NULL) || !plan_check_connected (apply))
-    return EXIT_REFUSED;
+    return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
   printf (
     "%s becomes the witness.  Clients wait while the nodes of each volume "
     "restart.\n",

@@ -155,6 +155,8 @@ on_machine alpha duetctl apply --yes --new-keys > "$dir/keys" 2>&1 &
 wait_for 90 "grep -q '2/2] used' '$dir/keys'" || fail "$(cat "$dir/keys")"
 succeeds beta create early 16M --peer-via=ssh
 succeeds beta rename early late --peer-via=ssh
+refused_at 1 'change of pair.conf is not complete' alpha pool add slow /srv \
+  --peer-via=ssh
 flock --unlock "$lock"
 wait $! || fail "$(cat "$dir/keys")"
 succeeds alpha apply < /dev/null
