@@ -229,7 +229,13 @@ run_rollback (const struct command_line *line)
 int
 run_rollback_stop (const struct command_line *line)
 {
-  int status = ask_to (line->socket, snapshot_request ("rollback", ""));
+  /* A rollback that still runs would overwrite the clients' new data. */
+  CLEANUP_CLOSE int lock = line->volume != NULL
+    ? task_lock (line->volume, false)
+    : -1;
+  int status = line->volume == NULL || lock != -1
+    ? ask_to (line->socket, snapshot_request ("rollback", ""))
+    : EXIT_REFUSED;
 
   if (status != EXIT_OK)
     return status;

@@ -108,6 +108,28 @@ find_named_node (const char *volume, char name[CONF_VOLUME])
   return found;
 }
 
+/* The user may mean a volume whose node has stopped.  Returns false after
+ * printing an error if there is one besides the volume RUNNING.
+ */
+static bool
+check_only_node (const char *running)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  char error[CONF_ERROR], host[CONF_HOST];
+
+  volumes_read (&volumes, error);
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *one = &volumes.list[i];
+
+    if (strcmp (one->name, running) != 0 &&
+        (one->conf == NULL || conf_this_node (one->conf, host) != -1))
+      return fail_with (false,
+                        "%s runs here, and %s does not: give the name of one.",
+                        running, one->name);
+  }
+  return true;
+}
+
 static char *
 find_only_node (char name[CONF_VOLUME])
 {
@@ -122,10 +144,10 @@ find_only_node (char name[CONF_VOLUME])
   for (size_t i = 0; i < nodes.count && count < NODES_MAX; i++)
     if (has_name (&nodes.list[i]))
       names[count++] = nodes.list[i].volume;
-  if (count == 1)
-    found = find_named_node (names[0], name);
-  else
+  if (count != 1)
     report_volume_needed (names, count);
+  else if (check_only_node (names[0]))
+    found = find_named_node (names[0], name);
   running_nodes_free (&nodes);
   return found;
 }

@@ -197,7 +197,10 @@ decide_disconnected (struct takeover *takeover)
   const char *records = takeover->request->records;
   const char *other = takeover->other_name;
   bool serves = is_state (takeover, "serving");
-  bool is_online = takeover->request->other == OTHER_ONLINE;
+  /* If the other host has lost the newer copy, the link is not the cause. */
+  bool is_online = takeover->request->other == OTHER_ONLINE &&
+    !(takeover->is_outdated &&
+      format_has_reason (takeover->status, REASON_BLANK_THERE_NOT_CHOSEN));
 
   if (!serves && is_online && !may_take_without_link (takeover))
     return refuse (takeover, "link",

@@ -17,6 +17,11 @@ enum {
   START_MS = 60000,
 };
 
+struct restarts {
+  bool is_done;       /* a node was restarted, and is in sync again */
+  bool has_lost_node; /* a node was stopped, and has not started again */
+};
+
 /* Returns false after printing an error, which includes NOTE. */
 static bool
 restart_unit (const char *volume, const char *note)
@@ -42,7 +47,9 @@ wait_insync (const char *path, const char *volume)
       return EXIT_OK;
     }
     /* A resync may take hours, so the time limit does not apply to it. */
-    if (clock_ms () > until_ms && !format_status_is (node, "syncing"))
+    if (format_status_is (node, "syncing") && peer_is (node, "connected"))
+      until_ms = clock_ms () + START_MS;
+    if (clock_ms () > until_ms)
       return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
                         volume, format_get_text (node, "state"),
                         format_get_text (node, "reason"));
@@ -101,14 +108,19 @@ is_out_of_service (const json_t *node)
 }
 
 static int
-upgrade_node (const char *path, const char *volume, bool always, bool *done)
+upgrade_node (const char *path, const char *volume, bool always,
+              struct restarts *restarts)
 {
   int status;
   json_auto_t *node = ask_for_status (path, &status);
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
 
   if (node == NULL)
     return status;
+  if (conf == NULL)
+    return fail_with (EXIT_REFUSED,
+                      "%s: not restarted, because its node would not start.",
+                      volume);
   if (!pool_check_mounted (conf, pools_of_volume (conf)))
     return fail_with (EXIT_REFUSED,
                       "%s: not restarted, because its node runs without its "
@@ -120,13 +132,15 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
             format_get_text (node, "version"));
   else if (!always || !is_out_of_service (node)) {
     status = restart_member (path, volume, node);
-    *done = status == EXIT_OK;
+    restarts->is_done = status == EXIT_OK;
   }
   else if (restart_unit (volume, ""))
     printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
             volume);
   else
     status = EXIT_REFUSED;
+  json_auto_t *after = status != EXIT_OK ? ask_status_quietly (path) : NULL;
+  restarts->has_lost_node = status != EXIT_OK && after == NULL;
   return status;
 }
 
@@ -134,21 +148,21 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
  * PATTERN is NULL.  Returns the exit status of the first node that has failed.
  */
 static int
-restart_running (const char *pattern, bool always, bool *done)
+restart_running (const char *pattern, bool always, struct restarts *restarts)
 {
   struct running_nodes nodes;
   char error[CONF_ERROR];
   bool complete = running_nodes_list (&nodes, pattern, error), found = false;
   int first = EXIT_OK;
 
-  for (size_t i = 0; i < nodes.count; i++) {
+  for (size_t i = 0; i < nodes.count && !restarts->has_lost_node; i++) {
     const struct running_node *node = &nodes.list[i];
     int status = EXIT_USAGE;
 
     if (node->is_alias)
       continue;
     if (node->volume != NULL)
-      status = upgrade_node (node->socket, node->volume, always, done);
+      status = upgrade_node (node->socket, node->volume, always, restarts);
     else
       complain ("%s: no unit duet@VOLUME has started this node: restart it "
                 "yourself, when its peer serves.",
@@ -156,6 +170,9 @@ restart_running (const char *pattern, bool always, bool *done)
     first = first != EXIT_OK ? first : status;
     found = true;
   }
+  if (restarts->has_lost_node && nodes.count > 1)
+    complain (
+      "no further node is restarted, because it might not start either.");
   running_nodes_free (&nodes);
   if (!complete)
     first = fail_with (EXIT_REFUSED, "%s", error);
@@ -172,7 +189,7 @@ int
 run_restart (const struct command_line *line)
 {
   bool always = commands_is_of (line->command, "restart");
-  bool done = false; /* a node was restarted, and is in sync again */
+  struct restarts restarts = { .is_done = false };
   int status = EXIT_REFUSED;
 
   if (line->volume != NULL) {
@@ -181,11 +198,11 @@ run_restart (const struct command_line *line)
 
     if (path == NULL)
       return EXIT_UNREACHABLE;
-    status = upgrade_node (path, name, always, &done);
+    status = upgrade_node (path, name, always, &restarts);
   }
   else if (line->socket != NULL || volumes_check_access ())
-    status = restart_running (line->socket, always, &done);
-  if (done)
+    status = restart_running (line->socket, always, &restarts);
+  if (restarts.is_done)
     printf ("Now run the same command on the other node.\n");
   return status;
 }

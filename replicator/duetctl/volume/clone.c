@@ -40,6 +40,18 @@ open_uri (const char *uri)
   return NULL;
 }
 
+/* A node that was away may have an older snapshot of this name. */
+static bool
+check_snapshot (const char *volume, const char *name)
+{
+  struct nbd_reader_backup_options nodes = { .name = name };
+  bool is_one = nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK &&
+    nbd_reader_check_snapshot (&nodes);
+
+  nbd_reader_free_nodes (&nodes);
+  return is_one;
+}
+
 /* Opens "snapshot/NAME@VOLUME" at the first node that has it. */
 static struct nbd_handle *
 open_snapshot (const char *from)
@@ -49,7 +61,7 @@ open_snapshot (const char *from)
   struct nbd_handle *nbd = NULL;
 
   *volume++ = '\0';
-  if (volume_check_exists (volume) &&
+  if (volume_check_exists (volume) && check_snapshot (volume, name) &&
       (nbd = snapshot_open (volume, name)) == NULL)
     complain (
       "--from=%s: no node serves this snapshot: duetctl snapshot list %s", from,

@@ -44,6 +44,7 @@ configure data
 says 0 'data    -   ' status
 says 0 'does not run: systemctl status duet@data' list
 says 2 'data: the node of this volume is not running' status data
+says 2 'disk runs here, and data does not' snapshot delete daily
 says 2 'do you mean "data"?' status Data
 says 2 'do you mean "disk"?' status "$dir/conf/disk.conf"
 says 2 'disk is a volume, and the command comes first: duetctl events disk' \

@@ -37,6 +37,24 @@ mv "$plugin.new" "$plugin"
 restarts 'usual moved' upgrade
 restarts '' upgrade
 
+# An error in the configuration stops no node.  Another error stops only one.
+conf=$(root_of alpha)/etc/duet/pair.conf
+cp "$conf" "$dir/pair.conf"
+echo cahce=none >> "$conf"
+refused_at 1 'pair.conf:.*cahce' alpha restart
+on_machine alpha systemctl is-active duet@usual
+cp "$dir/pair.conf" "$conf"
+units=$(root_of alpha)/run/systemd/system
+printf '%s\n' '[Service]' ExecStartPre=false Restart=no |
+  install -D -m 644 /dev/stdin "$units/duet@.service.d/x.conf"
+on_machine alpha systemctl daemon-reload
+refused_at 1 'no further node' alpha restart
+on_machine alpha sh -ec 'systemctl is-active duet@moved
+  rm /run/systemd/system/duet@.service.d/x.conf
+  systemctl daemon-reload
+  systemctl start duet@usual
+  duetctl wait insync usual --timeout=60'
+
 # The status of a failed node advises a restart, although the pair is not in
 # sync.  The file gets its size back first, as the status advises, too.
 state_is ()

@@ -82,8 +82,7 @@ done
 warning='' does alpha deactivate_volume shop conf $disk
 belongs 100 beta
 refuses 'this host is outdated' beta activate_volume shop conf $disk
-refuses 'this host is outdated' beta \
-  volume_export conf shop output $disk raw+size
+refuses 'link to alpha' beta volume_export conf shop output $disk raw+size
 
 # A guest that has not written can still move.
 does alpha activate_volume shop conf $idle
