@@ -218,15 +218,18 @@ ask_qemu (const char *from, const char *format, struct image *image)
   if (found != NULL && format == NULL && strcmp (found, "raw") == 0 &&
       is_fixed_vhd (image->path))
     valid = ask_qemu (from, "vpc", image);
+  /* If the guest has encrypted its disk, copy the encrypted data.  The size of
+   * the format "luks" would exclude the header.
+   */
+  else if (found != NULL && format == NULL && strcmp (found, "luks") == 0)
+    valid = ask_qemu (from, "raw", image) &&
+      check_found_format (from, image, info);
   else if (found == NULL)
     complain (
       "--from=%s: no volume was created, because qemu-img (of the package "
       "qemu-utils) cannot read it.",
       from);
   else {
-    /* If the guest has encrypted its disk, copy the encrypted data. */
-    if (format == NULL && strcmp (found, "luks") == 0)
-      found = "raw";
     snprintf (image->format, sizeof image->format, "%s", found);
     image->size = number_at (info, "virtual-size");
     if (strcmp (image->format, "raw") != 0 && is_true (info, "encrypted"))
@@ -324,6 +327,12 @@ extend_file (const char *file, uint64_t size)
 {
   const struct passwd *user = getpwnam ("duet");
   CLEANUP_CLOSE int fd = open (file, O_RDWR | O_CLOEXEC);
+
+  if (fd != -1 && lseek (fd, 0, SEEK_END) > (off_t) size)
+    return fail_with (false,
+                      "the image has grown beyond the volume's size.  Make the "
+                      "volume larger.");
+
   bool fits = fd != -1 && ftruncate (fd, (off_t) size) == 0 &&
     fchmod (fd, 0600) == 0 &&
     (user == NULL || fchown (fd, user->pw_uid, user->pw_gid) == 0) &&

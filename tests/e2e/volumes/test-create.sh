@@ -58,6 +58,16 @@ refuse_image ()
 refuse_image 'No such file' none.img
 refuse_image 'neither a file' /root
 size=4M refuse_image 'a disk of 8M: make the volume as large' old.vmdk
+# The header of LUKS1 adds to the size that qemu-img reports.
+python3 -c 'import struct, sys
+header = struct.pack(">6sH32s32s32sII52xI40x", b"LUKS\xba\xbe", 1, b"aes",
+                     b"xts-plain64", b"sha256", 4096, 64, 1000)
+for slot in range(8):
+    header += struct.pack(">I36xII", 0xdead, 8 + 504 * slot, 4000)
+sys.stdout.buffer.write(header)' > disk.luks
+truncate -s 17M disk.luks
+qemu-img info -f luks disk.luks | grep 'virtual size: 15 MiB'
+refuse_image 'a disk of 17M' disk.luks
 # A guest may have written an image header into its raw disk.
 cp server-cloudimg-amd64.img guest.raw
 refuse_image 'should be raw' guest.raw
