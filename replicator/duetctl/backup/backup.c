@@ -248,7 +248,11 @@ finish (struct backup *backup, bool resumed)
 {
   const char *file = backup->options->file;
   CLEANUP_FREE char *label = label_of (backup, " id=");
+  CLEANUP_FREE char *base_label = label_of (backup, " since=");
 
+  if (backup->base != NULL)
+    format_append (&label, QCOW2_BASE "%s-%s", base_label,
+                   basename (backup->base));
   if (!clear_padding (backup) || nbd_flush (backup->image, 0) == -1 ||
       nbd_shutdown (backup->image, 0) == -1)
     return fail_with (false, "%s: %s", backup->part, nbd_get_error ());

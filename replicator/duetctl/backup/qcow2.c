@@ -219,6 +219,30 @@ check_image (const json_t *image)
   return !is_dirty;
 }
 
+/* Checks that BASE, the backing file of IMAGE, was not replaced by another
+ * backup of the same name.  The user may have rebased or converted a file.
+ */
+static bool
+check_base (const json_t *image, const json_t *base)
+{
+  const char *name = text_at (find_bitmap (image, QCOW2_LABEL), "name");
+  const char *path = text_at (base, "filename");
+  char label[sizeof QCOW2_LABEL + ID_TEXT];
+  int end = 0;
+
+  sscanf (name, QCOW2_LABEL "%*16s" QCOW2_BASE "%21s-%n", label, &end);
+  if (end == 0 || strcmp (name + end, basename (path)) != 0 ||
+      find_bitmap (base, QCOW2_LABEL) == NULL ||
+      find_bitmap (base, label) != NULL)
+    return true;
+  return fail_with (
+    false,
+    "%s was replaced by another backup, so %s is damaged.\n"
+    "Put the original file back, or make a full backup, without "
+    "--since.",
+    plain_path (path), plain_path (text_at (image, "filename")));
+}
+
 bool
 qcow2_check (const char *file, const char *label, const char *name,
              uint64_t *size)
@@ -235,7 +259,8 @@ qcow2_check (const char *file, const char *label, const char *name,
     return false;
   }
   list_foreach (image, chain)
-    if (!check_image (image))
+    if (!check_image (image) ||
+        !check_base (image, json_array_get (chain, image_i + 1)))
       return false;
   return true;
 }

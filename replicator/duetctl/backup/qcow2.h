@@ -10,6 +10,10 @@
 
 /* A label is this text, followed by the id of a snapshot. */
 #define QCOW2_LABEL "duet-"
+/* The bitmap of an increment adds this text, the label of its base, "-", and
+ * the file name of the base.
+ */
+#define QCOW2_BASE  "-on-"
 
 /* Waits a few seconds until no process has FILE locked, because the qemu-nbd of
  * a killed backup may still be exiting.  Returns false if FILE stays locked.

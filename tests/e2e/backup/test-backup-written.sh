@@ -54,6 +54,10 @@ mv "$dir/day0.qcow2" "$dir/elsewhere"
 ! backup --since=day1 day2 "$dir/day2.qcow2" ||
   fail 'a chain with a missing file was accepted'
 grep -q 'keep all files of a chain' "$dir/says" || fail "$(cat "$dir/says")"
+backup day2 "$dir/day0.qcow2" || fail "$(cat "$dir/says")"
+! backup --since=day1 day2 "$dir/day2.qcow2" ||
+  fail 'a chain with a replaced file was accepted'
+grep -q 'day0.qcow2 was replaced' "$dir/says" || fail "$(cat "$dir/says")"
 mv "$dir/elsewhere" "$dir/day0.qcow2"
 
 # Recreate the bitmap as the first releases did: disabled.
