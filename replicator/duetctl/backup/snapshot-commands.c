@@ -229,11 +229,12 @@ run_rollback (const struct command_line *line)
 int
 run_rollback_stop (const struct command_line *line)
 {
-  /* A rollback that still runs would overwrite the clients' new data. */
-  CLEANUP_CLOSE int lock = line->volume != NULL
-    ? task_lock (line->volume, false)
-    : -1;
-  int status = line->volume == NULL || lock != -1
+  /* A rollback that still runs would overwrite the clients' new data.  As in
+   * rollback_run, only root can take the lock.
+   */
+  bool locks = line->volume != NULL && geteuid () == 0;
+  CLEANUP_CLOSE int lock = locks ? task_lock (line->volume, false) : -1;
+  int status = !locks || lock != -1
     ? ask_to (line->socket, snapshot_request ("rollback", ""))
     : EXIT_REFUSED;
 

@@ -41,12 +41,16 @@ delete_make_task (const struct volume_request *request,
     delete_loses_nothing (request->name, conf, file);
   bool disposable = is_unfinished && before == NULL;
   const json_t *earlier = conf == NULL || is_unfinished ? before : NULL;
+  /* A failed creation leaves a task for the other node only. */
+  bool is_here = before == NULL || string_at (before, "file") != NULL ||
+    begun != NULL || is_volume (request->name);
   json_t *task = json_pack (
-    "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
-    request->data || disposable || is_true (earlier, "data"), "unused",
-    !request->data && (disposable || is_true (earlier, "unused")), "file", file,
-    "peer_via", request->peer_via, "peer", peer != NULL ? peer->name : NULL,
-    "address", peer != NULL ? peer->address : NULL, "ports", "ids");
+    "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", is_here,
+    "data", request->data || disposable || is_true (earlier, "data"), "unused",
+    !request->data && (disposable || is_true (earlier, "unused")), "file",
+    is_here ? file : NULL, "peer_via", request->peer_via, "peer",
+    peer != NULL ? peer->name : NULL, "address",
+    peer != NULL ? peer->address : NULL, "ports", "ids");
 
   if (conf == NULL && string_at (before, "file") != NULL)
     json_object_set (task, "file", json_object_get (before, "file"));

@@ -152,7 +152,9 @@ delete_here (const char *name, const char *file, bool with_data)
 {
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  CLEANUP_FREE char *snapshots = volume_snapshots (name, conf);
+  CLEANUP_FREE char *snapshots = conf != NULL
+    ? volume_snapshots (name, conf)
+    : format_text ("%s.snapshots", file);
   bool data = with_data || delete_loses_nothing (name, conf, file);
 
   if (!pool_check_mounted (conf, pools_of_volume (conf)) || !units_stop (name))

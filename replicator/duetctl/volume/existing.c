@@ -48,7 +48,13 @@ existing_check_free (const struct creation *creation)
            image_is_being_written (files_text ("%s.duet", creation->file)))
     complain ("%s is in use by a program that runs on %s: choose another name.",
               creation->file, host);
-  else if (creation->request->keep || access (creation->file, F_OK) == -1)
+  else if (access (creation->file, F_OK) == -1) {
+    if (creation->request->keep)
+      complain ("--keep: %s has no %s, so its copy starts empty.", host,
+                creation->file);
+    return true;
+  }
+  else if (creation->request->keep)
     return true;
   else
     complain (
@@ -162,6 +168,14 @@ existing_find_volume (const struct creation *creation)
 }
 
 static bool
+is_serving (const char *name, const struct volume_conf *conf)
+{
+  json_auto_t *status = volume_ask_status (name, conf);
+
+  return is_true (status, "serving");
+}
+
+static bool
 is_in_record (const char *name)
 {
   const struct record *record = record_stored ();
@@ -187,7 +201,7 @@ existing_is_unfinished (const struct creation *creation,
     return false;
   if (request->keep || found->keep)
     return found->begun ||
-      (request->second &&
+      (request->second && !is_serving (request->name, found->conf) &&
        found->conf->link_port ==
          ports_of_number (creation->pair, "link-port", creation->number));
   /* The copy of a complete volume is blank after its disk was replaced. */

@@ -84,6 +84,14 @@ blank_copy ()
   on_machine alpha systemctl stop duet@vm
   rm -r "$alpha"/var/lib/duet/vm.img*
   refused_at 1 'there is a volume of this name on alpha' alpha create vm 16M
+  succeeds alpha delete vm --yes --peer-via=none
+  on_machine beta qemu-io -f raw -c 'write -P 7 0 4k' \
+    nbd:unix:/run/duetproxy/vm.sock
+  refused_at 1 'volume of this name on beta' alpha create vm 16M --keep
+  grep 'alpha has no .*vm.img' "$dir/says"
+  succeeds beta apply --yes
+  on_machine alpha systemctl stop duet@vm
+  rm -r "$alpha"/var/lib/duet/vm.img*
   succeeds alpha delete vm --yes
   qemu-io -f raw -c 'read -P 7 0 4k' "$beta/var/lib/duet/vm.img"
   rm -r "$beta"/var/lib/duet/vm.img* "$beta"/var/lib/duetproxy/vm.*
@@ -161,6 +169,6 @@ record_comes_and_goes ()
 
 for part in two_pools_at_once invalid_configuration foreign_file blank_copy \
   outdated_snapshot node_does_not_stop record_comes_and_goes; do
-  echo "--- $part"
+  echo "--- $part, after $SECONDS s"
   $part
 done
