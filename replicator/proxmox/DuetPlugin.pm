@@ -29,6 +29,7 @@ use constant {
     CREATE => 25, # seconds for a new volume; that lock expires after 60
     SECTOR => 512,
     ALL_POOLS => '*',
+    RECORDS => '/etc/pve/duet-alone.', # and the name of a host
     NOWHERE => '255.255.255.255', # the kernel refuses TCP, and sends nothing
     # Linked clones read this snapshot.  Users' snapshots have no dot.
     BASE => 'template.base',
@@ -185,7 +186,7 @@ sub other_host($vmid) {
 }
 
 sub cluster_state($vmid = undef) {
-    return (other_host($vmid), '--records=/etc/pve/duet-alone.',
+    return (other_host($vmid), '--records=' . RECORDS,
         PVE::Cluster::check_cfs_quorum(1) ? () : '--no-quorum');
 }
 
@@ -388,12 +389,26 @@ sub alloc_image($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
     return volume($name);
 }
 
+# Proxmox VE checks only the clones that this host has.  The other host may have
+# created one alone, and then has a record of it.
+sub check_no_clones($base) {
+    for my $file (glob(RECORDS . '*')) {
+        open(my $records, '<', $file) or next;
+        die "$base has the linked clone $_, which this host has not received "
+            . "yet.  Start the other host first.\n"
+            for grep { !-e "/etc/duet/$_.conf" }
+            map { /^(\S+\.\Q$base\E)\s/ } <$records>;
+    }
+}
+
 sub free_image($class, $storeid, $scfg, $volname, @) {
     check_pool($scfg, $volname);
+    check_no_clones(volume($volname)) if disk($volname)->{is_base};
     $class->deactivate_volume($storeid, $scfg, $volname);
     detach_on_peer(volume($volname));
     duetctl('delete', volume($volname), qw(--data --yes --if-unused),
         other_host(disk($volname)->{vmid}), peer_via());
+    refresh_records(volume($volname));
     return undef;
 }
 

@@ -167,6 +167,10 @@ forget ()
   for file in pair.{psk,nbd.psk} witness-*.pem; do
     grep -qsF --exclude=pair.conf "/$file" ./*.conf /dev/null || rm -f "$file"
   done
+  # A task for a host that was away would block a volume of the next pair.
+  for file in *.deleting *.renaming; do
+    [ -e "${file%.*}.conf" ] || rm -f "./$file"
+  done
   sync .
   rm -f pair.{applying,installing,pooling,conf,json}{,.new} host.id
   sync .

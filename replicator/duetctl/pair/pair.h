@@ -63,10 +63,10 @@ struct takeover_request {
  */
 int takeover_run (const struct takeover_request *request, const char *volume,
                   json_t **result);
-/* Updates the record of VOLUME, and starts the resync of a blank peer.  HOST is
- * the name of this host.
+/* Updates the record of VOLUME, and starts the resync of a blank peer.  If
+ * VOLUME does not exist, removes its records.
  */
-int takeover_refresh (const struct takeover_request *request, const char *host,
-                      const char *volume);
+int takeover_refresh (const struct takeover_request *request,
+                      const struct volume_conf *pair, const char *volume);
 
 #endif /* DUET_DUETCTL_PAIR_H */

@@ -69,7 +69,7 @@ refresh (const struct takeover_request *request, const char *list)
   list_foreach (name, names)
     json_object_set (volumes, json_string_value (name), name);
   object_foreach (volume, record, volumes)
-    if (takeover_refresh (request, pair->nodes[me].name, volume) != EXIT_OK)
+    if (takeover_refresh (request, pair, volume) != EXIT_OK)
       status = EXIT_REFUSED;
   return status;
 }

@@ -79,23 +79,18 @@ has_generation (const char *name, const struct volume_conf *conf,
 }
 
 /* A host that fails cannot remove its records.  So a record does not count if
- * this copy was resynced after the record's generation, or if the record
- * belongs to a deleted volume of the same name.
+ * this copy was resynced after the record's generation.  The record of another
+ * volume with this name counts, because this host may have missed a deletion.
  */
 static bool
 is_outdated (const struct takeover *takeover)
 {
   const char *record = takeover->other_record;
-  const char *own_id = text_at (takeover->status, "volume");
-  char id[ID_TEXT], generation[ID_TEXT];
+  char generation[ID_TEXT];
 
-  if (record[0] == '\0')
-    return false;
-  if (sscanf (record, "%*s %16s %16s", id, generation) != 2)
-    return true;
-  if (own_id[0] != '\0' && strcmp (id, own_id) != 0)
-    return false;
-  return !has_generation (takeover->name, takeover->conf, generation);
+  return record[0] != '\0' &&
+    (sscanf (record, "%*s %*s %16s", generation) != 1 ||
+     !has_generation (takeover->name, takeover->conf, generation));
 }
 
 static bool
@@ -618,21 +613,36 @@ takeover_run (const struct takeover_request *request, const char *volume,
   return end (&takeover, status);
 }
 
+/* The records of a deleted volume must not count for the next one of its name.
+ * If this host only lacks the volume, an offline host keeps its record.  An
+ * online host stores it again.
+ */
+static int
+remove_records (const struct takeover_request *request,
+                const struct volume_conf *pair, const char *volume)
+{
+  bool removes_both = request->other == OTHER_ONLINE ||
+    task_exists (volume, TASK_DELETE);
+  CLEANUP_CLOSE int lock = task_lock (RECORDS_LOCK, false);
+  int status = lock != -1 ? EXIT_OK : EXIT_REFUSED;
+
+  for (int i = 0; i < pair->node_count && status == EXIT_OK; i++)
+    if (removes_both || &pair->nodes[i] != volume_other_node (pair))
+      status = records_set (request->records, pair->nodes[i].name, volume, "");
+  return status;
+}
+
 int
-takeover_refresh (const struct takeover_request *request, const char *host,
-                  const char *volume)
+takeover_refresh (const struct takeover_request *request,
+                  const struct volume_conf *pair, const char *volume)
 {
   struct takeover takeover = { .request = request,
                                .name = volume,
                                .is_refresh = true };
   int status;
 
-  if (!is_volume (volume)) {
-    CLEANUP_CLOSE int lock = task_lock (RECORDS_LOCK, false);
-
-    return lock != -1 ? records_set (request->records, host, volume, "")
-                      : EXIT_REFUSED;
-  }
+  if (!is_volume (volume))
+    return remove_records (request, pair, volume);
   /* "duetctl list" reports a node that does not answer.  Its record stays. */
   complain_collect (true);
   if ((status = begin (&takeover)) == EXIT_OK)

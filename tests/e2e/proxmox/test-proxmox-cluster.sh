@@ -107,6 +107,8 @@ on_machine alpha systemctl start duet@vm-100-disk-1
 on_machine alpha duetctl wait insync vm-100-disk-1 --timeout=60
 does alpha free_image slow slow-conf vm-100-disk-1
 on_machine alpha umount /srv/slow
+# The first step of an interrupted run.
+on_machine alpha duetctl pool remove slow --peer-via=ssh
 succeeds remove --storage=slow
 ! grep slow "$pve/storage.cfg" "$(root_of beta)/etc/duet/pair.conf" ||
   fail 'the pool remains'

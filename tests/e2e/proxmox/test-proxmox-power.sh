@@ -36,7 +36,13 @@ belongs 200 alpha
 echo $disk > "$pve/duet-alone.beta"
 refuses 'beta has served this volume alone' alpha \
   activate_volume shop conf $disk
-rm "$pve/duet-alone.beta"
+# beta has replaced the disk by a new one of that name, and has created a clone.
+echo "$disk 0123456789abcdef 0123456789abcdef" > "$pve/duet-alone.beta"
+refuses 'beta has served this volume alone' alpha \
+  activate_volume shop conf $disk
+echo vm-8-disk-0.base-7-disk-0 > "$pve/duet-alone.beta"
+refuses 'has the linked clone vm-8' alpha free_image shop conf base-7-disk-0
+echo vm-200-disk-3 > "$pve/duet-alone.beta"
 warning="$disk is degraded" use alpha $disk 'read -P 5 0 1M'
 grep -q "^$disk " "$pve/duet-alone.alpha" ||
   fail 'beta could not know that its copy is outdated'
@@ -51,6 +57,7 @@ use alpha vm-200-disk-2 'read -P 0 0 1M'
 plugin alpha free_image shop conf vm-200-disk-3 || fail "$(cat "$dir/says")"
 [ ! -e "$(root_of alpha)/var/lib/duet/vm-200-disk-3.img" ] ||
   fail 'the disk was not deleted'
+[ ! -s "$pve/duet-alone.beta" ] || fail 'the deleted disk has a record'
 does alpha volume_resize conf shop $disk 33554432 0
 use alpha $disk 'write -P 6 31M 1M'
 warning=
