@@ -9,9 +9,9 @@
  *   refusal.c   the messages for refusals
  *
  * The pair's lock is a file on each host.  A command that changes hosts holds
- * all of them.  While it changes the record and pair.conf, or lists the volumes,
- * it also holds the gate.  The commands for volumes share the gate of their own
- * host, so they can run beside each other, and beside a resync of hours.
+ * all of them.  While it changes the record and pair.conf, or lists the
+ * volumes, it also holds the gate.  The commands for volumes share the gate of
+ * their own host, so they can run beside each other, and beside a long resync.
  */
 #ifndef DUET_DUETCTL_CHANGE_H
 #define DUET_DUETCTL_CHANGE_H

@@ -121,7 +121,9 @@ check_only_node (const char *running)
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *one = &volumes.list[i];
 
+    /* An invalid pair.conf is listed like a volume. */
     if (strcmp (one->name, running) != 0 &&
+        strcmp (one->name, PAIR_NAME) != 0 &&
         (one->conf == NULL || conf_this_node (one->conf, host) != -1))
       return fail_with (false,
                         "%s runs here, and %s does not: give the name of one.",

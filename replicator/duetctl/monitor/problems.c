@@ -276,10 +276,10 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
     problems_add (problems, PROBLEM_DEGRADED, "", "%s",
                   text_at (entry, "problem"));
   /* "degraded" may have been reported while this node still served. */
-  if (search->previous != NULL && text_is (entry, "state", "failed") &&
-      !peer_is (entry, "serving"))
-    problems_add (problems, PROBLEM_DOWN, "",
-                  "it has failed, and no serving peer is connected");
+  if (search->previous != NULL && text_is (entry, "state", "failed"))
+    problems_add (
+      problems, PROBLEM_DOWN, "",
+      "it has failed.  Check that the other host serves the volume");
   check_verify (problems, volume, entry);
   list_foreach (problem, problems)
     add_to_host (search, volume->name, problem);

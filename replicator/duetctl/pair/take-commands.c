@@ -3,6 +3,7 @@
  * take-commands.c: the commands "duetctl take" and "duetctl release".
  */
 #include "duetctl/commands.h"
+#include "duetctl/host/task.h"
 #include "exportname.h"
 
 int
@@ -52,20 +53,24 @@ read_choice (const char *option, const char *value, const char *const words[3])
   return -1;
 }
 
-/* Refreshes the volumes that have a record, and those in LIST. */
+/* Refreshes the volumes that have a record, those in LIST, and those that the
+ * other host has yet to delete.
+ */
 static int
 refresh (const struct takeover_request *request, const char *list)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   char host[CONF_HOST];
   int me = pair != NULL ? conf_this_node (pair, host) : -1, status = EXIT_OK;
-  json_auto_t *volumes = NULL, *names = list != NULL ? list_split (list) : NULL;
+  json_auto_t *volumes = NULL, *deleted = task_list (TASK_DELETE);
+  json_auto_t *names = list != NULL ? list_split (list) : json_array ();
 
   if (me == -1 || request->records == NULL)
     return fail_with (EXIT_USAGE,
                       "--refresh needs --records, and this host in pair.conf.");
   if (!request->no_quorum)
     volumes = records_read (request->records, pair->nodes[me].name);
+  json_array_extend (names, deleted);
   list_foreach (name, names)
     json_object_set (volumes, json_string_value (name), name);
   object_foreach (volume, record, volumes)

@@ -28,13 +28,25 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
 
+/* Until VOLUME.conf is written, only the create task BEGUN has the pool. */
+static char *
+find_file (const char *name, const struct volume_conf *conf,
+           const json_t *begun)
+{
+  const char *pool = conf == NULL ? string_at (begun, "pool") : NULL;
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+
+  return pool != NULL ? volume_file_in_pool (name, pair, pool)
+                      : volume_file (name, conf);
+}
+
 json_t *
 delete_make_task (const struct volume_request *request,
                   const struct volume_conf *conf, const struct conf_node *peer)
 {
   json_auto_t *before = task_read (request->name, TASK_DELETE);
-  CLEANUP_FREE char *file = volume_file (request->name, conf);
   json_auto_t *begun = task_read (request->name, TASK_CREATE);
+  CLEANUP_FREE char *file = find_file (request->name, conf, begun);
   /* A copy that is only blank may have a peer with the last copy. */
   bool is_unfinished = begun != NULL && !is_true (begun, "keep") &&
     conf != NULL && file != NULL &&

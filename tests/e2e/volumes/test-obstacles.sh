@@ -56,6 +56,9 @@ invalid_configuration ()
   sed -i /cahce/d "$beta/etc/duet/vm.conf"
   succeeds alpha delete vm --data --yes
   ! find {"$alpha","$beta"}/srv/slow -name 'vm*' | grep . || fail 'data remains'
+  # A creation was killed before it had written its configuration.
+  echo '{"size": "16M", "pool": "slow"}' > "$alpha/etc/duet/vm.creating"
+  succeeds alpha delete vm --data --yes
   rm {"$alpha","$beta"}/var/lib/duet/vm.img
 
   succeeds alpha create vm 16M
@@ -131,7 +134,8 @@ node_does_not_stop ()
 {
   local units=$alpha/etc/systemd/system
   mkdir "$units"/{duet@vm.service.d,duetproxy@vm.socket.d}
-  printf '%s\n' '[Unit]' RefuseManualStop=yes > "$units/duet@vm.service.d/x.conf"
+  printf '%s\n' '[Unit]' RefuseManualStop=yes \
+    > "$units/duet@vm.service.d/x.conf"
   printf '%s\n' '[Socket]' ExecStartPre=false \
     > "$units/duetproxy@vm.socket.d/x.conf"
   on_machine alpha systemctl daemon-reload
