@@ -241,7 +241,8 @@ admin_choose_copy (struct sim *sim)
     struct node *node = &sim->nodes[(sim->options.seed / 2 + (unsigned) i) % 2];
 
     core_view (node->core, &view);
-    if (view.reason == REASON_NO_WHOLE_HERE) {
+    if (view.reason == REASON_NO_WHOLE_HERE ||
+        view.reason == REASON_DIVERGED_FAILED) {
       admin_ask (sim, node, &wanted);
       return;
     }

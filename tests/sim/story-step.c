@@ -344,6 +344,19 @@ do_downgrade (struct sim *sim, const struct step_arguments *arguments)
   sim->nodes[arguments->node].unable = WIRE_CAN_READ | WIRE_CAN_OFFER_RESIGN;
 }
 
+/* The node finds at its start that the file was changed from outside. */
+static void
+do_change_file (struct sim *sim, const struct step_arguments *arguments)
+{
+  struct node *node = &sim->nodes[arguments->node];
+
+  if (node->alive)
+    sim_fail (sim, "this node still runs");
+  node->disk.record.data = DATA_FAILED;
+  node->disk.record.has_data = false;
+  sim->both_fail = true;
+}
+
 static void
 do_fail_syncs (struct sim *sim, const struct step_arguments *arguments)
 {
@@ -647,6 +660,7 @@ static const struct step steps[] = {
   { "NODE's disk cannot read block N", do_lose_block, false },
   { "NODE's version is older", do_downgrade, true },
   { "NODE's disk fails syncs", do_fail_syncs, false },
+  { "NODE's data file is changed", do_change_file, false },
   { "NODE's disk is full", do_fill, false },
   { "NODE's thin pool is full", do_fill_pool, false },
   { "NODE's disk is slow", do_slow, false },

@@ -100,6 +100,41 @@ START_TEST (the_better_copy_is_named)
 }
 END_TEST
 
+/* B has the only writes since the fork, and is damaged.  The generations of A
+ * were made for another client, or for the one that moved on to B.  A's epoch
+ * is as high as B's, or higher.
+ */
+START_TEST (the_written_branch_of_a_fork_is_the_better_copy)
+{
+  struct gen_record a = member (NODE_A), b = member (NODE_B);
+  uint64_t client = _i & 1 ? CLIENT : OTHER_CLIENT;
+
+  advance (&a, GEN_SOLO, client, 2);
+  if (_i & 2)
+    advance (&a, GEN_SOLO, client, 3);
+  a.idle = gen_fork (&a, &b);
+  a = in_state (a, _i & 4 ? DATA_FAILED : DATA_CURRENT, _i & 4);
+  advance (&b, GEN_TAKEOVER, CLIENT, 4);
+  b = in_state (b, DATA_FAILED, false);
+
+  ck_assert (gen_loses_fork (&a, &b) && !gen_loses_fork (&b, &a));
+  ck_assert (!gen_can_recover (&a, &b) && !gen_can_recover (&b, &a));
+  ck_assert_int_eq (gen_refusal (gen_decide (&a, &b), &a, &b),
+                    REASON_NO_WHOLE_THERE);
+  ck_assert_int_eq (gen_refusal (gen_decide (&b, &a), &b, &a),
+                    REASON_NO_WHOLE_HERE);
+
+  /* Without a write on B, A has all data.  It recovers, and replaces B. */
+  b.idle = 1;
+  ck_assert (!gen_loses_fork (&a, &b));
+  ck_assert (gen_can_recover (&a, &b) == gen_is_intact (&a));
+  a = in_state (a, DATA_CURRENT, false);
+  ck_assert_int_eq (gen_decide (&a, &b), GEN_DIVERGED);
+  ck_assert_int_eq (gen_decide (&b, &a), GEN_DIVERGED);
+  ck_assert (gen_can_discard (&b, &a) && !gen_can_discard (&a, &b));
+}
+END_TEST
+
 START_TEST (equal_copies_may_both_be_chosen)
 {
   struct gen_record a = in_state (member (NODE_A), DATA_FAILED, false);
@@ -143,6 +178,8 @@ main (void)
 
   tcase_add_test (texts, refusals_say_which_side);
   tcase_add_test (texts, the_better_copy_is_named);
+  tcase_add_loop_test (texts, the_written_branch_of_a_fork_is_the_better_copy,
+                       0, 8);
   tcase_add_test (texts, equal_copies_may_both_be_chosen);
   tcase_add_test (texts, an_intact_copy_recovers_unless_the_peer_is_better);
   suite_add_tcase (suite, texts);

@@ -387,6 +387,67 @@ decide_fork (const struct gen_record *me, const struct gen_record *peer)
   return GEN_DIVERGED;
 }
 
+/* Returns what RECORD would be if its disk had not failed. */
+static struct gen_record
+unfailed (const struct gen_record *record)
+{
+  struct gen_record result = *record;
+
+  if (result.data == DATA_FAILED)
+    result.data = DATA_CURRENT;
+  return result;
+}
+
+bool
+gen_loses_fork (const struct gen_record *me, const struct gen_record *peer)
+{
+  struct gen_record mine = unfailed (me), theirs = unfailed (peer);
+
+  if (peer->outdated || gen_fork (me, peer) == 0 ||
+      gen_fork (peer, me) <= peer->idle)
+    return false;
+  switch (decide_fork (&mine, &theirs)) {
+  case GEN_TARGET: return true;
+  case GEN_DIVERGED: return gen_can_discard (&mine, &theirs);
+  default: return false;
+  }
+}
+
+/* Has the only copy that was written since a fork failed?  Then the copies have
+ * not diverged, but OTHER cannot be replaced yet.
+ */
+static bool
+has_winner_failed (const struct gen_record *winner,
+                   const struct gen_record *other)
+{
+  return winner->data == DATA_FAILED && gen_loses_fork (other, winner);
+}
+
+/* Is COPY damaged, and without a write that OTHER has missed? */
+static bool
+is_damaged_and_idle (const struct gen_record *copy,
+                     const struct gen_record *other)
+{
+  return copy->data == DATA_FAILED && !gen_is_intact (copy) &&
+    gen_can_discard (copy, other);
+}
+
+/* Like decide_fork, but a copy may have failed.  After GEN_DIVERGED, a damaged
+ * copy without writes is discarded, even if the client had moved to it.
+ */
+static enum gen_verdict
+decide_failed_fork (const struct gen_record *me, const struct gen_record *peer)
+{
+  enum gen_verdict verdict = decide_fork (me, peer);
+
+  if (has_winner_failed (me, peer) || has_winner_failed (peer, me))
+    return GEN_REFUSE_STALE;
+  if (verdict == GEN_REFUSE_STALE &&
+      (is_damaged_and_idle (me, peer) || is_damaged_and_idle (peer, me)))
+    return GEN_DIVERGED;
+  return verdict;
+}
+
 /* Has OLDER missed only switchovers, compared with NEWER? */
 static bool
 only_switched (const struct gen_record *newer, const struct gen_record *older)
@@ -479,7 +540,7 @@ decide_history (const struct gen_record *me, const struct gen_record *peer)
     return decide_descendant (true, me, peer);
   if (older)
     return decide_descendant (false, peer, me);
-  return decide_fork (me, peer);
+  return decide_failed_fork (me, peer);
 }
 
 /* Does HOLDER accept OTHER as its peer?  Normally, OTHER must have the node id
@@ -708,6 +769,9 @@ is_better (const struct gen_record *a, const struct gen_record *b)
 {
   if (completeness (a) != completeness (b))
     return completeness (a) > completeness (b);
+  /* Each branch of a fork counts its own epochs, so they cannot be compared. */
+  if (gen_loses_fork (a, b) || gen_loses_fork (b, a))
+    return gen_loses_fork (b, a);
   if (gen_current (a).epoch != gen_current (b).epoch)
     return gen_current (a).epoch > gen_current (b).epoch;
   return recovered (a).data == DATA_CURRENT &&

@@ -300,6 +300,13 @@ bool gen_written_alone (const struct gen_record *record);
 bool gen_can_discard (const struct gen_record *me,
                       const struct gen_record *peer);
 
+/* Have the histories forked, and has only PEER's copy been written since?  Then
+ * PEER's copy is the one to keep, even if its disk has failed.  Never true for
+ * both nodes.
+ */
+bool gen_loses_fork (const struct gen_record *me,
+                     const struct gen_record *peer);
+
 /* Implements the table in docs/architecture.md, "Generations".  The verdict for
  * (A, B) mirrors the verdict for (B, A).
  *

@@ -229,6 +229,14 @@ ADVICE (
   "both copies were written independently, and only the peer serves clients",
   "discard one copy with duetctl discard on its node")
 
+/* The node's state is `failed`. If you keep this copy, read
+ * [No whole copy](#no-whole-copy), and then discard the other one.
+ */
+ADVICE (DIVERGED_FAILED,
+        "both copies were written independently, and this one has failed",
+        "give it up with duetctl discard, or keep it with duetctl promote "
+        "--force")
+
 /* This copy was discarded or restored. Start the other node. To keep this copy
  * instead, run `duetctl promote --force` before the resync starts.
  */
@@ -866,8 +874,10 @@ REASON (DISCARD_NOT_DIVERGED,
         "a copy can be discarded only while the node is diverged and "
         "connected to its peer")
 
-REASON (DISCARD_PEER_FAILED,
-        "the peer's store has failed, so its copy cannot replace this one")
+ADVICE (DISCARD_PEER_FAILED,
+        "the peer's store has failed, so its copy cannot replace this one",
+        "to keep that copy anyway, first run duetctl promote --force on the "
+        "peer")
 
 ADVICE (VERIFY_RUNS, "a comparison is running already", "see the status")
 

@@ -143,6 +143,7 @@ state_without_etcd (const struct core *core, enum reason *reason)
   }
   if (core->record.data == DATA_FAILED) {
     *reason = core->peer.refused != REASON_NONE ? core->peer.refused
+      : is_diverged (core)                      ? REASON_DIVERGED_FAILED
                                                 : REASON_FAILED_EARLIER;
     return STATE_FAILED;
   }

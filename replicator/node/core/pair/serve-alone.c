@@ -52,6 +52,16 @@ serve_alone_advance (struct core *core)
     new_generation_begin (core, GEN_SOLO, 0, 0);
 }
 
+/* A failed copy counts too: it would recover once the peer's is promoted. */
+static bool
+has_lost_fork (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return !record->both && !record->outdated && record->data != DATA_SYNCING &&
+    gen_loses_fork (record, &core->peer.hello.record);
+}
+
 /* Called when the link is dropped right after the handshake, without a resync.
  * If this node is solo and its copy is older than the peer's, marks the copy as
  * outdated, so that it is not served.  With arbiter=etcd the mark is not
@@ -66,8 +76,10 @@ serve_alone_outdate_if_older (struct core *core, enum gen_verdict verdict)
   bool is_older = verdict == GEN_TARGET ||
     (verdict == GEN_REFUSE_STALE && gen_knows (peer, mine) &&
      !gen_id_equal (gen_current (peer), mine));
+  bool has_lost = verdict == GEN_REFUSE_STALE && has_lost_fork (core);
 
-  if (!is_older || !alone_is_solo (core) || core_uses_etcd (core))
+  if (core_uses_etcd (core) ||
+      !(has_lost || (is_older && alone_is_solo (core))))
     return;
   record_outdate (core);
   /* A solo generation that the peer does not know is no sign of a restore. */
