@@ -298,7 +298,8 @@ flush_all_durable (const struct sim *sim)
 
 /* --- what the client saw ------------------------------------------------ */
 
-enum { VALUES = 128, FLUSHES = 64 };
+/* While a disk fails each flush, all writes of a run may stay unflushed. */
+enum { VALUES = SIM_OPS + 1, FLUSHES = 64 };
 
 /* Values that a cell may have. */
 struct values {
