@@ -93,7 +93,7 @@ RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls uncached)
 E2E := $(call chosen,libraries packages guide volumes create restart witness \
   etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-features \
   tools backup image-formats qemu-resize attach cache-none cache-none-faults \
-  proxmox-holder proxmox-ha mirror-docs mail-timers repository)
+  proxmox-holder proxmox-ha mirror-docs mail-timers repository pool-missing)
 ONE_THREAD :=
 else
 RUN_UNIT = $(UNIT)

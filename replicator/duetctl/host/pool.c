@@ -114,6 +114,9 @@ enable_starter (const char *mount)
 
 /* Returns the lines that tie a node to the mount point MOUNT, and then MORE.
  * The caller frees the result.
+ *
+ * On Debian 13, an automatic restart skips the assertion.  The unit's own mount
+ * namespace cannot tell either, because StateDirectory= is a mount point there.
  */
 static char *
 format_drop_in (const char *mount, const char *more)
@@ -123,8 +126,10 @@ format_drop_in (const char *mount, const char *more)
     "[Unit]\n"
     "RequiresMountsFor=%s\n"
     "AssertPathIsMountPoint=%s\n"
+    "[Service]\n"
+    "ExecCondition=+nsenter --target 1 --mount mountpoint -q %s\n"
     "%s",
-    mount, mount, more);
+    mount, mount, mount, more);
 }
 
 /* Does a setting such as meta= name a file in the default pool? */
@@ -147,16 +152,20 @@ format_own_drop_in (const struct volume_conf *conf, const char *mount)
   const char *folder = pools_data_folder (conf, pools_of_volume (conf), path);
   bool is_home = strncmp (folder, "/home/", 6) == 0 ||
     strncmp (folder, "/root/", 6) == 0;
+  bool uses_default = names_default_pool (conf);
+  /* This drop-in hides the one that guards the default pool. */
+  CLEANUP_FREE char *guard = uses_default && files_exists (POOL_DEFAULT_DROP_IN)
+    ? format_drop_in (DATA_FOLDER, "")
+    : NULL;
   const char *service = files_text (
-    "[Service]\n"
     "# A new disk does not have the folder yet.\n"
     "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
     "ReadWritePaths=%s\n"
-    "%s%s",
+    "%s%s%s",
     folder, folder, is_home ? "ProtectHome=read-only\n" : "",
-    names_default_pool (conf)
-      ? ""
-      : "# Do not depend on the default pool.\nStateDirectory=\n");
+    uses_default ? ""
+                 : "# Do not depend on the default pool.\nStateDirectory=\n",
+    guard != NULL ? guard : "");
 
   return format_drop_in (mount, service);
 }
@@ -253,9 +262,13 @@ pool_start_nodes (const char *mount)
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
     char own[POOL_PATH] = DATA_FOLDER;
+    bool uses_default = volume->conf != NULL &&
+      names_default_pool (volume->conf);
 
     pools_mount_point (volume->conf, pools_of_volume (volume->conf), own);
-    if (strcmp (own, mount) == 0 && nodes_is_enabled (volume->name))
+    if ((strcmp (own, mount) == 0 ||
+         (uses_default && strcmp (DATA_FOLDER, mount) == 0)) &&
+        nodes_is_enabled (volume->name))
       done &= run_program (WORDS ("systemctl", "start", "--no-block",
                                   NODE_UNIT (volume->name))) == 0;
   }

@@ -115,6 +115,27 @@ on_machine beta systemctl stop duet@moved
 on_machine beta systemctl restart duet@vm
 ! on_machine beta systemctl is-active duet@moved || fail 'a stopped node starts'
 
+echo '--- the pool is unmounted below two nodes, which then crash'
+set_fstab ''
+succeeds beta create split 16M --pool=slow
+on_machine beta bash -ec '
+  systemctl stop duet@split
+  mv /srv/slow/duet/split.img.duet /var/lib/duet/split.meta
+  echo meta=/var/lib/duet/split.meta >> /etc/duet/split.conf
+  /usr/libexec/duet/duet-start --after-install
+  systemctl start duet@split
+  umount --lazy /var/lib/duet
+  systemctl kill --signal=KILL duet@vm duet@split'
+for name in vm split; do
+  wait_for 20 "on_machine beta systemctl show -P ActiveState duet@$name |
+                 grep -x 'inactive\|failed'" || fail "$name was restarted"
+done
+wrote_nothing beta
+on_machine beta mount --bind /disk /var/lib/duet
+on_machine beta systemctl start duet-pool@var-lib-duet
+succeeds beta wait insync vm --timeout=60
+succeeds beta wait insync split --timeout=60
+
 echo '--- a mirror; the monitor notices that its pool has a file system'
 succeeds gamma monitor
 remove_pool gamma
