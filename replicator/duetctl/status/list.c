@@ -67,11 +67,26 @@ is_exposed (const struct volume *volume)
   return volume->conf != NULL && exposure_of_conf (volume->conf);
 }
 
-/* Does the column PROBLEM of a volume in LIST have the text of PROBLEM? */
+/* Does the column PROBLEM of VOLUME have the text of PROBLEM? */
+static bool
+is_in_row (const json_t *volume, const json_t *problem)
+{
+  return text_is (volume, "problem", text_at (problem, "text"));
+}
+
+/* Is PROBLEM, one of the host's, in the row of the volume that has it? */
 static bool
 is_in_table (const json_t *list, const json_t *problem)
 {
-  return list_find (list, "problem", text_at (problem, "text")) != NULL;
+  const char *subject = text_at (problem, "subject");
+
+  list_foreach (volume, list)
+    if (is_in_row (volume, problem) &&
+        (text_is (volume, "volume", subject) ||
+         problems_find (json_object_get (volume, "problems"),
+                        text_at (problem, "kind"), subject) != NULL))
+      return true;
+  return false;
 }
 
 /* -------------------------------------------------------------------- hosts */
@@ -151,7 +166,7 @@ show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
     json_t *warnings = child_at (volume, "warnings", json_array ());
 
     list_foreach (problem, json_object_get (volume, "problems"))
-      if (!is_in_table (list, problem))
+      if (!is_in_row (volume, problem))
         json_array_append (warnings, json_object_get (problem, "text"));
     if (is_exposed (&volumes->list[volume_i]))
       json_array_append_new (warnings, json_string (exposure_warning));
