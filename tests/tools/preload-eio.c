@@ -9,6 +9,9 @@
  * libc's.  While $EIO_FILE.nfs exists, the file is on NFS.  With the word
  * "full", the error is ENOSPC.
  *
+ * Calls that $EIO_FILE.hang names, which may also be "lseek", wait until that
+ * file is gone.  A call that waits creates $EIO_FILE.hangs.
+ *
  * The folder $EIO_FILE.bad, if it is there, has a file for each block of 4 KiB
  * with a bad sector, whose name is the block's number.  As below a page cache,
  * such a block can be neither read nor written in part; written as a whole, it
@@ -33,13 +36,13 @@
 static bool
 is_the_file (int fd, const char *file)
 {
-  char link[64], path[PATH_MAX];
+  char link[64], path[PATH_MAX], target[PATH_MAX];
   ssize_t n;
 
   snprintf (link, sizeof link, "/proc/self/fd/%d", fd);
   n = readlink (link, path, sizeof path - 1);
   path[n > 0 ? n : 0] = 0;
-  return strcmp (path, file) == 0;
+  return strcmp (path, realpath (file, target) != NULL ? target : file) == 0;
 }
 
 /* Does the range meet a bad sector that is in the way? */
@@ -73,9 +76,9 @@ is_bad (int fd, off_t offset, size_t length, bool writes)
   return bad;
 }
 
-/* Must CALL on FD fail now? */
+/* Is FD the file, and does $EIO_FILE.ENDING name CALL? */
 static bool
-is_broken (int fd, const char *call)
+is_named (int fd, const char *call, const char *ending)
 {
   const char *file = getenv ("EIO_FILE");
   char path[PATH_MAX], words[256];
@@ -84,7 +87,7 @@ is_broken (int fd, const char *call)
 
   if (file == NULL)
     return false;
-  snprintf (path, sizeof path, "%s.eio", file);
+  snprintf (path, sizeof path, "%s.%s", file, ending);
   trigger = open (path, O_RDONLY | O_CLOEXEC);
   if (trigger == -1)
     return false;
@@ -94,6 +97,21 @@ is_broken (int fd, const char *call)
   if (strstr (words, call) == NULL)
     return false;
   return is_the_file (fd, file);
+}
+
+/* Must CALL on FD fail now?  First waits while CALL must hang. */
+static bool
+is_broken (int fd, const char *call)
+{
+  char path[PATH_MAX];
+
+  if (is_named (fd, call, "hang")) {
+    snprintf (path, sizeof path, "%s.hangs", getenv ("EIO_FILE"));
+    close (creat (path, 0600));
+    while (is_named (fd, call, "hang"))
+      usleep (10000);
+  }
+  return is_named (fd, call, "eio");
 }
 
 static int
@@ -164,6 +182,21 @@ fallocate (int fd, int mode, off_t offset, off_t length)
   errno = saved;
   FIND (real, "fallocate");
   return real (fd, mode, offset, length);
+}
+
+EXPORT off_t
+lseek (int fd, off_t offset, int whence)
+{
+  off_t (*real) (int, off_t, int);
+  int saved = errno;
+
+  if (is_broken (fd, "lseek")) {
+    errno = error_of (fd);
+    return -1;
+  }
+  errno = saved;
+  FIND (real, "lseek");
+  return real (fd, offset, whence);
 }
 
 EXPORT int

@@ -19,6 +19,7 @@ static void (*job) (void *owner, void *job);
 static uint64_t reported_seq;
 static int reported_error, reported_count;
 static uint64_t write_during_sync; /* frame to write during the next sync */
+static bool other_job_waits;
 
 /* Reports frame SEQ as written.  DURABLE is true if the frame needs a sync.
  * MORE is true if the next frame has already arrived.
@@ -64,6 +65,13 @@ jobs_add (struct jobs *jobs, void (*run) (void *, void *), void *of_job)
   ck_assert_ptr_null (of_job);
   ck_assert (job == NULL);
   job = run;
+}
+
+bool
+jobs_are_waiting (struct jobs *jobs)
+{
+  ck_assert_ptr_null (jobs);
+  return other_job_waits;
 }
 
 void
@@ -145,6 +153,25 @@ START_TEST (a_write_during_a_sync_gets_another_sync)
 }
 END_TEST
 
+/* At a limit of tasks, the queue has one thread.  A steady load must not keep
+ * it from writing the metadata.
+ */
+START_TEST (the_job_makes_way_for_a_waiting_one)
+{
+  write_frame (1, true, true);
+  write_during_sync = 5;
+  other_job_waits = true;
+  run_job ();
+  ck_assert_uint_eq (reported_seq, 1);
+  write_frame (6, false, false);
+  ck_assert_uint_eq (reported_seq, 1);
+  run_job ();
+  ck_assert (synced);
+  ck_assert_uint_eq (reported_seq, 6);
+  ck_assert (job == NULL && !engine->syncing.running);
+}
+END_TEST
+
 /* Frames are reported to the core in order.  A frame that needs no sync waits
  * until the earlier frames are durable.
  */
@@ -182,6 +209,7 @@ main (void)
   tcase_add_test (tcase, the_receiver_syncs_if_no_frame_is_waiting);
   tcase_add_test (tcase, a_job_syncs_if_more_frames_are_waiting);
   tcase_add_test (tcase, a_write_during_a_sync_gets_another_sync);
+  tcase_add_test (tcase, the_job_makes_way_for_a_waiting_one);
   tcase_add_test (tcase, frames_are_reported_in_order);
   tcase_add_loop_test (tcase, a_failure_is_reported_and_not_tried_again, 0, 2);
   suite_add_tcase (suite, tcase);

@@ -62,6 +62,7 @@ add_without_threads (void *jobs)
     return NULL;
   jobs_add (jobs, run_post, job_new (0));
   ck_assert (!jobs_retry_all ());
+  ck_assert (jobs_are_waiting (jobs));
   return jobs;
 }
 

@@ -178,9 +178,11 @@ engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
     .request = { .kind = REQ_READ, .offset = offset, .length = length },
   };
 
-  if (conn->snapshot != 0)
+  if (conn->snapshot != 0) {
+    WATCH_REQUEST (conn->engine);
     return snapshots_read (conn->engine->snapshots.store, conn->snapshot,
                            buffer, length, offset);
+  }
   if (engine_read_fast (conn, buffer, length, offset))
     return engine_count_request (conn->engine, ENGINE_READ, began_us, length,
                                  0);
@@ -307,6 +309,7 @@ engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
 {
   uint64_t began_us = clock_us ();
 
+  WATCH_REQUEST (conn->engine);
   if (conn->snapshot != 0)
     return snapshots_extents (conn->engine->snapshots.store, conn->snapshot,
                               (struct snapshot_range){ offset, length }, extent,
@@ -326,6 +329,7 @@ engine_cache (struct engine_conn *conn, uint64_t length, uint64_t offset)
 
   if (conn->snapshot != 0)
     return 0; /* a cache request is only a hint */
+  WATCH_REQUEST (conn->engine);
   int r = check_served (conn);
 
   if (r == 0)

@@ -47,6 +47,7 @@ allocate (struct engine *engine)
   engine->hash_buffer = allocate_chunk ();
   engine->jobs = jobs_new (3, engine);
   engine->chunk_jobs = jobs_new (1, engine);
+  engine->grow_jobs = jobs_new (1, engine);
   engine->log_jobs = jobs_new (1, engine);
   engine->etcd_jobs = jobs_new (1, engine);
   engine->snapshot_jobs = jobs_new (3, engine);
@@ -57,7 +58,7 @@ allocate (struct engine *engine)
     engine->hash_buffer != NULL && engine->jobs != NULL &&
     engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
     engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
-    engine->snapshot_jobs != NULL;
+    engine->snapshot_jobs != NULL && engine->grow_jobs != NULL;
 }
 
 static bool
@@ -227,7 +228,8 @@ log_partial_block (struct engine *engine)
 }
 
 /* Starts the threads that must exist even at a limit of tasks.  Requests wait
- * for the chunks of a reconcile, and a failover waits for etcd.
+ * for the chunks of a reconcile, and a failover waits for etcd.  A handshake
+ * waits until the copy has grown.
  */
 static bool
 keep_threads (struct engine *engine)
@@ -235,6 +237,8 @@ keep_threads (struct engine *engine)
   return jobs_keep_thread (engine->jobs) == 0 &&
     jobs_keep_thread (engine->log_jobs) == 0 &&
     jobs_keep_thread (engine->chunk_jobs) == 0 &&
+    (!store_is_device (engine->store) ||
+     jobs_keep_thread (engine->grow_jobs) == 0) &&
     (engine->arbiter == NULL || jobs_keep_thread (engine->etcd_jobs) == 0);
 }
 
@@ -327,6 +331,7 @@ engine_stop (struct engine *engine)
   jobs_stop (engine->queue.jobs);
   jobs_stop (engine->etcd_jobs);
   jobs_stop (engine->chunk_jobs);
+  jobs_stop (engine->grow_jobs);
   atomic_store (&engine->snapshots.ending, true);
   jobs_stop (engine->jobs);
   jobs_stop (engine->snapshot_jobs);
@@ -349,6 +354,7 @@ engine_free (struct engine *engine)
     store_close (engine->store);
   jobs_free (engine->jobs);
   jobs_free (engine->chunk_jobs);
+  jobs_free (engine->grow_jobs);
   jobs_free (engine->log_jobs);
   jobs_free (engine->etcd_jobs);
   jobs_free (engine->snapshot_jobs);

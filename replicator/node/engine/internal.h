@@ -45,6 +45,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+#include <sys/queue.h>
 
 #include "engine.h"
 #include "exportname.h"
@@ -407,6 +408,7 @@ struct engine {
    */
   struct jobs *log_jobs;
   struct jobs *chunk_jobs;    /* reads the chunks of a resync */
+  struct jobs *grow_jobs;     /* zeroes the new part of a block device */
   struct jobs *snapshot_jobs; /* frees, fetches and sends snapshots */
   struct arbiter *arbiter;    /* NULL with arbiter=client */
   struct jobs *etcd_jobs;     /* requests to etcd, one thread */
@@ -430,6 +432,7 @@ struct engine {
   uint64_t timer_target;     /* when the timer wakes up next, in ms */
   pthread_cond_t slot_free;
   uint32_t free_requests[CORE_REQUESTS_MAX], free_request_count;
+  LIST_HEAD (, engine_watch) watches;
   uint32_t free_conns[CORE_CONNS_MAX], free_conn_count;
   /* When a client was last refused for lack of connection slots, and for lack
    * of file descriptors; 0: never.
@@ -589,6 +592,25 @@ uint32_t engine_begin_request_locked (struct engine_conn *conn,
                                       struct core_event *event, void *buffer,
                                       struct engine_call *call);
 void engine_end_request_locked (struct engine *engine, uint32_t slot);
+
+/* A request that uses the disk without a slot, such as a read of a snapshot.
+ * While it is watched, the status reports it if it hangs.
+ */
+struct engine_watch {
+  LIST_ENTRY (engine_watch) entry;
+  struct engine *engine;
+  uint64_t began_ms;
+};
+
+/* LOCK is not held.  Neither function changes errno. */
+void engine_begin_watch (struct engine *engine, struct engine_watch *watch);
+void engine_end_watch (struct engine_watch *watch);
+
+/* Watches the request until the end of the block. */
+#define WATCH_REQUEST(engine)                                             \
+  __attribute__ ((cleanup (engine_end_watch))) struct engine_watch watch; \
+  engine_begin_watch (engine, &watch)
+
 /* Returns the time at which the oldest request began, or NOW_MS if there is
  * none.  Both are times of clock_ms.  LOCK is held.
  */

@@ -53,12 +53,33 @@ engine_end_request_locked (struct engine *engine, uint32_t slot)
   engine->free_requests[engine->free_request_count++] = slot;
 }
 
+void
+engine_begin_watch (struct engine *engine, struct engine_watch *watch)
+{
+  *watch = (struct engine_watch){ .engine = engine, .began_ms = clock_ms () };
+  pthread_mutex_lock (&engine->lock);
+  LIST_INSERT_HEAD (&engine->watches, watch, entry);
+  pthread_mutex_unlock (&engine->lock);
+}
+
+void
+engine_end_watch (struct engine_watch *watch)
+{
+  pthread_mutex_lock (&watch->engine->lock);
+  LIST_REMOVE (watch, entry);
+  pthread_mutex_unlock (&watch->engine->lock);
+}
+
 uint64_t
 engine_oldest_request_locked (const struct engine *engine, uint64_t now_ms)
 {
   uint32_t left = CORE_REQUESTS_MAX - engine->free_request_count;
   uint64_t oldest_ms = now_ms;
+  const struct engine_watch *watch;
 
+  LIST_FOREACH (watch, &engine->watches, entry)
+    if (watch->began_ms < oldest_ms)
+      oldest_ms = watch->began_ms;
   for (const struct engine_request *request = engine->requests; left > 0;
        request++)
     if (request->began_ms != 0) {

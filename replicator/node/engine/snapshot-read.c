@@ -216,6 +216,7 @@ engine_changed_extents (struct engine_conn *conn, uint64_t length,
   struct snapshot_interval interval = { conn->since, conn->snapshot };
   struct extent_report report = { .calls = calls };
 
+  WATCH_REQUEST (conn->engine);
   if (snapshots_changes (snapshots, interval,
                          (struct snapshot_range){ offset, length },
                          gather_range, &ranges) == -1 &&

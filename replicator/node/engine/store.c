@@ -181,11 +181,14 @@ engine_store_locked (struct engine *engine, const struct core_action *action)
   }
   job = job_new (sizeof *job);
   *job = (struct store_job){ *action, *core_record (engine->core) };
-  jobs_add (engine->jobs,
-            action->type == ACT_PERSIST_SB ? run_persist_sb
-              : action->type == ACT_GROW   ? run_grow
-                                           : run_sync,
-            job);
+  /* Zeroing a device can take minutes, and must not delay the metadata. */
+  if (action->type == ACT_GROW)
+    jobs_add (store_is_device (engine->store) ? engine->grow_jobs
+                                              : engine->jobs,
+              run_grow, job);
+  else
+    jobs_add (engine->jobs,
+              action->type == ACT_PERSIST_SB ? run_persist_sb : run_sync, job);
 }
 
 /* ------------------------------------------------------ periodic checks */

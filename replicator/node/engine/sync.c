@@ -41,8 +41,11 @@ run_sync (void *owner, void *job)
     error = batch.sync && store_sync (engine->store) == -1 ? errno : 0;
     pthread_mutex_lock (&engine->lock);
     report_locked (engine, &batch, error);
-  } while (error == 0 && syncing->next.seq != batch.seq);
-  syncing->running = false;
+    syncing->running = error == 0 && syncing->next.seq != batch.seq;
+  } while (syncing->running && !jobs_are_waiting (engine->jobs));
+  /* At a limit of tasks, the metadata needs this thread too. */
+  if (syncing->running)
+    jobs_add (engine->jobs, run_sync, job_new (0));
   pthread_cond_broadcast (&engine->applied);
   engine_unlock_and_send (engine);
 }

@@ -197,8 +197,7 @@ add_unread (struct batch *batch, const struct copy_waiter *waiter)
 {
   struct store *store = batch->snapshots->store;
   uint64_t first = waiter->left.first, count;
-  uint64_t unit = batch->content ? batch->share_unit
-                                 : store_knows_holes (store);
+  uint64_t unit = batch->content ? batch->share_unit : !store_is_device (store);
 
   if (unit == 0 || first % unit != 0 || first < waiter->whole.first ||
       first >= waiter->whole.end)

@@ -726,9 +726,9 @@ store_next_data (const struct store *store, uint64_t offset)
 }
 
 bool
-store_knows_holes (const struct store *store)
+store_is_device (const struct store *store)
 {
-  return !store->is_device;
+  return store->is_device;
 }
 
 void

@@ -125,8 +125,8 @@ void store_set_guard (struct store *store, const struct store_guard *guard);
 int store_check (const struct store *store);
 /* Returns the next offset, from OFFSET on, that may have data. */
 uint64_t store_next_data (const struct store *store, uint64_t offset);
-/* Returns false if all of the volume counts as data, as on a block device. */
-bool store_knows_holes (const struct store *store);
+/* On a block device, all of the volume counts as data. */
+bool store_is_device (const struct store *store);
 /* Gives the file FD the content of a range, at its offset AT, without a copy:
  * both files share the blocks (a reflink).  After a failure, any part of the
  * range may be shared.  Offsets and length are multiples of store_share_unit,

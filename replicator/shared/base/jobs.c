@@ -194,6 +194,16 @@ jobs_add (struct jobs *jobs, void (*run) (void *owner, void *job), void *data)
   pthread_cond_signal (&jobs->wake);
 }
 
+bool
+jobs_are_waiting (struct jobs *jobs)
+{
+  pthread_mutex_lock (&jobs->lock);
+  bool waiting = jobs->head != NULL && jobs->busy == jobs->running;
+
+  pthread_mutex_unlock (&jobs->lock);
+  return waiting;
+}
+
 void
 jobs_stop (struct jobs *jobs)
 {

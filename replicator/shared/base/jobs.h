@@ -24,6 +24,10 @@ int jobs_keep_thread (struct jobs *jobs);
  * jobs_add.  Covers all queues.  Returns false if a thread is refused again.
  */
 bool jobs_retry_all (void);
+/* Does a job wait, while all threads are busy?  A job that can last without a
+ * limit asks this, and then queues the rest of its work.
+ */
+bool jobs_are_waiting (struct jobs *jobs);
 /* Carries out what is queued, then ends the threads. */
 void jobs_stop (struct jobs *jobs);
 void jobs_free (struct jobs *jobs);

@@ -16,7 +16,7 @@ as_user=()
 run_in=("${as_user[@]}")
 
 # A node keeps one each for metadata, log, chunks, and three for its local
-# socket.  With etcd, it keeps one more.
+# socket.  With etcd or on a block device, it keeps one more.
 kept_threads=6
 
 # Prints the number of threads that run jobs in the process PID.
