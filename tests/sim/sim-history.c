@@ -19,6 +19,9 @@
  * answered, or answered by an error, may take effect at any later time.  With
  * clients=one it may not do so after a newer client has written.
  *
+ * The part of a failed write that was stored is not synced, and can be read.
+ * If the disk then loses that part, these reads say nothing about the cell.
+ *
  * Atomicity over several cells: of two writes that were answered and
  * sent once each, no read sees one on top in one cell and the other on
  * top in another.
@@ -72,6 +75,35 @@ static bool
 is_lost (const struct op *op)
 {
   return op->kind != OP_READ && (op->answered == 0 || op->error != 0);
+}
+
+/* Returns the write that has stored TAG, or NULL. */
+static struct op *
+writer_of (struct sim *sim, uint32_t tag)
+{
+  uint32_t number = tag & ~TAG_ZERO;
+
+  return number != 0 && number <= sim->op_count ? &sim->ops[number - 1] : NULL;
+}
+
+/* Called when a page cache loses an unsynced cell with TAG. */
+void
+history_note_loss (struct sim *sim, uint32_t tag)
+{
+  struct op *writer = writer_of (sim, tag);
+
+  if (writer != NULL && writer->error != 0)
+    writer->undone = true;
+}
+
+static bool
+reads_undone (struct sim *sim, const struct op *op, uint32_t cell)
+{
+  const struct op *writer = op->kind == OP_READ
+    ? writer_of (sim, op->values[cell - op->first])
+    : NULL;
+
+  return writer != NULL && writer->undone;
 }
 
 /* --- worlds ------------------------------------------------------------- */
@@ -319,12 +351,13 @@ check_one (struct search *search, const struct moment *moments,
   search->worlds[0] = (struct world){ 0, 0 };
   for (i = 0; i < count && !search->overflow; i++) {
     const struct moment *moment = &moments[list[i]];
+    const struct op *op = &search->sim->ops[moment->op];
 
+    if (reads_undone (search->sim, op, search->cell))
+      continue;
     if (moment->is_over)
       end_lost (search, moment->op);
     else if (!moment->is_answer) {
-      const struct op *op = &search->sim->ops[moment->op];
-
       if (!is_lost (op) ||
           is_seen (search, moments, list + i, count - i,
                    tag_value (op->values[search->cell - op->first])))

@@ -383,9 +383,10 @@ struct op {
   uint32_t applied; /* how often a serving node has begun this write */
   int error;        /* of the answer */
   bool stale;       /* what a read has found does not count */
-  bool refused;     /* a disk did not take this write when it was sent again */
-  uint64_t turn;    /* with clients=one */
-  uint64_t pid;     /* the same: the program that has sent it */
+  bool undone;   /* this write has failed, and a disk has lost a part of it */
+  bool refused;  /* a disk did not take this write when it was sent again */
+  uint64_t turn; /* with clients=one */
+  uint64_t pid;  /* the same: the program that has sent it */
   bool aside;    /* sent by a proxy on its own behalf, or by a backup program */
   uint32_t over; /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
