@@ -135,13 +135,7 @@ pool_repair_host (void)
 
   done &= repair_fstab ();
   done &= !has_mount || pool_guard_default ();
-  for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume *volume = &volumes.list[i];
-    char host[CONF_HOST];
-
-    if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1)
-      done &= pool_guard_named (volume->name, volume->conf);
-  }
+  done &= pool_guard_named_all (&volumes);
   if (pools_is_missing (NULL, POOL_DEFAULT, NULL))
     complain ("the file system of " DATA_FOLDER " is not mounted, so no node "
               "will start there.  See \"If a pool is not mounted\" in "

@@ -127,7 +127,7 @@ format_drop_in (const char *mount, const char *more)
     "RequiresMountsFor=%s\n"
     "AssertPathIsMountPoint=%s\n"
     "[Service]\n"
-    "ExecCondition=+nsenter --target 1 --mount mountpoint -q %s\n"
+    "ExecStartPre=+nsenter --target 1 --mount mountpoint -q %s\n"
     "%s",
     mount, mount, mount, more);
 }
@@ -198,15 +198,18 @@ pool_guard_default (void)
 bool
 pool_guard_default_if_mounted (void)
 {
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool is_guarded = files_exists (POOL_DEFAULT_DROP_IN) &&
     files_exists (starter_link (DATA_FOLDER));
 
   return is_guarded || !units_has_systemd () ||
-    !pools_is_mount_point (DATA_FOLDER) || pool_guard_default ();
+    !pools_is_mount_point (DATA_FOLDER) ||
+    (pool_guard_default () && volumes_list (&volumes) &&
+     pool_guard_named_all (&volumes));
 }
 
-bool
-pool_guard_named (const char *volume, const struct volume_conf *conf)
+static bool
+guard_named (const char *volume, const struct volume_conf *conf)
 {
   char mount[POOL_PATH];
   CLEANUP_FREE char *text = NULL;
@@ -220,6 +223,21 @@ pool_guard_named (const char *volume, const struct volume_conf *conf)
 }
 
 bool
+pool_guard_named_all (const struct volumes *volumes)
+{
+  char host[CONF_HOST];
+  bool done = true;
+
+  for (size_t i = 0; i < volumes->count; i++) {
+    const struct volume *volume = &volumes->list[i];
+
+    if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1)
+      done &= guard_named (volume->name, volume->conf);
+  }
+  return done;
+}
+
+bool
 pool_prepare_unit (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
@@ -227,7 +245,7 @@ pool_prepare_unit (const char *volume)
 
   return strcmp (pool, POOL_DEFAULT) == 0
     ? pool_check_mounted (conf, pool) && pool_guard_default_if_mounted ()
-    : pool_prepare_folder (conf, pool) && pool_guard_named (volume, conf);
+    : pool_prepare_folder (conf, pool) && guard_named (volume, conf);
 }
 
 void

@@ -36,8 +36,8 @@ void pool_forget (const struct volume_conf *conf, const char *pool);
 bool pool_guard_default (void);
 /* Calls pool_guard_default if that pool is a mount point now. */
 bool pool_guard_default_if_mounted (void);
-/* If VOLUME is in a named pool, ties its unit to that pool, even if missing. */
-bool pool_guard_named (const char *volume, const struct volume_conf *conf);
+/* Ties the units of VOLUMES in named pools to these pools, even if missing. */
+bool pool_guard_named_all (const struct volumes *volumes);
 /* Starts the enabled nodes of the pool at MOUNT, and does not wait for them. */
 bool pool_start_nodes (const char *mount);
 /* Repairs a host that an older release has set up (pool-repair.c). */

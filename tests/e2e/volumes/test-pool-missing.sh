@@ -126,9 +126,11 @@ on_machine beta bash -ec '
   systemctl start duet@split
   umount --lazy /var/lib/duet
   systemctl kill --signal=KILL duet@vm duet@split'
+# Debian 12 gives up at once, and Debian 13 keeps trying.
 for name in vm split; do
-  wait_for 20 "on_machine beta systemctl show -P ActiveState duet@$name |
-                 grep -x 'inactive\|failed'" || fail "$name was restarted"
+  wait_for 20 "on_machine beta systemctl show duet@$name |
+    grep -xE 'ActiveState=(inactive|failed)|NRestarts=([3-9]|..)'" ||
+    fail "$name was restarted"
 done
 wrote_nothing beta
 on_machine beta mount --bind /disk /var/lib/duet
