@@ -15,6 +15,7 @@
  * Other calls may have to block before they reach the core, so one of the
  * waiting_jobs carries them out with the functions of client.c.  Those jobs can
  * wait for the range lock of a write, so the two kinds must not share threads.
+ * A trim or zero request can take minutes, so those have the zeroing_jobs.
  */
 #include <errno.h>
 #include <string.h>
@@ -34,7 +35,8 @@ engine_start_calls (struct engine *engine,
 {
   engine->calls.done = done;
   engine->calls.opaque = opaque;
-  if (jobs_keep_thread (engine->calls.io_jobs) == -1)
+  if (jobs_keep_thread (engine->calls.io_jobs) == -1 ||
+      jobs_keep_thread (engine->calls.zeroing_jobs) == -1)
     return -1;
   return jobs_keep_thread (engine->calls.waiting_jobs);
 }
@@ -101,7 +103,10 @@ add_waiting (struct engine *engine, struct engine_call *call)
   struct engine_call **job = job_new (sizeof *job);
 
   *job = call;
-  jobs_add (engine->calls.waiting_jobs, run_waiting, job);
+  jobs_add (call->kind == ENGINE_TRIM || call->kind == ENGINE_ZERO
+              ? engine->calls.zeroing_jobs
+              : engine->calls.waiting_jobs,
+            run_waiting, job);
 }
 
 /* ------------------------------------------------------------- local I/O */

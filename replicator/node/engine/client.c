@@ -254,6 +254,7 @@ run_zeroing (struct engine_conn *conn, const struct core_event *whole,
 
   if (conn->snapshot != 0 || offset > size || length > size - offset)
     return run_zeroing_step (&zeroing, offset, length);
+  WATCH_REQUEST (engine);
   if (snapshots_discard (engine->snapshots.store, &request) == -1)
     return -1;
   return zeroing.has_run ? 0 : check_served (conn);

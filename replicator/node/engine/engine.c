@@ -54,11 +54,13 @@ allocate (struct engine *engine)
   engine->queue.jobs = jobs_new (1, engine);
   engine->calls.io_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   engine->calls.waiting_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
+  engine->calls.zeroing_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   return engine->calls.io_jobs != NULL && engine->calls.waiting_jobs != NULL &&
-    engine->hash_buffer != NULL && engine->jobs != NULL &&
-    engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
-    engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
-    engine->snapshot_jobs != NULL && engine->grow_jobs != NULL;
+    engine->calls.zeroing_jobs != NULL && engine->hash_buffer != NULL &&
+    engine->jobs != NULL && engine->queue.jobs != NULL &&
+    engine->chunk_jobs != NULL && engine->log_jobs != NULL &&
+    engine->etcd_jobs != NULL && engine->snapshot_jobs != NULL &&
+    engine->grow_jobs != NULL;
 }
 
 static bool
@@ -326,6 +328,7 @@ engine_stop (struct engine *engine)
   if (running)
     pthread_join (engine->timer, NULL);
   link_stop (engine->link);
+  jobs_stop (engine->calls.zeroing_jobs);
   jobs_stop (engine->calls.waiting_jobs);
   jobs_stop (engine->calls.io_jobs);
   jobs_stop (engine->queue.jobs);
@@ -361,6 +364,7 @@ engine_free (struct engine *engine)
   jobs_free (engine->queue.jobs);
   jobs_free (engine->calls.io_jobs);
   jobs_free (engine->calls.waiting_jobs);
+  jobs_free (engine->calls.zeroing_jobs);
   if (engine->queue.fd != -1)
     close (engine->queue.fd);
   arbiter_free (engine->arbiter);

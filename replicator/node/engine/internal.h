@@ -390,7 +390,7 @@ struct engine_full {
 
 /* The state of calls.c.  It does not change after engine_start_calls. */
 struct engine_calls {
-  struct jobs *io_jobs, *waiting_jobs;
+  struct jobs *io_jobs, *waiting_jobs, *zeroing_jobs;
   void (*done) (void *opaque, struct engine_call *list);
   void *opaque;
 };

@@ -15,7 +15,8 @@ export DUET_CONF_DIR=$dir
 # start NAME: the peer has a name, and a lookup needs a thread.
 start ()
 {
-  start_node "$1" durability=flush cache=none "$(http_of "$1")" \
+  with_preload eio EIO_FILE="$dir/$1.img" \
+    start_node "$1" durability=flush cache=none "$(http_of "$1")" \
     local-socket="$dir/$1.local" \
     peer=localhost:"${link_port[$(peer_of "$1")]}"
 }
@@ -40,6 +41,18 @@ done
 # nbdkit needs threads for each connection to its port.
 ! nbdinfo --size "$(node_uri "$first")" 2> /dev/null ||
   fail 'the limit has no effect'
+
+echo 'A write with FUA passes a long zero request'
+echo fallocate > "$dir/$first.img.hang"
+nbdsh "$proxy_uri" 'h.zero (1 << 20, 12 << 20)' &
+zero=$!
+tracked+=("$zero")
+wait_for 20 "[ -e $dir/$first.img.hangs ]" || fail 'nothing is zeroed'
+nbdsh "$proxy_uri" 'h.pwrite (bytes (4096), 14 << 20, nbd.CMD_FLAG_FUA)'
+[ "$(node_status "$first" .state)" = primary ] ||
+  fail "$(node_status "$first" .reason)"
+rm "$dir/$first.img.hang"
+wait "$zero"
 
 echo 'Writes under a snapshot'
 ctl "$first" snapshot create before || fail "$(cat "$dir/says")"

@@ -15,9 +15,9 @@ as_user=()
            --ambient-caps=+dac_override)
 run_in=("${as_user[@]}")
 
-# A node keeps one each for metadata, log, chunks, and three for its local
+# A node keeps one each for metadata, log, chunks, and four for its local
 # socket.  With etcd or on a block device, it keeps one more.
-kept_threads=6
+kept_threads=7
 
 # Prints the number of threads that run jobs in the process PID.
 job_threads ()
