@@ -12,13 +12,18 @@ SIZE=16M
 LOCAL=yes
 export DUET_CONF_DIR=$dir
 
-# start NAME: the peer has a name, and a lookup needs a thread.
+# The peer has a name, and a lookup needs a thread.  The C library starts it,
+# and TSan crashes in such a thread.
+peer_host=localhost
+[ "$SAN" != thread ] || peer_host=127.0.0.1
+
+# start NAME
 start ()
 {
   with_preload eio EIO_FILE="$dir/$1.img" \
     start_node "$1" durability=flush cache=none "$(http_of "$1")" \
     local-socket="$dir/$1.local" \
-    peer=localhost:"${link_port[$(peer_of "$1")]}"
+    peer="$peer_host:${link_port[$(peer_of "$1")]}"
 }
 
 start a
@@ -75,7 +80,7 @@ identical
 
 echo 'The proxy finds a snapshot'
 stop_nbdkit proxy
-start_proxy_to proxy "nbd://localhost:${nbd_port[$second]}"
+start_proxy_to proxy "nbd://$peer_host:${nbd_port[$second]}"
 limit_tasks proxy
 timeout 60 qemu-io -r -f raw -c 'read -P 2 0 64k' \
   "nbd+unix:///snapshot/before?socket=$dir/proxy.sock" ||
