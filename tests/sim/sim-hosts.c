@@ -842,7 +842,13 @@ hosts_check_answer (struct sim *sim, struct op *op)
                 (unsigned long long) sim->hosts.written);
     op->stale = !writes;
   }
+  /* After a split, each node may have given this turn to one of the hosts. */
+  if (!writes && !has_etcd && sim->may_split &&
+      op->turn == sim->hosts.written && op->client != sim->hosts.writer &&
+      op->invoked > sim->hosts.written_order)
+    op->stale = true;
   if (writes && op->turn > sim->hosts.written) {
+    sim->hosts.writer = op->client;
     sim->hosts.written = op->turn;
     sim->hosts.written_order = op->answered;
   }

@@ -694,6 +694,7 @@ struct sim {
     bool taking;               /* a client has asked to take it */
     uint64_t written; /* and one was answered, with this order number */
     uint32_t written_order;
+    int writer;             /* the client of that write */
     uint64_t stopped_until; /* the machine runs nowhere until then */
     int next;               /* where it is to start then */
     bool overruled;         /* a fenced host may have lost writes */
