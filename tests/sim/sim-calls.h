@@ -194,6 +194,6 @@ void check_beside_chunks (struct sim *sim, const struct node *node,
 
 /* sim-history.c */
 void history_check (struct sim *sim);
-void history_note_loss (struct sim *sim, uint32_t tag);
+void history_note_loss (struct sim *sim, uint32_t cell, uint32_t tag);
 
 #endif /* DUET_SIM_CALLS_H */

@@ -63,7 +63,7 @@ lose_cached (struct sim *sim, int node, uint32_t cell)
 {
   struct disk *disk = &sim->nodes[node].disk;
 
-  history_note_loss (sim, disk->cache[cell]);
+  history_note_loss (sim, cell, disk->cache[cell]);
   disk->cache[cell] = disk->durable[cell];
   disk->kept[cell] = disk->written[cell];
   set_dirty (disk, cell, false);

@@ -77,6 +77,12 @@ is_lost (const struct op *op)
   return op->kind != OP_READ && (op->answered == 0 || op->error != 0);
 }
 
+static bool
+covers (const struct op *op, uint32_t cell)
+{
+  return cell >= op->first && cell - op->first < op->count;
+}
+
 /* Returns the write that has stored TAG, or NULL. */
 static struct op *
 writer_of (struct sim *sim, uint32_t tag)
@@ -86,14 +92,17 @@ writer_of (struct sim *sim, uint32_t tag)
   return number != 0 && number <= sim->op_count ? &sim->ops[number - 1] : NULL;
 }
 
-/* Called when a page cache loses an unsynced cell with TAG. */
+/* Called when a page cache loses the unsynced CELL, which holds TAG. */
 void
-history_note_loss (struct sim *sim, uint32_t tag)
+history_note_loss (struct sim *sim, uint32_t cell, uint32_t tag)
 {
   struct op *writer = writer_of (sim, tag);
 
-  if (writer != NULL && writer->error != 0)
-    writer->undone = true;
+  if (writer == NULL || writer->error == 0 || !covers (writer, cell))
+    return;
+  if (writer->undone == NULL)
+    writer->undone = sim_alloc (sim, writer->count * sizeof *writer->undone);
+  writer->undone[cell - writer->first] = true;
 }
 
 static bool
@@ -103,7 +112,8 @@ reads_undone (struct sim *sim, const struct op *op, uint32_t cell)
     ? writer_of (sim, op->values[cell - op->first])
     : NULL;
 
-  return writer != NULL && writer->undone;
+  return writer != NULL && writer->undone != NULL && covers (writer, cell) &&
+    writer->undone[cell - writer->first];
 }
 
 /* --- worlds ------------------------------------------------------------- */
@@ -426,12 +436,6 @@ check_cells (struct sim *sim, const struct moment *moments, uint32_t count)
 }
 
 /* --- several cells ---------------------------------------------------- */
-
-static bool
-covers (const struct op *op, uint32_t cell)
-{
-  return cell >= op->first && cell - op->first < op->count;
-}
 
 static const struct op *
 plain_write (const struct sim *sim, uint32_t value)

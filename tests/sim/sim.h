@@ -383,15 +383,15 @@ struct op {
   uint32_t applied; /* how often a serving node has begun this write */
   int error;        /* of the answer */
   bool stale;       /* what a read has found does not count */
-  bool undone;   /* this write has failed, and a disk has lost a part of it */
-  bool refused;  /* a disk did not take this write when it was sent again */
-  uint64_t turn; /* with clients=one */
-  uint64_t pid;  /* the same: the program that has sent it */
+  bool refused;     /* a disk did not take this write when it was sent again */
+  uint64_t turn;    /* with clients=one */
+  uint64_t pid;     /* the same: the program that has sent it */
   bool aside;    /* sent by a proxy on its own behalf, or by a backup program */
   uint32_t over; /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
   uint32_t *values;             /* of a read */
   uint64_t *durable[SIM_NODES]; /* cells that were durable there once */
+  bool *undone; /* of a failed write: the cells that a disk has lost, or NULL */
 };
 
 static inline bool
