@@ -317,8 +317,8 @@ struct engine_chunk {
 
 /* The request to the peer for a block that this node cannot read. */
 struct engine_repair {
-  /* Serializes repairs and changes of the store's size, because a bad sector
-   * accepts only a write of its whole block.  Taken before engine->lock.
+  /* Serializes repairs and changes of the data file's size, because a bad
+   * sector accepts only a write of its whole block.  Taken before engine->lock.
    */
   pthread_mutex_t lock;
   /* The following fields are guarded by engine->lock, not by the mutex above.

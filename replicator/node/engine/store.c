@@ -134,11 +134,16 @@ run_grow (void *opaque, void *data)
   const struct store_job *job = data;
   struct core_event event = { .type = EV_GROWN };
   uint64_t size = job->action.length;
+  /* Zeroing a device can take minutes, and its last block keeps its length. */
+  bool blocks_repairs = !store_is_device (engine->store) ||
+    size < store_size (engine->store);
 
-  pthread_mutex_lock (&engine->repair.lock);
+  if (blocks_repairs)
+    pthread_mutex_lock (&engine->repair.lock);
   if (store_grow (engine->store, size, &event.bytes) == -1)
     event.error = errno;
-  pthread_mutex_unlock (&engine->repair.lock);
+  if (blocks_repairs)
+    pthread_mutex_unlock (&engine->repair.lock);
   if (event.error == 0 && size > job->record.size) {
     event.room = bitmaps_new (size, job->record.region_size);
     if (event.room == NULL)

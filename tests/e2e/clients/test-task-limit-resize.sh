@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Zeroing the new part of a block device can take minutes.  Writes continue
-# meanwhile, even at a limit of tasks, and even if they need a new dirty bit.
+# meanwhile, even at a limit of tasks, and even if they need a new dirty bit or
+# the repair of a bad sector.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/limit-functions.sh
@@ -22,18 +23,22 @@ for node in a b; do
 done
 wait_insync 60
 start_proxy state="$dir/proxy.state"
-nbdsh "$proxy_uri" 'h.pwrite (bytes (4096), 0)'
+nbdsh "$proxy_uri" 'h.pwrite (b"x" * 4096, 0); h.flush ()'
 wait_primary
 limit_tasks a b
 
+bad=$dir/$first.device.bad
 echo fallocate > "$dir/$first.device.hang"
 ctl "$first" resize 520M &
 resize=$!
 tracked+=("$resize")
-wait_for 20 "[ -e $dir/$first.device.hangs ]" || fail 'nothing is zeroed'
-nbdsh "$proxy_uri" 'h.pwrite (bytes (4096), 400 << 20); h.flush ()'
-[ "$(node_status "$first" .state)" = primary ] ||
-  fail "$(node_status "$first" .reason)"
-rm "$dir/$first.device.hang"
+write_beside_hang "$dir/$first.device" "
+h.pwrite (bytes (4096), 400 << 20)
+h.flush ()
+os.mkdir ('$bad')
+open ('$bad/0', 'w').close ()
+h.pwrite (b'new', 100)
+assert h.pread (4096, 0) == b'x' * 100 + b'new' + b'x' * 3993
+assert not os.listdir ('$bad')"
 wait "$resize" || fail "$(cat "$dir/says")"
 nbdsh "$proxy_uri" 'assert h.get_size () == 520 << 20'

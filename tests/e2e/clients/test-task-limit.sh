@@ -52,11 +52,8 @@ echo fallocate > "$dir/$first.img.hang"
 nbdsh "$proxy_uri" 'h.zero (1 << 20, 12 << 20)' &
 zero=$!
 tracked+=("$zero")
-wait_for 20 "[ -e $dir/$first.img.hangs ]" || fail 'nothing is zeroed'
-nbdsh "$proxy_uri" 'h.pwrite (bytes (4096), 14 << 20, nbd.CMD_FLAG_FUA)'
-[ "$(node_status "$first" .state)" = primary ] ||
-  fail "$(node_status "$first" .reason)"
-rm "$dir/$first.img.hang"
+write_beside_hang "$dir/$first.img" \
+  'h.pwrite (bytes (4096), 14 << 20, nbd.CMD_FLAG_FUA)'
 wait "$zero"
 
 echo 'Writes under a snapshot'

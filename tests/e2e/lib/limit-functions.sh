@@ -39,6 +39,17 @@ limit_tasks ()
   done
 }
 
+# write_beside_hang FILE STATEMENT: waits until a call on the primary's FILE
+# hangs.  The nbdsh STATEMENT must then succeed.  Lets the call continue.
+write_beside_hang ()
+{
+  wait_for 20 "[ -e $1.hangs ]" || fail "no call hangs on $1"
+  nbdsh "$proxy_uri" "$2"
+  [ "$(node_status "$first" .state)" = primary ] ||
+    fail "$(node_status "$first" .reason)"
+  rm "$1.hang"
+}
+
 # use_volume BYTE: sends each kind of request through the proxy, many at a time.
 # Afterwards, the first 64 KiB consist of BYTE.
 use_volume ()
