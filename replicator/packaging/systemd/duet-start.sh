@@ -6,8 +6,12 @@
 # duet-start(1).  duetctl reads the file, and becomes that nbdkit when it is
 # called by this name.
 here=$(dirname "$(readlink -f "$0")")
-# Where the system's nbdkit is not sound, one that is lies here.
-PATH=$here/../../lib/duet/nbdkit:$PATH
+# duet's own nbdkit is used only while the system's has the bug that
+# build-nbdkit.sh describes.  An upgrade of the system can end that.
+own=$here/../../lib/duet/nbdkit
+if [ -d "$own" ] && ! grep -aqs nbdkit_disconnect /usr/bin/nbdkit; then
+  PATH=$own:$PATH
+fi
 for duetctl in "$here/../../bin/duetctl" \
     "${BUILD:-$here/../../../build}/duetctl"; do
   [ ! -x "$duetctl" ] || exec -a duet-start "$duetctl" "$@"

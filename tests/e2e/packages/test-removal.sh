@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # While a unit of duet runs, each package refuses its removal, so that none is
-# lost in any order.  Afterwards, all packages can be purged.
+# lost in any order.  Afterwards, all packages can be purged.  duet-nbdkit may
+# be removed as soon as it is not needed.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/setup-functions.sh
 
@@ -36,6 +37,17 @@ for package in "${packages[@]}"; do
 done
 is_refused dpkg --purge "${packages[@]}"
 is_refused apt-get remove -y nbdkit
+
+if [[ " ${packages[*]} " = *' duet-nbdkit '* ]]; then
+  echo "A newer nbdkit of the system replaces duet's own"
+  printf 'node=%s\n' 'alpha 192.0.2.1' 'beta 192.0.2.2' \
+    > "$(root_of alpha)/etc/duet/disk.conf"
+  printf '%s\n' '#!/bin/sh' 'echo has nbdkit_disconnect' \
+    > "$(root_of alpha)/usr/bin/nbdkit"
+  on_machine alpha timeout 20 /usr/libexec/duet/duet-start node disk |
+    grep nbdkit_disconnect || fail "duet-start uses duet's own nbdkit"
+  on_machine alpha dpkg --remove duet-nbdkit
+fi
 
 on_machine alpha systemctl stop duetproxy@disk.socket
 note=$(root_of alpha)/etc/pve/nodes/alpha/duet-plugin
