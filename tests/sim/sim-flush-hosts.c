@@ -42,11 +42,10 @@ flushed_at (const struct sim *sim, const struct op *write)
 }
 
 static bool
-any_between (const uint32_t *orders, uint32_t count, uint32_t after,
-             uint32_t before)
+any_between (const struct order_list *list, uint32_t after, uint32_t before)
 {
-  for (uint32_t i = 0; i < count; i++)
-    if (orders[i] > after && orders[i] < before)
+  for (; list != NULL; list = list->older)
+    if (list->order > after && list->order < before)
       return true;
   return false;
 }
@@ -66,9 +65,8 @@ must_see (const struct sim *sim, const struct op *read, const struct op *write,
   if (flushed < read->invoked ||
       (same_proxy (read, write) && read->pid == write->pid))
     return true;
-  return !any_between (run->losses, run->loss_count, write->invoked,
-                       read->answered) &&
-    !any_between (run->turns, run->turn_count, write->invoked, read->answered);
+  return !any_between (run->losses, write->invoked, read->answered) &&
+    !any_between (run->turns, write->invoked, read->answered);
 }
 
 /* Must OLD have taken effect before the successful write NEW, if at all? */

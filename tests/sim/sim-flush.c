@@ -137,11 +137,19 @@ flush_check_answer (struct sim *sim, const struct node *node,
 }
 
 static void
+add_order (struct sim *sim, const struct order_list **list)
+{
+  struct order_list *entry = sim_alloc (sim, sizeof *entry);
+
+  *entry = (struct order_list){ ++sim->order, *list };
+  *list = entry;
+}
+
+static void
 note_loss (struct sim *sim)
 {
-  assert (sim->flush.loss_count < FLUSH_ENDS);
   sim_trace (sim, "what is not flushed may be lost");
-  sim->flush.losses[sim->flush.loss_count++] = ++sim->order;
+  add_order (sim, &sim->flush.losses);
 }
 
 /* Has a resync created RECORD's generation, which PEER has never adopted? */
@@ -249,8 +257,7 @@ other_holds_all (const struct sim *sim, const struct node *node)
 void
 flush_note_again (struct sim *sim)
 {
-  assert (sim->flush.turn_count < FLUSH_TURNS);
-  sim->flush.turns[sim->flush.turn_count++] = ++sim->order;
+  add_order (sim, &sim->flush.turns);
 }
 
 /* A client forgets what it wrote: it dies, or its session ends and there is
@@ -259,10 +266,8 @@ flush_note_again (struct sim *sim)
 void
 flush_note_death (struct sim *sim)
 {
-  if (!flush_mode (sim))
-    return;
-  assert (sim->flush.death_count < FLUSH_DEATHS);
-  sim->flush.deaths[sim->flush.death_count++] = ++sim->order;
+  if (flush_mode (sim))
+    add_order (sim, &sim->flush.deaths);
 }
 
 void
@@ -544,22 +549,17 @@ static struct event *
 list_events (struct sim *sim, uint32_t *count)
 {
   struct event *list = sim_alloc (sim, (sim->order + 1) * sizeof *list);
-  uint32_t i, at, kept = 0;
+  const struct order_list *at;
+  uint32_t i, kept = 0;
 
   for (i = 0; i < sim->op_count; i++)
     list_op (sim, list, i);
-  for (i = 0; i < sim->flush.death_count; i++) {
-    at = sim->flush.deaths[i];
-    list[at] = (struct event){ DIED, 0, at, 0, sim->cells };
-  }
-  for (i = 0; i < sim->flush.turn_count; i++) {
-    at = sim->flush.turns[i];
-    list[at] = (struct event){ AGAIN, 0, at, 0, sim->cells };
-  }
-  for (i = 0; i < sim->flush.loss_count; i++) {
-    at = sim->flush.losses[i];
-    list[at] = (struct event){ LOST, 0, at, 0, sim->cells };
-  }
+  for (at = sim->flush.deaths; at != NULL; at = at->older)
+    list[at->order] = (struct event){ DIED, 0, at->order, 0, sim->cells };
+  for (at = sim->flush.turns; at != NULL; at = at->older)
+    list[at->order] = (struct event){ AGAIN, 0, at->order, 0, sim->cells };
+  for (at = sim->flush.losses; at != NULL; at = at->older)
+    list[at->order] = (struct event){ LOST, 0, at->order, 0, sim->cells };
   for (i = 0; i <= sim->order; i++)
     if (list[i].what != NOTHING)
       list[kept++] = list[i];

@@ -12,11 +12,8 @@
 #include "proxy/core/unflushed.h"
 
 enum {
-  FLUSH_SLOTS = 12,   /* as many as a client has requests out */
-  FLUSH_AGAIN = 6,    /* kept writes on their way at once */
-  FLUSH_ENDS = 64,    /* of nodes in a run */
-  FLUSH_DEATHS = 512, /* of clients, or of their sessions */
-  FLUSH_TURNS = 4096, /* sessions in a run that begin with kept writes */
+  FLUSH_SLOTS = 12, /* as many as a client has requests out */
+  FLUSH_AGAIN = 6,  /* kept writes on their way at once */
 };
 
 /* A proxy's part. */
@@ -32,16 +29,19 @@ struct keeper {
   uint64_t again_ms; /* when one of these was last sent, or answered */
 };
 
+/* The order numbers of all events of one kind, newest first. */
+struct order_list {
+  uint32_t order;
+  const struct order_list *older;
+};
+
 /* A run's: order numbers of what may cost unflushed writes. */
 struct flush_run {
-  uint64_t bytes, ms;            /* the nodes' flush_bytes and flush_ms */
-  uint32_t deaths[FLUSH_DEATHS]; /* clients forget what they wrote */
-  uint32_t death_count;
-  uint32_t losses[FLUSH_ENDS]; /* no member's process lives on */
-  uint32_t loss_count;
-  uint32_t turns[FLUSH_TURNS]; /* a client begins to send again */
-  uint32_t turn_count;
-  bool broken; /* a disk did not take what was sent again */
+  uint64_t bytes, ms;              /* the nodes' flush_bytes and flush_ms */
+  const struct order_list *deaths; /* clients forget what they wrote */
+  const struct order_list *losses; /* no member's process lives on */
+  const struct order_list *turns;  /* a client begins to send again */
+  bool broken;                     /* a disk did not take what was sent again */
 };
 
 struct sim;
