@@ -168,6 +168,18 @@ START_TEST (a_restored_primary_is_outdated)
 }
 END_TEST
 
+/* The store has reset the primary's counter, which the backup does not know.
+ * With _i 0, neither node has counted yet.
+ */
+START_TEST (a_changed_primary_is_outdated)
+{
+  begin (ME);
+  connect_counting (peer_hello (), _i == 1 ? 9 : 0, 0);
+  ck_assert_int_eq (w.record.data, _i == 1 ? DATA_SYNCING : DATA_CURRENT);
+  end ();
+}
+END_TEST
+
 /* The backup has acknowledged a write that its counter does not cover.  If it
  * restarts, it may have been restored to a state without that write.
  */
@@ -240,6 +252,7 @@ main (void)
   tcase_add_test (tests, a_full_resync_is_confirmed_when_the_map_is_durable);
   tcase_add_loop_test (tests, a_repeated_read_waits_for_the_reconcile, 0, 2);
   tcase_add_loop_test (tests, a_restored_primary_is_outdated, 0, 2);
+  tcase_add_loop_test (tests, a_changed_primary_is_outdated, 0, 2);
   tcase_add_loop_test (tests, an_uncounted_write_is_sent_again_after_a_restart,
                        0, 2);
   tcase_add_test (tests, a_backup_that_becomes_the_source_compares_its_regions);

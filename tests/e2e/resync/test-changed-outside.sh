@@ -80,6 +80,20 @@ identical
 cmp -n 4096 "$dir/fs" "$dir/a.img" || fail 'the outside change was not undone'
 expect_notices "$first" $((before + 1)) 'has changed'
 
+# The same, but the backup does not know the primary's write counter.  That also
+# happens if it is stopped right after a resync.
+first=$(primary)
+backup=$(peer_of "$first")
+stop_node "$backup"
+stop_node "$first"
+change "$first"
+dd if=/dev/zero of="$dir/$backup.img.duet" bs=4096 seek=4 count=1 conv=notrunc \
+  status=none
+start_nodes
+wait_insync
+identical
+cmp -n 4096 "$dir/fs" "$dir/a.img" || fail 'the changed copy has won'
+
 # These are not changes: reading, chmod, and a copy that preserves the times.
 a=$(notices a)
 b=$(notices b)

@@ -453,6 +453,20 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
   counters->boot = core->peer.hello.boot;
 }
 
+/* Has this primary forgotten its counter, because another program has changed
+ * its data?  The backup's copy must then win, even if the backup has not stored
+ * that counter.  THEIRS is the backup's own counter.  A backup begins to count
+ * after its primary, so a new pair does not look like this.
+ */
+static bool
+has_forgotten (const struct core *core, uint64_t theirs)
+{
+  const struct gen_record *at_hello = &core->hello.record;
+
+  return core->peering.relation == REL_SYNC && core->counters.durable == 0 &&
+    (theirs > 0 || (at_hello->possibly_outdated && at_hello->cache_id == 0));
+}
+
 /* Checks whether either copy was restored to an older state.  FRAME, the first
  * frame of the peer's region map, carries the peer's counter and the last
  * counter that the peer received from this node (or from a clone of it).
@@ -473,7 +487,8 @@ write_counter_compare (struct core *core, const struct wire_frame *frame)
     (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
     (core->peer.hello.record.data == DATA_CURRENT &&
      gen_joined_since (&core->record, gen_current (&core->peer.hello.record)));
-  own (core)->restored = counters->durable < known;
+  own (core)->restored = counters->durable < known ||
+    has_forgotten (core, theirs);
   if (core->counters.peer_restored || core->counters.restored)
     counters->known = false;
   /* A backup node whose files were restored must learn that its copy is old.
