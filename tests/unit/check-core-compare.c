@@ -180,6 +180,26 @@ START_TEST (a_changed_primary_is_outdated)
 }
 END_TEST
 
+/* The backup has no write counter either, so only the primary's record shows
+ * the change: it names no page cache.  With _i 0, the primary only had a power
+ * cut.  The backup had one in both cases.
+ */
+START_TEST (a_changed_primary_is_outdated_without_counters)
+{
+  struct gen_record record = member (ME);
+
+  record.cached = true;
+  record.cache_id = _i == 1 ? 0 : 77;
+  w.now = 1000000;
+  w.flush = true;
+  boot (&record, TAKEOVER_PROXY);
+  connect_counting (peer_hello (), 0, 0);
+  ck_assert_int_eq (w.record.data, _i == 1 ? DATA_SYNCING : DATA_CURRENT);
+  w.flush = false;
+  end ();
+}
+END_TEST
+
 /* The backup has acknowledged a write that its counter does not cover.  If it
  * restarts, it may have been restored to a state without that write.
  */
@@ -253,6 +273,8 @@ main (void)
   tcase_add_loop_test (tests, a_repeated_read_waits_for_the_reconcile, 0, 2);
   tcase_add_loop_test (tests, a_restored_primary_is_outdated, 0, 2);
   tcase_add_loop_test (tests, a_changed_primary_is_outdated, 0, 2);
+  tcase_add_loop_test (tests, a_changed_primary_is_outdated_without_counters, 0,
+                       2);
   tcase_add_loop_test (tests, an_uncounted_write_is_sent_again_after_a_restart,
                        0, 2);
   tcase_add_test (tests, a_backup_that_becomes_the_source_compares_its_regions);

@@ -36,6 +36,7 @@ static struct {
   bool hold_map;  /* the region map does not become durable */
   bool follows;   /* primary=holder, on the host "here" */
   bool no_etcd;   /* arbiter=client */
+  bool flush;     /* durability=flush */
   uint64_t boots; /* added to the id of the process */
   uint64_t held;  /* version of one that waits */
 
@@ -212,6 +213,12 @@ boot (const struct gen_record *record, enum core_takeover takeover)
   };
   static uint8_t map[MAP];
 
+  if (w.flush) {
+    config.durability = DURABILITY_FLUSH;
+    config.flush_bytes = 1 << 20;
+    config.flush_ms = DEAD;
+    config.cache_id = 1;
+  }
   if (w.follows) {
     config.clients = CLIENTS_ONE;
     config.primary = PRIMARY_HOLDER;
@@ -272,7 +279,7 @@ peer_hello (void)
   struct wire_hello hello = {
     .record = *core_record (w.core),
     .boot = 9,
-    .features = WIRE_ETCD,
+    .features = WIRE_ETCD | (w.flush ? WIRE_CACHED : 0u),
     .lease_ms = LEASE,
     .grace_ms = GRACE,
   };
