@@ -3,6 +3,7 @@
  * handshake.c: answers the options of a client.  Each handshake has a thread,
  * because the engine may need seconds to accept or refuse a client.
  */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -31,8 +32,8 @@ static bool
 send_answer (const struct handshake *handshake, size_t length)
 {
   return length == 0 ||
-    send (handshake->client->fd, handshake->answer, length, MSG_NOSIGNAL) ==
-    (ssize_t) length;
+    send (handshake->client->conn.channel.fd, handshake->answer, length,
+          MSG_NOSIGNAL) == (ssize_t) length;
 }
 
 /* Receives exactly one message, so that the loop gets all requests. */
@@ -43,9 +44,9 @@ receive_message (struct handshake *handshake, struct nbd_message *message)
   enum nbd_parsed parsed;
   size_t count = 0;
 
-  while ((parsed = nbd_server_parse (&client->nbd, handshake->received, count,
-                                     message)) == NBD_PART) {
-    ssize_t got = recv (client->fd, handshake->received + count,
+  while ((parsed = nbd_server_parse (&client->conn.nbd, handshake->received,
+                                     count, message)) == NBD_PART) {
+    ssize_t got = recv (client->conn.channel.fd, handshake->received + count,
                         message->size - count, 0);
 
     if (got <= 0)
@@ -59,24 +60,26 @@ static void
 open_volume (struct handshake *handshake, const char *name)
 {
   struct local_client *client = handshake->client;
-  struct engine_client who = { .is_local = true, .socket = client->fd };
+  struct engine_client who = { .is_local = true,
+                               .socket = client->conn.channel.fd };
   struct ucred peer;
   socklen_t length = sizeof peer;
 
-  if (getsockopt (client->fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 &&
+  if (getsockopt (client->conn.channel.fd, SOL_SOCKET, SO_PEERCRED, &peer,
+                  &length) == 0 &&
       peer.pid > 0)
     process_name (peer.pid, who.name, sizeof who.name);
-  client->conn = engine_open_for (client->local->engine, name, &who,
-                                  handshake->refusal, MESSAGE);
-  handshake->was_refused = client->conn == NULL;
-  if (client->conn == NULL) {
+  client->opened = engine_open_for (client->local->engine, name, &who,
+                                    handshake->refusal, MESSAGE);
+  handshake->was_refused = client->opened == NULL;
+  if (client->opened == NULL) {
     notice_error ("%s", handshake->refusal);
-    client->export.refusal = handshake->refusal;
+    client->conn.export.refusal = handshake->refusal;
     return;
   }
-  engine_conn_describe (client->conn, handshake->description);
-  client->export.description = handshake->description;
-  client->export.size_bytes = engine_conn_size (client->conn);
+  engine_conn_describe (client->opened, handshake->description);
+  client->conn.export.description = handshake->description;
+  client->conn.export.size_bytes = engine_conn_size (client->opened);
 }
 
 /* Fills in what the answer to QUERY needs to know about the volume. */
@@ -87,13 +90,13 @@ prepare_answer (struct handshake *handshake, struct nbd_query *query)
   uint32_t option = query->message->option;
   char name[EXPORTNAME_MAX + 1];
 
-  client->export.refusal = client->export.description = NULL;
-  if (nbd_server_opens (&client->nbd, query, "", name, sizeof name) &&
+  client->conn.export.refusal = client->conn.export.description = NULL;
+  if (nbd_server_opens (&client->conn.nbd, query, "", name, sizeof name) &&
       exportname_snapshot (name) == NULL)
     open_volume (handshake, name);
   else if (option == NBD_OPT_GO || option == NBD_OPT_INFO ||
            option == NBD_OPT_EXPORT_NAME)
-    client->export
+    client->conn.export
       .refusal = "local-socket= is only for a proxy: use the node's NBD port";
   else if (option == NBD_OPT_LIST) {
     /* This thread may have refused another client before. */
@@ -111,22 +114,23 @@ negotiate (struct handshake *handshake)
   nbd_server_greeting (handshake->answer);
   if (!send_answer (handshake, NBD_GREETING_BYTES))
     return false;
-  while (client->conn == NULL) {
+  while (client->opened == NULL) {
     struct nbd_message message;
     struct nbd_query query = { .message = &message,
                                .bytes = handshake->received,
-                               .export = &client->export };
+                               .export = &client->conn.export };
     enum nbd_next next;
     size_t length;
 
     if (!receive_message (handshake, &message))
       return false;
     prepare_answer (handshake, &query);
-    next = nbd_server_answer (&client->nbd, &query, handshake->answer, &length);
+    next = nbd_server_answer (&client->conn.nbd, &query, handshake->answer,
+                              &length);
     if (!send_answer (handshake, length) || next != NBD_GO_ON)
       return false;
   }
-  return client->nbd.phase == NBD_SERVING;
+  return client->conn.nbd.phase == NBD_SERVING;
 }
 
 bool
@@ -140,7 +144,7 @@ local_handshake (struct local_client *client)
     return false;
   handshake->client = client;
   handshake->was_refused = false;
-  client->export = (struct nbd_export){
+  client->conn.export = (struct nbd_export){
     .flags = NBD_FLAG_HAS_FLAGS | NBD_FLAG_SEND_FLUSH | NBD_FLAG_SEND_FUA |
       NBD_FLAG_SEND_TRIM | NBD_FLAG_SEND_WRITE_ZEROES | NBD_FLAG_SEND_DF |
       NBD_FLAG_SEND_FAST_ZERO | NBD_FLAG_SEND_CACHE | NBD_FLAG_CAN_MULTI_CONN,
@@ -148,11 +152,14 @@ local_handshake (struct local_client *client)
     .block_preferred = BLOCK_PREFERRED,
     .block_max = BLOCK_MAX,
   };
-  setsockopt (client->fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-  setsockopt (client->fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  socketfile_widen (client->fd);
-  is_open = negotiate (handshake);
-  client->export.refusal = client->export.description = NULL;
+  setsockopt (client->conn.channel.fd, SOL_SOCKET, SO_RCVTIMEO, &limit,
+              sizeof limit);
+  setsockopt (client->conn.channel.fd, SOL_SOCKET, SO_SNDTIMEO, &limit,
+              sizeof limit);
+  socketfile_widen (client->conn.channel.fd);
+  is_open = negotiate (handshake) &&
+    fcntl (client->conn.channel.fd, F_SETFL, O_NONBLOCK) == 0;
+  client->conn.export.refusal = client->conn.export.description = NULL;
   free (handshake);
   return is_open;
 }

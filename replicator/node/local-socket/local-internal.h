@@ -11,11 +11,9 @@
 #define DUET_LOCAL_INTERNAL_H
 
 #include <pthread.h>
-#include <sys/queue.h>
 
-#include "base/buffer.h"
 #include "local.h"
-#include "nbd/nbd-server.h"
+#include "net/nbd-conn.h"
 #include "net/socketfile.h"
 
 enum { LOCAL_CLIENTS_MAX = 32 }; /* further clients wait in the backlog */
@@ -28,25 +26,15 @@ enum local_stage {
   LOCAL_GONE,   /* answers are dropped */
 };
 
-struct local_task;
-
 struct local_client {
   struct local *local;
   enum local_stage stage;
-  int fd; /* only the loop opens and closes it */
-  /* The handshake's job owns the next three fields while it runs. */
-  struct engine_conn *conn; /* NULL: the volume was not opened */
-  struct nbd_server nbd;
-  struct nbd_export export;
-  bool is_hung_up; /* the engine knows that the client is gone */
-  struct input input;
-  size_t need;     /* size of the next message, as far as it is known */
-  bool is_stalled; /* that message waits until earlier ones are answered */
-  uint32_t tasks;  /* requests whose answer is not sent yet */
-  uint64_t bytes;  /* their payload */
-  STAILQ_HEAD (, local_task) answers;
-  size_t sent;  /* bytes of the first answer */
-  bool is_full; /* the loop waits for room in the socket */
+  /* The handshake's job owns the next two fields while it runs. */
+  struct nbd_conn conn;       /* only the loop opens and closes its socket */
+  struct engine_conn *opened; /* NULL: the volume was not opened */
+  bool is_hung_up;            /* the engine knows that the client is gone */
+  bool is_stalled; /* the next request waits until earlier ones are answered */
+  bool is_full;    /* the loop waits for room in the socket */
 };
 
 struct local {
@@ -62,8 +50,6 @@ struct local {
   pthread_mutex_t mutex;
   bool is_stopping;
   struct pool pool;
-  struct chunk *reads; /* short reads share this chunk */
-  size_t reads_used;
   struct local_client clients[LOCAL_CLIENTS_MAX];
 };
 
@@ -76,7 +62,7 @@ bool local_handshake (struct local_client *client);
 struct local_calls {
   struct engine_call *first, **end;
 };
-void local_receive (struct local_client *client);
+void local_free_task (struct nbd_task *nbd);
 /* Adds the requests that were received to CALLS. */
 void local_take_requests (struct local_client *client,
                           struct local_calls *calls);

@@ -69,12 +69,8 @@ accept_client (struct loop *loop)
     return;
   }
   client = &local->clients[index];
-  *client = (struct local_client){ .local = local,
-                                   .stage = LOCAL_GREETING,
-                                   .fd = fd,
-                                   .input.pool = &local->pool,
-                                   .need = NBD_REQUEST_BYTES };
-  STAILQ_INIT (&client->answers);
+  *client = (struct local_client){ .local = local, .stage = LOCAL_GREETING };
+  nbd_conn_init (&client->conn, fd, &local->pool, local_free_task);
   if (index == loop->count)
     loop->count++;
   job = job_new (sizeof *job);
@@ -89,25 +85,26 @@ static void
 tell_engine (struct local_client *client,
              void (*function) (struct engine_conn *conn))
 {
-  if (client->conn == NULL)
+  if (client->opened == NULL)
     return;
   pthread_mutex_unlock (&client->local->mutex);
-  function (client->conn);
+  function (client->opened);
   pthread_mutex_lock (&client->local->mutex);
 }
 
 static void
 end_client (struct local_client *client)
 {
-  if (client->stage == LOCAL_GONE && client->tasks > 0 && !client->is_hung_up) {
+  if (client->stage == LOCAL_GONE && client->conn.tasks > 0 &&
+      !client->is_hung_up) {
     client->is_hung_up = true;
     tell_engine (client, engine_hang_up);
   }
-  if (client->tasks > 0)
+  if (client->conn.tasks > 0)
     return;
   tell_engine (client, engine_close);
-  buffer_input_free (&client->input);
-  close (client->fd);
+  buffer_input_free (&client->conn.input);
+  close (client->conn.channel.fd);
   client->stage = LOCAL_FREE;
 }
 
@@ -128,7 +125,7 @@ stop_clients (struct loop *loop)
     struct local_client *client = &local->clients[i];
 
     if (client->stage == LOCAL_GREETING)
-      shutdown (client->fd, SHUT_RDWR);
+      shutdown (client->conn.channel.fd, SHUT_RDWR);
     else if (client->stage != LOCAL_FREE && loop->now_ms >= loop->end_ms)
       local_drop (client);
     else if (client->stage == LOCAL_READING)
@@ -142,11 +139,9 @@ static void
 free_unused_memory (struct local *local)
 {
   for (uint32_t i = 0; i < LOCAL_CLIENTS_MAX; i++)
-    buffer_input_trim (&local->clients[i].input);
-  buffer_chunk_unref (local->reads);
-  local->reads = NULL;
-  /* An idle client needs two chunks, which are not worth a trim of the heap. */
-  local->pool.freed |= local->pool.bytes > 2 * BUFFER_CHUNK;
+    buffer_input_trim (&local->clients[i].conn.input);
+  /* The input of an idle client is not worth a trim of the heap. */
+  local->pool.freed |= local->pool.bytes > BUFFER_CHUNK;
   buffer_pool_empty (&local->pool);
   buffer_pool_trim (&local->pool);
 }
@@ -159,7 +154,7 @@ watch_client (const struct local_client *client, struct pollfd *watch)
     client->stage == LOCAL_ENDING;
 
   *watch = (struct pollfd){
-    .fd = is_polled ? client->fd : -1,
+    .fd = is_polled ? client->conn.channel.fd : -1,
     .events = (short) ((reads ? POLLIN : 0) | (client->is_full ? POLLOUT : 0)),
   };
 }
@@ -207,9 +202,8 @@ serve_clients (struct loop *loop)
 
     if (events & POLLOUT)
       local_send (client);
-    if (events & POLLIN)
-      local_receive (client);
-    else if (events & (POLLHUP | POLLERR))
+    if (events & POLLIN ? nbd_conn_receive (&client->conn) == -1
+                        : events & (POLLHUP | POLLERR))
       local_drop (client);
     local_take_requests (client, &calls);
   }

@@ -10,100 +10,43 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
+#include <urcu/compiler.h>
+
 #include "local-internal.h"
 
-enum {
-  TASKS_MAX = 256,       /* requests in progress, for each client */
-  BYTES_MAX = 64 << 20,  /* their payload; a single request may exceed it */
-  SHARED_MAX = 64 << 10, /* a longer read gets a chunk of its own */
-  ALIGNMENT = UNCACHED_ALIGN,
-  EXTENTS_MAX = 8192,
-  VECTORS = 128,
-};
+enum { EXTENTS_MAX = 8192 };
 
 struct local_task {
   struct engine_call call; /* must be the first field */
   struct local_client *client;
-  struct nbd_message message;
-  struct chunk *chunk; /* holds "body", or the data of a write */
-  uint8_t head[NBD_HEAD_MAX], *body;
-  size_t head_length, body_length;
-  STAILQ_ENTRY (local_task) next;
+  struct nbd_task nbd;
+  uint8_t *extents;
 };
-
-static uint64_t
-payload_bytes (const struct nbd_message *message)
-{
-  return message->command == NBD_CMD_READ || message->command == NBD_CMD_WRITE
-    ? message->length
-    : 0;
-}
 
 /* ----------------------------------------------------------------- answers */
 
-static void
-free_first_answer (struct local_client *client)
+void
+local_free_task (struct nbd_task *nbd)
 {
-  struct local_task *task = STAILQ_FIRST (&client->answers);
-
-  STAILQ_REMOVE_HEAD (&client->answers, next);
-  client->tasks--;
-  client->bytes -= payload_bytes (&task->message);
-  buffer_chunk_unref (task->chunk);
-  free (task);
+  free (caa_container_of (nbd, struct local_task, nbd));
 }
 
 void
 local_drop (struct local_client *client)
 {
   client->stage = LOCAL_GONE;
-  shutdown (client->fd, SHUT_RDWR);
-  while (!STAILQ_EMPTY (&client->answers))
-    free_first_answer (client);
-}
-
-/* Adds the bytes after the first *SKIP of them to MESSAGE. */
-static void
-add_bytes (struct msghdr *message, uint8_t *bytes, size_t length, size_t *skip)
-{
-  if (length > *skip)
-    message->msg_iov[message->msg_iovlen++] = (struct iovec){ bytes + *skip,
-                                                              length - *skip };
-  *skip -= length < *skip ? length : *skip;
+  channel_shutdown (&client->conn.channel);
+  nbd_conn_drop (&client->conn);
 }
 
 void
 local_send (struct local_client *client)
 {
-  struct iovec vectors[VECTORS];
-  struct local_task *task;
+  int error = nbd_conn_send (&client->conn);
 
-  client->is_full = false;
-  while (client->stage != LOCAL_GONE && !STAILQ_EMPTY (&client->answers)) {
-    struct msghdr message = { .msg_iov = vectors };
-    size_t skip = client->sent;
-    ssize_t count;
-
-    for (task = STAILQ_FIRST (&client->answers);
-         task != NULL && message.msg_iovlen < VECTORS - 1;
-         task = STAILQ_NEXT (task, next)) {
-      add_bytes (&message, task->head, task->head_length, &skip);
-      add_bytes (&message, task->body, task->body_length, &skip);
-    }
-    count = sendmsg (client->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (count == -1) {
-      client->is_full = errno == EAGAIN;
-      if (!client->is_full)
-        local_drop (client);
-      return;
-    }
-    client->sent += (size_t) count;
-    while ((task = STAILQ_FIRST (&client->answers)) != NULL &&
-           client->sent >= task->head_length + task->body_length) {
-      client->sent -= task->head_length + task->body_length;
-      free_first_answer (client);
-    }
-  }
+  client->is_full = error == EAGAIN;
+  if (error != 0 && !client->is_full)
+    local_drop (client);
 }
 
 static void
@@ -111,17 +54,10 @@ queue_answer (struct local_task *task, int error)
 {
   struct local_client *client = task->client;
 
-  if (error != 0)
-    task->body_length = 0;
-  task->head_length = nbd_server_reply (&client->nbd, &task->message, error,
-                                        task->body_length / NBD_EXTENT_BYTES,
-                                        task->head);
-  STAILQ_INSERT_TAIL (&client->answers, task, next);
-  if (client->stage == LOCAL_GONE)
-    free_first_answer (client);
   /* The engine no longer serves this connection. */
-  else if (error == ESHUTDOWN)
+  if (error == ESHUTDOWN && client->stage != LOCAL_GONE)
     client->stage = LOCAL_ENDING;
+  nbd_conn_reply (&client->conn, &task->nbd, error);
 }
 
 void
@@ -164,48 +100,30 @@ static int
 add_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
 {
   struct local_task *task = opaque;
-  uint64_t left = task->message.offset + task->message.length - offset;
-  size_t room = task->message.flags & NBD_CMD_FLAG_REQ_ONE ? 1 : EXTENTS_MAX;
-  uint8_t *at = task->body + task->body_length;
+  uint64_t left = task->nbd.message.offset + task->nbd.message.length - offset;
+  size_t room = task->nbd.message.flags & NBD_CMD_FLAG_REQ_ONE ? 1
+                                                               : EXTENTS_MAX;
+  uint8_t *at = task->extents + task->nbd.body_length;
 
-  if (task->body_length == room * NBD_EXTENT_BYTES) {
+  if (task->nbd.body_length == room * NBD_EXTENT_BYTES) {
     errno = ECANCELED;
     return -1;
   }
   at = nbd_put (at, length < left ? length : left, 4);
   nbd_put (at, hole ? NBD_STATE_HOLE | NBD_STATE_ZERO : 0, 4);
-  task->body_length += NBD_EXTENT_BYTES;
+  task->nbd.body_length += NBD_EXTENT_BYTES;
   return 0;
 }
 
-/* Gives TASK memory for the LENGTH bytes of its answer. */
-static bool
-allocate_body (struct local *local, struct local_task *task, size_t length)
+/* Gives TASK memory for the LENGTH bytes of its answer, or returns NULL. */
+static uint8_t *
+allocate_body (struct local_task *task, size_t length)
 {
-  size_t size = length + ALIGNMENT, used = 0;
+  uint8_t *body = buffer_slice (&task->client->local->pool, length,
+                                &task->nbd.chunk);
 
-  if (length > SHARED_MAX)
-    task->chunk = buffer_chunk_new (&local->pool,
-                                    size > BUFFER_CHUNK ? size : BUFFER_CHUNK);
-  else {
-    if (local->reads != NULL && local->reads->refs == 1)
-      local->reads_used = 0;
-    if (local->reads == NULL || local->reads_used + size > BUFFER_CHUNK) {
-      buffer_chunk_unref (local->reads);
-      local->reads = buffer_chunk_new (&local->pool, BUFFER_CHUNK);
-      local->reads_used = 0;
-    }
-    if (local->reads != NULL)
-      task->chunk = buffer_chunk_ref (local->reads);
-    used = local->reads_used;
-  }
-  if (task->chunk == NULL)
-    return false;
-  task->body = task->chunk->bytes + used;
-  task->body += -(uintptr_t) task->body % ALIGNMENT;
-  if (task->chunk == local->reads)
-    local->reads_used = (size_t) (task->body - task->chunk->bytes) + length;
-  return true;
+  task->nbd.body = body;
+  return body;
 }
 
 /* Fills in the call for a valid request.  Returns 0, or an errno. */
@@ -221,11 +139,11 @@ prepare_call (struct local_client *client, struct local_task *task)
     [NBD_CMD_WRITE_ZEROES] = ENGINE_ZERO,
     [NBD_CMD_BLOCK_STATUS] = ENGINE_EXTENTS,
   };
-  const struct nbd_message *message = &task->message;
+  const struct nbd_message *message = &task->nbd.message;
   enum engine_kind kind = kinds[message->command];
 
   task->call = (struct engine_call){
-    .conn = client->conn,
+    .conn = client->opened,
     .kind = kind,
     .offset = message->offset,
     .length = message->length,
@@ -238,20 +156,19 @@ prepare_call (struct local_client *client, struct local_task *task)
       (kind == ENGINE_WRITE || kind == ENGINE_TRIM || kind == ENGINE_ZERO),
   };
   if (kind == ENGINE_WRITE) {
-    task->chunk = buffer_chunk_ref (client->input.chunk);
-    task->call.buffer = task->chunk->bytes + client->input.begin +
+    task->nbd.chunk = buffer_chunk_ref (client->conn.input.chunk);
+    task->call.buffer = task->nbd.chunk->bytes + client->conn.input.begin +
       message->header;
   }
   else if (kind == ENGINE_READ) {
-    if (!allocate_body (client->local, task, message->length))
-      return ENOMEM;
-    task->call.buffer = task->body;
-    task->body_length = message->length;
+    task->call.buffer = allocate_body (task, message->length);
+    task->nbd.body_length = message->length;
   }
-  else if (kind == ENGINE_EXTENTS &&
-           !allocate_body (client->local, task, EXTENTS_MAX * NBD_EXTENT_BYTES))
-    return ENOMEM;
-  return 0;
+  else if (kind == ENGINE_EXTENTS)
+    task->extents = allocate_body (task, EXTENTS_MAX * NBD_EXTENT_BYTES);
+  else
+    return 0;
+  return task->nbd.chunk != NULL ? 0 : ENOMEM;
 }
 
 static void
@@ -265,10 +182,9 @@ take_request (struct local_client *client, const struct nbd_message *message,
     local_drop (client);
     return;
   }
-  *task = (struct local_task){ .client = client, .message = *message };
-  client->tasks++;
-  client->bytes += payload_bytes (message);
-  error = nbd_server_check (&client->nbd, message, &client->export);
+  task->client = client;
+  nbd_conn_begin (&client->conn, &task->nbd, message);
+  error = nbd_server_check (&client->conn.nbd, message, &client->conn.export);
   if (error == 0)
     error = prepare_call (client, task);
   if (error != 0) {
@@ -283,21 +199,15 @@ take_request (struct local_client *client, const struct nbd_message *message,
 void
 local_take_requests (struct local_client *client, struct local_calls *calls)
 {
-  struct input *input = &client->input;
   struct nbd_message message;
 
   client->is_stalled = false;
-  while (client->stage == LOCAL_READING && input->chunk != NULL) {
-    enum nbd_parsed parsed = nbd_server_parse (
-      &client->nbd, buffer_input_bytes (input), buffer_input_count (input),
-      &message);
+  while (client->stage == LOCAL_READING) {
+    enum nbd_parsed parsed = nbd_conn_parse (&client->conn, &message);
 
-    client->need = message.size;
     if (parsed == NBD_PART)
       return;
-    client->is_stalled = client->tasks == TASKS_MAX ||
-      (client->tasks > 0 &&
-       client->bytes + payload_bytes (&message) > BYTES_MAX);
+    client->is_stalled = nbd_conn_is_full (&client->conn, &message);
     if (parsed == NBD_BROKEN)
       local_drop (client);
     else if (client->is_stalled)
@@ -306,25 +216,7 @@ local_take_requests (struct local_client *client, struct local_calls *calls)
       client->stage = LOCAL_ENDING;
     else {
       take_request (client, &message, calls);
-      input->begin += message.size;
+      client->conn.input.begin += message.size;
     }
   }
-}
-
-void
-local_receive (struct local_client *client)
-{
-  struct input *input = &client->input;
-  ssize_t count;
-
-  if (buffer_input_reserve (input, client->need) == -1) {
-    local_drop (client);
-    return;
-  }
-  count = recv (client->fd, input->chunk->bytes + input->end,
-                buffer_input_space (input), MSG_DONTWAIT);
-  if (count > 0)
-    input->end += (size_t) count;
-  else if (count == 0 || errno != EAGAIN)
-    local_drop (client);
 }

@@ -36,7 +36,7 @@ answer (struct client *client, const char *error)
   memcpy (description.holder, holder.host, sizeof holder.host);
   exportname_describe (&description, text);
   client->stage = CLIENT_READS;
-  client->input.begin += client->claim_bytes;
+  client->conn.input.begin += client->claim_bytes;
   if (!client_send (client, bytes, nbd_server_inform (text, bytes)))
     client_close (client);
 }
@@ -51,9 +51,10 @@ on_claimed (struct proxy_claim *claim, const char *error)
 bool
 client_take_claim (struct client *client, const struct nbd_message *message)
 {
-  const uint8_t *bytes = buffer_input_bytes (&client->input);
+  const uint8_t *bytes = buffer_input_bytes (&client->conn.input);
 
-  if (nbd_server_informs (&client->nbd, message, bytes, EXPORTNAME_STALLS)) {
+  if (nbd_server_informs (&client->conn.nbd, message, bytes,
+                          EXPORTNAME_STALLS)) {
     char problem[EXPORTNAME_WHY_MAX];
 
     proxy_stall_problem (client->clients->proxy, problem);
@@ -62,7 +63,7 @@ client_take_claim (struct client *client, const struct nbd_message *message)
     return true;
   }
   for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-    if (!nbd_server_informs (&client->nbd, message, bytes, names[i].name))
+    if (!nbd_server_informs (&client->conn.nbd, message, bytes, names[i].name))
       continue;
     client->stage = CLIENT_CLAIMS;
     client->claim_bytes = message->size;

@@ -78,7 +78,7 @@ on_info (struct proxy_wait *wait, int error)
     client_close (client);
     return;
   }
-  describe (client, info, &client->export);
+  describe (client, info, &client->conn.export);
   /* With durability=flush, FUA must make all earlier writes durable, too.  So
    * the proxy sends a flush after the write.
    */
@@ -181,18 +181,18 @@ ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
 bool
 client_await_export (struct client *client, const struct nbd_message *option)
 {
-  const uint8_t *bytes = buffer_input_bytes (&client->input), *name;
+  const uint8_t *bytes = buffer_input_bytes (&client->conn.input), *name;
   size_t length;
 
-  if (nbd_server_needs_list (&client->nbd, option))
+  if (nbd_server_needs_list (&client->conn.nbd, option))
     return ask_for_snapshot (client, (const uint8_t *) "", 0);
-  if (!nbd_server_needs_export (&client->nbd, option))
+  if (!nbd_server_needs_export (&client->conn.nbd, option))
     return false;
   name = nbd_server_snapshot (option, bytes, &length);
   if (name != NULL)
     return ask_for_snapshot (client, name, length);
   if (client->clients->snapshots_only)
-    client->export.refusal = PROXY_SNAPSHOTS_ONLY;
+    client->conn.export.refusal = PROXY_SNAPSHOTS_ONLY;
   if (client->knows_export || client->clients->snapshots_only)
     return false;
   client->stage = CLIENT_WAITS;
@@ -209,13 +209,13 @@ client_export (struct client *client, const struct nbd_message *option,
   size_t length;
 
   *snapshots = NULL;
-  if (nbd_server_needs_list (&client->nbd, option))
+  if (nbd_server_needs_list (&client->conn.nbd, option))
     *snapshots = client->snapshot->snapshot.list;
-  else if (nbd_server_needs_export (&client->nbd, option) &&
-           nbd_server_snapshot (option, buffer_input_bytes (&client->input),
-                                &length) != NULL)
+  else if (nbd_server_needs_export (&client->conn.nbd, option) &&
+           nbd_server_snapshot (
+             option, buffer_input_bytes (&client->conn.input), &length) != NULL)
     return &client->snapshot->export;
-  return &client->export;
+  return &client->conn.export;
 }
 
 /* Drops the cached snapshot lookup unless the client may still need it.  A
@@ -226,15 +226,15 @@ client_answered (struct client *client, const struct nbd_message *option)
 {
   const struct client_snapshot *asked = client->snapshot;
   size_t length;
-  bool is_chosen = client->nbd.phase == NBD_SERVING &&
-    nbd_server_snapshot (option, buffer_input_bytes (&client->input),
+  bool is_chosen = client->conn.nbd.phase == NBD_SERVING &&
+    nbd_server_snapshot (option, buffer_input_bytes (&client->conn.input),
                          &length) != NULL;
 
   if (asked == NULL)
     return;
   if (is_chosen)
-    client->export = asked->export;
-  else if (client->nbd.phase == NBD_SERVING ||
+    client->conn.export = asked->export;
+  else if (client->conn.nbd.phase == NBD_SERVING ||
            asked->snapshot.name[0] == '\0' || asked->export.refusal != NULL)
     drop_snapshot (client);
 }

@@ -24,7 +24,7 @@ clients_pause (struct clients *clients, bool paused)
     client_watch (client, client->events & EPOLLOUT);
     if (paused)
       continue;
-    fcntl (client->channel.fd, F_SETFD, FD_CLOEXEC);
+    fcntl (client->conn.channel.fd, F_SETFD, FD_CLOEXEC);
     client_schedule (client);
   }
 }
@@ -35,7 +35,7 @@ clients_can_upgrade (const struct clients *clients)
   const struct client *client;
 
   TAILQ_FOREACH (client, &clients->all, all)
-    if (client->channel.tls != NULL || client->stage == CLIENT_STARTS_TLS)
+    if (client->conn.channel.tls != NULL || client->stage == CLIENT_STARTS_TLS)
       return false;
   return true;
 }
@@ -46,7 +46,7 @@ clients_are_idle (const struct clients *clients)
   const struct client *client;
 
   TAILQ_FOREACH (client, &clients->all, all)
-    if (client->tasks > 0)
+    if (client->conn.tasks > 0)
       return false;
   return true;
 }
@@ -62,10 +62,10 @@ save_inflight (const struct client *client, struct handover *handover)
   uint64_t length = 0;
 
   TAILQ_FOREACH (task, &client->inflight, inflight)
-    length += task->message.size;
+    length += task->nbd.message.size;
   handover_put (handover, length);
   TAILQ_FOREACH (task, &client->inflight, inflight) {
-    const struct nbd_message *message = &task->message;
+    const struct nbd_message *message = &task->nbd.message;
 
     nbd_client_request (header,
                         &(struct nbd_request_header){
@@ -83,13 +83,13 @@ save_inflight (const struct client *client, struct handover *handover)
 static void
 save_answers (const struct client *client, struct handover *handover)
 {
-  size_t skip = client->written, length = 0;
-  const struct task *task;
+  size_t skip = client->conn.written, length = 0;
+  const struct nbd_task *task;
 
-  STAILQ_FOREACH (task, &client->answers, next)
+  STAILQ_FOREACH (task, &client->conn.answers, next)
     length += task->head_length + task->body_length;
   handover_put (handover, length - skip);
-  STAILQ_FOREACH (task, &client->answers, next) {
+  STAILQ_FOREACH (task, &client->conn.answers, next) {
     size_t head = skip < task->head_length ? skip : task->head_length;
 
     handover_put_bytes (handover, task->head + head, task->head_length - head);
@@ -102,7 +102,7 @@ save_answers (const struct client *client, struct handover *handover)
 static bool
 reads_snapshot (const struct client *client)
 {
-  return client->nbd.phase == NBD_SERVING &&
+  return client->conn.nbd.phase == NBD_SERVING &&
     client_current_snapshot (client) != NULL;
 }
 
@@ -110,12 +110,13 @@ reads_snapshot (const struct client *client)
 static void
 save_input (const struct client *client, struct handover *handover)
 {
-  size_t count = buffer_input_count (&client->input);
+  size_t count = buffer_input_count (&client->conn.input);
 
   save_inflight (client, handover);
   handover_put (handover, count);
   if (count > 0)
-    handover_put_bytes (handover, buffer_input_bytes (&client->input), count);
+    handover_put_bytes (handover, buffer_input_bytes (&client->conn.input),
+                        count);
 }
 
 /* Saves a client.  A client that reads a snapshot is saved with the mark
@@ -127,15 +128,15 @@ save_input (const struct client *client, struct handover *handover)
 static void
 save_client (const struct client *client, struct handover *handover)
 {
-  const struct nbd_export *export = &client->export;
+  const struct nbd_export *export = &client->conn.export;
 
-  handover_put_file (handover, client->channel.fd);
+  handover_put_file (handover, client->conn.channel.fd);
   handover_put (handover,
                 client->stage == CLIENT_ENDS || reads_snapshot (client));
-  handover_put (handover, client->nbd.phase);
-  handover_put (handover, client->nbd.no_zeroes);
-  handover_put (handover, client->nbd.structured);
-  handover_put (handover, client->nbd.extents);
+  handover_put (handover, client->conn.nbd.phase);
+  handover_put (handover, client->conn.nbd.no_zeroes);
+  handover_put (handover, client->conn.nbd.structured);
+  handover_put (handover, client->conn.nbd.extents);
   /* Bit 0 is knows_export.  The upper bits identify the client's kernel device,
    * and are 0 for other clients.  Older releases read the whole value as the
    * boolean knows_export.  They get the right result, because a client is
@@ -195,7 +196,7 @@ clients_save (struct clients *clients, struct handover *handover)
 static bool
 load_input (struct client *client, struct handover *handover)
 {
-  struct input *input = &client->input;
+  struct input *input = &client->conn.input;
   size_t length = handover_get (handover);
 
   if (handover->failed || length == 0)
@@ -268,10 +269,10 @@ load_client (struct clients *clients, struct handover *handover)
 
   if (client == NULL)
     return false;
-  client->nbd.phase = (enum nbd_phase) handover_get (handover);
-  client->nbd.no_zeroes = handover_get (handover) != 0;
-  client->nbd.structured = handover_get (handover) != 0;
-  client->nbd.extents = handover_get (handover) != 0;
+  client->conn.nbd.phase = (enum nbd_phase) handover_get (handover);
+  client->conn.nbd.no_zeroes = handover_get (handover) != 0;
+  client->conn.nbd.structured = handover_get (handover) != 0;
+  client->conn.nbd.extents = handover_get (handover) != 0;
   known = handover_get (handover);
   client->knows_export = known & 1;
   if (known > 1)
@@ -279,11 +280,11 @@ load_client (struct clients *clients, struct handover *handover)
   if (client->knows_export)
     proxy_count_user (clients->proxy, &client->user);
   client->native_fua = handover_get (handover) != 0;
-  client->export.size_bytes = handover_get (handover);
-  client->export.flags = (uint16_t) handover_get (handover);
-  client->export.extents = handover_get (handover) != 0;
-  client->export.block_preferred = CLIENT_BLOCK_PREFERRED;
-  client->export.block_max = UPSTREAM_PAYLOAD_MAX;
+  client->conn.export.size_bytes = handover_get (handover);
+  client->conn.export.flags = (uint16_t) handover_get (handover);
+  client->conn.export.extents = handover_get (handover) != 0;
+  client->conn.export.block_preferred = CLIENT_BLOCK_PREFERRED;
+  client->conn.export.block_max = UPSTREAM_PAYLOAD_MAX;
   return load_answers (client, handover) &&
     load_requests (client, handover, ends);
 }

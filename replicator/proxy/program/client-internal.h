@@ -19,19 +19,12 @@ enum { CLIENT_BLOCK_PREFERRED = 4096 };
 struct task {
   struct proxy_request request;
   struct client *client;
-  struct nbd_message message;
+  struct nbd_task nbd;
   const uint8_t *data; /* the data of a write */
   struct upstream_extents extents;
   bool then_flush; /* a flush follows, because the client has requested FUA */
-  /* The following fields hold the answer to the client. */
-  /* HEAD points to ROOM or to allocated memory. */
-  uint8_t *head, room[NBD_HEAD_MAX];
-  size_t head_length;
-  const uint8_t *body;
-  size_t body_length;
   TAILQ_ENTRY (task) inflight; /* in the list of in-flight requests */
-  /* In the queue of answers, or in the list of free tasks. */
-  STAILQ_ENTRY (task) next;
+  STAILQ_ENTRY (task) next;    /* in the list of free tasks */
 };
 
 TAILQ_HEAD (inflight, task);
@@ -48,14 +41,12 @@ enum client_stage {
 struct client {
   struct proxy_source source;
   struct clients *clients;
-  struct channel channel;
+  struct nbd_conn conn;
   uint32_t events;
   uint64_t connected_us;
   enum client_stage stage;
   bool is_scheduled; /* in the list clients->scheduled */
-  struct nbd_server nbd;
   bool knows_export;
-  struct nbd_export export;
   /* True if FUA is passed to the node.  Otherwise, a flush follows the write.
    */
   bool native_fua;
@@ -66,13 +57,7 @@ struct client {
   bool closes; /* the client has sent NBD_CMD_DISC */
   /* The snapshot that the client reads or has last asked about, or NULL. */
   struct client_snapshot *snapshot;
-  struct input input;
-  size_t need;
-  uint32_t tasks; /* number of requests in progress */
-  uint64_t bytes; /* payload of the requests in progress */
   struct inflight inflight;
-  struct task_list answers;
-  size_t written; /* bytes of the first answer that were sent */
   TAILQ_ENTRY (client) all, scheduled;
 };
 
@@ -125,12 +110,9 @@ void client_save_snapshot (const struct client *client,
                            struct handover *handover);
 bool client_load_snapshot (struct client *client, struct handover *handover);
 
-/* From client-request.c.  Returns true if NEXT must wait because too many
- * requests are in progress.
+/* From client-request.c.  Processes a request.  MESSAGE is at the beginning of
+ * the receive buffer.
  */
-bool client_is_full (const struct client *client,
-                     const struct nbd_message *next);
-/* Processes a request.  MESSAGE is at the beginning of the receive buffer. */
 void client_take_request (struct client *client,
                           const struct nbd_message *message);
 /* Copies BYTES and queues them to be sent to the client.  Returns false if
@@ -138,6 +120,6 @@ void client_take_request (struct client *client,
  */
 bool client_send (struct client *client, const uint8_t *bytes, size_t length);
 /* Frees a task whose answer was sent, or is not needed any more. */
-void client_free_task (struct task *task);
+void client_free_task (struct nbd_task *nbd);
 
 #endif /* DUET_CLIENT_INTERNAL_H */

@@ -14,27 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <urcu/compiler.h>
+
 #include "client-internal.h"
 #include "base/notice.h"
 #include "proxy/status.h"
 
-enum {
-  TASKS_MAX = 256, /* limit for requests in progress, for each client */
-  /* Limit for the payload of a client's requests in progress.  A single request
-   * may exceed it.
-   */
-  BYTES_MAX = 64 << 20,
-};
-
 /* ------------------------------------------------------------------- tasks */
-
-static uint64_t
-payload_bytes (const struct nbd_message *message)
-{
-  return message->command == NBD_CMD_READ || message->command == NBD_CMD_WRITE
-    ? message->length
-    : 0;
-}
 
 /* Creates a task for MESSAGE.  Returns NULL if there is no memory. */
 static struct task *
@@ -51,51 +37,30 @@ task_new (struct client *client, const struct nbd_message *message)
     return NULL;
   memset (task, 0, sizeof *task);
   task->client = client;
-  task->message = *message;
-  task->head = task->room;
-  client->tasks++;
-  client->bytes += payload_bytes (message);
+  nbd_conn_begin (&client->conn, &task->nbd, message);
   TAILQ_INSERT_TAIL (&client->inflight, task, inflight);
   return task;
 }
 
 void
-client_free_task (struct task *task)
+client_free_task (struct nbd_task *nbd)
 {
-  struct client *client = task->client;
+  struct task *task = caa_container_of (nbd, struct task, nbd);
 
-  buffer_chunk_unref (task->request.payload);
-  buffer_chunk_unref (task->request.chunk);
   free (task->extents.list);
-  if (task->head != task->room)
-    free (task->head);
-  client->tasks--;
-  client->bytes -= payload_bytes (&task->message);
-  STAILQ_INSERT_HEAD (&client->clients->spare, task, next);
-}
-
-bool
-client_is_full (const struct client *client, const struct nbd_message *next)
-{
-  return client->tasks == TASKS_MAX ||
-    (client->tasks > 0 && client->bytes + payload_bytes (next) > BYTES_MAX);
+  STAILQ_INSERT_HEAD (&task->client->clients->spare, task, next);
 }
 
 /* ----------------------------------------------------------------- answers */
 
+/* Call this before the answer of TASK is queued. */
 static void
-queue_answer (struct task *task)
+end_request (struct task *task)
 {
-  struct client *client = task->client;
-
-  TAILQ_REMOVE (&client->inflight, task, inflight);
+  TAILQ_REMOVE (&task->client->inflight, task, inflight);
   buffer_chunk_unref (task->request.payload);
-  task->request.payload = NULL;
-  if (client->stage == CLIENT_DISCONNECTED)
-    client_free_task (task);
-  else
-    STAILQ_INSERT_TAIL (&client->answers, task, next);
-  client_schedule (client);
+  task->nbd.chunk = task->request.chunk;
+  client_schedule (task->client);
 }
 
 bool
@@ -106,14 +71,15 @@ client_send (struct client *client, const uint8_t *bytes, size_t length)
 
   if (task == NULL)
     return false;
-  if (length > sizeof task->room)
-    task->head = malloc (length);
-  if (task->head != NULL) {
-    memcpy (task->head, bytes, length);
-    task->head_length = length;
+  if (length > sizeof task->nbd.room)
+    task->nbd.head = malloc (length);
+  if (task->nbd.head != NULL) {
+    memcpy (task->nbd.head, bytes, length);
+    task->nbd.head_length = length;
   }
-  queue_answer (task);
-  return task->head != NULL;
+  end_request (task);
+  nbd_conn_queue (&client->conn, &task->nbd);
+  return task->nbd.head != NULL;
 }
 
 /* Builds a block status reply from the extents that the node has reported,
@@ -123,16 +89,17 @@ static int
 put_extents (struct task *task)
 {
   const struct upstream_extents *extents = &task->extents;
-  uint64_t left = task->client->export.size_bytes - task->message.offset;
+  uint64_t left = task->client->conn.export.size_bytes -
+    task->nbd.message.offset;
   uint8_t *at;
   size_t i;
 
-  task->head = malloc (NBD_HEAD_MAX + extents->count * NBD_EXTENT_BYTES);
-  if (task->head == NULL) {
-    task->head = task->room;
+  task->nbd.head = malloc (NBD_HEAD_MAX + extents->count * NBD_EXTENT_BYTES);
+  if (task->nbd.head == NULL) {
+    task->nbd.head = task->nbd.room;
     return ENOMEM;
   }
-  at = task->head + NBD_HEAD_MAX;
+  at = task->nbd.head + NBD_HEAD_MAX;
   for (i = 0; i < extents->count && left > 0; i++) {
     uint64_t length = extents->list[i].length;
 
@@ -141,28 +108,24 @@ put_extents (struct task *task)
     at = nbd_put (at, extents->list[i].type, 4);
     left -= length;
   }
-  task->body = task->head + NBD_HEAD_MAX;
-  task->body_length = (size_t) (at - task->body);
+  task->nbd.body = task->nbd.head + NBD_HEAD_MAX;
+  task->nbd.body_length = (size_t) (at - task->nbd.body);
   return i > 0 ? 0 : EIO;
 }
 
 static void
 answer (struct task *task, int error)
 {
-  const struct nbd_message *message = &task->message;
+  const struct nbd_message *message = &task->nbd.message;
 
   if (error == 0 && message->command == NBD_CMD_BLOCK_STATUS)
     error = put_extents (task);
   if (error == 0 && message->command == NBD_CMD_READ) {
-    task->body = task->request.data;
-    task->body_length = message->length;
+    task->nbd.body = task->request.data;
+    task->nbd.body_length = message->length;
   }
-  if (error != 0)
-    task->body_length = 0;
-  task->head_length = nbd_server_reply (&task->client->nbd, message, error,
-                                        task->body_length / NBD_EXTENT_BYTES,
-                                        task->head);
-  queue_answer (task);
+  end_request (task);
+  nbd_conn_reply (&task->client->conn, &task->nbd, error);
 }
 
 static void
@@ -202,7 +165,7 @@ fill_call (const struct client *client, struct task *task)
     [NBD_CMD_WRITE_ZEROES] = UPSTREAM_ZERO,
     [NBD_CMD_BLOCK_STATUS] = UPSTREAM_EXTENTS,
   };
-  const struct nbd_message *message = &task->message;
+  const struct nbd_message *message = &task->nbd.message;
   struct upstream_call *call = &task->request.call;
   uint32_t passed = NBD_CMD_FLAG_NO_HOLE | NBD_CMD_FLAG_REQ_ONE |
     NBD_CMD_FLAG_FAST_ZERO;
@@ -243,14 +206,14 @@ client_take_request (struct client *client, const struct nbd_message *message)
     client_close (client);
     return;
   }
-  error = nbd_server_check (&client->nbd, message, &client->export);
+  error = nbd_server_check (&client->conn.nbd, message, &client->conn.export);
   if (error != 0) {
     answer (task, error);
     return;
   }
   if (message->command == NBD_CMD_WRITE) {
-    task->request.payload = buffer_chunk_ref (client->input.chunk);
-    task->data = buffer_input_bytes (&client->input) + message->header;
+    task->request.payload = buffer_chunk_ref (client->conn.input.chunk);
+    task->data = buffer_input_bytes (&client->conn.input) + message->header;
   }
   fill_call (client, task);
   task->request.done = on_done;

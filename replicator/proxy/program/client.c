@@ -8,9 +8,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "client-internal.h"
@@ -18,15 +16,7 @@
 #include "base/notice.h"
 #include "proxy/program-id.h"
 
-enum {
-  VECTORS = 128,
-  /* An answer normally shares a large receive buffer with other answers.  If an
-   * answer up to this size must wait for a slow client, it is copied out, so
-   * that it does not pin that buffer.
-   */
-  SHARED_MAX = 32 << 10,
-  SILENT_US = 5000000,
-};
+enum { SILENT_US = 5000000 };
 
 /* ----------------------------------------------------------------- common */
 
@@ -53,7 +43,7 @@ client_watch (struct client *client, uint32_t events)
 {
   if (events == client->events || client->stage == CLIENT_DISCONNECTED)
     return;
-  proxy_watch (client->clients->proxy, client->channel.fd, events,
+  proxy_watch (client->clients->proxy, client->conn.channel.fd, events,
                &client->source, true);
   client->events = events;
 }
@@ -63,7 +53,6 @@ client_watch (struct client *client, uint32_t events)
 void
 client_close (struct client *client)
 {
-  struct task *task;
   bool waits;
 
   if (client->stage == CLIENT_DISCONNECTED)
@@ -73,12 +62,9 @@ client_close (struct client *client)
     proxy_cancel_claim (client->clients->proxy);
   client->stage = CLIENT_DISCONNECTED;
   client_cancel_export (client, waits);
-  channel_close (&client->channel);
-  buffer_input_free (&client->input);
-  while ((task = STAILQ_FIRST (&client->answers)) != NULL) {
-    STAILQ_REMOVE_HEAD (&client->answers, next);
-    client_free_task (task);
-  }
+  channel_close (&client->conn.channel);
+  buffer_input_free (&client->conn.input);
+  nbd_conn_drop (&client->conn);
   /* clients_flush frees the client when its last task has ended. */
   client_schedule (client);
 }
@@ -94,96 +80,18 @@ free_client (struct client *client)
 
 /* ---------------------------------------------------------------- answers */
 
-/* Copies short answers that are waiting for a slow client into buffers of their
- * own, so that they do not pin large receive buffers.
- */
-static void
-unshare (struct client *client)
-{
-  struct proxy_request *request;
-  struct chunk *chunk;
-  struct task *task;
-
-  STAILQ_FOREACH (task, &client->answers, next) {
-    request = &task->request;
-    if (request->chunk == NULL || task->body_length > SHARED_MAX ||
-        request->chunk->size <= SHARED_MAX)
-      continue;
-    chunk = buffer_chunk_new (proxy_pool (client->clients->proxy),
-                              task->body_length);
-    if (chunk == NULL)
-      return;
-    memcpy (chunk->bytes, task->body, task->body_length);
-    buffer_chunk_unref (request->chunk);
-    request->chunk = chunk;
-    task->body = chunk->bytes;
-  }
-}
-
-static int
-gather (const struct client *client, struct iovec *vectors)
-{
-  size_t skip = client->written;
-  const struct task *task;
-  int count = 0;
-
-  STAILQ_FOREACH (task, &client->answers, next) {
-    if (count >= VECTORS - 1)
-      break;
-    if (skip < task->head_length) {
-      vectors[count].iov_base = task->head + skip;
-      vectors[count++].iov_len = task->head_length - skip;
-      skip = 0;
-    }
-    else
-      skip -= task->head_length;
-    if (task->body_length > skip) {
-      vectors[count].iov_base = (uint8_t *) task->body + skip;
-      vectors[count++].iov_len = task->body_length - skip;
-    }
-    skip = 0;
-  }
-  return count;
-}
-
-static void
-advance (struct client *client, size_t count)
-{
-  struct task *task;
-
-  client->written += count;
-  while ((task = STAILQ_FIRST (&client->answers)) != NULL &&
-         client->written >= task->head_length + task->body_length) {
-    client->written -= task->head_length + task->body_length;
-    STAILQ_REMOVE_HEAD (&client->answers, next);
-    client_free_task (task);
-  }
-}
-
 /* Sends the answers, until the socket is full. */
 static void
 write_answers (struct client *client)
 {
-  struct iovec vectors[VECTORS];
-  ssize_t count;
+  int error = nbd_conn_send (&client->conn);
 
-  while (!STAILQ_EMPTY (&client->answers) ||
-         channel_has_unsent (&client->channel)) {
-    count = channel_send (&client->channel, vectors, gather (client, vectors));
-    if (count == -1 && errno == EINTR)
-      continue;
-    if (count == -1 && errno == EAGAIN) {
-      unshare (client);
-      client_watch (client, client->events | EPOLLOUT);
-      return;
-    }
-    if (count == -1) {
-      client_close (client);
-      return;
-    }
-    advance (client, (size_t) count);
-  }
-  client_watch (client, client->events & ~(uint32_t) EPOLLOUT);
+  if (error == 0)
+    client_watch (client, client->events & ~(uint32_t) EPOLLOUT);
+  else if (error == EAGAIN)
+    client_watch (client, client->events | EPOLLOUT);
+  else
+    client_close (client);
 }
 
 /* --------------------------------------------------------------- handshake */
@@ -198,7 +106,7 @@ identify_device (struct client *client, const struct nbd_query *query)
   unsigned long number;
 
   if (client->user.id.pid == 0 ||
-      !nbd_server_opens (&client->nbd, query, EXPORTNAME_DEVICE, pid,
+      !nbd_server_opens (&client->conn.nbd, query, EXPORTNAME_DEVICE, pid,
                          sizeof pid))
     return;
   number = strtoul (pid, NULL, 10);
@@ -211,14 +119,15 @@ static void
 take_option (struct client *client, const struct nbd_message *message)
 {
   static uint8_t bytes[NBD_ANSWER_MAX];
-  struct nbd_query query = { .message = message,
-                             .bytes = buffer_input_bytes (&client->input) };
+  struct nbd_query query = {
+    .message = message, .bytes = buffer_input_bytes (&client->conn.input)
+  };
   enum nbd_next next;
   size_t length;
 
   query.export = client_export (client, message, &query.snapshots);
   identify_device (client, &query);
-  next = nbd_server_answer (&client->nbd, &query, bytes, &length);
+  next = nbd_server_answer (&client->conn.nbd, &query, bytes, &length);
   client_answered (client, message);
   if (length > 0 && !client_send (client, bytes, length))
     next = NBD_HANG_UP;
@@ -233,16 +142,14 @@ take_option (struct client *client, const struct nbd_message *message)
 void
 client_take_messages (struct client *client)
 {
-  struct input *input = &client->input;
+  struct input *input = &client->conn.input;
   struct nbd_message message;
   enum nbd_parsed parsed;
 
   if (client->clients->paused)
     return;
-  while (client->stage == CLIENT_READS && input->chunk != NULL) {
-    parsed = nbd_server_parse (&client->nbd, buffer_input_bytes (input),
-                               buffer_input_count (input), &message);
-    client->need = message.size;
+  while (client->stage == CLIENT_READS) {
+    parsed = nbd_conn_parse (&client->conn, &message);
     if (parsed == NBD_BROKEN) {
       notice_error (
         "a client broke the NBD protocol: its connection is closed");
@@ -251,7 +158,7 @@ client_take_messages (struct client *client)
     }
     if (parsed == NBD_PART)
       break;
-    if (client_is_full (client, &message)) {
+    if (nbd_conn_is_full (&client->conn, &message)) {
       client_watch (client,
                     client->events & ~(uint32_t) (EPOLLIN | EPOLLRDHUP));
       return;
@@ -266,7 +173,7 @@ client_take_messages (struct client *client)
       client_watch (client, (client->events & EPOLLOUT) | EPOLLRDHUP);
       return;
     }
-    if (client->nbd.phase == NBD_SERVING)
+    if (client->conn.nbd.phase == NBD_SERVING)
       client_take_request (client, &message);
     else
       take_option (client, &message);
@@ -301,19 +208,11 @@ on_end (struct client *client)
 static void
 receive (struct client *client)
 {
-  struct input *input = &client->input;
-  const char *why;
-  size_t room;
-  ssize_t count;
+  bool is_filled;
 
   do {
-    if (buffer_input_reserve (input, client->need) == -1) {
-      client_close (client);
-      return;
-    }
-    room = buffer_input_space (input);
-    count = channel_receive (&client->channel, input->chunk->bytes + input->end,
-                             room, &why);
+    ssize_t count = nbd_conn_receive (&client->conn);
+
     if (count == 0)
       return;
     if (count == -1 && errno == 0) {
@@ -324,10 +223,10 @@ receive (struct client *client)
       client_close (client);
       return;
     }
-    input->end += (size_t) count;
+    is_filled = buffer_input_space (&client->conn.input) == 0;
     client_take_messages (client);
     /* With TLS, data may already be in memory, and poll does not report it. */
-  } while (((size_t) count == room || client->channel.tls != NULL) &&
+  } while ((is_filled || client->conn.channel.tls != NULL) &&
            (client->events & EPOLLIN) != 0 && client->stage == CLIENT_READS);
 }
 
@@ -338,9 +237,9 @@ secure (struct client *client)
   enum channel_progress progress = CHANNEL_ENDED;
   const char *why = "out of memory";
 
-  if (client->channel.tls != NULL ||
-      channel_start_tls (&client->channel, client->clients->keys, false))
-    progress = channel_handshake (&client->channel, &why);
+  if (client->conn.channel.tls != NULL ||
+      channel_start_tls (&client->conn.channel, client->clients->keys, false))
+    progress = channel_handshake (&client->conn.channel, &why);
   if (progress == CHANNEL_ENDED) {
     notice_error ("a client's TLS handshake has failed: %s",
                   why != NULL ? why : "the connection ended");
@@ -349,15 +248,15 @@ secure (struct client *client)
   }
   client_watch (client,
                 EPOLLIN | EPOLLRDHUP |
-                  (channel_has_unsent (&client->channel) ? EPOLLOUT : 0));
+                  (channel_has_unsent (&client->conn.channel) ? EPOLLOUT : 0));
   if (progress == CHANNEL_AGAIN)
     return;
-  client->nbd.secure = true;
+  client->conn.nbd.secure = true;
   client->stage = CLIENT_READS;
-  client->need = 1;
+  client->conn.need = 1;
   /* Requests may have arrived with the end of the handshake. */
   receive (client);
-  buffer_input_trim (&client->input);
+  buffer_input_trim (&client->conn.input);
 }
 
 static void
@@ -368,7 +267,7 @@ on_ready (struct proxy_source *source, uint32_t events)
   if (client->stage == CLIENT_DISCONNECTED)
     return;
   if (client->stage == CLIENT_STARTS_TLS) {
-    if (client->channel.tls != NULL)
+    if (client->conn.channel.tls != NULL)
       secure (client);
     else
       client_schedule (client);
@@ -379,7 +278,7 @@ on_ready (struct proxy_source *source, uint32_t events)
   if (client->stage == CLIENT_READS && (client->events & EPOLLIN) &&
       (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
     receive (client);
-    buffer_input_trim (&client->input);
+    buffer_input_trim (&client->conn.input);
   }
   else if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
     client_close (client);
@@ -398,16 +297,14 @@ client_new (struct clients *clients, int fd)
   }
   client->source.ready = on_ready;
   client->clients = clients;
-  client->channel.fd = fd;
-  client->nbd.tls = clients->tls;
-  client->need = 1;
-  client->input.pool = proxy_pool (clients->proxy);
+  nbd_conn_init (&client->conn, fd, proxy_pool (clients->proxy),
+                 client_free_task);
+  client->conn.nbd.tls = clients->tls;
   client->user.id = program_id_of_socket (fd);
   client->events = EPOLLIN | EPOLLRDHUP;
   client->connected_us = proxy_now_us (clients->proxy);
   keepalive_client (fd);
   TAILQ_INIT (&client->inflight);
-  STAILQ_INIT (&client->answers);
   TAILQ_INSERT_TAIL (&clients->all, client, all);
   clients->count++;
   if (proxy_watch (clients->proxy, fd, client->events, &client->source,
@@ -449,7 +346,7 @@ clients_end_silent (struct clients *clients)
 static bool
 waits_for_growth (const struct client *client)
 {
-  return client->knows_export && client->nbd.phase != NBD_SERVING &&
+  return client->knows_export && client->conn.nbd.phase != NBD_SERVING &&
     client->stage == CLIENT_READS;
 }
 
@@ -463,8 +360,8 @@ clients_grow (struct clients *clients)
     return;
   clients->size_bytes = size_bytes;
   TAILQ_FOREACH (client, &clients->all, all)
-    if (client->knows_export && client->export.size_bytes < size_bytes) {
-      client->export.size_bytes = size_bytes;
+    if (client->knows_export && client->conn.export.size_bytes < size_bytes) {
+      client->conn.export.size_bytes = size_bytes;
       if (waits_for_growth (client))
         client_end_reading (client);
     }
@@ -481,7 +378,7 @@ clients_end_dead (struct clients *clients)
   clients->keepalive_us = now_us + KEEPALIVE_CHECK_S * UINT64_C (1000000);
   TAILQ_FOREACH (client, &clients->all, all)
     if (client->stage != CLIENT_DISCONNECTED)
-      keepalive_client (client->channel.fd);
+      keepalive_client (client->conn.channel.fd);
 }
 
 void
@@ -499,25 +396,25 @@ clients_flush (struct clients *clients)
     if (client->stage == CLIENT_READS && !(client->events & EPOLLIN) &&
         !clients->paused) {
       client_take_messages (client);
-      if (client->channel.tls != NULL && client->stage == CLIENT_READS &&
+      if (client->conn.channel.tls != NULL && client->stage == CLIENT_READS &&
           (client->events & EPOLLIN))
         receive (client);
       /* Send the answers to any requests that were completed without a node. */
       if (client->is_scheduled && client->stage != CLIENT_DISCONNECTED)
         write_answers (client);
     }
-    if (client->stage == CLIENT_STARTS_TLS && client->tasks == 0 &&
-        client->channel.tls == NULL) {
-      if (buffer_input_count (&client->input) > 0)
+    if (client->stage == CLIENT_STARTS_TLS && client->conn.tasks == 0 &&
+        client->conn.channel.tls == NULL) {
+      if (buffer_input_count (&client->conn.input) > 0)
         /* The client has sent data before TLS has begun. */
         client_close (client);
       else
         secure (client);
     }
-    if (client->stage == CLIENT_ENDS && client->tasks == 0 &&
-        !channel_has_unsent (&client->channel))
+    if (client->stage == CLIENT_ENDS && client->conn.tasks == 0 &&
+        !channel_has_unsent (&client->conn.channel))
       client_close (client);
-    if (client->stage == CLIENT_DISCONNECTED && client->tasks == 0) {
+    if (client->stage == CLIENT_DISCONNECTED && client->conn.tasks == 0) {
       if (client->is_scheduled)
         TAILQ_REMOVE (&clients->scheduled, client, scheduled);
       free_client (client);

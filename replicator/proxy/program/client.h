@@ -15,8 +15,7 @@
 #include <sys/queue.h>
 
 #include "handover.h"
-#include "net/channel.h"
-#include "nbd/nbd-server.h"
+#include "net/nbd-conn.h"
 #include "proxy/proxy.h"
 
 struct client;

@@ -67,9 +67,43 @@ buffer_chunk_unref (struct chunk *chunk)
   pool->bytes += chunk->size;
 }
 
+static uint8_t *
+align (uint8_t *bytes)
+{
+  return bytes + -(uintptr_t) bytes % BUFFER_ALIGN;
+}
+
+uint8_t *
+buffer_slice (struct pool *pool, size_t length, struct chunk **chunk)
+{
+  enum { SHARED_MAX = 64 << 10 };
+  size_t size = length + BUFFER_ALIGN;
+  uint8_t *slice;
+
+  if (length > SHARED_MAX) {
+    *chunk = buffer_chunk_new (pool, size > BUFFER_CHUNK ? size : BUFFER_CHUNK);
+    return *chunk != NULL ? align ((*chunk)->bytes) : NULL;
+  }
+  if (pool->sliced != NULL && pool->sliced->refs == 1)
+    pool->sliced_bytes = 0;
+  if (pool->sliced == NULL || pool->sliced_bytes + size > BUFFER_CHUNK) {
+    buffer_chunk_unref (pool->sliced);
+    pool->sliced = buffer_chunk_new (pool, BUFFER_CHUNK);
+    pool->sliced_bytes = 0;
+  }
+  if (pool->sliced == NULL)
+    return NULL;
+  *chunk = buffer_chunk_ref (pool->sliced);
+  slice = align (pool->sliced->bytes + pool->sliced_bytes);
+  pool->sliced_bytes = (size_t) (slice - pool->sliced->bytes) + length;
+  return slice;
+}
+
 void
 buffer_pool_empty (struct pool *pool)
 {
+  buffer_chunk_unref (pool->sliced);
+  pool->sliced = NULL;
   while (pool->spare != NULL) {
     struct chunk *chunk = pool->spare;
 

@@ -21,12 +21,15 @@ enum {
   BUFFER_CHUNK = 512 << 10,      /* size of a chunk for received data */
   BUFFER_SPARE_BYTES = 48 << 20, /* limit for the free chunks of a pool */
   BUFFER_KEPT_BYTES = 8 << 20,   /* the same after buffer_pool_trim */
+  BUFFER_ALIGN = 4096,           /* of a slice; enough for direct I/O */
 };
 
 /* Free chunks of at least BUFFER_CHUNK bytes.  Initialize it with zeros. */
 struct pool {
   struct chunk *spare;
   size_t bytes;
+  struct chunk *sliced; /* short slices share this chunk */
+  size_t sliced_bytes;
   bool freed;      /* chunks were freed since buffer_pool_trim */
   bool needs_trim; /* malloc may still have the memory of freed chunks */
 };
@@ -45,6 +48,10 @@ struct chunk {
 struct chunk *buffer_chunk_new (struct pool *pool, size_t size);
 struct chunk *buffer_chunk_ref (struct chunk *chunk);
 void buffer_chunk_unref (struct chunk *chunk); /* Does nothing for NULL. */
+/* Returns LENGTH aligned bytes, and sets *CHUNK to a new reference to their
+ * chunk.  Returns NULL if there is no memory.
+ */
+uint8_t *buffer_slice (struct pool *pool, size_t length, struct chunk **chunk);
 void buffer_pool_empty (struct pool *pool);
 /* Releases freed memory to the system; call this every few seconds.  The
  * release is skipped if a chunk was freed since the previous call, because
