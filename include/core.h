@@ -24,6 +24,7 @@
 #include "core/structures/bitmaps.h"
 #include "format/bitmaps-sizes.h"
 #include "format/generation.h"
+#include "format/read-permit.h"
 #include "format/meta.h"
 #include "format/reasons.h"
 #include "wire.h"
@@ -783,6 +784,10 @@ bool core_may_serve (const struct core *core);
  * before core_deadline, which is never later than the end of the lease.
  */
 bool core_reads_bypass (const struct core *core);
+/* Returns the terms on which the proxy of the connection in SLOT may read this
+ * copy itself, until the next call of core_step.  The time is the core's.
+ */
+struct read_terms core_read_terms (const struct core *core, uint32_t slot);
 
 /* The comparison in progress, or the last one. */
 struct core_verify {

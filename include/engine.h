@@ -23,6 +23,7 @@
 #include "base/latency.h"
 #include "link/tls-context.h"
 #include "net/paths.h"
+#include "net/read-page.h"
 #include "snapshot/snapshot.h"
 #include "store/store.h"
 
@@ -222,11 +223,15 @@ int engine_start_calls (struct engine *engine,
                         void *opaque);
 /* Begins the calls in LIST.  Does not block. */
 void engine_submit (struct engine *engine, struct engine_call *list);
-/* Only one thread may call engine_submit.  It must also poll this descriptor,
- * which may be -1, and call engine_end_reads when it is readable.
+
+/* The page for the local proxy.  The caller of engine_submit holds its mutex
+ * "alive".
  */
-int engine_reads_fd (const struct engine *engine);
-void engine_end_reads (struct engine *engine);
+struct read_page *engine_read_page (const struct engine *engine);
+/* Returns new descriptors with which the client of CONN can read the copy
+ * itself, if that client is a proxy.
+ */
+struct read_files engine_lend_copy (struct engine_conn *conn);
 
 /* Writes the description of this node's export (exportname.h), at most
  * EXPORTNAME_DESCRIPTION_MAX bytes.

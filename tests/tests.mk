@@ -89,10 +89,11 @@ chosen = $(filter $(foreach name,$(1),%/test-$(name).sh),$(E2E))
 # With ONLY=release, only the tests run that depend on the Debian release: on
 # its libraries, nbdkit, QEMU, systemd, ssh, etcd, Perl, or tools for packages.
 ifeq ($(ONLY),release)
-RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls uncached)
+RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls read-page)
 E2E := $(call chosen,libraries packages guide volumes create restart witness \
   etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-features \
   tools backup image-formats qemu-resize attach cache-none cache-none-faults \
+  local-reads \
   proxmox-holder proxmox-ha mirror-docs mail-timers repository pool-missing)
 ONE_THREAD :=
 else

@@ -9,6 +9,7 @@
  *   node.c             a thread for each node, which opens sessions
  *   node-paths.c       moves a session to another path to the same node
  *   request.c          a request and its answer
+ *   local-reads.c      reads the copy on this machine without its node
  *   export-info.c      clients that wait for the size of the volume
  *   status.c           the status of the proxy
  *   unflushed.c        copies of unflushed writes
@@ -34,6 +35,7 @@
 #include "base/jobs.h"
 #include "base/latency.h"
 #include "base/stalls.h"
+#include "local-copy.h"
 #include "proxy.h"
 #include "proxy/core/unflushed.h"
 #include "proxy/core/last-served.h"
@@ -46,7 +48,7 @@
 #define PROXY_SESSIONS_AHEAD (1000 * PROXYSTATE_STEP)
 
 enum {
-  PROXY_THREADS = 2,          /* in addition to one thread for each node */
+  PROXY_THREADS = 3,          /* in addition to one thread for each node */
   PROXY_SEARCH_THREADS = 256, /* further searches for snapshots wait */
   PROXY_LOG_LINES = 64,
   PROXY_LOG_MAX = 1024,
@@ -111,7 +113,8 @@ struct session {
   struct export_ask ask; /* sent as export name by each connection */
   uint64_t version;      /* turns.version when "ask" was filled */
   struct export_info info;
-  bool is_local; /* it uses the node's local-socket= */
+  bool is_local;           /* it uses the node's local-socket= */
+  struct local_copy *copy; /* NULL: all reads go to the node */
 };
 
 /* A task for a node's thread.  The fields are those of struct route_step. */
@@ -182,6 +185,14 @@ struct proxy {
   uint64_t now_us; /* start of this event loop iteration */
   uint64_t tick_ms;
   bool ended;
+
+  /* Two threads can run the loop, see loop.c. */
+  const void *leader; /* identifies the thread that runs it; NULL: none yet */
+  bool is_submitting; /* one of the threads starts local reads */
+  uint64_t submissions;
+  bool is_standby_idle; /* the other thread waits without a time limit */
+  sem_t standby_wake;
+  struct local_reads *reads; /* NULL until the first local read */
 
   struct route route;
   struct inflight *table;
@@ -302,9 +313,10 @@ struct proxy {
    * have ended.
    */
   uint32_t searches;
-  struct jobs *search_jobs; /* exists while the threads run */
-  uint64_t snapshot_sent;   /* requests to snapshots since the start */
-  bool snapshots_may_send;  /* a waiting snapshot request may be ready */
+  /* Searches, and closes local copies.  Exists while the threads run. */
+  struct jobs *search_jobs;
+  uint64_t snapshot_sent;  /* requests to snapshots since the start */
+  bool snapshots_may_send; /* a waiting snapshot request may be ready */
 
   struct node nodes[ROUTE_NODES_MAX];
   pthread_t threads[PROXY_THREADS + ROUTE_NODES_MAX];
@@ -351,6 +363,30 @@ bool proxy_is_fresh (const struct proxy *proxy);
 /* Wakes up the loop, or the thread that waits for this eventfd. */
 void proxy_kick (int eventfd);
 void *loop_main (void *argument);
+/* These release and take the mutex around calls that may wait for the disk. */
+void loop_before_disk (struct proxy *proxy);
+void loop_after_disk (struct proxy *proxy);
+
+/* --------------------------------------------------- local-reads.c */
+
+/* Like conn_send, but queues a read of the local copy.  Returns false if the
+ * request must go to the node.
+ */
+bool local_reads_begin (struct proxy *proxy, struct sending *sending,
+                        uint64_t cookie);
+bool local_reads_are_queued (const struct proxy *proxy);
+/* Starts the queued reads, and releases the mutex meanwhile.  Returns true if
+ * a read has ended.
+ */
+bool local_reads_submit (struct proxy *proxy);
+/* Ends the reads that the disk has completed. */
+void local_reads_collect (struct proxy *proxy);
+/* Sends late reads to the node. */
+void local_reads_tick (struct proxy *proxy);
+/* Call this when the live session has been abandoned. */
+void local_reads_lost (struct proxy *proxy);
+/* Call this when the loop has ended. */
+void local_reads_end (struct proxy *proxy);
 
 /* ------------------------------------------------------- session.c */
 

@@ -8,6 +8,11 @@
  * timers that drive node selection (route.h).  It never waits for a node, a
  * file, or a lock that is held during such a wait, so that nothing delays a
  * failover.
+ *
+ * The one exception is the start of local reads.  Even io_uring waits if the
+ * file system must read metadata first, or if the disk's queue is full.  So a
+ * second thread stands by, and continues the loop if that start takes too long.
+ * The two threads then keep their new roles.
  */
 #include <assert.h>
 #include <errno.h>
@@ -26,7 +31,8 @@
 enum {
   TICK_MS = 250, /* longest time between two calls of route_step */
   EVENTS_MAX = 64,
-  TRIM_MS = 5000, /* how often unused memory is returned */
+  STANDBY_US = 20000, /* how often the second thread checks the loop */
+  TRIM_MS = 5000,     /* how often unused memory is returned */
 };
 
 void
@@ -266,6 +272,7 @@ tick (struct proxy *proxy)
   if (proxy->now_us / 1000 < proxy->tick_ms)
     return;
   proxy_event_locked (proxy, ROUTE_TICK, 0);
+  local_reads_tick (proxy);
   requests_tick (proxy);
   snapshots_tick (proxy);
   session_tick (proxy);
@@ -291,36 +298,110 @@ loop_init (struct proxy *proxy)
                       false);
 }
 
-void *
-loop_main (void *argument)
+static void
+handle_events (struct proxy *proxy)
 {
-  struct proxy *proxy = argument;
+  int timeout_ms = local_reads_are_queued (proxy) ? 0 : -1;
   struct epoll_event events[EVENTS_MAX];
   struct proxy_source *source;
   uint64_t kicks;
   int count, i;
 
+  set_timer (proxy);
+  proxy_unlock (proxy);
+  count = epoll_wait (proxy->epoll, events, EVENTS_MAX, timeout_ms);
   proxy_lock (proxy);
   proxy->now_us = clock_us ();
-  proxy_event_locked (proxy, ROUTE_START, 0);
-  while (!proxy->ended || proxy->searches > 0) {
-    end_round (proxy);
-    set_timer (proxy);
-    proxy_unlock (proxy);
-    count = epoll_wait (proxy->epoll, events, EVENTS_MAX, -1);
-    proxy_lock (proxy);
-    proxy->now_us = clock_us ();
-    for (i = 0; i < count; i++) {
-      source = events[i].data.ptr;
-      if (source != NULL)
-        source->ready (source, events[i].events);
-      else if (read (proxy->kick, &kicks, sizeof kicks) == -1)
-        assert (errno == EAGAIN);
-    }
-    run_tasks (proxy);
-    tick (proxy);
+  for (i = 0; i < count; i++) {
+    source = events[i].data.ptr;
+    if (source != NULL)
+      source->ready (source, events[i].events);
+    else if (read (proxy->kick, &kicks, sizeof kicks) == -1)
+      assert (errno == EAGAIN);
   }
+  local_reads_collect (proxy);
+  run_tasks (proxy);
+  tick (proxy);
+}
+
+static void
+run_round (struct proxy *proxy, const void *self)
+{
+  bool has_answers;
+
   end_round (proxy);
+  has_answers = local_reads_are_queued (proxy) && local_reads_submit (proxy);
+  /* end_round frees what the events of the new leader may refer to. */
+  if (proxy->leader != self) {
+    proxy_kick (proxy->kick);
+    return;
+  }
+  if (has_answers)
+    end_round (proxy);
+  handle_events (proxy);
+}
+
+/* ------------------------------------------------------ the second thread */
+
+void
+loop_before_disk (struct proxy *proxy)
+{
+  proxy->is_submitting = true;
+  proxy->submissions++;
+  if (proxy->is_standby_idle)
+    sem_post (&proxy->standby_wake);
+  proxy->is_standby_idle = false;
+  proxy_unlock (proxy);
+}
+
+void
+loop_after_disk (struct proxy *proxy)
+{
+  proxy_lock (proxy);
+  proxy->is_submitting = false;
+  proxy->now_us = clock_us ();
+}
+
+static void
+stand_by (struct proxy *proxy, const void *self)
+{
+  uint64_t submissions = proxy->submissions;
+  bool is_idle = proxy->is_standby_idle;
+
+  proxy_unlock (proxy);
+  if (is_idle)
+    sem_wait (&proxy->standby_wake);
+  else
+    usleep (STANDBY_US);
+  proxy_lock (proxy);
+  if (proxy->submissions != submissions)
+    return;
+  if (proxy->is_submitting)
+    proxy->leader = self;
+  else
+    proxy->is_standby_idle = true;
+}
+
+void *
+loop_main (void *argument)
+{
+  struct proxy *proxy = argument;
+  static _Thread_local char self;
+
+  proxy_lock (proxy);
+  if (proxy->leader == NULL) {
+    proxy->leader = &self;
+    proxy->now_us = clock_us ();
+    proxy_event_locked (proxy, ROUTE_START, 0);
+  }
+  while (!proxy->ended || proxy->searches > 0)
+    if (proxy->leader == &self)
+      run_round (proxy, &self);
+    else
+      stand_by (proxy, &self);
+  if (proxy->leader == &self)
+    end_round (proxy);
+  sem_post (&proxy->standby_wake);
   proxy_unlock (proxy);
   return NULL;
 }

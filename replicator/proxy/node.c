@@ -421,20 +421,35 @@ is_upgraded (const struct session *session)
   return !session->ask.has_turn && session->info.description.has_turn;
 }
 
+/* Opens the export of SESSION.  A local node sends its files with the answer.
+ */
+static void
+open_export (struct node *node, const struct node_task *task,
+             struct opening *opening, struct session *session)
+{
+  struct read_files files = READ_FILES_NONE;
+  char name[EXPORTNAME_MAX];
+
+  exportname_format (&session->ask, name);
+  opening->channel.files = session->is_local ? &files : NULL;
+  upstream_go (opening, name);
+  wait_stage (node, opening, UPSTREAM_READY, task->result_deadline_ms);
+  opening->channel.files = NULL;
+  session->copy = local_copy_new (&files);
+  read_page_close_files (&files);
+}
+
 static void
 open_session (struct node *node, const struct node_task *task,
               struct opening *opening)
 {
   struct session session = { .is_local = opening->uri == &without_tls };
-  char name[EXPORTNAME_MAX];
+  bool is_adopted = false;
   struct conn *conn;
 
   if (opening->stage == UPSTREAM_NEGOTIATING) {
-    if (prepare_session (node, task, &session)) {
-      exportname_format (&session.ask, name);
-      upstream_go (opening, name);
-      wait_stage (node, opening, UPSTREAM_READY, task->result_deadline_ms);
-    }
+    if (prepare_session (node, task, &session))
+      open_export (node, task, opening, &session);
     else {
       opening->stage = UPSTREAM_REFUSED;
       snprintf (opening->message, sizeof opening->message,
@@ -455,15 +470,19 @@ open_session (struct node *node, const struct node_task *task,
     else if ((conn = conn_new (node->proxy, opening, session.number)) == NULL)
       snprintf (opening->message, sizeof opening->message, "%s",
                 strerror (errno));
-    else if (offer_session (node, task, &session, conn, opening->message))
-      return;
-    report (node, task, UPSTREAM_REFUSED, opening->message);
+    else
+      is_adopted = offer_session (node, task, &session, conn, opening->message);
+    if (!is_adopted)
+      report (node, task, UPSTREAM_REFUSED, opening->message);
   }
   else if (opening->stage == UPSTREAM_REFUSED &&
            opening->handshake.error == NBD_REP_ERR_UNKNOWN)
     report_refusal (node, task, &session, opening);
   else
     report (node, task, opening->stage, opening->message);
+  proxy_lock (node->proxy);
+  local_copy_unref (session.copy, node->proxy->search_jobs);
+  proxy_unlock (node->proxy);
 }
 
 /* Returns false if the node has no local socket, for example because it runs an

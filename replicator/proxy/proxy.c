@@ -402,6 +402,7 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   pthread_mutex_init (&proxy->mutex, NULL);
   pthread_mutex_init (&proxy->save_mutex, NULL);
   sem_init (&proxy->writer_wake, 0, 0);
+  sem_init (&proxy->standby_wake, 0, 0);
   TAILQ_INIT (&proxy->queued);
   TAILQ_INIT (&proxy->unsaved);
   STAILQ_INIT (&proxy->writing);
@@ -486,7 +487,7 @@ proxy_start (struct proxy *proxy)
     result = start_thread (proxy, "proxy-node", node_main, &proxy->nodes[i]);
   if (result == 0)
     result = start_thread (proxy, "proxy-writer", writer_main, proxy);
-  if (result == 0)
+  for (i = 0; i < 2 && result == 0; i++)
     result = start_thread (proxy, "proxy-loop", loop_main, proxy);
   if (result == 0)
     return 0;
@@ -529,6 +530,7 @@ proxy_stop (struct proxy *proxy)
   proxy_unlock (proxy);
   while (proxy->thread_count > 0)
     pthread_join (proxy->threads[--proxy->thread_count], NULL);
+  local_reads_end (proxy);
   jobs_stop (proxy->search_jobs);
   jobs_free (proxy->search_jobs);
   proxy->search_jobs = NULL;

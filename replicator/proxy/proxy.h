@@ -121,6 +121,9 @@ struct pool *proxy_pool (struct proxy *proxy);
  */
 uint64_t proxy_size_bytes (const struct proxy *proxy);
 
+/* Is a read of the local copy in progress?  Loop thread only. */
+bool proxy_reads_disk (const struct proxy *proxy);
+
 /* A function to run in the loop thread.  Any thread may queue a task with
  * proxy_post.
  */

@@ -211,7 +211,9 @@ send_part (struct proxy *proxy, struct proxy_request *request,
   if (kinds[request->call.kind] != INFLIGHT_READ)
     user_record_io (request->user);
   unflushed_sending (proxy, request);
-  conn_send (conn, &request->sending, tag);
+  /* The proxy's own requests test the node. */
+  if (request->internal || !local_reads_begin (proxy, &request->sending, tag))
+    conn_send (conn, &request->sending, tag);
   if (replays && inflight_replays (proxy->table) == 0)
     proxy->may_send = true;
 }

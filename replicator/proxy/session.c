@@ -70,6 +70,8 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
   proxy->renewed_ms = 0;
   proxy->role_changes += !is_plain_reconnect (&proxy->session, session);
   proxy->session = *session;
+  if (session->copy != NULL)
+    session->copy->refs++;
   /* Until a node answers a first request, no client is told the size and
    * features.  So the new session's values can still replace them.
    */
@@ -140,6 +142,7 @@ session_abandon_locked (struct proxy *proxy)
   for (i = 0; i < proxy->conn_count; i++)
     conn_close (proxy->conns[i]);
   proxy->conn_count = 0;
+  local_reads_lost (proxy);
   requests_lost (proxy);
   unflushed_abandoned_locked (proxy);
   /* Cancel any connections that the node's thread is still opening. */

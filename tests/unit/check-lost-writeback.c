@@ -5,16 +5,15 @@
  *
  * This file fakes the kernel's report.  test-lost-writeback has the real one.
  */
-#include <poll.h>
-
 #include "check-store.h"
 #include "check-suite.h"
 #include "snapshot/snapshot.h"
 
 enum { SIZE = 4 * MIB, LOST = MIB, BYTES = SNAPSHOT_PIECE };
 
-static _Alignas(UNCACHED_ALIGN) uint8_t buffer[BYTES];
+static uint8_t buffer[BYTES];
 static struct snapshots *snapshots;
+static struct read_permit permit;
 static bool has_unreported_error;
 static unsigned checks;
 
@@ -41,6 +40,7 @@ open_store (enum store_cache cache)
 
   store = store_open (&config, &record, message, sizeof message);
   ck_assert_msg (store != NULL, "%s", message);
+  store_report_to (store, &permit);
 }
 
 /* The file gets a hole in place of written data, as on XFS. */
@@ -92,18 +92,10 @@ by_chunk_read (void)
 }
 
 static bool
-by_direct_read (void)
+by_new_proxy (void)
 {
-  struct uncached *uncached = store_uncached (store);
-  struct uncached_read direct = { buffer, LOST, BYTES, false };
-  struct uncached_read *list[UNCACHED_READS] = { &direct };
-
-  if (uncached == NULL)
-    return by_read ();
-  ck_assert_uint_eq (uncached_start_reads (uncached, list, 1), 1);
-  while (uncached_end_reads (uncached, list) == 0)
-    poll (&(struct pollfd){ uncached_poll_fd (uncached), POLLIN, 0 }, 1, -1);
-  return direct.is_complete;
+  ck_assert_int_eq (close (store_open_for_reader (store)), 0);
+  return !permit.has_lost_writes;
 }
 
 static bool
@@ -132,7 +124,7 @@ by_holes (void)
 }
 
 static bool (*const readers[]) (void) = {
-  by_read,    by_cached_read, by_chunk_read, by_direct_read,
+  by_read,    by_cached_read, by_chunk_read, by_new_proxy,
   by_extents, by_next_data,   by_holes,
 };
 
@@ -172,7 +164,23 @@ START_TEST (a_resumed_store_has_holes_again)
   ck_assert (!by_holes ());
   ck_assert (store_resume (store));
   ck_assert (by_holes ());
+  ck_assert (by_new_proxy ());
   ck_assert (by_read ());
+}
+END_TEST
+
+START_TEST (a_proxy_reads_no_invalid_block)
+{
+  open_store (STORE_CACHE_DEFAULT);
+  ck_assert (!permit.has_bad_blocks);
+  ck_assert_int_eq (store_invalidate (store, LOST, BYTES), 0);
+  ck_assert (permit.has_bad_blocks);
+  store_close (store);
+  permit.has_bad_blocks = false;
+  open_store (STORE_CACHE_DEFAULT);
+  ck_assert (permit.has_bad_blocks);
+  fill (LOST, BYTES, 'x');
+  ck_assert (!permit.has_bad_blocks);
 }
 END_TEST
 
@@ -242,6 +250,7 @@ main (void)
   tcase_add_test (tests, only_unsynced_writes_need_a_check);
   tcase_add_test (tests, a_resumed_store_has_holes_again);
   tcase_add_loop_test (tests, a_snapshot_does_not_trust_the_volume, 0, 4);
+  tcase_add_test (tests, a_proxy_reads_no_invalid_block);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -7,10 +7,8 @@
  *   engine_submit --> core --> io_jobs: pwrite, fdatasync --> core --> done
  *                        `--> link --> peer --> receiver ------^
  *
- * A read from the page cache is finished in engine_submit.  With cache=none,
- * engine_submit starts a direct read, and engine_end_reads finishes it.  If
- * either way fails, a job reads again and handles the error.  Writes that
- * become ready together share one job and one fdatasync.
+ * Writes that become ready together share one job and one fdatasync.  Reads are
+ * rare here, because the local proxy reads the copy itself (lend.c).
  *
  * Other calls may have to block before they reach the core, so one of the
  * waiting_jobs carries them out with the functions of client.c.  Those jobs can
@@ -177,113 +175,6 @@ engine_start_local_io (struct engine *engine, const uint32_t *slots,
     jobs_add (engine->calls.io_jobs, run_io, partial);
 }
 
-/* ------------------------------------------------------ reads without a job */
-
-static struct uncached_read
-read_of (const struct engine_call *call)
-{
-  return (struct uncached_read){ call->buffer, call->offset,
-                                 (uint32_t) call->length, false };
-}
-
-static bool
-is_direct (struct engine *engine, const struct engine_call *call)
-{
-  const struct uncached_read read = read_of (call);
-
-  return store_can_read_directly (engine->store, &read);
-}
-
-static uint32_t
-slot_of (const struct engine *engine, struct uncached_read *read)
-{
-  return (uint32_t) (caa_container_of (read, struct engine_request, direct) -
-                     engine->requests);
-}
-
-int
-engine_reads_fd (const struct engine *engine)
-{
-  const struct uncached *uncached = store_uncached (engine->store);
-
-  return uncached != NULL ? uncached_poll_fd (uncached) : -1;
-}
-
-void
-engine_end_reads (struct engine *engine)
-{
-  struct uncached_read *reads[UNCACHED_READS];
-  uint32_t count = uncached_end_reads (store_uncached (engine->store), reads);
-
-  pthread_mutex_lock (&engine->lock);
-  for (uint32_t i = 0; i < count; i++) {
-    struct core_event done = { .type = EV_LOCAL_DONE,
-                               .slot = slot_of (engine, reads[i]) };
-
-    if (reads[i]->is_complete)
-      engine_step_locked (engine, &done);
-    else
-      engine_start_local_io (engine, &done.slot, 1);
-  }
-  engine_unlock_and_send (engine);
-}
-
-/* Starts the reads in SLOTS.  Moves those that were in the page cache to the
- * front, and returns their number.
- */
-static uint32_t
-start_reads (struct engine *engine, uint32_t *slots, uint32_t count)
-{
-  struct uncached_read *direct[CORE_REQUESTS_MAX];
-  uint32_t cached = 0, direct_count = 0, started = 0;
-
-  for (uint32_t i = 0; i < count; i++) {
-    struct engine_request *request = &engine->requests[slots[i]];
-    const struct engine_call *call = request->call;
-
-    if (is_direct (engine, call)) {
-      request->direct = read_of (call);
-      direct[direct_count++] = &request->direct;
-    }
-    else if (store_read_cached (engine->store, call->buffer, call->offset,
-                                call->length))
-      slots[cached++] = slots[i];
-    else
-      engine_start_local_io (engine, &slots[i], 1);
-  }
-  if (direct_count > 0)
-    started = uncached_start_reads (store_uncached (engine->store), direct,
-                                    direct_count);
-  while (started < direct_count)
-    engine_start_local_io (
-      engine, &(uint32_t){ slot_of (engine, direct[started++]) }, 1);
-  return cached;
-}
-
-/* Takes the reads from the deferred local I/O.  LOCK is held before and after.
- */
-static void
-start_reads_locked (struct engine *engine)
-{
-  struct engine_deferred *deferred = &engine->deferred;
-  uint32_t reads[CORE_REQUESTS_MAX], count = 0, others = 0, cached;
-
-  for (uint32_t i = 0; i < deferred->local_count; i++)
-    if (engine->requests[deferred->local[i]].event.request.kind == REQ_READ)
-      reads[count++] = deferred->local[i];
-    else
-      deferred->local[others++] = deferred->local[i];
-  deferred->local_count = others;
-  if (count == 0)
-    return;
-  engine_unlock_and_send (engine);
-  cached = start_reads (engine, reads, count);
-  pthread_mutex_lock (&engine->lock);
-  for (uint32_t i = 0; i < cached; i++)
-    engine_step_locked (
-      engine, &(struct core_event){ .type = EV_LOCAL_DONE, .slot = reads[i] });
-}
-
 /* ---------------------------------------------------------------- the end */
 
 static void
@@ -345,6 +236,8 @@ begin_locked (struct engine *engine, struct engine_call *call)
                  .length = call->length },
   };
 
+  if (call->kind == ENGINE_READ)
+    engine_set_reader_locked (call->conn);
   if (engine->free_request_count == 0 || engine->stopping)
     add_waiting (engine, call);
   else
@@ -362,37 +255,18 @@ may_block (const struct engine_call *call)
 void
 engine_submit (struct engine *engine, struct engine_call *list)
 {
-  struct engine_call *finished = NULL, *for_core = NULL, **end = &for_core;
-  struct engine_call *call;
   uint64_t now_us = clock_us ();
+  struct engine_call *call;
 
+  pthread_mutex_lock (&engine->lock);
   while ((call = list) != NULL) {
     list = call->next;
     call->began_us = now_us;
     if (may_block (call))
       add_waiting (engine, call);
-    else if (call->kind == ENGINE_READ && !is_direct (engine, call) &&
-             engine_read_fast (call->conn, call->buffer, call->length,
-                               call->offset)) {
-      engine_count_request (engine, ENGINE_READ, now_us, call->length, 0);
-      push (&finished, call);
-    }
-    else {
-      *end = call;
-      end = &call->next;
-    }
+    else
+      begin_locked (engine, call);
   }
-  *end = NULL;
-  if (finished != NULL)
-    engine->calls.done (engine->calls.opaque, finished);
-  if (for_core == NULL)
-    return;
-  pthread_mutex_lock (&engine->lock);
-  while ((call = for_core) != NULL) {
-    for_core = call->next;
-    begin_locked (engine, call);
-  }
-  start_reads_locked (engine);
   engine_unlock_and_send (engine);
   link_resume_receiver (engine->link);
 }

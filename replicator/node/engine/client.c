@@ -169,6 +169,34 @@ run_request (struct engine_conn *conn, struct core_event *event, void *buffer)
   return error == 0 ? 0 : -1;
 }
 
+/* The fast path: reads from the page cache without the core and without LOCK.
+ * As with a seqlock, the result is valid if fast_read_period is unchanged after
+ * the read, and the connection is still open.  Then no write had begun, and
+ * this node was serving.
+ *
+ * A read that needs the disk goes through the core, so that the core can detect
+ * a hung disk.  A read also goes through the core if the core's deadline has
+ * passed, because this process may have been suspended beyond its lease.
+ *
+ * The second load of fast_read_period must not be reordered before the read of
+ * the data.  The kernel ensures this order: after it copies the data into
+ * BUFFER, it performs an atomic operation on the cached page.
+ */
+static bool
+read_fast (struct engine_conn *conn, void *buffer, uint64_t length,
+           uint64_t offset)
+{
+  struct engine *engine = conn->engine;
+  uint64_t number = atomic_load (&engine->fast_read_period);
+  uint64_t size = atomic_load (&engine->size);
+
+  return number != 0 && offset <= size && length <= size - offset &&
+    store_read_cached (engine->store, buffer, offset, length) &&
+    engine_now_ms () < atomic_load (&engine->deadline_ms) &&
+    atomic_load (&engine->fast_read_period) == number &&
+    atomic_load (&conn->open);
+}
+
 int
 engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
              uint64_t offset)
@@ -183,7 +211,7 @@ engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
     return snapshots_read (conn->engine->snapshots.store, conn->snapshot,
                            buffer, length, offset);
   }
-  if (engine_read_fast (conn, buffer, length, offset))
+  if (read_fast (conn, buffer, length, offset))
     return engine_count_request (conn->engine, ENGINE_READ, began_us, length,
                                  0);
   return engine_count_request (conn->engine, ENGINE_READ, began_us, length,

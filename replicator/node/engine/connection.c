@@ -160,6 +160,7 @@ engine_open_for (struct engine *engine, const char *name,
   conn->done = false;
   memcpy (conn->client, client->name, sizeof conn->client);
   conn->socket = client->socket;
+  conn->is_proxy = event.open.proxied;
   conn->idle = ask.idle;
   engine_step_locked (engine, &event);
   while (!conn->done) {
@@ -218,6 +219,8 @@ engine_close (struct engine_conn *conn)
   atomic_store (&conn->open, false);
   conn->idle = false;
   conn->ended_ms = 0;
+  if (engine->reader == conn)
+    engine->reader = NULL;
   engine_step_locked (engine, &event);
   engine->free_conns[engine->free_conn_count++] = conn->slot;
   engine_unlock_and_send (engine);

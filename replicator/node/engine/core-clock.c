@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "internal.h"
 
 enum { JUMP_MS = 50 }; /* smaller jumps are normal adjustments */
@@ -27,10 +28,7 @@ static uint64_t paused_ms; /* sum of all jumps; guarded by "lock" */
 static int64_t
 read_ms (clockid_t clock)
 {
-  struct timespec now;
-
-  clock_gettime (clock, &now);
-  return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+  return (int64_t) (clock_read_us (clock) / 1000);
 }
 
 /* Returns the wall clock minus the boot time.  If the thread was interrupted
@@ -82,6 +80,20 @@ engine_now_ms (void)
   boot_ms += (int64_t) paused_ms;
   pthread_mutex_unlock (&lock);
   return (uint64_t) boot_ms;
+}
+
+struct read_time
+engine_shared_time (uint64_t ms)
+{
+  struct read_time time = { ms, UINT64_MAX };
+
+  if (!atomic_load_explicit (&is_watching, memory_order_relaxed))
+    return time;
+  pthread_mutex_lock (&lock);
+  time.boot_ms = ms > paused_ms ? ms - paused_ms : 0;
+  time.wall_ms = time.boot_ms + (uint64_t) ahead_ms;
+  pthread_mutex_unlock (&lock);
+  return time;
 }
 
 uint64_t

@@ -55,12 +55,13 @@ allocate (struct engine *engine)
   engine->calls.io_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   engine->calls.waiting_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   engine->calls.zeroing_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
-  return engine->calls.io_jobs != NULL && engine->calls.waiting_jobs != NULL &&
-    engine->calls.zeroing_jobs != NULL && engine->hash_buffer != NULL &&
-    engine->jobs != NULL && engine->queue.jobs != NULL &&
-    engine->chunk_jobs != NULL && engine->log_jobs != NULL &&
-    engine->etcd_jobs != NULL && engine->snapshot_jobs != NULL &&
-    engine->grow_jobs != NULL;
+  engine->page = read_page_new (&engine->page_fd);
+  return engine->page != NULL && engine->calls.io_jobs != NULL &&
+    engine->calls.waiting_jobs != NULL && engine->calls.zeroing_jobs != NULL &&
+    engine->hash_buffer != NULL && engine->jobs != NULL &&
+    engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
+    engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
+    engine->snapshot_jobs != NULL && engine->grow_jobs != NULL;
 }
 
 static bool
@@ -134,6 +135,7 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   snprintf (error, error_size, "out of memory");
   if (!open_snapshots (engine, record.node))
     return false;
+  store_report_to (engine->store, &engine->page->permit);
   store_on_synced (engine->store, engine_on_synced, engine);
   engine->size = store_size (engine->store);
   engine->space = store_space (engine->store);
@@ -175,7 +177,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
     paths_split (config->listen, &engine->own_addresses);
   if (config->peer != NULL)
     paths_split (config->peer, &engine->peer_addresses);
-  engine->queue.fd = -1;
+  engine->queue.fd = engine->page_fd = -1;
   stalls_init (&engine->stalls, config->core.dead_ms);
   if (config->core.arbiter == ARBITER_ETCD)
     engine_watch_pauses ();
@@ -367,6 +369,9 @@ engine_free (struct engine *engine)
   jobs_free (engine->calls.zeroing_jobs);
   if (engine->queue.fd != -1)
     close (engine->queue.fd);
+  if (engine->page_fd != -1)
+    close (engine->page_fd);
+  read_page_free (engine->page);
   arbiter_free (engine->arbiter);
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
     free (engine->chunks[i].data);

@@ -10,6 +10,7 @@
  *   request.c           the steps of a client's request
  *   client.c            requests whose caller waits, as nbdkit's threads do
  *   calls.c             requests whose caller gets a callback
+ *   lend.c              lets the local proxy read the copy itself
  *   holder.c            clients=one: host names and messages
  *   status.c            status, statistics and export description
  *   admin.c             commands of the administrator
@@ -182,7 +183,6 @@ struct out_frame {
 struct engine_request {
   sem_t wake;
   struct commit_waiter synced; /* waits for the fdatasync of a write */
-  struct uncached_read direct; /* belongs to the caller of engine_submit */
   /* LOCK guards the following fields. */
   bool local_io_due, done, asleep;
   bool local_sync; /* the local I/O ends with an fdatasync */
@@ -213,7 +213,8 @@ struct engine_conn {
   struct gen_id gen; /* in which the client was accepted */
   /* The client's name as shown in the status output; empty if it is unknown. */
   char client[ENGINE_CLIENT];
-  int socket;        /* as in struct engine_client */
+  int socket; /* as in struct engine_client */
+  bool is_proxy;
   uint64_t ended_ms; /* when the core ended the connection; 0: it has not */
   bool idle;         /* the client is a proxy without a client of its own */
   /* The remaining fields are for a connection to a snapshot.  Such a connection
@@ -413,6 +414,8 @@ struct engine {
   struct arbiter *arbiter;    /* NULL with arbiter=client */
   struct jobs *etcd_jobs;     /* requests to etcd, one thread */
   struct engine_calls calls;
+  struct read_page *page;
+  int page_fd; /* -1: the page cannot be shared */
   /* Size of the volume for clients; written under LOCK. */
   _Atomic uint64_t size;
 
@@ -427,6 +430,8 @@ struct engine {
   _Atomic uint64_t fast_read_period;
   uint64_t fast_read_periods;
   _Atomic uint64_t deadline_ms; /* core_deadline after the last core_step */
+  /* The connection that gets the permit in the page, or NULL. */
+  const struct engine_conn *reader;
   bool stopping;
   pthread_cond_t timer_wake; /* CLOCK_MONOTONIC */
   uint64_t timer_target;     /* when the timer wakes up next, in ms */
@@ -509,10 +514,17 @@ struct engine {
   bool running;
 
   /* Statistics.  They are atomic and need no lock. */
-  struct latency latency[ENGINE_KINDS], rtt;
-  atomic_uint_fast64_t count[ENGINE_KINDS], bytes[ENGINE_KINDS],
-    errors[ENGINE_KINDS];
+  struct latency rtt;
+  struct latency_totals totals[ENGINE_KINDS]; /* use engine_totals */
+  atomic_uint_fast64_t errors[ENGINE_KINDS];
 };
+
+/* The totals of reads are in the page, because the local proxy adds its own. */
+static inline struct latency_totals *
+engine_totals (struct engine *engine, enum engine_kind kind)
+{
+  return kind == ENGINE_READ ? &engine->page->reads : &engine->totals[kind];
+}
 
 #define NO_SLOT UINT32_MAX
 
@@ -523,6 +535,8 @@ uint64_t engine_now_ms (void);
  */
 void engine_watch_pauses (void);
 uint64_t engine_paused_ms (void);
+/* Converts a time of engine_now_ms for another process. */
+struct read_time engine_shared_time (uint64_t ms);
 /* Returns the milliseconds since 1970. */
 uint64_t engine_wall_ms (void);
 /* Returns the CLOCK_MONOTONIC time MS milliseconds from now, for a timed wait.
@@ -621,9 +635,6 @@ uint64_t engine_oldest_request_locked (const struct engine *engine,
  */
 void engine_do_local_io (struct engine *engine, const uint32_t *slots,
                          uint32_t count);
-/* Tries a read that neither blocks nor needs the core. */
-bool engine_read_fast (struct engine_conn *conn, void *buffer, uint64_t length,
-                       uint64_t offset);
 /* Adds a request to the statistics.  Returns its result R, and preserves errno.
  */
 int engine_count_request (struct engine *engine, enum engine_kind kind,
@@ -642,6 +653,11 @@ void engine_start_local_io (struct engine *engine, const uint32_t *slots,
  */
 void engine_complete_call_locked (struct engine *engine, uint32_t slot);
 void engine_call_frames_done (struct engine *engine, uint32_t slot);
+
+/* lend.c; LOCK is held. */
+/* If CONN is a proxy, it gets the permit from the next step on. */
+void engine_set_reader_locked (const struct engine_conn *conn);
+void engine_publish_permit_locked (struct engine *engine);
 
 /* admin.c: engine_admin in three parts, for callers that need more than one
  * action in their turn.  Call them without LOCK.

@@ -125,11 +125,12 @@ is_in_use_locked (const struct engine *engine)
  * byte of a read does not count, because a proxy's heartbeat reads one byte.
  */
 static uint64_t
-count_requests_locked (const struct engine *engine)
+count_requests_locked (struct engine *engine)
 {
-  return atomic_load (&engine->bytes[ENGINE_READ]) -
-    atomic_load (&engine->count[ENGINE_READ]) +
-    atomic_load (&engine->count[ENGINE_WRITE]) + engine->queue.peer_writes;
+  return atomic_load (&engine_totals (engine, ENGINE_READ)->bytes) -
+    atomic_load (&engine_totals (engine, ENGINE_READ)->count) +
+    atomic_load (&engine_totals (engine, ENGINE_WRITE)->count) +
+    engine->queue.peer_writes;
 }
 
 uint64_t

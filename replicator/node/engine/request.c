@@ -210,7 +210,7 @@ engine_do_local_io (struct engine *engine, const uint32_t *slots,
     engine_step_locked (engine, &done[i]);
 }
 
-/* ---------------------------------------------------- without the core */
+/* ---------------------------------------------------------- statistics */
 
 int
 engine_count_request (struct engine *engine, enum engine_kind kind,
@@ -220,37 +220,7 @@ engine_count_request (struct engine *engine, enum engine_kind kind,
     atomic_fetch_add_explicit (&engine->errors[kind], 1, memory_order_relaxed);
     return r;
   }
-  atomic_fetch_add_explicit (&engine->count[kind], 1, memory_order_relaxed);
-  atomic_fetch_add_explicit (&engine->bytes[kind], length,
-                             memory_order_relaxed);
-  latency_add (&engine->latency[kind], clock_us () - began_us);
+  latency_add_request (engine_totals (engine, kind), length,
+                       clock_us () - began_us);
   return r;
-}
-
-/* The fast path: reads from the page cache without the core and without LOCK.
- * As with a seqlock, the result is valid if fast_read_period is unchanged after
- * the read, and the connection is still open.  Then no write had begun, and
- * this node was serving.
- *
- * A read that needs the disk goes through the core, so that the core can detect
- * a hung disk.  A read also goes through the core if the core's deadline has
- * passed, because this process may have been suspended beyond its lease.
- *
- * The second load of fast_read_period must not be reordered before the read of
- * the data.  The kernel ensures this order: after it copies the data into
- * BUFFER, it performs an atomic operation on the cached page.
- */
-bool
-engine_read_fast (struct engine_conn *conn, void *buffer, uint64_t length,
-                  uint64_t offset)
-{
-  struct engine *engine = conn->engine;
-  uint64_t number = atomic_load (&engine->fast_read_period);
-  uint64_t size = atomic_load (&engine->size);
-
-  return number != 0 && offset <= size && length <= size - offset &&
-    store_read_cached (engine->store, buffer, offset, length) &&
-    engine_now_ms () < atomic_load (&engine->deadline_ms) &&
-    atomic_load (&engine->fast_read_period) == number &&
-    atomic_load (&conn->open);
 }

@@ -191,12 +191,12 @@ fill_stats (struct engine *engine, struct engine_status *status)
   for (i = 0; i < ENGINE_KINDS; i++) {
     struct engine_stats *f = &status->requests[i];
 
-    f->count = atomic_load (&engine->count[i]);
+    f->count = atomic_load (&engine_totals (engine, i)->count);
     f->errors = atomic_load (&engine->errors[i]);
-    f->bytes = atomic_load (&engine->bytes[i]);
-    f->p50_us = latency_quantile (&engine->latency[i], 500);
-    f->p99_us = latency_quantile (&engine->latency[i], 990);
-    f->max_us = atomic_load (&engine->latency[i].max_us);
+    f->bytes = atomic_load (&engine_totals (engine, i)->bytes);
+    f->p50_us = latency_quantile (&engine_totals (engine, i)->latency, 500);
+    f->p99_us = latency_quantile (&engine_totals (engine, i)->latency, 990);
+    f->max_us = atomic_load (&engine_totals (engine, i)->latency.max_us);
   }
   fill_syncs (engine, status);
   status->tls = engine->config.tls.psk != NULL ? "psk"
@@ -484,7 +484,8 @@ void
 engine_histograms (struct engine *engine, struct engine_histograms *histograms)
 {
   for (unsigned i = 0; i < ENGINE_KINDS; i++)
-    latency_read (&engine->latency[i], &histograms->requests[i]);
+    latency_read (&engine_totals (engine, i)->latency,
+                  &histograms->requests[i]);
   latency_read (&engine->rtt, &histograms->rtt);
   store_sync_histograms (engine->store, &histograms->sync,
                          &histograms->sync_group);

@@ -182,6 +182,7 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
     event->random = engine_random_locked (engine);
     actions = core_step (engine->core, event);
     publish_locked (engine);
+    engine_publish_permit_locked (engine);
     for (i = 0; i < actions->count; i++)
       if (is_for_receiver (&actions->list[i])) {
         *own = actions->list[i];

@@ -225,10 +225,6 @@ run_poll (void *opaque, void *job)
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;
-  if (uncached_is_broken (store_uncached (engine->store)))
-    engine_log_once_locked (engine,
-                            "io_uring has failed, so reads use the page cache: "
-                            "restart this node to try again");
   /* An idle pair without snapshots needs no thread for them. */
   if (engine->snapshots.local.count + engine->snapshots.peer.count > 0 ||
       engine->snapshots.fetch.error != 0 || !in_sync_locked (engine))

@@ -28,12 +28,20 @@ struct handshake {
   uint8_t received[2 * NBD_OPTION_MAX], answer[NBD_ANSWER_MAX];
 };
 
+/* The answer that opens the volume carries the descriptors for local reads. */
 static bool
 send_answer (const struct handshake *handshake, size_t length)
 {
-  return length == 0 ||
-    send (handshake->client->conn.channel.fd, handshake->answer, length,
-          MSG_NOSIGNAL) == (ssize_t) length;
+  const struct local_client *client = handshake->client;
+  struct read_files files = client->opened != NULL
+    ? engine_lend_copy (client->opened)
+    : READ_FILES_NONE;
+  bool is_sent = length == 0 ||
+    read_page_send (client->conn.channel.fd, handshake->answer, length,
+                    files) == (ssize_t) length;
+
+  read_page_close_files (&files);
+  return is_sent;
 }
 
 /* Receives exactly one message, so that the loop gets all requests. */

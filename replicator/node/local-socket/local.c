@@ -25,7 +25,7 @@ enum {
   GRACE_MS = 300,
 };
 
-enum { POLL_KICK, POLL_LISTENER, POLL_READS, POLL_CLIENTS };
+enum { POLL_KICK, POLL_LISTENER, POLL_CLIENTS };
 
 /* Only the loop's thread uses this state. */
 struct loop {
@@ -172,8 +172,6 @@ wait_for_events (struct loop *loop)
   int ready;
 
   loop->polls[POLL_KICK] = (struct pollfd){ local->kick, POLLIN, 0 };
-  loop->polls[POLL_READS] = (struct pollfd){ engine_reads_fd (local->engine),
-                                             POLLIN, 0 };
   loop->polls[POLL_LISTENER] = (struct pollfd){ accepts ? local->listener.fd
                                                         : -1,
                                                 POLLIN, 0 };
@@ -183,8 +181,6 @@ wait_for_events (struct loop *loop)
   ready = poll (loop->polls, POLL_CLIENTS + loop->count, timeout_ms);
   if (loop->polls[POLL_KICK].revents != 0)
     eventfd_read (local->kick, &kicks);
-  if (loop->polls[POLL_READS].revents != 0)
-    engine_end_reads (local->engine);
   loop->now_ms = clock_ms ();
   pthread_mutex_lock (&local->mutex);
   return ready != 0;
@@ -230,7 +226,9 @@ run_loop (void *opaque)
 {
   struct local *local = opaque;
   struct loop loop = { .local = local };
+  pthread_mutex_t *alive = &engine_read_page (local->engine)->alive;
 
+  pthread_mutex_lock (alive);
   pthread_mutex_lock (&local->mutex);
   while (!local->is_stopping || loop.count > 0) {
     trim_if_due (&loop, wait_for_events (&loop));
@@ -246,6 +244,7 @@ run_loop (void *opaque)
       loop.count--;
   }
   pthread_mutex_unlock (&local->mutex);
+  pthread_mutex_unlock (alive);
   return NULL;
 }
 

@@ -75,8 +75,9 @@
 #include "base/clock.h"
 
 struct commit {
-  int fd;           /* does not change */
-  atomic_int error; /* the first error; it stays */
+  int fd;                  /* does not change */
+  atomic_int error;        /* the first error; it stays */
+  atomic_bool *has_failed; /* see commit_report_to; may be NULL */
   /* Futex words: stored under the lock, read without it. */
   _Atomic uint32_t done[2]; /* [n % 2]: the last round n that has ended */
   _Atomic uint32_t go;      /* the round that may begin */
@@ -179,18 +180,6 @@ commit_error (const struct commit *commit)
   return atomic_load (&commit->error);
 }
 
-/* Returns the errno of a writeback that has failed since the last call, or 0.
- * The range is behind the end of any volume, so the call waits for nothing.
- */
-static int
-take_writeback_error (int fd)
-{
-  return fd != -1 &&
-      sync_file_range (fd, INT64_MAX / 2, 1, SYNC_FILE_RANGE_WAIT_BEFORE) == -1
-    ? errno
-    : 0;
-}
-
 int
 commit_watch (struct commit *commit, const char *path)
 {
@@ -199,13 +188,20 @@ commit_watch (struct commit *commit, const char *path)
   if (fd == -1)
     return -1;
   /* If a sandbox refuses the call, only an fdatasync can report errors. */
-  int error = take_writeback_error (fd);
+  int error = fileio_take_writeback_error (fd);
 
   if (error == ENOSYS || error == EPERM)
     close (fd);
   else
     commit->watch_fd = fd;
   return 0;
+}
+
+void
+commit_report_to (struct commit *commit, atomic_bool *has_failed)
+{
+  commit->has_failed = has_failed;
+  *has_failed = commit_error (commit) != 0;
 }
 
 void
@@ -218,6 +214,8 @@ commit_note_write (struct commit *commit)
 static bool
 set_error (struct commit *commit, int error)
 {
+  if (commit->has_failed != NULL)
+    *commit->has_failed = true;
   return atomic_compare_exchange_strong (&commit->error, &(int){ 0 }, error);
 }
 
@@ -236,7 +234,7 @@ commit_check (struct commit *commit)
   if (commit_error (commit) != 0 || commit->synced_writes == commit->writes)
     return commit_error (commit);
   pthread_mutex_lock (&commit->watch_lock);
-  int error = take_writeback_error (commit->watch_fd);
+  int error = fileio_take_writeback_error (commit->watch_fd);
   bool is_first = error != 0 && set_error (commit, error);
 
   pthread_mutex_unlock (&commit->watch_lock);
@@ -250,13 +248,15 @@ commit_start_over (struct commit *commit)
 {
   if (commit_check (commit) == 0)
     return 0;
-  take_writeback_error (commit->watch_fd);
+  fileio_take_writeback_error (commit->watch_fd);
   /* This proves nothing about earlier writes.  It makes all pages clean,
    * because the kernel does not drop dirty ones.
    */
   if (fileio_sync (commit->fd) == -1)
     return -1;
   drop_cache (commit);
+  if (commit->has_failed != NULL)
+    *commit->has_failed = false;
   atomic_store (&commit->error, 0);
   return 0;
 }

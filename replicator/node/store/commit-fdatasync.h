@@ -51,6 +51,9 @@ void commit_start (struct commit *commit, struct commit_waiter *first,
 /* Returns 0, or the errno of the first failure that is known. */
 int commit_error (const struct commit *commit);
 
+/* From now on, *HAS_FAILED is true while commit_error is not 0. */
+void commit_report_to (struct commit *commit, atomic_bool *has_failed);
+
 /* Opens the file again at PATH, so that commit_check notices a failed writeback
  * before an fdatasync does.  Returns -1 with errno if that fails.
  */

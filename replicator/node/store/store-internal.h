@@ -14,6 +14,7 @@
 #include "commit-fdatasync.h"
 #include "metafile.h"
 #include "store.h"
+#include "uncached.h"
 #include "unreadable.h"
 
 /* How zeros can be written without sending them to the disk. */

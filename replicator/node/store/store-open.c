@@ -455,8 +455,7 @@ open_uncached (struct store *store)
   else if (store->allocation != NULL)
     store->cached_why = "ZFS has a cache of its own";
   else
-    store->uncached = uncached_new (store->fd, store->commit,
-                                    &store->cached_why);
+    store->uncached = uncached_new (store->fd, &store->cached_why);
 }
 
 static int

@@ -258,25 +258,31 @@ store_read_cached (struct store *store, void *buffer, uint64_t offset,
   return r >= 0 && (uint64_t) r == length && !may_be_old (store);
 }
 
-struct uncached *
-store_uncached (const struct store *store)
-{
-  return store->uncached;
-}
-
 const char *
 store_cached_why (const struct store *store)
 {
   return store->cached_why;
 }
 
-bool
-store_can_read_directly (struct store *store, const struct uncached_read *read)
+void
+store_report_to (struct store *store, struct read_permit *permit)
 {
-  uint64_t bits = (uintptr_t) read->buffer | read->offset | read->length;
+  commit_report_to (store->commit, &permit->has_lost_writes);
+  store->unreadable.reported = &permit->has_bad_blocks;
+  permit->has_bad_blocks = store->unreadable.any;
+}
 
-  return store->uncached != NULL && read->length > 0 &&
-    bits % UNCACHED_ALIGN == 0 && !atomic_load (&store->unreadable.any);
+int
+store_open_for_reader (struct store *store)
+{
+  /* On NFS, an open waits for the server. */
+  int fd = store->is_nfs
+    ? -1
+    : fileio_reopen (store->fd, store->uncached != NULL ? O_DIRECT : 0);
+
+  /* The new descriptor misses earlier errors.  This reports them instead. */
+  store_check (store);
+  return fd;
 }
 
 void

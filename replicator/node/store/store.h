@@ -17,7 +17,7 @@
 #include "format/generation.h"
 #include "format/meta.h"
 #include "base/latency.h"
-#include "uncached.h"
+#include "format/read-permit.h"
 
 struct store;
 
@@ -160,13 +160,16 @@ store_is_partial (uint64_t offset, uint64_t length)
 void store_prepare_write (struct store *store, uint64_t offset,
                           uint64_t length);
 
-/* Returns NULL unless cache=none is in effect. */
-struct uncached *store_uncached (const struct store *store);
 /* Explains why cache=none has no effect, or returns NULL. */
 const char *store_cached_why (const struct store *store);
-/* May READ go to uncached_start_reads? */
-bool store_can_read_directly (struct store *store,
-                              const struct uncached_read *read);
+
+/* From now on, the store reports lost writes and bad blocks in PERMIT. */
+void store_report_to (struct store *store, struct read_permit *permit);
+/* Opens the data for another process that only reads; with cache=none, for
+ * direct I/O.  After each read, that process must check the permit, and call
+ * fileio_take_writeback_error.  Returns -1 if the file cannot be used so.
+ */
+int store_open_for_reader (struct store *store);
 
 /* Can a single bad sector be the reason of this error? */
 bool store_is_medium_error (int error);

@@ -131,6 +131,8 @@ note_list_changed (struct unreadable *unreadable)
 {
   unreadable->unsaved = true;
   atomic_store (&unreadable->any, unreadable->list.count > 0);
+  if (unreadable->reported != NULL)
+    *unreadable->reported = unreadable->list.count > 0;
 }
 
 /* Saves the list in the superblock.  The lock is held. */

@@ -17,6 +17,7 @@ struct store;
 
 struct unreadable {
   atomic_bool any; /* the list is not empty; can be read without the lock */
+  atomic_bool *reported; /* gets each new value of "any"; may be NULL */
   pthread_mutex_t lock;
   /* The lock protects the following fields. */
   struct meta_unreadable list;

@@ -117,6 +117,23 @@ take_clients (struct proxy_task *task)
   handover_end (&upgrade.handover);
 }
 
+/* Returns false if there is no memory. */
+static bool
+save_all (struct handover *handover)
+{
+  char turns[TURNFILE_MAX];
+  bool has_clients;
+
+  if (!handover_new (handover))
+    return false;
+  handover_put (handover, HANDOVER_VERSION);
+  listen_save (listeners, handover);
+  save_state (handover, turns);
+  has_clients = clients_save (clients, handover);
+  handover_put_trailer (handover, turns);
+  return has_clients && handover_ready (handover);
+}
+
 /* When all requests are answered or the time is up, saves the state and wakes
  * the main thread for exec.  The loop then blocks, and resumes only if the
  * upgrade fails.
@@ -125,14 +142,13 @@ void
 upgrade_step (void)
 {
   struct handover *handover = &upgrade.handover;
-  char turns[TURNFILE_MAX];
   bool flushed;
 
   if (!upgrade.wanted)
     return;
   proxy_flush_soon (proxy);
   flushed = proxy_is_flushed (proxy);
-  if (!(flushed && clients_are_idle (clients)) &&
+  if (!(flushed && clients_are_idle (clients) && !proxy_reads_disk (proxy)) &&
       proxy_now_us (proxy) < upgrade.until_us)
     return;
   upgrade.wanted = false;
@@ -143,15 +159,13 @@ upgrade_step (void)
       "running");
   else if (!flushed)
     refuse ("no node has answered a flush: the old program keeps running");
-  else if (handover_new (handover)) {
-    handover_put (handover, HANDOVER_VERSION);
-    listen_save (listeners, handover);
-    save_state (handover, turns);
-    upgrade.is_saved = clients_save (clients, handover);
-    handover_put_trailer (handover, turns);
-    upgrade.is_saved = upgrade.is_saved && handover_ready (handover);
-  }
-  if (clients_can_upgrade (clients) && flushed && !upgrade.is_saved)
+  /* exec would wait for a thread that hangs with the disk. */
+  else if (proxy_reads_disk (proxy))
+    refuse (
+      "the disk of this host's copy does not answer a read: the old program keeps running");
+  else if (save_all (handover))
+    upgrade.is_saved = true;
+  else
     refuse (
       "there is no memory to save the state of the clients: the old program "
       "keeps running");

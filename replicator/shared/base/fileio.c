@@ -296,3 +296,22 @@ fileio_make_folder (const char *path, mode_t mode)
     return -1;
   return commit_entry (path);
 }
+
+/* The range is behind the end of any volume. */
+int
+fileio_take_writeback_error (int fd)
+{
+  return fd != -1 &&
+      sync_file_range (fd, INT64_MAX / 2, 1, SYNC_FILE_RANGE_WAIT_BEFORE) == -1
+    ? errno
+    : 0;
+}
+
+int
+fileio_reopen (int fd, int flags)
+{
+  char path[32];
+
+  snprintf (path, sizeof path, "/proc/self/fd/%d", fd);
+  return open (path, O_RDONLY | O_CLOEXEC | flags);
+}

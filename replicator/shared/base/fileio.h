@@ -90,4 +90,14 @@ int fileio_rename (const char *from, const char *to);
 /* Creates the folder PATH, unless it exists.  The umask does not apply. */
 int fileio_make_folder (const char *path, mode_t mode);
 
+/* Returns the errno of a writeback that has failed since the last call for this
+ * open file, or 0.  Waits for nothing.
+ */
+int fileio_take_writeback_error (int fd);
+
+/* Opens the file FD again for reading, with these further FLAGS.  Returns -1
+ * with errno set if that fails.
+ */
+int fileio_reopen (int fd, int flags);
+
 #endif /* DUET_FILEIO_H */

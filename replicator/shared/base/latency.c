@@ -58,6 +58,14 @@ latency_add (struct latency *latency, uint64_t us)
 }
 
 void
+latency_add_request (struct latency_totals *totals, uint64_t bytes, uint64_t us)
+{
+  atomic_fetch_add_explicit (&totals->count, 1, memory_order_relaxed);
+  atomic_fetch_add_explicit (&totals->bytes, bytes, memory_order_relaxed);
+  latency_add (&totals->latency, us);
+}
+
+void
 latency_read (const struct latency *latency, struct latency_counts *counts)
 {
   counts->count = 0;

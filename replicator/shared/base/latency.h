@@ -21,6 +21,15 @@ struct latency {
   _Atomic uint64_t sum_us;
 };
 
+/* The successful requests of one kind. */
+struct latency_totals {
+  struct latency latency;
+  _Atomic uint64_t count, bytes;
+};
+
+void latency_add_request (struct latency_totals *totals, uint64_t bytes,
+                          uint64_t us);
+
 /* The content of a histogram at one moment.  COUNT is the sum of the buckets.
  */
 struct latency_counts {

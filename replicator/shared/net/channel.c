@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "channel.h"
+#include "read-page.h"
 #include "tls.h"
 
 bool
@@ -73,7 +74,9 @@ channel_receive (struct channel *channel, void *buffer, size_t size,
 
   if (channel->tls != NULL)
     return tls_receive (channel, buffer, size, why);
-  received = recv (channel->fd, buffer, size, 0);
+  received = channel->files != NULL
+    ? read_page_receive (channel->fd, buffer, size, channel->files)
+    : recv (channel->fd, buffer, size, 0);
   channel->receives++;
   if (received > 0)
     return received;

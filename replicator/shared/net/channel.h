@@ -14,6 +14,7 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
+struct read_files;
 struct tls;
 struct tls_context;
 
@@ -22,6 +23,8 @@ struct channel {
   struct tls *tls; /* NULL: without TLS */
   /* Number of recv calls; only the receiving thread uses it. */
   uint64_t receives;
+  /* Gets the descriptors that arrive without TLS; NULL: they are dropped. */
+  struct read_files *files;
 };
 
 /* No connection. */

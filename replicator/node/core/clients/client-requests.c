@@ -153,7 +153,7 @@ finish (struct core *core, uint32_t slot, int error)
   r->state = R_FREE;
   own (core)->used--;
   own (core)->writes -= is_write (r);
-  conns_count_request (core, r->conn, false);
+  conns_count_request (core, r->conn, is_write (r), false);
   action = action_emit (core, ACT_COMPLETE);
   action->slot = slot;
   action->error = error;
@@ -357,7 +357,7 @@ client_requests_on_request (struct core *core, const struct core_event *event)
   };
   own (core)->used++;
   own (core)->writes += is_write (r);
-  conns_count_request (core, r->conn, true);
+  conns_count_request (core, r->conn, is_write (r), true);
   list_add (core, R_HELD, event->slot);
 }
 
@@ -426,16 +426,6 @@ core_waits_for_ack (const struct core *core, uint32_t slot)
   const struct request *r = &core->requests.list[slot];
 
   return r->state == R_RUNNING && !r->local_busy && r->peer_needed;
-}
-
-bool
-core_reads_bypass (const struct core *core)
-{
-  return core->requests.writes == 0 && core->record.answered &&
-    (core->record.idle == 0 || core->config.clients == CLIENTS_ONE) &&
-    core->peering.switching == SWITCH_NONE &&
-    (core->peering.relation != REL_SYNC || core->resync.phase == SYNC_OFF) &&
-    core_may_serve (core);
 }
 
 /* Called when the peer has acknowledged the request's frames up to SEQ.  They

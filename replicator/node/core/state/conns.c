@@ -113,17 +113,20 @@ conns_on_close (struct core *core, uint32_t slot)
  * it otherwise.
  */
 void
-conns_count_request (struct core *core, uint32_t slot, bool begins)
+conns_count_request (struct core *core, uint32_t slot, bool is_write,
+                     bool begins)
 {
   struct conn *conn = &own (core)->list[slot];
 
   if (begins) {
     assert (conn->state == CONN_OPEN);
     conn->requests++;
+    conn->writes += is_write;
   }
   else {
     assert (conn->requests > 0);
     conn->requests--;
+    conn->writes -= is_write;
   }
 }
 

@@ -13,6 +13,7 @@ struct conn {
   enum conn_state state;
   struct core_open open;
   uint32_t requests;    /* number of requests in progress */
+  uint32_t writes;      /* how many of them change data */
   uint64_t deadline_ms; /* OPENING: the client is refused at this time */
   /* Before it is accepted, a client may have to wait for an operation.  The
    * next three fields identify such operations by their sequence numbers.
@@ -47,7 +48,8 @@ void conns_refuse (struct core *core, uint32_t slot, enum reason reason);
 struct conn *conns_get (struct core *core, uint32_t slot);
 void conns_end (struct core *core, uint32_t slot);
 void conns_on_close (struct core *core, uint32_t slot);
-void conns_count_request (struct core *core, uint32_t slot, bool begins);
+void conns_count_request (struct core *core, uint32_t slot, bool is_write,
+                          bool begins);
 bool conns_any_plain (const struct core *core);
 
 #endif /* DUET_CORE_CONNS_H */
