@@ -223,6 +223,9 @@ int engine_start_calls (struct engine *engine,
                         void *opaque);
 /* Begins the calls in LIST.  Does not block. */
 void engine_submit (struct engine *engine, struct engine_call *list);
+/* Carries out one CALL in this thread, and sets its error.  DONE is not called.
+ */
+void engine_run_call (struct engine_call *call);
 
 /* The page for the local proxy.  The caller of engine_submit holds its mutex
  * "alive".

@@ -40,20 +40,12 @@ engine_start_calls (struct engine *engine,
 }
 
 static void
-push (struct engine_call **list, struct engine_call *call)
-{
-  call->next = *list;
-  *list = call;
-}
-
-static void
-finish_call_locked (struct engine *engine, struct engine_call *call, int error)
+set_error_locked (struct engine *engine, struct engine_call *call, int error)
 {
   call->error = error;
   if (error != 0 && error != ESHUTDOWN && error != EOPNOTSUPP &&
       error != ECANCELED)
     engine_log_once_locked (engine, "request failed: %s", strerror (error));
-  push (&engine->deferred.finished, call);
 }
 
 /* ------------------------------------------------------ calls that block */
@@ -79,20 +71,31 @@ run_call (const struct engine_call *call)
   return engine_flush (conn);
 }
 
+void
+engine_run_call (struct engine_call *call)
+{
+  struct engine *engine = call->conn->engine;
+
+  call->next = NULL;
+  call->error = 0;
+  if (run_call (call) == 0 &&
+      (!call->then_flush || engine_flush (call->conn) == 0))
+    return;
+  int error = errno;
+
+  pthread_mutex_lock (&engine->lock);
+  set_error_locked (engine, call, error);
+  pthread_mutex_unlock (&engine->lock);
+}
+
 static void
 run_waiting (void *owner, void *job)
 {
-  struct engine *engine = owner;
+  const struct engine *engine = owner;
   struct engine_call *call = *(struct engine_call **) job;
-  int r = run_call (call);
 
-  if (r == 0 && call->then_flush)
-    r = engine_flush (call->conn);
-  int error = r == 0 ? 0 : errno;
-
-  pthread_mutex_lock (&engine->lock);
-  finish_call_locked (engine, call, error);
-  engine_unlock_and_send (engine);
+  engine_run_call (call);
+  engine->calls.done (engine->calls.opaque, call);
 }
 
 static void
@@ -185,7 +188,9 @@ finish_request_locked (struct engine *engine, uint32_t slot)
 
   engine_count_request (engine, call->kind, call->began_us, call->length,
                         request->error == 0 ? 0 : -1);
-  finish_call_locked (engine, call, request->error);
+  set_error_locked (engine, call, request->error);
+  call->next = engine->deferred.finished;
+  engine->deferred.finished = call;
   engine_end_request_locked (engine, slot);
 }
 

@@ -10,6 +10,7 @@
 #ifndef DUET_LOCAL_INTERNAL_H
 #define DUET_LOCAL_INTERNAL_H
 
+#include <poll.h>
 #include <pthread.h>
 
 #include "local.h"
@@ -37,6 +38,19 @@ struct local_client {
   bool is_full;    /* the loop waits for room in the socket */
 };
 
+enum { POLL_KICK, POLL_LISTENER, POLL_CLIENTS };
+
+/* Only the thread that runs the loop uses this state. */
+struct loop {
+  struct local *local;
+  struct pollfd polls[POLL_CLIENTS + LOCAL_CLIENTS_MAX];
+  uint32_t count; /* all clients from this index on are free */
+  uint64_t now_ms;
+  /* When the next trim, accept and end of all requests are due; 0: never. */
+  uint64_t trim_ms, accept_ms, end_ms;
+  uint64_t lone_ms; /* when the last request arrived alone; 0: it did not */
+};
+
 struct local {
   /* The fields up to "mutex" do not change after local_start. */
   struct engine *engine;
@@ -44,11 +58,16 @@ struct local {
   struct socketfile listener;
   int kick; /* eventfd that wakes the loop */
   struct jobs *handshakes;
-  pthread_t thread;
-  bool is_running;
+  int standby_fd; /* the epoll of the thread that stands by */
+  pthread_t threads[2];
+  unsigned thread_count;
 
   pthread_mutex_t mutex;
   bool is_stopping;
+  pthread_t leader; /* the thread that runs the loop */
+  bool is_in_call;  /* a thread is in local_run_alone */
+  bool has_events;  /* the loop's last poll may have missed something */
+  struct loop loop;
   struct pool pool;
   struct local_client clients[LOCAL_CLIENTS_MAX];
 };
@@ -56,6 +75,16 @@ struct local {
 /* handshake.c */
 /* Returns true if the client has opened the volume.  Blocks. */
 bool local_handshake (struct local_client *client);
+
+/* standby.c; the mutex is held before and after each call. */
+/* Returns false with errno set if it fails. */
+bool local_init_standby (struct local *local);
+/* Carries out CALL of the only client in this thread, or returns false.
+ * Afterwards, the other thread may be the leader.
+ */
+bool local_run_alone (struct local_client *client, struct engine_call *call);
+/* Waits for an event.  Afterwards, this thread may be the leader. */
+void local_stand_by (struct local *local);
 
 /* requests.c; the mutex is held, except for local_on_done. */
 /* A list of calls for engine_submit, in the order of their arrival. */

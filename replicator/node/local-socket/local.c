@@ -2,10 +2,9 @@
 /*
  * local.c: the socket, and the loop that serves all clients.  In each round,
  * the loop receives what has arrived, and submits all requests to the engine at
- * once.  Nothing in the loop blocks, except poll.
+ * once.  The loop never waits for a request: standby.c has the details.
  */
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,18 +22,7 @@ enum {
   ACCEPT_AGAIN_MS = 100, /* pause if no client can be accepted */
   /* When the node stops, requests in progress have this much time to finish. */
   GRACE_MS = 300,
-};
-
-enum { POLL_KICK, POLL_LISTENER, POLL_CLIENTS };
-
-/* Only the loop's thread uses this state. */
-struct loop {
-  struct local *local;
-  struct pollfd polls[POLL_CLIENTS + LOCAL_CLIENTS_MAX];
-  uint32_t count; /* all clients from this index on are free */
-  uint64_t now_ms;
-  /* When the next trim, accept and end of all requests are due; 0: never. */
-  uint64_t trim_ms, accept_ms, end_ms;
+  STEADY_MS = 3, /* longest interval between the requests of a steady writer */
 };
 
 /* ------------------------------------------------------------ new clients */
@@ -177,6 +165,7 @@ wait_for_events (struct loop *loop)
                                                 POLLIN, 0 };
   for (uint32_t i = 0; i < loop->count; i++)
     watch_client (&local->clients[i], &loop->polls[POLL_CLIENTS + i]);
+  local->has_events = false;
   pthread_mutex_unlock (&local->mutex);
   ready = poll (loop->polls, POLL_CLIENTS + loop->count, timeout_ms);
   if (loop->polls[POLL_KICK].revents != 0)
@@ -186,7 +175,8 @@ wait_for_events (struct loop *loop)
   return ready != 0;
 }
 
-static void
+/* Returns the requests that have arrived. */
+static struct engine_call *
 serve_clients (struct loop *loop)
 {
   struct local *local = loop->local;
@@ -203,10 +193,44 @@ serve_clients (struct loop *loop)
       local_drop (client);
     local_take_requests (client, &calls);
   }
-  if (calls.first == NULL)
+  return calls.first;
+}
+
+/* Returns the client of CALL if that is the only client, and has sent nothing
+ * but this write or flush.  Otherwise returns NULL.
+ */
+static struct local_client *
+find_lone_writer (const struct loop *loop, const struct engine_call *call)
+{
+  struct local *local = loop->local;
+  struct local_client *client = &local->clients[loop->count - 1];
+
+  for (uint32_t i = 0; i + 1 < loop->count; i++)
+    if (local->clients[i].stage != LOCAL_FREE)
+      return NULL;
+  return (call->kind == ENGINE_WRITE || call->kind == ENGINE_FLUSH) &&
+      client->stage == LOCAL_READING && client->conn.tasks == 1 &&
+      buffer_input_count (&client->conn.input) == 0 &&
+      loop->now_ms >= loop->accept_ms
+    ? client
+    : NULL;
+}
+
+/* The link's receiver leaves the acknowledgements only to a steady writer.  For
+ * any other, a waiting thread would need one more wake-up.
+ */
+static void
+submit (struct loop *loop, struct engine_call *calls)
+{
+  struct local *local = loop->local;
+  struct local_client *lone = find_lone_writer (loop, calls);
+  bool is_steady = loop->now_ms <= loop->lone_ms + STEADY_MS;
+
+  loop->lone_ms = lone != NULL ? loop->now_ms : 0;
+  if (lone != NULL && is_steady && local_run_alone (lone, calls))
     return;
   pthread_mutex_unlock (&local->mutex);
-  engine_submit (local->engine, calls.first);
+  engine_submit (local->engine, calls);
   pthread_mutex_lock (&local->mutex);
 }
 
@@ -221,29 +245,52 @@ trim_if_due (struct loop *loop, bool is_busy)
     loop->trim_ms = loop->now_ms + TRIM_MS;
 }
 
+static void
+run_round (struct loop *loop)
+{
+  struct local *local = loop->local;
+  struct engine_call *calls;
+
+  trim_if_due (loop, wait_for_events (loop));
+  calls = serve_clients (loop);
+  if (local->is_stopping)
+    stop_clients (loop);
+  else if (loop->polls[POLL_LISTENER].revents != 0)
+    accept_client (loop);
+  for (uint32_t i = 0; i < loop->count; i++)
+    if (local->clients[i].stage >= LOCAL_ENDING)
+      end_client (&local->clients[i]);
+  while (loop->count > 0 && local->clients[loop->count - 1].stage == LOCAL_FREE)
+    loop->count--;
+  /* This comes last, because the other thread may continue the loop. */
+  if (calls != NULL)
+    submit (loop, calls);
+}
+
 static void *
-run_loop (void *opaque)
+run_thread (void *opaque)
 {
   struct local *local = opaque;
-  struct loop loop = { .local = local };
+
+  pthread_mutex_lock (&local->mutex);
+  while (!local->is_stopping || local->loop.count > 0)
+    if (pthread_equal (local->leader, pthread_self ()))
+      run_round (&local->loop);
+    else
+      local_stand_by (local);
+  pthread_mutex_unlock (&local->mutex);
+  eventfd_write (local->kick, 1); /* ends the other thread */
+  return NULL;
+}
+
+static void *
+run_first_thread (void *opaque)
+{
+  struct local *local = opaque;
   pthread_mutex_t *alive = &engine_read_page (local->engine)->alive;
 
   pthread_mutex_lock (alive);
-  pthread_mutex_lock (&local->mutex);
-  while (!local->is_stopping || loop.count > 0) {
-    trim_if_due (&loop, wait_for_events (&loop));
-    serve_clients (&loop);
-    if (local->is_stopping)
-      stop_clients (&loop);
-    else if (loop.polls[POLL_LISTENER].revents != 0)
-      accept_client (&loop);
-    for (uint32_t i = 0; i < loop.count; i++)
-      if (local->clients[i].stage >= LOCAL_ENDING)
-        end_client (&local->clients[i]);
-    while (loop.count > 0 && local->clients[loop.count - 1].stage == LOCAL_FREE)
-      loop.count--;
-  }
-  pthread_mutex_unlock (&local->mutex);
+  run_thread (local);
   pthread_mutex_unlock (alive);
   return NULL;
 }
@@ -261,7 +308,8 @@ local_new (const char *path, struct engine *engine, bool has_cache, char *error,
     return NULL;
   local->engine = engine;
   local->has_cache = has_cache;
-  local->listener.fd = -1;
+  local->loop.local = local;
+  local->listener.fd = local->standby_fd = -1;
   pthread_mutex_init (&local->mutex, NULL);
   local->handshakes = jobs_new (LOCAL_CLIENTS_MAX, local);
   local->kick = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -280,9 +328,18 @@ local_start (struct local *local)
   if (engine_start_calls (local->engine, local_on_done, local) == -1 ||
       jobs_keep_thread (local->handshakes) == -1)
     return -1;
-  errno = thread_start (&local->thread, "duet-local", run_loop, local);
-  local->is_running = errno == 0;
-  return local->is_running ? 0 : -1;
+  pthread_mutex_lock (&local->mutex);
+  int error = local_init_standby (local) ? 0 : errno;
+
+  for (unsigned i = 0; i < 2 && error == 0; i++) {
+    error = thread_start (&local->threads[i], "duet-local",
+                          i == 0 ? run_first_thread : run_thread, local);
+    local->thread_count += error == 0;
+  }
+  local->leader = local->threads[0];
+  pthread_mutex_unlock (&local->mutex);
+  errno = error;
+  return error == 0 ? 0 : -1;
 }
 
 void
@@ -291,11 +348,10 @@ local_stop (struct local *local)
   pthread_mutex_lock (&local->mutex);
   local->is_stopping = true;
   pthread_mutex_unlock (&local->mutex);
-  if (local->is_running) {
+  if (local->thread_count > 0)
     eventfd_write (local->kick, 1);
-    pthread_join (local->thread, NULL);
-    local->is_running = false;
-  }
+  while (local->thread_count > 0)
+    pthread_join (local->threads[--local->thread_count], NULL);
   if (local->handshakes != NULL)
     jobs_stop (local->handshakes);
   socketfile_close (&local->listener);
@@ -311,6 +367,8 @@ local_free (struct local *local)
   jobs_free (local->handshakes);
   if (local->kick != -1)
     close (local->kick);
+  if (local->standby_fd != -1)
+    close (local->standby_fd);
   pthread_mutex_destroy (&local->mutex);
   free (local);
 }
