@@ -170,6 +170,8 @@ void snapshot_check_end (struct sim *sim);
 void check_cell (struct sim *sim, uint32_t cell);
 void check_map (struct sim *sim);
 void check_durable (struct sim *sim, int node, uint32_t cell, uint32_t tag);
+void check_answer (struct sim *sim, struct node *node, const struct slot *slot,
+                   int error);
 void check_action (struct sim *sim, struct node *node,
                    const struct core_action *action);
 void check_write_accepted (struct sim *sim, struct gen_id gen);

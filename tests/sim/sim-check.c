@@ -465,11 +465,10 @@ check_read_kept (struct sim *sim, const struct node *node,
                 'A' + peer->index, tag_value (keeps[i]));
 }
 
-static void
-check_complete (struct sim *sim, struct node *node,
-                const struct core_action *action)
+void
+check_answer (struct sim *sim, struct node *node, const struct slot *slot,
+              int error)
 {
-  const struct slot *slot = &node->slots[action->slot];
   const struct op *op = &sim->ops[slot->op];
   const struct gen_record *record = core_record (node->core);
   uint32_t i;
@@ -480,13 +479,13 @@ check_complete (struct sim *sim, struct node *node,
   if (slot->local)
     sim_fail (sim, "%c completes op %u while its local part runs",
               'A' + node->index, slot->op + 1);
-  if (action->error == 0)
+  if (error == 0)
     check_bound (sim, node, slot->nbd);
-  if (action->error == 0 && node->disk.record.idle > 0 &&
+  if (error == 0 && node->disk.record.idle > 0 &&
       (!sim->model->hosts || op_writes (op)))
     sim_fail (sim, "I1: %c answers, and would not know it after a crash",
               'A' + node->index);
-  if (action->error != 0 || (op->kind == OP_FLUSH && !flush_mode (sim)))
+  if (error != 0 || (op->kind == OP_FLUSH && !flush_mode (sim)))
     return;
   if (sim->model->arbiter == ARBITER_ETCD)
     etcd_check_served (sim, node->index, node->gen_before);
@@ -696,7 +695,9 @@ check_action (struct sim *sim, struct node *node,
   flush_note_action (sim, node, action);
   follow_check_action (sim, node, action);
   switch (action->type) {
-  case ACT_COMPLETE: check_complete (sim, node, action); break;
+  case ACT_COMPLETE:
+    check_answer (sim, node, &node->slots[action->slot], action->error);
+    break;
   case ACT_OPEN_DONE: check_open_done (sim, node, action); break;
   case ACT_LOCAL: check_local (sim, node, action); break;
   case ACT_DROP_LINK: check_drop (sim, node, action); break;

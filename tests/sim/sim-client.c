@@ -209,7 +209,10 @@ send_request (struct sim *sim, struct client *client, struct nbd *nbd,
               uint32_t op)
 {
   client->writes += op_writes (&sim->ops[op]);
-  nbd_request (sim, nbd->client_open ? nbd : client->nbd[0], op);
+  if (!nbd->client_open)
+    nbd = client->nbd[0];
+  if (!local_reads_try (sim, nbd, op))
+    nbd_request (sim, nbd, op);
 }
 
 /* What is kept and was answered by another process comes first.  True when

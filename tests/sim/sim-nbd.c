@@ -172,6 +172,8 @@ serve_request (struct sim *sim, struct node *node, struct nbd *nbd,
   node->slots[slot] = (struct slot){ .used = true, .nbd = nbd, .op = number };
   flush_begins (sim, node, &node->slots[slot]);
   nbd->requests++;
+  if (op->kind == OP_READ && nbd->open.proxied)
+    node->reader = nbd;
   if (reads_freely (sim, node, nbd, op)) {
     shell_read_freely (sim, node, slot);
     return;
@@ -275,6 +277,9 @@ nbd_opened (struct sim *sim, struct nbd *nbd, int error, struct gen_id gen)
   assert (nbd->server == NBD_OPENING);
   nbd->server = error == 0 ? NBD_OPEN : NBD_DONE;
   nbd->bound = gen;
+  nbd->permit = sim->nodes[nbd->node].permit;
+  if (error == 0 && nbd->open.proxied)
+    sim->nodes[nbd->node].reader = nbd;
   nbd->boot = core_write_verifier (sim->nodes[nbd->node].core);
   nbd->has_backup = core_record (sim->nodes[nbd->node].core)->both;
   message->type = MSG_OPENED;

@@ -112,6 +112,7 @@ node_step (struct sim *sim, struct node *node, struct core_event *event)
   node->data_before = core_record (node->core)->data;
   node->gen_before = gen_current (core_record (node->core));
   actions = core_step (node->core, event);
+  local_reads_publish (node);
   follow_note_step (sim, event, actions);
   for (i = 0; i < actions->count; i++) {
     sim_mix (sim, actions->list[i].type + actions->list[i].slot * 32u);
@@ -573,6 +574,8 @@ node_start (struct sim *sim, struct node *node)
   config.boot = sim_random (sim);
   node->life++;
   node->alive = true;
+  node->permit = sim_alloc (sim, sizeof *node->permit);
+  node->reader = NULL;
   node->stopping = false;
   node->tick_us = SIM_NEVER;
   flush_note_start (sim, node);

@@ -9,6 +9,7 @@
  *   sim-world.c   clock, event queue, random numbers, trace, one run
  *   sim-model.c   fault models
  *   sim-plan.c, sim-fault.c    which faults a run has; how they strike
+ *   sim-local-reads.c  a proxy reads a node's copy itself
  *   sim-past.c    what a run begins with, and a copy that was mended
  *   sim-disk.c    what a sector holds in the page cache and on the disk
  *   sim-link.c    connections between the nodes
@@ -252,6 +253,8 @@ struct node {
 
   struct slot slots[SIM_SLOTS];
   struct nbd *conns[SIM_CONNS];
+  struct read_permit *permit; /* a new one in each life */
+  const struct nbd *reader;   /* gets the permit; may be NULL */
   struct accepted newest[SIM_CLIENTS];
   struct chunk_buffer chunks[CORE_CHUNKS_MAX];
   uint32_t local_writes;
@@ -348,7 +351,8 @@ struct nbd {
   int client;
   uint32_t client_life;
   struct core_open open;
-  uint32_t slot; /* in the node */
+  struct read_permit *permit; /* of the process that has answered */
+  uint32_t slot;              /* in the node */
   enum { NBD_NEW, NBD_OPENING, NBD_OPEN, NBD_DONE } server;
   bool server_eof;   /* the client hung up */
   bool server_muted; /* nothing more gets in here */
@@ -856,6 +860,11 @@ void node_worker_next (struct sim *sim, struct node *node);
 void node_worker_idle (struct sim *sim, struct node *node);
 void node_wait_sync (struct sim *sim, struct node *node, struct waiter waiter);
 struct sim_event node_event (const struct node *node, sim_handler *run);
+
+/* sim-local-reads.c */
+void local_reads_publish (struct node *node);
+/* Returns false if the request NUMBER must go to the node. */
+bool local_reads_try (struct sim *sim, struct nbd *nbd, uint32_t number);
 
 /* sim-shell.c */
 /* The read of slot NUMBER goes past the core (core_reads_bypass). */

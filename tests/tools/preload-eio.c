@@ -16,6 +16,8 @@
  * with a bad sector, whose name is the block's number.  As below a page cache,
  * such a block can be neither read nor written in part; written as a whole, it
  * is well again, and its file is gone.
+ *
+ * A proxy reads the files of both nodes.  $EIO_OTHER names the second one.
  */
 #include <dirent.h>
 #include <dlfcn.h>
@@ -45,12 +47,20 @@ is_the_file (int fd, const char *file)
   return strcmp (path, realpath (file, target) != NULL ? target : file) == 0;
 }
 
+static const char *
+file_of (int fd)
+{
+  const char *other = getenv ("EIO_OTHER");
+
+  return other != NULL && is_the_file (fd, other) ? other : getenv ("EIO_FILE");
+}
+
 /* Does the range meet a bad sector that is in the way? */
 static bool
 is_bad (int fd, off_t offset, size_t length, bool writes)
 {
   enum { BLOCK = 4096 };
-  const char *file = getenv ("EIO_FILE");
+  const char *file = file_of (fd);
   off_t end = offset + (off_t) length, at;
   const struct dirent *entry;
   char path[PATH_MAX];
@@ -80,7 +90,7 @@ is_bad (int fd, off_t offset, size_t length, bool writes)
 static bool
 is_named (int fd, const char *call, const char *ending)
 {
-  const char *file = getenv ("EIO_FILE");
+  const char *file = file_of (fd);
   char path[PATH_MAX], words[256];
   ssize_t n;
   int trigger;
@@ -106,7 +116,7 @@ is_broken (int fd, const char *call)
   char path[PATH_MAX];
 
   if (is_named (fd, call, "hang")) {
-    snprintf (path, sizeof path, "%s.hangs", getenv ("EIO_FILE"));
+    snprintf (path, sizeof path, "%s.hangs", file_of (fd));
     close (creat (path, 0600));
     while (is_named (fd, call, "hang"))
       usleep (10000);

@@ -105,7 +105,10 @@ START_TEST (reads_bypass_the_core_until_the_lease_ends)
   ends_ms = w.now + LEASE;
   ck_assert (!core_reads_bypass (w.core));
   frame (WIRE_PONG, w.ping);
-  step ((struct core_event){ .type = EV_OPEN, .slot = 3 });
+  step ((struct core_event){
+    .type = EV_OPEN,
+    .slot = 3,
+    .open = { .proxied = true, .client = 7, .session = 1 } });
   step ((struct core_event){
     .type = EV_REQUEST,
     .request = { .kind = REQ_READ, .conn = 3, .length = 4096 } });
@@ -115,8 +118,10 @@ START_TEST (reads_bypass_the_core_until_the_lease_ends)
   step ((struct core_event){ .type = EV_TICK });
   ck_assert (core_reads_bypass (w.core));
   ck_assert_uint_eq (core_deadline (w.core), ends_ms);
+  ck_assert_uint_eq (core_read_terms (w.core, 3).until.boot_ms, ends_ms);
   w.now = ends_ms;
   step ((struct core_event){ .type = EV_TICK });
+  ck_assert_uint_eq (core_read_terms (w.core, 3).session, 0);
   ck_assert (!core_reads_bypass (w.core));
   end ();
 }

@@ -52,7 +52,7 @@ $1"
 head -c 8M /dev/urandom > "$dir/data"
 start_fragile_node a
 start_fragile_node b
-start_proxy state="$dir/proxy.state"
+start_fragile_proxy state="$dir/proxy.state"
 wait_insync
 client 'h.pwrite (data, 0)'
 wait_primary

@@ -335,7 +335,7 @@ start_duetproxy ()
   if [ "$PROXY" = plugin ]; then
     start_nbdkit "$name" "$DUETPROXY" "$@"
   else
-    preload=()
+    [ -n "${PRELOAD_PROXY:-}" ] || preload=()
     start_server_of "$BUILD/duetproxy" "$name" "$@"
   fi
 }

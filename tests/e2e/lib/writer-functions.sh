@@ -199,6 +199,14 @@ start_fragile_node ()
   with_preload eio EIO_FILE="$dir/$1.img" start_node "$@"
 }
 
+# start_fragile_proxy [PARAMETER...]: a proxy whose local reads meet the faults
+# of both disks.  The nodes need cache=default: io_uring bypasses the library.
+start_fragile_proxy ()
+{
+  PRELOAD_PROXY=yes EIO_OTHER=$dir/b.img \
+    with_preload eio EIO_FILE="$dir/a.img" start_proxy "$@"
+}
+
 # break_disk NAME CALL...: these system calls on its data file fail now.
 break_disk ()
 {

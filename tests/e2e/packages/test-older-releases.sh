@@ -152,9 +152,11 @@ stop_node b
 
 # --- local sockets and durability=flush; an upgraded node gets cache=none
 [ -n "${LONG:-}" ] || exit 0
-build_older dabd9366 build/{nbdkit-duet-plugin.so,duetctl,duetproxy}
 LOCAL=yes DURABILITY=flush CACHE=none
-for program in "$older/duetproxy" "$BUILD/duetproxy"; do
+for run in {0.4,0.5}:{older,BUILD}; do
+  build_older "${run%:*}" build/{nbdkit-duet-plugin.so,duetctl,duetproxy}
+  proxy_folder=${run#*:}
+  program=${!proxy_folder}/duetproxy
   rm -rf "$dir"/{a,b}.img* "$dir"/proxy.{sock,state*} "$writer_state"
   start_older_node a
   start_older_node b
