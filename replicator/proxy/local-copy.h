@@ -11,9 +11,10 @@
 struct local_copy {
   struct read_page *page;
   int fd;
-  bool is_direct;    /* FD has O_DIRECT */
-  bool is_in_memory; /* the file is on tmpfs */
-  bool has_failed;   /* the kernel has reported a failed writeback */
+  bool is_direct;     /* FD has O_DIRECT */
+  bool is_in_memory;  /* the file is on tmpfs */
+  bool has_failed;    /* the kernel has reported a failed writeback */
+  uint64_t resume_us; /* no local read begins before this time */
   uint32_t refs;
 };
 

@@ -27,7 +27,13 @@
 enum {
   READS_MAX = 256,   /* further reads go to the node */
   SUBMITTED_MAX = 8, /* reads in one system call */
-  LATE_US = 200000,
+  LATE_PART = 10,    /* a read is late after this part of timeout= */
+  /* After a late read, the node does all reads for this long.  Otherwise an
+   * overloaded disk would get each read twice.
+   */
+  PAUSE_US = 30000000,
+  /* The kernel's threads for reads that must block, as all do on ZFS. */
+  WORKERS_MAX = 32,
   IN_RING = -EINPROGRESS,
 };
 
@@ -97,6 +103,9 @@ create_reads (struct proxy *proxy)
     reads->ring_error = errno;
   if (reads->ring_error != 0)
     log_ring_error (proxy);
+  else
+    io_uring_register_iowq_max_workers (&reads->ring,
+                                        (unsigned[]){ WORKERS_MAX, 0 });
   return true;
 }
 
@@ -153,7 +162,8 @@ can_read (struct proxy *proxy, const struct upstream_call *call)
   const struct local_copy *copy = proxy->session.copy;
 
   if (call->kind != UPSTREAM_PREAD || copy == NULL || copy->has_failed ||
-      proxy->is_submitting || (proxy->reads == NULL && !create_reads (proxy)))
+      proxy->now_us < copy->resume_us || proxy->is_submitting ||
+      (proxy->reads == NULL && !create_reads (proxy)))
     return false;
   if (copy->is_direct &&
       (proxy->reads->ring_error != 0 ||
@@ -277,19 +287,20 @@ local_reads_collect (struct proxy *proxy)
     finish (proxy, list, add_completed (proxy->reads, list, 0));
 }
 
-/* Gives up the reads that began before BEFORE_US. */
+/* Gives up the reads that began at least AGE_US ago. */
 static void
-abandon (struct proxy *proxy, uint64_t before_us)
+abandon (struct proxy *proxy, uint64_t age_us)
 {
   struct local_read *read;
 
   if (proxy->reads == NULL)
     return;
   TAILQ_FOREACH (read, &proxy->reads->all, all)
-    if (read->sending != NULL && read->began_us < before_us) {
+    if (read->sending != NULL && proxy->now_us - read->began_us >= age_us) {
       if (proxy->live)
         send_to_node (proxy, read->sending);
       read->sending = NULL;
+      read->copy->resume_us = proxy->now_us + PAUSE_US;
       proxy->reads->abandoned++;
     }
 }
@@ -297,13 +308,13 @@ abandon (struct proxy *proxy, uint64_t before_us)
 void
 local_reads_tick (struct proxy *proxy)
 {
-  abandon (proxy, proxy->now_us - LATE_US);
+  abandon (proxy, proxy->config.timeout_ms * 1000 / LATE_PART);
 }
 
 void
 local_reads_lost (struct proxy *proxy)
 {
-  abandon (proxy, UINT64_MAX);
+  abandon (proxy, 0);
   local_copy_unref (proxy->session.copy, proxy->search_jobs);
   proxy->session.copy = NULL;
 }

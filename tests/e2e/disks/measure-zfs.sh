@@ -11,6 +11,9 @@
 # measure-zfs.sh direct: the bytes that ZFS reads from its disk, and the time,
 # for reads of 4 KiB with and without O_DIRECT.  The caches are empty.
 #
+# measure-zfs.sh reads [BUILD...]: the rate of cached reads of 4 KiB through a
+# local proxy.  Each build folder has a node, and they take turns.
+#
 # The guest is emulated, so compare rates only within one run.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/disks-functions.sh
@@ -42,9 +45,10 @@ measure_rate ()
   echo "$1: $rate writes/s, $((txg - before)) transaction groups"
 }
 
-measure_snapshots ()
+# The guest gets ZFS, and the plugin of each of $builds in /run/plugins/NUMBER.
+boot_with_plugins ()
 {
-  local builds=("${@:-$BUILD}") number round
+  local number
   mkdir "$dir/plugins"
   for number in "${!builds[@]}"; do
     install -D -t "$dir/plugins/$number" \
@@ -55,6 +59,12 @@ measure_snapshots ()
   in_guest 'tar -xf /dev/vdc -C /run'
   make_rpool
   make_file_systems 200M
+}
+
+measure_snapshots ()
+{
+  local builds=("${@:-$BUILD}") number round
+  boot_with_plugins
   for ((round = 0; round < ${ROUNDS:-3}; round++)); do
     for number in "${!builds[@]}"; do
       programs=/run/plugins/$number
@@ -143,10 +153,44 @@ measure_direct ()
   done
 }
 
+# run_fio NUMBER OPTION...: sets $said to the rate of reads.  fio checks them.
+run_fio ()
+{
+  in_guest "fio --name=job --ioengine=nbd --size=8M --bs=4k --minimal \
+    --uri=nbd+unix:///?socket=/run/proxy$1.sock --output=/run/fio.out \
+    --verify=pattern --verify_pattern=%o --verify_state_save=0 ${*:2}"
+  in_guest 'cut -s -d ";" -f 8 /run/fio.out'
+}
+
+measure_reads ()
+{
+  local builds=("${@:-$BUILD}") number round depth
+  boot_with_plugins
+  for number in "${!builds[@]}"; do
+    in_guest "start_nbdkit node$number -U /run/node$number.sock \
+      /run/plugins/$number/nbdkit-duet-plugin.so peer=none dead=60s size=8M \
+      file=/var/lib/duet/$number.img durability=flush cache=none \
+      local-socket=/run/$number.local"
+    in_guest "start_server_of /duet/duetproxy proxy$number timeout=60s \
+      -U /run/proxy$number.sock \
+      'node=nbd+unix:///?socket=/run/none&local=/run/$number.local'"
+    run_fio "$number" --rw=write --iodepth=16
+  done
+  for depth in 1 16; do
+    for ((round = 0; round < ${ROUNDS:-3}; round++)); do
+      for number in "${!builds[@]}"; do
+        run_fio "$number" --rw=randread --iodepth=$depth
+        echo "${builds[number]}, depth $depth: $said reads/s"
+      done
+    done
+  done
+}
+
 case ${1:-} in
+  reads) measure_reads "${@:2}" ;;
   snapshots) measure_snapshots "${@:2}" ;;
   blocks) measure_blocks ;;
   direct) measure_direct ;;
-  *) fail 'usage: measure-zfs.sh snapshots [BUILD...] | blocks | direct' ;;
+  *) fail 'usage: measure-zfs.sh snapshots|reads [BUILD...] | blocks | direct' ;;
 esac
 stop_guest

@@ -10,7 +10,7 @@
 require_command strace
 
 start_patient_pair cache=default
-start_fragile_proxy timeout=600s state="$dir/proxy.state"
+start_fragile_proxy timeout=40s state="$dir/proxy.state"
 # The proxy's two threads change their roles each time.
 for name in a b; do
   echo pread > "$dir/$name.img.hang"
