@@ -93,7 +93,7 @@ RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls read-page)
 E2E := $(call chosen,libraries packages guide volumes create restart witness \
   etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-features \
   tools backup image-formats qemu-resize attach cache-none cache-none-faults \
-  local-reads \
+  local-reads local-reads-faults \
   proxmox-holder proxmox-ha mirror-docs mail-timers repository pool-missing)
 ONE_THREAD :=
 else

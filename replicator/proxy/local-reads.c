@@ -31,7 +31,7 @@ enum {
   /* After a late read, the node does all reads for this long.  Otherwise an
    * overloaded disk would get each read twice.
    */
-  PAUSE_US = 30000000,
+  PAUSE_US = 5000000,
   /* The kernel's threads for reads that must block, as all do on ZFS. */
   WORKERS_MAX = 32,
   IN_RING = -EINPROGRESS,
@@ -261,14 +261,13 @@ finish (struct proxy *proxy, struct local_read **list, uint32_t count)
   }
 }
 
-/* Adds the reads that the ring has completed to the COUNT reads in LIST.
- * Returns the new count.
+/* Stores the reads that the ring has completed in LIST.  Returns their number.
  */
 static uint32_t
-add_completed (struct local_reads *reads, struct local_read **list,
-               uint32_t count)
+take_completed (struct local_reads *reads, struct local_read **list)
 {
   struct io_uring_cqe *ended;
+  uint32_t count = 0;
 
   while (reads->has_ring && io_uring_peek_cqe (&reads->ring, &ended) == 0) {
     list[count] = io_uring_cqe_get_data (ended);
@@ -283,8 +282,11 @@ local_reads_collect (struct proxy *proxy)
 {
   struct local_read *list[READS_MAX];
 
-  if (proxy->reads != NULL && !proxy->is_submitting)
-    finish (proxy, list, add_completed (proxy->reads, list, 0));
+  if (proxy->reads == NULL || proxy->is_submitting)
+    return;
+  uint32_t count = take_completed (proxy->reads, list);
+
+  finish (proxy, list, count);
 }
 
 /* Gives up the reads that began at least AGE_US ago. */
@@ -410,7 +412,7 @@ local_reads_submit (struct proxy *proxy)
     if (reads->queued[i]->result != IN_RING)
       list[count++] = reads->queued[i];
   reads->queued_count = 0;
-  count = add_completed (reads, list, count);
+  count += take_completed (reads, list + count);
   finish (proxy, list, count);
   return count > 0;
 }

@@ -161,8 +161,8 @@ upgrade_step (void)
     refuse ("no node has answered a flush: the old program keeps running");
   /* exec would wait for a thread that hangs with the disk. */
   else if (proxy_reads_disk (proxy))
-    refuse (
-      "the disk of this host's copy does not answer a read: the old program keeps running");
+    refuse ("the disk of this host's copy does not answer a read: the old "
+            "program keeps running");
   else if (save_all (handover))
     upgrade.is_saved = true;
   else

@@ -191,6 +191,6 @@ case ${1:-} in
   snapshots) measure_snapshots "${@:2}" ;;
   blocks) measure_blocks ;;
   direct) measure_direct ;;
-  *) fail 'usage: measure-zfs.sh snapshots|reads [BUILD...] | blocks | direct' ;;
+  *) fail 'usage: measure-zfs.sh snapshots|reads [BUILD...] | blocks|direct' ;;
 esac
 stop_guest
