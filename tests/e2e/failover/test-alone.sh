@@ -9,7 +9,8 @@
 
 start_node a peer=none
 wait_state a solo
-[ "$(node_status a .healthy)" = true ] ||
+# The node is already solo while its first generation becomes durable.
+wait_for 10 '[ "$(node_status a .healthy)" = true ]' ||
   fail 'a node with peer=none is reported as unhealthy'
 node_status a .reason | grep -q 'has no peer' || fail "$(node_status a)"
 start_proxy
