@@ -134,28 +134,55 @@ START_TEST (a_repeated_read_waits_for_the_reconcile)
 }
 END_TEST
 
-/* The peer connects.  It sends its write counter OWN, and the counter KNOWN
- * that it remembers of this node.
+static void
+send_counting_hello (struct wire_hello hello)
+{
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+}
+
+/* The peer sends its write counter OWN, and the counter KNOWN that it remembers
+ * of this node.
  */
+static void
+send_counters (uint32_t own, uint32_t known)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame in = { .type = WIRE_MARKS,
+                           .arg = 1,
+                           .seq = own,
+                           .length = known,
+                           .payload_length = BITMAPS_PAGE_BYTES };
+
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .payload = page });
+}
+
 static void
 connect_counting (struct wire_hello hello, uint32_t own, uint32_t known)
 {
-  static const uint8_t page[BITMAPS_PAGE_BYTES];
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
-  struct core_event event = {
-    .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
-  };
-
-  link_up ();
-  event.link = w.link;
-  step (event);
-  in = (struct wire_frame){ .type = WIRE_MARKS,
-                            .arg = 1,
-                            .seq = own,
-                            .length = known,
-                            .payload_length = BITMAPS_PAGE_BYTES };
-  step (event);
+  send_counting_hello (hello);
+  send_counters (own, known);
 }
+
+/* The primary's disk fails before the backup's counters arrive. */
+START_TEST (a_restored_primary_stays_failed)
+{
+  begin (ME);
+  core_load_count (w.core, (struct meta_count){ .own = 3, .peer = 9 });
+  w.sync_error = EIO;
+  send_counting_hello (peer_hello ());
+  w.sync_error = 0;
+  ck_assert (gen_is_intact (&w.record));
+  send_counters (9, 4);
+  ck_assert_int_eq (w.record.data, DATA_FAILED);
+  ck_assert (!gen_is_intact (&w.record));
+  end ();
+}
+END_TEST
 
 /* The backup remembers a higher write counter, so the primary was restored. */
 START_TEST (a_restored_primary_is_outdated)
@@ -271,6 +298,7 @@ main (void)
     tests, a_refusal_during_a_request_to_etcd_is_recorded_afterwards, 0, 2);
   tcase_add_test (tests, a_full_resync_is_confirmed_when_the_map_is_durable);
   tcase_add_loop_test (tests, a_repeated_read_waits_for_the_reconcile, 0, 2);
+  tcase_add_test (tests, a_restored_primary_stays_failed);
   tcase_add_loop_test (tests, a_restored_primary_is_outdated, 0, 2);
   tcase_add_loop_test (tests, a_changed_primary_is_outdated, 0, 2);
   tcase_add_loop_test (tests, a_changed_primary_is_outdated_without_counters, 0,

@@ -37,6 +37,7 @@ static struct {
   bool follows;   /* primary=holder, on the host "here" */
   bool no_etcd;   /* arbiter=client */
   bool flush;     /* durability=flush */
+  int sync_error; /* of each ACT_SYNC_STORE */
   uint64_t boots; /* added to the id of the process */
   uint64_t held;  /* version of one that waits */
 
@@ -160,6 +161,7 @@ step (struct core_event event)
   for (i = 0; i < count; i++)
     if (copy[i].type == ACT_SYNC_STORE)
       step ((struct core_event){ .type = EV_STORE_SYNCED,
+                                 .error = w.sync_error,
                                  .version = copy[i].version });
     else if (copy[i].type == ACT_PERSIST_MAP && !w.hold_map)
       step ((struct core_event){ .type = EV_MAP_DURABLE });

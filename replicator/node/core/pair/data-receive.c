@@ -106,14 +106,18 @@ data_receive_ended (struct core *core)
 }
 
 /* Called if this copy was restored to an older state.  The node ends its
- * clients, and becomes the target of a resync that compares all data.
+ * clients, and becomes the target of a resync that compares all data.  If its
+ * disk has failed meanwhile, the copy stays failed, and is no longer intact.
  */
 void
 data_receive_demote (struct core *core)
 {
   client_requests_end_conns (core, true, ESHUTDOWN);
   bitmaps_compare_all (core->bitmaps);
-  record_overwrite (core);
+  if (core->disk.failed)
+    record_damage (core);
+  else
+    record_overwrite (core);
   write_counter_set_behind (core);
 }
 
