@@ -468,7 +468,8 @@ dial_arrives (struct sim *sim, const struct sim_event *event)
     link_close (sim, node, false);
   }
   if (late || node->pipe != NULL || node->alone || peer->alone ||
-      node->replaced || (!peer->alive && !partitioned (sim) && !deaf (sim)) ||
+      replace_refuses_link (sim) || node->replaced ||
+      (!peer->alive && !partitioned (sim) && !deaf (sim)) ||
       (sim->refuse_until > sim->now_us && !partitioned (sim))) {
     dial_failed (sim, node);
     return;

@@ -70,8 +70,8 @@ past_make (struct sim *sim)
 /* Its files are gone: an empty node takes its place, as large as the copy that
  * is left, which may not have grown yet.
  */
-static void
-replace (struct sim *sim, struct node *node)
+void
+past_replace (struct sim *sim, struct node *node)
 {
   const struct gen_record *peer = &sim->nodes[1 - node->index].disk.record;
   struct gen_record *record = &node->disk.record;
@@ -119,7 +119,7 @@ past_mend (struct sim *sim, struct node *node)
   }
   /* Nobody but a node that is alone takes an empty one for its peer. */
   if (peer->data == DATA_CURRENT && !peer->both && sim_chance (sim, 4)) {
-    replace (sim, node);
+    past_replace (sim, node);
     return;
   }
   first = (uint32_t) sim_below (sim, sim->cells);

@@ -386,6 +386,7 @@ poll (struct sim *sim, const struct sim_event *event)
 
   for (n = 0; n < SIM_NODES; n++)
     check_handshake (sim, &sim->nodes[n]);
+  replace_poll (sim);
   switch (sim->phase) {
   case PHASE_RUN:
     resize_reconnect (sim, false);

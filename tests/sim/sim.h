@@ -26,6 +26,7 @@
  *   sim-admin.c   the administrator
  *   sim-once.c    a switchover applies no write twice
  *   sim-hang.c    the volume is served while one disk hangs
+ *   sim-replace.c  a cluster moves or rebuilds a copy
  *   sim-resize.c  the volume grows
  *   sim-snapshot.c  snapshots
  *   sim-check.c, sim-check-sync.c   invariants looked at while it runs
@@ -145,6 +146,20 @@ struct clone {
   bool linked; /* it has been: the node was turned away */
   int node;
   struct image first; /* the node's disks meanwhile */
+};
+
+/* One node gets another host (sim-replace.c). */
+struct replacement {
+  enum replace_step {
+    REPLACE_NONE,
+    REPLACE_PAUSE,
+    REPLACE_FIRST,
+    REPLACE_SECOND,
+    REPLACE_COMMITTED,
+  } step;
+  int node, count;
+  uint64_t until_us;
+  uint64_t of_node, paused; /* see place_may_commit */
 };
 
 /* Dirty cells as they are when a sync begins. */
@@ -685,6 +700,7 @@ struct sim {
   uint32_t cut_count;
   struct image images[SIM_NODES];
   struct clone clone;
+  struct replacement replace;
   uint32_t restores;    /* so far */
   uint64_t tried_until; /* and its clients ask for more until then */
   uint64_t settled_us;  /* the pair is whole and idle since; 0: is not */
@@ -808,7 +824,12 @@ void clone_look (struct sim *sim);
 void clone_counted (struct sim *sim);
 bool clone_hides (const struct sim *sim, int node);
 
+/* sim-replace.c */
+void replace_poll (struct sim *sim);
+bool replace_refuses_link (const struct sim *sim);
+
 /* sim-past.c */
+void past_replace (struct sim *sim, struct node *node);
 void past_make (struct sim *sim);
 void past_mend (struct sim *sim, struct node *node);
 

@@ -6,6 +6,7 @@
 #define DUET_CHECK_SUITE_H
 
 #include <check.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -25,6 +26,15 @@ short_or_long (int short_count, int long_count)
   const char *wanted = getenv ("LONG");
 
   return wanted != NULL && wanted[0] != '\0' ? long_count : short_count;
+}
+
+/* Returns the number in an environment VARIABLE, or else FALLBACK. */
+static inline uint64_t
+number_from (const char *variable, uint64_t fallback)
+{
+  const char *text = getenv (variable);
+
+  return text != NULL && text[0] != '\0' ? strtoull (text, NULL, 10) : fallback;
 }
 
 /* Runs SUITE and frees it.  Returns the exit status. */

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * place.c: chooses hosts for copies, and the steps of a host.
+ */
+#include "place.h"
+
+#define view_foreach(one, view)                    \
+  for (struct place_volume *one = (view)->volumes; \
+       one < (view)->volumes + (view)->count; one++)
+
+static uint64_t
+size_of (const struct place_volume *volume)
+{
+  uint64_t most = 0;
+
+  for (int i = 0; i < HOSTS_MAX; i++)
+    most = volume->bytes[i] > most ? volume->bytes[i] : most;
+  return most;
+}
+
+/* Returns what stays free on HOST when all its other copies are complete. */
+static uint64_t
+room_for (const struct place_view *view, const struct place_volume *volume,
+          int host)
+{
+  uint64_t left = view->hosts[host].free_bytes[volume->pool], promised = 0;
+
+  view_foreach (one, view)
+    if (one != volume && one->pool == volume->pool &&
+        (one->target == host ||
+         (place_has_copy (one, host) && !one->is_in_sync)))
+      promised += size_of (one) - one->bytes[host];
+  return left > promised ? left - promised : 0;
+}
+
+enum place_refusal
+place_check (const struct place_view *view, const struct place_volume *volume,
+             int host)
+{
+  uint64_t total = view->hosts[host].total_bytes[volume->pool];
+  uint64_t needed = size_of (volume);
+
+  if (place_has_copy (volume, host))
+    return PLACE_HAS_COPY;
+  if (!view->hosts[host].is_up)
+    return PLACE_AWAY;
+  if (view->hosts[host].is_leaving)
+    return PLACE_LEAVING;
+  if (total == 0)
+    return PLACE_NO_POOL;
+  if (volume->is_blocked[host])
+    return PLACE_BLOCKED;
+  /* As in a pair, a new and empty volume needs no reserve. */
+  if (needed > 0)
+    needed += total / 100 * PLACE_RESERVE_PERCENT;
+  return room_for (view, volume, host) > needed ? PLACE_OK : PLACE_FULL;
+}
+
+/* A guest stops if it loses any disk, so its disks should share their hosts. */
+static bool
+has_sibling (const struct place_view *view, const struct place_volume *volume,
+             int host)
+{
+  view_foreach (one, view)
+    if (one != volume && one->guest != 0 &&
+        (one->guest == volume->guest || one->guest == volume->base) &&
+        (place_has_copy (one, host) || one->target == host))
+      return true;
+  return false;
+}
+
+int
+place_choose (const struct place_view *view, const struct place_volume *volume)
+{
+  uint64_t best_room = 0;
+  bool best_is_near = false;
+  int best = NO_HOST;
+
+  for (int i = 0; i < view->host_count; i++) {
+    if (place_check (view, volume, i) != PLACE_OK)
+      continue;
+    uint64_t room = room_for (view, volume, i);
+    bool is_near = has_sibling (view, volume, i) &&
+      room >
+        view->hosts[i].total_bytes[volume->pool] / 100 * PLACE_RESERVE_PERCENT;
+
+    if (is_near != best_is_near ? is_near : room > best_room) {
+      best = i;
+      best_room = room;
+      best_is_near = is_near;
+    }
+  }
+  return best;
+}
+
+bool
+place_is_lost (const struct place_volume *volume, int host, uint64_t after_ms)
+{
+  return volume->source == host && !volume->is_paused &&
+    (volume->hosts[1] == NO_HOST ||
+     (after_ms != 0 && volume->alone_ms >= after_ms));
+}
+
+static bool
+is_busy (const struct place_view *view, int host)
+{
+  unsigned count = 0;
+
+  view_foreach (one, view)
+    count += one->is_filling && place_has_copy (one, host);
+  return count >= PLACE_REBUILDS;
+}
+
+const struct place_volume *
+place_next_rebuild (const struct place_view *view, int host, uint64_t after_ms,
+                    int *target)
+{
+  for (int in_use = 1; in_use >= 0 && !is_busy (view, host); in_use--)
+    view_foreach (one, view)
+      if (one->is_in_use == in_use && place_is_lost (one, host, after_ms) &&
+          (*target = place_choose (view, one)) != NO_HOST)
+        return is_busy (view, *target) ? NULL : one;
+  return NULL;
+}
+
+const struct place_volume *
+place_empty (struct place_view *view, int host)
+{
+  view_foreach (one, view)
+    if (place_has_copy (one, host)) {
+      one->target = place_choose (view, one);
+      if (one->target == NO_HOST ||
+          !(one->is_in_sync || (one->source != NO_HOST && one->source != host)))
+        return one;
+    }
+  return NULL;
+}
+
+/* ---------------------------------------------------------------- one host */
+
+unsigned
+place_steps (const struct place_local *local)
+{
+  /* A late transaction must fail once the node has its former peer again. */
+  if (local->owns_next ||
+      (local->next_serial != 0 && local->conf_serial == local->next_serial))
+    return local->is_moving ? 0 : PLACE_CANCEL;
+  /* A host that has sent its copy away has the new serial already. */
+  if (local->has_conf && local->conf_serial == local->serial &&
+      local->is_node == local->is_host)
+    return 0;
+  if (!local->is_node)
+    return PLACE_CONFIGURE;
+  /* The volume may have left this host, and come back, while it was away. */
+  if (!local->is_host || local->conf_serial < local->since)
+    return PLACE_STOP | PLACE_SET_ASIDE | PLACE_CONFIGURE;
+  return PLACE_STOP | PLACE_CONFIGURE;
+}
+
+bool
+place_may_commit (const struct place_generation *now, uint64_t paused)
+{
+  return now->members == 1 && now->of_node == now->of_key &&
+    (paused == 0 || paused == now->of_node);
+}
+
+bool
+place_may_delete (const struct place_volume *volume, unsigned members)
+{
+  return volume->is_in_sync && members == 2;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * place.h: decides where the copies of a cluster go, and what a host does with
+ * its own.  These functions are pure; tests/unit/check-place.c simulates them.
+ */
+#ifndef DUET_DUETCTL_PLACE_H
+#define DUET_DUETCTL_PLACE_H
+
+#include "duetctl/record/record.h"
+
+enum {
+  NO_HOST = -1,
+  PLACE_POOLS = 32,
+  PLACE_RESERVE_PERCENT = 10, /* of a pool; no move or rebuild takes it */
+  PLACE_REBUILDS = 2,         /* at a time, from or to one host */
+};
+
+/* ------------------------------------------------------------- the cluster */
+
+struct place_host {
+  bool is_up, is_leaving;
+  /* The total is 0 if the host lacks the pool. */
+  uint64_t free_bytes[PLACE_POOLS], total_bytes[PLACE_POOLS];
+};
+
+/* A host is its index in struct place_view. */
+struct place_volume {
+  const char *key;
+  /* The numbers of its guest and its template in Proxmox VE; 0: none. */
+  unsigned guest, base;
+  unsigned pool;
+  int hosts[2];               /* each may be NO_HOST */
+  int target;                 /* a move or rebuild has reserved room there */
+  uint64_t bytes[HOSTS_MAX];  /* that each host stores, with the snapshots */
+  bool is_blocked[HOSTS_MAX]; /* other data has its name there */
+  bool is_in_use, is_in_sync, is_paused;
+  int source;        /* has the only current copy, or is NO_HOST */
+  uint64_t alone_ms; /* how long that node has had no usable peer */
+  bool is_filling;   /* a new copy gets its data, or is about to */
+};
+
+struct place_view {
+  struct place_host hosts[HOSTS_MAX];
+  int host_count;
+  struct place_volume *volumes;
+  size_t count;
+};
+
+enum place_refusal {
+  PLACE_OK,
+  PLACE_HAS_COPY,
+  PLACE_AWAY,
+  PLACE_LEAVING,
+  PLACE_NO_POOL,
+  PLACE_BLOCKED,
+  PLACE_FULL,
+};
+
+#define place_has_copy(volume, host) \
+  ((volume)->hosts[0] == (host) || (volume)->hosts[1] == (host))
+#define place_peer(volume, host) ((volume)->hosts[(volume)->hosts[0] == (host)])
+
+/* May HOST get a copy of VOLUME?  VOLUME need not be in VIEW. */
+enum place_refusal place_check (const struct place_view *view,
+                                const struct place_volume *volume, int host);
+/* Returns the best of these hosts, or NO_HOST. */
+int place_choose (const struct place_view *view,
+                  const struct place_volume *volume);
+/* Should HOST rebuild the second copy of VOLUME?  AFTER_MS 0 means never. */
+bool place_is_lost (const struct place_volume *volume, int host,
+                    uint64_t after_ms);
+/* Returns the volume that HOST rebuilds now, or NULL.  Sets *TARGET. */
+const struct place_volume *place_next_rebuild (const struct place_view *view,
+                                               int host, uint64_t after_ms,
+                                               int *target);
+/* Sets the target of each volume that has a copy on HOST.  Returns NULL, or a
+ * volume that would not get two current copies.
+ */
+const struct place_volume *place_empty (struct place_view *view, int host);
+
+/* ---------------------------------------------------------------- one host */
+
+/* A volume as the record has it, and as the VOLUME.conf of one host has it. */
+struct place_local {
+  bool is_host;
+  uint64_t serial;
+  uint64_t since; /* the serial at which this host got its present copy */
+  bool has_conf, is_node;
+  uint64_t conf_serial;
+  uint64_t next_serial; /* of a change that has begun, or 0 */
+  bool owns_next;       /* this host has begun it */
+  bool is_moving;       /* and its process still runs */
+};
+
+/* In the order in which they are carried out. */
+enum place_step {
+  PLACE_CANCEL = 1, /* a begun change, in the record; then decide again */
+  PLACE_STOP = 2,
+  PLACE_SET_ASIDE = 4, /* the copy is superseded */
+  PLACE_CONFIGURE = 8, /* write VOLUME.conf, and start what it needs */
+};
+
+unsigned place_steps (const struct place_local *local);
+
+/* What a node and the volume's key in etcd say about the newest generation. */
+struct place_generation {
+  uint64_t of_node, of_key; /* ids; 0: unknown */
+  unsigned members;         /* according to the key */
+};
+
+/* May the record name a new peer for this node?  The node must already run with
+ * the next placement, so that its former peer cannot join it again.  If that
+ * peer's files were copied, PAUSED is the generation at that time, or else 0.
+ */
+bool place_may_commit (const struct place_generation *now, uint64_t paused);
+/* May the superseded copies of VOLUME be deleted?  MEMBERS is from its key. */
+bool place_may_delete (const struct place_volume *volume, unsigned members);
+
+#endif /* DUET_DUETCTL_PLACE_H */
