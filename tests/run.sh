@@ -31,9 +31,10 @@ logs=$BUILD/logs
 export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-25}
 
 # These patterns match the tests that take longest.
-slow='long-* packages dead-client memory-returned kernel-short older-* explore
-      daily sync-hangs hosts* witness* proxmox* volume* page rollback-sparse
-      apply guide sim check-speed check-snapshot check-http snapshot-slow'
+slow='long-* cluster* packages dead-client memory-returned kernel-short older-*
+      explore daily sync-hangs hosts* witness* proxmox* volume* page
+      rollback-sparse apply guide sim check-speed check-snapshot check-http
+      snapshot-slow'
 
 exit_skipped=77
 exit_timeout=124

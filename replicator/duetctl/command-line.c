@@ -308,6 +308,14 @@ read_arguments (struct command_line *line, int count, char **words)
   count_arguments (arguments, &least, &most);
   if (strstr (arguments, "SIZE") != NULL)
     join_size (&count, words);
+  if (strstr (arguments, "...") != NULL && count > 1) {
+    static char *list;
+
+    for (int i = 0; i < count; i++)
+      format_append (&list, i > 0 ? ",%s" : "%s", words[i]);
+    words[0] = list;
+    count = 1;
+  }
   allowed = most;
   if (line->socket != NULL && with_volume &&
       (command->scope == SCOPE_NODE || command->scope == SCOPE_FUTURE_NODE ||

@@ -114,7 +114,7 @@ struct command_line;
 struct duetctl_command {
   const char *name; /* one or two words */
   /* The arguments as --help shows them.  Optional ones are in brackets, and the
-   * last one can be [VOLUME].
+   * last one can be [VOLUME].  The words for HOST... are joined with commas.
    */
   const char *arguments;
   const char *summary;
@@ -249,6 +249,11 @@ int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);
 int run_setup (const struct command_line *line);
+int run_setup_pair (const struct command_line *line);
+int run_host (const struct command_line *line);
+int run_host_add (const struct command_line *line);
+int run_host_remove (const struct command_line *line);
+int run_move (const struct command_line *line);
 int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);
 int run_finish (const struct command_line *line);

@@ -36,6 +36,26 @@ forward_to_primary (const struct command_line *line)
   return status;
 }
 
+/* On a host without a copy, duetctl chooses the node.  These commands mean a
+ * certain one.  Returns false after printing an error.
+ */
+static bool
+check_own_copy (const struct command_line *line)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
+  const char *to = line->options[OPTION_TO];
+  bool means_this = line->command->run == run_discard ||
+    line->command->run == run_promote ||
+    (to != NULL && (strcmp (to, "this") == 0 || strcmp (to, "peer") == 0));
+
+  return !means_this || !conf_is_elsewhere (conf) ||
+    fail_with (
+      false,
+      "%s has no copy on this host.  Run the command on the host whose "
+      "copy you mean: duetctl list.",
+      line->volume);
+}
+
 static int
 run_at_socket (const struct command_line *line)
 {
@@ -63,6 +83,8 @@ run_at_node (struct command_line *line)
     return list_volumes (NULL, is_given (line, OPTION_JSON));
   if (record_retires_this_host ())
     complain (RECORD_RETIRED);
+  if (line->volume != NULL && !check_own_copy (line))
+    return EXIT_USAGE;
   found = scope == SCOPE_FUTURE_NODE ? find_future_node (line->volume, volume)
                                      : find_node (line->volume, volume);
   if (found == NULL)

@@ -18,8 +18,9 @@ plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
 PACKAGING := replicator/packaging
 SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
-HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service
-TIMERS := duet-monitor.timer duet-verify.timer
+HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
+  duet-cluster.service
+TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer
 EXAMPLES := $(wildcard docs/examples/*)
 
 DOCUMENTS := $(filter-out docs/contributing.md docs/performance.md \

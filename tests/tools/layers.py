@@ -30,7 +30,7 @@ LAYERS = [
     ["duetctl/host"],
     ["duetctl/apply", "duetctl/backup", "duetctl/change", "duetctl/mirror",
      "duetctl/monitor", "duetctl/pair", "duetctl/setup", "duetctl/status",
-     "duetctl/volume", "duetctl/witness"],
+     "duetctl/volume", "duetctl/witness", "duetctl/cluster"],
     ["duetctl"],
 ]
 CYCLE_MAX = {"format": 6, "core": 6, "duetctl": 3}

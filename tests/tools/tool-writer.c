@@ -83,6 +83,7 @@ struct slot {
 static struct {
   uint64_t area, unit, max, connections, depth, seconds, count, seed;
   uint64_t reads, zeros, patience, rate;
+  uint64_t disconnect; /* it tells the server that it will not return */
 } option = {
   .area = 48 << 20,
   .unit = 512,
@@ -287,6 +288,8 @@ verify (const char *from, bool settle)
   free (data);
   if (fd != -1)
     close (fd);
+  if (nbd != NULL && option.disconnect)
+    nbd_shutdown (nbd, 0);
   nbd_close (nbd);
   if (bad > 0)
     fprintf (stderr,
@@ -451,8 +454,11 @@ write_all (const char *uri)
         begin (i);
     turn ();
   }
-  for (i = 0; i < option.connections; i++)
+  for (i = 0; i < option.connections; i++) {
+    if (option.disconnect)
+      nbd_shutdown (handles[i], 0);
     nbd_close (handles[i]);
+  }
   for (i = 0; i < option.connections * option.depth; i++)
     free (slots[i].buffer);
 }
@@ -490,6 +496,7 @@ set_option (const char *text)
     { "seconds", &option.seconds, 1, 86400 },
     { "count", &option.count, 1, UINT32_MAX / 4 },
     { "rate", &option.rate, 0, UINT32_MAX },
+    { "disconnect", &option.disconnect, 0, 1 },
     { "seed", &option.seed, 0, UINT64_MAX },
     { "reads", &option.reads, 0, 100 },
     { "zeros", &option.zeros, 0, 100 },

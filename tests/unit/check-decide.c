@@ -826,14 +826,6 @@ run_seed (uint64_t seed)
   end (&commands[1]);
 }
 
-static uint64_t
-number_from (const char *variable, uint64_t fallback)
-{
-  const char *text = getenv (variable);
-
-  return text != NULL && text[0] != '\0' ? strtoull (text, NULL, 10) : fallback;
-}
-
 START_TEST (the_rules_hold)
 {
   uint64_t first = number_from ("SEED", 1);
@@ -846,8 +838,67 @@ START_TEST (the_rules_hold)
   for (int i = 0; i < STEP_KINDS && count >= 1000; i++)
     ck_assert_msg (steps[i] > 0, "no run has the step %d", i);
   for (int i = 0; i < REFUSALS && count >= 1000; i++)
-    ck_assert_msg (refusals[i] > 0 || i == REFUSAL_NOT_RECORDED,
+    ck_assert_msg (refusals[i] > 0 ||
+                     (i >= REFUSAL_NOT_JOINING && i <= REFUSAL_NOT_RECORDED),
                    "no run has the refusal %d", i);
+}
+END_TEST
+
+/* Hosts with the ids 1 to 3, and a blank fourth machine. */
+static void
+make_cluster (struct facts *facts)
+{
+  struct record record = { .id = 9, .revision = 1, .host_count = 3 };
+
+  *facts = (struct facts){ .count = 4, .fresh = { 11, 12, 13, 14 } };
+  for (size_t i = 0; i < 3; i++)
+    record.hosts[i] = (struct record_host){ .id = i + 1,
+                                            .name = names[i],
+                                            .ssh_address = "" };
+  for (size_t i = 0; i < 4; i++) {
+    struct machine *machine = &facts->machines[i];
+
+    *machine = (struct machine){ .answers = true,
+                                 .token = i + 1,
+                                 .name = names[i],
+                                 .ssh_address = "",
+                                 .peer_name = "" };
+    if (i < 3) {
+      machine->id = i + 1;
+      machine->conf = machine->secrets[SECRET_LINK] = 1;
+      machine->record = record;
+    }
+  }
+}
+
+START_TEST (a_cluster_changes_only_the_named_hosts)
+{
+  static struct facts facts;
+  static struct decision plan;
+  struct change_request request = { .kind = REQUEST_SETUP, .is_cluster = true };
+
+  make_cluster (&facts);
+  decide (&facts, &request, &plan);
+  ck_assert_int_eq (plan.refusal, REFUSAL_NOT_JOINING);
+  request.joining = 1;
+  decide (&facts, &request, &plan);
+  ck_assert (plan.refusal == REFUSAL_NONE && plan.record.host_count == 4 &&
+             !plan.needs_keys);
+  decide_free (&plan);
+  facts.machines[3].copies = &(struct volume_copy){ .name = "x" };
+  facts.machines[3].copy_count = 1;
+  decide (&facts, &request, &plan);
+  ck_assert_int_eq (plan.refusal, REFUSAL_NOT_EMPTY);
+  facts.count = 2;
+  request = (struct change_request){ .kind = REQUEST_APPLY,
+                                     .is_cluster = true };
+  decide (&facts, &request, &plan);
+  ck_assert_int_eq (plan.refusal, REFUSAL_NOT_LEAVING);
+  request.leaving = (struct texts){ names + 2, 1 };
+  decide (&facts, &request, &plan);
+  ck_assert (plan.refusal == REFUSAL_NONE && plan.retiring == 1 &&
+             plan.needs_keys);
+  decide_free (&plan);
 }
 END_TEST
 
@@ -859,6 +910,7 @@ main (void)
 
   tcase_set_timeout (tcase, 1800);
   tcase_add_test (tcase, the_rules_hold);
+  tcase_add_test (tcase, a_cluster_changes_only_the_named_hosts);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -37,11 +37,11 @@ load_pair (struct apply *apply, struct volume_conf *pair)
   me = conf_this_node (pair, host);
   if (me == -1)
     return fail_with (false, "%s", nodes_explain_unlisted (pair, why));
-  if (pair->node_count != CONF_NODES)
+  if (pair->node_count != CONF_NODES && !conf_is_cluster (pair))
     return fail_with (false, "%s must have two node= lines.", pair->path);
   apply->host_count = (size_t) pair->node_count;
   for (int i = 0; i < pair->node_count; i++)
-    apply->hosts[i].node = &pair->nodes[(me + i) % pair->node_count];
+    apply->hosts[i].node = &pair->nodes[i == 0 ? me : i - (i <= me)];
   /* The survey reaches the hosts at the addresses of this file. */
   for (size_t i = 1; i < apply->host_count; i++)
     if (apply->change->targets[i].node != NULL)
@@ -96,10 +96,7 @@ apply_load (struct apply *apply, const char *peer_via)
 void
 apply_add_hosts (struct apply *apply)
 {
-  for (size_t i = 1; i < apply->host_count; i++)
-    change_add (apply->change, ROLE_HOST,
-                (struct remote_target){ .via = apply->peer_via,
-                                        .node = apply->hosts[i].node });
+  change_add_hosts (apply->change, apply->pair, apply->peer_via);
 }
 
 /* --------------------------------------------------------------- the work */
@@ -182,12 +179,15 @@ carry_out (struct apply *apply)
       instance_remove_unused (apply, false);
   json_auto_t *present = plan_volumes (apply);
   if (done)
-    printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
-            json_object_size (present));
+    printf (conf_is_cluster (apply->pair)
+              ? "All hosts match %s.  Volumes: %zu.\n"
+              : "Both hosts match %s.  Volumes in sync: %zu.\n",
+            apply->pair->path, json_object_size (present));
   if (apply->peer_is_lost)
-    return fail_with (EXIT_UNREACHABLE,
-                      "the command continues when %s is back.",
-                      apply->hosts[1].node->name);
+    return fail_with (
+      EXIT_UNREACHABLE, "the command continues when %s is back.",
+      apply->host_count == CONF_NODES ? apply->hosts[1].node->name
+                                      : "each host");
   /* After other errors, automatic retries would restart nodes again and again.
    */
   task_end (PAIR_NAME, TASK_APPLY);

@@ -55,7 +55,8 @@ struct apply {
 
 /* The two nodes of a volume: their hosts, and their entries in the surveys of
  * these hosts.  An entry is NULL if the host lacks the volume.  The first node
- * is the one on this host.
+ * is the one on this host, if there is one.  If a volume of a cluster has one
+ * host, both nodes are the same.
  */
 struct apply_volume {
   const char *name;
@@ -108,11 +109,13 @@ struct volume_conf *edit_parse (const char *text);
  *   node      the name of this host in pair.conf
  *   applying  this host has the task file of an apply command
  *   files     the paths of the files that differ
+ *   proxies   for each volume without a copy here: its proxy needs a reload
  *   volumes   an object for each volume, or only for the "volume" in REQUEST
  *
  * A volume has either "skipped" or "refused" with a reason, or these keys:
  *
  *   text         the VOLUME.conf that it should have
+ *   hosts        in a cluster, the names of its hosts
  *   converts     the file has another text now
  *   own          its settings that differ from pair.conf
  *   has_copy     the metadata exists, and belongs to a volume
@@ -123,6 +126,7 @@ struct volume_conf *edit_parse (const char *text);
  *   status       the node's status, if it answers
  */
 json_t *survey_host (const json_t *request);
+#define SURVEY_FOREIGN "its nodes are not those of pair.conf"
 /* Returns the entry of the volume NAME in SURVEY, or NULL. */
 const json_t *survey_volume (const json_t *survey, const char *name);
 /* Finds the nodes of the volume NAME in the latest surveys. */

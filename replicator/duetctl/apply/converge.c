@@ -29,7 +29,7 @@ struct work {
   struct apply *apply;
   const char *name;
   struct apply_volume volume;
-  char *control;       /* of the node on this host */
+  char *control;       /* of OWN_NODE */
   bool follows_holder; /* primary=holder */
 };
 
@@ -182,6 +182,17 @@ reload_proxies (const struct work *work)
         !run_step (work, node, "reload"))
       return false;
   }
+  apply_foreach (host, work->apply) {
+    const json_t *proxies = json_object_get (host->survey, "proxies");
+
+    if ((is_true (proxies, work->name) ||
+         (has_key (proxies, work->name) && work->apply->key_name == NULL &&
+          is_true (work->volume.entries[OWN_NODE], "old_keys"))) &&
+        !step_run (
+          work->apply, host,
+          json_pack ("{s:s, s:s}", "step", "reload", "volume", work->name)))
+      return false;
+  }
   return true;
 }
 
@@ -297,7 +308,8 @@ check_volume (const struct work *work)
   for (int node = 0; node < CONF_NODES; node++) {
     const json_t *volume = work->volume.entries[node];
 
-    if (volume != NULL && json_object_get (volume, "has_copy") == NULL)
+    if (volume != NULL ? !has_key (volume, "has_copy")
+                       : conf_is_cluster (work->apply->pair))
       return fail_with (false, "%s: its configuration has changed meanwhile.",
                         work->name);
     if (needs_operator (status_of (work, node))) {
@@ -348,11 +360,19 @@ converge (struct work *work)
   if (!store_conf (work, PEER_NODE) || !store_conf (work, OWN_NODE))
     return CONVERGE_FAILED;
   conf = volume_read_conf (work->name);
-  work->control = volume_control (work->name, conf);
+  work->control = work->volume.hosts[OWN_NODE] == work->apply->hosts
+    ? volume_control (work->name, conf)
+    : find_node_on (work->name, conf, work->volume.hosts[OWN_NODE]->node);
   primary = conf_value (conf, "primary");
   work->follows_holder = primary != NULL && strcmp (primary, "holder") == 0;
   if (work->control == NULL)
-    abort ();
+    return CONVERGE_FAILED;
+  if (work->volume.hosts[OWN_NODE] == work->volume.hosts[PEER_NODE])
+    return (!survey_needs_restart (work->volume.entries[OWN_NODE]) ||
+            run_step (work, OWN_NODE, "restart")) &&
+        reload_proxies (work)
+      ? CONVERGE_DONE
+      : CONVERGE_FAILED;
   /* After an interruption, both nodes may have moved already. */
   if (!new_etcd_any_is_pending (&work->volume) &&
       !new_etcd_release (work->apply, &work->volume))

@@ -82,8 +82,7 @@ carry_out (const char *step, const json_t *request)
   if (strcmp (step, "stop") == 0 || strcmp (step, "restart") == 0)
     return units_run_job (step, "duet", name);
   if (strcmp (step, "reload") == 0)
-    return units_main_pid ("duetproxy", name) == 0 ||
-      units_run_job (step, "duetproxy", name);
+    return units_reload_proxy (name);
   if (strcmp (step, "promote") == 0)
     return promote_node (name);
   if (strcmp (step, "etcd") == 0)

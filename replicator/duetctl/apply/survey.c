@@ -214,6 +214,10 @@ describe (const struct wanted *wanted, const char *name,
       differences (proxy, units_main_pid ("duetproxy", name)), "old_keys",
       pid != 0 && has_old_keys (wanted, conf, control), "status",
       ask_status_quietly (control));
+  if (conf_is_cluster (conf))
+    json_object_set_new (entry, "hosts",
+                         json_pack ("[s, s]", conf->nodes[0].name,
+                                    conf->nodes[conf->node_count - 1].name));
   server_command_free (node);
   server_command_free (proxy);
   return entry;
@@ -251,8 +255,12 @@ survey_etcd_problem (const struct volume_conf *conf)
   arbiter = survey_open_etcd (conf, error, sizeof error);
   if (arbiter != NULL) {
     /* The first TLS handshake can be too slow on a small or busy machine. */
-    for (int i = 0; i < ETCD_ATTEMPTS && answer.result != ARBITER_DONE; i++)
+    for (int i = 0; i < ETCD_ATTEMPTS && answer.result != ARBITER_DONE; i++) {
+      /* The members of a new cluster may not listen yet. */
+      if (i > 0 && conf_is_cluster (conf))
+        run_sleep_ms (1000);
       arbiter_read (arbiter, 0, &answer);
+    }
     why = answer.result != ARBITER_DONE ? arbiter_reason (arbiter) : NULL;
   }
   if (why != NULL)
@@ -328,9 +336,8 @@ describe_volume (const struct wanted *wanted, const char *name)
   else if (conf == NULL)
     entry = json_pack ("{s:s}", "refused", error);
   else if (!inherit_is_of_pair (conf, text, wanted->pair))
-    entry = json_pack ("{s:s, s:s*, s:s*}", "skipped",
-                       "its nodes are not those of pair.conf", "tls-psk",
-                       conf_value (conf, "tls-psk"), "nbd-tls-psk",
+    entry = json_pack ("{s:s, s:s*, s:s*}", "skipped", SURVEY_FOREIGN,
+                       "tls-psk", conf_value (conf, "tls-psk"), "nbd-tls-psk",
                        conf_value (conf, "nbd-tls-psk"));
   else
     entry = describe_converted (wanted, name, conf, text);
@@ -341,9 +348,39 @@ describe_volume (const struct wanted *wanted, const char *name)
   return entry;
 }
 
+/* If VOLUME has no copy here, notes in PROXIES whether its proxy needs a
+ * reload, and returns true.
+ */
+static bool
+describe_proxy (const struct wanted *wanted, const struct volume *volume,
+                json_t *proxies)
+{
+  char error[CONF_ERROR];
+
+  if (!conf_is_elsewhere (volume->conf))
+    return false;
+  json_auto_t *text = conf_files_text (volume->conf->path);
+  CLEANUP_CONF struct volume_conf *conf = text != NULL
+    ? conf_parse_in_pair (volume->conf->path, json_string_value (text),
+                          wanted->pair_text, error)
+    : NULL;
+
+  if (conf == NULL)
+    return false;
+  struct command *proxy = server_command_new (conf, volume->name, true);
+  json_auto_t *changes = differences (
+    proxy, units_main_pid ("duetproxy", volume->name));
+
+  json_object_set_new (proxies, volume->name,
+                       json_boolean (json_object_size (changes) > 0));
+  server_command_free (proxy);
+  return true;
+}
+
 /* Describes the volume ONLY, or all volumes if it is NULL. */
 static json_t *
-describe_volumes (const struct wanted *wanted, const char *only)
+describe_volumes (const struct wanted *wanted, const char *only,
+                  json_t *proxies)
 {
   json_auto_t *deleted = NULL;
   json_t *entries;
@@ -356,7 +393,8 @@ describe_volumes (const struct wanted *wanted, const char *only)
     const char *one = volumes.list[i].name;
 
     if (strcmp (one, PAIR_NAME) != 0 &&
-        (only == NULL || strcmp (only, one) == 0))
+        (only == NULL || strcmp (only, one) == 0) &&
+        !describe_proxy (wanted, &volumes.list[i], proxies))
       json_object_set_new (entries, one, describe_volume (wanted, one));
   }
   /* A volume that is deleted only here must not be copied back. */
@@ -436,7 +474,7 @@ json_t *
 survey_host (const json_t *request)
 {
   json_t *files = json_object_get (request, "files");
-  json_auto_t *changed = changed_files (files);
+  json_auto_t *changed = changed_files (files), *proxies = json_object ();
   CLEANUP_FREE char *path = conf_path (PAIR_NAME);
   const char *text = format_get_text (files, path);
   CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
@@ -445,10 +483,11 @@ survey_host (const json_t *request)
 
   if (node == NULL)
     return NULL;
-  return json_pack ("{s:s, s:b, s:O, s:o}", "node", node->name, "applying",
-                    task_exists (PAIR_NAME, TASK_APPLY), "files", changed,
-                    "volumes",
-                    describe_volumes (&wanted, string_at (request, "volume")));
+  return json_pack (
+    "{s:O, s:s, s:b, s:O, s:o}", "proxies", proxies, "node", node->name,
+    "applying", task_exists (PAIR_NAME, TASK_APPLY), "files", changed,
+    "volumes",
+    describe_volumes (&wanted, string_at (request, "volume"), proxies));
 }
 
 const json_t *
@@ -461,10 +500,22 @@ struct apply_volume
 survey_find_nodes (const struct apply *apply, const char *name)
 {
   struct apply_volume volume = { .name = name };
+  const json_t *names = NULL;
+  size_t count = 0;
 
+  apply_foreach (host, apply)
+    if (names == NULL)
+      names = json_object_get (survey_volume (host->survey, name), "hosts");
+  apply_foreach (host, apply)
+    if (count < CONF_NODES &&
+        (names != NULL ? list_has_text (names, host->node->name)
+                       : apply->host_count == CONF_NODES ||
+             survey_volume (host->survey, name) != NULL))
+      volume.hosts[count++] = host;
   for (size_t i = 0; i < CONF_NODES; i++) {
-    volume.hosts[i] = &apply->hosts[i];
-    volume.entries[i] = survey_volume (apply->hosts[i].survey, name);
+    if (i >= count)
+      volume.hosts[i] = i > 0 ? volume.hosts[0] : apply->hosts;
+    volume.entries[i] = survey_volume (volume.hosts[i]->survey, name);
   }
   return volume;
 }

@@ -17,6 +17,16 @@ change_add (struct change *change, enum role role, struct remote_target target)
   change->targets[i] = target;
 }
 
+void
+change_add_hosts (struct change *change, const struct volume_conf *pair,
+                  const char *via)
+{
+  volume_foreach_other (node, pair)
+    change_add (change, ROLE_HOST,
+                (struct remote_target){
+                  .via = via, .node = node, .destination = node->name });
+}
+
 static void
 clear (struct change *change)
 {
@@ -33,7 +43,9 @@ static int
 begin (struct change *change, struct change_lock *lock)
 {
   int status = lock_here (change, lock, lock == &change->gate);
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
 
+  change->request.is_cluster |= conf_is_cluster (pair);
   record_forget ();
   change_add (change, ROLE_HOST, (struct remote_target){ .via = NULL });
   arc4random_buf (change->facts.fresh, sizeof change->facts.fresh);
@@ -406,11 +418,9 @@ static int
 load_job (struct change *change)
 {
   const struct job *job = change->context;
-  const struct conf_node *peer = volume_other_node (job->pair);
 
-  if (peer != NULL && job->work->via != NULL)
-    change_add (change, ROLE_HOST,
-                (struct remote_target){ .via = job->work->via, .node = peer });
+  if (job->work->via != NULL)
+    change_add_hosts (change, job->pair, job->work->via);
   return EXIT_OK;
 }
 

@@ -63,6 +63,9 @@ int change_hosts (struct change *change);
 /* Adds a machine to the survey.  TARGET is copied. */
 void change_add (struct change *change, enum role role,
                  struct remote_target target);
+/* Adds the other hosts of PAIR, which may be NULL. */
+void change_add_hosts (struct change *change, const struct volume_conf *pair,
+                       const char *via);
 /* Waits for the running commands for volumes, and blocks new ones.  Returns the
  * exit status.
  */
@@ -122,6 +125,8 @@ int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
  * and the caller begins again.
  */
 int lock_others (struct change *change, struct change_lock *lock);
+/* Shares the gate of this host.  Returns the file to close, or -1. */
+int lock_share_gate (void);
 bool lock_is_held (const struct change_lock *lock);
 void lock_release (struct change_lock *lock);
 

@@ -57,7 +57,8 @@ facts_list_copies (void)
     CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
     struct gen_record meta;
 
-    if (!facts_is_of_pair (volume->conf, pair))
+    if (!facts_is_of_pair (volume->conf, pair) ||
+        conf_is_elsewhere (volume->conf))
       continue;
     if (file != NULL && existing_read_metadata (volume->conf, file, &meta))
       json_object_update_new (

@@ -56,6 +56,17 @@ lock_here (struct change *change, struct change_lock *lock, bool is_shared)
   return EXIT_OK;
 }
 
+int
+lock_share_gate (void)
+{
+  struct change change = { .is_optional = false };
+
+  if (lock_here (&change, &change.gate, true) == EXIT_OK)
+    return change.gate.fds[0];
+  lock_release (&change.gate);
+  return -1;
+}
+
 /* Ends when the other end of the socket is closed, and closes the socket. */
 static void *
 send_heartbeats (void *argument)

@@ -36,7 +36,7 @@ describe_pair ()
   while IFS= read -r line; do
     [[ $line =~ $pattern ]] || continue
     case ${BASH_REMATCH[1]} in
-      node) echo "node $line" ;;
+      node | etcd-prefix) echo "node $line" ;;
       tls-psk) describe_key link "${BASH_REMATCH[2]}" ;;
       nbd-tls-psk) describe_key nbd "${BASH_REMATCH[2]}" ;;
       etcd-ca) [[ ! $line =~ /witness-([0-9a-f]{8})\.pem ]] ||
@@ -139,10 +139,40 @@ revoke ()
   sync -f "$file"
 }
 
+# Ends this host's timer and its member of etcd.
+leave_cluster ()
+{
+  local file unit
+  [ ! -L /etc/systemd/system/timers.target.wants/duet-cluster.timer ] ||
+    systemctl disable -q --now duet-cluster.timer duet-cluster.service
+  for file in /var/lib/duet-witness/*/member-of-cluster; do
+    file=${file%/*} unit=duet-witness-${file##*/}.service
+    systemctl disable -q --now "$unit" || true
+    rm -rf "/etc/systemd/system/$unit" "$file"
+  done
+  rm -f /run/duet-{cluster,report}.json
+}
+
+# Only proxies are left of these volumes.
+forget_cluster ()
+{
+  local file name
+  leave_cluster
+  for file in *.conf; do
+    grep -qs '^placement=' "./$file" || continue
+    name=${file%.conf}
+    systemctl disable -q --now "duetproxy@$name".{socket,service}
+    rm -f "/var/lib/duetproxy/$name".state{,.turn} "./$name".{placing,conf}
+  done
+  rm -f cluster.json
+  sync -f /etc
+}
+
 # Reads names of volumes.  duet-start keeps their units from starting again.
 stop ()
 {
   sed 's/.*/duet@&.service/' | xargs -r systemctl stop
+  leave_cluster
 }
 
 # Reads the paths of the pair's witness files, and deletes other unused ones.
@@ -164,6 +194,7 @@ forget ()
   local file
   [ ! -e $logins ] || revoke
   cd "$folder" 2> /dev/null || return 0
+  [ ! -e cluster.json ] || forget_cluster
   for file in pair.{psk,nbd.psk} witness-*.pem; do
     grep -qsF --exclude=pair.conf "/$file" ./*.conf /dev/null || rm -f "$file"
   done

@@ -4,9 +4,11 @@
  */
 #include "change.h"
 
-/* $H is the machine that the refusal is about, and $V is the volume. */
+/* $H is the machine that the refusal is about, $V is the volume, and $A is
+ * "both" or "all".
+ */
 static const char *const texts[REFUSALS] = {
-  [REFUSAL_AWAY] = "$H cannot be reached.  This command needs both hosts.",
+  [REFUSAL_AWAY] = "$H cannot be reached.  This command needs $A hosts.",
   [REFUSAL_RETIRED] = RECORD_RETIRED,
   [REFUSAL_FOREIGN] =
     "$H is a host of another pair.  Check the name and the address.  If that "
@@ -37,6 +39,15 @@ static const char *const texts[REFUSALS] = {
     "volumes.  Run the setup with --witness=root@OTHER, or --witness=none.",
   [REFUSAL_HAS_VOLUMES] = "$H still has volumes: see duetctl list there.  "
                           "Delete them first.",
+  [REFUSAL_NOT_JOINING] =
+    "$H is not the machine that is recorded under this name.  Check its "
+    "address.  See \"Replace a host\" in docs/cluster.md.",
+  [REFUSAL_NOT_LEAVING] =
+    "$V is a recorded host, but pair.conf lacks it.  Undo that edit, or repeat "
+    "duetctl host add for it, or run: duetctl host remove $V",
+  [REFUSAL_NOT_EMPTY] =
+    "$H has volumes or configuration of duet.  Delete the volumes there, and "
+    "run there: duetctl teardown --peer-via=none",
   [REFUSAL_NOT_RECORDED] = "$H does not have its id.  Run the command again.",
   [REFUSAL_OLD_KEYS] =
     "$H still uses keys that a retired host has.  They are replaced only while "
@@ -80,7 +91,11 @@ refusal_report (const struct change *change)
     return EXIT_UNREACHABLE;
   for (const char *at = texts[plan->refusal]; *at != '\0'; at++)
     if (*at == '$')
-      format_append (&text, "%s", *++at == 'H' ? host : plan->volume);
+      format_append (&text, "%s",
+                     *++at == 'H'                   ? host
+                       : *at == 'V'                 ? plan->volume
+                       : change->request.is_cluster ? "all"
+                                                    : "both");
     else
       format_append (&text, "%c", *at);
   complain ("%s", text);

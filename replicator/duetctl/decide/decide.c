@@ -170,6 +170,36 @@ check_unconnected (const struct facts *facts, size_t i, struct decision *plan)
 }
 
 static void
+check_cluster (const struct facts *facts, const struct change_request *request,
+               struct decision *plan)
+{
+  for_each_machine (i, facts) {
+    const struct machine *machine = &facts->machines[i];
+
+    if (machine->role != ROLE_FORMER && !machine->answers)
+      standing_refuse (plan, REFUSAL_AWAY, i, NULL);
+    if (is_newcomer (plan, i) && i + request->joining < facts->count)
+      standing_refuse (plan, REFUSAL_NOT_JOINING, i, NULL);
+    if (is_newcomer (plan, i) &&
+        (machine->conf != 0 || machine->copy_count > 0))
+      standing_refuse (plan, REFUSAL_NOT_EMPTY, i, NULL);
+    for (size_t j = 0; j < i && is_host (plan, i); j++)
+      if (machine->token == facts->machines[j].token ||
+          (machine->id != 0 && machine->id == facts->machines[j].id))
+        standing_refuse (plan, REFUSAL_CLONE, i, NULL);
+  }
+  for (size_t i = 0; i < plan->record.host_count; i++) {
+    const struct record_host *host = &plan->record.hosts[i];
+    bool is_named = standing_has_text (&request->leaving, host->name);
+
+    for_each_machine (j, facts)
+      is_named |= plan->ids[j] == host->id && !is_newcomer (plan, j);
+    if (!is_named)
+      standing_refuse (plan, REFUSAL_NOT_LEAVING, 0, host->name);
+  }
+}
+
+static void
 check_hosts (const struct facts *facts, const struct change_request *request,
              struct decision *plan)
 {
@@ -335,7 +365,8 @@ retire_unrecorded (const struct facts *facts, size_t i, struct decision *plan)
  * original must stay out.
  */
 static void
-replace_hosts (const struct facts *facts, struct decision *plan)
+replace_hosts (const struct facts *facts, const struct change_request *request,
+               struct decision *plan)
 {
   struct record *record = &plan->record;
   size_t kept = 0;
@@ -354,7 +385,7 @@ replace_hosts (const struct facts *facts, struct decision *plan)
   for_each_machine (i, facts) {
     if (!is_host (plan, i) || (record->id != 0 && !is_newcomer (plan, i)))
       continue;
-    if (record->id == 0 && is_newcomer (plan, i))
+    if (record->id == 0 && is_newcomer (plan, i) && !request->is_cluster)
       retire_unrecorded (facts, i, plan);
     plan->ids[i] = facts->fresh[i];
     record->hosts[record->host_count++] = (struct record_host){
@@ -556,7 +587,7 @@ plan_hosts (const struct facts *facts, const struct change_request *request,
     is_replaced |= is_newcomer (plan, i) &&
       plan->standings[i] != STANDING_MOVED;
   }
-  replace_hosts (facts, plan);
+  replace_hosts (facts, request, plan);
   update_record (facts, request, plan);
   /* If another host fails, this one is still as it was. */
   for (size_t i = facts->count; i-- > 0;)
@@ -603,7 +634,10 @@ decide (const struct facts *facts, const struct change_request *request,
   standing_find_all (facts, request, plan);
   if (plan->refusal == REFUSAL_RETIRED && is_allowed_if_retired (request))
     *plan = (struct decision){ .volume = "" };
-  (takes_hosts ? check_hosts : check_members) (facts, request, plan);
+  if (!takes_hosts)
+    check_members (facts, request, plan);
+  else
+    (request->is_cluster ? check_cluster : check_hosts) (facts, request, plan);
   if (plan->refusal != REFUSAL_NONE || !takes_hosts)
     plan->record.volumes = NULL;
   if (plan->refusal != REFUSAL_NONE)

@@ -105,6 +105,12 @@ struct change_request {
   const char *volume; /* for a rename, the new name; NULL: no check */
   bool moves_witness; /* the setup also replaces or removes the witness */
   bool is_local;      /* the other hosts are left alone */
+  /* A cluster gains and loses only the hosts that the user has named.  Those
+   * that join are the last machines.
+   */
+  bool is_cluster;
+  size_t joining;
+  struct texts leaving;
 };
 
 /* -------------------------------------------------------------------- plan */
@@ -132,6 +138,9 @@ enum refusal {
   REFUSAL_OTHER_VOLUME,
   REFUSAL_TWO_VOTES,
   REFUSAL_HAS_VOLUMES,
+  REFUSAL_NOT_JOINING,
+  REFUSAL_NOT_LEAVING, /* "volume" is the name of the host */
+  REFUSAL_NOT_EMPTY,
   /* Only from decide_check: */
   REFUSAL_NOT_RECORDED,
   REFUSAL_OLD_KEYS,

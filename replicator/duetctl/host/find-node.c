@@ -62,6 +62,10 @@ report_no_node (const char *volume)
       "%s: the node of this volume is not running: systemctl status duet@%s "
       "shows why.",
       volume, volume);
+  else if (conf->key != 0)
+    complain ("%s: no node answers on %s%s%s.  See: duetctl list", volume,
+              conf->nodes[0].name, two ? " or " : "",
+              two ? conf->nodes[1].name : "");
   else if (nodes_is_enabled (volume))
     complain ("%s", nodes_explain_unlisted (conf, error));
   else
@@ -97,9 +101,74 @@ report_volume_needed (const char *const *names, size_t count)
 }
 
 static char *
+reach_node (const char *volume, const struct volume_conf *conf,
+            const struct conf_node *node)
+{
+  CLEANUP_FREE char *path = volume_control (volume, conf);
+  char host[CONF_HOST];
+
+  conf_this_node (conf, host);
+  return names_is_host (host, node->name)
+    ? format_text ("%s", path)
+    : remote_tunnel (volume_via (conf), node, path);
+}
+
+char *
+find_node_on (const char *volume, const struct volume_conf *conf,
+              const struct conf_node *node)
+{
+  char *path = conf != NULL ? reach_node (volume, conf, node) : NULL;
+
+  if (path == NULL)
+    complain ("%s: its node on %s cannot be reached.", volume, node->name);
+  return path;
+}
+
+/* Returns the socket and the *STATUS of the best node in a cluster, or NULL.  A
+ * node on this host is good enough if it is in sync.
+ */
+static char *
+find_best (const char *volume, const struct volume_conf *conf, json_t **status)
+{
+  int me = conf_this_node (conf, (char[CONF_HOST]){ "" });
+  char *best = NULL;
+
+  for (int i = 0; i < conf->node_count && !is_true (*status, "serving") &&
+       !(me != -1 && format_status_is (*status, "insync"));
+       i++) {
+    CLEANUP_FREE char *path = reach_node (volume, conf,
+                                          &conf->nodes[me == 1 ? 1 - i : i]);
+    json_auto_t *answer = path != NULL ? ask_status_quietly (path) : NULL;
+
+    if (answer != NULL && (best == NULL || is_true (answer, "serving"))) {
+      free (best);
+      json_decref (*status);
+      best = format_text ("%s", path);
+      *status = json_incref (answer);
+    }
+  }
+  return best;
+}
+
+json_t *
+find_status (const char *volume)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  json_t *status = NULL;
+
+  if (conf == NULL || conf->key == 0)
+    return volume_ask_status (volume, conf);
+  free (find_best (volume, conf, &status));
+  return status;
+}
+
+static char *
 find_named_node (const char *volume, char name[CONF_VOLUME])
 {
-  char *found = socket_of (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  json_auto_t *status = NULL;
+  char *found = conf_is_elsewhere (conf) ? find_best (volume, conf, &status)
+                                         : socket_of (volume);
 
   if (found != NULL)
     snprintf (name, CONF_VOLUME, "%s", volume);
@@ -124,7 +193,8 @@ check_only_node (const char *running)
     /* An invalid pair.conf is listed like a volume. */
     if (strcmp (one->name, running) != 0 &&
         strcmp (one->name, PAIR_NAME) != 0 &&
-        (one->conf == NULL || conf_this_node (one->conf, host) != -1))
+        (one->conf == NULL || one->conf->key != 0 ||
+         conf_this_node (one->conf, host) != -1))
       return fail_with (false,
                         "%s runs here, and %s does not: give the name of one.",
                         running, one->name);

@@ -43,6 +43,19 @@ json_t *volume_ask_status (const char *name, const struct volume_conf *conf);
  * be NULL.
  */
 const struct conf_node *volume_other_node (const struct volume_conf *conf);
+/* Returns the node after PREVIOUS, or the first one, but never this machine's.
+ * Returns NULL at the end, or if CONF is NULL or lacks this machine.
+ */
+const struct conf_node *volume_next_other (const struct volume_conf *conf,
+                                           const struct conf_node *previous);
+#define volume_foreach_other(node, conf)    \
+  for (const struct conf_node *node = NULL; \
+       (node = volume_next_other (conf, node)) != NULL;)
+/* Returns the node of CONF on the host NAME, or NULL. */
+const struct conf_node *volume_find_node (const struct volume_conf *conf,
+                                          const char *name);
+/* Returns the peer-via= of the cluster that CONF describes or belongs to. */
+const char *volume_via (const struct volume_conf *conf);
 /* Does PEER have the volume NAME?  Asks for its list of volumes, because the
  * exit status of an older duetctl does not reveal this.  If no list arrives,
  * returns FALLBACK.
@@ -54,6 +67,8 @@ bool volume_is_on_peer (const char *via, const struct conf_node *peer,
 
 /* Can a volume get this name?  Returns false after printing an error. */
 bool names_check_new (const char *name);
+/* Returns the number of the Proxmox VE guest that has the disk NAME, or 0. */
+unsigned names_guest (const char *name);
 /* Do A and B name the same host?  Their domains are ignored. */
 bool names_is_host (const char *a, const char *b);
 /* Is HOST the HOLDER that a node reports?  Nodes shorten long names. */
@@ -100,6 +115,11 @@ unsigned ports_of_number (const struct volume_conf *pair, const char *key,
  */
 int units_start (const char *name);
 bool units_stop (const char *name);
+/* Disables and stops only the node.  Reloads the proxy, if it runs.  Both return
+ * false after printing an error.
+ */
+bool units_stop_node (const char *name);
+bool units_reload_proxy (const char *name);
 /* Enables or disables up to four UNITS durably.  The list may begin with an
  * option of systemctl, and ends with NULL.  No other code may run "systemctl
  * enable" or "disable".  Returns false after printing an error.
@@ -154,6 +174,15 @@ int nbd_device_detach (const char *volume, bool force);
  * the result.  Returns NULL after printing an error.
  */
 char *find_node (const char *volume, char name[CONF_VOLUME]);
+/* Like find_node, for the NODE of a cluster's volume, which may be on another
+ * host.  If this host has no copy, find_node chooses one of these itself.
+ */
+char *find_node_on (const char *volume, const struct volume_conf *conf,
+                    const struct conf_node *node);
+/* Like volume_ask_status.  In a cluster, returns the status of the node that
+ * serves, or else of any that answers.
+ */
+json_t *find_status (const char *volume);
 /* Like find_node, but also returns the socket of a node that is configured on
  * this machine and does not run yet.
  */

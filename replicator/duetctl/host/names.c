@@ -48,3 +48,14 @@ names_is_holder (const char *host, const char *holder)
   snprintf (stored, sizeof stored, "%.*s", EXPORTNAME_HOST_MAX - 1, host);
   return names_is_host (stored, holder);
 }
+
+unsigned
+names_guest (const char *name)
+{
+  unsigned guest = 0;
+  char dash = '\0';
+
+  if (sscanf (name, "vm-%9u%c", &guest, &dash) != 2)
+    sscanf (name, "base-%9u%c", &guest, &dash);
+  return dash == '-' ? guest : 0;
+}

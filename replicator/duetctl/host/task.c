@@ -17,7 +17,9 @@
 
 enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
 
-/* duet-finish.service has a condition for each ending. */
+/* duet-finish.service has a condition for each ending but ".placing", which is
+ * left to duet-cluster.timer.
+ */
 static const struct {
   const char *ending, *description;
 } kinds[TASK_KINDS] = {
@@ -25,6 +27,7 @@ static const struct {
   [TASK_POOL] = { ".pooling", "the pools may differ between the nodes" },
   [TASK_DELETE] = { ".deleting", "not yet deleted on both nodes" },
   [TASK_CREATE] = { ".creating", "not yet created on both nodes" },
+  [TASK_PLACE] = { ".placing", "its units do not yet match its hosts" },
   [TASK_ROLLBACK] = { ".restoring", "a rollback is not yet complete" },
   [TASK_APPLY] = { ".applying", "not yet applied on both nodes" },
   [TASK_WITNESS] = { ".installing",
@@ -128,6 +131,15 @@ task_lock (const char *volume, bool first)
     complain ("%s: %s", path, strerror (errno));
   close (fd);
   return -1;
+}
+
+bool
+task_is_locked (const char *volume)
+{
+  CLEANUP_CLOSE int fd = open (files_text ("/run/duetctl-%s.lock", volume),
+                               O_RDONLY | O_CLOEXEC);
+
+  return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
 }
 
 /* ----------------------------------------------------------- duetctl finish */

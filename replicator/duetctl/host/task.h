@@ -28,6 +28,7 @@ enum task_kind {
   TASK_POOL,
   TASK_DELETE,
   TASK_CREATE,
+  TASK_PLACE,
   TASK_ROLLBACK,
   TASK_APPLY,
   TASK_WITNESS,
@@ -64,6 +65,7 @@ json_t *task_list (enum task_kind kind);
  * error.
  */
 int task_lock (const char *volume, bool first);
+bool task_is_locked (const char *volume);
 
 /* "duetctl finish" calls this first. */
 void task_begin_finishing (void);

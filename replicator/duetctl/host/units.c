@@ -238,8 +238,14 @@ commit_configuration (const char *name)
 int
 units_start (const char *name)
 {
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   char folder[POOL_PATH];
 
+  if (conf_is_elsewhere (conf))
+    return enable_instances (SOCKET_UNIT (name), NULL) &&
+        run_and_report ("start", SOCKET_UNIT (name))
+      ? EXIT_OK
+      : EXIT_REFUSED;
   if (!commit_configuration (name) || !pool_prepare_unit (name))
     return EXIT_REFUSED;
   if (enable_and_start (NODE_UNIT (name), SOCKET_UNIT (name)))
@@ -256,7 +262,7 @@ units_start (const char *name)
 bool
 units_is_connected (const char *name)
 {
-  json_auto_t *status = volume_ask_status (name, NULL);
+  json_auto_t *status = find_status (name);
 
   return peer_is (status, "connected");
 }
@@ -284,4 +290,21 @@ units_stop (const char *name)
   /* systemd leaves the file of a stopped socket unit. */
   unlink (files_text (PROXY_SOCKET, name));
   return true;
+}
+
+bool
+units_stop_node (const char *name)
+{
+  if (!units_set_enabled (WORDS ("--root=/", NODE_UNIT (name)), false) ||
+      !run_and_report ("stop", NODE_UNIT (name)))
+    return false;
+  pool_remove_from_unit (name);
+  return true;
+}
+
+bool
+units_reload_proxy (const char *name)
+{
+  return units_main_pid ("duetproxy", name) == 0 ||
+    units_run_job ("reload", "duetproxy", name);
 }

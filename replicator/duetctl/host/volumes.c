@@ -134,6 +134,38 @@ volume_other_node (const struct volume_conf *conf)
                                                     : NULL;
 }
 
+const struct conf_node *
+volume_next_other (const struct volume_conf *conf,
+                   const struct conf_node *previous)
+{
+  int me = conf != NULL ? conf_this_node (conf, (char[CONF_HOST]){ "" }) : -1;
+
+  if (me == -1)
+    return NULL;
+  ptrdiff_t next = previous != NULL ? previous - conf->nodes + 1 : 0;
+
+  next += next == me;
+  return next < conf->node_count ? &conf->nodes[next] : NULL;
+}
+
+const struct conf_node *
+volume_find_node (const struct volume_conf *conf, const char *name)
+{
+  for (int i = 0; conf != NULL && i < conf->node_count; i++)
+    if (names_is_host (conf->nodes[i].name, name))
+      return &conf->nodes[i];
+  return NULL;
+}
+
+const char *
+volume_via (const struct volume_conf *conf)
+{
+  const char *via = conf_value (
+    conf != NULL && conf->pair != NULL ? conf->pair : conf, "peer-via");
+
+  return via != NULL ? via : "ssh";
+}
+
 bool
 volume_is_on_peer (const char *via, const struct conf_node *peer,
                    const char *name, bool fallback)

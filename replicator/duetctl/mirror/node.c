@@ -55,7 +55,7 @@ mirror_check_idle (const char *volume, const char *via)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
 
   return clients_check_none (&(struct client_query){
-    volume, conf, via != NULL ? volume_other_node (conf) : NULL, via });
+    volume, conf, via != NULL ? volume_other_node (conf) : NULL, via, false });
 }
 
 struct nbd_handle *

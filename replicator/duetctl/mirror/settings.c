@@ -10,7 +10,8 @@
 #include "source.h"
 
 /* "duetctl create" chooses these again. */
-#define CHOSEN "node,size,existing,moved,link-port,nbd-port,http,proxy-http"
+#define CHOSEN \
+  "node,placement,size,existing,moved,link-port,nbd-port,http,proxy-http"
 #define RESTORED                                                               \
   "takeover,clients,primary,primary-delay,overruled,overruled-keep,when-full," \
   "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \

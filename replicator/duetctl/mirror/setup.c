@@ -60,21 +60,20 @@ peer_via (const struct command_line *line)
     : "ssh";
 }
 
-/* Finds the other host in pair.conf or, without that file, in a volume.  The
- * caller frees *CONF.  Returns NULL if there is no other host.
+/* Returns pair.conf or, without that file, a volume with two hosts.  May be NULL.
  */
-static const struct conf_node *
-find_peer (struct volume_conf **conf)
+static struct volume_conf *
+find_hosts (void)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  struct volume_conf *conf = volume_read_conf (PAIR_NAME);
 
-  *conf = volume_read_conf (PAIR_NAME);
-  if (*conf == NULL)
+  if (conf == NULL)
     volumes_list (&volumes);
-  for (size_t i = 0; i < volumes.count && *conf == NULL; i++)
+  for (size_t i = 0; i < volumes.count && conf == NULL; i++)
     if (volume_other_node (volumes.list[i].conf) != NULL)
-      *conf = volume_read_conf (volumes.list[i].name);
-  return volume_other_node (*conf);
+      conf = volume_read_conf (volumes.list[i].name);
+  return conf;
 }
 
 /* -------------------------------------------------------------------- add */
@@ -342,12 +341,12 @@ static int
 run_task (const char *name, const json_t *task)
 {
   json_auto_t *order = json_deep_copy (json_object_get (task, "order"));
-  json_auto_t *answer = NULL;
+  int status = EXIT_OK;
   bool is_mirror = is_true (order, "is_mirror");
-  CLEANUP_CONF struct volume_conf *conf = NULL;
-  const struct conf_node *peer = is_mirror || !has_key (task, "peer_via")
+  CLEANUP_CONF struct volume_conf *conf = is_mirror ||
+      !has_key (task, "peer_via")
     ? NULL
-    : find_peer (&conf);
+    : find_hosts ();
 
   if (!is_mirror)
     json_object_set_new (order, "pair",
@@ -355,10 +354,14 @@ run_task (const char *name, const json_t *task)
   if (!task_write (name, TASK_MIRROR, task) || !install (name, order, false) ||
       !install_all (name, json_object_get (task, "hosts"), order))
     return EXIT_REFUSED;
-  /* Both hosts of the pair connect to the mirror, so that either can fail. */
-  if (peer != NULL)
-    answer = install_at (name, text_at (task, "peer_via"), peer, order);
-  return peer == NULL || answer != NULL ? EXIT_OK : EXIT_UNREACHABLE;
+  /* Each host connects to the mirror, so that any can fail. */
+  volume_foreach_other (peer, conf) {
+    json_auto_t *answer = install_at (name, text_at (task, "peer_via"), peer,
+                                      order);
+
+    status = answer != NULL ? status : EXIT_UNREACHABLE;
+  }
+  return status;
 }
 
 /* Root's login may need a password, so the attempts have a limit.  If no round
@@ -428,12 +431,14 @@ remove_at (const char *name, const char *via, const struct conf_node *host)
 static bool
 remove_on_pair (const struct mirror *mirror, const struct command_line *line)
 {
-  CLEANUP_CONF struct volume_conf *conf = NULL;
-  const struct conf_node *peer = find_peer (&conf);
-  bool at_peer = peer == NULL || is_given (line, OPTION_SECOND) ||
-    peer_via (line) == NULL || remove_at (mirror->name, peer_via (line), peer);
-  bool is_clean;
+  CLEANUP_CONF struct volume_conf *conf = is_given (line, OPTION_SECOND) ||
+      peer_via (line) == NULL
+    ? NULL
+    : find_hosts ();
+  bool at_peer = true, is_clean;
 
+  volume_foreach_other (peer, conf)
+    at_peer &= remove_at (mirror->name, peer_via (line), peer);
   complain_silence (true);
   is_clean = own_tidy_all (mirror, OWN_NONE, 0);
   complain_silence (false);

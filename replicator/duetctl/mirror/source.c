@@ -12,18 +12,6 @@ enum { QUERY_MAX_MS = 120000, FASTEST_BYTES_PER_MS = 1 << 20 };
 
 /* ---------------------------------------------------------------- volumes */
 
-/* Returns the number of the Proxmox VE guest that has the disk NAME, or 0. */
-static unsigned
-guest_of (const char *name)
-{
-  unsigned guest = 0;
-  char dash = '\0';
-
-  if (sscanf (name, "vm-%9u%c", &guest, &dash) != 2)
-    sscanf (name, "base-%9u%c", &guest, &dash);
-  return dash == '-' ? guest : 0;
-}
-
 /* Returns the name of this host, if the other host of PAIR has no node in CONF.
  */
 static const char *
@@ -32,7 +20,7 @@ only_host (const struct volume_conf *conf, const struct volume_conf *pair)
   const struct conf_node *peer = volume_other_node (pair);
   const struct conf_node *other = volume_other_node (conf);
 
-  if (peer == NULL ||
+  if (peer == NULL || conf_is_cluster (conf) ||
       (other != NULL && names_is_host (other->name, peer->name)))
     return NULL;
   return pair->nodes[peer == pair->nodes].name;
@@ -43,15 +31,15 @@ source_volume (const char *name, const char *group)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *status = volume_ask_status (name, conf);
+  json_auto_t *status = find_status (name);
 
   return json_pack ("{s:s, s:s*, s:o*, s:O?, s:o}", "volume", name, "only_on",
                     only_host (conf, pair), "settings",
                     conf != NULL ? settings_of (conf, false) : NULL, "id",
                     json_object_get (status, "volume"), "group",
                     group != NULL ? json_string (group)
-                      : guest_of (name) != 0
-                      ? json_sprintf ("guest %u", guest_of (name))
+                      : names_guest (name) != 0
+                      ? json_sprintf ("guest %u", names_guest (name))
                       : json_sprintf ("volume %s", name));
 }
 
@@ -108,12 +96,12 @@ static json_t *
 guest_json (const char *volume)
 {
   json_auto_t *paths = files_glob (files_text (
-    "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", guest_of (volume)));
+    "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", names_guest (volume)));
   const char *path = json_string_value (json_array_get (paths, 0));
   struct textfile file = { .text = NULL };
   json_t *guest;
 
-  if (guest_of (volume) == 0 || path == NULL)
+  if (names_guest (volume) == 0 || path == NULL)
     return NULL;
   const char *error = textfile_read (path, &file);
 
@@ -122,7 +110,7 @@ guest_json (const char *volume)
       "%s is not mirrored: %s", path,
       error != NULL ? error : "it is larger than 256 KiB.  Shorten it"));
   else
-    guest = json_pack ("{s:i, s:b, s:o}", "number", (int) guest_of (volume),
+    guest = json_pack ("{s:i, s:b, s:o}", "number", (int) names_guest (volume),
                        "container", strstr (path, "/lxc/") != NULL, "text",
                        text_json (file.text));
   textfile_free (&file);

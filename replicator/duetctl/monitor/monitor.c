@@ -15,6 +15,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
 #include "monitor.h"
+#include "health/cluster-view.h"
 
 #define RUNTIME_FOLDER "/run/duet-monitor"
 #define STATE_FILE     "/state.json"
@@ -64,7 +65,8 @@ save_state (const json_t *state, const char *folder)
  * the exit status.
  */
 static int
-report (const struct settings *settings, json_t *state, int64_t now_ms)
+report (const struct settings *settings, json_t *state, int64_t now_ms,
+        const json_t *cluster)
 {
   json_t *alerts = json_object_get (state, "alerts");
   const json_t *mail_ms = json_object_get (state, "mail_ms");
@@ -75,7 +77,10 @@ report (const struct settings *settings, json_t *state, int64_t now_ms)
        now_ms - json_integer_value (mail_ms) < settings->delay_ms))
     return EXIT_OK;
   json_object_set_new (state, "mail_ms", json_integer (now_ms));
-  sent = mail_send_alerts (settings, alerts);
+  /* Each host of a cluster keeps all alerts, so that any can send the next mail.
+   */
+  sent = is_true (cluster, "mails_elsewhere") ||
+    mail_send_alerts (settings, alerts);
   alerts_record_mail (alerts, sent);
   save_state (state, MONITOR_FOLDER);
   return sent ? EXIT_OK : EXIT_UNREACHABLE;
@@ -116,12 +121,14 @@ check_host (const struct settings *settings)
   json_auto_t *problems = find_problems (settings, alerts);
   json_auto_t *result = json_pack ("{s:O, s:I}", "problems", problems,
                                    "clock_ms", (json_int_t) now_ms);
+  json_auto_t *cluster = cluster_view_load ();
   int status;
 
   show_problems (problems);
   files_publish (PROBLEMS_FILE, result);
+  cluster_view_merge (problems, json_object_get (cluster, "monitor"), NULL);
   alerts_update (alerts, problems, now_ms, settings->delay_ms);
-  status = report (settings, state, now_ms);
+  status = report (settings, state, now_ms, cluster);
   if (!save_state (state, RUNTIME_FOLDER))
     status = EXIT_REFUSED;
   return status;

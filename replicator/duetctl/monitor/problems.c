@@ -16,6 +16,8 @@
 #include "duetctl/host/thin-status.h"
 #include "duetctl/record/record.h"
 #include "monitor.h"
+#include "duetctl/cluster/cluster.h"
+#include "health/cluster-view.h"
 
 enum {
   SYSTEMCTL_MS = 10000,
@@ -165,17 +167,7 @@ problems_is_disabled (const struct volume *volume)
   return stopped && run_limited (words, RUN_SILENT, SYSTEMCTL_MS) == 1;
 }
 
-/* Does a command hold the task_lock of the volume NAME? */
-static bool
-is_locked (const char *name)
-{
-  CLEANUP_FREE char *path = format_text ("/run/duetctl-%s.lock", name);
-  CLEANUP_CLOSE int fd = open (path, O_RDONLY | O_CLOEXEC);
-
-  return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
-}
-
-/* Returns an object that maps the names of VOLUMES to is_locked. */
+/* Returns an object that maps the names of VOLUMES to task_is_locked. */
 static json_t *
 find_locked (const struct volumes *volumes)
 {
@@ -183,7 +175,7 @@ find_locked (const struct volumes *volumes)
 
   for (size_t i = 0; i < volumes->count; i++)
     json_object_set_new (locked, volumes->list[i].name,
-                         json_boolean (is_locked (volumes->list[i].name)));
+                         json_boolean (task_is_locked (volumes->list[i].name)));
   return locked;
 }
 
@@ -199,7 +191,8 @@ is_expected (const struct search *search, const struct volume *volume,
   if (!is_down && problems_find (problems, PROBLEM_DEGRADED, NULL) == NULL)
     return false;
   if (search->previous == NULL &&
-      (is_true (search->was_locked, volume->name) || is_locked (volume->name)))
+      (is_true (search->was_locked, volume->name) ||
+       task_is_locked (volume->name)))
     return true;
   return is_down && problems_is_disabled (volume);
 }
@@ -308,7 +301,7 @@ check_tasks (struct search *search)
     list_foreach (one, names) {
       const char *name = json_string_value (one);
 
-      if (search->previous == NULL || !is_locked (name))
+      if (search->previous == NULL || !task_is_locked (name))
         problems_add (search->problems, PROBLEM_UNFINISHED, name,
                       "%s: duetctl finish %s", task_describe (kind), name);
     }
@@ -322,7 +315,8 @@ check_record (struct search *search)
 
   if (record_retires_this_host ())
     problems_add (search->problems, PROBLEM_RETIRED, PAIR_NAME, RECORD_RETIRED);
-  for (size_t i = 0; i < record->retired_count && !is_locked (PAIR_NAME); i++)
+  for (size_t i = 0; i < record->retired_count && !task_is_locked (PAIR_NAME);
+       i++)
     if (!record_retires_this_host () &&
         (record->retired[i].may_log_in ||
          (record->key != 0 &&
@@ -335,6 +329,21 @@ check_record (struct search *search)
                     record->retired[i].name);
 }
 
+static void
+check_cluster (struct search *search)
+{
+  json_auto_t *view = cluster_view_load ();
+
+  if (!cluster_exists () || record_retires_this_host ())
+    return;
+  if (view == NULL)
+    problems_add (search->problems, PROBLEM_ETCD, "cluster",
+                  "this host does not follow the cluster's record.  Check: "
+                  "systemctl status duet-cluster.timer duet-cluster");
+  cluster_view_merge (search->problems, json_object_get (view, "problems"),
+                      NULL);
+}
+
 /* Finds the enabled nodes that have lost their configuration file. */
 static void
 check_units (struct search *search)
@@ -345,7 +354,7 @@ check_units (struct search *search)
     char *name = files_text ("%s", strchr (json_string_value (link), '@') + 1);
 
     *strrchr (name, '.') = '\0';
-    if (is_volume (name) || is_locked (name))
+    if (is_volume (name) || task_is_locked (name))
       continue;
     problems_add (search->problems, PROBLEM_CONF, name,
                   "%s/%s.conf is missing, but its node is enabled.  Copy the "
@@ -375,6 +384,7 @@ problems_of_host (const struct settings *settings,
     check_volume (&search, &volumes->list[i], json_array_get (*list, i));
   check_tasks (&search);
   check_record (&search);
+  check_cluster (&search);
   /* The units belong to the default folder. */
   if (getenv ("DUET_CONF_DIR") == NULL) {
     check_units (&search);

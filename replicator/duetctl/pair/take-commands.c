@@ -5,6 +5,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "exportname.h"
+#include "duetctl/cluster/cluster.h"
 
 int
 run_take (const struct command_line *line)
@@ -106,8 +107,9 @@ run_takeover (const struct command_line *line)
   if (other == -1 || need == -1)
     return EXIT_USAGE;
   if (is_given (line, OPTION_REFRESH))
-    return refresh (&request, options[OPTION_VOLUMES]);
-  status = takeover_run (
+    return cluster_exists () ? EXIT_OK
+                             : refresh (&request, options[OPTION_VOLUMES]);
+  status = (cluster_exists () ? use_volume : takeover_run) (
     &request, line->words[0],
     request.dry_run || is_given (line, OPTION_JSON) ? &result : NULL);
   if (result != NULL)

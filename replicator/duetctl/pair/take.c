@@ -85,7 +85,7 @@ bool
 take_is_needed (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *node = volume_ask_status (volume, conf);
+  json_auto_t *node = find_status (volume);
 
   /* Without CONF, take_ask reports the error. */
   return conf == NULL ||
@@ -97,7 +97,7 @@ void
 take_release_if_held (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *status = conf != NULL ? volume_ask_status (volume, conf) : NULL;
+  json_auto_t *status = conf != NULL ? find_status (volume) : NULL;
   struct export_description holder;
 
   if (status == NULL)
@@ -126,7 +126,9 @@ take_is_abandoned (const char *volume, const char *other_host)
       strcmp (other_host, "fenced") != 0)
     return false;
 
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   json_auto_t *status = volume_ask_status (volume, NULL);
-  return status != NULL && !peer_is (status, "connected") &&
-    clients_count_here (volume) == 0;
+  /* In a cluster, a third host may use the volume. */
+  return !conf_is_cluster (conf) && status != NULL &&
+    !peer_is (status, "connected") && clients_count_here (volume) == 0;
 }

@@ -117,3 +117,19 @@ reach_address (const struct conf_node *node)
   until_ms = clock_ms () + REMEMBER_MS;
   return found;
 }
+
+bool
+reach_has_ssh (const struct conf_node *node)
+{
+  static json_t *silent_until_ms;
+
+  if (node == NULL || clock_ms () < number_at (silent_until_ms, node->name))
+    return false;
+  if (reach_is_open (reach_address (node),
+                     reach_ssh_port (record_find_name (node->name))))
+    return true;
+  if (silent_until_ms == NULL)
+    silent_until_ms = json_object ();
+  set_number (silent_until_ms, node->name, clock_ms () + REMEMBER_MS / 4);
+  return false;
+}

@@ -21,5 +21,9 @@ unsigned reach_ssh_port (const struct record_host *host);
  * call.
  */
 const char *reach_address (const struct conf_node *node);
+/* Does NODE's ssh server listen?  A host without power costs two seconds, and
+ * is then not tested for a while.  NODE may be NULL.
+ */
+bool reach_has_ssh (const struct conf_node *node);
 
 #endif /* DUET_DUETCTL_REACH_H */

@@ -9,11 +9,13 @@
 #include <glob.h>
 #include <unistd.h>
 #include <wordexp.h>
+#include <xxhash.h>
 
 #include "conf/volumes.h"
 #include "duetctl/output/output.h"
 #include "reach.h"
 #include "remote.h"
+#include "net/socketfile.h"
 
 /* This variable keeps the two hosts from calling each other in turn. */
 #define CALLED "DUET_CALLED_BY_PEER"
@@ -22,6 +24,7 @@
 #define CALLEE "DUET_HOST_ID"
 /* The sockets of the shared logins, as a format for the process id. */
 #define SHARED "/run/duet-ssh-%ld-"
+#define TUNNEL "tunnel-"
 /* A script prints this first.  Earlier text is from the login. */
 #define BEGIN  "duet-output-begins"
 
@@ -93,9 +96,12 @@ end_logins (void)
     return;
   run_set_timeout (0);
   for (size_t i = 0; i < found.gl_pathc; i++)
-    run_limited (
-      WORDS ("ssh", "-F/dev/null", "-Oexit", "-S", found.gl_pathv[i], "none"),
-      RUN_SILENT, REACH_MS);
+    if (strstr (found.gl_pathv[i], TUNNEL) != NULL)
+      unlink (found.gl_pathv[i]);
+    else
+      run_limited (
+        WORDS ("ssh", "-F/dev/null", "-Oexit", "-S", found.gl_pathv[i], "none"),
+        RUN_SILENT, REACH_MS);
   globfree (&found);
 }
 
@@ -109,7 +115,7 @@ share_login (char **text)
     calls.shares_logins = atexit (end_logins) == 0;
   format_append (text,
                  " -oControlMaster=auto -oControlPersist=120 "
-                 "-oControlPath=" SHARED "%%C",
+                 "-oStreamLocalBindUnlink=yes -oControlPath=" SHARED "%%C",
                  (long) getpid ());
 }
 
@@ -318,6 +324,52 @@ remote_send (const char *peer_via, const struct conf_node *node,
   if (text != NULL)
     return ask_there (peer_via, node, words, text, false);
   return fail_with (NULL, "the request to %s cannot be encoded.", node->name);
+}
+
+struct run_capture
+remote_send_start (const char *peer_via, const struct conf_node *node,
+                   const char *const *words, const char *input)
+{
+  const char *const *command = build_for_peer (peer_via, node, words);
+
+  return command != NULL ? run_capture_start (command, input, false, COMMAND_MS)
+                         : (struct run_capture){ .child = 0 };
+}
+
+json_t *
+remote_send_end (struct run_capture call)
+{
+  CLEANUP_FREE char *text = run_capture_end (call);
+
+  return find_answer (text);
+}
+
+pid_t
+remote_start_node (const char *peer_via, const struct conf_node *node,
+                   const char *const *words, int socket)
+{
+  const char *const *command = build_for_peer (peer_via, node, words);
+
+  return command != NULL ? run_start (command, socket, -1) : -1;
+}
+
+/* The forwarding belongs to the shared login, and outlasts this call of ssh. */
+char *
+remote_tunnel (const char *peer_via, const struct conf_node *node,
+               const char *path)
+{
+  CLEANUP_FREE char *local = format_text (
+    SHARED TUNNEL "%.40s-%" PRIx64, (long) getpid (), node->name,
+    (uint64_t) XXH64 (path, strlen (path), 0));
+  CLEANUP_FREE char *via = format_text ("%s -oBatchMode=yes -L %s:%s", peer_via,
+                                        local, path);
+  CLEANUP_CLOSE int earlier = socketfile_connect (local, 0);
+
+  return earlier != -1 ||
+      (reach_has_ssh (node) &&
+       run_there (via, node, WORDS ("--version"), RUN_SILENT, REACH_MS) == 0)
+    ? format_text ("%s", local)
+    : NULL;
 }
 
 /* Is the port of NODE's ssh server open?  It also is if the server has blocked

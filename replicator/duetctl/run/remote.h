@@ -56,6 +56,20 @@ json_t *remote_ask_quietly (const char *peer_via, const struct conf_node *node,
  */
 json_t *remote_send (const char *peer_via, const struct conf_node *node,
                      const char *const *words, const json_t *input);
+/* The two halves of remote_send, for calls that run at the same time. */
+struct run_capture remote_send_start (const char *peer_via,
+                                      const struct conf_node *node,
+                                      const char *const *words,
+                                      const char *input);
+json_t *remote_send_end (struct run_capture call);
+/* Like run_start, for duetctl on NODE. */
+pid_t remote_start_node (const char *peer_via, const struct conf_node *node,
+                         const char *const *words, int socket);
+/* Returns a socket of this machine that leads to the socket PATH on NODE, or
+ * NULL.  It lasts as long as the shared login.  The caller frees the result.
+ */
+char *remote_tunnel (const char *peer_via, const struct conf_node *node,
+                     const char *path);
 /* Like remote_run, with the user's standard input and without a time limit. */
 int remote_forward (const char *peer_via, const struct conf_node *node,
                     const char *const *words);

@@ -75,7 +75,8 @@ static bool
 describe (struct setup *setup, size_t i, const struct setup_host *other)
 {
   struct setup_host *host = &setup->hosts[i];
-  struct step step = { .words = { "describe", setup->network,
+  struct step step = { .words = { "describe",
+                                  i >= setup->members ? setup->network : "",
                                   other != NULL ? other->client : NULL,
                                   other != NULL ? other->ssh_port : NULL } };
   char *rest;
@@ -111,6 +112,13 @@ prepare_survey (struct setup *setup)
     good = setup->hosts[i].missing != NULL;
   }
   return good;
+}
+
+char *
+prepare_find_network (const struct setup *setup, const char *address)
+{
+  return output_of (setup, 0,
+                    (struct step){ .words = { "network_of", address } });
 }
 
 char *
@@ -159,7 +167,8 @@ prepare_host (struct setup *setup, size_t i)
   struct step guard = { .words = { "guard_space" } };
 
   printf ("Preparing %s\n", setup->hosts[i].name);
-  return (setup->size[0] == '\0' || run_step (setup, i, space)) &&
+  return (setup->size[0] == '\0' || i < setup->members ||
+          run_step (setup, i, space)) &&
     (i == 0 || give_packages (setup, i)) && run_step (setup, i, guard);
 }
 

@@ -39,6 +39,13 @@ address_in ()
     sed -En '1s/.* inet6? ([0-9a-f.:]+).*/\1/p' || true
 }
 
+# network_of ADDRESSES: prints the network of the first one, or nothing.
+network_of ()
+{
+  ip -o address show to "${1%%,*}" 2> /dev/null |
+    sed -En '1s/.* inet6? ([0-9a-f.:/]+).*/\1/p' | tr -d '\n' || true
+}
+
 # own_sshd ADDRESS PORT: prints the address and the port at which sshd listens,
 # as similar to these as possible.
 own_sshd ()

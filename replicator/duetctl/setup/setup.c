@@ -37,6 +37,8 @@ read_pair (struct setup *setup)
     return false;
   if (conf_this_node (setup->pair, host) == -1)
     return fail_with (false, "%s", nodes_explain_unlisted (setup->pair, why));
+  if (conf_is_cluster (setup->pair))
+    return fail_with (false, "this is a cluster.  See: duetctl help host");
   return pair_text_is_new (setup->pair) ||
     setup->pair->node_count == CONF_NODES ||
     fail_with (false, "%s must have two node= lines.", setup->path);
@@ -392,11 +394,8 @@ value_of (const struct command_line *line, enum option_id option)
   return is_given (line, option) ? line->options[option] : "";
 }
 
-/* Checks the options, and sets setup->size.  Returns false after printing an
- * error.
- */
-static bool
-read_options (struct setup *setup, const struct command_line *line)
+bool
+setup_read_options (struct setup *setup, const struct command_line *line)
 {
   const char *size = line->options[OPTION_SIZE];
   uint64_t bytes = 0;
@@ -431,8 +430,22 @@ choose_via (const struct command_line *line)
     : line->peer_via;
 }
 
+void
+setup_clear (struct setup *setup)
+{
+  for (size_t i = 0; i < setup->host_count; i++) {
+    free (setup->hosts[i].output);
+    free (setup->hosts[i].missing);
+  }
+  conf_free (setup->pair);
+  json_decref (setup->text);
+  json_decref (setup->settings);
+  json_decref (setup->confirmed);
+  free (setup->path);
+}
+
 int
-run_setup (const struct command_line *line)
+run_setup_pair (const struct command_line *line)
 {
   static const struct change_hooks hooks = {
     load,
@@ -460,15 +473,8 @@ run_setup (const struct command_line *line)
 
   /* In a log too, the plan must come before the errors of its steps. */
   setlinebuf (stdout);
-  status = read_options (&setup, line) ? set_up (&setup, line) : EXIT_USAGE;
-  for (size_t i = 0; i < setup.host_count; i++) {
-    free (setup.hosts[i].output);
-    free (setup.hosts[i].missing);
-  }
-  conf_free (setup.pair);
-  json_decref (setup.text);
-  json_decref (setup.settings);
-  json_decref (setup.confirmed);
-  free (setup.path);
+  status = setup_read_options (&setup, line) ? set_up (&setup, line)
+                                             : EXIT_USAGE;
+  setup_clear (&setup);
   return status;
 }

@@ -40,11 +40,12 @@ struct setup {
   /* In the order of the change's machines. */
   struct setup_host hosts[HOSTS_MAX];
   size_t host_count;
-  bool sets_nodes;   /* the node= lines are written anew */
-  bool sets_logins;  /* false: the pair has its own kind of peer-via= */
-  bool drops_via;    /* the hosts cannot use plain ssh */
-  bool is_prepared;  /* the steps before "apply" have succeeded */
-  json_t *settings;  /* the lines to add to pair.conf, by key */
+  size_t members;   /* for "host add": the first hosts keep network and space */
+  bool sets_nodes;  /* the node= lines are written anew */
+  bool sets_logins; /* false: the pair has its own kind of peer-via= */
+  bool drops_via;   /* the hosts cannot use plain ssh */
+  bool is_prepared; /* the steps before "apply" have succeeded */
+  json_t *settings; /* the lines to add to pair.conf, by key */
   json_t *confirmed; /* as in struct apply: those that the plan has shown */
 };
 
@@ -72,6 +73,11 @@ bool pair_text_create (const struct setup *setup);
 
 /* All these functions return false or NULL after printing an error. */
 
+/* Returns the network of ADDRESS on this host, which the caller frees. */
+char *prepare_find_network (const struct setup *setup, const char *address);
+/* Checks the options of LINE, and sets setup->size.  This is in setup.c. */
+bool setup_read_options (struct setup *setup, const struct command_line *line);
+void setup_clear (struct setup *setup);
 /* Fills setup->hosts.  Changes nothing. */
 bool prepare_survey (struct setup *setup);
 /* Returns the lines of the plan about the space on host I, which the caller

@@ -16,15 +16,11 @@ load (struct change *change)
 {
   struct teardown *teardown = change->context;
   const char *via = teardown->line->peer_via;
-  const struct conf_node *peer;
 
   conf_free (teardown->pair);
   teardown->pair = conf_files_read_pair ();
-  peer = volume_other_node (teardown->pair);
-  if (peer != NULL && !change->request.is_local)
-    change_add (
-      change, ROLE_HOST,
-      (struct remote_target){ .via = via != NULL ? via : "ssh", .node = peer });
+  if (!change->request.is_local)
+    change_add_hosts (change, teardown->pair, via != NULL ? via : "ssh");
   return teardown->pair != NULL ? EXIT_OK : EXIT_REFUSED;
 }
 
@@ -39,7 +35,8 @@ preview (struct change *change)
       "On %s, delete pair.conf, the keys, and root's login from the other "
       "host.\n",
       change->facts.machines[i].name);
-  if (instance_read (conf_value (teardown->pair, "etcd-ca"), &witness))
+  if (!change->request.is_cluster &&
+      instance_read (conf_value (teardown->pair, "etcd-ca"), &witness))
     printf (change->request.is_local
               ? "The witness on %s stays, because another host may use it.\n"
               : "On %s, remove the witness.\n",
@@ -53,7 +50,7 @@ static int
 remove_witness (struct change *change, size_t machine)
 {
   (void) machine;
-  return change->request.is_local ||
+  return change->request.is_local || change->request.is_cluster ||
       instance_remove_unused (&(struct apply){ .pair = NULL }, false)
     ? EXIT_OK
     : EXIT_REFUSED;

@@ -9,6 +9,7 @@
  */
 #include "base/clock.h"
 #include "clients.h"
+#include "duetctl/run/reach.h"
 
 enum {
   LINE = 512,
@@ -91,9 +92,27 @@ other_host (const struct client_query *query)
   return host;
 }
 
+static json_t *
+find_in_cluster (const struct client_query *query)
+{
+  json_t *hosts = json_pack ("[o]", this_host (query));
+  struct client_query one = *query;
+
+  volume_foreach_other (node, query->conf->pair) {
+    one.peer = node;
+    json_array_append_new (hosts,
+                           query->peer_via != NULL && reach_has_ssh (node)
+                             ? other_host (&one)
+                             : host_json (node->name, NULL, NULL));
+  }
+  return hosts;
+}
+
 json_t *
 clients_find (const struct client_query *query)
 {
+  if (query->conf != NULL && query->conf->key != 0)
+    return find_in_cluster (query);
   return json_pack ("[o, o*]", this_host (query),
                     query->peer != NULL ? other_host (query) : NULL);
 }
@@ -158,16 +177,17 @@ clients_show (const struct client_query *query)
   show_hosts (stdout, hosts);
 }
 
-/* Is the other host the holder, while its clients are unknown? */
-static bool
-may_be_used_there (const json_t *hosts)
+/* Returns the holder if its clients are unknown, or else NULL. */
+static const char *
+silent_holder (const json_t *hosts)
 {
-  const json_t *here = json_array_get (hosts, 0);
-  const json_t *there = json_array_get (hosts, 1);
-
-  return there != NULL && !is_known (there) &&
-    names_is_holder (format_get_text (there, "host"),
-                     format_get_text (here, "holder"));
+  list_foreach (host, hosts)
+    list_foreach (other, hosts)
+      if (!is_known (host) &&
+          names_is_holder (format_get_text (host, "host"),
+                           format_get_text (other, "holder")))
+        return text_at (host, "host");
+  return NULL;
 }
 
 bool
@@ -186,11 +206,11 @@ clients_check_none (const struct client_query *query)
     complain ("%s is in use.  Disconnect its clients first:", query->volume);
     show_hosts (stderr, hosts);
   }
-  else if (may_be_used_there (hosts))
+  else if (!query->is_fenced && silent_holder (hosts) != NULL)
     complain ("%s may be in use: %s is its holder, and cannot be asked for its "
               "clients.\n"
               "If that host is off, first run: duetctl take %s --fence",
-              query->volume, query->peer->name, query->volume);
+              query->volume, silent_holder (hosts), query->volume);
   else
     return true;
   return false;

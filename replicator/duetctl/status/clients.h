@@ -11,8 +11,9 @@
 struct client_query {
   const char *volume;
   const struct volume_conf *conf; /* NULL: missing or invalid */
-  const struct conf_node *peer;   /* NULL: there is no other node */
+  const struct conf_node *peer;   /* NULL: none; unused in a cluster */
   const char *peer_via;           /* NULL: the other host is not queried */
+  bool is_fenced; /* a host that does not answer has no client */
 };
 
 /* Returns the number of connections to the volume's proxy on this host. */

@@ -12,6 +12,8 @@
 #include "duetctl/monitor/monitor.h"
 #include "duetctl/volume/volumes.h"
 #include "status.h"
+#include "duetctl/cluster/cluster.h"
+#include "health/cluster-view.h"
 
 static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
@@ -35,27 +37,45 @@ problem_text (const json_t *volume)
     json_array_get (json_object_get (volume, "problems"), 0), "kind");
 }
 
+/* Returns the column HOSTS with its gap.  Only a cluster has it. */
+static const char *
+hosts_text (const json_t *volume, char text[PATH_MAX])
+{
+  const json_t *hosts = json_object_get (volume, "placement");
+  const char *second = json_string_value (json_array_get (hosts, 1));
+
+  return hosts == NULL
+    ? ""
+    : files_format (text, "%s,%s  ",
+                    json_string_value (json_array_get (hosts, 0)),
+                    second != NULL ? second : "-");
+}
+
 static void
 show_volumes (json_t *list)
 {
-  char holder[HOLDER_TEXT];
-  int name_width = 6, server_width = 9, holder_width = 6;
+  char holder[HOLDER_TEXT], hosts[PATH_MAX];
+  int name_width = 6, server_width = 9, holder_width = 6, hosts_width = 0;
 
   list_foreach (volume, list) {
     widen (&name_width, format_get_text (volume, "volume"));
+    widen (&hosts_width, hosts_text (volume, hosts));
+    if (hosts_width > 0)
+      widen (&hosts_width, "HOSTS  ");
     widen (&server_width, format_get_text (volume, "served_by"));
     widen (&holder_width,
            format_holder (json_object_get (volume, "holder"), holder));
   }
-  printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width, "VOLUME",
-          "STATE", "SIZE", "USED", server_width, "SERVED BY", holder_width,
-          "HOLDER", "PROBLEM");
+  printf ("%-*s  %-9s  %10s  %10s  %-*s%-*s  %-*s  %s\n", name_width, "VOLUME",
+          "STATE", "SIZE", "USED", hosts_width, hosts_width > 0 ? "HOSTS" : "",
+          server_width, "SERVED BY", holder_width, "HOLDER", "PROBLEM");
   list_foreach (volume, list)
-    printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width,
+    printf ("%-*s  %-9s  %10s  %10s  %-*s%-*s  %-*s  %s\n", name_width,
             format_get_text (volume, "volume"),
             format_get_text (volume, "state"),
             SIZE_IF_KNOWN (volume, "size_bytes"),
-            SIZE_IF_KNOWN (volume, "used_bytes"), server_width,
+            SIZE_IF_KNOWN (volume, "used_bytes"), hosts_width,
+            hosts_text (volume, hosts), server_width,
             format_get_text (volume, "served_by"), holder_width,
             format_holder (json_object_get (volume, "holder"), holder),
             problem_text (volume));
@@ -128,6 +148,8 @@ list_hosts_json (const char *peer_via)
   if (me == -1)
     return json_array ();
   thin_status_renew ();
+  if (conf_is_cluster (pair))
+    return report_pool (pair, POOL_DEFAULT);
   space = pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name);
   return json_pack ("[o, o*]", host_json (pair->nodes[me].name, space),
                     peer != NULL ? other_host (peer_via, peer) : NULL);
@@ -207,7 +229,9 @@ list_volumes (const char *peer_via, bool json)
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
   settings_read (&settings);
+  report_refresh ();
   problems = problems_of_host (&settings, &volumes, &list, NULL);
+  cluster_view_complete (list);
   if (json) {
     show_json (list, &volumes, peer_via);
     return EXIT_OK;

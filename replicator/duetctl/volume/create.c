@@ -48,8 +48,8 @@ create_get_size (const struct creation *creation)
   return size;
 }
 
-static bool
-check_request (const struct volume_request *request)
+bool
+create_check_request (const struct volume_request *request)
 {
   const struct conf_option *size = option_find (&node_table, "size");
   char why[OPTION_ERROR];
@@ -100,8 +100,8 @@ open_image (struct creation *creation)
  * also needs this connection before it can fail over (docs/architecture.md,
  * "Who may serve").
  */
-static void
-use_once (const char *name)
+void
+create_use_once (const char *name)
 {
   uint64_t until_ms = clock_ms () + SERVE_MS;
   struct nbd_handle *nbd = nbd_create ();
@@ -144,7 +144,7 @@ await_peer (const struct creation *creation)
       run_sleep_ms (POLL_MS);
   }
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
-    use_once (name);
+    create_use_once (name);
     json_decref (status);
     status = volume_ask_status (name, NULL);
   }
@@ -312,20 +312,28 @@ undo_creation (const struct creation *creation)
                     name, name);
 }
 
+bool
+create_import (struct creation *creation)
+{
+  char what[IMAGE_CONTENTS];
+
+  if ((creation->image.path == NULL && !open_image (creation)) ||
+      !image_import (&creation->image, creation->file,
+                     create_get_size (creation)))
+    return false;
+  creation->wrapped = image_is_wrapped (creation->file, what);
+  return true;
+}
+
 /* Copies the image to the volume's data.  Returns the exit status. */
 static int
 import (struct creation *creation)
 {
-  char what[IMAGE_CONTENTS];
-
-  if (creation->request->from == NULL)
-    return EXIT_OK;
-  if (!image_import (&creation->image, creation->file,
-                     create_get_size (creation)))
-    return EXIT_REFUSED;
-  creation->wrapped = image_is_wrapped (creation->file, what);
-  return !creation->wrapped || new_conf_rewrite (creation) ? EXIT_OK
-                                                           : EXIT_REFUSED;
+  return creation->request->from == NULL ||
+      (create_import (creation) &&
+       (!creation->wrapped || new_conf_rewrite (creation)))
+    ? EXIT_OK
+    : EXIT_REFUSED;
 }
 
 /* Ends the task after a failure, and deletes the volume on the other node.  ID
@@ -588,7 +596,7 @@ create_volume (const struct volume_request *request)
   char host[CONF_HOST], why[CONF_ERROR];
   int status = EXIT_REFUSED;
 
-  if (!check_request (request))
+  if (!create_check_request (request))
     return EXIT_USAGE;
   creation.pair = conf_files_read_pair ();
   if (creation.pair == NULL)
@@ -599,6 +607,8 @@ create_volume (const struct volume_request *request)
                                        creation.pool);
   if (creation.me == -1)
     complain ("%s", nodes_explain_unlisted (creation.pair, why));
+  else if (conf_is_cluster (creation.pair))
+    complain ("the pair has become a cluster.  Run the command again.");
   else if (creation.path != NULL && creation.file != NULL &&
            conf_files_check_pair (creation.pair) && prepare_pool (&creation))
     status = create (&creation);

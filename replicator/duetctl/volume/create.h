@@ -36,6 +36,12 @@ struct creation {
   bool alone; /* the configuration names only this node, for its first start */
 };
 
+/* For a cluster.  The first checks name and size.  The second copies the image
+ * of --from to creation->file.  Both return false after printing an error.
+ */
+bool create_check_request (const struct volume_request *request);
+bool create_import (struct creation *creation);
+
 /* --------------------------------------------------------- configuration */
 
 /* Writes the volume's configuration.  Its ports are those of pair.conf plus an
@@ -43,6 +49,8 @@ struct creation {
  * that gives free ports is used.  Returns the exit status.
  */
 int new_conf_write (struct creation *creation);
+/* Only returns its text, which the caller frees. */
+char *new_conf_text (const struct creation *creation);
 /* Writes the configuration again.  Returns false after printing an error. */
 bool new_conf_rewrite (struct creation *creation);
 void new_conf_report_volume_exists (const struct creation *creation);

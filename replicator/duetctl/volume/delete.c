@@ -260,7 +260,7 @@ static int
 delete_first (const struct volume_request *request,
               const struct volume_conf *conf, const struct conf_node *peer)
 {
-  struct client_query clients = { request->name, conf, peer, NULL };
+  struct client_query clients = { request->name, conf, peer, NULL, false };
   enum peer_answer answer = PEER_READY;
   int status = EXIT_REFUSED;
 
@@ -291,8 +291,8 @@ static int
 delete_there (const struct volume_request *request,
               const struct conf_node *peer)
 {
-  struct client_query clients = { request->name, NULL, peer,
-                                  request->peer_via };
+  struct client_query clients = { request->name, NULL, peer, request->peer_via,
+                                  false };
   const char *words[] = { "delete",
                           request->name,
                           "--yes",

@@ -8,6 +8,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/mirror/mirror.h"
+#include "duetctl/cluster/cluster.h"
 
 /* Each returns the exit status, or PEER_LOST. */
 static int (*const resume[TASK_KINDS]) (const char *name) = {
@@ -15,7 +16,7 @@ static int (*const resume[TASK_KINDS]) (const char *name) = {
   [TASK_DELETE] = delete_finish,     [TASK_CREATE] = create_finish,
   [TASK_APPLY] = apply_finish,       [TASK_WITNESS] = apply_finish_witness,
   [TASK_MIRROR] = mirror_finish_add, [TASK_PROMOTE] = mirror_finish_promote,
-  [TASK_ROLLBACK] = rollback_finish,
+  [TASK_PLACE] = sync_finish,        [TASK_ROLLBACK] = rollback_finish,
 };
 
 struct task {

@@ -25,23 +25,12 @@ append_value (char **text, const char *key, const char *value)
   format_append (text, "%s=%s%s%s\n", key, quote, value, quote);
 }
 
-/* A node without a peer refuses these settings. */
-static bool
-is_for_arbiter (const struct conf_line *line)
-{
-  const char *needs = line->option != NULL ? line->option->needs : NULL;
-
-  return strcmp (line->key, "arbiter") == 0 ||
-    (needs != NULL && strcmp (needs, "arbiter=etcd") == 0);
-}
-
-/* Returns false after printing an error. */
-static bool
-write_conf (const struct creation *creation)
+char *
+new_conf_text (const struct creation *creation)
 {
   static const char *const ports[] = { "link-port", "nbd-port" };
   const struct volume_conf *pair = creation->pair;
-  CLEANUP_FREE char *text = NULL;
+  char *text = NULL;
 
   /* A file with a node= line inherits nothing, so it needs all settings. */
   if (creation->alone)
@@ -66,7 +55,7 @@ write_conf (const struct creation *creation)
     unsigned port = ports_of_number (pair, line->key, creation->number);
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
-        strcmp (line->key, ports[1]) == 0 || is_for_arbiter (line) ||
+        strcmp (line->key, ports[1]) == 0 || inherit_is_for_arbiter (line) ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
     if (port != 0 && colon != NULL &&
@@ -77,6 +66,15 @@ write_conf (const struct creation *creation)
     else
       append_value (&text, line->key, line->value);
   }
+  return text;
+}
+
+/* Returns false after printing an error. */
+static bool
+write_conf (const struct creation *creation)
+{
+  CLEANUP_FREE char *text = new_conf_text (creation);
+
   return conf_files_write (creation->path, text);
 }
 

@@ -11,6 +11,7 @@
 #include "duetctl/host/thin-status.h"
 #include "duetctl/status/status.h"
 #include "volumes.h"
+#include "duetctl/cluster/cluster.h"
 
 /* -------------------------------------------------------------------- list */
 
@@ -36,6 +37,9 @@ describe (const struct volume_conf *pair, const char *pool,
   char host[CONF_HOST];
   int me = conf_this_node (pair, host);
 
+  if (conf_is_cluster (pair))
+    return json_pack ("{s:s, s:b, s:o}", "pool", pool, "cluster", true, "hosts",
+                      report_pool (pair, pool));
   return json_pack (
     "{s:s, s:[o, o*]}", "pool", pool, "hosts",
     pool_measure (pair, pool, me != -1 ? pair->nodes[me].name : host),
@@ -84,6 +88,8 @@ run_pool_list (const struct command_line *line)
   if (pair == NULL)
     return EXIT_REFUSED;
   thin_status_renew ();
+  if (line->peer_via != NULL)
+    report_refresh ();
   list = describe_all (pair, line->peer_via);
   if (commands_needs_text (line, list))
     show_pools (list);
@@ -184,7 +190,10 @@ add_pool (const void *argument)
   old = pools_find (pair, name);
   text = new_text (
     pair, NULL, old != NULL && strcmp (old->value, value) == 0 ? NULL : value);
-  if (text != NULL && check_new_pool (text, name))
+  /* In a cluster, only the host of the command must have the pool. */
+  if (text != NULL &&
+      ((conf_is_cluster (pair) && is_given (line, OPTION_SECOND)) ||
+       check_new_pool (text, name)))
     return change_both (line, pair, words, text);
   return EXIT_REFUSED;
 }
@@ -240,7 +249,20 @@ change_pools (const struct command_line *line, int (*run) (const void *))
     .kind = REQUEST_OTHER, .via = line->peer_via, .run = run, .argument = line
   };
 
-  return is_given (line, OPTION_SECOND) ? run (line) : change_volumes (&work);
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (is_given (line, OPTION_SECOND))
+    return run (line);
+  if (!cluster_exists ())
+    return change_volumes (&work);
+  /* Each host reports the new pool, before a volume can go there. */
+  int status = cluster_open (&cluster) ? change_volumes (&work)
+                                       : EXIT_UNREACHABLE;
+
+  cluster_close (&cluster);
+  if (status == EXIT_OK && cluster_open (&cluster))
+    calls_sync_all (&cluster, "");
+  return status;
 }
 
 int

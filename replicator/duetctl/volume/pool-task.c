@@ -17,10 +17,24 @@
 
 enum { WORDS = 7 }; /* pool add --second NAME FOLDER FOLDER, and NULL */
 
+/* Runs WORDS on each other host, until one fails.  Sets *LAST to that host. */
+static int
+run_on_others (const struct volume_conf *pair, const char *via,
+               const char *const *words, const char **last)
+{
+  int status = EXIT_OK;
+
+  volume_foreach_other (node, pair)
+    if (status == EXIT_OK) {
+      *last = node->name;
+      status = remote_run (via, node, words);
+    }
+  return status;
+}
+
 static int
 match_peer (const struct volume_conf *pair, const json_t *task)
 {
-  const struct conf_node *peer = volume_other_node (pair);
   const char *pool = format_get_text (task, "pool");
   const struct conf_line *line = pools_find (pair, pool);
   const char *words[WORDS] = { "pool", line != NULL ? "add" : "remove",
@@ -29,9 +43,8 @@ match_peer (const struct volume_conf *pair, const json_t *task)
 
   for (size_t i = 3; i < WORDS - 1; i++)
     words[i] = strtok_r (i == 3 ? value : NULL, " \t", &rest);
-  if (peer == NULL)
-    return EXIT_OK;
-  return remote_run (format_get_text (task, "peer_via"), peer, words);
+  return run_on_others (pair, format_get_text (task, "peer_via"), words,
+                        &(const char *){ "" });
 }
 
 /* The caller has the lock. */
@@ -82,24 +95,27 @@ store_pair (const struct volume_conf *pair, const char *text)
  * changed.  Returns the exit status, or PEER_LOST.
  */
 static int
-change_peer (const struct conf_node *peer, const char *pool,
+change_peer (const struct volume_conf *pair, const char *pool,
              const char *peer_via, const char *const *words)
 {
   json_auto_t *task = json_pack ("{s:s, s:s}", "pool", pool, "peer_via",
                                  peer_via);
+  const char *host = "the other host";
   /* If the other host refuses an earlier task, this command may be the fix. */
   int status = resume ();
 
   if (status != PEER_LOST)
     status = task_write (PAIR_NAME, TASK_POOL, task)
-      ? remote_run (peer_via, peer, words)
+      ? run_on_others (pair, peer_via, words, &host)
       : EXIT_REFUSED;
-  if (status != EXIT_OK && status != PEER_LOST)
+  /* In a cluster, the task undoes the change on the hosts before that one. */
+  if (status != EXIT_OK && status != PEER_LOST &&
+      pair->node_count == CONF_NODES)
     task_end (PAIR_NAME, TASK_POOL);
   if (status != EXIT_OK)
     complain ("pool %s: the command has failed on %s.  Nothing was changed on "
               "this host.",
-              pool, peer->name);
+              pool, host);
   return status;
 }
 
@@ -108,12 +124,11 @@ pool_task_change (const struct volume_conf *pair, const char *pool,
                   const char *peer_via, const char *const *words,
                   const char *text)
 {
-  const struct conf_node *peer = volume_other_node (pair);
   bool done;
 
-  if (peer == NULL || peer_via == NULL)
+  if (pair->node_count == 1 || peer_via == NULL)
     return store_pair (pair, text);
-  done = change_peer (peer, pool, peer_via, words) == EXIT_OK &&
+  done = change_peer (pair, pool, peer_via, words) == EXIT_OK &&
     store_pair (pair, text);
   if (done)
     task_end (PAIR_NAME, TASK_POOL);

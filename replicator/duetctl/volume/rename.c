@@ -299,8 +299,8 @@ static bool
 check_unused (const struct volume_request *request,
               const struct volume_conf *conf, const struct conf_node *peer)
 {
-  struct client_query clients = { request->name, conf, peer,
-                                  request->peer_via };
+  struct client_query clients = { request->name, conf, peer, request->peer_via,
+                                  request->second && conf->key != 0 };
   enum peer_answer answer = peer != NULL
     ? remote_reach (request->peer_via, peer)
     : PEER_READY;

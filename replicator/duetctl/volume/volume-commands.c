@@ -8,6 +8,7 @@
 #include "duetctl/change/change.h"
 #include "duetctl/commands.h"
 #include "volumes.h"
+#include "duetctl/cluster/cluster.h"
 
 static struct volume_request
 volume_request (const struct command_line *line)
@@ -18,6 +19,9 @@ volume_request (const struct command_line *line)
     .format = line->options[OPTION_FORMAT],
     .pool = line->options[OPTION_POOL],
     .peer_via = line->peer_via,
+    .hosts = line->options[OPTION_TO],
+    .is_fenced = is_given (line, OPTION_OTHER_HOST) &&
+      strcmp (line->options[OPTION_OTHER_HOST], "fenced") == 0,
     .ids = line->options[OPTION_IDS],
     .number = -1,
     .timeout_ms = line->timeout_ms,
@@ -52,6 +56,11 @@ change_volume (enum request_kind kind, const struct volume_request *request)
                               carry_out,     request };
 
   run_set_timeout (request->timeout_ms);
+  if (!request->second && cluster_has_volume (request))
+    return cluster_change_volume (request);
+  if (request->hosts != NULL)
+    return fail_with (
+      EXIT_USAGE, "--to is for a cluster.  Both hosts of a pair get a copy.");
   return request->second ? carry_out (request) : change_volumes (&work);
 }
 

@@ -24,6 +24,7 @@ struct volume_request {
   const char *from;     /* a disk image; NULL: none */
   const char *format;   /* format of the image; NULL: unknown */
   const char *pool;     /* for create; NULL: the default pool */
+  const char *hosts;    /* for create in a cluster; NULL: it chooses */
   const char *peer_via; /* ssh-like command to reach the peer, or NULL */
   /* Offset added to the ports in pair.conf; -1: choose a free offset. */
   long number;
@@ -31,6 +32,7 @@ struct volume_request {
   const char *ids;
   uint64_t timeout_ms; /* time limit for create; 0: none */
   bool if_unused;      /* delete the volume only if it has no client now */
+  bool is_fenced;      /* a host that does not answer has no client */
   bool unused;         /* delete the volume only if it was never used */
   bool second;         /* the command was begun on the other node */
   bool attempt;        /* fail silently if a port is in use */
@@ -42,6 +44,8 @@ struct volume_request {
 /* Each returns the exit status. */
 int create_volume (const struct volume_request *request);
 int delete_volume (const struct volume_request *request);
+/* Connects once through the proxy, so that the nodes choose a primary. */
+void create_use_once (const char *name);
 /* Resume the task (task.h) of the volume NAME.  Return the exit status, or
  * PEER_LOST.
  */

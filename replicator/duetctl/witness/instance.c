@@ -4,6 +4,7 @@
  * does the work on the witness machine.
  */
 #include "base/fileio.h"
+#include "conf/uri.h"
 #include "duetctl/host/task.h"
 #include "instance.h"
 
@@ -13,6 +14,8 @@ enum {
 };
 
 #define PREFIX      "witness-"
+/* Stands for the ssh destination of an instance on the hosts of a cluster. */
+#define ON_HOSTS    "(the hosts)"
 #define path_of(id) files_text ("%s/" PREFIX "%s.pem", conf_folder (), id)
 
 static const char script[] = {
@@ -65,7 +68,14 @@ bool
 instance_delete_file (const char *id)
 {
   const char *path = path_of (id);
+  json_auto_t *removed = NULL;
 
+  if (has_id (id) &&
+      files_exists (
+        files_text ("/var/lib/duet-witness/%s/member-of-cluster", id)) &&
+      (removed = remote_script (&(struct remote_target){ .via = NULL }, script,
+                                WORDS ("remove", id), COMMAND_MS)) == NULL)
+    return false;
   if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
     errno = EINVAL;
   else if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == 0)
@@ -135,6 +145,91 @@ write_task (const struct apply *apply, const struct instance *instance)
   return task != NULL && task_write (PAIR_NAME, TASK_WITNESS, task);
 }
 
+static bool
+begin (struct apply *apply, const char *destination, struct instance *instance)
+{
+  shared_files_random_hex (instance->id, INSTANCE_ID / 2);
+  strcpy (instance->path, path_of (instance->id));
+  snprintf (instance->destination, INSTANCE_TEXT, "%s", destination);
+  return write_task (apply, instance) && store_file (apply, instance, "");
+}
+
+/* Appends a URL for the first two paths of NODE, with a comma and START. */
+static void
+append_urls (char **text, const char *start, const struct conf_node *node,
+             unsigned port)
+{
+  json_auto_t *addresses = list_split (node->address);
+  char host[URI_HOST];
+
+  list_foreach (address, addresses)
+    if (address_i < 2)
+      format_append (text, ",%shttps://%s:%u", start,
+                     uri_format_host (json_string_value (address), host), port);
+}
+
+static bool
+start_member (const struct apply *apply, size_t i, const char *const words[3],
+              unsigned port)
+{
+  const char *id = words[0], *members = words[1], *credentials = words[2];
+  CLEANUP_FREE char *urls = NULL, *peer_urls = NULL;
+  CLEANUP_FREE char *text = format_text ("credentials=%.*s\n%s",
+                                         (int) strcspn (credentials, "\n"),
+                                         credentials, script);
+
+  append_urls (&urls, "", apply->hosts[i].node, port);
+  append_urls (&peer_urls, "", apply->hosts[i].node, port + 1);
+  json_auto_t *output = remote_script (&apply->change->targets[i], text,
+                                       WORDS ("join", id,
+                                              apply->hosts[i].node->name,
+                                              urls + 1, peer_urls + 1, members),
+                                       COMMAND_MS);
+
+  return output != NULL;
+}
+
+bool
+instance_install_on_hosts (struct apply *apply, struct instance *instance)
+{
+  size_t count = apply->host_count < INSTANCE_MEMBERS ? apply->host_count
+                                                      : INSTANCE_MEMBERS;
+  CLEANUP_FREE char *addresses = NULL, *urls = NULL, *members = NULL;
+  const struct remote_target *targets = apply->change->targets;
+  unsigned ports[INSTANCE_MEMBERS];
+
+  if (count == 0 || !begin (apply, ON_HOSTS, instance))
+    return false;
+  for (size_t i = 0; i < count; i++) {
+    const struct conf_node *node = apply->hosts[i].node;
+
+    printf ("Installing etcd on %s\n", node->name);
+    json_auto_t *port = remote_script (
+      &targets[i], script, WORDS ("prepare", instance->id), INSTALL_MS);
+
+    if (port == NULL)
+      return false;
+    ports[i] = (unsigned) strtoul (json_string_value (port), NULL, 10);
+    format_append (&addresses, ",%s", node->address);
+    append_urls (&urls, "", node, ports[i]);
+    append_urls (&members, files_text ("%s=", node->name), node, ports[i] + 1);
+  }
+  json_auto_t *output = remote_script (
+    targets, script, WORDS ("certify", instance->id, addresses), COMMAND_MS);
+  const char *keys = json_string_value (output);
+
+  for (size_t i = 0; i < count; i++)
+    if (keys == NULL ||
+        !start_member (apply, i, WORDS (instance->id, members + 1, keys),
+                       ports[i]))
+      return false;
+  snprintf (instance->url, INSTANCE_TEXT, "%s", urls + 1);
+  CLEANUP_FREE char *text = format_text ("etcd=%s%s", instance->url,
+                                         strchrnul (keys, '\n'));
+
+  return store_file (apply, instance, text);
+}
+
 bool
 instance_install (struct apply *apply, const char *destination,
                   struct instance *instance)
@@ -144,10 +239,7 @@ instance_install (struct apply *apply, const char *destination,
 
   if (!find_address (destination, address))
     return false;
-  shared_files_random_hex (instance->id, INSTANCE_ID / 2);
-  strcpy (instance->path, path_of (instance->id));
-  snprintf (instance->destination, INSTANCE_TEXT, "%s", destination);
-  if (!write_task (apply, instance) || !store_file (apply, instance, ""))
+  if (!begin (apply, destination, instance))
     return false;
   printf ("install etcd on %s as duet-witness-%s.service\n", destination,
           instance->id);
@@ -183,13 +275,15 @@ instance_start (const struct instance *instance, bool *runs)
 static bool
 instance_remove (struct apply *apply, const struct instance *instance)
 {
-  json_auto_t *output = run_script (instance, "remove", NULL);
+  bool is_on_hosts = strcmp (instance->destination, ON_HOSTS) == 0;
+  json_auto_t *output = is_on_hosts ? NULL
+                                    : run_script (instance, "remove", NULL);
   const char *id = instance->id;
 
   if (output != NULL)
     printf ("Removed duet-witness-%s.service from %s.\n", id,
             instance->destination);
-  else if (instance->url[0] != '\0')
+  else if (instance->url[0] != '\0' && !is_on_hosts)
     printf ("The unused witness stays on %s.  If that machine returns, run "
             "there:\n  systemctl disable --now duet-witness-%s\n"
             "  rm -r /etc/systemd/system/duet-witness-%s.service "
@@ -252,4 +346,38 @@ instance_remove_unused (struct apply *apply, bool only_incomplete)
         !is_used (apply, &volumes, instance.path))
       done = instance_remove (apply, &instance);
   return done;
+}
+
+/* -------------------------------------------------------------- pair.conf */
+
+static bool
+is_replaced (const char *key, bool keeps_etcd)
+{
+  return strcmp (key, "arbiter") == 0 || strncmp (key, "etcd", 4) == 0 ||
+    (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
+}
+
+bool
+instance_use (struct apply *apply, const struct instance *instance)
+{
+  const struct volume_conf *pair = apply->pair;
+  const char *lines[CONF_LINES_MAX] = { NULL };
+  CLEANUP_FREE char *text = NULL;
+
+  for (size_t i = 0; i < pair->count; i++)
+    lines[i] = is_replaced (pair->lines[i].key, instance != NULL) ? "" : NULL;
+  text = edit_pair (pair, text_at (apply->files, pair->path), lines);
+  /* The explicit default keeps duet-proxmox from adding a witness again. */
+  if (instance == NULL)
+    format_append (&text, "arbiter=client\n");
+  else
+    format_append (
+      &text, "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\netcd-key=%s\n",
+      instance->url, instance->path, instance->path, instance->path);
+  if (conf_is_cluster (pair))
+    format_append (&text, CLUSTER_LINE);
+  apply->changes_witness = true;
+  return step_run_all (
+           apply, json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) &&
+    apply_use_pair (apply, text);
 }

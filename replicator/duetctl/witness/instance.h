@@ -15,7 +15,9 @@
 
 #include "duetctl/apply/apply.h"
 
-enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512 };
+enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512, INSTANCE_MEMBERS = 3 };
+
+#define CLUSTER_LINE "etcd-prefix=" CLUSTER_PREFIX " # marks a cluster\n"
 
 struct instance {
   char id[INSTANCE_ID];
@@ -32,6 +34,12 @@ bool instance_read (const char *path, struct instance *instance);
  */
 bool instance_install (struct apply *apply, const char *destination,
                        struct instance *instance);
+/* The same with a member on each of the first hosts of APPLY. */
+bool instance_install_on_hosts (struct apply *apply, struct instance *instance);
+/* Makes INSTANCE, which may be NULL, the etcd in the next pair.conf.  Returns
+ * false after printing an error.
+ */
+bool instance_use (struct apply *apply, const struct instance *instance);
 /* Ends the task (task.h) of instance_install.  First removes the instance ID,
  * unless pair.conf names it or is about to.  Returns false after printing an
  * error.

@@ -8,6 +8,12 @@
 #   start ID            prints "running", or "missing" if etcd cannot start
 #   remove ID
 #
+# The instance of a cluster has a member on several hosts.  Its steps are:
+#
+#   prepare ID              installs etcd, and prints the first of two free ports
+#   certify ID ADDRESSES    prints the credentials of the client and the members
+#   join ID NAME URLS PEER-URLS MEMBERS   starts a member with $credentials
+#
 # An instance has its own unit, port, data and certificate authority.  If the
 # script succeeds, all its changes are durable.
 set -euo pipefail
@@ -74,8 +80,12 @@ certify ()
 # so the server's certificate needs clientAuth too.
 make_certificates ()
 {
-  local kind=DNS
-  [[ $1 != *:* && $1 == *[!0-9.]* ]] || kind=IP
+  local address kind names=
+  for address in ${1//,/ }; do
+    kind=DNS
+    [[ $address != *:* && $address == *[!0-9.]* ]] || kind=IP
+    names+=,$kind:$address
+  done
   cat > openssl.cnf << END
 [req]
 distinguished_name = names
@@ -95,7 +105,7 @@ keyUsage = critical, keyCertSign
 [server]
 keyUsage = critical, digitalSignature
 extendedKeyUsage = serverAuth, clientAuth
-subjectAltName = $kind:$1
+subjectAltName = ${names#,}
 [client]
 keyUsage = critical, digitalSignature
 extendedKeyUsage = clientAuth
@@ -106,11 +116,17 @@ END
   certify client -cert authority.pem
 }
 
+is_taken ()
+{
+  [ -n "$(ss -Hltn "sport = $1")" ] ||
+    grep -qs ":$1 " /etc/systemd/system/duet-witness-*.service
+}
+
+# free_port [1]: with the argument, the next port is free too.
 free_port ()
 {
   local port=2390
-  while [ -n "$(ss -Hltn "sport = $port")" ] ||
-        grep -qs ":$port " /etc/systemd/system/duet-witness-*.service; do
+  while is_taken $port || is_taken $((port + ${1:-0})); do
     port=$((port + 1))
   done
   echo $port
@@ -135,7 +151,7 @@ sync -f .
 END
 }
 
-# write_unit URL.  The only member needs no peer port, so it gets a unix socket.
+# write_unit URLS OPTIONS LINES: the last two are for etcd and for systemd.
 # Without compaction, etcd would reach its quota and refuse writes.  At lower
 # log levels, etcd logs each request that has a client certificate.
 write_unit ()
@@ -150,22 +166,17 @@ After=network.target
 StartLimitIntervalSec=0
 
 [Service]
-Type=notify
+$3
 User=etcd
 WorkingDirectory=$folder
 Environment=GOGC=50 ETCD_UNSUPPORTED_ARCH=$architecture
-ExecStartPre=/bin/sh guard check
-ExecStartPost=/bin/sh guard record
-ExecStart=/usr/bin/etcd --name=witness --data-dir=data \\
+ExecStart=/usr/bin/etcd $2 --data-dir=data \\
   --listen-client-urls=https://0.0.0.0:${1##*:} --advertise-client-urls=$1 \\
-  --listen-peer-urls=unix://peer:0 --trusted-ca-file=authority.pem \\
+  --trusted-ca-file=authority.pem \\
   --client-cert-auth --cert-file=server.pem --key-file=server.key \\
-  --quota-backend-bytes=67108864 --snapshot-count=1000 \\
-  --auto-compaction-retention=1 --logger=zap --log-level=error
+  --snapshot-count=1000 --logger=zap --log-level=error
 Restart=always
 RestartSec=5s
-MemoryHigh=96M
-MemoryMax=128M
 NoNewPrivileges=yes
 ProtectSystem=strict
 ProtectHome=yes
@@ -189,6 +200,15 @@ start_unit ()
     fail "etcd does not start: $(journalctl -q -n 10 -u "$unit")"
 }
 
+install_programs ()
+{
+  ! lslocks -nro PATH 2> /dev/null | grep -qx /var/lib/dpkg/lock-frontend ||
+    echo "$HOSTNAME may have to wait for dpkg, which another program uses" >&2
+  [ -x /usr/bin/etcd ] || quietly install_etcd
+  command -v openssl > /dev/null || quietly apt_install openssl
+  command -v ss > /dev/null || quietly apt_install iproute2
+}
+
 install_instance ()
 {
   local host=$1 url
@@ -196,11 +216,7 @@ install_instance ()
   [ ! -e "/etc/duet/witness-$id.pem" ] ||
     fail 'this is a host of the pair.  Give a third machine.'
   [[ $host != *:* ]] || host="[$host]"
-  ! lslocks -nro PATH 2> /dev/null | grep -qx /var/lib/dpkg/lock-frontend ||
-    echo "$HOSTNAME may have to wait for dpkg, which another program uses" >&2
-  [ -x /usr/bin/etcd ] || quietly install_etcd
-  command -v openssl > /dev/null || quietly apt_install openssl
-  command -v ss > /dev/null || quietly apt_install iproute2
+  install_programs
   url=https://$host:$(free_port)
   install -d -m 755 "${folder%/*}"
   mkdir "$folder" "$folder/new"
@@ -214,7 +230,51 @@ install_instance ()
   rm -r "$folder/new"
   write_guard
   chown -R etcd: "$folder"
-  write_unit "$url"
+  # The only member needs no peer port, so it gets a unix socket.
+  write_unit "$url" "--name=witness --listen-peer-urls=unix://peer:0 \
+--quota-backend-bytes=67108864 --auto-compaction-retention=1" 'Type=notify
+ExecStartPre=/bin/sh guard check
+ExecStartPost=/bin/sh guard record
+MemoryHigh=96M
+MemoryMax=128M'
+  systemctl daemon-reload
+  start_unit
+}
+
+prepare_instance ()
+{
+  install_programs
+  free_port 1
+}
+
+certify_instance ()
+{
+  scratch=$(mktemp -d -p /run)
+  trap 'rm -r "$scratch"' EXIT
+  cd "$scratch"
+  make_certificates "$1"
+  tar -c authority.pem server.pem server.key | base64 -w 0
+  echo
+  cat client.key client.pem authority.pem
+}
+
+# A member is not ready before it has a quorum, so the boot does not wait for it.
+# It needs no guard, because the other members refuse one with old data.  A host
+# may send from another address than its certificate names.
+join_instance ()
+{
+  local options=(--name="$1" --initial-cluster-token="$id" --pre-vote
+    --initial-advertise-peer-urls="$3" --initial-cluster="$4"
+    --listen-peer-urls="https://0.0.0.0:${3##*:}" --peer-client-cert-auth
+    --experimental-peer-skip-client-san-verification
+    --peer-trusted-ca-file=authority.pem --peer-cert-file=server.pem
+    --peer-key-file=server.key --auto-compaction-retention=2m)
+  install -d -m 755 "${folder%/*}"
+  mkdir "$folder"
+  touch "$folder/member-of-cluster"
+  base64 -d <<< "${credentials:?}" | tar -x -m -C "$folder"
+  chown -R etcd: "$folder"
+  write_unit "$2" "${options[*]}" $'Type=exec\nOOMScoreAdjust=-900'
   systemctl daemon-reload
   start_unit
 }

@@ -12,41 +12,6 @@
 static const char risk[] = "If a host loses its network, it continues to "
                            "write, and a takeover loses these writes.";
 
-/* -------------------------------------------------------------- pair.conf */
-
-static bool
-is_replaced (const char *key, bool keeps_etcd)
-{
-  return strcmp (key, "arbiter") == 0 || strncmp (key, "etcd", 4) == 0 ||
-    (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
-}
-
-/* Makes INSTANCE, which may be NULL, the witness in the next pair.conf.
- * Returns false after printing an error.
- */
-static bool
-use_instance (struct apply *apply, const struct instance *instance)
-{
-  const struct volume_conf *pair = apply->pair;
-  const char *lines[CONF_LINES_MAX] = { NULL };
-  CLEANUP_FREE char *text = NULL;
-
-  for (size_t i = 0; i < pair->count; i++)
-    lines[i] = is_replaced (pair->lines[i].key, instance != NULL) ? "" : NULL;
-  text = edit_pair (pair, text_at (apply->files, pair->path), lines);
-  /* The explicit default keeps duet-proxmox from adding a witness again. */
-  if (instance == NULL)
-    format_append (&text, "arbiter=client\n");
-  else
-    format_append (
-      &text, "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\netcd-key=%s\n",
-      instance->url, instance->path, instance->path, instance->path);
-  apply->changes_witness = true;
-  return step_run_all (
-           apply, json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) &&
-    apply_use_pair (apply, text);
-}
-
 /* --------------------------------------------------------------- commands */
 
 struct move {
@@ -68,6 +33,10 @@ load (struct change *change)
 
   if (!apply_load (&move->apply, move->apply.line->peer_via))
     return EXIT_REFUSED;
+  if (change->request.is_cluster)
+    return fail_with (EXIT_REFUSED,
+                      "a cluster runs etcd on its own hosts, and needs no "
+                      "witness.  To repair that etcd, run: duetctl host add");
   apply_add_hosts (&move->apply);
   return EXIT_OK;
 }
@@ -96,7 +65,7 @@ preview (struct change *change)
   move->needs_instance = move->destination != NULL &&
     (!runs || change->plan.needs_witness || !health_check_pair (apply));
   if (!move->needs_instance)
-    return use_instance (apply, is_same ? &current : NULL)
+    return instance_use (apply, is_same ? &current : NULL)
       ? apply_preview (apply, apply->line)
       : EXIT_REFUSED;
   if (!step_survey (apply, NULL) || !plan_check_connected (apply))
@@ -141,7 +110,7 @@ work (struct change *change, size_t machine)
     return apply_execute (apply);
   if (instance_remove_unused (apply, true) &&
       instance_install (apply, move->destination, &instance) &&
-      use_instance (apply, &instance))
+      instance_use (apply, &instance))
     status = preview_rest (apply);
   if (status == EXIT_OK)
     status = apply_execute (apply);
@@ -226,7 +195,8 @@ run_witness_show (const struct command_line *line)
     printf ("etcd answers at %s.\n", conf_value (pair, "etcd"));
   else
     status = EXIT_UNREACHABLE;
-  if (status != EXIT_OK && read_current (pair, &current))
+  if (status != EXIT_OK && !conf_is_cluster (pair) &&
+      read_current (pair, &current))
     complain ("to repair the witness, run: duetctl witness replace %s",
               current.destination);
   return status;

@@ -52,7 +52,7 @@ on_write (char *from, size_t size, size_t count, void *opaque)
   struct endpoint *endpoint = opaque;
   size_t length = size * count;
 
-  if (length > sizeof endpoint->answer - endpoint->size)
+  if (length > endpoint->capacity - endpoint->size)
     return 0;
   memcpy (endpoint->answer + endpoint->size, from, length);
   endpoint->size += length;

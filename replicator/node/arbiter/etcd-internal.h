@@ -24,7 +24,8 @@ struct endpoint {
   size_t body_left;
   size_t header_size;
   size_t size; /* size of the answer */
-  char answer[ETCD_ANSWER_MAX];
+  size_t capacity;
+  char *answer;
   char error[CURL_ERROR_SIZE];
 };
 
@@ -38,6 +39,7 @@ struct call {
   struct etcd_header header;
   struct etcd_value *value;
   char *token;
+  json_t *json;
   bool done;    /* the key was changed */
   bool sent;    /* an endpoint may have carried out the request */
   bool refused; /* the last endpoint has refused the request */

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "etcd-text.h"
@@ -39,10 +40,10 @@ base64_json (const void *bytes, size_t size)
   return text;
 }
 
-static json_t *
-key_json (const char *key)
+json_t *
+etcd_encode (const char *text)
 {
-  return base64_json (key, strlen (key));
+  return base64_json (text, strlen (text));
 }
 
 /* Returns JSON as text, and frees it.  NULL stays NULL. */
@@ -58,7 +59,7 @@ dump (json_t *json)
 char *
 etcd_say_range (const char *key)
 {
-  return dump (json_pack ("{s:o}", "key", key_json (key)));
+  return dump (json_pack ("{s:o}", "key", etcd_encode (key)));
 }
 
 char *
@@ -70,10 +71,10 @@ etcd_say_swap (const char *key, uint64_t revision, const void *value,
   snprintf (number, sizeof number, "%" PRIu64, revision);
   return dump (
     json_pack ("{s:[{s:o, s:s, s:s, s:s}], s:[{s:{s:o, s:o}}], s:[{s:{s:o}}]}",
-               "compare", "key", key_json (key), "target", "MOD", "result",
+               "compare", "key", etcd_encode (key), "target", "MOD", "result",
                "EQUAL", "mod_revision", number, "success", "request_put", "key",
-               key_json (key), "value", base64_json (value, size), "failure",
-               "request_range", "key", key_json (key)));
+               etcd_encode (key), "value", base64_json (value, size), "failure",
+               "request_range", "key", etcd_encode (key)));
 }
 
 char *
@@ -181,6 +182,27 @@ static json_t *
 load (const char *text, size_t size)
 {
   return json_loadb (text, size, JSON_REJECT_DUPLICATES, NULL);
+}
+
+json_t *
+etcd_decode_json (const json_t *coded)
+{
+  size_t size = json_string_length (coded);
+  uint8_t *text = malloc (size + 1);
+  json_t *json = text != NULL && hear_bytes (coded, text, size, &size)
+    ? load ((const char *) text, size)
+    : NULL;
+
+  free (text);
+  return json;
+}
+
+const char *
+etcd_parse_any (const char *text, size_t size, struct etcd_header *header,
+                json_t **answer)
+{
+  *answer = load (text, size);
+  return hear_header (*answer, header);
 }
 
 const char *

@@ -10,6 +10,7 @@
 #ifndef DUET_ETCD_TEXT_H
 #define DUET_ETCD_TEXT_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -57,6 +58,16 @@ const char *etcd_parse_swap (const char *text, size_t size, const char *key,
 const char *etcd_parse_login (const char *text, size_t size,
                               struct etcd_header *header,
                               char token[ETCD_TOKEN_MAX]);
+
+/* Sets *ANSWER to the whole answer, or to NULL.  The caller frees it. */
+const char *etcd_parse_any (const char *text, size_t size,
+                            struct etcd_header *header, json_t **answer);
+
+/* Convert between a text and its form in the gateway.  The second function
+ * expects JSON in the text.  Both return NULL after an error.
+ */
+json_t *etcd_encode (const char *text);
+json_t *etcd_decode_json (const json_t *coded);
 
 /* Returns the error in an answer, as text for a log.  It may be empty. */
 void etcd_parse_refusal (const char *text, size_t size,

@@ -307,6 +307,27 @@ etcd_delete (struct etcd *etcd, const char *key)
   return ask_about_key (etcd, "/v3/kv/deleterange", key, &unused);
 }
 
+static const char *
+parse_any (struct call *call, const char *text, size_t size)
+{
+  json_decref (call->json);
+  return etcd_parse_any (text, size, &call->header, &call->json);
+}
+
+json_t *
+etcd_ask (struct etcd *etcd, const char *path, json_t *request)
+{
+  struct call call = { .path = path, .parse = parse_any };
+  char *body = json_dumps (request, JSON_COMPACT);
+
+  begin (etcd);
+  if (!ask_as_user (etcd, &call, body))
+    json_decrefp (&call.json);
+  free (body);
+  json_decref (request);
+  return call.json;
+}
+
 bool
 etcd_has_lost_data (const struct etcd *etcd)
 {
@@ -386,9 +407,9 @@ check_files (const struct etcd_config *config, const char **which)
 }
 
 static uint32_t
-or_default (uint32_t ms, uint32_t usual)
+or_default (uint32_t value, uint32_t usual)
 {
-  return ms != 0 ? ms : usual;
+  return value != 0 ? value : usual;
 }
 
 static bool
@@ -409,9 +430,14 @@ allocate (struct etcd *etcd, const struct etcd_config *config)
       return false;
     etcd->plain_header = longer;
   }
-  for (unsigned i = 0; i < etcd->count; i++)
-    if (!etcd_prepare (etcd, &etcd->endpoints[i]))
+  for (unsigned i = 0; i < etcd->count; i++) {
+    struct endpoint *endpoint = &etcd->endpoints[i];
+
+    endpoint->capacity = or_default (config->answer_bytes, ETCD_ANSWER_MAX);
+    endpoint->answer = malloc (endpoint->capacity);
+    if (endpoint->answer == NULL || !etcd_prepare (etcd, endpoint))
       return false;
+  }
   etcd->multi = curl_multi_init ();
   return etcd->multi != NULL;
 }
@@ -456,6 +482,7 @@ etcd_free (struct etcd *etcd)
     return;
   for (unsigned i = 0; i < etcd->count; i++) {
     curl_easy_cleanup (etcd->endpoints[i].easy);
+    free (etcd->endpoints[i].answer);
     resolve_close (&etcd->endpoints[i].resolve);
   }
   curl_multi_cleanup (etcd->multi);

@@ -32,6 +32,7 @@ struct etcd_config {
   const char *cert;
   const char *cert_key;
   uint32_t connect_ms, total_ms, patience_ms; /* 0: the defaults above */
+  uint32_t answer_bytes;                      /* 0: ETCD_ANSWER_MAX */
 };
 
 /* UNKNOWN: a swap may have been carried out, or may still be.  UNREACHABLE:
@@ -87,6 +88,11 @@ enum etcd_outcome etcd_swap (struct etcd *etcd, const char *key,
  * still exist.
  */
 bool etcd_delete (struct etcd *etcd, const char *key);
+
+/* Sends any REQUEST to a PATH of the gateway, and frees REQUEST.  Several
+ * endpoints may carry it out.  Returns the answer, or NULL.
+ */
+json_t *etcd_ask (struct etcd *etcd, const char *path, json_t *request);
 
 /* Has an answer ever had an older revision, or come from another cluster?  Such
  * answers count as failures.

@@ -172,6 +172,7 @@ tls_context_new (const struct tls_config *config, const char *peer, char *error,
   const struct tls_keys keys = {
     .use = TLS_FOR_LINK,
     .psk = config->psk,
+    .label = config->placement,
     .ca = config->ca,
     .cert = config->cert,
     .key = config->key,

@@ -22,6 +22,7 @@ struct tls_config {
    * is used.
    */
   const char *name;
+  const char *placement; /* see "label" in net/tls-keys.h */
 };
 
 /* Checks that these options are complete and may be used together.  Returns -1

@@ -17,6 +17,7 @@
 #include "page.h"
 #include "control/status.h"
 #include "version.h"
+#include "health/cluster-view.h"
 #include "health/problems.h"
 #include "conf/volumes.h"
 #include "base/json-values.h"
@@ -373,7 +374,10 @@ say_volumes (struct http_answer *answer, int stop)
     http_json (answer, json_pack ("{s:s}", "error", error));
     return;
   }
-  http_json (answer, volumes_json (&volumes, stop));
+  json_t *list = volumes_json (&volumes, stop);
+
+  cluster_view_complete (list);
+  http_json (answer, list);
   volumes_free (&volumes);
 }
 

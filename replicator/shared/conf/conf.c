@@ -187,7 +187,12 @@ take_nodes (struct volume_conf *conf, char error[CONF_ERROR])
 
     if (strcmp (line->key, "node") != 0)
       continue;
-    if (nodes == CONF_NODES)
+    if (nodes == CONF_HOSTS)
+      return refuse (error, conf, line->line,
+                     "node=%.200s: a cluster has at most %d hosts", line->value,
+                     CONF_HOSTS);
+    if (nodes == CONF_NODES &&
+        !(conf_is_cluster (conf) && inherit_is_pair_file (conf)))
       return refuse (error, conf, line->line,
                      "node=%.200s: a volume has two nodes, and this is the "
                      "third",
@@ -218,6 +223,9 @@ check_together (struct volume_conf *conf, char error[CONF_ERROR])
 
   if (conf->pair == NULL && take_nodes (conf, error) == -1)
     return -1;
+  if (!inherit_place (conf, wrong))
+    return refuse (error, conf, conf_find (conf, "placement")->line, "%s",
+                   wrong);
   conf->link_port = port_of (conf, "link-port");
   conf->nbd_port = port_of (conf, "nbd-port");
   if (conf->link_port == conf->nbd_port)
@@ -380,6 +388,22 @@ conf_value (const struct volume_conf *conf, const char *key)
   const struct conf_line *line = conf_find (conf, key);
 
   return line != NULL ? line->value : NULL;
+}
+
+bool
+conf_is_cluster (const struct volume_conf *conf)
+{
+  const char *prefix = conf_value (
+    conf != NULL && conf->pair != NULL ? conf->pair : conf, "etcd-prefix");
+
+  return prefix != NULL && strcmp (prefix, CLUSTER_PREFIX) == 0;
+}
+
+bool
+conf_is_elsewhere (const struct volume_conf *conf)
+{
+  return conf != NULL && conf->key != 0 &&
+    conf_this_node (conf, (char[CONF_HOST]){ "" }) == -1;
 }
 
 bool

@@ -22,8 +22,12 @@
 /* The default folder for the state files of proxies. */
 #define PROXY_FOLDER "/var/lib/duetproxy"
 
+/* With this etcd-prefix=, pair.conf describes a cluster. */
+#define CLUSTER_PREFIX "/duet/cluster-1/"
+
 enum {
   CONF_NODES = 2,
+  CONF_HOSTS = 8, /* node= lines in the pair.conf of a cluster */
   CONF_LINES_MAX = 1024,
   CONF_ERROR = 1024,
   CONF_HOST = 256,
@@ -53,8 +57,12 @@ struct conf_line {
 
 struct volume_conf {
   char *path;
-  struct conf_node nodes[CONF_NODES];
-  int node_count; /* 2, or 1 for a volume with one copy */
+  struct conf_node nodes[CONF_HOSTS];
+  int node_count; /* 2; 1 for a volume with one copy; more only in pair.conf */
+  /* From placement=: the key of the volume in the record of its cluster, or 0,
+   * and a number that grows with each change of its hosts.
+   */
+  uint64_t key, serial;
   unsigned link_port, nbd_port;
   /* All lines in the order of the file, and then the inherited ones. */
   struct conf_line *lines;
@@ -85,6 +93,13 @@ const struct conf_line *conf_find (const struct volume_conf *conf,
                                    const char *key);
 /* Returns the value of KEY, or NULL if there is none. */
 const char *conf_value (const struct volume_conf *conf, const char *key);
+/* Is CONF the pair.conf of a cluster, or does it inherit from one?  CONF may be
+ * NULL, also for conf_is_elsewhere.
+ */
+bool conf_is_cluster (const struct volume_conf *conf);
+/* Is CONF a volume of a cluster that has no copy on this host? */
+bool conf_is_elsewhere (const struct volume_conf *conf);
+
 /* Returns true if the volume uses a filter of nbdkit. */
 bool conf_has_filter (const struct volume_conf *conf);
 

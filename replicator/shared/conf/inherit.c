@@ -3,6 +3,7 @@
  * inherit.c: adds the settings of pair.conf to a volume, and removes them from
  * a complete file.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,12 +31,17 @@ file_name (const char *path)
 }
 
 bool
+inherit_is_pair_file (const struct volume_conf *conf)
+{
+  return strcmp (file_name (conf->path), PAIR_NAME ".conf") == 0;
+}
+
+bool
 inherit_is_wanted (const struct volume_conf *conf)
 {
   /* Without link-port=, an empty file would get the ports of another volume. */
   return conf_find (conf, "node") == NULL &&
-    conf_find (conf, "link-port") != NULL &&
-    strcmp (file_name (conf->path), PAIR_NAME ".conf") != 0;
+    conf_find (conf, "link-port") != NULL && !inherit_is_pair_file (conf);
 }
 
 char *
@@ -71,9 +77,9 @@ inherit_is_for_new_volumes (const char *key)
 bool
 inherit_is_for_one_volume (const char *key)
 {
-  static const char *const keys[] = { "file",    "meta",        "size",
-                                      "control", "proxy-state", "in-pool",
-                                      NULL };
+  static const char *const keys[] = { "file",      "meta",        "size",
+                                      "control",   "proxy-state", "in-pool",
+                                      "placement", NULL };
 
   return is_listed (key, keys);
 }
@@ -87,17 +93,74 @@ is_inherited (const char *key)
 }
 
 bool
+inherit_is_for_arbiter (const struct conf_line *line)
+{
+  const char *needs = line->option != NULL ? line->option->needs : NULL;
+
+  return strcmp (line->key, "arbiter") == 0 ||
+    (needs != NULL && strcmp (needs, "arbiter=etcd") == 0);
+}
+
+/* Makes the host NAME, which has LENGTH bytes, the next node of CONF. */
+static bool
+add_host (struct volume_conf *conf, const char *name, size_t length)
+{
+  for (int i = 0; i < conf->pair->node_count; i++) {
+    const struct conf_node *host = &conf->pair->nodes[i];
+
+    if (strcspn (host->name, ".") == length &&
+        strncasecmp (host->name, name, length) == 0 &&
+        (conf->node_count == 0 || conf->nodes[0].line != host->line)) {
+      conf->nodes[conf->node_count++] = *host;
+      return true;
+    }
+  }
+  return false;
+}
+
+bool
+inherit_place (struct volume_conf *conf, char wrong[CONF_ERROR / 2])
+{
+  const char *value = conf_value (conf, "placement"), *at = value;
+  bool good = conf->pair != NULL && conf_is_cluster (conf);
+  int end = 0;
+
+  if (value == NULL)
+    return true;
+  conf->node_count = 0;
+  do {
+    size_t length = strcspn (at, ",/");
+
+    good = good && add_host (conf, at, length);
+    at += length;
+  } while (good && *at == ',' && conf->node_count < CONF_NODES && *++at != 0);
+  sscanf (at, "/%16" SCNx64 ".%18" SCNu64 "%n", &conf->key, &conf->serial,
+          &end);
+  if (good && end > 0 && at[end] == '\0' && conf->key != 0)
+    return true;
+  snprintf (wrong, CONF_ERROR / 2,
+            "placement=%.200s: this does not fit the hosts of a cluster in "
+            "pair.conf.  Undo the edit; duetctl move changes a volume's hosts",
+            value);
+  return false;
+}
+
+bool
 inherit_lines (struct volume_conf *conf)
 {
   const struct volume_conf *pair = conf->pair;
+  const char *placement = conf_value (conf, "placement");
+  bool is_single = placement != NULL && strchr (placement, ',') == NULL;
 
+  /* Without placement=, the hosts are those of the pair that has grown. */
   memcpy (conf->nodes, pair->nodes, sizeof conf->nodes);
-  conf->node_count = pair->node_count;
+  conf->node_count = pair->node_count > 1 ? CONF_NODES : 1;
   for (size_t i = 0; i < pair->count; i++) {
     const struct conf_line *line = &pair->lines[i];
     const struct conf_line *first = conf_find (conf, line->key);
 
     if (!is_inherited (line->key) ||
+        (is_single && inherit_is_for_arbiter (line)) ||
         (first != NULL && first->path == conf->path))
       continue;
     if (conf->count == CONF_LINES_MAX)
@@ -144,6 +207,8 @@ inherit_is_of_pair (const struct volume_conf *conf, const char *text,
 {
   int shared = 0;
 
+  if (conf->key != 0)
+    return true;
   for (int i = 0; i < conf->node_count; i++)
     for (int j = 0; j < pair->node_count; j++)
       shared += strcasecmp (conf->nodes[i].name, pair->nodes[j].name) == 0;

@@ -21,6 +21,14 @@ char *inherit_pair_path (const struct volume_conf *conf);
  */
 bool inherit_lines (struct volume_conf *conf);
 
+/* Selects the nodes that placement=HOST,HOST/KEY.SERIAL names, if CONF has that
+ * line.  Returns false with a message in WRONG.
+ */
+bool inherit_place (struct volume_conf *conf, char wrong[CONF_ERROR / 2]);
+bool inherit_is_pair_file (const struct volume_conf *conf);
+/* A node without a peer refuses such a setting. */
+bool inherit_is_for_arbiter (const struct conf_line *line);
+
 /* Is KEY in pair.conf only a default for new volumes?  "duetctl create" writes
  * such a key into VOLUME.conf, and no volume inherits it.
  */

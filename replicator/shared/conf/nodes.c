@@ -130,8 +130,12 @@ check_address (const struct volume_conf *conf, unsigned which,
                const char *address, char wrong[CONF_ERROR / 2])
 {
   const struct conf_node *node = &conf->nodes[which];
-  const char *name = node->name, *both;
+  const char *name = node->name, *both = NULL;
+  unsigned other = 0;
 
+  while (other < which &&
+         (both = shared (node, address, &conf->nodes[other])) == NULL)
+    other++;
   if (!is_host (name, "._-") || !is_host (address, "._-:%[]"))
     snprintf (wrong, CONF_ERROR / 2,
               "write node=HOSTNAME ADDRESS, for example node=alpha 192.0.2.1, "
@@ -156,13 +160,12 @@ check_address (const struct volume_conf *conf, unsigned which,
               "node=%.60s: %.200s is there twice: each path needs its own "
               "address",
               name, address);
-  else if (which > 0 &&
-           (both = shared (node, address, &conf->nodes[0])) != NULL)
+  else if (both != NULL)
     snprintf (
       wrong, CONF_ERROR / 2,
       "node=%.60s %.200s: line %u has a node of this %s already: each of the "
       "two machines needs its own",
-      name, address, conf->nodes[0].line, both);
+      name, address, conf->nodes[other].line, both);
   else
     return 0;
   return -1;

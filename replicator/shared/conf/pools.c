@@ -123,7 +123,13 @@ pools_is_missing (const struct volume_conf *conf, const char *name, char *why)
   bool needs_mount = pools_mount_point (conf, name, path) ||
     access (POOL_DEFAULT_DROP_IN, F_OK) == 0;
 
-  if (!needs_mount || pools_is_mount_point (path))
+  if (conf_is_elsewhere (conf))
+    return false;
+  /* In a cluster, the line of a pool may omit this host. */
+  if (conf != NULL && pools_find (conf, name) != NULL &&
+      !pools_mount_point (conf, name, path))
+    snprintf (path, sizeof path, "a folder of its pool= line");
+  else if (!needs_mount || pools_is_mount_point (path))
     return false;
   if (conf != NULL)
     conf_this_node (conf, host);
@@ -167,8 +173,9 @@ check_pool (const struct volume_conf *conf, const struct conf_line *line,
     return false;
   }
   for (int i = 0; i < conf->node_count; i++)
-    if (!find_folder (line, conf->nodes[i].name, path) ||
-        !is_plain_path (path)) {
+    if (find_folder (line, conf->nodes[i].name, path)
+          ? !is_plain_path (path)
+          : !conf_is_cluster (conf)) {
       snprintf (wrong, CONF_ERROR / 2,
                 "%.60s needs a mount point, an absolute path of letters, "
                 "digits, _ . and -; for example pool=%s /srv/slow",

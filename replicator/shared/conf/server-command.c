@@ -98,7 +98,9 @@ add_parameters (struct command *command, const struct volume_conf *conf,
   for (size_t i = 0; i < conf->count; i++) {
     const struct conf_line *line = &conf->lines[i];
 
-    if (line->table != table)
+    /* A volume of a pair gets its first placement= while its nodes run. */
+    if (line->table != table ||
+        (conf->serial == 0 && strcmp (line->key, "placement") == 0))
       continue;
     add (command, "%s=%s", line->key + strlen (table->prefix),
          conf_plain_value (line, plain));

@@ -42,6 +42,9 @@ static const struct conf_option node_options[] = {
   { "tls-name", TYPE_TEXT, NODE (config.tls.name),
     .example = "beta.example.org", .placeholder = "NAME",
     .help = "Name in the peer's certificate (default: peer='s host)" },
+  { "placement", TYPE_TEXT, NODE (config.tls.placement), .has_commas = true,
+    .example = "alpha,gamma/5f0c2a917be4d683.12", .needs = "tls-psk",
+    .help = "The link accepts only a peer with the same text" },
   { "insecure", TYPE_YES_NO, NODE (config.insecure),
     .help = "No TLS, although other machines can reach the link" },
   { "size", TYPE_SIZE, NODE (config.size), .min = 1, .example = "256G",
@@ -175,6 +178,7 @@ static const struct conf_option file_options[] = {
   { "nbd-tls-certificates", TYPE_PATH, .example = "/etc/duet/pki" },
   { "same-host", TYPE_WORD, .words = { "port", "socket" } },
   { "peer-via", TYPE_TEXT, .example = "ssh" },
+  { "rebuild-after", TYPE_SECONDS, .initial = "30min" },
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },
 };
 

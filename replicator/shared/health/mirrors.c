@@ -233,7 +233,7 @@ bool
 mirrors_can_cover (const struct volume_conf *conf)
 {
   return conf == NULL ||
-    (conf_this_node (conf, (char[CONF_HOST]){ "" }) != -1 &&
+    ((conf->key != 0 || conf_this_node (conf, (char[CONF_HOST]){ "" }) != -1) &&
      conf_find (conf, "proxy-snapshots-only") == NULL);
 }
 

@@ -140,6 +140,22 @@ main_problem (const struct volume *volume, const json_t *status,
     : NULL;
 }
 
+/* Adds the keys that only a volume of a cluster has. */
+static json_t *
+with_placement (json_t *entry, const struct volume_conf *conf,
+                const json_t *status)
+{
+  if (conf != NULL && conf->key != 0)
+    json_object_update_new (
+      entry,
+      json_pack ("{s:[s, s*], s:b, s:b}", "placement", conf->nodes[0].name,
+                 conf->node_count > 1 ? conf->nodes[1].name : NULL, "in_use",
+                 json_array_size (json_object_get (status, "active_clients")) >
+                   0,
+                 "paused", string_at (status, "paused") != NULL));
+  return entry;
+}
+
 /* STATUS is the node's answer, or NULL if there is none. */
 static json_t *
 volume_json (const struct query *query, const json_t *status)
@@ -157,7 +173,7 @@ volume_json (const struct query *query, const json_t *status)
   }
   if (status != NULL)
     state = text_at (status, "state");
-  return json_pack (
+  json_t *entry = json_pack (
     "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
     " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b}",
     "volume", volume->name, "state", state, "size_bytes",
@@ -174,6 +190,8 @@ volume_json (const struct query *query, const json_t *status)
     json_object_get (status, "peer"), "compared",
     json_object_get (status, "compared"), "serving",
     is_true (status, "serving"));
+
+  return with_placement (entry, volume->conf, status);
 }
 
 /* --------------------------------------------------------------- asking */

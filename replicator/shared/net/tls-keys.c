@@ -18,6 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <gnutls/crypto.h>
+
 #include "base/textfile.h"
 #include "tls-keys.h"
 #include "tls.h"
@@ -236,6 +238,24 @@ on_name (gnutls_session_t session, const char *name, gnutls_datum_t *key)
   return 1;
 }
 
+static int
+apply_label (struct tls_psks *psks, const char *label)
+{
+  uint8_t digest[32] = { 0 };
+  int result = 0;
+
+  for (unsigned i = 0; i < psks->count && label != NULL && result == 0; i++) {
+    struct psk *psk = &psks->list[i];
+
+    result = gnutls_hmac_fast (GNUTLS_MAC_SHA256, psk->bytes, psk->length,
+                               label, strlen (label), digest);
+    memcpy (psk->bytes, digest, sizeof digest);
+    psk->length = sizeof digest;
+  }
+  explicit_bzero (digest, sizeof digest);
+  return result;
+}
+
 /* The link connects with the first key of TEXT, and accepts each of them. */
 static int
 set_link_keys (const struct loader *loader, const struct key_file *file,
@@ -261,6 +281,9 @@ set_link_keys (const struct loader *loader, const struct key_file *file,
   }
   if (psks->count == 0)
     return fail_file (loader, file, "there is no key in it");
+  if (check_result (loader, file, apply_label (psks, loader->keys->label)) ==
+      -1)
+    return -1;
   key = (gnutls_datum_t){ psks->list[0].bytes, psks->list[0].length };
   result = gnutls_psk_set_client_credentials (
     context->psk_client, psks->list[0].name, &key, GNUTLS_PSK_KEY_RAW);

@@ -25,6 +25,10 @@ enum tls_use {
 struct tls_keys {
   enum tls_use use;
   const char *psk; /* lines NAME:KEY, as psktool writes them */
+  /* For the link: if this is set, each key is replaced by its HMAC of this
+   * text.  So only a peer with the same text is accepted.
+   */
+  const char *label;
   /* The name of an NBD client's key.  If NULL, the login name is tried, then
    * the first key is used.
    */

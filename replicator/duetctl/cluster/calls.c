@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * calls.c: sends requests to the other hosts.  host-commands.c answers them.
+ */
+#include "cluster.h"
+#include "duetctl/run/reach.h"
+
+#define COMMAND WORDS ("host", "--second")
+
+const struct conf_node *
+calls_node (const struct cluster *cluster, const char *host)
+{
+  return volume_find_node (cluster->pair, cluster_host_name (cluster, host));
+}
+
+json_t *
+calls_ask (const struct volume_conf *pair, const struct conf_node *node,
+           json_t *request)
+{
+  json_auto_t *sent = request, *answer = NULL;
+  char host[CONF_HOST];
+
+  if (node == NULL)
+    return fail_with (NULL, "%s lacks a host.  Run: duetctl host add",
+                      pair->path);
+  if (node - pair->nodes == conf_this_node (pair, host)) {
+    CLEANUP_FREE char *input = json_dumps (sent, JSON_COMPACT);
+
+    answer = remote_send_end (run_capture_start (
+      WORDS ("duetctl", "host", "--second"), input, false, 0));
+  }
+  else
+    answer = remote_send (volume_via (pair), node, COMMAND, sent);
+  if (json_is_object (answer))
+    return json_incref (answer);
+  return fail_with (NULL,
+                    "the step \"%s\" has failed on %s.  That host must run, "
+                    "and have a duet that knows clusters.",
+                    text_at (sent, "step"), node->name);
+}
+
+/* Frees ERRORS. */
+static bool
+check_errors (const char *host, json_t *errors, const char *key)
+{
+  bool good = true;
+
+  object_foreach (one, text, errors)
+    if (key[0] == '\0' || strcmp (one, key) == 0)
+      good = fail_with (false, "on %s: %s", host, json_string_value (text));
+  json_decref (errors);
+  return good;
+}
+
+bool
+calls_sync_all (struct cluster *cluster, const char *key)
+{
+  const struct volume_conf *pair = cluster->pair;
+  struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
+  json_t *errors;
+  bool good;
+
+  /* After a change of hosts, the new etcd has no reports yet. */
+  object_foreach (host, value, cluster_hosts (cluster)) {
+    const struct conf_node *node = calls_node (cluster, host);
+
+    if (node != NULL && strcmp (host, cluster->me) != 0 &&
+        (key[0] == '\0' || has_key (cluster->reports, host)) &&
+        reach_has_ssh (node))
+      calls[node - pair->nodes] = remote_send_start (
+        volume_via (pair), node, COMMAND, "{\"step\": \"sync\"}");
+  }
+  errors = sync_host (cluster);
+  good = errors != NULL && check_errors ("this host", errors, key);
+  for (int i = 0; i < pair->node_count; i++)
+    good &= check_errors (pair->nodes[i].name, remote_send_end (calls[i]), key);
+  if (!cluster_read (cluster))
+    return false;
+  report_publish (cluster);
+  return good;
+}

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * cluster.h: three to eight hosts.  A record in etcd says which two of them have
+ * each volume.  A command changes the record in one transaction, and each host
+ * then makes its own files match.  README.md lists the files, and
+ * docs/disk-format.md has the keys of the record.
+ *
+ * A host is the text of its id.  A volume is the text of its key in the record.
+ * A function that returns false or NULL has printed an error, unless it only
+ * looks something up.
+ */
+#ifndef DUET_DUETCTL_CLUSTER_H
+#define DUET_DUETCTL_CLUSTER_H
+
+#include "duetctl/decide/place.h"
+#include "duetctl/host/files.h"
+#include "duetctl/volume/volumes.h"
+
+struct cluster {
+  struct volume_conf *pair;
+  struct etcd *etcd;
+  char me[ID_TEXT];
+  json_t *record;
+  json_t *reports;        /* by host; a host without one is away */
+  json_t *revision;       /* of the record's key in etcd */
+  struct place_view view; /* see view_build */
+};
+
+#define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))
+
+#define cluster_hosts(cluster)   json_object_get ((cluster)->record, "hosts")
+#define cluster_volumes(cluster) json_object_get ((cluster)->record, "volumes")
+#define cluster_entry(cluster, key) \
+  json_object_get (cluster_volumes (cluster), key)
+#define cluster_host_name(cluster, host) \
+  text_at (json_object_get (cluster_hosts (cluster), host), "name")
+/* An object: for each host, the serial at which it got its copy. */
+#define entry_hosts(entry) json_object_get (entry, "hosts")
+/* The change of hosts that has begun, or NULL. */
+#define entry_next(entry)  json_object_get (entry, "next")
+
+/* ------------------------------------------------------------------ store.c */
+
+#define CLUSTER_COPY files_text ("%s/cluster.json", conf_folder ())
+
+/* Does this host's pair.conf describe a cluster? */
+bool cluster_exists (void);
+/* Takes PAIR, and prepares the connection to its etcd, or only to URLS. */
+bool cluster_connect (struct cluster *cluster, struct volume_conf *pair,
+                      const char *urls);
+/* Reads the record and the reports.  Earlier pointers into them become invalid,
+ * as with cluster_update.
+ */
+bool cluster_read (struct cluster *cluster);
+#define cluster_open(cluster)                                  \
+  (cluster_connect (cluster, conf_files_read_pair (), NULL) && \
+   cluster_read (cluster))
+void cluster_close (struct cluster *cluster);
+/* Calls EDIT on the newest record, which already has its next revision, and
+ * stores the result.  EDIT may be called again if another host was faster.
+ */
+bool cluster_update (struct cluster *cluster,
+                     bool (*edit) (struct cluster *, void *), void *argument);
+/* Stores the first RECORD in a new etcd. */
+bool cluster_seed (struct cluster *cluster, const json_t *record);
+/* Stores this host's REPORT, which expires unless it is renewed. */
+bool cluster_report (struct cluster *cluster, json_t *report);
+/* Sets what the key of the volume with this metadata ID says. */
+void cluster_read_generation (struct cluster *cluster, const char *id,
+                              struct place_generation *generation);
+
+/* ------------------------------------------------------------------- view.c */
+
+/* Converts the record and the reports to cluster->view, and returns that. */
+struct place_view *view_build (struct cluster *cluster);
+/* Calls view_build, and returns the volume KEY in it, or NULL. */
+struct place_volume *view_volume (struct cluster *cluster, const char *key);
+/* Describes a volume without copies. */
+struct place_volume view_new_volume (const struct cluster *cluster,
+                                     const char *name, const char *pool);
+/* Convert between a host and its index, which may be NO_HOST for "". */
+int view_index (const struct cluster *cluster, const char *host);
+const char *view_host (const struct cluster *cluster, int index);
+#define view_name(cluster, index) \
+  cluster_host_name (cluster, view_host (cluster, index))
+/* Returns the index of the host NAME, or NO_HOST after printing an error. */
+int view_find_host (const struct cluster *cluster, const char *name);
+/* Copies the key of the volume NAME to KEY, if there is one. */
+bool view_find_volume (const struct cluster *cluster, const char *name,
+                       char key[ID_TEXT]);
+/* Returns what HOST reports about its node of the present placement, or NULL. */
+json_t *view_copy (const struct cluster *cluster, const char *key,
+                   const char *host);
+/* Checks the host WANTED for a copy of VOLUME, or chooses one if it is NO_HOST.
+ * Returns the host, or NO_HOST after printing the reasons.
+ */
+int view_choose (const struct cluster *cluster,
+                 const struct place_volume *volume, int wanted);
+
+/* ----------------------------------------------------------------- report.c */
+
+/* Reports this host's pools and nodes.  The caller holds sync_lock. */
+bool report_send (struct cluster *cluster);
+/* Saves what the scheduled run has found, for the next reports. */
+void report_problems (const struct cluster *cluster, json_t *problems);
+/* Saves that the record could not be read, and WHY. */
+void report_failure (const char *why);
+/* Saves what the list, the page and the mail show of the other hosts. */
+void report_publish (const struct cluster *cluster);
+/* The same with new reports, if this is a cluster.  Prints no error. */
+void report_refresh (void);
+/* Returns the saved state of POOL for each host of PAIR, this one first. */
+json_t *report_pool (const struct volume_conf *pair, const char *pool);
+
+/* ------------------------------------------------------------------ calls.c */
+
+const struct conf_node *calls_node (const struct cluster *cluster,
+                                    const char *host);
+/* Sends REQUEST to "duetctl host --second" on NODE, and frees REQUEST. */
+json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
+                   json_t *request);
+/* Lets all hosts that answer follow the record, and reads their new reports.
+ * Returns false if one of them has failed with the volume KEY.  "" means any.
+ */
+bool calls_sync_all (struct cluster *cluster, const char *key);
+
+/* ------------------------------------------------------------- copy-files.c */
+
+/* The files of a copy that no node uses are called KEY-SERIAL.KIND. */
+#define COPY_NEW        "incoming"
+#define COPY_SUPERSEDED "superseded"
+#define copy_spare_path(pair, entry, key, serial, kind)         \
+  files_text ("%s/%s-%" PRIu64 "." kind,                        \
+              pools_data_folder (pair, text_at (entry, "pool"), \
+                                 (char[POOL_PATH]){ "" }),      \
+              key, serial)
+
+/* Renames the data file FROM with its metadata and snapshots, if they exist. */
+bool copy_files_rename (const char *from, const char *to);
+bool copy_files_exist (const char *file);
+bool copy_files_delete (const char *file);
+/* Deletes the files of both kinds that are no longer needed. */
+void copy_files_collect (struct cluster *cluster);
+/* A process locks the volume KEY while it creates or moves a copy on this host.
+ * Returns the file, or NULL without a message if it is locked.
+ */
+FILE *copy_files_lock (const char *key);
+bool copy_files_is_locked (const char *key);
+
+/* ------------------------------------------------------------------- sync.c */
+
+/* Hold this lock for the following functions.  Returns like task_lock. */
+int sync_lock (void);
+/* Makes this host match cluster->record.  Returns an object with the error for
+ * each volume that has failed.
+ */
+json_t *sync_volumes (struct cluster *cluster);
+/* Writes the VOLUME.conf of KEY, with a placement= for HOSTS and SERIAL. */
+bool sync_write_conf (const struct cluster *cluster, const char *key,
+                      json_t *hosts, uint64_t serial);
+/* Returns the VOLUME.conf of NAME without that line. */
+json_t *sync_read_settings (const char *name);
+/* Takes the lock, reads the record, follows it, and reports.  Returns like
+ * sync_volumes, or NULL.
+ */
+json_t *sync_host (struct cluster *cluster);
+/* The same for "duetctl finish".  Returns the exit status. */
+int sync_finish (const char *name);
+
+/* ---------------------------------------------------------------- replace.c */
+
+/* The copy of the volume KEY on one host is replaced by one on another. */
+struct replacement {
+  char key[ID_TEXT];
+  int from, to;    /* "to" may be NO_HOST until replace_begin */
+  uint64_t serial; /* set by replace_begin */
+  uint64_t paused; /* see place_may_commit */
+};
+
+/* Reserves the room, and notes the change in the record. */
+bool replace_begin (struct cluster *cluster, struct replacement *change);
+/* On the host that keeps its copy: restarts the node for its new peer, and
+ * changes the record.  The caller holds sync_lock.
+ */
+bool replace_commit (struct cluster *cluster, struct replacement *change);
+/* Both steps for a copy that starts empty. */
+bool replace_rebuild (struct cluster *cluster, struct replacement *change);
+/* Begins the rebuilds that are due on this host, or adds to PROBLEMS why not. */
+void replace_lost_copies (struct cluster *cluster, json_t *problems);
+
+/* ------------------------------------------------------- move.c, transfer.c */
+
+#define MOVE_SNAPSHOT "move.round-"
+
+/* Moves or rebuilds a copy, and waits for two current ones.  FROM and TO are
+ * names of hosts, or NULL for the default.
+ */
+bool move_copy (struct cluster *cluster, const char *name, const char *from,
+                const char *to);
+
+struct transfer;
+
+struct transfer *transfer_open (const struct cluster *cluster,
+                                const struct replacement *change);
+/* Sends the RANGES of the data, or all of it if they are NULL, and the changed
+ * files of snapshots.  Returns when they are durable.  The last round, after
+ * the node has stopped, also sends the metadata.
+ */
+bool transfer_round (struct transfer *transfer, const json_t *ranges,
+                     bool is_last);
+void transfer_close (struct transfer *transfer);
+/* The other end, on standard input and output. */
+bool transfer_receive (const char *file);
+
+/* ---------------------------------------------------------------- volumes.c */
+
+/* Does the command for the volume NAME belong to a cluster's record? */
+bool cluster_has_volume (const struct volume_request *request);
+/* Creates, renames or deletes it.  Returns the exit status. */
+int cluster_change_volume (const struct volume_request *request);
+
+/* -------------------------------------------------------------------- use.c */
+
+struct takeover_request;
+
+/* What takeover_run is for a pair. */
+int use_volume (const struct takeover_request *request, const char *name,
+                json_t **result);
+
+/* ------------------------------------------------------------------- vote.c */
+
+struct apply;
+
+/* The work of each change of hosts.  Gives all hosts the pair.conf TEXT, and a
+ * new etcd if the present one does not fit them.  A copy on any other host is
+ * given up if GIVES_UP is true.  Returns the exit status.
+ */
+int vote_apply (struct apply *apply, const char *text, bool gives_up);
+/* Returns the newest record that etcd or a host of APPLY has.  For a pair, it is
+ * made from the survey.  Refuses volumes that could not move to a new etcd.
+ */
+json_t *vote_find_record (struct apply *apply);
+bool vote_is_member (const struct cluster *cluster, const char *host);
+/* Adds to PROBLEMS if etcd would not survive the loss of a host. */
+void vote_check (const struct cluster *cluster, json_t *problems);
+
+#endif /* DUET_DUETCTL_CLUSTER_H */

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * host-commands.c: "duetctl host" and "duetctl move".  The first one lists the
+ * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With --second,
+ * it answers a request of calls.c.
+ */
+#include "cluster.h"
+#include "duetctl/commands.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
+#include "duetctl/status/clients.h"
+#include "health/problems.h"
+
+/* ---------------------------------------------------------------- the timer */
+
+static int
+run_scheduled (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *problems = json_array (), *errors = NULL;
+
+  if (!cluster_exists () || record_retires_this_host ())
+    return EXIT_OK;
+  complain_collect (true);
+  if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
+    errors = sync_host (&cluster);
+  json_auto_t *why = complain_take ();
+
+  complain_collect (false);
+  if (errors == NULL) {
+    report_failure (json_string_value (why));
+    return EXIT_UNREACHABLE;
+  }
+  object_foreach (key, text, errors)
+    problems_add (problems, PROBLEM_UNFINISHED,
+                  cluster_host_name (&cluster, cluster.me),
+                  "this host cannot follow the cluster's record: %s",
+                  json_string_value (text));
+  /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
+  if (!task_is_locked (PAIR_NAME))
+    replace_lost_copies (&cluster, problems);
+  if (cluster.record == NULL)
+    return EXIT_UNREACHABLE;
+  vote_check (&cluster, problems);
+  report_problems (&cluster, problems);
+  report_publish (&cluster);
+  return EXIT_OK;
+}
+
+/* ---------------------------------------------------------- the other hosts */
+
+/* A host that is about to join has nothing to follow yet. */
+static json_t *
+follow (json_t *record)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .record = json_incref (record) };
+  CLEANUP_CLOSE int lock = sync_lock ();
+
+  if (!cluster_exists ())
+    return json_object ();
+  json_auto_t *errors = lock != -1 &&
+      cluster_connect (&cluster, conf_files_read_pair (), NULL)
+    ? sync_volumes (&cluster)
+    : NULL;
+
+  object_foreach (key, text, errors)
+    complain ("%s", json_string_value (text));
+  return json_incref (errors);
+}
+
+static json_t *
+answer (const json_t *request)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  struct replacement change = { .serial = number_at (request, "serial"),
+                                .paused = id_at (request, "paused") };
+  json_t *result;
+
+  if (text_is (request, "step", "join"))
+    return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true)
+      ? json_object ()
+      : NULL;
+  if (text_is (request, "step", "record"))
+    return (result = files_load (CLUSTER_COPY)) != NULL ? result
+                                                        : json_object ();
+  if (text_is (request, "step", "follow"))
+    return follow (json_object_get (request, "record"));
+  if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
+    return NULL;
+  if (text_is (request, "step", "sync")) {
+    if ((result = sync_host (&cluster)) != NULL)
+      report_publish (&cluster);
+    return result;
+  }
+  CLEANUP_CLOSE int lock = sync_lock ();
+
+  snprintf (change.key, ID_TEXT, "%s", text_at (request, "key"));
+  return text_is (request, "step", "commit") && lock != -1 &&
+      cluster_read (&cluster) && replace_commit (&cluster, &change)
+    ? json_object ()
+    : NULL;
+}
+
+/* Returns the volumes that have a client here, if this is a cluster's host. */
+static json_t *
+list_used (void)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  json_t *names = cluster_exists () && volumes_list (&volumes) ? json_array ()
+                                                               : NULL;
+
+  for (size_t i = 0; i < volumes.count; i++)
+    if (clients_count_here (volumes.list[i].name) > 0)
+      json_array_append_new (names, json_string (volumes.list[i].name));
+  return names;
+}
+
+static int
+run_second (const struct command_line *line)
+{
+  json_auto_t *request = json_loadf (stdin, 0, NULL);
+  json_auto_t *result = is_given (line, OPTION_UNUSED) ? list_used ()
+                                                       : answer (request);
+
+  if (result != NULL)
+    terminal_show_json (result);
+  return result != NULL ? EXIT_OK : EXIT_REFUSED;
+}
+
+/* ----------------------------------------------------------------- the user */
+
+int
+run_host (const struct command_line *line)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *list = json_array ();
+
+  if (is_given (line, OPTION_SCHEDULED))
+    return run_scheduled ();
+  if (is_given (line, OPTION_SECOND))
+    return run_second (line);
+  if (!cluster_open (&cluster))
+    return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
+  object_foreach (id, host, cluster_hosts (&cluster)) {
+    int copies = 0;
+
+    object_foreach (key, entry, cluster_volumes (&cluster))
+      copies += has_key (entry_hosts (entry), id);
+    json_array_append_new (list,
+                           json_pack ("{s:s, s:s, s:s, s:i, s:b}", "host",
+                                      text_at (host, "name"), "id", id, "state",
+                                      !has_key (cluster.reports, id) ? "away"
+                                        : is_true (host, "leaving")  ? "leaving"
+                                                                     : "up",
+                                      "copies", copies, "etcd",
+                                      vote_is_member (&cluster, id)));
+  }
+  if (!commands_needs_text (line, list))
+    return EXIT_OK;
+  printf ("%-16s  %-7s  %6s  %s\n", "HOST", "STATE", "COPIES", "ETCD");
+  list_foreach (host, list)
+    printf ("%-16s  %-7s  %6" PRIu64 "  %s\n", text_at (host, "host"),
+            text_at (host, "state"), number_at (host, "copies"),
+            is_true (host, "etcd") ? "member" : "-");
+  return EXIT_OK;
+}
+
+static bool
+receive (const struct cluster *cluster, const char *key, const char *number)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  uint64_t serial = number_at (entry_next (entry), "serial");
+
+  if (number == NULL || serial != strtoull (number, NULL, 10) ||
+      !text_is (entry_next (entry), "to", cluster->me))
+    return fail_with (false, "the record has no such move to this host.");
+  return pool_prepare_folder (cluster->pair, text_at (entry, "pool")) &&
+    transfer_receive (
+           copy_spare_path (cluster->pair, entry, key, serial, COPY_NEW));
+}
+
+int
+run_move (const struct command_line *line)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  setlinebuf (stdout);
+  if (!cluster_open (&cluster))
+    return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
+  return (is_given (line, OPTION_SECOND)
+            ? receive (&cluster, line->words[0], line->options[OPTION_NUMBER])
+            : move_copy (&cluster, line->words[0], line->options[OPTION_FROM],
+                         line->options[OPTION_TO]))
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}

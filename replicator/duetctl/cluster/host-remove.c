@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * host-remove.c: "duetctl host remove" empties hosts, and then retires them.  The
+ * moves can take hours, so they run between two changes (change.h): the first one
+ * only checks and asks.
+ */
+#include "cluster.h"
+#include "duetctl/apply/apply.h"
+#include "duetctl/commands.h"
+#include "duetctl/run/reach.h"
+
+struct removal {
+  struct apply apply;
+  struct volume_conf *pair; /* as it is stored */
+  json_t *names;            /* in the spelling of the record */
+  const char *items[HOSTS_MAX];
+  char *text; /* the next pair.conf */
+  bool gives_up, needs_moves;
+};
+
+static bool
+is_leaving (const struct removal *removal, const char *name)
+{
+  list_foreach (one, removal->names)
+    if (names_is_host (json_string_value (one), name))
+      return true;
+  return false;
+}
+
+/* An interrupted command may have retired the host already. */
+static bool
+add_name (struct removal *removal, const char *name)
+{
+  const struct record *record = record_stored ();
+  const struct record_host *host = record_find_name (name);
+  size_t count = json_array_size (removal->names);
+  char own[CONF_HOST];
+
+  conf_this_node (removal->pair, own);
+  if (names_is_host (own, name))
+    return fail_with (
+      false, "%s is this host.  Run the command on one that stays.", name);
+  for (size_t i = 0; i < record->retired_count && host == NULL; i++)
+    if (names_is_host (record->retired[i].name, name))
+      host = &record->retired[i];
+  if (host == NULL || count == HOSTS_MAX)
+    return fail_with (false, "%s: the cluster has no such host: duetctl host.",
+                      name);
+  json_array_append_new (removal->names, json_string (host->name));
+  removal->items[count] = json_string_value (
+    json_array_get (removal->names, count));
+  return true;
+}
+
+static int
+load (struct change *change)
+{
+  struct removal *removal = change->context;
+  struct apply *apply = &removal->apply;
+  const char *lines[CONF_LINES_MAX] = { NULL };
+
+  if (!apply_load (apply, volume_via (removal->pair)))
+    return EXIT_REFUSED;
+  for (size_t i = 0; i < apply->pair->count; i++)
+    apply_foreach (host, apply)
+      if (host->node->line == apply->pair->lines[i].line &&
+          is_leaving (removal, host->node->name))
+        lines[i] = "";
+  free (removal->text);
+  removal->text = edit_pair (apply->pair,
+                             text_at (apply->files, apply->pair->path), lines);
+  if (!apply_use_pair (apply, removal->text))
+    return EXIT_REFUSED;
+  apply_add_hosts (apply);
+  return EXIT_OK;
+}
+
+/* ----------------------------------------------------------------- the plan */
+
+/* A host that runs must have no clients, and must not be given up. */
+static bool
+check_host (const struct removal *removal, const char *name)
+{
+  const struct conf_node *node = volume_find_node (removal->pair, name);
+
+  if (record_find_name (name) == NULL || !reach_has_ssh (node))
+    return true;
+  /* A reinstalled machine does not answer as this host. */
+  json_auto_t *used = remote_ask_quietly (
+    volume_via (removal->pair), node, WORDS ("host", "--second", "--unused"));
+
+  if (used != NULL && removal->gives_up)
+    return fail_with (
+      false,
+      "%s runs, and --force is for lost hosts.  Omit the option, "
+      "or switch that host off.",
+      name);
+  return json_array_size (used) == 0 ||
+    fail_with (false, "%s uses %s.  Move its guests to other hosts first.",
+               name, json_string_value (json_array_get (used, 0)));
+}
+
+static size_t
+count_leaving (const struct removal *removal, const json_t *record,
+               const json_t *entry)
+{
+  size_t count = 0;
+
+  object_foreach (id, host, json_object_get (record, "hosts"))
+    count += has_key (entry_hosts (entry), id) &&
+      is_leaving (removal, text_at (host, "name"));
+  return count;
+}
+
+static void
+show_losses (const struct removal *removal, const json_t *record)
+{
+  object_foreach (key, entry, json_object_get (record, "volumes")) {
+    size_t lost = count_leaving (removal, record, entry);
+    const char *name = text_at (entry, "name");
+
+    if (lost == json_object_size (entry_hosts (entry)))
+      printf ("  FORGET %s, which has no other copy\n", name);
+    else if (lost > 0)
+      printf (
+        "  continue %s with its remaining copy.  If the lost one had newer "
+        "writes, these are LOST\n",
+        name);
+  }
+}
+
+static bool
+mark_hosts (struct cluster *cluster, void *removal)
+{
+  object_foreach (id, host, cluster_hosts (cluster))
+    if (is_leaving (removal, text_at (host, "name")))
+      json_object_set_new (host, "leaving", json_true ());
+  return true;
+}
+
+static bool
+show_moves (struct removal *removal)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (!cluster_open (&cluster) || !calls_sync_all (&cluster, "") ||
+      !mark_hosts (&cluster, removal))
+    return false;
+  struct place_view *view = view_build (&cluster);
+
+  for (int i = 0; i < view->host_count; i++) {
+    const struct place_volume *stuck = is_leaving (removal,
+                                                   view_name (&cluster, i))
+      ? place_empty (view, i)
+      : NULL;
+
+    if (stuck == NULL)
+      continue;
+    complain_about (text_at (cluster_entry (&cluster, stuck->key), "name"));
+    if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
+      complain (
+        "no host but %s is known to have a current copy.  Start its hosts, "
+        "and wait for the resync.  If that is impossible, see --force.",
+        view_name (&cluster, i));
+    complain_about (NULL);
+    return false;
+  }
+  for (size_t i = 0; i < view->count; i++)
+    if (view->volumes[i].target != NO_HOST)
+      printf ("  give %s a copy on %s\n",
+              text_at (cluster_entry (&cluster, view->volumes[i].key), "name"),
+              view_name (&cluster, view->volumes[i].target));
+  return true;
+}
+
+static bool
+show_plan (struct removal *removal, const json_t *record)
+{
+  printf ("The plan:\n");
+  if (removal->gives_up)
+    show_losses (removal, record);
+  else if (removal->needs_moves && !show_moves (removal))
+    return false;
+  plan_show_retired (removal->apply.change);
+  printf (
+    "  install etcd anew, and restart the nodes of one volume at a time\n");
+  if (removal->apply.host_count < 3)
+    printf (
+      "  WARNING: until the cluster has three hosts again, the loss of one "
+      "stops all volumes\n");
+  return is_given (removal->apply.line, OPTION_YES) ||
+    (removal->gives_up ? terminal_confirm ("Are these hosts lost permanently?")
+                       : terminal_agree ("Continue?"));
+}
+
+static int
+preview (struct change *change)
+{
+  struct removal *removal = change->context;
+  json_auto_t *record = vote_find_record (&removal->apply);
+  bool good = record != NULL;
+
+  removal->needs_moves = false;
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    removal->needs_moves |= !removal->gives_up &&
+      count_leaving (removal, record, entry) > 0;
+  list_foreach (name, removal->names)
+    good = good && check_host (removal, json_string_value (name));
+  if (good && !removal->gives_up && !is_true (record, "frozen")) {
+    CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+    good = cluster_open (&cluster);
+  }
+  if (good && !change->only_checks && removal->needs_moves)
+    good = fail_with (false,
+                      "a host that leaves has got a new copy meanwhile.");
+  return good && (!change->only_checks || show_plan (removal, record))
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+/* ----------------------------------------------------------------- the work */
+
+static bool
+empty_hosts (struct removal *removal)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  /* A repeated command may find the record frozen, and the hosts empty. */
+  complain_silence (!removal->needs_moves);
+  bool is_marked = cluster_open (&cluster) &&
+    cluster_update (&cluster, mark_hosts, removal);
+  json_auto_t *record = json_incref (cluster.record);
+
+  complain_silence (false);
+  if (!is_marked)
+    return !removal->needs_moves;
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    object_foreach (id, host, json_object_get (record, "hosts"))
+      if (is_leaving (removal, text_at (host, "name")) &&
+          has_key (entry_hosts (cluster_entry (&cluster, key)), id) &&
+          !move_copy (&cluster, text_at (entry, "name"), text_at (host, "name"),
+                      NULL))
+        return false;
+  return true;
+}
+
+static int
+work (struct change *change, size_t machine)
+{
+  struct removal *removal = change->context;
+
+  (void) machine;
+  return vote_apply (&removal->apply, removal->text, removal->gives_up);
+}
+
+static int
+run_change (struct removal *removal, bool only_checks)
+{
+  static const struct change_hooks hooks = { load,
+                                             preview,
+                                             { [STEP_WORK] = work } };
+  struct change change = {
+    .request = { .kind = REQUEST_APPLY,
+                 .leaving = { removal->items,
+                              json_array_size (removal->names) } },
+    .hooks = &hooks,
+    .context = removal,
+    .only_checks = only_checks,
+  };
+  int status;
+
+  removal->apply.change = &change;
+  status = change_hosts (&change);
+  removal->apply.change = NULL;
+  apply_clear (&removal->apply);
+  return status;
+}
+
+static int
+remove_hosts (struct removal *removal)
+{
+  int status = run_change (removal, true);
+
+  if (status != EXIT_OK)
+    return fail_with (status, "nothing was changed.");
+  status = removal->gives_up || empty_hosts (removal)
+    ? run_change (removal, false)
+    : EXIT_REFUSED;
+  if (status != EXIT_OK)
+    return fail_with (
+      status, "the command is not complete.  Fix the cause, and run it again.");
+  list_foreach (name, removal->names)
+    printf ("%s is removed.  To clear it, run there: duetctl teardown "
+            "--peer-via=none\n",
+            json_string_value (name));
+  return EXIT_OK;
+}
+
+int
+run_host_remove (const struct command_line *line)
+{
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  json_auto_t *given = list_split (line->words[0]), *names = json_array ();
+  struct removal removal = { .apply.line = line,
+                             .pair = pair,
+                             .names = names,
+                             .gives_up = is_given (line, OPTION_FORCE) };
+  int status;
+
+  if (!conf_is_cluster (pair))
+    return fail_with (EXIT_REFUSED,
+                      "this is no cluster.  To replace a host of a pair, run: "
+                      "duetctl setup NEW-HOST");
+  list_foreach (name, given)
+    if (!add_name (&removal, json_string_value (name)))
+      return EXIT_REFUSED;
+  setlinebuf (stdout);
+  status = remove_hosts (&removal);
+  free (removal.text);
+  return status;
+}

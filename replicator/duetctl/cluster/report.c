@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * report.c: each host tells the others about its pools, nodes and problems.
+ */
+#include <sys/file.h>
+
+#include "base/clock.h"
+#include "cluster.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/thin-status.h"
+#include "health/cluster-view.h"
+#include "health/problems.h"
+
+/* The previous report.  After a boot, the wait for a rebuild begins again. */
+#define LAST_REPORT   "/run/duet-report.json"
+#define LAST_PROBLEMS "/run/duet-report-problems.json"
+
+/* ENTRY is from volumes_json, and LAST is from the previous report. */
+static json_t *
+describe_copy (const struct volume_conf *conf, const json_t *entry,
+               const json_t *last)
+{
+  const json_t *snapshots = json_object_get (entry, "snapshots");
+  json_t *copy = json_pack (
+    "{s:o, s:o, s:b, s:b, s:b}", "serial", number_json (conf->serial), "bytes",
+    number_json (number_at (entry, "used_bytes") +
+                 number_at (snapshots, "disk_bytes")),
+    "in_sync",
+    format_status_is (entry, "insync") &&
+      number_at (snapshots, "one_copy") == 0,
+    "in_use", is_true (entry, "in_use"), "paused", is_true (entry, "paused"));
+  uint64_t now_ms = clock_ms (), since_ms = number_at (last, "since_ms");
+
+  cluster_view_copy_keys (copy, entry);
+  if (format_status_is (entry, "solo") && !is_true (entry, "paused") &&
+      (!peer_is (entry, "connected") ||
+       text_is (json_object_get (entry, "peer"), "state", "failed"))) {
+    if (since_ms == 0 || number_at (last, "serial") != conf->serial)
+      since_ms = now_ms;
+    set_number (copy, "since_ms", since_ms);
+    set_number (copy, "alone_ms", now_ms - since_ms);
+  }
+  return copy;
+}
+
+/* Until add_copies runs, all data in the pool counts as other data. */
+static void
+add_pool (const struct cluster *cluster, json_t *report, const char *pool)
+{
+  char folder[POOL_PATH];
+  json_auto_t *paths = files_glob (
+    files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
+
+  json_object_set_new (json_object_get (report, "pools"), pool,
+                       pool_measure (cluster->pair, pool,
+                                     cluster_host_name (cluster, cluster->me)));
+  list_foreach (path, paths) {
+    char *name = files_text ("%s/%s", pool,
+                             basename (json_string_value (path)));
+
+    *strrchr (name, '.') = '\0';
+    json_object_set_new (json_object_get (report, "other_data"), name,
+                         json_true ());
+  }
+}
+
+static bool
+add_copies (json_t *report, const json_t *last)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  json_auto_t *list = volumes_list (&volumes) ? volumes_json (&volumes, -1)
+                                              : NULL;
+  char key[ID_TEXT];
+
+  list_foreach (entry, list) {
+    const struct volume *volume = &volumes.list[entry_i];
+    const struct volume_conf *conf = volume->conf;
+
+    if (conf == NULL || conf->key == 0 || conf_is_elsewhere (conf))
+      continue;
+    id_text (conf->key, key);
+    json_object_set_new (
+      json_object_get (report, "copies"), key,
+      describe_copy (conf, entry, json_object_get (last, key)));
+    json_object_del (
+      json_object_get (report, "other_data"),
+      files_text ("%s/%s", pools_of_volume (conf), volume->name));
+  }
+  return list != NULL;
+}
+
+bool
+report_send (struct cluster *cluster)
+{
+  json_auto_t *last = files_load (LAST_REPORT);
+  json_auto_t *report = json_pack (
+    "{s:s, s:O?, s:{}, s:{}, s:{}, s:o?, s:o*}", "host", cluster->me,
+    "revision", json_object_get (cluster->record, "revision"), "pools",
+    "copies", "other_data", "problems", files_load (LAST_PROBLEMS), "monitor",
+    problems_of_monitor ());
+  char pool[POOL_NAME];
+
+  thin_status_renew ();
+  add_pool (cluster, report, POOL_DEFAULT);
+  for (size_t i = 0; i < cluster->pair->count; i++)
+    if (pools_get_name (&cluster->pair->lines[i], pool))
+      add_pool (cluster, report, pool);
+  return add_copies (report, json_object_get (last, "copies")) &&
+    files_save (LAST_REPORT, report) && cluster_report (cluster, report);
+}
+
+void
+report_problems (const struct cluster *cluster, json_t *problems)
+{
+  json_object_set (json_object_get (cluster->reports, cluster->me), "problems",
+                   problems);
+  files_save (LAST_PROBLEMS, problems);
+}
+
+/* ---------------------------------------------------------- the other hosts */
+
+/* Returns the report of the node that knows most about the volume, or NULL. */
+static json_t *
+best_copy (const struct cluster *cluster, const char *key)
+{
+  json_t *best = NULL;
+
+  object_foreach (host, since, entry_hosts (cluster_entry (cluster, key))) {
+    json_t *copy = view_copy (cluster, key, host);
+
+    if (copy != NULL &&
+        (string_at (best, "state") == NULL || is_true (copy, "serving")))
+      best = copy;
+  }
+  return best;
+}
+
+static json_t *
+list_problems (const struct cluster *cluster)
+{
+  json_t *problems = json_array ();
+
+  if (is_true (cluster->record, "frozen"))
+    problems_add (problems, PROBLEM_UNFINISHED, "cluster",
+                  "a change of hosts is not complete.  Repeat that duetctl "
+                  "host command");
+  object_foreach (id, host, cluster_hosts (cluster)) {
+    const json_t *report = json_object_get (cluster->reports, id);
+    const char *name = text_at (host, "name");
+
+    if (report == NULL)
+      problems_add (problems, PROBLEM_DOWN, name,
+                    "this host does not report.  Start it, and check "
+                    "duet-cluster.timer there.  If it is lost, run: duetctl "
+                    "host remove %s",
+                    name);
+    else if (is_true (host, "leaving"))
+      problems_add (problems, PROBLEM_UNFINISHED, name,
+                    "this host is being removed.  To continue: duetctl host "
+                    "remove %s.  To keep it: duetctl host add",
+                    name);
+    cluster_view_merge (problems, json_object_get (report, "problems"), NULL);
+  }
+  return problems;
+}
+
+static void
+save_view (const json_t *view)
+{
+  FILE *lock = files_lock (CLUSTER_VIEW_FILE ".lock", LOCK_EX);
+
+  if (lock != NULL) {
+    files_publish (CLUSTER_VIEW_FILE, view);
+    fclose (lock);
+  }
+}
+
+void
+report_publish (const struct cluster *cluster)
+{
+  json_auto_t *view = json_pack (
+    "{s:o, s:{}, s:{}, s:o, s:[]}", "clock_ms", number_json (clock_ms ()),
+    "volumes", "pools", "problems", list_problems (cluster), "monitor");
+
+  object_foreach (key, entry, cluster_volumes (cluster))
+    json_object_set (json_object_get (view, "volumes"), text_at (entry, "name"),
+                     best_copy (cluster, key));
+  object_foreach (id, host, cluster_hosts (cluster)) {
+    const json_t *report = json_object_get (cluster->reports, id);
+    bool is_me = strcmp (id, cluster->me) == 0;
+
+    json_object_set (json_object_get (view, "pools"), text_at (host, "name"),
+                     json_object_get (report, "pools"));
+    if (has_key (report, "monitor"))
+      child_at (view, "mails_elsewhere", json_boolean (!is_me));
+    if (!is_me)
+      cluster_view_merge (json_object_get (view, "monitor"),
+                          json_object_get (report, "monitor"),
+                          text_at (host, "name"));
+  }
+  save_view (view);
+}
+
+void
+report_failure (const char *why)
+{
+  json_auto_t *view = json_pack ("{s:o, s:[]}", "clock_ms",
+                                 number_json (clock_ms ()), "problems");
+
+  problems_add (json_object_get (view, "problems"), PROBLEM_ETCD, "cluster",
+                "%s", why[0] != '\0' ? why : "etcd has stopped answering");
+  save_view (view);
+}
+
+/* Programs poll the list, so it does not wait for an etcd that the last
+ * scheduled run could not reach.
+ */
+void
+report_refresh (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *view = cluster_view_load ();
+
+  complain_silence (true);
+  if (has_key (view, "volumes") && cluster_open (&cluster))
+    report_publish (&cluster);
+  complain_silence (false);
+}
+
+json_t *
+report_pool (const struct volume_conf *pair, const char *pool)
+{
+  json_auto_t *view = cluster_view_load ();
+  int me = conf_this_node (pair, (char[CONF_HOST]){ "" });
+  json_t *hosts = json_array ();
+
+  for (int i = 0; i < pair->node_count; i++) {
+    const char *name = pair->nodes[i].name;
+    json_auto_t *state = json_pack ("{s:s, s:n, s:n, s:n, s:n}", "host", name,
+                                    "folder", "mounted", "free_bytes",
+                                    "total_bytes");
+
+    object_foreach (host, pools, json_object_get (view, "pools"))
+      if (names_is_host (host, name))
+        json_object_update (state, json_object_get (pools, pool));
+    if (i == me)
+      json_array_insert_new (hosts, 0, pool_measure (pair, pool, name));
+    else
+      json_array_append (hosts, state);
+  }
+  return hosts;
+}

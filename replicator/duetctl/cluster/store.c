@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * store.c: reads and changes the record and the reports in etcd.
+ */
+#include "arbiter/arbiter.h"
+#include "cluster.h"
+
+#define FOLDER     CLUSTER_PREFIX "state/"
+#define FOLDER_END CLUSTER_PREFIX "state0"
+#define RECORD_KEY FOLDER "record"
+#define UNFINISHED                                                         \
+  "a change of the cluster's hosts is not complete.  If it does not run, " \
+  "repeat that duetctl host command."
+
+enum {
+  CALL_MS = 3000,
+  PATIENCE_MS = 400,
+  ANSWER_BYTES = 16 << 20,
+  REPORT_S = 45,     /* a host without a report for so long is away */
+  LAST_CHANGES = 64, /* so many ids of changes stay in the record */
+  CONFLICTS = 50,
+};
+
+bool
+cluster_exists (void)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+
+  return conf_is_cluster (pair);
+}
+
+bool
+cluster_connect (struct cluster *cluster, struct volume_conf *pair,
+                 const char *urls)
+{
+  struct etcd_config config = {
+    .urls = urls != NULL ? urls : conf_value (pair, "etcd"),
+    .ca = conf_value (pair, "etcd-ca"),
+    .cert = conf_value (pair, "etcd-cert"),
+    .cert_key = conf_value (pair, "etcd-key"),
+    .connect_ms = CALL_MS,
+    .total_ms = CALL_MS,
+    .patience_ms = PATIENCE_MS,
+    .answer_bytes = ANSWER_BYTES,
+  };
+  char error[CONF_ERROR];
+
+  cluster->pair = pair;
+  id_text (record_own_id (), cluster->me);
+  if (pair == NULL)
+    return false;
+  if (!conf_is_cluster (pair) || config.urls == NULL)
+    return fail_with (false,
+                      "this is a pair, and both hosts have each volume.  To "
+                      "make it a cluster, run: duetctl host add root@HOST");
+  if (record_retires_this_host ())
+    return fail_with (false, RECORD_RETIRED);
+  cluster->etcd = etcd_new (&config, error, sizeof error);
+  return cluster->etcd != NULL || fail_with (false, "%s", error);
+}
+
+void
+cluster_close (struct cluster *cluster)
+{
+  conf_free (cluster->pair);
+  etcd_free (cluster->etcd);
+  json_decref (cluster->record);
+  json_decref (cluster->reports);
+  json_decref (cluster->revision);
+  free (cluster->view.volumes);
+  *cluster = (struct cluster){ .pair = NULL };
+}
+
+/* The second attempt outlasts the election of a new leader. */
+static json_t *
+call (const struct cluster *cluster, const char *path, json_t *request)
+{
+  json_t *answer = etcd_ask (cluster->etcd, path, json_incref (request));
+
+  if (answer == NULL)
+    answer = etcd_ask (cluster->etcd, path, json_incref (request));
+  json_decref (request);
+  if (answer == NULL)
+    complain ("the cluster's etcd has no quorum, or cannot be reached (%s).  "
+              "Start the other hosts.  If they are lost, see docs/cluster.md.",
+              etcd_last_reason (cluster->etcd));
+  return answer;
+}
+
+static json_t *
+encode (const json_t *value)
+{
+  CLEANUP_FREE char *text = json_dumps (value, JSON_COMPACT);
+
+  return etcd_encode (text);
+}
+
+/* STORED is this host's copy from before the read. */
+static bool
+check_record (const struct cluster *cluster, const json_t *stored)
+{
+  uint64_t revision = number_at (cluster->record, "revision");
+
+  if (revision == 0 || revision < number_at (stored, "revision"))
+    complain (is_true (stored, "frozen")
+                ? UNFINISHED
+                : "etcd has lost the cluster's record, or has an old one.  To "
+                  "repair it, run: duetctl host add");
+  else if (number_at (cluster->record, "format") != 1)
+    complain ("the cluster's record needs a newer duet.  Upgrade this host.");
+  else if (!has_key (cluster_hosts (cluster), cluster->me))
+    complain ("this machine is not among the cluster's hosts.  See \"Replace a "
+              "host\" in docs/cluster.md.");
+  else
+    return true;
+  return false;
+}
+
+bool
+cluster_read (struct cluster *cluster)
+{
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+  json_auto_t *answer = call (cluster, "/v3/kv/range",
+                              json_pack ("{s:o, s:o}", "key",
+                                         etcd_encode (FOLDER), "range_end",
+                                         etcd_encode (FOLDER_END)));
+
+  /* No caller may act on an edit that was not stored. */
+  json_decrefp (&cluster->record);
+  json_decref (cluster->reports);
+  cluster->reports = json_object ();
+  list_foreach (pair, json_object_get (answer, "kvs")) {
+    json_t *value = etcd_decode_json (json_object_get (pair, "value"));
+
+    if (has_key (value, "host"))
+      json_object_set_new (cluster->reports, text_at (value, "host"), value);
+    else {
+      json_decref (cluster->record);
+      json_decref (cluster->revision);
+      cluster->record = value;
+      cluster->revision = json_string (text_at (pair, "mod_revision"));
+    }
+  }
+  if (answer == NULL || !check_record (cluster, stored))
+    json_decrefp (&cluster->record);
+  return cluster->record != NULL;
+}
+
+static json_t *
+swap (const struct cluster *cluster, const char *revision, const json_t *record)
+{
+  return call (cluster, "/v3/kv/txn",
+               json_pack ("{s:[{s:o, s:s, s:s, s:s}], s:[{s:{s:o, s:o}}]}",
+                          "compare", "key", etcd_encode (RECORD_KEY), "target",
+                          "MOD", "result", "EQUAL", "mod_revision", revision,
+                          "success", "request_put", "key",
+                          etcd_encode (RECORD_KEY), "value", encode (record)));
+}
+
+/* Returns the next record, with the id CHANGE, and keeps the present one. */
+static json_t *
+edit_copy (struct cluster *cluster, const char *change,
+           bool (*edit) (struct cluster *, void *), void *argument)
+{
+  json_t *present = cluster->record, *next = json_deep_copy (present);
+  json_t *changes = child_at (next, "changes", json_array ());
+
+  set_number (next, "revision", number_at (present, "revision") + 1);
+  json_array_insert_new (changes, 0, json_string (change));
+  json_array_remove (changes, LAST_CHANGES);
+  cluster->record = next;
+  if (is_true (present, "frozen") ? fail_with (true, UNFINISHED)
+                                  : !edit (cluster, argument))
+    json_decrefp (&next);
+  cluster->record = present;
+  return next;
+}
+
+/* A transaction that was sent twice conflicts with itself.  The id of the change
+ * tells that from a conflict with another host.
+ */
+bool
+cluster_update (struct cluster *cluster,
+                bool (*edit) (struct cluster *, void *), void *argument)
+{
+  char change[ID_TEXT];
+
+  id_text ((uint64_t) arc4random () << 32 | arc4random (), change);
+  for (int i = 0; i < CONFLICTS; i++) {
+    json_auto_t *next = NULL, *answer = NULL;
+
+    if (!cluster_read (cluster))
+      return i > 0 &&
+        fail_with (false,
+                   "the change may still take effect: see duetctl list.");
+    if (list_has_text (json_object_get (cluster->record, "changes"), change))
+      return true;
+    if ((next = edit_copy (cluster, change, edit, argument)) == NULL)
+      return false;
+    answer = swap (cluster, json_string_value (cluster->revision), next);
+    if (is_true (answer, "succeeded")) {
+      json_decref (cluster->record);
+      cluster->record = json_incref (next);
+      return true;
+    }
+    i += answer == NULL ? CONFLICTS / 3 : 0;
+    run_sleep_ms (arc4random_uniform (50));
+  }
+  return fail_with (false,
+                    "etcd has not confirmed the change.  Check duetctl list, "
+                    "and run the command again.");
+}
+
+bool
+cluster_seed (struct cluster *cluster, const json_t *record)
+{
+  json_auto_t *answer = swap (cluster, "0", record);
+
+  return answer != NULL && cluster_read (cluster);
+}
+
+bool
+cluster_report (struct cluster *cluster, json_t *report)
+{
+  json_auto_t *lease = call (cluster, "/v3/lease/grant",
+                             json_pack ("{s:i}", "TTL", REPORT_S));
+  json_auto_t *answer = NULL;
+
+  json_object_set (cluster->reports, cluster->me, report);
+  if (lease != NULL)
+    answer = call (
+      cluster, "/v3/kv/put",
+      json_pack ("{s:o, s:o, s:s}", "key",
+                 etcd_encode (files_text (FOLDER "%s", cluster->me)), "value",
+                 encode (report), "lease", text_at (lease, "ID")));
+  return answer != NULL;
+}
+
+void
+cluster_read_generation (struct cluster *cluster, const char *id,
+                         struct place_generation *generation)
+{
+  struct arbiter_value value;
+  struct etcd_value text;
+  bool is_known = etcd_read (cluster->etcd,
+                             files_text (CLUSTER_PREFIX "%s", id),
+                             &text) == ETCD_DONE &&
+    arbiter_parse (&text, &value);
+
+  generation->of_key = is_known ? value.gen.id : 0;
+  generation->members = !is_known ? 0 : value.members[1] != 0 ? 2 : 1;
+}

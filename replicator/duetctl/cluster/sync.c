@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * sync.c: makes the files and units of this host match the cluster's record.
+ *
+ * The line placement= of VOLUME.conf shows how far the host has followed.  A task
+ * file stays until the units match that line.  Each step can be repeated.
+ */
+#include "base/clock.h"
+#include "cluster.h"
+#include "duetctl/apply/apply.h"
+#include "duetctl/backup/snapshot.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
+#include "duetctl/volume/create.h"
+#include "duetctl/volume/delete.h"
+#include "format/generation.h"
+
+enum { CONNECT_MS = 3000, POLL_MS = 20 };
+
+int
+sync_lock (void)
+{
+  return task_lock (".cluster", true);
+}
+
+/* -------------------------------------------------------------- VOLUME.conf */
+
+json_t *
+sync_read_settings (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
+  json_auto_t *file = conf != NULL ? conf_files_text (conf->path) : NULL;
+  const struct conf_line *placement = conf_find (conf, "placement");
+  const char *lines[CONF_LINES_MAX] = { NULL };
+
+  if (file == NULL)
+    return NULL;
+  if (placement != NULL)
+    lines[placement - conf->lines] = "";
+  CLEANUP_FREE char *text = edit_pair (conf, json_string_value (file), lines);
+
+  return json_string (text);
+}
+
+/* A node keeps what the user has added to its file.  A new node needs the
+ * settings of its peer, which the record has.
+ */
+bool
+sync_write_conf (const struct cluster *cluster, const char *key, json_t *hosts,
+                 uint64_t serial)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  const char *name = text_at (entry, "name"), *before = "placement=";
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  json_auto_t *own = conf != NULL && !conf_is_elsewhere (conf)
+    ? sync_read_settings (name)
+    : NULL;
+  json_auto_t *task = json_object ();
+  CLEANUP_FREE char *path = conf_path (name);
+  CLEANUP_FREE char *text = format_text (
+    "%s", own != NULL ? json_string_value (own) : text_at (entry, "text"));
+
+  if (text[0] != '\0' && text[strlen (text) - 1] != '\n')
+    format_append (&text, "\n");
+  object_foreach (host, since, hosts) {
+    format_append (&text, "%s%s", before, cluster_host_name (cluster, host));
+    before = ",";
+  }
+  format_append (&text, "/%s.%" PRIu64 "\n", key, serial);
+  return path != NULL && task_write (name, TASK_PLACE, task) &&
+    conf_files_write (path, text);
+}
+
+/* ---------------------------------------------------------- names that end */
+
+static bool
+remove_volume (const struct cluster *cluster, const struct volume *volume,
+               const char *key)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  bool erases = has_key (json_object_get (cluster->record, "erased"), key);
+
+  task_end (volume->name, TASK_PLACE);
+  if (!conf_is_elsewhere (volume->conf))
+    return delete_here (volume->name, file, erases) == EXIT_OK;
+  return units_stop (volume->name) &&
+    delete_default_proxy_state (volume->name) &&
+    files_save (volume->conf->path, NULL);
+}
+
+/* Two volumes may have swapped their names while this host was away.  Then the
+ * first one takes its key as a name, until the next pass.
+ */
+static bool
+follow_name (const struct cluster *cluster, const struct volume *volume,
+             const char *key)
+{
+  const char *name = text_at (cluster_entry (cluster, key), "name");
+  struct volume_request request = {
+    .name = volume->name,
+    .new_name = is_volume (name) && strcmp (volume->name, key) != 0 ? key
+                                                                    : name,
+    .second = true,
+  };
+
+  if (cluster_entry (cluster, key) == NULL)
+    return remove_volume (cluster, volume, key);
+  if (rename_volume (&request) != EXIT_OK)
+    return false;
+  task_end (volume->name, TASK_PLACE);
+  return true;
+}
+
+/* Returns true if a volume had to be deleted or renamed. */
+static bool
+follow_names (const struct cluster *cluster, json_t *errors)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  char key[ID_TEXT];
+  bool any = false;
+
+  volumes_list (&volumes);
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+
+    if (volume->conf == NULL || volume->conf->key == 0 ||
+        has_key (errors, id_text (volume->conf->key, key)) ||
+        text_is (cluster_entry (cluster, key), "name", volume->name))
+      continue;
+    any = true;
+    if (!follow_name (cluster, volume, key))
+      json_object_set_new (errors, key, complain_take ());
+  }
+  return any;
+}
+
+/* --------------------------------------------------------------- one volume */
+
+struct own {
+  struct cluster *cluster;
+  const char *key, *name, *file;
+  const json_t *entry;
+  struct place_local local;
+};
+
+static bool
+set_aside (const struct own *own)
+{
+  return copy_files_rename (own->file,
+                            copy_spare_path (own->cluster->pair, own->entry,
+                                             own->key, own->local.conf_serial,
+                                             COPY_SUPERSEDED));
+}
+
+static bool
+has_own_files (const struct own *own)
+{
+  char id[ID_TEXT];
+
+  return existing_volume_id (NULL, own->file, id) &&
+    text_is (own->entry, "id", id);
+}
+
+/* Makes sure that a new node finds only what belongs to it.  Without
+ * VOLUME.conf, files of this volume are the host's copy, which has lost it.
+ */
+static bool
+check_place (const struct own *own)
+{
+  const struct place_local *local = &own->local;
+
+  if (!local->is_host || (local->is_node && local->conf_serial >= local->since))
+    return true;
+  if (!pool_check_mounted (own->cluster->pair, text_at (own->entry, "pool")))
+    return false;
+  if (!copy_files_exist (own->file) || local->since == 0 ||
+      (!local->has_conf && has_own_files (own)))
+    return true;
+  return fail_with (false,
+                    "%s is left from a deleted volume of this name.  Delete it "
+                    "with its metadata, or move it away.",
+                    own->file);
+}
+
+/* "duetctl host remove --force" has given up the peer of this node. */
+static bool
+confirm_only_copy (const struct own *own)
+{
+  json_auto_t *status = volume_ask_status (own->name, NULL), *answer = NULL;
+  struct gen_record meta;
+
+  /* Only the user may choose a copy that is incomplete. */
+  if (is_true (status, "serving") ||
+      !existing_read_metadata (NULL, own->file, &meta) ||
+      meta.data != DATA_CURRENT)
+    return true;
+  answer = ask_volume (
+    own->name, json_pack ("{s:s, s:b}", "command", "promote", "force", true));
+  return answer != NULL;
+}
+
+static bool
+start_units (const struct own *own)
+{
+  bool is_single = json_object_size (entry_hosts (own->entry)) == 1;
+
+  if (own->local.is_host &&
+      !copy_files_rename (copy_spare_path (own->cluster->pair, own->entry,
+                                           own->key, own->local.since,
+                                           COPY_NEW),
+                          own->file))
+    return false;
+  /* A blank node without a peer would begin an empty volume. */
+  if (own->local.is_host && is_single && !has_own_files (own))
+    return fail_with (false, "%s: its last copy is missing on this host.",
+                      own->name);
+  if (units_start (own->name) != EXIT_OK ||
+      (own->local.is_host && is_single && !confirm_only_copy (own)) ||
+      (own->local.has_conf && !units_reload_proxy (own->name)))
+    return false;
+  task_end (own->name, TASK_PLACE);
+  return true;
+}
+
+static bool
+carry_out (const struct own *own, unsigned steps)
+{
+  if ((steps & PLACE_STOP) != 0 && !units_stop_node (own->name))
+    return false;
+  /* A disk that has failed, or is missing, must not keep the proxy from the new
+   * hosts.  If the files return, they are recognized by their id.
+   */
+  if ((steps & PLACE_SET_ASIDE) != 0 ||
+      (own->local.has_conf && !own->local.is_node && has_own_files (own)))
+    set_aside (own);
+  if ((steps & PLACE_CONFIGURE) != 0 &&
+      (!check_place (own) ||
+       !sync_write_conf (own->cluster, own->key, entry_hosts (own->entry),
+                         own->local.serial)))
+    return false;
+  return own->local.is_moving || !task_exists (own->name, TASK_PLACE) ||
+    start_units (own);
+}
+
+static bool
+cancel_change (struct cluster *cluster, void *argument)
+{
+  const struct own *own = argument;
+  json_t *entry = cluster_entry (cluster, own->key);
+
+  if (json_equal (entry_next (entry), entry_next (own->entry)))
+    json_object_del (entry, "next");
+  return true;
+}
+
+static struct place_local
+describe (const struct own *own, const struct volume_conf *conf)
+{
+  const json_t *next = entry_next (own->entry);
+  const char *me = own->cluster->me;
+  bool is_owner = text_is (next, "owner", me);
+
+  return (struct place_local){
+    .is_host = has_key (entry_hosts (own->entry), me),
+    .serial = number_at (own->entry, "serial"),
+    .since = number_at (entry_hosts (own->entry), me),
+    .has_conf = conf != NULL,
+    .is_node = conf != NULL && !conf_is_elsewhere (conf),
+    .conf_serial = conf != NULL ? conf->serial : 0,
+    .next_serial = number_at (next, "serial"),
+    .owns_next = is_owner,
+    .is_moving = is_owner && copy_files_is_locked (own->key),
+  };
+}
+
+static bool
+follow_volume (struct cluster *cluster, const char *key)
+{
+  json_auto_t *entry = json_incref (cluster_entry (cluster, key));
+  const char *name = text_at (entry, "name");
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_FREE char *file = volume_file_in_pool (name, cluster->pair,
+                                                 text_at (entry, "pool"));
+  struct own own = { cluster, key, name, file, entry, { .serial = 0 } };
+  /* A volume of the pair that has grown gets its line here. */
+  bool is_adopted = conf != NULL && conf->key == 0 && conf->pair != NULL &&
+    has_own_files (&own);
+  unsigned steps;
+
+  if (entry == NULL)
+    return true;
+  if (is_volume (name) && !is_adopted &&
+      (conf == NULL || conf->key != strtoull (key, NULL, 16)))
+    return fail_with (false,
+                      "%s.conf is invalid, or is not the cluster's volume: "
+                      "duetctl check %s",
+                      name, name);
+  own.local = describe (&own, conf);
+  steps = place_steps (&own.local);
+  if (steps != PLACE_CANCEL)
+    return carry_out (&own, is_adopted ? steps | PLACE_CONFIGURE : steps);
+  /* An interrupted move may have paused the link. */
+  if (text_is (entry_next (entry), "from", cluster->me))
+    json_decref (ask_volume (name, json_pack ("{s:s}", "command", "resume")));
+  /* Another host may have renamed or moved the volume meanwhile. */
+  return cluster_update (cluster, cancel_change, &own);
+}
+
+/* Returns false if the record has changed meanwhile. */
+static bool
+follow_record (struct cluster *cluster, json_t *errors)
+{
+  json_auto_t *record = json_incref (cluster->record);
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+
+  /* A recovery without etcd must know all that a host has acted on. */
+  if (!json_equal (stored, record) && !files_save (CLUSTER_COPY, record)) {
+    object_foreach (key, entry, cluster_volumes (cluster))
+      json_object_set_new (
+        errors, key,
+        json_sprintf ("%s cannot be saved.  Make room there.", CLUSTER_COPY));
+    return true;
+  }
+  if (follow_names (cluster, errors))
+    follow_names (cluster, errors);
+  object_foreach (key, entry, json_object_get (record, "volumes")) {
+    json_decref (complain_take ());
+    if (!has_key (errors, key) && !follow_volume (cluster, key))
+      json_object_set_new (errors, key, complain_take ());
+    if (cluster->record != record)
+      return false;
+  }
+  return true;
+}
+
+json_t *
+sync_volumes (struct cluster *cluster)
+{
+  json_t *errors = json_object ();
+
+  complain_collect (true);
+  while (cluster->record != NULL && !follow_record (cluster, errors))
+    ;
+  json_decref (complain_take ());
+  complain_collect (false);
+  return errors;
+}
+
+/* ------------------------------------------------------ when nodes are done */
+
+/* Deletes the snapshots that a move has used. */
+static bool
+delete_snapshots (const char *name)
+{
+  json_auto_t *list = ask_volume (name,
+                                  json_pack ("{s:s}", "command", "snapshots"));
+  bool done = list != NULL;
+
+  list_foreach (one, json_object_get (list, "snapshots"))
+    if (strncmp (text_at (one, "name"), MOVE_SNAPSHOT,
+                 strlen (MOVE_SNAPSHOT)) == 0) {
+      json_auto_t *answer = ask_volume (
+        name, snapshot_request ("delete", text_at (one, "id")));
+
+      done &= answer != NULL;
+    }
+  return done;
+}
+
+/* IDS has the id in the metadata for each volume that is complete. */
+static bool
+note_complete (struct cluster *cluster, void *ids)
+{
+  object_foreach (key, seen, (json_t *) ids) {
+    json_t *entry = cluster_entry (cluster, key);
+
+    if (entry_next (entry) == NULL &&
+        number_at (entry, "serial") == number_at (seen, "serial")) {
+      json_object_update (entry, seen);
+      json_object_del (entry, "filling");
+      json_object_del (entry, "bytes");
+    }
+  }
+  return true;
+}
+
+/* Waits a moment for new nodes, so that the report does not call them degraded.
+ */
+static void
+complete_volumes (struct cluster *cluster)
+{
+  uint64_t until_ms = clock_ms () + CONNECT_MS;
+  json_auto_t *ids = json_object ();
+
+  object_foreach (key, entry, cluster_volumes (cluster)) {
+    const char *name = text_at (entry, "name");
+    json_auto_t *status = NULL;
+
+    if (!is_true (entry, "filling") || entry_next (entry) != NULL ||
+        !has_key (entry_hosts (entry), cluster->me))
+      continue;
+    while (
+      !format_status_is (status = volume_ask_status (name, NULL), "insync") &&
+      !has_key (entry, "id") && clock_ms () < until_ms) {
+      json_decref (status);
+      run_sleep_ms (POLL_MS);
+    }
+    if (format_status_is (status, "insync") &&
+        strcmp (json_object_iter_key (json_object_iter (entry_hosts (entry))),
+                cluster->me) == 0 &&
+        delete_snapshots (name))
+      json_object_set_new (ids, key,
+                           json_pack ("{s:s, s:O}", "id",
+                                      text_at (status, "volume"), "serial",
+                                      json_object_get (entry, "serial")));
+  }
+  if (json_object_size (ids) > 0)
+    cluster_update (cluster, note_complete, ids);
+}
+
+json_t *
+sync_host (struct cluster *cluster)
+{
+  CLEANUP_CLOSE int lock = sync_lock ();
+  json_auto_t *errors = lock != -1 && cluster_read (cluster)
+    ? sync_volumes (cluster)
+    : NULL;
+
+  if (errors == NULL)
+    return NULL;
+  complete_volumes (cluster);
+  copy_files_collect (cluster);
+  return cluster->record != NULL && report_send (cluster) ? json_incref (errors)
+                                                          : NULL;
+}
+
+int
+sync_finish (const char *name)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *errors = cluster_open (&cluster) ? sync_host (&cluster) : NULL;
+
+  object_foreach (key, text, errors)
+    complain ("%s", json_string_value (text));
+  if (errors != NULL && !is_volume (name))
+    task_end (name, TASK_PLACE);
+  return errors != NULL ? EXIT_OK : EXIT_UNREACHABLE;
+}

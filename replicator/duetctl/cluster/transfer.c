@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * transfer.c: sends the files of a node to another host, by ssh.
+ *
+ * Each message is a line of JSON.  "open" names a file by the ending of its
+ * path.  "length" is followed by so many bytes for "offset", unless "zeros" is
+ * set.  "close" makes the file durable, and "sync" asks for a confirmation.
+ */
+#include <fcntl.h>
+#include <pwd.h>
+#include <signal.h>
+#include <sys/fsuid.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "base/clock.h"
+#include "base/fileio.h"
+#include "base/free-space.h"
+#include "cluster.h"
+#include "format/zeros.h"
+
+#define SNAPSHOTS ".snapshots/"
+#define DURABLE   "duet-files-are-durable\n"
+
+enum {
+  BLOCK = 4096,
+  PIECE = 1 << 20,
+  SYNC_BYTES = 32 << 20, /* limits the receiver's dirty pages */
+  FULL_PERCENT = 95,
+  PROGRESS_MS = 5000,
+  TICK_MS = 50, /* longer than a step of the clock for file times */
+};
+
+struct transfer {
+  FILE *answers;
+  pid_t ssh;
+  char *file;
+  json_t *sent; /* by ending: the time of the file's last change, or 0 */
+  uint64_t rate, bytes, began_ms, shown_ms;
+};
+
+static _Alignas(BLOCK) uint8_t buffer[PIECE];
+
+/* The pool belongs to the user duet, so root must not follow a link there. */
+static void
+act_as_node (bool on)
+{
+  const struct passwd *user = on ? getpwnam ("duet") : NULL;
+
+  setfsgid (user != NULL ? user->pw_gid : getegid ());
+  setfsuid (user != NULL ? user->pw_uid : geteuid ());
+}
+
+/* ------------------------------------------------------------------- sender */
+
+struct transfer *
+transfer_open (const struct cluster *cluster, const struct replacement *change)
+{
+  const char *name = text_at (cluster_entry (cluster, change->key), "name");
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  struct transfer *transfer = calloc (1, sizeof *transfer);
+  int ends[2];
+
+  if (transfer == NULL ||
+      socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
+    abort ();
+  transfer->ssh = remote_start_node (
+    volume_via (conf), calls_node (cluster, view_host (cluster, change->to)),
+    WORDS ("move", change->key, "--second",
+           files_text ("--number=%" PRIu64, change->serial)),
+    ends[1]);
+  close (ends[1]);
+  transfer->answers = fdopen (ends[0], "r");
+  transfer->file = volume_file (name, conf);
+  transfer->sent = json_object ();
+  transfer->began_ms = transfer->shown_ms = clock_ms ();
+  if (conf_find (conf, "resync-rate") != NULL)
+    values_rate (conf_value (conf, "resync-rate"), &transfer->rate);
+  return transfer;
+}
+
+void
+transfer_close (struct transfer *transfer)
+{
+  fclose (transfer->answers);
+  if (transfer->ssh > 0 && kill (transfer->ssh, SIGTERM) == 0)
+    waitpid (transfer->ssh, NULL, 0);
+  json_decref (transfer->sent);
+  free (transfer->file);
+  free (transfer);
+}
+
+static bool
+send_bytes (const struct transfer *transfer, const void *bytes, size_t length)
+{
+  for (size_t at = 0; at < length;) {
+    ssize_t sent = send (fileno (transfer->answers), (const char *) bytes + at,
+                         length - at, MSG_NOSIGNAL);
+
+    if (sent == -1)
+      return false;
+    at += (size_t) sent;
+  }
+  return true;
+}
+
+/* Frees MESSAGE. */
+static bool
+send_message (const struct transfer *transfer, json_t *message)
+{
+  CLEANUP_FREE char *text = json_dumps (message, JSON_COMPACT);
+
+  json_decref (message);
+  format_append (&text, "\n");
+  return send_bytes (transfer, text, strlen (text));
+}
+
+static void
+count_bytes (struct transfer *transfer, uint64_t length)
+{
+  uint64_t now_ms = clock_ms (), due_ms = transfer->began_ms;
+
+  transfer->bytes += length;
+  if (transfer->rate != 0)
+    due_ms += transfer->bytes * 1000 / transfer->rate;
+  if (due_ms > now_ms)
+    run_sleep_ms (due_ms - now_ms);
+  if (now_ms - transfer->shown_ms >= PROGRESS_MS) {
+    printf ("  %s are sent\n", SIZE_OF (transfer->bytes));
+    transfer->shown_ms = now_ms;
+  }
+}
+
+/* Returns the length of the hole at AT, or else reads up to the next hole, and
+ * sets *IS_DATA.  Returns -1 after an error.
+ */
+static off_t
+read_piece (int fd, off_t at, off_t end, bool *is_data)
+{
+  off_t data = lseek (fd, at, SEEK_DATA), length;
+
+  *is_data = false;
+  if (data == -1)
+    return errno == ENXIO ? end - at : -1;
+  if (data - at >= BLOCK)
+    return data < end ? (data - at) / BLOCK * BLOCK : end - at;
+  length = lseek (fd, data, SEEK_HOLE) - at;
+  if (length <= 0 || length > end - at)
+    length = end - at;
+  length = length < PIECE ? (length + BLOCK - 1) / BLOCK * BLOCK : PIECE;
+  length = pread (fd, buffer, (size_t) length, at);
+  *is_data = length > 0 && !is_zeros (buffer, (size_t) length);
+  return length != 0 ? length : end - at;
+}
+
+static bool
+send_range (struct transfer *transfer, int fd, off_t at, off_t end)
+{
+  bool is_data;
+
+  for (off_t length; at < end; at += length) {
+    if ((length = read_piece (fd, at, end, &is_data)) == -1 ||
+        !send_message (transfer,
+                       json_pack ("{s:I, s:I, s:b}", "offset", (json_int_t) at,
+                                  "length", (json_int_t) length, "zeros",
+                                  !is_data)) ||
+        (is_data && !send_bytes (transfer, buffer, (size_t) length)))
+      return false;
+    count_bytes (transfer, is_data ? (uint64_t) length : 0);
+  }
+  return true;
+}
+
+static uint64_t
+nanoseconds (struct timespec time)
+{
+  return (uint64_t) time.tv_sec * 1000000000 + (uint64_t) time.tv_nsec;
+}
+
+/* Cached reads could leave old pages behind while the node writes directly. */
+static bool
+send_file (struct transfer *transfer, const char *ending, const json_t *ranges)
+{
+  CLEANUP_CLOSE int fd = open (files_text ("%s%s", transfer->file, ending),
+                               O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+  struct stat file;
+  bool good = fd != -1 && fstat (fd, &file) == 0 &&
+    send_message (transfer,
+                  json_pack ("{s:s, s:I}", "open", ending, "size",
+                             (json_int_t) file.st_size));
+
+  if (!good)
+    return false;
+  fcntl (fd, F_SETFL, O_DIRECT);
+  good = ranges != NULL || send_range (transfer, fd, 0, file.st_size);
+  list_foreach (range, ranges)
+    good = good &&
+      send_range (
+             transfer, fd, (off_t) list_number_at (range, 0),
+             (off_t) (list_number_at (range, 0) + list_number_at (range, 1)));
+  /* With another time, the node would take the data for changed. */
+  return good &&
+    send_message (transfer,
+                  json_pack ("{s:o}", "close",
+                             number_json (nanoseconds (file.st_mtim))));
+}
+
+/* A file that has changed since BEGAN may change again with the same time. */
+static bool
+send_snapshots (struct transfer *transfer, uint64_t began, bool is_last)
+{
+  json_auto_t *paths = files_glob (
+    files_text ("%s" SNAPSHOTS "*", transfer->file));
+  json_auto_t *before = transfer->sent;
+  struct stat file;
+
+  transfer->sent = json_object ();
+  list_foreach (path, paths) {
+    const char *ending = json_string_value (path) + strlen (transfer->file);
+
+    if (stat (json_string_value (path), &file) == 0 &&
+        (number_at (before, ending) == nanoseconds (file.st_ctim) ||
+         send_file (transfer, ending, NULL)))
+      set_number (
+        transfer->sent, ending,
+        nanoseconds (file.st_ctim) < began ? nanoseconds (file.st_ctim) : 0);
+    else if (errno != ENOENT || is_last)
+      return false;
+  }
+  object_foreach (ending, time, before)
+    if (!has_key (transfer->sent, ending) &&
+        !send_message (transfer, json_pack ("{s:s}", "delete", ending)))
+      return false;
+  return true;
+}
+
+/* A login script may print text before the answer. */
+static bool
+await_durable (const struct transfer *transfer)
+{
+  char line[BLOCK];
+
+  if (!send_message (transfer, json_pack ("{s:b}", "sync", true)))
+    return false;
+  errno = EPIPE;
+  while (fgets (line, sizeof line, transfer->answers) != NULL)
+    if (strstr (line, DURABLE) != NULL)
+      return true;
+  return false;
+}
+
+bool
+transfer_round (struct transfer *transfer, const json_t *ranges, bool is_last)
+{
+  struct timespec began;
+  bool good;
+
+  clock_gettime (CLOCK_REALTIME, &began);
+  if (is_last)
+    transfer->rate = 0;
+  else
+    run_sleep_ms (TICK_MS);
+  act_as_node (true);
+  good = send_snapshots (transfer, nanoseconds (began), is_last) &&
+    send_file (transfer, "", ranges) &&
+    (!is_last || send_file (transfer, ".duet", NULL)) &&
+    await_durable (transfer);
+  if (!good)
+    complain ("%s was not sent: %s.", transfer->file,
+              errno == EPIPE || errno == ECONNRESET
+                ? "the other host has ended the connection"
+                : strerror (errno));
+  act_as_node (false);
+  return good;
+}
+
+/* ----------------------------------------------------------------- receiver */
+
+struct receiver {
+  const char *file;
+  char path[PATH_MAX];
+  int fd;
+  uint64_t unsynced;
+};
+
+static bool
+flush_data (struct receiver *receiver)
+{
+  struct free_space space;
+
+  receiver->unsynced = 0;
+  if (fileio_sync (receiver->fd) == -1)
+    return false;
+  posix_fadvise (receiver->fd, 0, 0, POSIX_FADV_DONTNEED);
+  if (!free_space_of_path (receiver->path, &space) ||
+      space.used_percent < FULL_PERCENT)
+    return true;
+  errno = ENOSPC;
+  return false;
+}
+
+static bool
+receive_range (struct receiver *receiver, const json_t *message)
+{
+  uint64_t at = number_at (message, "offset");
+  uint64_t length = number_at (message, "length");
+
+  /* A node must be able to write its metadata on a full disk. */
+  if (is_true (message, "zeros"))
+    return (strcmp (receiver->path + strlen (receiver->file), ".duet") != 0 &&
+            fallocate (receiver->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                       (off_t) at, (off_t) length) == 0) ||
+      fileio_write_zeros (receiver->fd, length, at) == 0;
+  errno = EPIPE;
+  receiver->unsynced += length;
+  return length <= PIECE && fread (buffer, length, 1, stdin) == 1 &&
+    fileio_write (receiver->fd, buffer, length, at) == 0 &&
+    (receiver->unsynced < SYNC_BYTES || flush_data (receiver));
+}
+
+static bool
+open_file (struct receiver *receiver, const json_t *message)
+{
+  files_format (receiver->path, "%s%s", receiver->file,
+                text_at (message, "open"));
+  cleanup_close (&receiver->fd);
+  receiver->fd = open (receiver->path,
+                       O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+  return receiver->fd != -1 &&
+    ftruncate (receiver->fd, (off_t) number_at (message, "size")) == 0;
+}
+
+static bool
+close_file (const struct receiver *receiver, uint64_t changed)
+{
+  struct timespec times[] = { { .tv_nsec = UTIME_OMIT },
+                              { (time_t) (changed / 1000000000),
+                                (long) (changed % 1000000000) } };
+
+  return futimens (receiver->fd, times) == 0 && fsync (receiver->fd) == 0 &&
+    fileio_sync_folder (receiver->path) == 0;
+}
+
+static bool
+receive (struct receiver *receiver, const json_t *message)
+{
+  if (has_key (message, "length"))
+    return receive_range (receiver, message);
+  if (has_key (message, "open"))
+    return open_file (receiver, message);
+  if (has_key (message, "close"))
+    return close_file (receiver, number_at (message, "close"));
+  if (has_key (message, "delete"))
+    return fileio_remove (files_text ("%s%s", receiver->file,
+                                      text_at (message, "delete"))) == 0;
+  errno = EPROTO;
+  return has_key (message, "sync") && fputs (DURABLE, stdout) >= 0 &&
+    fflush (stdout) == 0;
+}
+
+bool
+transfer_receive (const char *file)
+{
+  struct receiver receiver = { .file = file, .fd = -1 };
+  char line[BLOCK];
+  bool good;
+
+  act_as_node (true);
+  /* The data file is first, so that copy_files_collect finds the rest. */
+  good = open_file (&receiver, NULL) &&
+    fileio_make_folder (files_text ("%s.snapshots", file), 0700) == 0;
+  while (good && fgets (line, sizeof line, stdin) != NULL) {
+    json_auto_t *message = json_loads (line, 0, NULL);
+
+    good = receive (&receiver, message);
+  }
+  cleanup_close (&receiver.fd);
+  return good || fail_with (false, "%s: %s.", receiver.path, strerror (errno));
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * use.c: "duetctl take --other-host" in a cluster.  The nodes ask etcd which copy
+ * is current, so the command only waits until one of them serves.
+ */
+#include "base/clock.h"
+#include "cluster.h"
+#include "duetctl/backup/snapshot.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/status/clients.h"
+#include "exportname.h"
+#include "health/problems.h"
+
+enum { SERVE_MS = 20000, PROBLEM_MS = 2000, POLL_MS = 100 };
+
+/* A guest can start before this host has followed the record.  Without a quorum,
+ * the nodes may still serve.
+ */
+static void
+catch_up (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+  /* The caller's standard output is for its result. */
+  CLEANUP_CLOSE int output = dup (STDOUT_FILENO);
+
+  dup2 (STDERR_FILENO, STDOUT_FILENO);
+  if (cluster_open (&cluster) && !json_equal (stored, cluster.record))
+    json_decref (sync_host (&cluster));
+  fflush (stdout);
+  dup2 (output, STDOUT_FILENO);
+}
+
+static json_t *
+await_server (const char *name)
+{
+  for (uint64_t began_ms = clock_ms ();; run_sleep_ms (POLL_MS)) {
+    json_auto_t *status = find_status (name);
+    uint64_t waited_ms = clock_ms () - began_ms;
+
+    if (format_status_is (status, "insync") ||
+        (is_true (status, "serving") && waited_ms > PROBLEM_MS))
+      return json_incref (status);
+    if (waited_ms > SERVE_MS)
+      return fail_with (
+        NULL, "%s: no host serves this volume: %s.  See: duetctl list", name,
+        status != NULL ? text_at (status, "reason")
+                       : "its nodes do not answer");
+  }
+}
+
+static int
+prepare (const struct takeover_request *request, const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  struct client_query clients = { name, conf, NULL, volume_via (conf),
+                                  request->other == OTHER_FENCED };
+  struct export_description holder;
+
+  if (request->snapshot != NULL) {
+    CLEANUP_FREE char *socket = volume_control (name, conf);
+
+    return snapshot_check_readable (socket, name, request->snapshot);
+  }
+  if (request->dry_run)
+    return EXIT_OK;
+  if (request->if_unused && !clients_check_none (&clients))
+    return EXIT_REFUSED;
+  return request->if_needed && take_is_needed (name)
+    ? take_ask (name, EXPORTNAME_TAKE, &holder)
+    : EXIT_OK;
+}
+
+int
+use_volume (const struct takeover_request *request, const char *name,
+            json_t **result)
+{
+  catch_up ();
+  if (!volume_check_exists (name))
+    return EXIT_NO_VOLUME;
+  json_auto_t *node = await_server (name);
+  json_auto_t *problems = node != NULL ? problems_of_status (node) : NULL;
+  int status = node != NULL ? prepare (request, name) : EXIT_REFUSED;
+
+  if (status == EXIT_OK && !request->dry_run &&
+      !files_exists (files_text (PROXY_SOCKET, name)) &&
+      !units_start_proxy (name))
+    status = EXIT_REFUSED;
+  if (status == EXIT_OK && result != NULL)
+    *result = json_pack ("{s:s, s:n, s:n, s:b, s:n, s:O, s:O}", "action",
+                         "none", "cause", "message", "outdated", false,
+                         "record", "status", node, "problems", problems);
+  return status;
+}

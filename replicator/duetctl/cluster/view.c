@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * view.c: converts the record and the reports for decide/place.h, and explains
+ * its refusals.
+ */
+#include "cluster.h"
+
+enum { START_MS = 30000 }; /* for a new node to connect */
+
+int
+view_index (const struct cluster *cluster, const char *host)
+{
+  int index = 0;
+
+  object_foreach (id, value, cluster_hosts (cluster)) {
+    if (strcmp (id, host) == 0 && index < HOSTS_MAX)
+      return index;
+    index++;
+  }
+  return NO_HOST;
+}
+
+const char *
+view_host (const struct cluster *cluster, int index)
+{
+  object_foreach (id, value, cluster_hosts (cluster))
+    if (index-- == 0)
+      return id;
+  return "";
+}
+
+int
+view_find_host (const struct cluster *cluster, const char *name)
+{
+  object_foreach (id, host, cluster_hosts (cluster))
+    if (names_is_host (text_at (host, "name"), name))
+      return view_index (cluster, id);
+  return fail_with (NO_HOST, "%s: the cluster has no such host: duetctl host.",
+                    name);
+}
+
+bool
+view_find_volume (const struct cluster *cluster, const char *name,
+                  char key[ID_TEXT])
+{
+  object_foreach (one, entry, cluster_volumes (cluster))
+    if (text_is (entry, "name", name))
+      return snprintf (key, ID_TEXT, "%s", one) > 0;
+  return false;
+}
+
+json_t *
+view_copy (const struct cluster *cluster, const char *key, const char *host)
+{
+  const json_t *report = json_object_get (cluster->reports, host);
+  json_t *copy = json_object_get (json_object_get (report, "copies"), key);
+
+  return number_at (copy, "serial") ==
+      number_at (cluster_entry (cluster, key), "serial")
+    ? copy
+    : NULL;
+}
+
+/* No host has the pool with the index 0. */
+static unsigned
+pool_index (const struct cluster *cluster, const char *pool)
+{
+  char name[POOL_NAME];
+  unsigned index = 1;
+
+  for (size_t i = 0; i < cluster->pair->count; i++)
+    if (pools_get_name (&cluster->pair->lines[i], name) &&
+        ++index < PLACE_POOLS && strcmp (name, pool) == 0)
+      return index;
+  return strcmp (pool, POOL_DEFAULT) == 0;
+}
+
+struct place_volume
+view_new_volume (const struct cluster *cluster, const char *name,
+                 const char *pool)
+{
+  const char *base = strchr (name, '.');
+  struct place_volume volume = {
+    .guest = names_guest (name),
+    .base = base != NULL ? names_guest (base + 1) : 0,
+    .pool = pool_index (cluster, pool),
+    .hosts = { NO_HOST, NO_HOST },
+    .target = NO_HOST,
+    .source = NO_HOST,
+  };
+
+  for (int i = 0; i < cluster->view.host_count; i++) {
+    const json_t *report = json_object_get (cluster->reports,
+                                            view_host (cluster, i));
+
+    volume.is_blocked[i] = has_key (json_object_get (report, "other_data"),
+                                    files_text ("%s/%s", pool, name));
+  }
+  return volume;
+}
+
+static void
+add_copy (struct place_volume *volume, int host, const json_t *copy)
+{
+  volume->bytes[host] = number_at (copy, "bytes");
+  volume->is_in_use |= is_true (copy, "in_use");
+  volume->is_paused |= is_true (copy, "paused");
+  volume->is_in_sync &= is_true (copy, "in_sync");
+  if (text_is (copy, "state", "solo") && is_true (copy, "serving")) {
+    volume->source = host;
+    volume->alone_ms = number_at (copy, "alone_ms");
+  }
+}
+
+static struct place_volume
+describe_volume (const struct cluster *cluster, const char *key)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  struct place_volume volume = view_new_volume (
+    cluster, text_at (entry, "name"), text_at (entry, "pool"));
+  int count = 0;
+
+  volume.key = key;
+  volume.target = view_index (cluster, text_at (entry_next (entry), "to"));
+  volume.is_in_sync = json_object_size (entry_hosts (entry)) == CONF_NODES;
+  object_foreach (host, since, entry_hosts (entry)) {
+    int index = view_index (cluster, host);
+
+    if (index != NO_HOST && count < CONF_NODES) {
+      volume.hosts[count++] = index;
+      add_copy (&volume, index, view_copy (cluster, key, host));
+    }
+  }
+  /* Just after a change of hosts, no report has the size. */
+  if (is_true (entry, "filling") && count > 0 &&
+      volume.bytes[volume.hosts[0]] == 0)
+    volume.bytes[volume.hosts[0]] = number_at (entry, "bytes");
+  volume.is_filling = is_true (entry, "filling") && volume.source != NO_HOST &&
+    volume.alone_ms < START_MS;
+  return volume;
+}
+
+struct place_view *
+view_build (struct cluster *cluster)
+{
+  struct place_view *view = &cluster->view;
+
+  free (view->volumes);
+  *view = (struct place_view){
+    .volumes = calloc (json_object_size (cluster_volumes (cluster)) + 1,
+                       sizeof *view->volumes),
+  };
+  if (view->volumes == NULL)
+    abort ();
+  object_foreach (id, value, cluster_hosts (cluster)) {
+    const json_t *report = json_object_get (cluster->reports, id);
+
+    if (view->host_count == HOSTS_MAX)
+      break;
+    struct place_host *host = &view->hosts[view->host_count++];
+
+    host->is_up = report != NULL;
+    host->is_leaving = is_true (value, "leaving");
+    object_foreach (name, pool, json_object_get (report, "pools")) {
+      unsigned index = pool_index (cluster, name);
+
+      host->free_bytes[index] = number_at (pool, "free_bytes");
+      host->total_bytes[index] = index > 0 ? number_at (pool, "total_bytes")
+                                           : 0;
+    }
+  }
+  object_foreach (key, entry, cluster_volumes (cluster))
+    view->volumes[view->count++] = describe_volume (cluster, key);
+  return view;
+}
+
+struct place_volume *
+view_volume (struct cluster *cluster, const char *key)
+{
+  struct place_view *view = view_build (cluster);
+
+  for (size_t i = 0; i < view->count; i++)
+    if (strcmp (view->volumes[i].key, key) == 0)
+      return &view->volumes[i];
+  return NULL;
+}
+
+int
+view_choose (const struct cluster *cluster, const struct place_volume *volume,
+             int wanted)
+{
+  static const char *const texts[] = {
+    [PLACE_HAS_COPY] = "has one already",
+    [PLACE_AWAY] = "is away",
+    [PLACE_LEAVING] = "is being removed",
+    [PLACE_NO_POOL] = "lacks the pool",
+    [PLACE_BLOCKED] = "has the data of a deleted volume of this name",
+    [PLACE_FULL] = "has too little room",
+  };
+  const struct place_view *view = &cluster->view;
+  int host = wanted != NO_HOST ? wanted : place_choose (view, volume);
+  CLEANUP_FREE char *reasons = NULL;
+
+  if (host != NO_HOST && place_check (view, volume, host) == PLACE_OK)
+    return host;
+  for (int i = 0; i < view->host_count; i++)
+    if (wanted == NO_HOST || i == wanted)
+      format_append (&reasons, "%s %s %s", reasons != NULL ? "," : "",
+                     view_name (cluster, i),
+                     texts[place_check (view, volume, i)]);
+  return fail_with (
+    NO_HOST, "there is no place for the copy:%s.  See: duetctl pool list",
+    reasons);
+}

@@ -1,0 +1,444 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * volumes.c: creates, renames and deletes a volume of a cluster.  Each command
+ * counts with its transaction.  A host that is away follows when it is back.
+ */
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "cluster.h"
+#include "duetctl/change/change.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/run/reach.h"
+#include "duetctl/status/clients.h"
+#include "duetctl/volume/create.h"
+
+enum { FIRST_SERIAL = 1, SERVE_MS = 60000, POLL_MS = 50 };
+
+struct work {
+  const struct volume_request *request;
+  struct creation creation;
+  char key[ID_TEXT];
+  uint64_t bytes; /* of an imported image */
+  bool erases;
+};
+
+static bool
+check_free (const struct cluster *cluster, const char *name)
+{
+  return (!view_find_volume (cluster, name, (char[ID_TEXT]){ "" }) &&
+          !is_volume (name)) ||
+    fail_with (false, "%s: there is a volume of this name: choose another one.",
+               name);
+}
+
+/* ------------------------------------------------------------------- delete */
+
+/* Have all hosts reported since REVISION, and without the volume KEY? */
+static bool
+is_gone_everywhere (const struct cluster *cluster, const char *key,
+                    uint64_t revision)
+{
+  object_foreach (host, value, cluster_hosts (cluster)) {
+    const json_t *report = json_object_get (cluster->reports, host);
+
+    if (number_at (report, "revision") < revision ||
+        has_key (json_object_get (report, "copies"), key))
+      return false;
+  }
+  return true;
+}
+
+static bool
+remove_entry (struct cluster *cluster, void *argument)
+{
+  const struct work *work = argument;
+  json_t *before = json_object_get (cluster->record, "erased");
+  json_t *erased = json_object ();
+
+  object_foreach (key, revision, before)
+    if (!is_gone_everywhere (cluster, key, number_at (before, key)))
+      json_object_set (erased, key, revision);
+  if (json_object_del (cluster_volumes (cluster), work->key) == 0 &&
+      work->erases)
+    set_number (erased, work->key, number_at (cluster->record, "revision"));
+  return json_object_set_new (cluster->record, "erased", erased) == 0;
+}
+
+/* Makes the change, and names the hosts that have yet to follow. */
+static bool
+change_everywhere (struct cluster *cluster, struct work *work,
+                   bool (*edit) (struct cluster *, void *))
+{
+  if (!cluster_update (cluster, edit, work))
+    return false;
+  uint64_t revision = number_at (cluster->record, "revision");
+
+  if (!calls_sync_all (cluster, work->key))
+    return fail_with (false,
+                      "%s: the change is recorded, and each host follows when "
+                      "the cause is fixed.",
+                      work->request->name);
+  object_foreach (id, host, cluster_hosts (cluster))
+    if (number_at (json_object_get (cluster->reports, id), "revision") <
+        revision)
+      printf ("%s: %s cannot be reached.  It follows when it is back.\n",
+              work->request->name, text_at (host, "name"));
+  return true;
+}
+
+static bool
+delete_in_cluster (struct cluster *cluster, struct work *work,
+                   const struct client_query *clients)
+{
+  const struct volume_request *request = work->request;
+
+  if (!request->confirmed) {
+    clients_show (clients);
+    printf ("The volume is removed from all hosts.  Its data %s.\n",
+            request->data ? "is deleted" : "stays");
+  }
+  if ((!request->confirmed && !terminal_confirm ("Delete it?")) ||
+      (request->if_unused && !clients_check_none (clients)))
+    return fail_with (false, "%s: nothing was changed.", request->name);
+  work->erases = request->data;
+  if (!change_everywhere (cluster, work, remove_entry))
+    return false;
+  if (conf_is_elsewhere (clients->conf))
+    printf ("%s: deleted%s\n", request->name,
+            request->data ? "" : "; its hosts still have the data");
+  return true;
+}
+
+/* ------------------------------------------------------------------- rename */
+
+static bool
+rename_entry (struct cluster *cluster, void *argument)
+{
+  const struct work *work = argument;
+  const char *name = work->request->new_name;
+  json_t *entry = cluster_entry (cluster, work->key);
+
+  if (!text_is (entry, "name", work->request->name) ||
+      entry_next (entry) != NULL)
+    return fail_with (false, "%s: another command changes it.  Try later.",
+                      work->request->name);
+  view_build (cluster);
+  struct place_volume next = view_new_volume (cluster, name,
+                                              text_at (entry, "pool"));
+
+  object_foreach (host, since, entry_hosts (entry))
+    if (next.is_blocked[view_index (cluster, host)])
+      return fail_with (
+        false,
+        "%s has the data of a deleted volume %s: choose another "
+        "name.",
+        cluster_host_name (cluster, host), name);
+  return check_free (cluster, name) &&
+    json_object_set_new (entry, "name", json_string (name)) == 0;
+}
+
+/* Waits until the nodes of NAME are in sync, and returns the last status. */
+static json_t *
+await_nodes (const char *name, uint64_t limit_ms)
+{
+  for (uint64_t until_ms = clock_ms () + limit_ms;; run_sleep_ms (POLL_MS)) {
+    json_t *status = find_status (name);
+
+    if (format_status_is (status, "insync") || run_timed_out () ||
+        clock_ms () > until_ms)
+      return status;
+    json_decref (status);
+  }
+}
+
+static bool
+rename_in_cluster (struct cluster *cluster, struct work *work,
+                   const struct client_query *clients)
+{
+  const struct volume_request *request = work->request;
+  bool was_in_sync = view_volume (cluster, work->key)->is_in_sync;
+
+  if (!names_check_new (request->new_name) || !clients_check_none (clients) ||
+      !change_everywhere (cluster, work, rename_entry))
+    return false;
+  /* The reports were sent while the nodes restarted. */
+  if (was_in_sync) {
+    json_decref (await_nodes (request->new_name, SERVE_MS / 6));
+    calls_sync_all (cluster, work->key);
+  }
+  printf ("%s: its name is %s now\n", request->name, request->new_name);
+  return true;
+}
+
+/* ------------------------------------------------------------------- create */
+
+/* Numbers are used in turn, so that a host that has missed a deletion finds no
+ * other volume at those ports.
+ */
+static bool
+choose_number (struct cluster *cluster, struct creation *creation)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  uint64_t first = number_at (cluster->record, "next_number");
+  bool is_taken[NUMBER_MAX + 1] = { false };
+
+  object_foreach (key, entry, cluster_volumes (cluster))
+    if (has_key (entry, "number"))
+      is_taken[number_at (entry, "number") % (NUMBER_MAX + 1)] = true;
+  if (!volumes_list (&volumes))
+    return false;
+  for (uint64_t i = first; i <= first + NUMBER_MAX; i++) {
+    creation->number = (long) (i % (NUMBER_MAX + 1));
+    if (!is_taken[creation->number] &&
+        ports_find_taken (&volumes, "", cluster->pair, creation->number) == 0)
+      return set_number (cluster->record, "next_number", i + 1) == 0;
+  }
+  return fail_with (false,
+                    "no ports are free: a cluster has at most %d volumes.",
+                    NUMBER_MAX + 1);
+}
+
+/* WANTED is the name of a host, or NULL.  Returns like view_choose. */
+static int
+choose_host (struct cluster *cluster, struct place_volume *volume,
+             const char *wanted)
+{
+  int me = view_index (cluster, cluster->me), host = NO_HOST, chosen;
+
+  if (wanted != NULL && (host = view_find_host (cluster, wanted)) == NO_HOST)
+    return NO_HOST;
+  if (wanted == NULL && place_check (&cluster->view, volume, me) == PLACE_OK)
+    return me;
+  /* The report of a host outlasts it by some seconds. */
+  while ((chosen = view_choose (cluster, volume, host)) != NO_HOST &&
+         chosen != me &&
+         !reach_has_ssh (calls_node (cluster, view_host (cluster, chosen))))
+    cluster->view.hosts[chosen].is_up = false;
+  return chosen;
+}
+
+/* With --keep, the hosts that have the old data get the volume. */
+static json_t *
+wanted_hosts (const struct cluster *cluster, const struct work *work,
+              struct place_volume *volume)
+{
+  const struct volume_request *request = work->request;
+  json_auto_t *names = request->hosts != NULL ? list_split (request->hosts)
+                                              : json_array ();
+
+  for (int i = 0; i < cluster->view.host_count; i++) {
+    if (volume->is_blocked[i] && !request->keep)
+      return fail_with (NULL,
+                        "%s.img is left from a deleted volume on %s.  Use "
+                        "--keep to continue with it, or delete the file.",
+                        request->name, view_name (cluster, i));
+    if (volume->is_blocked[i] && request->hosts == NULL)
+      json_array_append_new (names, json_string (view_name (cluster, i)));
+    volume->is_blocked[i] = false;
+  }
+  if (json_array_size (names) == CONF_NODES ||
+      (request->hosts == NULL && !request->keep))
+    return json_incref (names);
+  return fail_with (NULL, "name the two hosts of %s with --to=HOST,HOST.",
+                    request->name);
+}
+
+static json_t *
+choose_hosts (struct cluster *cluster, const struct work *work)
+{
+  const struct volume_request *request = work->request;
+
+  view_build (cluster);
+  struct place_volume volume = view_new_volume (cluster, request->name,
+                                                work->creation.pool);
+  json_auto_t *names = wanted_hosts (cluster, work, &volume);
+  json_auto_t *hosts = json_object ();
+  int me = view_index (cluster, cluster->me);
+
+  /* This host has stored the image already. */
+  volume.bytes[me] = work->bytes;
+  cluster->view.hosts[me].free_bytes[volume.pool] += work->bytes;
+  for (size_t i = 0; i < CONF_NODES; i++) {
+    if (names != NULL)
+      volume.hosts[i] = choose_host (
+        cluster, &volume, json_string_value (json_array_get (names, i)));
+    if (volume.hosts[i] == NO_HOST)
+      return NULL;
+    set_number (hosts, view_host (cluster, volume.hosts[i]),
+                request->keep ? 0 : FIRST_SERIAL);
+  }
+  if (request->from != NULL && !has_key (hosts, cluster->me))
+    return fail_with (NULL, "--from: run the command on %s, which gets a copy.",
+                      view_name (cluster, volume.hosts[0]));
+  return json_incref (hosts);
+}
+
+static bool
+add_entry (struct cluster *cluster, void *argument)
+{
+  struct work *work = argument;
+  const char *name = work->request->name;
+  json_auto_t *hosts = check_free (cluster, name) ? choose_hosts (cluster, work)
+                                                  : NULL;
+
+  if (hosts == NULL || !choose_number (cluster, &work->creation))
+    return false;
+  CLEANUP_FREE char *text = new_conf_text (&work->creation);
+
+  return json_object_set_new (
+           cluster_volumes (cluster), work->key,
+           json_pack ("{s:s, s:s, s:s, s:i, s:i, s:O, s:b}", "name", name,
+                      "pool", work->creation.pool, "text", text, "number",
+                      (int) work->creation.number, "serial", FIRST_SERIAL,
+                      "hosts", hosts, "filling", true)) == 0;
+}
+
+/* The image is complete and durable before the record names the volume. */
+static bool
+import_image (struct cluster *cluster, struct work *work)
+{
+  struct creation *creation = &work->creation;
+  json_auto_t *entry = json_pack ("{s:s}", "pool", creation->pool);
+  json_auto_t *hosts = check_free (cluster, work->request->name)
+    ? choose_hosts (cluster, work)
+    : NULL;
+  struct stat file;
+  bool done;
+
+  creation->file = copy_spare_path (cluster->pair, entry, work->key,
+                                    (uint64_t) FIRST_SERIAL, COPY_NEW);
+  done = hosts != NULL && pool_prepare_folder (cluster->pair, creation->pool) &&
+    create_import (creation) && stat (creation->file, &file) == 0;
+  work->bytes = done ? (uint64_t) file.st_blocks * 512 : 0;
+  creation->file = NULL;
+  image_close (&creation->image);
+  return done;
+}
+
+static bool
+start_volume (struct cluster *cluster, const struct work *work)
+{
+  const struct volume_request *request = work->request;
+  uint64_t until_ms = clock_ms () + SERVE_MS;
+
+  if (!calls_sync_all (cluster, work->key))
+    return false;
+  for (;; run_sleep_ms (POLL_MS)) {
+    json_auto_t *status = find_status (request->name);
+
+    if (format_status_is (status, "insync") || is_true (status, "serving"))
+      break;
+    if (request->timeout_ms != 0 ? run_timed_out () : clock_ms () > until_ms)
+      return fail_with (false, "%s: its nodes do not serve: %s.", request->name,
+                        format_get_text (status, "reason"));
+  }
+  create_use_once (request->name);
+  return true;
+}
+
+static int
+create_in_cluster (struct cluster *cluster, struct work *work)
+{
+  const struct volume_request *request = work->request;
+  bool is_added;
+
+  work->creation = (struct creation){
+    .request = request,
+    .pair = cluster->pair,
+    .pool = request->pool != NULL ? request->pool : POOL_DEFAULT,
+  };
+  id_text ((uint64_t) arc4random () << 32 | arc4random () | 1, work->key);
+  FILE *lock = copy_files_lock (work->key);
+
+  is_added = lock != NULL &&
+    (request->from == NULL || import_image (cluster, work)) &&
+    cluster_update (cluster, add_entry, work);
+  if (lock != NULL)
+    fclose (lock);
+  if (!is_added)
+    return EXIT_REFUSED;
+  if (start_volume (cluster, work)) {
+    printf ("%s: created on", request->name);
+    object_foreach (host, since,
+                    entry_hosts (cluster_entry (cluster, work->key)))
+      printf (" %s", cluster_host_name (cluster, host));
+    printf ("\n");
+    return EXIT_OK;
+  }
+  int status = run_timed_out () ? EXIT_TIMEOUT : EXIT_REFUSED;
+
+  complain ("%s: the incomplete volume is deleted.", request->name);
+  run_set_timeout (0);
+  work->erases = !request->keep;
+  change_everywhere (cluster, work, remove_entry);
+  return status;
+}
+
+/* ------------------------------------------------------------- entry points */
+
+/* A host that was removed while it was away does not know that.  It can clear
+ * its own files with --peer-via=none, if the cluster no longer accepts it.
+ */
+bool
+cluster_has_volume (const struct volume_request *request)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->name);
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  bool is_host;
+
+  if (!cluster_exists () || (conf != NULL && conf->pair == NULL))
+    return false;
+  if (request->peer_via != NULL || request->size != NULL)
+    return true;
+  complain_silence (true);
+  is_host = cluster_open (&cluster);
+  complain_silence (false);
+  return is_host;
+}
+
+int
+cluster_change_volume (const struct volume_request *request)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  struct work work = { .request = request };
+
+  if (request->peer_via == NULL)
+    return fail_with (EXIT_USAGE,
+                      "--peer-via=none: in a cluster, this command is for all "
+                      "hosts.  To take a copy from one host: duetctl move");
+  if (request->size != NULL && !create_check_request (request))
+    return EXIT_USAGE;
+  CLEANUP_CLOSE int gate = lock_share_gate ();
+
+  if (gate == -1 || !cluster_open (&cluster))
+    return fail_with (EXIT_UNREACHABLE, "nothing was changed.");
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+
+  /* This host may have just started. */
+  if (!has_key (cluster.reports, cluster.me) ||
+      number_at (stored, "revision") + 1 <
+        number_at (cluster.record, "revision") ||
+      is_volume (request->name) !=
+        view_find_volume (&cluster, request->name, work.key))
+    json_decref (sync_host (&cluster));
+  if (request->size != NULL)
+    return create_in_cluster (&cluster, &work);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->name);
+  struct client_query clients = { request->name, conf, NULL, request->peer_via,
+                                  request->is_fenced };
+
+  if (!view_find_volume (&cluster, request->name, work.key)) {
+    volume_report_missing (request->name);
+    return request->new_name != NULL ? EXIT_NO_VOLUME : EXIT_REFUSED;
+  }
+  if (conf == NULL || conf->key != strtoull (work.key, NULL, 16))
+    return fail_with (EXIT_REFUSED,
+                      "%s: this host does not have its current configuration.  "
+                      "See duetctl list, or use another host.",
+                      request->name);
+  return (request->new_name != NULL ? rename_in_cluster : delete_in_cluster) (
+           &cluster, &work, &clients)
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * cluster-view.h: what the other hosts of a cluster have last reported.  duetctl
+ * saves it in a file, with these keys:
+ *
+ *   clock_ms         when it was saved
+ *   volumes          by name: the state of the node that serves
+ *   pools            by host and pool: the result of pool_measure
+ *   problems         of the cluster itself
+ *   monitor          what "duetctl monitor" has found on the other hosts
+ *   mails_elsewhere  another host sends the mails
+ */
+#ifndef DUET_CLUSTER_VIEW_H
+#define DUET_CLUSTER_VIEW_H
+
+#include <jansson.h>
+
+#define CLUSTER_VIEW_FILE "/run/duet-cluster.json"
+
+/* Returns NULL if the file is missing or outdated. */
+json_t *cluster_view_load (void);
+/* Fills in those entries of LIST, from volumes_json, that have no node here. */
+void cluster_view_complete (json_t *list);
+/* Copies the part of such an entry that other hosts show. */
+void cluster_view_copy_keys (json_t *to, const json_t *from);
+/* Adds the problems in MORE.  If HOST is not NULL, their texts name it. */
+void cluster_view_merge (json_t *problems, const json_t *more,
+                         const char *host);
+
+#endif /* DUET_CLUSTER_VIEW_H */

@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Without a quorum, volumes continue, and changes are refused.  One command
+# recovers from the loss of two of three hosts.  A problem causes one mail.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+start_blank_hosts alpha beta gamma delta
+succeeds alpha setup root@beta root@gamma --yes
+succeeds alpha create data 64M --to=alpha,gamma
+succeeds alpha create lost 8M --to=alpha,beta
+start_paced_writer "$(uri gamma data)"
+
+# on_all COMMAND...
+on_all ()
+{
+  local name
+  for name in alpha beta gamma; do
+    on_machine $name "$@"
+  done
+}
+
+echo 'One mail'
+all_is_well alpha beta gamma
+on_all sh -c 'printf "%s\n" "#!/bin/sh" "cat >> /root/mails" > sendmail
+  chmod +x sendmail; : > mails; duetctl monitor; duetctl host --scheduled
+  printf "%s\n" delay=0 sendmail=/root/sendmail > /etc/duet/monitor.rc'
+on_machine gamma sh -c 'echo wrong >> /etc/duet/monitor.rc'
+for _ in 1 2 3; do
+  on_all sh -c 'duetctl monitor; duetctl host --scheduled'
+done
+[ "$(on_all cat mails | grep -c ^Subject:)" = 1 ] &&
+  on_machine alpha grep 'gamma reports' mails || fail "$(on_all cat mails)"
+on_all rm /etc/duet/monitor.rc
+
+echo 'Two members of etcd lose their data'
+for name in alpha beta; do
+  on_machine $name sh -c 'systemctl stop "duet-witness-*"
+    rm -r /var/lib/duet-witness/*/data'
+done
+refused_at 3 'no quorum' gamma create other 8M
+lists gamma 'cluster: .*no quorum'
+wait_written 100
+as_documented cluster beta 'duetctl host add'
+all_is_well alpha beta gamma
+stop_writer
+
+echo 'Two hosts are lost'
+cut_power alpha beta
+refused_at 1 'no quorum' gamma host remove alpha beta --yes
+as_documented cluster gamma 'duetctl host remove alpha beta --force'
+said 'FORGET lost'
+verify "$(uri gamma data)"
+start_paced_writer "$(uri gamma data)"
+succeeds gamma host add root@delta --yes
+is_on data delta,gamma
+
+echo 'A removed host returns, and joins as a new one'
+give_power alpha
+refused_at 1 'alpha has volumes' gamma host add root@alpha --yes
+for name in data lost; do
+  succeeds alpha delete $name --data --yes --peer-via=none
+done
+succeeds alpha teardown --peer-via=none --yes
+succeeds gamma host add root@alpha --yes
+all_is_well alpha gamma delta
+wait_written 100
+stop_writer
+succeeds alpha verify data

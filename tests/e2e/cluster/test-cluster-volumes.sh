@@ -1,0 +1,100 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Each host of a cluster creates, uses, moves, renames and deletes each volume.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+start_blank_hosts alpha beta gamma
+as_documented cluster alpha 'duetctl setup root@beta root@gamma' 's/$/ --yes/'
+succeeds gamma host
+[ "$(grep -c 'up .* member' "$dir/says")" = 3 ] || fail "$(cat "$dir/says")"
+
+echo 'Placement'
+as_documented cluster gamma 'duetctl create data 10G --to=alpha,beta' s/10G/64M/
+is_on data alpha,beta
+succeeds gamma create vm-7-disk-0 8M --to=gamma,beta
+succeeds gamma create vm-7-disk-1 8M
+is_on vm-7-disk-1 beta,gamma
+refused_at 1 'there is a volume of this name' beta create data 8M
+refused_at 1 'no such host' beta create other 8M --to=alpha,omega
+refused_at 1 'alpha has one already' beta create other 8M --to=alpha,alpha
+refused_at 2 'for all hosts' beta delete data --data --yes --peer-via=none
+refused_at 1 'needs no witness' beta witness remove --yes
+lists gamma 'data .* 64.* alpha,beta '
+
+echo 'A host without a copy'
+does gamma data 'write -P 1 0 8M'
+succeeds gamma snapshot create first --volumes=data,vm-7-disk-0
+does alpha data 'write -P 2 0 1M'
+succeeds gamma resize 96M data
+succeeds gamma backup first /root/first.qcow2 data
+on_machine gamma qemu-io -c 'read -P 1 0 8M' /root/first.qcow2
+succeeds gamma snapshot rollback first data --no-undo
+succeeds gamma create clone 64M --from=snapshot/first@data
+does beta clone 'read -P 1 0 8M'
+refused_at 2 'no copy on this host' gamma discard data --yes
+does beta data 'write -z 0 8M'
+
+echo 'Moves, while a client writes'
+start_paced_writer "$(uri gamma data)"
+refused_at 1 'in use' beta delete data --data --yes --if-unused
+refused_at 1 'in use' alpha rename data other
+as_documented cluster alpha 'duetctl move data --from=beta --to=gamma'
+is_on data alpha,gamma
+[[ ! $(files_of beta) =~ data|superseded ]] || fail "$(files_of beta)"
+wait_written 100
+succeeds beta move data --from=alpha
+is_on data beta,gamma
+wait_written 100
+succeeds alpha verify data
+stop_writer
+succeeds alpha snapshot list data --json
+[ "$(jq -c '[.snapshots[] | .name, .void == true]' "$dir/says")" = \
+  '["first",false]' ] || fail "$(cat "$dir/says")"
+succeeds alpha backup first /root/first.qcow2 data
+on_machine alpha qemu-io -c 'read -P 1 0 8M' /root/first.qcow2
+
+echo 'A pool on some hosts'
+mount_pool alpha /srv/fast 64
+mount_pool beta /srv/fast 64
+succeeds alpha pool add fast /srv/fast
+succeeds gamma create quick 32M --pool=fast
+is_on quick alpha,beta
+does gamma quick 'write 0 16M'
+refused_at 1 'gamma lacks the pool' gamma move quick
+mount_pool gamma /srv/fast 17
+refused_at 1 'gamma has too little room' gamma move quick
+succeeds gamma delete quick --data --yes
+succeeds gamma pool remove fast
+
+echo 'Kept data'
+succeeds alpha delete clone --yes
+refused_at 1 'Use --keep' alpha create clone 64M
+succeeds alpha create clone 64M --keep
+does alpha clone 'read -P 1 0 8M'
+
+echo 'A host misses a swap of names, and a deletion'
+does beta vm-7-disk-0 'write -P 7 0 1M'
+cut_power gamma
+succeeds alpha rename vm-7-disk-0 other
+said 'gamma cannot be reached'
+succeeds alpha rename vm-7-disk-1 vm-7-disk-0
+succeeds alpha rename other vm-7-disk-1
+succeeds alpha delete clone --data --yes
+succeeds alpha create clone 8M
+give_power gamma
+is_on vm-7-disk-1 beta,gamma
+all_is_well alpha beta gamma
+does gamma vm-7-disk-1 'read -P 7 0 1M'
+does gamma clone 'read -P 0 0 8M'
+
+echo 'The end'
+refused_at 1 'still has volumes' alpha teardown --yes
+for name in data clone vm-7-disk-{0,1}; do
+  succeeds beta delete "$name" --data --yes
+done
+succeeds alpha teardown --yes
+for name in alpha beta gamma; do
+  left=$(files_of $name; on_machine $name sh -c 'ls /etc/duet; pgrep -a etcd;:')
+  [ -z "$left" ] || fail "$name has: $left"
+done

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash
+#
+# cluster-functions.sh: up to four hosts with duet, for a cluster.  Sourced
+# after functions.sh.
+
+. tests/e2e/lib/witness-functions.sh
+
+# start_blank_hosts NAME...: none of them has a pair.conf.
+start_blank_hosts ()
+{
+  local name
+  start_these_hosts "$*"
+  make_filter
+  for name; do
+    on_machine "$name" rm /etc/duet/pair.conf
+  done
+  sync_disks "$@"
+}
+
+# set_in_pair HOST LINE: adds LINE to pair.conf, and applies it.
+set_in_pair ()
+{
+  echo "$2" >> "$(root_of "$1")/etc/duet/pair.conf"
+  succeeds "$1" apply --yes
+}
+
+# hosts_of HOST VOLUME: prints the sorted hosts of VOLUME, as HOST knows them.
+hosts_of ()
+{
+  sed -En 's,^placement=(.*)/.*,\1,p' "$(root_of "$1")/etc/duet/$2.conf" |
+    tr , '\n' | sort | paste -sd ,
+}
+
+# is_on VOLUME HOST,HOST: waits until these hosts have copies that are in sync.
+is_on ()
+{
+  wait_for 120 "[ \$(hosts_of ${2%,*} $1) = $2 ]" ||
+    fail "$1 is not on $2: $(on_machine "${2%,*}" duetctl list)"
+  succeeds "${2%,*}" wait insync "$1" --snapshots --timeout=120
+}
+
+# files_of HOST: prints the names in its pool.
+files_of ()
+{
+  ls "$(root_of "$1")/var/lib/duet" | sed /lost+found/d | paste -sd ' '
+}
+
+# lists HOST PATTERN: waits until "duetctl list" prints PATTERN.
+lists ()
+{
+  wait_for 120 "duetctl_at $1 list; grep -q '$2' '$dir/says' || ! sleep 1" ||
+    fail "$(cat "$dir/says")"
+}
+
+is_calm ()
+{
+  duetctl_at "$1" list && ! grep -qv 'PROBLEM$\| -$' "$dir/says" &&
+    [[ ! $(files_of "$1") =~ incoming|superseded ]]
+}
+
+# all_is_well HOST...: waits until they have no problem and no unused copy.
+all_is_well ()
+{
+  local name
+  for name; do
+    wait_for 120 "is_calm $name || ! sleep 1" ||
+      fail "$name: $(cat "$dir/says"; files_of "$name")"
+  done
+}
