@@ -123,38 +123,47 @@ sub do_or_undo($work, $undo) {
 # -------------------------------------------------------------------- cluster
 
 # Set by pool_hosts, which Proxmox VE runs when it activates the storage.
-my $peer_name;
+my (@other_names, $is_cluster);
 
-# Returns the entries of "duetctl pool list" for this host and the other one.
+# Returns the entries of "duetctl pool list" for this host and the others.
 sub pool_hosts($scfg) {
     my $name = pool_of($scfg);
     my $pool = first { $_->{pool} eq $name }
         @{ duetctl_json('pool', 'list', '--peer-via=none') }
         or die "/etc/duet/pair.conf has no pool '$name'.  Add it: duet-proxmox "
         . "setup --storage=$name --folder=FOLDER\n";
-    my ($here, $peer) = @{ $pool->{hosts} };
-    die "/etc/duet/pair.conf has only one host: run duet-proxmox\n" if !$peer;
-    # The name in pair.conf may have a domain, or capital letters.
-    my ($name_there) = $peer->{host} =~ /^([^.]*)/;
+    my ($here, @others) = @{ $pool->{hosts} };
+    die "/etc/duet/pair.conf has only one host: run duet-proxmox\n"
+        if !@others && !$pool->{cluster};
+
+    # A name in pair.conf may have a domain, or capital letters.
     PVE::Cluster::cfs_update(1);
-    $peer_name = (first { lc($_) eq lc($name_there) }
-        keys %{ PVE::Cluster::get_members() // {} }) // $name_there;
-    return ($here, $peer);
+    my %spelling = map { lc($_) => $_ }
+        keys %{ PVE::Cluster::get_members() // {} };
+    @other_names = map { $spelling{ lc($_) } // $_ }
+        map { $_->{host} =~ /^([^.]*)/ } @others;
+    $is_cluster = !!$pool->{cluster};
+    return ($here, @others);
 }
 
-sub peer() {
-    pool_hosts({}) if !defined($peer_name);
-    return $peer_name;
+sub others() {
+    pool_hosts({}) if !defined($is_cluster);
+    return @other_names;
 }
 
-# Returns the cluster's entry for the other host, or undef if that host has left
+sub peer() { return (others())[0] }
+
+# With three or more hosts, duetctl reaches them by itself, and asks its etcd.
+sub is_cluster() { others(); return $is_cluster }
+
+# Returns the cluster's entry for another HOST, or undef if that host has left
 # the cluster.  In the hook of a container, the cluster's state is not loaded.
-sub peer_member() {
+sub peer_member($host) {
     PVE::Cluster::cfs_update(1);
-    return (PVE::Cluster::get_members() // {})->{ peer() };
+    return (PVE::Cluster::get_members() // {})->{$host};
 }
 
-sub is_peer_online() { return (peer_member() // {})->{online} }
+sub is_online($host) { return (peer_member($host) // {})->{online} }
 
 sub belongs_to($vmid, $host) {
     my $guest = (PVE::Cluster::get_vmlist() // {})->{ids}->{$vmid};
@@ -164,24 +173,31 @@ sub belongs_to($vmid, $host) {
 # The cluster stores ssh host keys by node name.  Calls share a connection.  A
 # host that has left the cluster counts as switched off, because another machine
 # may have its address by now.
-sub peer_ssh() {
+sub peer_ssh($host) {
     return ('ssh',
-        @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => peer() }) },
-        '-oHostName='
-            . (peer_member() ? PVE::Cluster::remote_node_ip(peer()) : NOWHERE),
+        @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => $host }) },
+        '-oHostName=' . (peer_member($host)
+            ? PVE::Cluster::remote_node_ip($host) : NOWHERE),
         qw(-oControlMaster=auto -oControlPath=/run/duet-ssh-%C),
         qw(-oControlPersist=5 -oServerAliveInterval=3 -oServerAliveCountMax=2));
 }
 
-sub peer_via() { return '--peer-via=' . join(' ', peer_ssh()) }
+sub peer_via() {
+    return is_cluster() ? () : '--peer-via=' . join(' ', peer_ssh(peer()));
+}
 
-sub via_if_online() { return is_peer_online() ? peer_via() : '--peer-via=none' }
+sub via_if_online() {
+    return is_cluster() || is_online(peer()) ? peer_via() : '--peer-via=none';
+}
 
 # Only the administrator, or the cluster after fencing, moves a guest away from
 # a failed host.  So an offline host that has lost the guest counts as fenced.
 sub other_host($vmid) {
-    return '--other-host=online' if is_peer_online();
-    return '--other-host=fenced' if $vmid && !belongs_to($vmid, peer());
+    my @offline = grep { !is_online($_) } others();
+
+    return '--other-host=online' if !@offline;
+    return '--other-host=fenced'
+        if $vmid && !any { belongs_to($vmid, $_) } @offline;
     return '--other-host=offline';
 }
 
@@ -237,12 +253,13 @@ sub detach_nbd($volume) {
     systemctl('stop', "duet-attach\@$volume.service");
 }
 
-# Runs shell COMMANDS on the other host, if it is online, and ignores failures.
+# Runs shell COMMANDS on the other hosts that are online, and ignores failures.
 sub try_on_peer(@commands) {
-    return if !is_peer_online();
-    run_command([peer_ssh(), '-oConnectTimeout=5', 'root@' . peer(),
-        join('; ', @commands)], noerr => 1, outfunc => sub {},
-        errfunc => sub {});
+    for my $host (grep { is_online($_) } others()) {
+        run_command([peer_ssh($host), '-oConnectTimeout=5', "root\@$host",
+            join('; ', @commands)], noerr => 1, outfunc => sub {},
+            errfunc => sub {});
+    }
 }
 
 # vzdump, "pct mount" and other tasks on a stopped container leave its devices
@@ -544,7 +561,7 @@ sub volume_resize($class, $scfg, $storeid, $volname, $size, $running = 0, @) {
     my ($here) = pool_hosts($scfg);
     die "$name cannot grow: no space is left on $here->{host} for qcow2 "
         . "tables.  Delete other snapshots or disks first.\n"
-        if $disk->{base} && $here->{free_bytes} < 1 << 20;
+        if $disk->{base} && ($here->{free_bytes} // 1 << 20) < 1 << 20;
     eval { duetctl('detach', '--loop', $name); 1 }
         or die "$name cannot grow while it is mounted, because the kernel has "
         . "no module nbd.  Shut guest $disk->{vmid} down.\n$@";
@@ -694,7 +711,7 @@ sub warn_once($subject, @lines) {
 
 # duet-proxmox leaves a copy of the host's key, which a reinstallation changes.
 sub has_plugin($host) {
-    return 1 if $host eq PVE::INotify::nodename() || $host eq peer();
+    return 1 if any { $_ eq $host } PVE::INotify::nodename(), others();
     my ($noted, $key) = map {
         scalar eval { PVE::Tools::file_get_contents("/etc/pve/nodes/$host/$_") }
     } qw(duet-plugin ssh_known_hosts);
@@ -715,12 +732,26 @@ sub warn_of_problems($storeid, @volumes) {
     } grep { !has_plugin($_) } sort @{ PVE::Cluster::get_nodelist() });
 }
 
+# A new disk goes to this host, if it has the pool, and to the emptiest one.
+sub cluster_space($here, @others) {
+    my @best = sort { $b->{free_bytes} <=> $a->{free_bytes} }
+        grep { $_->{total_bytes} } @others;
+    unshift @best, $here if $here->{total_bytes};
+    my ($fuller) = sort { $a->{free_bytes} <=> $b->{free_bytes} }
+        splice(@best, 0, 2);
+    my ($free, $total) =
+        map { int($_ // 0) } @$fuller{qw(free_bytes total_bytes)};
+
+    return ($total, $free, $total - $free);
+}
+
 # pvestatd calls this every ten seconds.  Each host tells the cluster how much
 # space it has; a volume needs room on both.
 sub status($class, $storeid, $scfg, @) {
-    my ($here) = pool_hosts($scfg);
+    my ($here, @others) = pool_hosts($scfg);
     my @volumes = volumes_in(pool_of($scfg));
     warn_of_problems($storeid, @volumes);
+    return (cluster_space($here, @others), 1) if is_cluster();
     refresh_records(map { $_->{volume} }
         grep { $_->{volname} && $_->{state} } @volumes);
     my ($free, $total) = map { int($_ // 0) } @$here{qw(free_bytes total_bytes)};

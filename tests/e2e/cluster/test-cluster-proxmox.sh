@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The first setup takes all three hosts of Proxmox VE.  A host without a copy does
+# everything with a disk, and starts its guest after a power failure.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/proxmox-functions.sh
+
+require_command etcd openssl ss
+start_three_hosts
+cluster_has alpha beta gamma
+proxmox_at alpha setup --storage=shop --yes || fail "$(cat "$dir/says")"
+grep -q 'nodes alpha,beta,gamma' "$pve/storage.cfg" ||
+  fail "$(cat "$pve/storage.cfg")"
+[ "$(grep -c '^IN .*2390:' "$pve/nodes/gamma/host.fw")" = 2 ] ||
+  fail "$(cat "$pve/nodes/gamma/host.fw")"
+proxmox_at gamma setup --yes || fail "$(cat "$dir/says")"
+
+disk=vm-100-disk-0
+returns "[\"$disk\"]" alpha alloc_image shop conf 100 raw undef 16384
+far=gamma
+[ ! -e "$(root_of gamma)/var/lib/duet/$disk.img" ] || far=beta
+does $far list_images shop conf 100
+[ "$(jq '.[0][0].size' "$dir/returned")" = 16777216 ] ||
+  fail "$(cat "$dir/returned")"
+does $far status shop conf undef
+[ "$(jq '.[1]' "$dir/returned")" -gt 4096 ] || fail "$(cat "$dir/returned")"
+
+echo 'The new host of a guest fences the old one'
+belongs 100 alpha
+use alpha $disk 'write -P 1 0 1M'
+start_guest alpha $disk
+guest_does alpha $disk 'write -P 1 0 1M'
+refuses 'is in use' $far free_image shop conf $disk
+belongs 100 $far
+use $far $disk 'read -P 1 0 1M'
+! on_machine alpha qemu-io -f raw -c 'write -P 9 0 1M' \
+  nbd:unix:/run/guest-$disk || fail 'the old host still writes'
+stop_guest alpha $disk
+
+echo 'Snapshots, a resize, a template and its linked clone'
+does $far volume_snapshot conf shop $disk first
+use $far $disk 'write -P 2 0 1M'
+does $far volume_rollback_is_possible conf shop $disk first
+does $far volume_snapshot_rollback conf shop $disk first
+use $far $disk 'read -P 1 0 1M'
+does $far volume_snapshot_delete conf shop $disk first
+does $far volume_resize conf shop $disk 33554432 0
+returns '["base-100-disk-0"]' $far create_base shop conf $disk
+clone=base-100-disk-0/vm-101-disk-0
+returns "[\"$clone\"]" alpha clone_image conf shop base-100-disk-0 101 undef
+[ -z "$(ls "$(root_of $far)/var/lib/duet" | grep img)" ] ||
+  fail 'the clone has other hosts than its template'
+belongs 101 alpha
+format=qcow2 use alpha $clone 'write -P 3 30M 1M'
+
+echo 'A power failure'
+cut_power alpha
+cluster_sees alpha offline
+belongs 101 $far
+format=qcow2 warning=degraded use $far $clone 'read -P 3 30M 1M'
+format=qcow2 warning=degraded use $far $clone 'read -P 1 0 1M'
+plugin $far free_image shop conf $clone || fail "$(cat "$dir/says")"
+give_power alpha
+cluster_sees alpha online
+does alpha free_image shop conf base-100-disk-0
+no_trace_of vm-101-disk-0.base-100-disk-0
+proxmox_at beta remove --yes || fail "$(cat "$dir/says")"
+[ -z "$(ls "$(root_of gamma)/etc/duet")" ] && [ ! -e "$pve/nodes/gamma/host.fw" ]
