@@ -237,7 +237,8 @@ mirror: deps-check
 ##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="disk limits hosts jobs pauses figures growth counts proxies
-##          processor lines idle snapshots snapshot_scale mirror volumes drbd"
+##          processor lines idle snapshots snapshot_scale mirror volumes
+##          cluster drbd"
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built

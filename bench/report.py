@@ -5,6 +5,7 @@ import json
 import os
 import statistics
 
+import cluster
 import disk
 import drbd
 import hosts
@@ -302,6 +303,12 @@ def volumes_lines(results: dict) -> list[str]:
                    volumes.rows(results['volumes']))
 
 
+def cluster_lines(results: dict) -> list[str]:
+    if why := results['cluster'].get('skipped'):
+        return ['', f'Four hosts: skipped: {why}']
+    return section('Four hosts', cluster.HEAD, results['cluster']['rows'])
+
+
 def mirror_lines(results: dict) -> list[str]:
     if 'skipped' in results['mirror']:
         return ['', f'Mirror: skipped: {results["mirror"]["skipped"]}']
@@ -409,7 +416,7 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
-         'volumes': volumes_lines, 'drbd': drbd_lines}
+         'volumes': volumes_lines, 'cluster': cluster_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -7,7 +7,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
 PARTS="disk limits hosts jobs pauses figures growth counts proxies processor
-lines idle snapshots snapshot_scale mirror volumes drbd" chooses.
+lines idle snapshots snapshot_scale mirror volumes cluster drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -23,6 +23,7 @@ import sys
 import tempfile
 import time
 
+import cluster
 import counts
 import disk
 import drbd
@@ -97,7 +98,8 @@ PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
-         'mirror': mirror, 'volumes': volumes, 'drbd': drbd}
+         'mirror': mirror, 'volumes': volumes, 'cluster': cluster,
+         'drbd': drbd}
 
 
 class Bench:
