@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * execute.c: the work of a change (change.h) that ends with a new pair.conf:
+ *
+ *   write the task file (task.h)
+ *   if the volumes move to another etcd, reserve their keys there
+ *   copy pair.conf and the keys to the other host
+ *   converge one volume after the other
+ *   with --new-keys, repeat the last two steps for each stage of the keys
+ *   for "duetctl witness", remove the previous witness
+ *   delete the task file
+ *
+ * Between two steps, a volume can be without a running node.  So
+ * duet-finish.service waits for the lock from the start, and continues the
+ * command if this process is killed.
+ */
+#include "apply.h"
+#include "duetctl/host/task.h"
+#include "duetctl/witness/instance.h"
+
+/* Returns false after printing an error. */
+static bool
+converge_volumes (struct apply *apply, json_t *names)
+{
+  size_t count = json_object_size (names), number = 0, done = 0;
+
+  object_foreach (name, value, names) {
+    enum converge_result result;
+
+    printf ("[%zu/%zu] %s\n", ++number, count, name);
+    fflush (stdout);
+    result = converge_volume (apply, name);
+    done += result == CONVERGE_DONE;
+    if (result == CONVERGE_FAILED)
+      break;
+  }
+  if (done < count)
+    complain (
+      "%zu of %zu volumes are done.  Fix the cause, and run the command "
+      "again.",
+      done, count);
+  return done == count;
+}
+
+/* Stores the shared files, and converges the volumes in NAMES.  Other commands
+ * may create or rename volumes meanwhile.  These are converged too, and added
+ * to NAMES.  The gate is closed before and after a successful call.  Returns
+ * false after printing an error.
+ */
+static bool
+converge_all (struct apply *apply, json_t *names)
+{
+  json_auto_t *next = json_copy (names);
+
+  /* This host is first, because a repeated command starts from its files. */
+  if (!step_run_all (
+        apply,
+        json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
+    return false;
+  do {
+    change_open_gate (apply->change);
+    if (!converge_volumes (apply, next))
+      return false;
+
+    int status = change_close_gate (apply->change);
+
+    apply->peer_is_lost |= status == EXIT_UNREACHABLE;
+    if (status != EXIT_OK || !step_survey (apply, NULL))
+      return false;
+    json_decref (next);
+    next = plan_volumes (apply);
+    object_foreach (name, id, names)
+      if (json_equal (id, json_object_get (next, name)))
+        json_object_del (next, name);
+    json_object_update (names, next);
+  } while (json_object_size (next) > 0);
+  return true;
+}
+
+/* Carries out the task for the surveyed volumes.  Returns the exit status. */
+static int
+carry_out (struct apply *apply)
+{
+  json_auto_t *names = plan_volumes (apply);
+  bool done = new_etcd_reserve (apply, names) && converge_all (apply, names);
+  const char *stage;
+
+  while (done && apply->key_name != NULL &&
+         (stage = shared_files_advance_keys (apply)) != NULL) {
+    printf ("new keys, stage %s\n", stage);
+    done = converge_all (apply, names);
+  }
+  change_open_gate (apply->change);
+  if (done && apply->changes_witness)
+    done = new_etcd_wait_for_keys (apply, names) &&
+      instance_remove_unused (apply, false);
+  json_auto_t *present = plan_volumes (apply);
+  if (done)
+    printf (conf_is_cluster (apply->pair)
+              ? "All hosts match %s.  Volumes: %zu.\n"
+              : "Both hosts match %s.  Volumes in sync: %zu.\n",
+            apply->pair->path, json_object_size (present));
+  if (apply->peer_is_lost)
+    return fail_with (
+      EXIT_UNREACHABLE, "the command continues when %s is back.",
+      apply->host_count == CONF_NODES ? apply->hosts[1].node->name
+                                      : "each host");
+  /* After other errors, automatic retries would restart nodes again and again.
+   */
+  task_end (PAIR_NAME, TASK_APPLY);
+  return done ? EXIT_OK : EXIT_REFUSED;
+}
+
+/* New keys restart the nodes, which may then need the witness to serve. */
+static void
+replace_retired_keys (struct apply *apply)
+{
+  json_auto_t *problem = NULL;
+
+  if (!apply->change->plan.needs_keys || apply->has_fresh_keys)
+    return;
+  problem = survey_etcd_problem (apply->pair);
+  if (problem == NULL)
+    shared_files_replace_keys (apply);
+}
+
+int
+apply_check (struct apply *apply)
+{
+  replace_retired_keys (apply);
+  if (step_survey (apply, NULL) && plan_check (apply))
+    return EXIT_OK;
+  return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
+}
+
+static bool
+write_task (const struct apply *apply)
+{
+  json_auto_t *task = json_pack (
+    "{s:s, s:O, s:O, s:s*, s:O*, s:b}", "peer_via", apply->peer_via, "pair",
+    json_object_get (apply->files, apply->pair->path), "confirmed",
+    apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
+    "changes_witness", apply->changes_witness);
+
+  return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
+}
+
+int
+apply_execute (struct apply *apply)
+{
+  int status = apply_check (apply);
+
+  if (status != EXIT_OK)
+    return status;
+  if (!shared_files_commit (apply->files) || !write_task (apply))
+    return EXIT_REFUSED;
+  task_finish_later ();
+  return carry_out (apply);
+}
