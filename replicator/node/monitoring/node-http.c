@@ -20,6 +20,7 @@
 #include "health/cluster-view.h"
 #include "health/problems.h"
 #include "conf/volumes.h"
+#include "base/json-lists.h"
 #include "base/json-values.h"
 
 struct node_http {
@@ -361,24 +362,64 @@ say_command (struct node_http *node, json_t *request,
   json_decref (request);
 }
 
-/* Lists the volumes.  This runs in its own thread, because other nodes may be
- * slow.
- */
-static void
-say_volumes (struct http_answer *answer, int stop)
+/* This runs in its own thread, because other nodes may be slow. */
+static json_t *
+read_volumes (int stop, char error[CONF_ERROR])
 {
   struct volumes volumes;
-  char error[CONF_ERROR];
 
-  if (!volumes_read (&volumes, error)) {
-    http_json (answer, json_pack ("{s:s}", "error", error));
-    return;
-  }
+  if (!volumes_read (&volumes, error))
+    return NULL;
   json_t *list = volumes_json (&volumes, stop);
 
   cluster_view_complete (list);
-  http_json (answer, list);
   volumes_free (&volumes);
+  return list;
+}
+
+static void
+say_volumes (struct http_answer *answer, int stop)
+{
+  char error[CONF_ERROR] = "out of memory";
+  json_t *list = read_volumes (stop, error);
+
+  http_json (answer, list != NULL ? list : json_pack ("{s:s}", "error", error));
+}
+
+static void
+put_volumes (struct metrics *m, const json_t *list)
+{
+  metrics_family (m, METRICS_GAUGE, "duet_volume_problems",
+                  "Problems of each volume that duetctl list shows.");
+  list_foreach (one, list)
+    metrics_number (m, json_array_size (json_object_get (one, "problems")),
+                    "name", text_at (one, "volume"), NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_volume_host",
+                  "1 for each host of a cluster that has a copy.");
+  list_foreach (one, list)
+    list_foreach (host, json_object_get (one, "placement"))
+      metrics_number (m, 1, "name", text_at (one, "volume"), "host",
+                      json_string_value (host), NULL);
+}
+
+/* These metrics have their own path, so that not every node repeats them. */
+static void
+say_volume_metrics (struct http_answer *answer, int stop)
+{
+  char error[CONF_ERROR] = "out of memory", *text = NULL;
+  json_auto_t *list = read_volumes (stop, error);
+  struct metrics *m = list != NULL ? metrics_new (false) : NULL;
+  size_t length = 0;
+
+  if (list == NULL) {
+    http_line (answer, 503, "%s", error);
+    return;
+  }
+  if (m != NULL) {
+    put_volumes (m, list);
+    text = metrics_end (m, &length);
+  }
+  http_say (answer, metrics_content_type (false), text, length);
 }
 
 /* --------------------------------------------------------------- others */
@@ -421,6 +462,8 @@ on_request (void *opaque, const struct http_request *request,
                  answer);
   else if (strcmp (path, "/volumes.json") == 0)
     answer->later = say_volumes;
+  else if (strcmp (path, "/volumes/metrics") == 0)
+    answer->later = say_volume_metrics;
   else if (strcmp (path, "/host.json") == 0)
     http_json (answer,
                json_pack ("{s:o?}", "problems", problems_of_monitor ()));

@@ -21,6 +21,9 @@ refused_at 1 'alpha has one already' beta create other 8M --to=alpha,alpha
 refused_at 2 'for all hosts' beta delete data --data --yes --peer-via=none
 refused_at 1 'needs no witness' beta witness remove --yes
 lists gamma 'data .* 64.* alpha,beta '
+on_machine gamma curl -sSf http://127.0.0.1:17101/volumes/metrics > "$dir/says"
+said '^duet_volume_host{name="data",host="alpha"} 1$'
+said '^duet_volume_problems{name="data"} [0-9]'
 
 echo 'A host without a copy'
 does gamma data 'write -P 1 0 8M'
