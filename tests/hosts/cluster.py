@@ -380,7 +380,7 @@ class Cluster:
         return [one for one in self.machines if one.machine.process]
 
     def is_connected(self) -> bool:
-        return len(self.up()) == 2 and not self.is_link_cut
+        return len(self.up()) >= 2 and not self.is_link_cut
 
     def publish_members(self) -> None:
         states = {one.name: "online" if one.is_up else "unknown"

@@ -23,6 +23,7 @@ sys.path.append(os.path.dirname(os.path.realpath(__file__)) + "/../proxmox")
 import changes                                                  # noqa: E402
 import cuts                                                     # noqa: E402
 import faults                                                   # noqa: E402
+import larger                                                   # noqa: E402
 import steps                                                    # noqa: E402
 import successor                                                # noqa: E402
 import tour                                                     # noqa: E402
@@ -65,6 +66,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--upgrade-from", metavar="FOLDER",
                         help="instead of random rounds, begin with these older "
                         "packages, and upgrade one host after the other")
+    parser.add_argument("--cluster", action="store_true",
+                        help="let the pair grow, and play rounds with moves "
+                        "and rebuilds on four hosts")
     parser.add_argument("--cuts", type=float, default=0.4, metavar="CHANCE",
                         help="of a power cut during a change, and after it")
     parser.add_argument("--file-system", choices=FILE_SYSTEMS,
@@ -188,10 +192,15 @@ def main() -> int:
         "Proxmox VE's code" if source else "the stand-in"), flush=True)
     cluster = Cluster(arguments.upgrade_from or arguments.packages, source,
                       arguments.dead, file_system)
-    world = World(cluster, arguments.seed, arguments.without)
+    kind = larger.LargerWorld if arguments.cluster else World
+    world = kind(cluster, arguments.seed, arguments.without)
     world.cut_chance = arguments.cuts
     try:
-        if arguments.tour:
+        if isinstance(world, larger.LargerWorld):
+            if arguments.upgrade_from:
+                upgrade.upgrade_both(world, arguments.packages)
+            rounds = larger.play(world, arguments.seconds)
+        elif arguments.tour:
             rounds = tour.play(world, arguments.volumes, arguments.tour,
                                arguments.changes)
         elif arguments.plan:

@@ -64,6 +64,15 @@ def upgrade(world: World, member: Member) -> None:
                              "^(?!.*has no copy).*Continue")
 
 
+def upgrade_both(world: World, packages: str) -> None:
+    world.cluster.packages = packages
+    for member in world.cluster.members:
+        member.trust(member.peer)
+        steps.create(world)
+    for member in world.cluster.members:
+        upgrade(world, member)
+
+
 def play(world: World, packages: str) -> int:
     """At the end, a host is replaced.  Returns the number of upgraded hosts."""
     cluster = world.cluster
