@@ -82,7 +82,7 @@ does alpha alloc_image duet conf 100 raw undef 4096
 
 # gamma joins, and the setup runs there by mistake.
 cluster_has alpha beta gamma
-is_refused 'select one with --peer' gamma setup --yes test.deb
+is_refused 'setup --add=gamma' gamma setup --yes test.deb
 is_refused 'alpha belongs to a pair' gamma setup --yes --peer=alpha test.deb
 is_refused 'alpha belongs to a pair' gamma setup --yes --peer=alpha \
   --storage=other test.deb
