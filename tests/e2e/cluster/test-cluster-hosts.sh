@@ -53,7 +53,8 @@ refused_at 1 'gamma uses data' beta host remove gamma --yes
 refused_at 1 'is for lost hosts' beta host remove alpha --force --yes
 as_documented cluster gamma 'duetctl host remove alpha'
 [ -z "$(files_of alpha)" ] || fail "$(files_of alpha)"
-refused_at 1 retired alpha create other 8M
+! on_machine alpha pgrep nbdkit || fail 'a proxy still tries its old key'
+refused_at 3 retired alpha create other 8M
 succeeds alpha teardown --peer-via=none --yes
 [ -z "$(ls "$(root_of alpha)/etc/duet")" ] || fail 'alpha has files'
 all_is_well beta gamma delta
