@@ -83,7 +83,8 @@ begin (struct sim *sim)
     admin_ask (sim, &sim->nodes[sim->replace.node], &leave);
 }
 
-/* The files of a move are those of this moment, whatever the node does later. */
+/* The files of a move are those of this moment, whatever the node does later.
+ */
 static void
 send_files (struct sim *sim, struct node *old, const struct node *keeper)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * cluster.h: three to eight hosts.  A record in etcd says which two of them have
- * each volume.  A command changes the record in one transaction, and each host
- * then makes its own files match.  README.md lists the files, and
+ * cluster.h: three to eight hosts.  A record in etcd says which two of them
+ * have each volume.  A command changes the record in one transaction, and each
+ * host then makes its own files match.  README.md lists the files, and
  * docs/disk-format.md has the keys of the record.
  *
  * A host is the text of its id.  A volume is the text of its key in the record.
@@ -88,7 +88,8 @@ int view_find_host (const struct cluster *cluster, const char *name);
 /* Copies the key of the volume NAME to KEY, if there is one. */
 bool view_find_volume (const struct cluster *cluster, const char *name,
                        char key[ID_TEXT]);
-/* Returns what HOST reports about its node of the present placement, or NULL. */
+/* Returns what HOST reports about its node of the present placement, or NULL.
+ */
 json_t *view_copy (const struct cluster *cluster, const char *key,
                    const char *host);
 /* Checks the host WANTED for a copy of VOLUME, or chooses one if it is NO_HOST.
@@ -185,7 +186,8 @@ bool replace_begin (struct cluster *cluster, struct replacement *change);
 bool replace_commit (struct cluster *cluster, struct replacement *change);
 /* Both steps for a copy that starts empty. */
 bool replace_rebuild (struct cluster *cluster, struct replacement *change);
-/* Begins the rebuilds that are due on this host, or adds to PROBLEMS why not. */
+/* Begins the rebuilds that are due on this host, or adds to PROBLEMS why not.
+ */
 void replace_lost_copies (struct cluster *cluster, json_t *problems);
 
 /* ------------------------------------------------------- move.c, transfer.c */
@@ -236,8 +238,8 @@ struct apply;
  * given up if GIVES_UP is true.  Returns the exit status.
  */
 int vote_apply (struct apply *apply, const char *text, bool gives_up);
-/* Returns the newest record that etcd or a host of APPLY has.  For a pair, it is
- * made from the survey.  Refuses volumes that could not move to a new etcd.
+/* Returns the newest record that etcd or a host of APPLY has.  For a pair, it
+ * is made from the survey.  Refuses volumes that could not move to a new etcd.
  */
 json_t *vote_find_record (struct apply *apply);
 bool vote_is_member (const struct cluster *cluster, const char *host);

@@ -83,7 +83,8 @@ is_obsolete (struct cluster *cluster, const char *key, const char *file)
 
   if (volume == NULL)
     return has_key (json_object_get (cluster->record, "erased"), key);
-  /* Rebuilds that were given up have never been copies, and must not pile up. */
+  /* Rebuilds that were given up have never been copies, and must not pile up.
+   */
   if (existing_read_metadata (NULL, file, &meta) && meta.history_count == 0)
     return true;
   cluster_read_generation (cluster,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * host-add.c: "duetctl host add" makes a pair a cluster, or a cluster larger.  It
- * prepares each new host like the setup.  Without a new host, it repairs.
+ * host-add.c: "duetctl host add" makes a pair a cluster, or a cluster larger.
+ * It prepares each new host like the setup.  Without a new host, it repairs.
  */
 #include "cluster.h"
 #include "duetctl/commands.h"
@@ -16,8 +16,8 @@ struct addition {
   char *network, *text; /* the text is the next pair.conf */
 };
 
-/* A repeated command names hosts that pair.conf has already.  Returns false after
- * printing an error.
+/* A repeated command names hosts that pair.conf has already.  Returns false
+ * after printing an error.
  */
 static bool
 add_destination (struct setup *setup, const char *destination)
@@ -217,13 +217,13 @@ run_host_add (const struct command_line *line)
     { [STEP_PREPARE] = prepare, [STEP_TRUST] = trust, [STEP_WORK] = work }
   };
   struct addition addition = {
-    .setup = { .change = { .request = { .kind = REQUEST_SETUP, .is_cluster = true },
-                           .hooks = &hooks,
-                           .context = &addition },
-               .apply.change = &addition.setup.change,
-               .via = is_given (line, OPTION_PEER_VIA) ? line->peer_via : "ssh",
-               .network = line->options[OPTION_NETWORK],
-               .pool = line->options[OPTION_FROM], },
+    .setup.change = { .request = { .kind = REQUEST_SETUP, .is_cluster = true },
+                      .hooks = &hooks,
+                      .context = &addition },
+    .setup.apply.change = &addition.setup.change,
+    .setup.via = is_given (line, OPTION_PEER_VIA) ? line->peer_via : "ssh",
+    .setup.network = line->options[OPTION_NETWORK],
+    .setup.pool = line->options[OPTION_FROM],
     .destinations = line->words[0] != NULL ? list_split (line->words[0]) : NULL,
   };
   struct setup *setup = &addition.setup;

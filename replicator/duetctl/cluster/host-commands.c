@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * host-commands.c: "duetctl host" and "duetctl move".  The first one lists the
- * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With --second,
- * it answers a request of calls.c.
+ * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With
+ * --second, it answers a request of calls.c.
  */
 #include "cluster.h"
 #include "duetctl/commands.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * host-remove.c: "duetctl host remove" empties hosts, and then retires them.  The
- * moves can take hours, so they run between two changes (change.h): the first one
- * only checks and asks.
+ * host-remove.c: "duetctl host remove" empties hosts, and then retires them.
+ * The moves can take hours, so they run between two changes (change.h): the
+ * first one only checks and asks.
  */
 #include "cluster.h"
 #include "duetctl/apply/apply.h"

@@ -227,7 +227,8 @@ await_two_copies (struct move *move)
                     move->name, move->name);
 }
 
-/* By default, the copy that is outdated or does not serve comes to this host. */
+/* By default, the copy that is outdated or does not serve comes to this host.
+ */
 static bool
 choose_hosts (struct move *move, const struct place_volume *volume,
               const char *from, const char *to)

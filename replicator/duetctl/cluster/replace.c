@@ -2,10 +2,11 @@
 /*
  * replace.c: changes one of the two hosts of a volume.
  *
- * The host that keeps its copy restarts its node with the next placement= first.
- * From then on, the former peer cannot connect.  The record changes only if that
- * node is still the only member.  So a superseded copy is never a current one.
- * After an interruption, sync.c cancels the change before it undoes the restart.
+ * The host that keeps its copy restarts its node with the next placement=
+ * first.  From then on, the former peer cannot connect.  The record changes
+ * only if that node is still the only member.  So a superseded copy is never a
+ * current one.  After an interruption, sync.c cancels the change before it
+ * undoes the restart.
  */
 #include "base/clock.h"
 #include "cluster.h"

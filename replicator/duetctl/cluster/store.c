@@ -176,8 +176,8 @@ edit_copy (struct cluster *cluster, const char *change,
   return next;
 }
 
-/* A transaction that was sent twice conflicts with itself.  The id of the change
- * tells that from a conflict with another host.
+/* A transaction that was sent twice conflicts with itself.  The id of the
+ * change tells that from a conflict with another host.
  */
 bool
 cluster_update (struct cluster *cluster,

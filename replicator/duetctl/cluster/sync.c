@@ -2,8 +2,8 @@
 /*
  * sync.c: makes the files and units of this host match the cluster's record.
  *
- * The line placement= of VOLUME.conf shows how far the host has followed.  A task
- * file stays until the units match that line.  Each step can be repeated.
+ * The line placement= of VOLUME.conf shows how far the host has followed.  A
+ * task file stays until the units match that line.  Each step can be repeated.
  */
 #include "base/clock.h"
 #include "cluster.h"

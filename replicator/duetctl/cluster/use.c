@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * use.c: "duetctl take --other-host" in a cluster.  The nodes ask etcd which copy
- * is current, so the command only waits until one of them serves.
+ * use.c: "duetctl take --other-host" in a cluster.  The nodes ask etcd which
+ * copy is current, so the command only waits until one of them serves.
  */
 #include "base/clock.h"
 #include "cluster.h"
@@ -13,8 +13,8 @@
 
 enum { SERVE_MS = 20000, PROBLEM_MS = 2000, POLL_MS = 100 };
 
-/* A guest can start before this host has followed the record.  Without a quorum,
- * the nodes may still serve.
+/* A guest can start before this host has followed the record.  Without a
+ * quorum, the nodes may still serve.
  */
 static void
 catch_up (void)
@@ -35,7 +35,7 @@ static json_t *
 await_server (const char *name)
 {
   for (uint64_t began_ms = clock_ms ();; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = find_status (name);
+    json_auto_t *status = find_node_status (name);
     uint64_t waited_ms = clock_ms () - began_ms;
 
     if (format_status_is (status, "insync") ||

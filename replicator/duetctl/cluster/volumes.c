@@ -143,7 +143,7 @@ static json_t *
 await_nodes (const char *name, uint64_t limit_ms)
 {
   for (uint64_t until_ms = clock_ms () + limit_ms;; run_sleep_ms (POLL_MS)) {
-    json_t *status = find_status (name);
+    json_t *status = find_node_status (name);
 
     if (format_status_is (status, "insync") || run_timed_out () ||
         clock_ms () > until_ms)
@@ -325,7 +325,7 @@ start_volume (struct cluster *cluster, const struct work *work)
   if (!calls_sync_all (cluster, work->key))
     return false;
   for (;; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = find_status (request->name);
+    json_auto_t *status = find_node_status (request->name);
 
     if (format_status_is (status, "insync") || is_true (status, "serving"))
       break;

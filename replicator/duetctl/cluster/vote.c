@@ -154,7 +154,8 @@ record_of_pair (struct apply *apply)
                        : NULL;
 }
 
-/* If etcd does not answer, the copies have all that these hosts have acted on. */
+/* If etcd does not answer, the copies have all that these hosts have acted on.
+ */
 static json_t *
 newest_record (const struct apply *apply)
 {

@@ -151,7 +151,7 @@ find_best (const char *volume, const struct volume_conf *conf, json_t **status)
 }
 
 json_t *
-find_status (const char *volume)
+find_node_status (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   json_t *status = NULL;

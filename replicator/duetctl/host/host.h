@@ -115,8 +115,8 @@ unsigned ports_of_number (const struct volume_conf *pair, const char *key,
  */
 int units_start (const char *name);
 bool units_stop (const char *name);
-/* Disables and stops only the node.  Reloads the proxy, if it runs.  Both return
- * false after printing an error.
+/* Disables and stops only the node.  Reloads the proxy, if it runs.  Both
+ * return false after printing an error.
  */
 bool units_stop_node (const char *name);
 bool units_reload_proxy (const char *name);
@@ -182,7 +182,7 @@ char *find_node_on (const char *volume, const struct volume_conf *conf,
 /* Like volume_ask_status.  In a cluster, returns the status of the node that
  * serves, or else of any that answers.
  */
-json_t *find_status (const char *volume);
+json_t *find_node_status (const char *volume);
 /* Like find_node, but also returns the socket of a node that is configured on
  * this machine and does not run yet.
  */

@@ -262,7 +262,7 @@ units_start (const char *name)
 bool
 units_is_connected (const char *name)
 {
-  json_auto_t *status = find_status (name);
+  json_auto_t *status = find_node_status (name);
 
   return peer_is (status, "connected");
 }

@@ -60,7 +60,8 @@ peer_via (const struct command_line *line)
     : "ssh";
 }
 
-/* Returns pair.conf or, without that file, a volume with two hosts.  May be NULL.
+/* Returns pair.conf or, without that file, a volume with two hosts.  May be
+ * NULL.
  */
 static struct volume_conf *
 find_hosts (void)

@@ -31,7 +31,7 @@ source_volume (const char *name, const char *group)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *status = find_status (name);
+  json_auto_t *status = find_node_status (name);
 
   return json_pack ("{s:s, s:s*, s:o*, s:O?, s:o}", "volume", name, "only_on",
                     only_host (conf, pair), "settings",

@@ -77,7 +77,7 @@ report (const struct settings *settings, json_t *state, int64_t now_ms,
        now_ms - json_integer_value (mail_ms) < settings->delay_ms))
     return EXIT_OK;
   json_object_set_new (state, "mail_ms", json_integer (now_ms));
-  /* Each host of a cluster keeps all alerts, so that any can send the next mail.
+  /* Each host of a cluster keeps all alerts, so any can send the next mail.
    */
   sent = is_true (cluster, "mails_elsewhere") ||
     mail_send_alerts (settings, alerts);

@@ -85,7 +85,7 @@ bool
 take_is_needed (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *node = find_status (volume);
+  json_auto_t *node = find_node_status (volume);
 
   /* Without CONF, take_ask reports the error. */
   return conf == NULL ||
@@ -97,7 +97,7 @@ void
 take_release_if_held (const char *volume)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_auto_t *status = conf != NULL ? find_status (volume) : NULL;
+  json_auto_t *status = conf != NULL ? find_node_status (volume) : NULL;
   struct export_description holder;
 
   if (status == NULL)

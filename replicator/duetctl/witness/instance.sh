@@ -10,7 +10,7 @@
 #
 # The instance of a cluster has a member on several hosts.  Its steps are:
 #
-#   prepare ID              installs etcd, and prints the first of two free ports
+#   prepare ID              installs etcd; prints the first of two free ports
 #   certify ID ADDRESSES    prints the credentials of the client and the members
 #   join ID NAME URLS PEER-URLS MEMBERS   starts a member with $credentials
 #
@@ -258,9 +258,9 @@ certify_instance ()
   cat client.key client.pem authority.pem
 }
 
-# A member is not ready before it has a quorum, so the boot does not wait for it.
-# It needs no guard, because the other members refuse one with old data.  A host
-# may send from another address than its certificate names.
+# A member is not ready before it has a quorum, so the boot does not wait for
+# it.  It needs no guard, because the other members refuse one with old data.  A
+# host may send from another address than its certificate names.
 join_instance ()
 {
   local options=(--name="$1" --initial-cluster-token="$id" --pre-vote

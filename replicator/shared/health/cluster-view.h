@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * cluster-view.h: what the other hosts of a cluster have last reported.  duetctl
- * saves it in a file, with these keys:
+ * cluster-view.h: what the other hosts of a cluster have last reported.
+ * duetctl saves it in a file, with these keys:
  *
  *   clock_ms         when it was saved
  *   volumes          by name: the state of the node that serves

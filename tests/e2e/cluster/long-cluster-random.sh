@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Four hosts lose their power and their network, in the middle of moves, rebuilds
-# and other commands.  A client on a host that keeps its power sees no error and
-# loses no write.  After each round, each volume has exactly two equal copies
-# with its snapshot, and no host has a problem.  DURATION is in seconds.
+# Four hosts lose their power and their network, in the middle of moves,
+# rebuilds and other commands.  A client on a host that keeps its power sees no
+# error and loses no write.  After each round, each volume has exactly two equal
+# copies with its snapshot, and no host has a problem.  DURATION is in seconds.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 

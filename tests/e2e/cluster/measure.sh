@@ -88,7 +88,8 @@ all=(alpha beta gamma delta)
 for ((i = 1; i < count; i++)); do
   seconds_of create "disk$i" 10G --to="${all[i % 4]},${all[(i + 1) % 4]}"
 done > "$dir/creations"
-echo "figure|create, $count volumes|$(tail -n 5 "$dir/creations" | median) s|2 s"
+echo "figure|create, $count volumes|$(
+  tail -n 5 "$dir/creations" | median) s|2 s"
 for _ in 1 2 3 4 5; do
   seconds_of list
 done > "$dir/lists"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The first setup takes all three hosts of Proxmox VE.  A host without a copy does
-# everything with a disk, and starts its guest after a power failure.
+# The first setup takes all three hosts of Proxmox VE.  A host without a copy
+# does everything with a disk, and starts its guest after a power failure.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
@@ -48,7 +48,7 @@ does $far volume_resize conf shop $disk 33554432 0
 returns '["base-100-disk-0"]' $far create_base shop conf $disk
 clone=base-100-disk-0/vm-101-disk-0
 returns "[\"$clone\"]" alpha clone_image conf shop base-100-disk-0 101 undef
-[ -z "$(ls "$(root_of $far)/var/lib/duet" | grep img)" ] ||
+[ -z "$(find "$(root_of $far)/var/lib/duet" -name '*.img')" ] ||
   fail 'the clone has other hosts than its template'
 belongs 101 alpha
 format=qcow2 use alpha $clone 'write -P 3 30M 1M'
@@ -65,4 +65,5 @@ cluster_sees alpha online
 does alpha free_image shop conf base-100-disk-0
 no_trace_of vm-101-disk-0.base-100-disk-0
 proxmox_at beta remove --yes || fail "$(cat "$dir/says")"
-[ -z "$(ls "$(root_of gamma)/etc/duet")" ] && [ ! -e "$pve/nodes/gamma/host.fw" ]
+[ -z "$(ls "$(root_of gamma)/etc/duet")" ]
+[ ! -e "$pve/nodes/gamma/host.fw" ]
