@@ -72,6 +72,7 @@ enum {
   CORE_ARBITER_WAIT_MS = 50,
   /* Interval of the health check of etcd. */
   CORE_PROBE_MS = 5000,
+  CORE_SHARED_PROBE_MS = 60000, /* the same, with shares_etcd */
   /* Number of recent pings whose send times are remembered.  A reply to an
    * older ping does not extend the lease.
    */
@@ -146,6 +147,8 @@ struct core_config {
    * grace_ms must be at least core_grace_min (lease_ms).
    */
   uint32_t lease_ms, grace_ms;
+  /* Hundreds of nodes may use this etcd, and their cluster watches it. */
+  bool shares_etcd;
   /* Identifies the kernel's page cache: changes at each boot.  0: unknown. */
   uint64_t cache_id;
   uint64_t boot;    /* random number, new at each start */

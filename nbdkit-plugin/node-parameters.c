@@ -156,6 +156,7 @@ complete (struct node_options *options, char error[OPTION_ERROR])
     snprintf (error, OPTION_ERROR, "%s", wrong);
     return -1;
   }
+  config->core.shares_etcd = config->tls.placement != NULL;
   if (config->core.alone) {
     free ((char *) config->listen);
     config->listen = NULL;

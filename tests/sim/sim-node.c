@@ -549,6 +549,7 @@ node_start (struct sim *sim, struct node *node)
     .arbiter = sim->model->arbiter,
     .lease_ms = sim->lease_ms,
     .grace_ms = sim->grace_ms,
+    .shares_etcd = sim->options.script == NULL && sim->options.seed % 4 == 3,
     .durability = sim->model->durability,
     .flush_bytes = sim->flush.bytes,
     .flush_ms = sim->flush.ms,

@@ -100,6 +100,27 @@ START_TEST (a_peer_with_another_arbiter_keeps_the_node_waiting)
 }
 END_TEST
 
+START_TEST (a_node_of_a_cluster_asks_rarely_while_in_sync)
+{
+  w.shares_etcd = true;
+  pair (ME);
+  w.shares_etcd = false;
+  uint64_t began_ms = w.now;
+  struct arbiter_value value = present ();
+
+  while (!w.read && w.now < began_ms + 2 * CORE_SHARED_PROBE_MS) {
+    frame (WIRE_PING, 1);
+    pass (BEAT);
+  }
+  ck_assert_uint_eq (w.now - began_ms, CORE_SHARED_PROBE_MS);
+  answer (ARBITER_DONE, 30, &value);
+  forget_actions ();
+  link_down (true);
+  ck_assert (w.read);
+  end ();
+}
+END_TEST
+
 START_TEST (key_then_disk_then_service)
 {
   primary_asks ();
@@ -609,6 +630,7 @@ main (void)
   tcase_add_test (alone, nothing_is_asked_before_the_peer_was_tried);
   tcase_add_loop_test (alone, a_failed_handshake_lets_the_node_go_solo, 0, 3);
   tcase_add_test (alone, a_peer_with_another_arbiter_keeps_the_node_waiting);
+  tcase_add_test (alone, a_node_of_a_cluster_asks_rarely_while_in_sync);
   tcase_add_test (alone, key_then_disk_then_service);
   tcase_add_test (alone, unknown_is_asked_again_under_its_name);
   tcase_add_test (alone, conflict_ends_an_attempt);

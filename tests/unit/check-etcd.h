@@ -36,6 +36,7 @@ static struct {
   bool hold_map;  /* the region map does not become durable */
   bool follows;   /* primary=holder, on the host "here" */
   bool no_etcd;   /* arbiter=client */
+  bool shares_etcd;
   bool flush;     /* durability=flush */
   int sync_error; /* of each ACT_SYNC_STORE */
   uint64_t boots; /* added to the id of the process */
@@ -211,6 +212,7 @@ boot (const struct gen_record *record, enum core_takeover takeover)
     .arbiter = w.no_etcd ? ARBITER_CLIENT : ARBITER_ETCD,
     .lease_ms = LEASE,
     .grace_ms = GRACE,
+    .shares_etcd = w.shares_etcd,
     .boot = 1 + w.boots,
   };
   static uint8_t map[MAP];

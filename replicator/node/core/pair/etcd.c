@@ -410,6 +410,8 @@ etcd_on_answer (struct core *core, const struct core_event *event)
     back_off (core);
   etcd->probe_ms = core->etcd_key.reached ? core->now_ms + CORE_PROBE_MS
                                           : etcd->next_ms;
+  etcd->shared_probe_ms = core->now_ms +
+    (core->etcd_key.reached ? CORE_SHARED_PROBE_MS : CORE_PROBE_MS);
   if (etcd->swap == SWAP_ATTEMPT || etcd->swap == SWAP_CANCEL)
     on_attempt_answer (core, answer);
   else if (etcd->swap == SWAP_NONE) {
@@ -456,7 +458,7 @@ publish (struct core *core)
 uint64_t
 etcd_read_soon (struct core *core)
 {
-  own (core)->probe_ms = core->now_ms;
+  own (core)->probe_ms = own (core)->shared_probe_ms = core->now_ms;
   return core->etcd.ticket + 1;
 }
 
@@ -511,6 +513,19 @@ follow_wanted (struct core *core)
     probe_peer (core);
 }
 
+/* A check costs two TLS handshakes.  Nodes in sync need no answer, so in a
+ * cluster they ask rarely, and add little load to an etcd that is slow.
+ */
+static uint64_t
+next_probe_ms (const struct core *core)
+{
+  bool can_wait = core->config.shares_etcd && core->phase == LINK_DECIDED &&
+    core->peering.relation == REL_SYNC &&
+    (core->etcd_key.state == KEY_MINE || !core->etcd_key.reached);
+
+  return can_wait ? core->etcd.shared_probe_ms : core->etcd.probe_ms;
+}
+
 static bool
 uses_etcd (const struct core *core)
 {
@@ -546,7 +561,7 @@ etcd_advance (struct core *core)
   else if (!etcd->in_flight && core->now_ms >= etcd->next_ms) {
     if (core->etcd_key.reached && should_publish (core))
       publish (core);
-    else if (core->now_ms >= etcd->probe_ms)
+    else if (core->now_ms >= next_probe_ms (core))
       send_request (core, ACT_KEY_READ, SWAP_NONE);
   }
 }
@@ -573,7 +588,7 @@ etcd_deadline (const struct core *core)
   if (!etcd->in_flight) {
     lower_deadline (core, etcd->next_ms, &deadline_ms);
     if (etcd->wanted == GEN_NONE || etcd->allowed)
-      lower_deadline (core, etcd->probe_ms, &deadline_ms);
+      lower_deadline (core, next_probe_ms (core), &deadline_ms);
   }
   if (core->phase == LINK_NONE && core->record.both) {
     lower_deadline (core, lease_free_ms (core), &deadline_ms);

@@ -30,7 +30,8 @@ struct etcd {
    * retry delay, and probe_ms is the time of the next health check.
    */
   uint64_t next_ms, wait_ms, probe_ms;
-  uint64_t read_done; /* serial number of the last finished read */
+  uint64_t shared_probe_ms; /* replaces probe_ms: see next_probe_ms */
+  uint64_t read_done;       /* serial number of the last finished read */
   /* The kind of generation that this node wants to create, or GEN_NONE. */
   enum gen_kind wanted;
   /* The node reads the etcd key before it creates the wanted generation.  True
