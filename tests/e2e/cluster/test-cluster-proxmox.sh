@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
-require_command etcd openssl ss
+require_command etcd openssl ss nbdfuse losetup
 start_three_hosts
 cluster_has alpha beta gamma
 proxmox_at alpha setup --storage=shop --yes || fail "$(cat "$dir/says")"
@@ -36,6 +36,15 @@ use $far $disk 'read -P 1 0 1M'
 ! on_machine alpha qemu-io -f raw -c 'write -P 9 0 1M' \
   nbd:unix:/run/guest-$disk || fail 'the old host still writes'
 stop_guest alpha $disk
+
+echo 'The device of a container'
+on_machine $far ln -sf /bin/false /usr/sbin/modprobe
+does $far activate_volume shop conf $disk
+does $far map_volume shop conf $disk
+on_machine $far qemu-io -f raw -c 'read -P 1 0 1M' -c 'write -P 4 2M 1M' \
+  "$(jq -r '.[0]' "$dir/returned")"
+does $far deactivate_volume shop conf $disk
+use $far $disk 'read -P 4 2M 1M'
 
 echo 'Snapshots, a resize, a template and its linked clone'
 does $far volume_snapshot conf shop $disk first
