@@ -342,6 +342,7 @@ main (int argc, char **argv)
   int64_t stop_ns = now_ns ();
 
   for (uint32_t i = 0; i < option.clients; i++) {
+    nbd_shutdown (clients[i].nbd, 0);
     nbd_close (clients[i].nbd);
     samples_move (&all, &clients[i].samples);
     for (uint32_t slot = 0; slot < clients[i].slots; slot++)

@@ -52,7 +52,7 @@ while True:
 # measure_moves TITLE PARAMETER...
 measure_moves ()
 {
-  local to jobs
+  local from=beta to jobs
   rm -f "$dir"/{pauses,alone}
   for to in gamma delta beta; do
     load alpha seconds=3600 "${@:2}" >> "$dir/pauses" &
@@ -63,9 +63,11 @@ measure_moves ()
     succeeds alpha move data --to=$to
     kill "${jobs[@]}"
     wait "${jobs[@]}"
+    on_machine $from fstrim /var/lib/duet # the disks are in memory
+    from=$to
   done
   echo "figure|$mib MiB move, $1: longest pause|$(
-    jq '.max_us / 1e6' "$dir/pauses" | median) s|0.5 s"
+    jq '.max / 1e6' "$dir/pauses" | median) s|0.5 s"
   echo "figure|the same: time with one copy|$(median < "$dir/alone") s|5 s"
 }
 
@@ -94,3 +96,12 @@ for _ in 1 2 3 4 5; do
   seconds_of list
 done > "$dir/lists"
 echo "figure|list, $count volumes|$(median < "$dir/lists") s|2 s"
+
+# After a creation, each host reloads systemd, which delays the next creation.
+for i in 1 2 3 4 5; do
+  for name in "${all[@]}"; do
+    wait_for 60 "! on_machine $name pgrep -x systemctl"
+  done
+  seconds_of create "late$i" 10G
+done > "$dir/creations"
+echo "figure|create, when systemd is idle|$(median < "$dir/creations") s|2 s"
