@@ -78,7 +78,12 @@ class Disk:
     def shut_down(self) -> None:
         """Afterwards, nothing reaches the image.  The ioctl would stop any file
         system, so the open folder must be on this disk's own loop device."""
-        folder = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            folder = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
+        except OSError as error:
+            if error.errno == errno.EIO:        # XFS is shut down already
+                return
+            raise
         try:
             device = os.fstat(folder).st_dev
             if read("/sys/dev/block/%d:%d/loop/backing_file" % (
