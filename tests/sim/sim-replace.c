@@ -61,7 +61,8 @@ may_commit (struct sim *sim, const struct node *keeper)
   };
 
   sim->replace.of_node = served_generation (keeper);
-  return sim->etcd.revision != 0 && place_may_commit (&now, sim->replace.paused);
+  return sim->etcd.revision != 0 &&
+    place_may_commit (&now, sim->replace.paused);
 }
 
 /* A rebuild may start at any time, because the reports of hosts can be old. */

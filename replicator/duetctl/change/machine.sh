@@ -173,7 +173,7 @@ stop ()
 {
   sed 's/.*/duet@&.service/' | xargs -r systemctl stop
   # A host leaves a cluster without clients.  Its proxies would keep connecting.
-  [ ! -e cluster.json ] || systemctl stop 'duetproxy@*.service'
+  [ ! -e "$folder/cluster.json" ] || systemctl stop 'duetproxy@*.service'
   leave_cluster
 }
 

@@ -292,11 +292,18 @@ units_stop (const char *name)
   return true;
 }
 
+/* systemctl reports success for a masked unit, but leaves it enabled. */
+static bool
+disable_node (const char *name)
+{
+  return units_set_enabled (WORDS ("--root=/", NODE_UNIT (name)), false) &&
+    (unlink (files_text (NODE_LINK, NODE_UNIT (name))) != 0 || sync_links ());
+}
+
 bool
 units_stop_node (const char *name)
 {
-  if (!units_set_enabled (WORDS ("--root=/", NODE_UNIT (name)), false) ||
-      !run_and_report ("stop", NODE_UNIT (name)))
+  if (!disable_node (name) || !run_and_report ("stop", NODE_UNIT (name)))
     return false;
   pool_remove_from_unit (name);
   return true;

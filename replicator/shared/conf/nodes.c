@@ -280,7 +280,14 @@ nodes_explain_unlisted (const struct volume_conf *conf, char text[CONF_ERROR])
   char host[CONF_HOST];
 
   conf_this_node (conf, host);
-  if (first == last || has_local_address (first) != has_local_address (last))
+  if (conf_is_cluster (file))
+    snprintf (text, CONF_ERROR, "%s: this machine is %s, which %s", conf->path,
+              host,
+              conf_this_node (file, host) == -1
+                ? "is no host of the cluster: restore its former name"
+                : "has no copy: disable the volume's unit duet@ here");
+  else if (first == last ||
+           has_local_address (first) != has_local_address (last))
     snprintf (text, CONF_ERROR,
               "%s:%u: this machine is %s, but its node is named %s: change "
               "the line to \"node=%s %s\" on both hosts, and start the nodes",

@@ -47,13 +47,16 @@ all_is_well alpha gamma
 echo 'delta replaces alpha'
 as_documented cluster gamma 'duetctl host add root@delta'
 on_machine beta systemctl unmask -q --runtime duet@data duet@idle
+all_is_well beta
 on_machine gamma qemu-nbd --fork -r -f raw -k /run/guest \
   nbd:unix:/run/duetproxy/data.sock
 refused_at 1 'gamma uses data' beta host remove gamma --yes
 refused_at 1 'is for lost hosts' beta host remove alpha --force --yes
+on_machine alpha systemctl start duetproxy@idle
 as_documented cluster gamma 'duetctl host remove alpha'
 [ -z "$(files_of alpha)" ] || fail "$(files_of alpha)"
-! on_machine alpha pgrep nbdkit || fail 'a proxy still tries its old key'
+! on_machine alpha systemctl is-active duetproxy@{data,idle} ||
+  fail 'a proxy still tries its old key'
 refused_at 3 retired alpha create other 8M
 succeeds alpha teardown --peer-via=none --yes
 [ -z "$(ls "$(root_of alpha)/etc/duet")" ] || fail 'alpha has files'
