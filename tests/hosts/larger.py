@@ -130,14 +130,17 @@ def boot(world: LargerWorld, member: Member) -> None:
 
 
 def grow(world: LargerWorld) -> None:
-    """The story of docs/cluster.md."""
-    alpha, beta = world.cluster.members
     while len(world.running()) < steps.GUESTS_MIN:
         steps.create(world)
     faults.wake_guests(world)
     third = add_host(world)
     world.run(third, "printf '%%s\\n' %s >> /etc/duet/pair.conf && "
               "duetctl apply --yes" % SETTINGS)
+
+
+def lose_two_hosts(world: LargerWorld) -> None:
+    """The story of docs/cluster.md."""
+    alpha, beta, third = world.cluster.members
     for guest, target in zip(world.running(), [third, alpha, beta]):
         if guest.owner is not target:
             guest.owner.peer = target
@@ -159,7 +162,6 @@ def grow(world: LargerWorld) -> None:
     recover(world, beta)
     check_all(world)
     remove_host(world, beta)
-    add_host(world)
 
 
 @contextlib.contextmanager
@@ -230,12 +232,14 @@ ROUNDS = [*[interrupted_move] * 5, *[interrupted_rebuild] * 3,
 
 
 def play(world: LargerWorld, seconds: int) -> int:
-    """Returns the number of random rounds."""
+    """Returns the number of random rounds.  Without time for them, it plays a
+    fixed sequence."""
     grow(world)
-    user_steps(world, 10)
-    if seconds > 0:
-        add_host(world)
+    if seconds == 0:
+        lose_two_hosts(world)
+    add_host(world)
     end, rounds = time.monotonic() + seconds, 0
+    user_steps(world, 10)
     deck = world.random.sample(ROUNDS, len(ROUNDS))
     while time.monotonic() < end:
         deck[rounds % len(deck)](world, world.random.choice(world.guests))

@@ -111,6 +111,9 @@ shared_files_new_key (const char *name)
   return json_sprintf ("%s:%s\n", name, hex);
 }
 
+/* In a cluster, the keys keep their names.  A proxy on a host without a copy
+ * rereads the secret, but a new name needs a reload, which needs a node.
+ */
 void
 shared_files_replace_keys (struct apply *apply)
 {
@@ -118,9 +121,18 @@ shared_files_replace_keys (struct apply *apply)
   const char *paths[] = { conf_value (apply->pair, "tls-psk"),
                           conf_value (apply->pair, "nbd-tls-psk") };
 
-  for (size_t i = 0; i < 2; i++)
-    if (paths[i] != NULL)
-      json_object_set_new (apply->files, paths[i], shared_files_new_key (name));
+  for (size_t i = 0; i < 2; i++) {
+    if (paths[i] == NULL)
+      continue;
+    const char *old = text_at (apply->files, paths[i]);
+    int length = (int) strcspn (old, ":\n");
+    bool keeps_name = conf_is_cluster (apply->pair) && old[length] == ':';
+
+    json_object_set_new (
+      apply->files, paths[i],
+      shared_files_new_key (keeps_name ? files_text ("%.*s", length, old)
+                                       : name));
+  }
   /* These keys also end an interrupted --new-keys. */
   apply->key_name = NULL;
   apply->has_fresh_keys = true;

@@ -53,7 +53,14 @@ on_machine gamma qemu-nbd --fork -r -f raw -k /run/guest \
 refused_at 1 'gamma uses data' beta host remove gamma --yes
 refused_at 1 'is for lost hosts' beta host remove alpha --force --yes
 on_machine alpha systemctl start duetproxy@idle
+# While the keys change, a host without a copy has writes that are not flushed.
+succeeds beta create far 8M --to=gamma,delta
+"$BUILD/bench/load" "$(uri beta far)" seconds=3600 every=20000 &
+far_writer=$!
+tracked+=("$far_writer")
 as_documented cluster gamma 'duetctl host remove alpha'
+kill "$far_writer"
+wait "$far_writer"
 [ -z "$(files_of alpha)" ] || fail "$(files_of alpha)"
 ! on_machine alpha systemctl is-active duetproxy@{data,idle} ||
   fail 'a proxy still tries its old key'
