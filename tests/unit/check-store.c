@@ -7,6 +7,7 @@
 #include <linux/magic.h>
 #include <pthread.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 
 #include "check-store.h"
@@ -170,6 +171,34 @@ note_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
   return extents->stop_after != 0 && extents->count == extents->stop_after ? -1
                                                                            : 0;
 }
+
+static int failing_whence = -1;
+
+off_t
+lseek (int fd, off_t offset, int whence)
+{
+  if (whence != failing_whence)
+    return syscall (SYS_lseek, fd, offset, whence);
+  errno = EIO;
+  return -1;
+}
+
+/* XFS fails these calls after it has shut down. */
+START_TEST (a_failed_seek_reports_data)
+{
+  struct extents extents = { .end = 0 };
+
+  must_open (2 * MIB);
+  fill (0, MIB, 1);
+  failing_whence = _i == 0 ? SEEK_DATA : SEEK_HOLE;
+  int r = store_extents (store, 0, 2 * MIB, note_extent, &extents);
+
+  failing_whence = -1;
+  ck_assert_int_eq (r, 0);
+  ck_assert_uint_eq (extents.end, 2 * MIB);
+  ck_assert (extents.count == 1 && !extents.last_hole);
+}
+END_TEST
 
 START_TEST (extents_have_no_gaps)
 {
@@ -377,6 +406,7 @@ main (void)
   tcase_add_test (tcase, zeros_read_back_as_zeros);
   tcase_add_test (tcase, punching_frees_space_and_zeroing_keeps_it);
   tcase_add_test (tcase, extents_have_no_gaps);
+  tcase_add_loop_test (tcase, a_failed_seek_reports_data, 0, 2);
   tcase_add_test (tcase, fast_means_no_writing);
   tcase_add_test (tcase, block_device);
   tcase_add_test (tcase, growth_on_a_device);

@@ -781,16 +781,15 @@ store_extents (struct store *store, uint64_t offset, uint64_t length,
   while (offset < end) {
     uint64_t data, hole;
 
+    /* Without an answer, all counts as data.  If the disk has failed, the next
+     * read causes a failover, and the client sees no error.
+     */
     if (seek (store, offset, end, SEEK_DATA, &data) == -1) {
-      if (errno != EINVAL && errno != EOPNOTSUPP)
-        return -1;
-      data = offset; /* not supported here: all counts as data */
+      data = offset;
       hole = end;
     }
-    else if (data == end)
+    else if (data == end || seek (store, data, end, SEEK_HOLE, &hole) == -1)
       hole = end;
-    else if (seek (store, data, end, SEEK_HOLE, &hole) == -1)
-      return -1;
 
     if (data > offset && extent (opaque, offset, data - offset, true) == -1)
       return -1;
