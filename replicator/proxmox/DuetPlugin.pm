@@ -754,7 +754,8 @@ sub status($class, $storeid, $scfg, @) {
     return (cluster_space($here, @others), 1) if is_cluster();
     refresh_records(map { $_->{volume} }
         grep { $_->{volname} && $_->{state} } @volumes);
-    my ($free, $total) = map { int($_ // 0) } @$here{qw(free_bytes total_bytes)};
+    my ($free, $total) =
+        map { int($_ // 0) } @$here{qw(free_bytes total_bytes)};
     my $key = join('-', 'duet-space', $scfg->{pool} // ());
     PVE::Cluster::broadcast_node_kv($key, "$free $total");
     my $there = PVE::Cluster::get_node_kv($key, peer())->{ peer() } // '';
