@@ -91,6 +91,7 @@ chosen = $(filter $(foreach name,$(1),%/test-$(name).sh),$(E2E))
 ifeq ($(ONLY),release)
 RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls read-page)
 E2E := $(call chosen,libraries packages guide volumes create restart witness \
+  cluster-volumes \
   etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-features \
   tools backup image-formats qemu-resize attach cache-none cache-none-faults \
   local-reads local-reads-faults \
