@@ -107,11 +107,17 @@ task_has_port (unsigned port)
   return false;
 }
 
+static const char *
+lock_path (const char *volume)
+{
+  return files_text ("/run/duetctl-%s.lock", volume);
+}
+
 int
 task_lock (const char *volume, bool first)
 {
   uint64_t until_ms = clock_ms () + (first ? FIRST_MS : SECOND_MS);
-  const char *path = files_text ("/run/duetctl-%s.lock", volume);
+  const char *path = lock_path (volume);
   int fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600), locked;
 
   if (fd == -1)
@@ -136,8 +142,7 @@ task_lock (const char *volume, bool first)
 bool
 task_is_locked (const char *volume)
 {
-  CLEANUP_CLOSE int fd = open (files_text ("/run/duetctl-%s.lock", volume),
-                               O_RDONLY | O_CLOEXEC);
+  CLEANUP_CLOSE int fd = open (lock_path (volume), O_RDONLY | O_CLOEXEC);
 
   return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
 }

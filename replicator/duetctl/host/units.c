@@ -13,7 +13,6 @@
 #include "pool.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
-#define NODE_LINK   UNIT_FOLDER "/multi-user.target.wants/%s"
 
 enum {
   UNITS_MAX = 4, /* units in one call of systemctl */
@@ -103,9 +102,10 @@ enable_instances (const char *node, const char *socket)
  * units are only started.  The node's link spares a new volume the queries.
  */
 static bool
-enable_and_start (const char *node, const char *socket)
+enable_and_start (const char *name)
 {
-  bool enabled = files_exists (files_text (NODE_LINK, node)) &&
+  const char *node = NODE_UNIT (name), *socket = SOCKET_UNIT (name);
+  bool enabled = files_exists (files_text (NODES_UNIT_LINK ("%s"), name)) &&
       units_is_enabled (socket)
     ? sync_links ()
     : enable_instances (node, socket);
@@ -248,7 +248,7 @@ units_start (const char *name)
       : EXIT_REFUSED;
   if (!commit_configuration (name) || !pool_prepare_unit (name))
     return EXIT_REFUSED;
-  if (enable_and_start (NODE_UNIT (name), SOCKET_UNIT (name)))
+  if (enable_and_start (name))
     return EXIT_OK;
   if (is_disk_full (name, folder))
     complain ("%s: its units do not start, and %s is full.  Make room there.",
@@ -297,7 +297,7 @@ static bool
 disable_node (const char *name)
 {
   return units_set_enabled (WORDS ("--root=/", NODE_UNIT (name)), false) &&
-    (unlink (files_text (NODE_LINK, NODE_UNIT (name))) != 0 || sync_links ());
+    (unlink (files_text (NODES_UNIT_LINK ("%s"), name)) != 0 || sync_links ());
 }
 
 bool

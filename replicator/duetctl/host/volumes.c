@@ -127,11 +127,9 @@ volume_ask_status (const char *name, const struct volume_conf *conf)
 const struct conf_node *
 volume_other_node (const struct volume_conf *conf)
 {
-  char host[CONF_HOST];
-  int me = conf != NULL ? conf_this_node (conf, host) : -1;
-
-  return me != -1 && conf->node_count == CONF_NODES ? &conf->nodes[1 - me]
-                                                    : NULL;
+  return conf != NULL && conf->node_count == CONF_NODES
+    ? volume_next_other (conf, NULL)
+    : NULL;
 }
 
 const struct conf_node *
