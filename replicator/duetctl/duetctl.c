@@ -23,10 +23,19 @@ forward_to_primary (const struct command_line *line)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
   const struct conf_node *peer = volume_other_node (conf);
   json_auto_t *node = volume_ask_status (line->volume, conf);
-  int status = -1;
+  int status;
 
-  if (peer != NULL && !is_true (node, "serving") && peer_is (node, "serving"))
-    status = command_line_forward (line, peer);
+  if (peer == NULL || is_true (node, "serving") || !peer_is (node, "serving"))
+    return -1;
+  /* A forwarded command could not follow the role back to this host. */
+  if (conf->key != 0 && line->command->scope == SCOPE_PRIMARY) {
+    CLEANUP_FREE char *tunnel = find_node_on (line->volume, conf, peer);
+    struct command_line there = *line;
+
+    there.socket = tunnel;
+    return tunnel != NULL ? line->command->run (&there) : EXIT_UNREACHABLE;
+  }
+  status = command_line_forward (line, peer);
   if (status == PEER_LOST) {
     complain ("the connection to the primary, %s, has failed.  Check duetctl "
               "status, and run the command there.",
@@ -100,6 +109,25 @@ run_at_node (struct command_line *line)
   return status;
 }
 
+/* The roles can change between the choice of the primary and the request.  If
+ * duetctl can reach both nodes, it then chooses again.
+ */
+static int
+run_at_primary (const struct command_line *line)
+{
+  enum { ATTEMPTS = 10, PAUSE_MS = 200 };
+
+  for (int i = 1;; i++) {
+    struct command_line attempt = *line;
+
+    ask_allow_role_change (i < ATTEMPTS);
+    int status = run_at_node (&attempt);
+    if (status != ASK_NOT_PRIMARY)
+      return status;
+    run_sleep_ms (PAUSE_MS);
+  }
+}
+
 static int
 show_help_on (int count, char **words)
 {
@@ -126,6 +154,9 @@ run_command (struct command_line *line, int count, char **words)
     return line->command->run (line);
   if (line->command->scope == SCOPE_VOLUMES)
     return volumes_check_access () ? line->command->run (line) : EXIT_REFUSED;
+  if (line->command->scope == SCOPE_PRIMARY && line->socket == NULL &&
+      line->peer_via != NULL)
+    return run_at_primary (line);
   return run_at_node (line);
 }
 

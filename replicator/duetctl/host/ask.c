@@ -142,6 +142,14 @@ ask_quietly (const char *path, json_t *request)
   return answer;
 }
 
+static bool allows_role_change;
+
+void
+ask_allow_role_change (bool allowed)
+{
+  allows_role_change = allowed;
+}
+
 json_t *
 ask_check_answer (json_t *answer, int *status)
 {
@@ -153,8 +161,9 @@ ask_check_answer (json_t *answer, int *status)
   *status = EXIT_OK;
   if (refused == NULL)
     return answer;
-  complain ("the node says: %s", refused);
-  *status = EXIT_REFUSED;
+  *status = allows_role_change && format_has_reason (answer, REASON_NOT_PRIMARY)
+    ? ASK_NOT_PRIMARY
+    : fail_with (EXIT_REFUSED, "the node says: %s", refused);
   if (is_true (answer, "undecided")) {
     complain ("the command has begun, and its result is unknown.");
     *status = EXIT_TIMEOUT;

@@ -202,6 +202,11 @@ json_t *ask_quietly (const char *path, json_t *request);
  * the user which one.
  */
 void ask_report_primary (const char *path);
+/* While ALLOWED, ask_and_check is silent if a node refuses a request because it
+ * is not primary.  The status is then ASK_NOT_PRIMARY.
+ */
+enum { ASK_NOT_PRIMARY = -2 };
+void ask_allow_role_change (bool allowed);
 /* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
  */
 json_t *ask_and_check (const char *path, json_t *request, int *status);

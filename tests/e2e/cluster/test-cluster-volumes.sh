@@ -38,6 +38,20 @@ does beta clone 'read -P 1 0 8M'
 refused_at 2 'no copy on this host' gamma discard data --yes
 does beta data 'write -z 0 8M'
 
+echo 'The roles change after duetctl has chosen the primary'
+# The command waits for the answer to its question meanwhile.
+for name in alpha beta gamma; do
+  succeeds alpha switchover vm-7-disk-1 --to=gamma
+  : > "$dir/asks"
+  {
+    wait_for 60 "grep 'Go on' $dir/asks"
+    succeeds alpha switchover vm-7-disk-1 --to=beta >&2
+    printf 'yes\nyes\n'
+  } | on_host_input $name script -qec 'duetctl resync --full vm-7-disk-1' \
+    /dev/null >> "$dir/asks" || fail "$name: $(cat "$dir/asks")"
+  succeeds alpha wait insync vm-7-disk-1 --timeout=60
+done
+
 echo 'Moves, while a client writes'
 start_paced_writer "$(uri gamma data)"
 refused_at 1 'in use' beta delete data --data --yes --if-unused
