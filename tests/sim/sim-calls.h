@@ -77,6 +77,7 @@ void hosts_refused (struct sim *sim, struct client *client,
                     const struct nbd *nbd);
 bool hosts_may_send (const struct client *client);
 void hosts_sent (struct sim *sim, struct client *client, struct op *op);
+void hosts_check_end (struct sim *sim, const struct node *node);
 void hosts_check_open (struct sim *sim, const struct node *node,
                        struct nbd *nbd, const struct core_action *action);
 bool hosts_only_reads (const struct sim *sim, const struct client *client);

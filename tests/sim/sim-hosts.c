@@ -767,6 +767,23 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
       sim->hosts.given[i] = nbd->turn;
 }
 
+/* Called when NODE ends a connection.  A proxy then reconnects without a pause,
+ * so the node must not accept it only to end it again.
+ */
+void
+hosts_check_end (struct sim *sim, const struct node *node)
+{
+  enum { QUICK_US = 10 * SIM_MS, QUICK_ENDS_MAX = 40 };
+
+  if (sim->now_us > sim->hosts.end_us + QUICK_US)
+    sim->hosts.quick_ends = 0;
+  sim->hosts.quick_ends += sim->now_us != sim->hosts.end_us;
+  sim->hosts.end_us = sim->now_us;
+  if (sim->hosts.quick_ends > QUICK_ENDS_MAX)
+    sim_fail (sim, "%c accepts and ends sessions in a busy loop",
+              'A' + node->index);
+}
+
 /* Called when both copies are equal.  From now on, each node knows the turns
  * that its peer assigned while solo.  Before that, both nodes may assign the
  * same turn, which is harmless (core/state/holder.c).

@@ -618,6 +618,8 @@ act_conn (struct sim *sim, struct node *node, const struct core_action *action)
   assert (nbd != NULL);
   if (action->type == ACT_CONN_ENDED) {
     nbd->ended = true;
+    if (sim->model->hosts)
+      hosts_check_end (sim, node);
     /* The real servers keep a connection until they have refused a request. */
     if (!once_applies (sim) && sim_chance (sim, 2))
       nbd_server_hangs_up (sim, nbd);

@@ -718,6 +718,8 @@ struct sim {
     uint64_t stopped_until; /* the machine runs nowhere until then */
     int next;               /* where it is to start then */
     bool overruled;         /* a fenced host may have lost writes */
+    uint64_t end_us;        /* when a node last ended a connection */
+    uint32_t quick_ends;    /* such moments in quick succession */
   } hosts;
   struct {
     bool automatic;  /* the last accepted switchover was automatic */

@@ -367,6 +367,9 @@ admit (struct core *core, struct conn *conn)
     return true;
   if (!holder_assign_turn (core, conn))
     return false;
+  /* The session would end at once, and its proxy would reconnect in a loop. */
+  if (core_may_serve (core) && client_requests_is_replaced (core, conn))
+    return false;
   if ((conn->open.take || conn->open.rollback != 0) &&
       (!core_may_serve (core) || !client_requests_acquire (core, conn)))
     return false;

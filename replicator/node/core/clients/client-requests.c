@@ -624,6 +624,29 @@ client_requests_acquire (struct core *core, struct conn *conn)
   return false;
 }
 
+/* Is another client about to become the holder, and to end CONN's session? */
+bool
+client_requests_is_replaced (struct core *core, const struct conn *conn)
+{
+  uint32_t head = core->requests.lists[R_HELD].head;
+  uint32_t writer = head != NO_SLOT && is_write (&core->requests.list[head])
+    ? core->requests.list[head].conn
+    : NO_SLOT;
+  struct gen_holder next;
+
+  for (uint32_t i = 0; i < CORE_CONNS_MAX; i++) {
+    const struct conn *other = &core->conns.list[i];
+    bool takes = other->state == CONN_OPENING &&
+      (other->open.take || other->open.rollback != 0);
+
+    if ((takes || i == writer) && other->has_turn &&
+        !holder_may_write (core, conns_get (core, i), &next) &&
+        holder_replaces (&next, conn))
+      return true;
+  }
+  return false;
+}
+
 void
 client_requests_on_hangup (struct core *core, uint32_t slot)
 {

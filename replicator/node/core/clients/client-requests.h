@@ -98,6 +98,7 @@ bool client_requests_any_running (const struct core *core);
 bool client_requests_any_write (const struct core *core);
 void client_requests_fence (struct core *core, const struct core_open *open);
 bool client_requests_acquire (struct core *core, struct conn *conn);
+bool client_requests_is_replaced (struct core *core, const struct conn *conn);
 void client_requests_on_hangup (struct core *core, uint32_t slot);
 void client_requests_find_oldest (struct core *core);
 
