@@ -565,6 +565,7 @@ check_open_done (struct sim *sim, struct node *node,
   struct core_view view;
   uint32_t i;
 
+  node->conns[action->slot]->fate = core_fate (node->core, open->shown);
   if (sim->model->hosts)
     hosts_check_open (sim, node, node->conns[action->slot], action);
   if (action->error != 0)

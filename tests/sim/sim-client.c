@@ -574,11 +574,10 @@ static void
 forget_generation (struct sim *sim, struct client *client,
                    const struct nbd *nbd)
 {
-  if (!sim->model->hosts ||
-      last_served_differs (&client->last_served, nbd->open.shown))
+  if (last_served_differs (&client->last_served, nbd->open.shown))
     return;
   sim_trace (sim, "client %d: forgets a discarded generation", client->index);
-  if (nbd->fate == GEN_LOST)
+  if (nbd->fate == GEN_LOST && sim->model->hosts)
     hosts_lost (sim, client);
   last_served_update (&client->last_served, (struct gen_id){ 0, 0 }, 0);
   if (!client->saving)

@@ -745,7 +745,6 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
 
   nbd->turn = action->seq;
   nbd->fenced = action->reason == REASON_FENCED;
-  nbd->fate = core_fate (node->core, nbd->open.shown);
   if (action->error == 0 && nbd->open.take) {
     sim->hosts.taking = false;
     if (nbd->turn > sim->hosts.sent)

@@ -33,7 +33,14 @@ static struct {
   uint32_t said_from;
   int given_client;
   bool step_open; /* there is one whose trace is being written */
+  bool keeps_ended_sessions;
 } script;
+
+void
+script_keep_ended_sessions (void)
+{
+  script.keeps_ended_sessions = true;
+}
 
 /* --- waiting ------------------------------------------------------------ */
 
@@ -195,7 +202,7 @@ static void
 on_action (struct sim *sim, struct node *node, const struct core_action *action)
 {
   trace_action (sim, node, action);
-  if (action->type == ACT_CONN_ENDED)
+  if (action->type == ACT_CONN_ENDED && !script.keeps_ended_sessions)
     nbd_server_hangs_up (sim, node->conns[action->slot]);
 }
 

@@ -548,6 +548,14 @@ do_may_split (struct sim *sim, const struct step_arguments *arguments)
   sim->model = &models[1];
 }
 
+static void
+do_keep_ended_sessions (struct sim *sim, const struct step_arguments *arguments)
+{
+  (void) sim;
+  (void) arguments;
+  script_keep_ended_sessions ();
+}
+
 /* The nodes' own flushes come only when a story waits for a minute. */
 static void
 do_durability_flush (struct sim *sim, const struct step_arguments *arguments)
@@ -647,6 +655,7 @@ static const struct step steps[] = {
   { "the nodes have clients=one", do_clients_one, true },
   { "the nodes have overruled=resync", do_overruled_resync, true },
   { "the volume has N blocks", step_volume, true },
+  { "ended sessions stay connected", do_keep_ended_sessions, false },
   { "both nodes start", do_start_both, false },
   { "both nodes are killed", do_kill_both, false },
   { "NODE starts", do_start, false },

@@ -93,8 +93,9 @@ discard_is_peers_turn (const struct core *core)
 }
 
 /* Called when this node becomes the target of a resync.  If its disk has failed
- * in idle generations, the peer's older copy is the source (gen_decide).  With
- * clients=one, proxies may have read in those generations.
+ * in idle generations, the peer's older copy is the source (gen_decide).  A
+ * proxy may know those generations: from an error, or from a read with
+ * clients=one.
  */
 void
 discard_note_target (struct core *core)
@@ -102,8 +103,7 @@ discard_note_target (struct core *core)
   const struct gen_record *record = &core->record;
   uint32_t count = gen_fork (record, &core->peer.hello.record);
 
-  if (core->config.clients == CLIENTS_ONE && count > 0 &&
-      count <= record->idle &&
+  if (count > 0 && count <= record->idle &&
       !record_has_discarded (record, gen_current (record)))
     note_generations (core, false);
 }
