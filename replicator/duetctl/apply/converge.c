@@ -200,8 +200,8 @@ reload_proxies (const struct work *work)
 static int
 serving_node (const struct work *work)
 {
-  return is_true (status_of (work, PEER_NODE), "serving") ? PEER_NODE
-                                                          : OWN_NODE;
+  return format_is_in_charge (status_of (work, PEER_NODE)) ? PEER_NODE
+                                                           : OWN_NODE;
 }
 
 static bool

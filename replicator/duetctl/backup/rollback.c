@@ -142,7 +142,7 @@ check_idle (struct rollback *rollback, int *status)
   if (rollback->size == 0)
     rollback->size = number_at (node, "size_bytes");
   *status = EXIT_REFUSED;
-  if (!is_true (node, "serving"))
+  if (!format_is_in_charge (node))
     return fail_with (
       false, "run the command on the node that serves.  This one is %s: %s.",
       format_get_text (node, "state"), format_get_text (node, "reason"));

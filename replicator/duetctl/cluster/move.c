@@ -110,7 +110,7 @@ pause_link (struct move *move)
   ask_until_accepted (move, false);
   json_auto_t *before = ask_status_quietly (move->other_control), *after = NULL;
 
-  if (is_true (before, "serving") && ask_until_accepted (move, true))
+  if (format_is_in_charge (before) && ask_until_accepted (move, true))
     for (uint64_t until_ms = clock_ms () + SWITCH_MS; clock_ms () < until_ms;
          run_sleep_ms (POLL_MS)) {
       json_decref (after);
@@ -239,7 +239,7 @@ choose_hosts (struct move *move, const struct place_volume *volume,
                                     view_host (cluster, volume->hosts[1]));
 
   change->from = from != NULL ? view_find_host (cluster, from)
-                              : volume->hosts[!is_true (second, "serving")];
+                              : volume->hosts[!format_is_in_charge (second)];
   change->to = to != NULL ? view_find_host (cluster, to)
     : from == NULL        ? view_index (cluster, cluster->me)
                           : NO_HOST;

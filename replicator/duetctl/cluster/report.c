@@ -129,7 +129,7 @@ best_copy (const struct cluster *cluster, const char *key)
     json_t *copy = view_copy (cluster, key, host);
 
     if (copy != NULL &&
-        (string_at (best, "state") == NULL || is_true (copy, "serving")))
+        (string_at (best, "state") == NULL || format_is_in_charge (copy)))
       best = copy;
   }
   return best;

@@ -133,14 +133,14 @@ find_best (const char *volume, const struct volume_conf *conf, json_t **status)
   int me = conf_this_node (conf, (char[CONF_HOST]){ "" });
   char *best = NULL;
 
-  for (int i = 0; i < conf->node_count && !is_true (*status, "serving") &&
+  for (int i = 0; i < conf->node_count && !format_is_in_charge (*status) &&
        !(me != -1 && format_status_is (*status, "insync"));
        i++) {
     CLEANUP_FREE char *path = reach_node (volume, conf,
                                           &conf->nodes[me == 1 ? 1 - i : i]);
     json_auto_t *answer = path != NULL ? ask_status_quietly (path) : NULL;
 
-    if (answer != NULL && (best == NULL || is_true (answer, "serving"))) {
+    if (answer != NULL && (best == NULL || format_is_in_charge (answer))) {
       free (best);
       json_decref (*status);
       best = format_text ("%s", path);

@@ -170,6 +170,12 @@ format_has_reason (const json_t *status, enum reason reason)
 }
 
 bool
+format_is_in_charge (const json_t *status)
+{
+  return is_true (status, "serving") || text_is (status, "state", "primary");
+}
+
+bool
 format_status_is (const json_t *status, const char *word)
 {
   const char *state = format_get_text (status, "state");

@@ -93,6 +93,10 @@ const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
 #define peer_is(status, key) is_true (json_object_get (status, "peer"), key)
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */
 bool format_status_is (const json_t *status, const char *word);
+/* Does the node serve, or is it primary?  A primary briefly stops serving
+ * whenever it saves its metadata, and requests wait for that.
+ */
+bool format_is_in_charge (const json_t *status);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);

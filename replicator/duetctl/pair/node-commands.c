@@ -186,7 +186,7 @@ run_resync (const struct command_line *line)
 
     if (node == NULL)
       return status;
-    if (!is_true (node, "serving"))
+    if (!format_is_in_charge (node))
       return fail_with (
         EXIT_REFUSED, "this node is %s, and cannot be the source of a resync.",
         format_get_text (node, "state"));
