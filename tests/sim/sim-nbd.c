@@ -278,8 +278,6 @@ nbd_opened (struct sim *sim, struct nbd *nbd, int error, struct gen_id gen)
   nbd->server = error == 0 ? NBD_OPEN : NBD_DONE;
   nbd->bound = gen;
   nbd->permit = sim->nodes[nbd->node].permit;
-  if (error == 0 && nbd->open.proxied)
-    sim->nodes[nbd->node].reader = nbd;
   nbd->boot = core_write_verifier (sim->nodes[nbd->node].core);
   nbd->has_backup = core_record (sim->nodes[nbd->node].core)->both;
   message->type = MSG_OPENED;

@@ -241,8 +241,8 @@ begin_locked (struct engine *engine, struct engine_call *call)
                  .length = call->length },
   };
 
-  if (call->kind == ENGINE_READ)
-    engine_set_reader_locked (call->conn);
+  if (call->kind == ENGINE_READ && call->conn->is_proxy)
+    engine->reader = call->conn;
   if (engine->free_request_count == 0 || engine->stopping)
     add_waiting (engine, call);
   else

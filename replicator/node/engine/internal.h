@@ -655,8 +655,6 @@ void engine_complete_call_locked (struct engine *engine, uint32_t slot);
 void engine_call_frames_done (struct engine *engine, uint32_t slot);
 
 /* lend.c; LOCK is held. */
-/* If CONN is a proxy, it gets the permit from the next step on. */
-void engine_set_reader_locked (const struct engine_conn *conn);
 void engine_publish_permit_locked (struct engine *engine);
 
 /* admin.c: engine_admin in three parts, for callers that need more than one

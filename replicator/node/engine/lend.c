@@ -2,9 +2,9 @@
 /*
  * lend.c: lets the proxy on this machine read the copy itself.
  *
- * A host has one proxy for a volume, so a node has one permit.  If there are
- * more proxies, the permit goes to the last one that has connected or has sent
- * a read.
+ * A host has one proxy for a volume, so a node has one permit.  It goes to the
+ * connection that has sent the last read.  A new connection is not enough: it
+ * may belong to a session that has ended, which its proxy does not know yet.
  */
 #include <fcntl.h>
 
@@ -14,13 +14,6 @@ struct read_page *
 engine_read_page (const struct engine *engine)
 {
   return engine->page;
-}
-
-void
-engine_set_reader_locked (const struct engine_conn *conn)
-{
-  if (conn->is_proxy)
-    conn->engine->reader = conn;
 }
 
 void
@@ -42,10 +35,6 @@ engine_lend_copy (struct engine_conn *conn)
 
   if (!conn->is_proxy || engine->page_fd == -1)
     return READ_FILES_NONE;
-  pthread_mutex_lock (&engine->lock);
-  engine_set_reader_locked (conn);
-  engine_publish_permit_locked (engine);
-  pthread_mutex_unlock (&engine->lock);
   return (struct read_files){ fcntl (engine->page_fd, F_DUPFD_CLOEXEC, 0),
                               store_open_for_reader (engine->store) };
 }

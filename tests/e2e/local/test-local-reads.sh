@@ -31,6 +31,20 @@ for cache in none default; do
 done
 
 PROXY=program
+
+echo 'a connection that has not read does not get the permit'
+start_patient_pair
+start_proxy timeout=600s
+client "
+other = nbd.NBD()
+other.set_export_name('duet/1:00000000000000aa:1:0.0000000000000000')
+other.connect_unix('$dir/a.local')
+$(python_stop "${pid[a]}")
+assert read(at) == data"
+kill_nbdkit proxy
+kill_nodes
+rm -r "$dir"/[ab].img*
+
 start_nodes
 choose_primary a
 start_proxy
