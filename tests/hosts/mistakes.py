@@ -14,7 +14,7 @@ import changes
 import host
 import settings
 from cluster import Member
-from rules import PATIENCE, Broken
+from rules import PATIENCE, Broken, wait_for
 from world import World
 
 # A retired host may learn from a refusal that it is retired.
@@ -50,6 +50,10 @@ def unchanged(world: World, *others: host.Host) -> Iterator[None]:
                                             STATE), False).stdout.splitlines()
                 for one in machines]
 
+    # duet-finish completes volumes that were created while a host was away.
+    if world.is_healthy and world.cluster.up() == world.cluster.members:
+        wait_for(lambda: "".join(one.run("find /etc/duet -name '*.creating'")
+                                 for one in world.cluster.members), 1)
     before = states()
     yield
     for one, old, new in zip(machines, before, states()):
