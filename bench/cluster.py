@@ -25,6 +25,6 @@ def run(bench: Any) -> dict[str, Any]:
     if done.returncode == SKIPPED:
         return {'skipped': done.stdout.strip().rpartition('skip: ')[2]}
     if done.returncode != 0:
-        raise Failure(f'cluster: {done.stdout[-2000:]}')
+        raise Failure(f'cluster: {done.stdout}')
     return {'rows': [line.split('|')[1:] for line in done.stdout.splitlines()
                      if line.startswith('figure|')]}
