@@ -43,7 +43,7 @@ while True:
             node.connect(sys.argv[1])
             node.sendall(b"{\"command\": \"status\"}\n")
             members = json.loads(node.makefile().readline())["members"]
-    except (OSError, ValueError):
+    except (OSError, ValueError, KeyError):
         members = []
     alone += (len(members) < 2) * (time.monotonic() - began)' \
     "$(root_of alpha)/run/duet/data/control"
