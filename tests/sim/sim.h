@@ -719,7 +719,7 @@ struct sim {
     int next;               /* where it is to start then */
     bool overruled;         /* a fenced host may have lost writes */
     uint64_t end_us;        /* when a node last ended a connection */
-    uint32_t quick_ends;    /* such moments in quick succession */
+    uint32_t quick_ends;    /* ends in a row with short gaps */
   } hosts;
   struct {
     bool automatic;  /* the last accepted switchover was automatic */

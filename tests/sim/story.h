@@ -37,10 +37,10 @@ extern struct story_text *story_text;
 /* story-script.c */
 extern const struct sim_script story_script;
 void script_load (const char *path); /* before the run */
+void script_keep_ended_sessions (void);
 /* A step that is being taken goes on until TEXT has been said, or for MS,
  * or until CLIENT is served by a pair in sync.
  */
-void script_keep_ended_sessions (void);
 void script_wait_said (const struct sim *sim, const char *text);
 void script_wait_ms (const struct sim *sim, uint64_t ms);
 void script_wait_given (const struct sim *sim, int client);
