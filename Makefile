@@ -137,7 +137,7 @@ check-network: deps
 ##                     on a fresh Debian 13; root; tests the last commit
 check-trixie: deps-releases
 	@mkdir -p $(BUILD)
-	@BUILD=$(BUILD) tests/e2e/fresh.sh trixie deb ONLY=release
+	@BUILD=$(BUILD) tests/e2e/fresh.sh trixie demo deb ONLY=release
 
 ## make check-releases tests and packages on Debian 12 and 13; root, hours
 ##   RELEASES=trixie   only that one

@@ -22,7 +22,7 @@ SIZE=1G
 image_mib=256              # of the disk image, at the start of the volume
 fio_mib=128                # written by fio, behind the image
 writes=$((fio_mib * 256))  # of 4 KiB
-rate=3000                  # writes per second at most: it shall last
+rate=2000                  # writes per second at most: it shall last
 wait_s=60                  # for anything at all
 
 # ---------------------------------------------------------------- output
@@ -89,19 +89,26 @@ make_image ()
 
 fio_options=(
   --name=demo --ioengine=nbd --uri="$proxy_uri" --rw=randwrite --bs=4k
-  --iodepth=16 --offset="${image_mib}M" --size="${fio_mib}M"
+  --iodepth=16 --size="$((fio_mib / 2))M"
   --verify=crc32c --verify_fatal=1 --verify_state_save=0
   --output-format=json
 )
 
+# fio runs once for each kill, because the resync between them can take long.
+offsets=("${image_mib}M" "$((image_mib + fio_mib / 2))M")
+
+# start_fio OFFSET NODE: returns when NODE has answered some of the writes.
 start_fio ()
 {
-  mkdir "$dir/latency"    # these logs are long: not for show_logs
-  fio "${fio_options[@]}" --do_verify=0 --rate_iops=$rate \
-    --write_lat_log="$dir/latency/fio" --log_unix_epoch=1 \
-    --output="$dir/fio.json" > "$dir/fio.log" 2>&1 &
+  local before
+  before=$(writes_of "$2")
+  mkdir -p "$dir/latency"    # these logs are long: not for show_logs
+  fio "${fio_options[@]}" --offset="$1" --do_verify=0 --rate_iops=$rate \
+    --write_lat_log="$dir/latency/$1" --log_unix_epoch=1 \
+    --output="$dir/fio-$1.json" > "$dir/fio.log" 2>&1 &
   fio=$!
   tracked+=("$fio")
+  wait_writes "$2" $((before + writes / 16))
 }
 
 writes_of ()
@@ -122,7 +129,7 @@ longest_after ()
 {
   awk -F, -v from="$1" '$1 + 0 >= from && $1 + 0 < from + 1000 &&
     $2 + 0 > max { max = $2 + 0 } END { printf "%.0f ms", max / 1e6 }' \
-    "$dir"/latency/fio_lat.*.log
+    "$dir"/latency/*_lat.*.log
 }
 
 # kill_under_load NODE OTHER: fio shall not mind, and OTHER serves it.
@@ -204,9 +211,7 @@ fi
 
 title "fio writes $writes blocks of 4 KiB, 16 at a time; both nodes die"
 step "fio begins; $first is primary, $second is backup"
-before=$(writes_of $first)
-start_fio
-wait_writes $first $((before + writes / 8))
+start_fio "${offsets[0]}" $first
 ok
 
 step "kill -9 node $first"
@@ -215,13 +220,18 @@ first_ms=$killed_ms
 ok "node $second serves alone"
 
 step "fio goes on with node $second"
-wait_writes $second $((writes / 4))
+wait_writes $second $((writes / 8))
 ok
 
 step "start node $first again; resync under load"
 bring_back $first $second
 ok "$(mib "$dirty") might differ; $(mib "$sent") sent, with fio's own writes" \
    "node $first is backup now, and both copies count"
+
+step 'fio ends its first half, and begins the second'
+wait "$fio" || fail "fio: $(cat "$dir/fio.log")"
+start_fio "${offsets[1]}" $second
+ok
 
 step "kill -9 node $second"
 kill_under_load $second $first
@@ -230,12 +240,13 @@ ok "node $first serves alone"
 
 step 'fio goes on to its end'
 wait "$fio" || fail "fio: $(cat "$dir/fio.log")"
+jq -s '{jobs: map(.jobs[])}' "$dir"/fio-*.json > "$dir/fio.json"
 errors=$(jq '[.jobs[].error, .jobs[].total_err] | add' "$dir/fio.json")
 [ "$errors" = 0 ]
 [ "$(jq '[.jobs[].write.total_ios] | add' "$dir/fio.json")" = $writes ]
 longest=$(jq '[.jobs[].write.lat_ns.max] | max / 1e6 | round' "$dir/fio.json")
-median=$(jq '.jobs[0].write.clat_ns.percentile["50.000000"] / 1000 | round' \
-         "$dir/fio.json")
+median=$(jq '[.jobs[].write.clat_ns.percentile["50.000000"]] |
+             max / 1000 | round' "$dir/fio.json")
 ok "$writes writes, no error; half of them took less than $median us"
 
 step "start node $second again; resync"
@@ -244,9 +255,12 @@ ok "$(mib "$dirty") might differ and were compared; $(mib "$sent") sent"
 
 title 'Is everything there?'
 step "fio reads all it wrote and verifies it"
-fio "${fio_options[@]}" --verify_only --output="$dir/verify.json" \
-  > "$dir/fio.log" 2>&1 || fail "fio: $(cat "$dir/fio.log")"
-verified=$(jq '[.jobs[].read.total_ios] | add' "$dir/verify.json")
+for offset in "${offsets[@]}"; do
+  fio "${fio_options[@]}" --offset="$offset" --verify_only \
+    --output="$dir/verify-$offset.json" > "$dir/fio.log" 2>&1 ||
+    fail "fio: $(cat "$dir/fio.log")"
+done
+verified=$(jq -s '[.[].jobs[].read.total_ios] | add' "$dir"/verify-*.json)
 [ "$verified" = $writes ]
 ok
 
