@@ -19,10 +19,10 @@ start_both ()
   done
 }
 
-# on_a PYTHON: runs it as a client of node a.
-on_a ()
+# on_primary PYTHON: runs it as a client.  Either node can be the primary.
+on_primary ()
 {
-  within a /usr/bin/python3 -m nbd -u "$(node_uri a)" -c "$1"
+  within "$first" /usr/bin/python3 -m nbd -u "$(node_uri "$first")" -c "$1"
 }
 
 kill_failed_nodes ()
@@ -38,7 +38,8 @@ kill_failed_nodes ()
 has_returned ()
 {
   wait_insync 60
-  on_a 'assert h.pread(4096, 0) == b"1" * 4096'
+  wait_primary
+  on_primary 'assert h.pread(4096, 0) == b"1" * 4096'
   identical
 }
 
@@ -46,11 +47,14 @@ make_network 1
 start_etcd
 start_both
 wait_insync
-wait_for 30 "on_a 'h.pwrite(b\"1\" * 4096, 0)'" || fail 'a does not serve'
+wait_primary
+wait_for 30 "on_primary 'h.pwrite(b\"1\" * 4096, 0)'" ||
+  fail "$first does not serve"
 
 break_disk b fdatasync
 break_disk a fdatasync
-! on_a 'h.pwrite(b"2" * 4096, 4096)' 2> /dev/null || fail 'the write succeeds'
+! on_primary 'h.pwrite(b"2" * 4096, 4096)' 2> /dev/null ||
+  fail 'the write succeeds'
 kill_failed_nodes
 mend_disk a
 mend_disk b
