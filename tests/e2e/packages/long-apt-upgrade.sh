@@ -54,7 +54,7 @@ for name in alpha beta; do
   runs $name "$(upgrading_commands 'Install with apt')"
 done
 runs alpha 'duetctl setup beta --yes
-  duetctl create vm 16M
+  duetctl create vm 64M
   duetctl create idle 16M'
 uri="nbd+unix:///?socket=$(root_of alpha)/run/duetproxy/vm.sock"
 start_paced_writer "$uri" connections=1 depth=4

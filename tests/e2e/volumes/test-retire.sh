@@ -80,7 +80,7 @@ page=$(grep -o 'http://.*' "$dir/says")
 # One login for the command, and one that tests root's key.
 [ "$(count_logins beta)" = 2 ] || fail "$(count_logins beta) logins"
 echo dead=3s | tee -a {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.conf
-succeeds alpha create vm 16M
+succeeds alpha create vm 64M
 [ "$(count_logins beta)" = 3 ] || fail "$(count_logins beta) logins"
 succeeds beta create old 16M
 cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.json
