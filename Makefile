@@ -133,7 +133,7 @@ check-network: deps
 	@$(MAKE) all tests
 	@BUILD=$(BUILD) tests/e2e/network.sh
 
-## make check-trixie   the packages, and the tests that depend on the release,
+## make check-trixie   demo, packages, and the tests that depend on the release,
 ##                     on a fresh Debian 13; root; tests the last commit
 check-trixie: deps-releases
 	@mkdir -p $(BUILD)
