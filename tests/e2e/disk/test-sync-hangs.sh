@@ -115,5 +115,6 @@ hang first flush
 new_volume proxy clients=one durability=write "${etcd_args[@]}"
 hang second refusal
 hang first flush
+LOCAL=yes # this client needs the local socket
 new_volume direct durability=flush "${client_args[@]}"
 hang second flush
