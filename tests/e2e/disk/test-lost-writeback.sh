@@ -4,10 +4,11 @@
 # Before any flush, the client asks for that data.  The primary reports no hole
 # and returns no old data, and the backup takes over.  The client has no proxy,
 # because a proxy's own flush would reveal the failure first.
-LOCAL=yes DURABILITY=flush
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/snapshot-functions.sh
+
+LOCAL=yes DURABILITY=flush
 
 require_command mkfs.ext4 mkfs.xfs
 mount_disk pool 400M
