@@ -19,10 +19,13 @@ start_both ()
   done
 }
 
-# on_primary PYTHON: runs it as a client.  Either node can be the primary.
+# on_primary PYTHON: runs it as a client.  If neither node is primary yet, the
+# client selects a.
 on_primary ()
 {
-  within "$first" /usr/bin/python3 -m nbd -u "$(node_uri "$first")" -c "$1"
+  local name
+  name=$(primary) || name=a
+  within "$name" /usr/bin/python3 -m nbd -u "$(node_uri "$name")" -c "$1"
 }
 
 kill_failed_nodes ()
@@ -38,7 +41,6 @@ kill_failed_nodes ()
 has_returned ()
 {
   wait_insync 60
-  wait_primary
   on_primary 'assert h.pread(4096, 0) == b"1" * 4096'
   identical
 }
@@ -47,9 +49,8 @@ make_network 1
 start_etcd
 start_both
 wait_insync
-wait_primary
 wait_for 30 "on_primary 'h.pwrite(b\"1\" * 4096, 0)'" ||
-  fail "$first does not serve"
+  fail 'no node serves'
 
 break_disk b fdatasync
 break_disk a fdatasync
