@@ -401,7 +401,8 @@ try_login (const char *peer_via, const struct conf_node *node)
     complain ("%s: duetctl could not be run there by %s.", node->name,
               peer_via);
   else if (!run_timed_out () && has_ssh (peer_via, node))
-    complain ("%s is running, but %s %s refuses the login from this machine.\n"
+    complain ("%s is running, but %s %s refuses the login from this machine, "
+              "or the login takes too long.\n"
               "There, journalctl -u ssh shows why.  If the pair has retired "
               "this machine, see \"A retired host\" in docs/recovery.md.",
               node->name, peer_via, reach_address (node));
