@@ -13,7 +13,7 @@ window_ms=$((patience == 1 ? 500 : 1000))
 
 start_nodes
 start_proxy
-# fio flushes often, because the delay grows with the number of unflushed writes:
+# fio flushes often, because each unflushed write adds to the delay:
 # the proxy sends them again.
 fio --name=load --ioengine=nbd --uri="$proxy_uri" --rw=randwrite --bs=4k \
   --iodepth=4 --offset=32M --size=16M --verify=crc32c --verify_fatal=1 \
