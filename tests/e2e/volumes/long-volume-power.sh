@@ -28,6 +28,16 @@ undone ()
   [ $interrupted = yes ] || fail 'a command that has succeeded is undone'
 }
 
+# is_gone VOLUME: a cut can leave the temporary file of a task that has not
+# begun.  The last round has no interruption, and must delete that file too.
+is_gone ()
+{
+  local left
+  left=$(traces_of "$1")
+  [ $interrupted = no ] || left=$(sed '\|:/etc/duet/.*ing\.new$|d' <<< "$left")
+  [ -z "$left" ] || fail "files of $1 remain: $left"
+}
+
 # Each try_KIND HOST COUNT runs one command, and restores the previous state.
 
 # try_new_volume IMAGE HOST COUNT
@@ -40,7 +50,7 @@ try_new_volume ()
   else
     undone
   fi
-  no_trace_of vm
+  is_gone vm
 }
 
 try_create () { try_new_volume /root/image.raw "$@"; }
@@ -57,20 +67,20 @@ try_delete ()
     is_whole vm 2
     succeeds alpha delete vm --data --yes $ssh
   fi
-  no_trace_of vm
+  is_gone vm
 }
 
 try_rename ()
 {
   cut_during "$@" rename one two $ssh
   if exists two; then
-    no_trace_of one
+    is_gone one
     is_whole two 1
     succeeds alpha rename two one $ssh
   else
     undone
   fi
-  no_trace_of two
+  is_gone two
 }
 
 try_pool ()
