@@ -44,6 +44,8 @@ BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
                    r'(<!-- end -->\n)')
 WIDTH = 90
 MIB = 1 << 20
+# The jobs of disk.py that the README shows.
+README_JOBS = ('read-1', 'read-1m', 'write-1', 'scattered', 'commit')
 
 # For each job of jobs.py that the page shows: its row, and its unit.
 JOBS = {
@@ -230,49 +232,23 @@ def versus_drbd(results: Results) -> str:
 
 
 def summary_of_disk(results: Results) -> str:
-    def times(job: str, name: str = 'duet') -> str:
-        return f'{disk.relative(results["disk"], job, name):.2f}'
-
-    return paragraph(
-        'Compared with one local file on a real disk, with empty caches, a '
-        f'guest gets **{times("read-1")} times** the small reads, '
-        f'**{times("read-1m")} times** the large reads, and '
-        f'**{times("commit")} times** the small writes with a flush. '
-        'qemu-storage-daemon, which serves one copy over NBD, gets '
-        f'{times("read-1", "daemon")}, {times("read-1m", "daemon")} and '
-        f'{times("commit", "daemon")} times.')
-
-
-def summary_of_drbd(results: Results) -> str:
-    one, many = (drbd.relative(results['drbd'], job, 'proxy')
-                 for job in ('depth-1', 'depth-32'))
-    return paragraph(
-        f'In emulated machines, one writer gets **{number(one)} times** the '
-        f'rate of DRBD, and 32 writers get **{number(many)} times**.')
-
-
-def summary(results: Results) -> str:
-    writes = results['jobs']['jobs']['write-32']
-    to_mirror = (median(writes['proxy'], 'per_second')
-                 / median(writes['mirror'], 'per_second'))
-    pause = results['pauses']['primary killed']['median']
-    return paragraph(
-        f'With 32 durable 4 KiB writes in flight, duet reaches '
-        f"**{number(to_mirror)} times** the rate of QEMU's mirror. "
-        f"If the primary's process is killed, the client waits "
-        f'**{number(pause)} ms**. If its machine fails, the client waits a '
-        'little longer than the timeout `dead=` (one second).')
+    """The README shows only this part, which has the settings of the setup."""
+    servers = ('duet', 'daemon')
+    return table(['job', *(disk.SERVERS[name] for name in servers)], (
+        [disk.JOBS[job].label,
+         *(f'{disk.relative(results["disk"], job, name):.2f}'
+           for name in servers)]
+        for job in README_JOBS))
 
 
 BLOCKS_OF_DISK = {'real disk': real_disk, 'in memory': in_memory,
                   'summary of disk': summary_of_disk}
-BLOCKS_OF_HOSTS = {'two hosts': two_hosts, 'drbd': versus_drbd,
-                   'summary of drbd': summary_of_drbd}
+BLOCKS_OF_HOSTS = {'two hosts': two_hosts, 'drbd': versus_drbd}
 BLOCKS: dict[str, Callable[[Results], str]] = {
     **BLOCKS_OF_DISK, **BLOCKS_OF_HOSTS, 'machine': machine,
     'requests': requests, 'pauses': pauses, 'mirror': rounds_of_mirror,
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
-    'large volumes': large_volumes, 'idle': idle, 'summary': summary}
+    'large volumes': large_volumes, 'idle': idle}
 # The parts that can be measured without the others, and their blocks.
 GROUPS = {('disk', 'limits'): set(BLOCKS_OF_DISK), ('idle',): {'idle'},
           ('hosts', 'drbd'): set(BLOCKS_OF_HOSTS), PARTS: set(BLOCKS)}

@@ -14,8 +14,8 @@ $(BUILD)/man/%.1: docs/man/%.pod
 .PHONY: docs-update
 docs-update: $(PLUGINS) $(BUILD)/nbdkit
 	docs/update-messages.py replicator/shared/format/reason-table.h \
-	  docs/messages.md replicator/duetctl/change/refusal.c \
-	  replicator/duetctl/record/record.h
+	  docs/messages.md replicator/duetctl/cluster \
+	  replicator/duetctl/change/refusal.c replicator/duetctl/record/record.h
 	docs/update-options.sh $(BUILD) duet docs/man/nbdkit-duet-plugin.pod
 	docs/update-options.sh $(BUILD) duetproxy \
 	  docs/man/nbdkit-duetproxy-plugin.pod

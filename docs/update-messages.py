@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Fills the lists of messages in messages.md from the sources.
 
-Usage: update-messages.py REASON_TABLE DOCUMENT REFUSALS...
+Usage: update-messages.py REASON_TABLE DOCUMENT CLUSTER REFUSALS...
 
 In DOCUMENT, two markers enclose the messages of each section of REASON_TABLE.
 Each comment of the section becomes a row of a table, with the messages of the
@@ -12,11 +12,13 @@ In these comments, a link to "#heading" leads to DOCUMENT if DOCUMENT has the
 heading, and otherwise to recovery.md.
 
 The files REFUSALS have duetctl's table of refusals, and the macros in it.  They
-become one more section.
+become one more section.  So do the errors and problems that the C files in the
+folder CLUSTER report.
 """
 
 import re
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 LITERAL = r'"(?:[^"\\]|\\.)*"'
@@ -31,6 +33,12 @@ BLOCK = re.compile(
     r'(?P<begin><!-- From [\w.-]+: (?P<section>.+) -->\n)'
     r'(?:[|*].*\n|\n)*(?P<end><!-- end -->\n)')
 HEAD = '| message | explanation |\n|---|---|\n'
+# The functions that report a message, and the index of its argument.
+REPORTERS = {'complain': 0, 'fail_with': 1, 'problems_add': 3}
+CALL = re.compile(rf'\b({"|".join(REPORTERS)}) \(')
+TOKEN = re.compile(rf"{LITERAL}|'(?:[^'\\]|\\.)'|[(),]")
+CONVERSION = re.compile(r'%[-.*\d]*[lz]*[a-z]')
+PLACEHOLDERS = {'$H': 'HOST', '$R': 'HOST', '$V': 'VOLUME'}
 
 
 class Mismatch(Exception):
@@ -72,17 +80,63 @@ def resolve_links(rows: str, document: str) -> str:
                   else f'](recovery.md#{link[1]})', rows)
 
 
+def find_macros(source: str) -> dict[str, str]:
+    return dict(re.findall(rf'#define (\w+)\s+({STRING})',
+                           source.replace('\\\n', '\n')))
+
+
 def refusals_as_section(source: str) -> str:
     """Returns duetctl's refusals in the format of REASON_TABLE."""
-    macros = dict(re.findall(rf'#define (\w+)\s+({STRING})',
-                             source.replace('\\\n', '\n')))
-    section = '\n/* --- Refused changes of the pair */\n'
+    macros = find_macros(source)
+    section = '\n/* --- Refused changes of the hosts */\n'
     for name, value in re.findall(rf'\[REFUSAL_(\w+)\] =\s*({STRING}|\w*)',
                                   source):
         text = macros.get(value, value)
-        text = text.replace('$H', 'HOST').replace('$V', 'VOLUME')
-        section += f'REASON ({name}, {text})\n'
+        for placeholder, word in PLACEHOLDERS.items():
+            text = text.replace(placeholder, word)
+        for variant in dict.fromkeys(text.replace('$A', word)
+                                     for word in ('both', 'all')):
+            if '$' in variant:
+                raise Mismatch(f'REFUSAL_{name} has an unknown placeholder')
+            section += f'REASON ({name}, {variant})\n'
     return section
+
+
+def split_arguments(source: str, start: int) -> Iterator[str]:
+    """Yields the arguments of the call whose first argument is at START."""
+    depth = 0
+    for token in TOKEN.finditer(source, start):
+        if token[0] in (',', ')') and depth == 0:
+            yield source[start:token.start()]
+            if token[0] == ')':
+                return
+            start = token.end()
+        depth += (token[0] == '(') - (token[0] == ')')
+
+
+def find_messages(source: str, macros: dict[str, str]) -> Iterator[str]:
+    """Yields each message as one C string, with "..." for its values."""
+    for call in CALL.finditer(source):
+        argument = list(split_arguments(source, call.end()))[REPORTERS[call[1]]]
+        argument = re.sub(r'\bPRI\w+', '"u"', argument)
+        argument = re.sub(rf'{LITERAL}|\w+',
+                          lambda word: macros.get(word[0], word[0]), argument)
+        for string in re.findall(STRING, argument):
+            text = ''.join(part[1:-1] for part in re.findall(LITERAL, string))
+            text = CONVERSION.sub('...', text.replace('\\n', ' '))
+            # Shorter texts only pass on another message.
+            if len(re.findall(r'[a-z]+', text)) > 2:
+                yield '"' + re.sub(r'\.{4}(?!\w)', '...', text) + '"'
+
+
+def cluster_as_section(folder: Path) -> str:
+    """Returns the messages of a cluster in the format of REASON_TABLE."""
+    source = ''.join(path.read_text('utf-8')
+                     for path in sorted(folder.glob('*.[ch]')))
+    messages = sorted(set(find_messages(source, find_macros(source))),
+                      key=lambda text: (text.lstrip('".: ').lower(), text))
+    return '\n/* --- A cluster */\n' + ''.join(
+        f'REASON (CLUSTER, {message})\n' for message in messages)
 
 
 def fill_blocks(source: str, document: str) -> str:
@@ -105,14 +159,15 @@ def fill_blocks(source: str, document: str) -> str:
 
 
 def main() -> None:
-    if len(sys.argv) < 4:
+    if len(sys.argv) < 5:
         sys.exit(__doc__)
-    source, document, *others = map(Path, sys.argv[1:])
+    source, document, cluster, *others = map(Path, sys.argv[1:])
     try:
         refusals = refusals_as_section(
             ''.join(path.read_text('utf-8') for path in others))
-        text = fill_blocks(source.read_text('utf-8') + refusals,
-                           document.read_text('utf-8'))
+        text = fill_blocks(
+            source.read_text('utf-8') + refusals + cluster_as_section(cluster),
+            document.read_text('utf-8'))
         document.write_text(text, 'utf-8')
     except Mismatch as mismatch:
         sys.exit(f'{source}: {mismatch}')

@@ -5,7 +5,8 @@
 #include "change.h"
 
 /* $H is the machine that the refusal is about, $V is the volume, and $A is
- * "both" or "all".
+ * "both" or "all".  $R is a host of the record, whose name the plan has in
+ * place of a volume's.
  */
 static const char *const texts[REFUSALS] = {
   [REFUSAL_AWAY] = "$H cannot be reached.  This command needs $A hosts.",
@@ -43,8 +44,8 @@ static const char *const texts[REFUSALS] = {
     "$H is not the machine that is recorded under this name.  Check its "
     "address.  See \"Replace a host\" in docs/cluster.md.",
   [REFUSAL_NOT_LEAVING] =
-    "$V is a recorded host, but pair.conf lacks it.  Undo that edit, or repeat "
-    "duetctl host add for it, or run: duetctl host remove $V",
+    "$R is a recorded host, but pair.conf lacks it.  Undo that edit, or repeat "
+    "duetctl host add for it, or run: duetctl host remove $R",
   [REFUSAL_NOT_EMPTY] =
     "$H has volumes or configuration of duet.  Delete the volumes there, and "
     "run there: duetctl teardown --peer-via=none",
@@ -93,7 +94,7 @@ refusal_report (const struct change *change)
     if (*at == '$')
       format_append (&text, "%s",
                      *++at == 'H'                   ? host
-                       : *at == 'V'                 ? plan->volume
+                       : *at == 'V' || *at == 'R'   ? plan->volume
                        : change->request.is_cluster ? "all"
                                                     : "both");
     else

@@ -6,6 +6,7 @@
 
 table=replicator/shared/format/reason-table.h
 document=docs/messages.md
+cluster=replicator/duetctl/cluster
 refusals=(replicator/duetctl/{change/refusal.c,record/record.h})
 
 # generate SED_SCRIPT: updates $dir/new.md from an edited copy of the table.
@@ -13,8 +14,8 @@ generate ()
 {
   sed "$1" $table > "$dir/table.h"
   cp $document "$dir/new.md"
-  docs/update-messages.py "$dir/table.h" "$dir/new.md" "${refusals[@]}" \
-    2> "$dir/error"
+  docs/update-messages.py "$dir/table.h" "$dir/new.md" "$cluster" \
+    "${refusals[@]}" 2> "$dir/error"
 }
 
 # expect_refusal SED_SCRIPT MESSAGE
@@ -38,8 +39,11 @@ done < <("${CC:-gcc}" -E -P '-DREASON(name, text)=text@' \
            sed 's/^ *"//; s/\\"/"/g')
 [ "$count" = "$(grep -cE '^(REASON|ADVICE) ' $table)" ] ||
   fail "only $count messages were checked"
+# The refusal with $A has two texts.
 [ "$(sed -n '/From refusal.c/,/<!-- end/p' $document | grep -c '^\* `')" = \
-  "$(grep -c '^  \[REFUSAL_' "${refusals[0]}")" ] || fail 'a refusal is missing'
+  $(($(grep -c '^  \[REFUSAL_' "${refusals[0]}") + 1)) ] ||
+  fail 'a refusal is missing'
+! grep -E '^\* `.*(\$[A-Z]|%[a-z])' $document || fail 'a placeholder is left'
 
 # A new comment becomes a row, or is refused.  It is never left out.
 generate '/--- Rollback/a /* c */\nADVICE (NEW, "a", "b")\nREASON (TOO, "d")'
@@ -50,6 +54,23 @@ expect_refusal '$a /* without an entry */' 'cannot read .*without an entry'
 expect_refusal '$a REASON (NEW, MACRO)' 'cannot read .*NEW'
 expect_refusal '1a REASON (NEW, "a")' 'NEW is in no section'
 expect_refusal '$a /* --- New */\nREASON (NEW, "a")' '"New" must name'
+
+# Each way in which the code of a cluster reports a message is found.
+cluster=$dir/cluster
+mkdir "$cluster"
+cat > "$cluster/some.c" << 'END'
+#define LONG \
+  "a text in " "a macro"
+complain (is (a, ',') ? LONG : "%s has %" PRIu64 " new " "copies", "a value");
+fail_with (f (1, 2), "a (failed), %d step");
+problems_add (list, KIND, "not the text", "a lasting problem");
+complain ("%s", passed_on);
+END
+generate '' || fail "$(cat "$dir/error")"
+printf '* `%s`\n' 'a (failed), ... step' 'a lasting problem' \
+  'a text in a macro' '... has ... new copies' |
+  diff - <(sed -n '/From cluster/,/<!-- end/{/^\*/p}' "$dir/new.md") ||
+  fail 'the messages of a cluster differ'
 
 unused=$(comm -23 \
   <(tr -d '\n' < $table | grep -oP '(REASON|ADVICE) \( *\K\w+' | sort) \

@@ -64,7 +64,7 @@ old_proxy=$(proxy_program)
 publish_for_hosts "$dir/duet/build/deb"
 for name in alpha beta; do
   has_version $name "$old"
-  runs $name "$(upgrading_commands 'From 0.5')"
+  runs $name "$(upgrading_commands 'Upgrade the hosts')"
   has_version $name "$new"
   wait_written 100
 done

@@ -92,12 +92,12 @@ if jq -e '.jobs.jobs["write-32"].mirror and
   jq '{mode, machine, hosts}' "$dir/out/results.json" \
     > "$dir/hosts/results.json"
   bench/manual.py --into "$dir/pages" "$dir/hosts" "$dir/more"
-  grep -q '^In emulated machines' "$dir/pages/README.md" &&
-    ! grep -q '^With 32' "$dir/pages/README.md" ||
+  grep -q '^| block device, one writer' "$dir/pages/docs/performance.md" &&
+    ! grep -q '^| 4 KiB' "$dir/pages/README.md" ||
     fail 'the parts hosts and drbd do not fill exactly their blocks'
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
-  [[ $(paste -sd ' ' "$dir/pages/README.md") = *'**0.25 times**'* ]] ||
-    fail 'no DRBD in README'
+  grep -q '^| block device, one writer | 0.25 ' \
+    "$dir/pages/docs/performance.md" || fail 'the rate of DRBD is missing'
   ! grep -A 1 '^<!-- From' "$dir"/pages/{.,docs}/*.md |
     grep '<!-- end' || fail 'a block is empty'
   diff <(ls docs/plots) <(ls "$dir/pages/docs/plots")

@@ -36,8 +36,8 @@ use ()
   ! grep -i 'fail\|error' "$dir/out" || fail "$1: $2"
 }
 
-# readme_at NAME [SCRIPT]: runs the README's commands, after the sed SCRIPT.
-# Test hosts have no NBD driver, so "attach" makes a loop device here.
+# readme_at NAME [SCRIPT]: runs the README's commands for a pair, after the sed
+# SCRIPT.  Test hosts have no NBD driver, so "attach" makes a loop device here.
 # test-kernel-guide runs that command with a real kernel.
 readme_at ()
 {
@@ -48,7 +48,7 @@ readme_at ()
       mkdir -p /dev/duet
       ln -s "$(command duetctl attach --loop "$2")" "/dev/duet/$2"
     }
-    '"$(code_of README.md 'Set up two hosts' | sed "${2:-}")"
+    '"$(code_of README.md 'Set up' | sed "s/ gamma$//; ${2:-}")"
 }
 
 # append_line TEXT: writes to the file system on alpha.

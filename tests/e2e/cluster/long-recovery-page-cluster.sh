@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The recipes of docs/recovery.md work as they stand there in a cluster.  The
+# client is on a host without a copy.  test-cluster-quorum has the recipes for
+# etcd and for several lost hosts.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+# at HOST COMMAND...
+at ()
+{
+  local command
+  for command in "${@:2}"; do
+    as_documented recovery "$1" "$command"
+  done
+}
+
+# shows HOST TEXT: waits until the status of the volume contains TEXT.
+shows ()
+{
+  wait_for 60 "duetctl_at $1 status disk; grep -q '$2' '$dir/says'" ||
+    fail "$(cat "$dir/says")"
+}
+
+erase_copy ()
+{
+  on_machine "$1" sh -c 'rm -r /var/lib/duet/disk.img*'
+}
+
+start_blank_hosts alpha beta gamma delta
+succeeds alpha setup beta gamma --yes
+succeeds alpha create disk 16M --to=alpha,beta
+does gamma disk 'write -P 1 0 1M'
+succeeds gamma snapshot create NAME disk
+
+echo 'A node has failed'
+cut_power beta
+does gamma disk 'write -P 2 0 1M'
+at gamma 'duetctl list' 'duetctl status disk'
+give_power beta
+at beta 'duetctl wait insync disk' 'systemctl status duet@disk' \
+  'journalctl -u duet@disk' 'duetctl wait insync disk --snapshots'
+
+echo 'A disk has failed'
+at beta 'duetctl restart disk' 'systemctl stop duet@disk'
+does gamma disk 'write -P 3 0 1M'
+erase_copy beta
+at beta 'systemctl start duet@disk' 'duetctl wait insync disk --snapshots'
+
+echo 'After an upgrade or a power failure'
+cut_power alpha beta gamma
+for name in gamma beta alpha; do
+  give_power $name
+done
+is_on disk alpha,beta
+does gamma disk 'read -P 3 0 1M'
+at alpha 'duetctl upgrade disk' 'duetctl check disk'
+at gamma 'duetctl snapshot rollback NAME disk'
+does gamma disk 'read -P 1 0 1M'
+
+echo 'The current copy is lost; reset a proxy'
+at alpha 'systemctl stop duet@disk'
+does gamma disk 'write -P 4 0 1M'
+at beta 'systemctl stop duet@disk'
+erase_copy beta
+at alpha 'systemctl start duet@disk'
+shows alpha 'etcd records that the peer continued without this copy'
+at alpha 'duetctl witness recover disk'
+at gamma 'systemctl stop duetproxy@disk.socket duetproxy@disk.service' \
+  'rm /var/lib/duetproxy/disk.state' 'systemctl start duetproxy@disk.socket'
+does gamma disk 'read -P 1 0 1M'
+
+echo 'The copy of a failed disk is rebuilt elsewhere'
+at gamma 'duetctl move disk --from=beta'
+is_on disk alpha,gamma
+
+echo 'The metadata of the only good copy is lost'
+at gamma 'systemctl stop duet@disk'
+does beta disk 'write -P 5 0 1M'
+at alpha 'systemctl stop duet@disk'
+on_machine alpha rm /var/lib/duet/disk.img.duet
+as_documented recovery alpha \
+  'duetctl create rescued SIZE --from=/var/lib/duet/disk.img --format=raw' \
+  s/SIZE/16M/
+at alpha 'duetctl delete disk --data' 'duetctl rename rescued disk'
+does beta disk 'read -P 5 0 1M'
+all_is_well alpha beta gamma
+
+echo 'A host is lost'
+cut_power alpha
+does beta disk 'write -P 6 0 1M'
+lists gamma 'alpha: this host does not report'
+at gamma 'duetctl host remove alpha' 'duetctl host add root@delta'
+all_is_well beta gamma delta
+does delta disk 'read -P 6 0 1M'
