@@ -220,6 +220,10 @@ engine_poll_snapshots (struct engine *engine, bool send)
   if (now == NULL)
     return;
   engine_adopt_void (engine);
+  if (snapshots_give_way (engine->snapshots.store))
+    engine_log (engine,
+                "the snapshots of a move or a mirror were given up, because "
+                "the disk is nearly full");
   pthread_mutex_lock (&engine->snapshots.polling);
   disk_bytes = read_list (engine, now);
   missed_count = snapshots_missed (engine->snapshots.store, missed);

@@ -251,9 +251,12 @@ pass_on_inexact (struct snapshots *snapshots, uint64_t id)
     install_mark_inexact (snapshots, older);
 }
 
-static int
-save_state (struct snapshots *snapshots, uint64_t id, enum snapshot_state state)
+int
+commands_set_state (struct snapshots *snapshots, uint64_t id,
+                    enum snapshot_state state)
 {
+  if (state == SNAPSHOT_DELETED)
+    pass_on_inexact (snapshots, id);
   struct chain *draft = index_begin (snapshots);
   struct entry *entry = &draft->entries[chain_find (draft, id)];
 
@@ -279,9 +282,7 @@ change_state (struct snapshots *snapshots, uint64_t id,
     snapshots->incoming = 0;
   error = try_to_block (snapshots, id, state);
   if (error == 0) {
-    if (state == SNAPSHOT_DELETED)
-      pass_on_inexact (snapshots, id);
-    error = save_state (snapshots, id, state) == 0 ? 0 : errno;
+    error = commands_set_state (snapshots, id, state) == 0 ? 0 : errno;
     snapshots_unblock_readers (snapshots, id);
   }
   chain_unlock_command (snapshots);

@@ -31,6 +31,7 @@ enum { LARGE_DISCARD = 16 }; /* pieces */
 struct copy_waiter {
   struct piece_range left;
   bool zeros;
+  bool may_retry;           /* temporary snapshots may still make room for it */
   struct piece_range whole; /* the pieces that a large discard covers fully */
   struct copy_waiter *later;
   bool done;
@@ -257,17 +258,21 @@ add_waiter (struct batch *batch, struct copy_waiter *waiter)
 }
 
 /* Decides what ERROR means.  Returns the errno for the waiting writes, or 0 if
- * the snapshots were given up so that the writes can continue.
+ * the snapshots were given up so that the writes can continue.  If MAY_RETRY is
+ * true, ERESTART asks the writes to call temporary_make_room first.
  *
  * A full thin pool may also cause EIO or EROFS, so each failed write counts as
  * a full disk.  But content that IS_UNREADABLE will not return, and only a
  * write repairs it.
  */
 static int
-handle_error (struct snapshots *snapshots, int error, bool is_unreadable)
+handle_error (struct snapshots *snapshots, int error, bool is_unreadable,
+              bool may_retry)
 {
   if (store_check (snapshots->store) == -1)
     return errno;
+  if (may_retry && !is_unreadable && temporary_may_make_room (snapshots))
+    return ERESTART;
   if (space_must_keep (snapshots) && !is_unreadable)
     return error;
   space_lose_all (snapshots, error);
@@ -303,12 +308,14 @@ run_batch (struct batch *batch, bool *unfinished, int *error)
 {
   struct snapshots *snapshots = batch->snapshots;
   struct copy_waiter *served = NULL, *waiter;
+  bool may_retry = true;
   int r = 1;
 
   pthread_mutex_lock (&batch->target->adding);
   while (r == 1 && (waiter = dequeue (snapshots)) != NULL) {
     waiter->later = served;
     served = waiter;
+    may_retry &= waiter->may_retry;
     r = add_waiter (batch, waiter);
   }
   *error = batch_end (snapshots, batch->target, r == -1 ? -1 : 0) == 0 ? 0
@@ -317,7 +324,7 @@ run_batch (struct batch *batch, bool *unfinished, int *error)
   piece_set_clear (&batch->added);
   *unfinished = r == 0 && *error == 0;
   if (*error != 0)
-    *error = handle_error (snapshots, *error, batch->is_unreadable);
+    *error = handle_error (snapshots, *error, batch->is_unreadable, may_retry);
   snapshots->progress++;
   return served;
 }
@@ -396,12 +403,13 @@ repair_index (struct snapshots *snapshots)
   pthread_mutex_unlock (&snapshots->lock);
   return !is_unsure || index_ensure (snapshots) == 0
     ? 0
-    : result_of (handle_error (snapshots, errno, false));
+    : result_of (handle_error (snapshots, errno, false, false));
 }
 
-int
-snapshots_before_writes (struct snapshots *snapshots,
-                         const struct snapshot_write *writes, uint32_t count)
+static int
+copy_for_writes (struct snapshots *snapshots,
+                 const struct snapshot_write *writes, uint32_t count,
+                 bool may_retry)
 {
   struct copy_waiter one, *waiters = &one;
   uint32_t waiting = 0;
@@ -413,6 +421,7 @@ snapshots_before_writes (struct snapshots *snapshots,
   for (uint32_t i = 0; i < count; i++) {
     struct copy_waiter waiter = { .left = pieces_of (&writes[i]),
                                   .zeros = writes[i].zeros,
+                                  .may_retry = may_retry,
                                   .whole = whole_pieces_of (&writes[i]) };
 
     if (copy_on_write_next (snapshots, &waiter.left, waiter.zeros))
@@ -421,5 +430,18 @@ snapshots_before_writes (struct snapshots *snapshots,
   r = waiting > 0 ? wait_for_copies (snapshots, waiters, waiting) : 0;
   if (waiters != &one)
     free (waiters);
+  return r;
+}
+
+int
+snapshots_before_writes (struct snapshots *snapshots,
+                         const struct snapshot_write *writes, uint32_t count)
+{
+  bool may_retry = true;
+  int r;
+
+  while ((r = copy_for_writes (snapshots, writes, count, may_retry)) == -1 &&
+         errno == ERESTART)
+    may_retry = temporary_make_room (snapshots);
   return r;
 }

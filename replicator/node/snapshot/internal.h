@@ -141,6 +141,10 @@ struct snapshots {
   struct discard_pace pace;
   uint64_t zero_steps_queued, zero_steps_begun;
 
+  /* The state of temporary.c. */
+  _Atomic uint64_t freed_ms; /* when it last freed space; 0: nothing is left */
+  atomic_bool gave_way;      /* see snapshots_give_way */
+
   atomic_bool any;           /* see snapshots_any */
   _Atomic uint64_t progress; /* see snapshots_progress */
   _Atomic uint64_t sync_us;  /* the fastest fdatasync so far; 0: none */
@@ -301,11 +305,25 @@ struct space space_measure (const struct snapshots *snapshots);
 /* Fails with ENOSPC if another piece would use the margin of the store. */
 int space_check_margin (const struct snapshots *snapshots);
 /* If the disk is full, must a write fail so that the snapshots stay?  False if
- * all of them belong to a mirror, because a mirror must not stop a guest.
+ * all of them are temporary.
  */
 bool space_must_keep (struct snapshots *snapshots);
 /* Marks all snapshots as lost, and frees their space. */
 void space_lose_all (struct snapshots *snapshots, int error);
+
+/* temporary.c */
+/* Could temporary_make_room succeed? */
+bool temporary_may_make_room (struct snapshots *snapshots);
+/* Frees space of temporary snapshots, after a write has found no room.  Returns
+ * true if the write should be repeated.  The caller holds no lock.
+ */
+bool temporary_make_room (struct snapshots *snapshots);
+
+/* reclaim.c */
+/* Does one step that needs no room.  Returns false if there is none.  The
+ * caller holds "command".
+ */
+bool reclaim_free_step (struct snapshots *snapshots);
 
 /* read.c */
 enum read_rule {
@@ -359,6 +377,11 @@ bool copy_on_write_next (struct snapshots *snapshots, struct piece_range *left,
  * "command".
  */
 int commands_prepare (struct snapshots *snapshots, uint64_t id);
+/* Deletes or releases the listed snapshot ID, even if it has readers.  The
+ * caller holds "command".
+ */
+int commands_set_state (struct snapshots *snapshots, uint64_t id,
+                        enum snapshot_state state);
 
 /* plan.c */
 /* The next snapshot to fetch from the peer. */

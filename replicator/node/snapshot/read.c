@@ -68,7 +68,7 @@ snapshots_remove_reader (struct snapshots *snapshots, uint64_t id)
   const struct chain *chain = &snapshots->chain;
 
   pthread_mutex_lock (&snapshots->lock);
-  uint32_t i = chain_find_listed (chain, id);
+  uint32_t i = chain_find (chain, id);
 
   assert (i < chain->count && chain->entries[i].snapshot->readers > 0);
   chain->entries[i].snapshot->readers--;

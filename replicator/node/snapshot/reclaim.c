@@ -222,6 +222,8 @@ run_step (struct step *step, uint32_t i, bool moving)
   bool has_work = begin_step_locked (step, i);
   bool is_head = chain_is_head (chain, i);
   bool is_lost = chain->entries[i].error != 0;
+  /* Only temporary.c deletes a snapshot that has readers. */
+  bool has_readers = chain->entries[i].snapshot->readers > 0;
 
   pthread_mutex_unlock (&step->snapshots->lock);
   if (!has_work)
@@ -235,7 +237,7 @@ run_step (struct step *step, uint32_t i, bool moving)
   if (is_head)
     return false;
   if (step->target == NULL || reclaim->phase == RECLAIM_DONE)
-    return remove_entry (step);
+    return !has_readers && remove_entry (step);
   return moving && reclaim->phase == RECLAIM_MOVING && step->head + 1 == i &&
     move_batch (step);
 }
@@ -254,20 +256,38 @@ snapshots_may_reclaim (struct snapshots *snapshots)
   return found;
 }
 
+/* Does the first step that is possible.  The caller holds "command". */
+static bool
+run_next_step (struct step *step, bool moving)
+{
+  pthread_mutex_lock (&step->snapshots->lock);
+  uint32_t count = step->snapshots->chain.count;
+
+  pthread_mutex_unlock (&step->snapshots->lock);
+  for (uint32_t i = 0; i < count; i++)
+    if (run_step (step, i, moving))
+      return true;
+  return false;
+}
+
+bool
+reclaim_free_step (struct snapshots *snapshots)
+{
+  struct step step = { .snapshots = snapshots };
+  bool more = run_next_step (&step, false);
+
+  chain_put (step.removed);
+  return more;
+}
+
 bool
 snapshots_reclaim (struct snapshots *snapshots)
 {
   struct step step = { .snapshots = snapshots };
-  bool more = false;
 
   chain_lock_command (snapshots);
-  pthread_mutex_lock (&snapshots->lock);
-  uint32_t count = snapshots->chain.count;
+  bool more = run_next_step (&step, false) || run_next_step (&step, true);
 
-  pthread_mutex_unlock (&snapshots->lock);
-  for (unsigned moving = 0; moving < 2; moving++)
-    for (uint32_t i = 0; i < count && !more; i++)
-      more = run_step (&step, i, moving);
   chain_unlock_command (snapshots);
   chain_put (step.removed);
   return more;

@@ -172,8 +172,8 @@ int snapshots_find (struct snapshots *snapshots, const char *name,
                     struct snapshot_info *info);
 
 /* Register and unregister a reader.  A snapshot with readers cannot be deleted
- * or released.  snapshots_add_reader fails with EIO if the snapshot is lost,
- * and with ENODATA if it was released.
+ * or released, except by temporary.c.  snapshots_add_reader fails with EIO if
+ * the snapshot is lost, and with ENODATA if it was released.
  */
 int snapshots_add_reader (struct snapshots *snapshots, uint64_t id);
 void snapshots_remove_reader (struct snapshots *snapshots, uint64_t id);
@@ -231,10 +231,16 @@ struct snapshot_write {
 int snapshots_before_writes (struct snapshots *snapshots,
                              const struct snapshot_write *writes,
                              uint32_t count);
-/* Marks all snapshots as lost and frees their space, because the store's disk
- * is full.  Returns false if there are none, or if they are to be kept.
+/* Frees space, because the store's disk is full.  Temporary snapshots give way
+ * first.  After that, all snapshots are marked as lost, unless they are to be
+ * kept.  Returns true if the caller should repeat its write.
  */
 bool snapshots_make_room (struct snapshots *snapshots);
+/* Releases or deletes the temporary snapshots if they take the last room, which
+ * other volumes may need.  snapshots_reclaim then frees their space.  Returns
+ * true if one has given way since the last call, here or to a write.
+ */
+bool snapshots_give_way (struct snapshots *snapshots);
 
 /* Is less than a twentieth of the snapshots' disk free, so that they may soon
  * be lost?  Sets FREE_BYTES.  False if there is no snapshot.

@@ -4,9 +4,9 @@
  * snapshots when that disk is full or has failed.
  */
 #include <errno.h>
-#include <fnmatch.h>
 
 #include "base/free-space.h"
+#include "base/temporary-snapshots.h"
 #include "internal.h"
 #include "store/store.h"
 
@@ -85,34 +85,34 @@ uses_space (struct snapshots *snapshots)
   return uses;
 }
 
-/* duetctl mirror calls its snapshots mirror.NAME.TIME. */
-static bool
-is_of_mirror (const char *name)
-{
-  return fnmatch ("mirror.*.*-*-*T*:*:*Z", name, 0) == 0;
-}
-
 bool
 space_must_keep (struct snapshots *snapshots)
 {
   const struct chain *chain = &snapshots->chain;
-  bool of_mirror = false, of_user = false;
+  bool has_temporary = false, has_other = false;
 
   pthread_mutex_lock (&snapshots->lock);
   for (uint32_t i = 0; i < chain->count; i++)
     if (chain->entries[i].state == SNAPSHOT_DELETED)
       continue;
-    else if (is_of_mirror (chain->entries[i].snapshot->label.name))
-      of_mirror = true;
+    else if (snapshot_is_temporary (chain->entries[i].snapshot->label.name))
+      has_temporary = true;
     else
-      of_user = true;
+      has_other = true;
   pthread_mutex_unlock (&snapshots->lock);
-  return snapshots->when_full == SNAPSHOT_FULL_KEEP && (of_user || !of_mirror);
+  return snapshots->when_full == SNAPSHOT_FULL_KEEP &&
+    (has_other || !has_temporary);
 }
 
 bool
 snapshots_make_room (struct snapshots *snapshots)
 {
+  int error = errno;
+  bool has_room = temporary_make_room (snapshots);
+
+  errno = error;
+  if (has_room)
+    return true;
   if (space_must_keep (snapshots) || !uses_space (snapshots))
     return false;
   space_lose_all (snapshots, ENOSPC);

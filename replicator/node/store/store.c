@@ -184,7 +184,9 @@ store_keep_old (struct store *store, uint64_t offset, uint64_t length,
     : 0;
 }
 
-/* Returns true if the disk was full, and the guard has freed space. */
+/* Returns true if the disk was full, and the guard has freed space.  The guard
+ * may wait for a thread that needs the detector, so that must not be locked.
+ */
 static bool
 make_room (struct store *store)
 {
@@ -310,9 +312,7 @@ write_pieces (struct store *store, const uint8_t *from, uint64_t offset,
 
     if (piece > length)
       piece = length;
-    if (fileio_write (store->fd, from, piece, offset) == -1 &&
-        (!make_room (store) ||
-         fileio_write (store->fd, from, piece, offset) == -1))
+    if (fileio_write (store->fd, from, piece, offset) == -1)
       return -1;
     from += piece;
     offset += piece;
@@ -331,12 +331,14 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   if (detector_begin_writes (store->detector) == -1)
     return -1;
   identity_note_write (store, offset, length);
-  followed = detector_before_write (store->detector, buffer, offset, length);
-  r = write_pieces (store, buffer, offset, length);
-  commit_note_write (store->commit);
-  note_data (store, offset, length);
-  if (followed)
-    detector_after_write (store->detector);
+  do {
+    followed = detector_before_write (store->detector, buffer, offset, length);
+    r = write_pieces (store, buffer, offset, length);
+    commit_note_write (store->commit);
+    note_data (store, offset, length);
+    if (followed)
+      detector_after_write (store->detector);
+  } while (r == -1 && make_room (store));
   return r;
 }
 
@@ -579,17 +581,17 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
       store_keep_old (store, offset, length, true) == -1)
     return -1;
   identity_note_write (store, offset, length);
-  followed = detector_before_write (store->detector, NULL, offset, length);
-  if (store->allocation != NULL)
-    allocation_remove (store->allocation, offset, length);
-  r = zero (store, offset, length, punch, fast);
-  if (r == -1 && make_room (store))
+  do {
+    followed = detector_before_write (store->detector, NULL, offset, length);
+    if (store->allocation != NULL)
+      allocation_remove (store->allocation, offset, length);
     r = zero (store, offset, length, punch, fast);
-  commit_note_write (store->commit);
-  if (r == -1)
-    note_data (store, offset, length);
-  if (followed)
-    detector_after_write (store->detector);
+    commit_note_write (store->commit);
+    if (r == -1)
+      note_data (store, offset, length);
+    if (followed)
+      detector_after_write (store->detector);
+  } while (r == -1 && make_room (store));
   return r == 0 ? unreadable_was_written (store, offset, length) : -1;
 }
 
