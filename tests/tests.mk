@@ -42,7 +42,8 @@ $(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 # The prerequisites of a program, whose archives may be in any order.
 inputs = -Wl,--start-group $^ -Wl,--end-group
 
-$(BUILD)/tests/check-retain $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
+$(BUILD)/tests/check-retain $(BUILD)/tests/check-waits \
+  $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
 
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
     $(BUILD)/libduet-check.a

@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/shutdown.h"
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
 #include "host/files.h"
 #include "record/record.h"
+#include "run/tunnel.h"
 #include "version.h"
 
 /* Runs the command on the other host, if that host is the primary and may be
@@ -27,7 +29,12 @@ forward_to_primary (const struct command_line *line)
 
   if (peer == NULL || is_true (node, "serving") || !peer_is (node, "serving"))
     return -1;
-  /* A forwarded command could not follow the role back to this host. */
+  node = present_confirm (line->socket, node, &status);
+  if (node == NULL)
+    return status;
+  if (!peer_is (node, "serving"))
+    return -1;
+  /* A tunnel lets the command follow the role even if the peer is older. */
   if (conf->key != 0 && line->command->scope == SCOPE_PRIMARY) {
     CLEANUP_FREE char *tunnel = find_node_on (line->volume, conf, peer);
     struct command_line there = *line;
@@ -35,7 +42,11 @@ forward_to_primary (const struct command_line *line)
     there.socket = tunnel;
     return tunnel != NULL ? line->command->run (&there) : EXIT_UNREACHABLE;
   }
+  remote_offer_retry (ask_allows_role_change ());
   status = command_line_forward (line, peer);
+  remote_offer_retry (false);
+  if (status == REMOTE_NOT_PRIMARY)
+    return ASK_NOT_PRIMARY;
   if (status == PEER_LOST) {
     complain ("the connection to the primary, %s, has failed.  Check duetctl "
               "status, and run the command there.",
@@ -128,6 +139,17 @@ run_at_primary (const struct command_line *line)
   }
 }
 
+/* The calling host has chosen this node as primary, and can choose again. */
+static int
+run_for_caller (struct command_line *line)
+{
+  int status;
+
+  ask_allow_role_change (true);
+  status = run_at_node (line);
+  return status == ASK_NOT_PRIMARY ? REMOTE_NOT_PRIMARY : status;
+}
+
 static int
 show_help_on (int count, char **words)
 {
@@ -154,8 +176,12 @@ run_command (struct command_line *line, int count, char **words)
     return line->command->run (line);
   if (line->command->scope == SCOPE_VOLUMES)
     return volumes_check_access () ? line->command->run (line) : EXIT_REFUSED;
-  if (line->command->scope == SCOPE_PRIMARY && line->socket == NULL &&
-      line->peer_via != NULL)
+  if (line->command->scope != SCOPE_PRIMARY &&
+      line->command->scope != SCOPE_PRIMARY_VOLUME)
+    return run_at_node (line);
+  if (remote_caller_retries ())
+    return run_for_caller (line);
+  if (line->socket == NULL && line->peer_via != NULL && line->from_count == 0)
     return run_at_primary (line);
   return run_at_node (line);
 }
@@ -195,6 +221,10 @@ main (int argc, char **argv)
 
   if (strcmp (program_invocation_short_name, "duet-start") == 0)
     return start_main (argc, argv);
+  if (argc > 1 && strcmp (argv[1], TUNNEL_RELAY) == 0)
+    return remote_check_caller () ? tunnel_relay (argv[2]) : EXIT_UNREACHABLE;
+  if (argc == 2 && strcmp (argv[1], SHUTDOWN_STEP) == 0)
+    return shutdown_await_peers ();
   if (!command_line_read_options (&line, argc, argv))
     return help_wrong_usage (NULL);
   if (!remote_check_caller ())

@@ -27,6 +27,8 @@ use constant {
     RECONNECT => 60, # seconds that a running machine waits for its proxy
     LOCK => 60, # seconds that a task waits for the cluster's lock
     CREATE => 25, # seconds for a new volume; that lock expires after 60
+    SSH_COMMAND => 150, # seconds, as in time-limits.h
+    SILENT => 300, # the same; a proxy waits as long as no node serves
     SECTOR => 512,
     ALL_POOLS => '*',
     RECORDS => '/etc/pve/duet-alone.', # and the name of a host
@@ -172,7 +174,7 @@ sub belongs_to($vmid, $host) {
 
 # The cluster stores ssh host keys by node name.  Calls share a connection.  A
 # host that has left the cluster counts as switched off, because another machine
-# may have its address by now.
+# may have its address by now.  The limits are those of time-limits.h.
 sub peer_ssh($host) {
     return ('ssh',
         @{ PVE::SSHInfo::ssh_info_to_ssh_opts({ name => $host }) },
@@ -256,9 +258,11 @@ sub detach_nbd($volume) {
 # Runs shell COMMANDS on the other hosts that are online, and ignores failures.
 sub try_on_peer(@commands) {
     for my $host (grep { is_online($_) } others()) {
-        run_command([peer_ssh($host), '-oConnectTimeout=5', "root\@$host",
-            join('; ', @commands)], noerr => 1, outfunc => sub {},
-            errfunc => sub {});
+        eval {
+            run_command([peer_ssh($host), '-oConnectTimeout=5', "root\@$host",
+                join('; ', @commands)], noerr => 1, timeout => SSH_COMMAND,
+                outfunc => sub {}, errfunc => sub {});
+        };
     }
 }
 
@@ -581,6 +585,7 @@ sub resize_outside($disk, $size) {
     return if !$disk->{base};
     run_command(
         [qw(qemu-img resize -q -f qcow2), "nbd:unix:$disk->{socket}", $size],
+        timeout => SILENT,
         errmsg => "$disk->{volume} has grown, but its image has not.  Enlarge "
             . "the disk once more, after you have removed this cause");
 }

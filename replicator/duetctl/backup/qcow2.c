@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "duetctl/host/files.h"
+#include "net/time-limits.h"
 #include "qcow2.h"
 
 enum {
@@ -57,8 +58,10 @@ qcow2_await_unlock (const char *file)
 static json_t *
 read_chain (const char *file)
 {
-  return run_for_json (WORDS ("qemu-img", "info", "-U", "--backing-chain", "-f",
-                              "qcow2", "--output=json", qemu_path (file)));
+  return run_for_json_limited (WORDS ("qemu-img", "info", "-U",
+                                      "--backing-chain", "-f", "qcow2",
+                                      "--output=json", qemu_path (file)),
+                               LIMIT_SILENT_MS);
 }
 
 /* Returns the bitmap of IMAGE whose name begins with START, or NULL. */

@@ -19,6 +19,7 @@
 #include <poll.h>
 #include <sys/param.h>
 
+#include "duetctl/run/watch.h"
 #include "exportname.h"
 #include "format/zeros.h"
 #include "restore.h"
@@ -95,7 +96,7 @@ serve_connections (struct restore *restore)
     all[i] = restore->volume[i - 1];
   for (unsigned i = 0; i < count; i++)
     polled[i] = poll_entry (all[i]);
-  if (poll (polled, count, -1) == -1 && errno != EINTR)
+  if (watch_poll (polled, count) == -1 && errno != EINTR)
     return fail_with (false, "cannot wait for the nodes: %s", strerror (errno));
   for (unsigned i = 0; i < count; i++)
     if (polled[i].revents != 0 && nbd_poll (all[i], 0) == -1)

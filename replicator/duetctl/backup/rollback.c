@@ -142,6 +142,12 @@ check_idle (struct rollback *rollback, int *status)
   if (rollback->size == 0)
     rollback->size = number_at (node, "size_bytes");
   *status = EXIT_REFUSED;
+  if (!format_is_in_charge (node) && ask_allows_role_change ()) {
+    *status = ASK_NOT_PRIMARY;
+    return false;
+  }
+  /* After the first check, a change of roles is an error of this rollback. */
+  ask_allow_role_change (false);
   if (!format_is_in_charge (node))
     return fail_with (
       false, "run the command on the node that serves.  This one is %s: %s.",

@@ -23,16 +23,16 @@
 
 #include "base/clock.h"
 #include "net/control-query.h"
+#include "net/time-limits.h"
 #include "snapshot.h"
-
-enum { ANSWER_S = 10 }; /* time for the rest of an answer that has begun */
 
 /* The connection to the node of one volume. */
 struct member {
   const char *name, *socket;
   struct control_query query;
-  bool awaited;   /* an answer is due */
-  json_t *answer; /* the last one */
+  bool awaited;         /* an answer is due */
+  json_t *answer;       /* the last one */
+  uint64_t answered_ms; /* for ask_is_alive */
 };
 
 struct group {
@@ -110,7 +110,7 @@ connect_member (struct group *group, struct member *member)
   json_decref (ask_for_status (socket, &status));
   if (status != EXIT_OK)
     drop (group, member, status);
-  else if (!control_query_connect (&member->query, socket, ANSWER_S))
+  else if (!control_query_connect (&member->query, socket, LIMIT_QUERY_S))
     lose (group, member);
 }
 
@@ -190,11 +190,20 @@ await_answers (struct group *group)
 
   if (polled == NULL)
     abort ();
+  for (size_t i = 0; i < group->count; i++)
+    group->members[i].answered_ms = clock_ms ();
   while (list_awaited (group, polled)) {
-    poll (polled, group->count, -1);
-    for (size_t i = 0; i < group->count; i++)
+    bool is_late = poll (polled, group->count, LIMIT_QUERY_S * 1000) == 0;
+
+    for (size_t i = 0; i < group->count; i++) {
+      struct member *member = &group->members[i];
+
       if (polled[i].revents != 0)
-        receive_answer (group, &group->members[i]);
+        receive_answer (group, member);
+      else if (is_late && polled[i].fd != -1 &&
+               !ask_is_alive (member->socket, &member->answered_ms))
+        drop (group, member, EXIT_UNREACHABLE);
+    }
   }
   return group->status == EXIT_OK;
 }

@@ -72,9 +72,7 @@ snapshot_changed_bytes (const json_t *changes)
 struct nbd_handle *
 snapshot_open_at (const char *uri, const char *start, const char *name)
 {
-  struct nbd_handle *nbd = strcmp (start, EXPORTNAME_SNAPSHOT) == 0
-    ? nbd_reader_connect (uri)
-    : nbd_reader_connect_to_write (uri);
+  struct nbd_handle *nbd = nbd_reader_connect (uri);
   CLEANUP_FREE char *export = format_text ("%s%s", start, name);
 
   if (nbd != NULL && nbd_set_export_name (nbd, export) == 0 &&

@@ -119,6 +119,15 @@ report_problems (const struct cluster *cluster, json_t *problems)
 
 /* ---------------------------------------------------------- the other hosts */
 
+/* After a failover, the last report of the former primary still exists. */
+static bool
+is_newer_server (const json_t *copy, const json_t *other)
+{
+  return format_is_in_charge (copy) &&
+    (!format_is_in_charge (other) ||
+     number_at (copy, "reported_s") >= number_at (other, "reported_s"));
+}
+
 /* Returns the report of the node that knows most about the volume, or NULL. */
 static json_t *
 best_copy (const struct cluster *cluster, const char *key)
@@ -129,7 +138,7 @@ best_copy (const struct cluster *cluster, const char *key)
     json_t *copy = view_copy (cluster, key, host);
 
     if (copy != NULL &&
-        (string_at (best, "state") == NULL || format_is_in_charge (copy)))
+        (string_at (best, "state") == NULL || is_newer_server (copy, best)))
       best = copy;
   }
   return best;

@@ -4,6 +4,7 @@
  */
 #include "arbiter/arbiter.h"
 #include "cluster.h"
+#include "net/time-limits.h"
 
 #define FOLDER     CLUSTER_PREFIX "state/"
 #define FOLDER_END CLUSTER_PREFIX "state0"
@@ -13,7 +14,6 @@
   "repeat that duetctl host command."
 
 enum {
-  CALL_MS = 3000,
   PATIENCE_MS = 400,
   ANSWER_BYTES = 16 << 20,
   REPORT_S = 45,     /* a host without a report for so long is away */
@@ -38,8 +38,8 @@ cluster_connect (struct cluster *cluster, struct volume_conf *pair,
     .ca = conf_value (pair, "etcd-ca"),
     .cert = conf_value (pair, "etcd-cert"),
     .cert_key = conf_value (pair, "etcd-key"),
-    .connect_ms = CALL_MS,
-    .total_ms = CALL_MS,
+    .connect_ms = LIMIT_ETCD_CALL_MS,
+    .total_ms = LIMIT_ETCD_CALL_MS,
     .patience_ms = PATIENCE_MS,
     .answer_bytes = ANSWER_BYTES,
   };

@@ -31,11 +31,24 @@ catch_up (void)
   dup2 (output, STDOUT_FILENO);
 }
 
+/* Just after a host was fenced, its peer still reports that it is in sync. */
 static json_t *
-await_server (const char *name)
+read_status (const char *name, bool doubts_peer)
+{
+  json_auto_t *status = find_node_status (name);
+
+  if (!doubts_peer || !format_status_is (status, "insync"))
+    return json_incref (status);
+
+  CLEANUP_FREE char *path = find_node (name, (char[CONF_VOLUME]){ "" });
+  return path != NULL ? present_status (path, &(int){ 0 }) : NULL;
+}
+
+static json_t *
+await_server (const char *name, bool doubts_peer)
 {
   for (uint64_t began_ms = clock_ms ();; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = find_node_status (name);
+    json_auto_t *status = read_status (name, doubts_peer);
     uint64_t waited_ms = clock_ms () - began_ms;
 
     if (format_status_is (status, "insync") ||
@@ -78,7 +91,7 @@ use_volume (const struct takeover_request *request, const char *name,
   catch_up ();
   if (!volume_check_exists (name))
     return EXIT_NO_VOLUME;
-  json_auto_t *node = await_server (name);
+  json_auto_t *node = await_server (name, request->other != OTHER_ONLINE);
   json_auto_t *problems = node != NULL ? problems_of_status (node) : NULL;
   int status = node != NULL ? prepare (request, name) : EXIT_REFUSED;
 

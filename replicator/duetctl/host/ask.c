@@ -7,11 +7,11 @@
 #include <poll.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "format/reasons.h"
 #include "net/control-query.h"
+#include "net/time-limits.h"
 #include "host.h"
-
-enum { ANSWER_S = 10 }; /* how long to wait for a silent node */
 
 static void
 complain_not_a_node (const char *path)
@@ -31,7 +31,7 @@ complain_answer (const char *path, int failed)
   else if (failed == EAGAIN)
     complain ("%s: no answer in %d s.\n"
               "Is the node stopped, or its disk hanging?",
-              path, ANSWER_S);
+              path, LIMIT_QUERY_S);
   else if (failed == ECONNRESET || failed == EPIPE)
     complain ("%s: the node hung up without an answer.\n"
               "It may be shutting down: try again, then look at its log.",
@@ -40,19 +40,56 @@ complain_answer (const char *path, int failed)
     complain ("%s: %s", path, strerror (failed));
 }
 
-/* Waits until the node answers or closes the connection. */
-static void
-await_answer (const char *path, int fd)
+bool
+ask_is_alive (const char *path, uint64_t *answered_ms)
 {
-  struct pollfd answer = { .fd = fd, .events = POLLIN };
+  json_auto_t *request = json_pack ("{s:s}", "command", "status");
+  json_auto_t *status = NULL;
+  struct control_query query;
 
-  if (poll (&answer, 1, ANSWER_S * 1000) == 0)
-    complain ("%s: still waiting for the node.  A disk may be slow.", path);
-  while (poll (&answer, 1, -1) == -1 && errno == EINTR)
-    ;
+  if (control_query_connect (&query, path, LIMIT_QUERY_S) &&
+      control_query_send (&query, request))
+    status = control_query_receive (&query);
+  control_query_end (&query);
+  if (status != NULL)
+    *answered_ms = clock_ms ();
+  return clock_ms () - *answered_ms < LIMIT_SILENT_MS ||
+    fail_with (false,
+               "%s: the node has answered nothing for %d s.\n"
+               "Is it stopped, or its disk hanging?",
+               path, LIMIT_SILENT_MS / 1000);
 }
 
-/* Like ask.  If PATIENT is true, there is no time limit for the answer. */
+static bool
+has_answer_soon (int fd)
+{
+  struct pollfd answer = { .fd = fd, .events = POLLIN };
+  int ready;
+
+  while ((ready = poll (&answer, 1, LIMIT_QUERY_S * 1000)) == -1 &&
+         errno == EINTR)
+    ;
+  return ready != 0;
+}
+
+/* Waits until the node answers or closes the connection.  Returns false after
+ * printing an error.
+ */
+static bool
+await_answer (const char *path, int fd)
+{
+  uint64_t answered_ms = clock_ms ();
+
+  if (has_answer_soon (fd))
+    return true;
+  complain ("%s: still waiting for the node.  A disk may be slow.", path);
+  while (!has_answer_soon (fd))
+    if (!ask_is_alive (path, &answered_ms))
+      return false;
+  return true;
+}
+
+/* Like ask.  If PATIENT is true, it waits as long as the node is alive. */
 static json_t *
 exchange (const char *path, json_t *request, bool patient)
 {
@@ -61,16 +98,16 @@ exchange (const char *path, json_t *request, bool patient)
 
   if (request == NULL)
     complain ("out of memory");
-  else if (!control_query_connect (&query, path, ANSWER_S))
+  else if (!control_query_connect (&query, path, LIMIT_QUERY_S))
     complain_connect (path, errno);
   else if (!control_query_send (&query, request))
     complain_answer (path, errno);
   else {
-    if (patient)
-      await_answer (path, query.fd);
-    answer = control_query_receive (&query);
-    if (answer == NULL)
-      complain_answer (path, errno);
+    if (!patient || await_answer (path, query.fd)) {
+      answer = control_query_receive (&query);
+      if (answer == NULL)
+        complain_answer (path, errno);
+    }
     if (answer == NULL && patient)
       complain ("the result of the command is unknown: see duetctl status.");
   }
@@ -148,6 +185,12 @@ void
 ask_allow_role_change (bool allowed)
 {
   allows_role_change = allowed;
+}
+
+bool
+ask_allows_role_change (void)
+{
+  return allows_role_change;
 }
 
 json_t *

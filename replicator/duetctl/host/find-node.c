@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "duetctl/run/tunnel.h"
 #include "host.h"
 #include "running-nodes.h"
 
@@ -110,7 +111,7 @@ reach_node (const char *volume, const struct volume_conf *conf,
   conf_this_node (conf, host);
   return names_is_host (host, node->name)
     ? format_text ("%s", path)
-    : remote_tunnel (volume_via (conf), node, path);
+    : tunnel_open (volume_via (conf), node, path);
 }
 
 char *

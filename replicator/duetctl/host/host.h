@@ -192,10 +192,14 @@ char *find_future_node (const char *volume, char name[CONF_VOLUME]);
 
 /* Sends REQUEST to the node that listens on PATH, and frees REQUEST.  Returns
  * the answer, or NULL after printing an error.  A query has a time limit.  A
- * request that changes something has none, because the node could still carry
- * it out after the limit.
+ * request that changes something cannot be withdrawn, so it waits as long as
+ * ask_is_alive allows.
  */
 json_t *ask (const char *path, json_t *request);
+/* Queries a node whose answer is late, and updates *ANSWERED_MS.  If the node
+ * has been silent for LIMIT_SILENT_MS, prints an error and returns false.
+ */
+bool ask_is_alive (const char *path, uint64_t *answered_ms);
 /* Like ask, but prints no message. */
 json_t *ask_quietly (const char *path, json_t *request);
 /* Call this after a node has refused a command.  If another node serves, tells
@@ -207,6 +211,7 @@ void ask_report_primary (const char *path);
  */
 enum { ASK_NOT_PRIMARY = -2 };
 void ask_allow_role_change (bool allowed);
+bool ask_allows_role_change (void);
 /* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
  */
 json_t *ask_and_check (const char *path, json_t *request, int *status);
@@ -219,10 +224,19 @@ json_t *ask_status_quietly (const char *path);
 json_t *ask_volume (const char *volume, json_t *request);
 /* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
 json_t *ask_check_answer (json_t *answer, int *status);
-/* Returns the node's status, however long the node takes.  Use this to follow a
+/* Returns the node's status, even if the node is slow.  Use this to follow a
  * command that the node has begun.  Sets *STATUS to the exit status.
  */
 json_t *ask_progress (const char *path, int *status);
+
+/* ---------------------------------------------------------------- present.c */
+
+/* Like ask_for_status, but if the peer is connected, it has sent a frame during
+ * this call.  Use this if a command succeeds because of what the peer does.
+ */
+json_t *present_status (const char *path, int *status);
+/* The same for NODE, a status that has just been received.  Takes NODE. */
+json_t *present_confirm (const char *path, json_t *node, int *status);
 
 /* --------------------------------------------------------------- progress.c */
 

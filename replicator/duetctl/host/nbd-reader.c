@@ -4,8 +4,6 @@
  * them.
  * Also determines which parts of an export must be copied.
  */
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,17 +15,15 @@
 #include "nbd-reader.h"
 #include "exportname.h"
 #include "net/keepalive.h"
+#include "net/time-limits.h"
 
 /* Bytes per block status request.  NBD allows less than 4 GiB. */
 #define BLOCK_STATUS_BYTES (UINT64_C (4095) << 20)
 
 enum {
-  CONNECT_MS = 5000,
-  PATH_MS = 1500, /* time for one of several paths to a node */
   /* Time allowed for a reconnected node to delete obsolete snapshots. */
   CATCH_UP_MS = 5000,
   RETRY_MS = 200,
-  DEAD_S = 10, /* a machine that is silent for this time is dead */
 };
 
 /* Connects with a short time limit.  If a machine is off, TCP would wait for
@@ -36,7 +32,7 @@ enum {
 static bool
 connect_with_timeout (struct nbd_handle *nbd, const char *uri, bool is_last)
 {
-  uint64_t limit_ms = is_last ? CONNECT_MS : PATH_MS;
+  uint64_t limit_ms = is_last ? LIMIT_NBD_CONNECT_MS : LIMIT_NBD_PATH_MS;
   uint64_t began_ms = clock_ms (), passed_ms;
 
   if (nbd_aio_connect_uri (nbd, uri) == -1)
@@ -110,34 +106,17 @@ connect_to_any_path (const char *uri)
   return nbd;
 }
 
-struct nbd_handle *
-nbd_reader_connect_to_write (const char *uri)
-{
-  struct nbd_handle *nbd = connect_to_any_path (uri);
-
-  return nbd != NULL ? nbd : connect_to (uri, true);
-}
-
-/* Lets a read fail soon if the node's machine has lost its power.  A slow node
- * stays connected, because its kernel acknowledges the small requests.
- */
-static void
-watch_machine (struct nbd_handle *nbd)
-{
-  int fd = nbd_aio_get_fd (nbd);
-
-  keepalive_start (fd, DEAD_S / 2, 1, DEAD_S / 2);
-  setsockopt (fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ DEAD_S * 1000 },
-              sizeof (int));
-}
-
+/* Keepalive covers the wait for an answer, and run/watch.c all other cases. */
 struct nbd_handle *
 nbd_reader_connect (const char *uri)
 {
-  struct nbd_handle *nbd = nbd_reader_connect_to_write (uri);
+  struct nbd_handle *nbd = connect_to_any_path (uri);
 
+  if (nbd == NULL)
+    nbd = connect_to (uri, true);
   if (nbd != NULL)
-    watch_machine (nbd);
+    keepalive_start (nbd_aio_get_fd (nbd), LIMIT_NBD_DEAD_S / 2, 1,
+                     LIMIT_NBD_DEAD_S / 2);
   return nbd;
 }
 

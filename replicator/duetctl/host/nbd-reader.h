@@ -45,13 +45,9 @@ struct plan {
 };
 
 /* Connects to a node, but does not open an export yet.  Returns NULL after an
- * error.  A request fails if the node's machine is silent for ten seconds.
+ * error.  Each request has the limits of net/time-limits.h.
  */
 struct nbd_handle *nbd_reader_connect (const char *uri);
-/* The same without that time limit, for the node of this machine.  The limit
- * would also end a write that waits for a slow disk.
- */
-struct nbd_handle *nbd_reader_connect_to_write (const char *uri);
 /* Returns the reason why nbd_reader_connect failed. */
 const char *nbd_reader_connect_error (void);
 

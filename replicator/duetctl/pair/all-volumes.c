@@ -81,17 +81,28 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
 
 /* -------------------------------------------------------------------- take */
 
+static bool
+needs_no_take (const struct volume_conf *conf, const json_t *node)
+{
+  return (is_true (node, "serving") || peer_is (node, "serving")) &&
+    take_is_held_here (conf, node);
+}
+
 static int
 take_one (const struct target *target)
 {
   struct command_line line = *target->line;
   const struct volume_conf *conf = target->volume->conf;
   json_auto_t *node = volume_ask_status (target->volume->name, conf);
-  bool served = is_true (node, "serving") || peer_is (node, "serving");
+  int status = EXIT_OK;
 
   if (!take_is_exclusive (conf, node))
     return skip (target, "it does not have clients=one");
-  if (served && take_is_held_here (conf, node))
+  if (needs_no_take (conf, node))
+    node = present_confirm (target->socket, node, &status);
+  if (status != EXIT_OK)
+    return status;
+  if (needs_no_take (conf, node))
     return skip (target, "this host is the holder already");
   complain_about (NULL); /* run_take names the volume itself */
   line.words[0] = target->volume->name;
@@ -106,8 +117,27 @@ run_take_all (const struct command_line *line)
 
 /* -------------------------------------------------------------- switchover */
 
+/* Is the node that TO names the only one that serves? */
+static bool
+serves_already (const json_t *node, const char *to)
+{
+  bool here = is_true (node, "serving");
+
+  return here != peer_is (node, "serving") &&
+    strcmp (to, here ? "this" : "peer") == 0;
+}
+
 static int
-switch_to (const struct target *target, const char *to)
+skip_server (const struct target *target, const char *to)
+{
+  return skip (target,
+               strcmp (to, "this") == 0 ? "this node serves already"
+                                        : "the peer serves already");
+}
+
+/* NODE is the status from before the command. */
+static int
+switch_to (const struct target *target, const char *to, const json_t *node)
 {
   int status;
   json_auto_t *answer = switchover_ask (
@@ -116,6 +146,8 @@ switch_to (const struct target *target, const char *to)
   if (format_has_reason (answer, REASON_NO_PRIMARY))
     return skip (target, "no node is primary yet");
   answer = ask_check_answer (answer, &status);
+  if (answer != NULL && serves_already (node, to))
+    return skip_server (target, to);
   if (answer != NULL)
     printf ("%s: this node is %s now\n", target->volume->name,
             format_get_text (json_object_get (answer, "status"), "state"));
@@ -128,7 +160,6 @@ switch_one (const struct target *target)
   const char *to = target->line->options[OPTION_TO];
   int status;
   json_auto_t *node = need_node (target, &status);
-  bool here = is_true (node, "serving");
 
   if (node == NULL)
     return status;
@@ -138,11 +169,16 @@ switch_one (const struct target *target)
   to = switchover_target (to != NULL ? to : "peer", node);
   if (to == NULL)
     return EXIT_USAGE;
-  if (here != peer_is (node, "serving") &&
-      strcmp (to, here ? "this" : "peer") == 0)
-    return skip (target,
-                 here ? "this node serves already" : "the peer serves already");
-  return switch_to (target, to);
+  /* Nodes in sync always get the command, because their roles may be about to
+   * change.  Other nodes would refuse it.
+   */
+  if (!serves_already (node, to) || format_status_is (node, "insync"))
+    return switch_to (target, to, node);
+  node = present_confirm (target->socket, node, &status);
+  if (node == NULL)
+    return status;
+  return serves_already (node, to) ? skip_server (target, to)
+                                   : switch_to (target, to, node);
 }
 
 int

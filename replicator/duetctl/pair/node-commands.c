@@ -186,6 +186,8 @@ run_resync (const struct command_line *line)
 
     if (node == NULL)
       return status;
+    if (!format_is_in_charge (node) && ask_allows_role_change ())
+      return ASK_NOT_PRIMARY;
     if (!format_is_in_charge (node))
       return fail_with (
         EXIT_REFUSED, "this node is %s, and cannot be the source of a resync.",

@@ -64,6 +64,9 @@ switchover_ask (const char *path, const char *to, bool end_plain)
   bool here = strcmp (to, "this") == 0 ||
     (strcmp (to, "other") == 0 && !format_status_is (node, "primary"));
 
+  /* If the roles are right already, the node agrees without asking its peer. */
+  if (!here && peer_is (node, "serving"))
+    node = present_confirm (path, node, &(int){ 0 });
   if (node == NULL)
     return NULL;
   json_decref (node);

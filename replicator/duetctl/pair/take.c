@@ -128,7 +128,12 @@ take_is_abandoned (const char *volume, const char *other_host)
 
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   json_auto_t *status = volume_ask_status (volume, NULL);
+  CLEANUP_FREE char *socket = volume_control (volume, conf);
+
   /* In a cluster, a third host may use the volume. */
-  return !conf_is_cluster (conf) && status != NULL &&
-    !peer_is (status, "connected") && clients_count_here (volume) == 0;
+  if (conf_is_cluster (conf))
+    return false;
+  status = present_confirm (socket, status, &(int){ 0 });
+  return status != NULL && !peer_is (status, "connected") &&
+    clients_count_here (volume) == 0;
 }

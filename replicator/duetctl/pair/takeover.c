@@ -334,7 +334,9 @@ await_node (const struct takeover *takeover)
   }
 }
 
-/* With --records, waits until the node agrees with the cluster. */
+/* Waits until the node agrees with the cluster.  That the other host is online
+ * is awaited only with --records.
+ */
 static int
 examine_patiently (struct takeover *takeover)
 {
@@ -343,11 +345,16 @@ examine_patiently (struct takeover *takeover)
   int status;
 
   while ((status = examine (takeover)) == EXIT_OK &&
-         takeover->request->records != NULL && clock_ms () < until_ms &&
-         !is_state (takeover, "failed") && !takeover->is_pool_missing &&
+         (takeover->request->records != NULL || !is_online) &&
+         clock_ms () < until_ms && !is_state (takeover, "failed") &&
+         !takeover->is_pool_missing &&
          (is_online ? takeover->action != ACTION_NONE : takeover->is_connected))
     run_sleep_ms (POLL_MS);
-  return status;
+  if (status != EXIT_OK || is_online || !takeover->is_connected)
+    return status;
+  /* The node may need longer to notice, so only a frame refutes the cluster. */
+  json_decref (present_status (takeover->socket, &status));
+  return status == EXIT_OK ? examine (takeover) : status;
 }
 
 /* ----------------------------------------------------------------- actions */

@@ -6,6 +6,7 @@
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
 #include "base/clock.h"
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/pool.h"
@@ -124,7 +125,8 @@ upgrade_node (const char *path, const char *volume, bool always,
   if (!pool_check_mounted (conf, pools_of_volume (conf)))
     return fail_with (EXIT_REFUSED,
                       "%s: not restarted, because its node runs without its "
-                      "pool.  Before you mount the pool, see pools.md.",
+                      "pool.  Before you mount the pool, see "
+                      "\"Volumes on the system disk\" in docs/upgrading.md.",
                       volume);
   /* The first release does not report its version. */
   if (!always && has_key (node, "version") && !is_true (node, "replaced"))
@@ -142,6 +144,20 @@ upgrade_node (const char *path, const char *volume, bool always,
   json_auto_t *after = status != EXIT_OK ? ask_status_quietly (path) : NULL;
   restarts->has_lost_node = status != EXIT_OK && after == NULL;
   return status;
+}
+
+/* Is this a host of a cluster that has no copy of any volume? */
+static bool
+is_without_copies (void)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (!cluster_exists () || !volumes_list (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (!conf_is_elsewhere (volumes.list[i].conf))
+      return false;
+  return true;
 }
 
 /* Restarts the nodes whose control sockets match PATTERN, or all nodes if
@@ -176,6 +192,10 @@ restart_running (const char *pattern, bool always, struct restarts *restarts)
   running_nodes_free (&nodes);
   if (!complete)
     first = fail_with (EXIT_REFUSED, "%s", error);
+  if (!found && complete && pattern == NULL && is_without_copies ()) {
+    printf ("This host has no node to restart.\n");
+    return EXIT_OK;
+  }
   if (!found)
     return fail_with (EXIT_UNREACHABLE, "%s: no node runs here.",
                       pattern != NULL ? pattern : RUN_FOLDER);
@@ -194,8 +214,15 @@ run_restart (const struct command_line *line)
 
   if (line->volume != NULL) {
     char name[CONF_VOLUME];
-    CLEANUP_FREE char *path = find_node (line->volume, name);
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
 
+    if (conf_is_elsewhere (conf))
+      return fail_with (
+        EXIT_USAGE, "%s has no copy on this host.  Run the command on %s%s%s.",
+        line->volume, conf->nodes[0].name, conf->node_count > 1 ? " or " : "",
+        conf->node_count > 1 ? conf->nodes[1].name : "");
+
+    CLEANUP_FREE char *path = find_node (line->volume, name);
     if (path == NULL)
       return EXIT_UNREACHABLE;
     status = upgrade_node (path, name, always, &restarts);
@@ -203,6 +230,7 @@ run_restart (const struct command_line *line)
   else if (line->socket != NULL || volumes_check_access ())
     status = restart_running (line->socket, always, &restarts);
   if (restarts.is_done)
-    printf ("Now run the same command on the other node.\n");
+    printf ("Now run the same command on the %s.\n",
+            cluster_exists () ? "next host" : "other node");
   return status;
 }

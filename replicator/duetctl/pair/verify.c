@@ -77,6 +77,10 @@ run_verify (const struct command_line *line)
       return status;
 
     const json_t *verify = json_object_get (answer, "verify");
+    if (!json_is_object (verify))
+      return fail_with (EXIT_REFUSED,
+                        "the node was restarted during the comparison.  "
+                        "Run the command again.");
     active = is_true (verify, "active") ||
       json_is_object (json_object_get (answer, "resync"));
     if (!json)

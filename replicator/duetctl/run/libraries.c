@@ -18,6 +18,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "watch.h"
+
 /* The file names of each library, in the order of preference. */
 static const char *const NBD[] = { "libnbd.so.0", NULL };
 static const char *const GNUTLS[] = { "libgnutls.so.30", NULL };
@@ -72,6 +74,20 @@ find (const char *const files[], const char *name)
 
 typedef struct nbd_handle *connection;
 
+/* Use this for each function that waits for the server of the connection H. */
+#define FORWARD_WATCHED(name, parameters, arguments) \
+  int forward_##name parameters __asm__(#name);      \
+  int forward_##name parameters                      \
+  {                                                  \
+    struct watch watch;                              \
+    int result;                                      \
+    FIND_REAL (NBD, name);                           \
+    watch_begin (&watch, nbd_aio_get_fd (h));        \
+    result = real arguments;                         \
+    watch_end (&watch);                              \
+    return result;                                   \
+  }
+
 FORWARD (NBD, int, nbd_add_meta_context, (connection h, const char *name),
          (h, name))
 FORWARD (NBD, int, nbd_aio_command_completed, (connection h, uint64_t cookie),
@@ -100,10 +116,10 @@ FORWARD (NBD, int64_t, nbd_aio_zero,
          (connection h, uint64_t count, uint64_t offset,
           nbd_completion_callback completion_callback, uint32_t flags),
          (h, count, offset, completion_callback, flags))
-FORWARD (NBD, int, nbd_block_status,
-         (connection h, uint64_t count, uint64_t offset,
-          nbd_extent_callback extent_callback, uint32_t flags),
-         (h, count, offset, extent_callback, flags))
+FORWARD_WATCHED (nbd_block_status,
+                 (connection h, uint64_t count, uint64_t offset,
+                  nbd_extent_callback extent_callback, uint32_t flags),
+                 (h, count, offset, extent_callback, flags))
 FORWARD (NBD, int, nbd_can_flush, (connection h), (h))
 FORWARD (NBD, int, nbd_can_fua, (connection h), (h))
 FORWARD (NBD, int, nbd_can_meta_context,
@@ -117,26 +133,26 @@ FORWARD (NBD, int, nbd_connect_systemd_socket_activation,
 FORWARD (NBD, int, nbd_connect_unix, (connection h, const char *unixsocket),
          (h, unixsocket))
 FORWARD (NBD, struct nbd_handle *, nbd_create, (void), ())
-FORWARD (NBD, int, nbd_flush, (connection h, uint32_t flags), (h, flags))
+FORWARD_WATCHED (nbd_flush, (connection h, uint32_t flags), (h, flags))
 FORWARD (NBD, int, nbd_get_errno, (void), ())
 FORWARD (NBD, const char *, nbd_get_error, (void), ())
 FORWARD (NBD, char *, nbd_get_export_description, (connection h), (h))
 FORWARD (NBD, int64_t, nbd_get_size, (connection h), (h))
 FORWARD (NBD, int, nbd_is_read_only, (connection h), (h))
 FORWARD (NBD, int, nbd_is_rotational, (connection h), (h))
-FORWARD (NBD, int, nbd_opt_go, (connection h), (h))
-FORWARD (NBD, int, nbd_opt_info, (connection h), (h))
-FORWARD (NBD, int, nbd_opt_list,
-         (connection h, nbd_list_callback list_callback), (h, list_callback))
-FORWARD (NBD, int, nbd_poll, (connection h, int timeout), (h, timeout))
-FORWARD (NBD, int, nbd_pread,
-         (connection h, void *buf, size_t count, uint64_t offset,
-          uint32_t flags),
-         (h, buf, count, offset, flags))
-FORWARD (NBD, int, nbd_pwrite,
-         (connection h, const void *buf, size_t count, uint64_t offset,
-          uint32_t flags),
-         (h, buf, count, offset, flags))
+FORWARD_WATCHED (nbd_opt_go, (connection h), (h))
+FORWARD_WATCHED (nbd_opt_info, (connection h), (h))
+FORWARD_WATCHED (nbd_opt_list, (connection h, nbd_list_callback list_callback),
+                 (h, list_callback))
+FORWARD_WATCHED (nbd_poll, (connection h, int timeout), (h, timeout))
+FORWARD_WATCHED (nbd_pread,
+                 (connection h, void *buf, size_t count, uint64_t offset,
+                  uint32_t flags),
+                 (h, buf, count, offset, flags))
+FORWARD_WATCHED (nbd_pwrite,
+                 (connection h, const void *buf, size_t count, uint64_t offset,
+                  uint32_t flags),
+                 (h, buf, count, offset, flags))
 FORWARD (NBD, int, nbd_set_export_name, (connection h, const char *export_name),
          (h, export_name))
 FORWARD (NBD, int, nbd_set_full_info, (connection h, bool request),
@@ -150,10 +166,11 @@ FORWARD (NBD, int, nbd_set_request_structured_replies,
          (connection h, bool request), (h, request))
 FORWARD (NBD, int, nbd_set_uri_allow_local_file, (connection h, bool allow),
          (h, allow))
-FORWARD (NBD, int, nbd_shutdown, (connection h, uint32_t flags), (h, flags))
-FORWARD (NBD, int, nbd_zero,
-         (connection h, uint64_t count, uint64_t offset, uint32_t flags),
-         (h, count, offset, flags))
+FORWARD_WATCHED (nbd_shutdown, (connection h, uint32_t flags), (h, flags))
+FORWARD_WATCHED (nbd_zero,
+                 (connection h, uint64_t count, uint64_t offset,
+                  uint32_t flags),
+                 (h, count, offset, flags))
 
 /* --------------------------------------------------------------- GnuTLS */
 

@@ -2,64 +2,34 @@
 /*
  * reach.c: finds a path on which a node's host answers.
  */
-#include <errno.h>
-#include <netdb.h>
-#include <netinet/tcp.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "duetctl/output/output.h"
+#include "net/probe.h"
+#include "net/time-limits.h"
 #include "reach.h"
 
 enum {
-  SSH_S = 2,
   /* One command may call ssh many times.  It must not wait for a dead path each
    * time.
    */
   REMEMBER_MS = 60000,
 };
 
-enum answer { SILENT, CLOSED, OPEN };
-
-/* Tests PORT without completing the TCP handshake, so the server never gets the
- * connection.  OpenSSH 9.8 blocks hosts that connect and do not log in.
- */
-static enum answer
+static enum probe_answer
 probe (const char *address, unsigned port)
 {
-  struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
-  struct timeval limit = { .tv_sec = SSH_S };
-  struct linger reset = { .l_onoff = 1 };
-  CLEANUP_FREE char *service = format_text ("%u", port);
-  enum answer answer = SILENT;
-  int fd;
+  struct probe test = { .address = address, .port = port };
 
-  if (getaddrinfo (address, service, &hints, &found) != 0)
-    return SILENT;
-  fd = socket (found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd != -1) {
-    /* SO_SNDTIMEO also limits how long connect may take. */
-    setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-    /* Linux then delays the last ACK, and close sends a reset instead. */
-    setsockopt (fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){ 1 }, sizeof (int));
-    setsockopt (fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
-    if (connect (fd, found->ai_addr, found->ai_addrlen) == 0)
-      answer = OPEN;
-    else if (errno == ECONNREFUSED)
-      answer = CLOSED;
-    close (fd);
-  }
-  freeaddrinfo (found);
-  return answer;
+  probe_all (&test, 1, LIMIT_PROBE_SSH_MS);
+  return test.answer;
 }
 
 bool
 reach_is_open (const char *address, unsigned port)
 {
-  return probe (address, port) == OPEN;
+  return probe (address, port) == PROBE_OPEN;
 }
 
 unsigned
@@ -95,7 +65,7 @@ reach_address (const struct conf_node *node)
   static uint64_t until_ms;
   const struct record_host *host = record_find_name (node->name);
   json_auto_t *list = list_addresses (node, host);
-  enum answer best = SILENT;
+  enum probe_answer best = PROBE_SILENT;
   size_t chosen = 0;
 
   if (json_array_size (list) == 1)
@@ -103,9 +73,9 @@ reach_address (const struct conf_node *node)
   if (clock_ms () < until_ms && strcmp (tested, node->address) == 0)
     return found;
   list_foreach (one, list) {
-    enum answer answer = best != OPEN
+    enum probe_answer answer = best != PROBE_OPEN
       ? probe (json_string_value (one), reach_ssh_port (host))
-      : SILENT;
+      : PROBE_SILENT;
 
     chosen = answer > best ? one_i : chosen;
     best = answer > best ? answer : best;

@@ -16,32 +16,28 @@
 #include "reach.h"
 #include "remote.h"
 #include "net/socketfile.h"
+#include "net/time-limits.h"
 
 /* This variable keeps the two hosts from calling each other in turn. */
-#define CALLED "DUET_CALLED_BY_PEER"
+#define CALLED  "DUET_CALLED_BY_PEER"
 /* The ids of the calling host, and of the host that it expects. */
-#define CALLER "DUET_CALLER_ID"
-#define CALLEE "DUET_HOST_ID"
+#define CALLER  "DUET_CALLER_ID"
+#define CALLEE  "DUET_HOST_ID"
+/* The caller chooses the primary again after REMOTE_NOT_PRIMARY. */
+#define RETRIES "DUET_CALLER_RETRIES"
 /* The sockets of the shared logins, as a format for the process id. */
-#define SHARED "/run/duet-ssh-%ld-"
-#define TUNNEL "tunnel-"
+#define SHARED  "/run/duet-ssh-%ld-"
+#define TUNNEL  "tunnel-"
 /* A script prints this first.  Earlier text is from the login. */
-#define BEGIN  "duet-output-begins"
+#define BEGIN   "duet-output-begins"
 
 enum {
-  REACH_MS = 10000, /* time limit for the ssh login */
-  /* Limit for the login if the user may have to type a password. */
-  PASSWORD_MS = 60000,
-  /* Time limit for a remote command.  It must exceed the 90 seconds that
-   * systemd gives a node to start.
-   */
-  COMMAND_MS = 150000,
   NOT_FOUND = 127, /* exit status of a shell if the program does not exist */
 };
 
 static struct {
   const char *destination; /* of all nodes, or NULL */
-  bool skips_id, shares_logins;
+  bool skips_id, shares_logins, retries;
   json_t *answers; /* the results of remote_reach, by address */
 } calls;
 
@@ -101,7 +97,7 @@ end_logins (void)
     else
       run_limited (
         WORDS ("ssh", "-F/dev/null", "-Oexit", "-S", found.gl_pathv[i], "none"),
-        RUN_SILENT, REACH_MS);
+        RUN_SILENT, LIMIT_SSH_LOGIN_MS);
   globfree (&found);
 }
 
@@ -133,7 +129,10 @@ build (const char *via, const char *const *options, const char *host,
   /* For ssh, the first value of an option counts. */
   if (is_ssh (via)) {
     share_login (&text);
-    format_append (&text, " -T -oConnectTimeout=10 -oServerAliveInterval=7 --");
+    format_append (&text,
+                   " -T -oConnectTimeout=%d -oServerAliveInterval=%d "
+                   "-oServerAliveCountMax=%d --",
+                   LIMIT_SSH_CONNECT_S, LIMIT_SSH_INTERVAL_S, LIMIT_SSH_PROBES);
   }
   append_words (&text, WORDS (host), 1);
   format_append (&text, " %s", program);
@@ -169,8 +168,8 @@ build_for_target (const struct remote_target *target, const char *program,
 }
 
 /* An older duetctl ignores the ids. */
-static const char *const *
-build_for_peer (const char *via, const struct conf_node *node,
+const char *const *
+remote_command (const char *via, const struct conf_node *node,
                 const char *const *words)
 {
   const struct record_host *host = record_find_name (node->name);
@@ -179,6 +178,8 @@ build_for_peer (const char *via, const struct conf_node *node,
 
   if (remote_default_via () != NULL)
     format_append (&program, " " CALLED "=1");
+  if (calls.retries)
+    format_append (&program, " " RETRIES "=1");
   if (record_stored ()->id != 0)
     format_append (&program, " " CALLER "=%s", id_text (record_own_id (), id));
   if (host != NULL && !calls.skips_id)
@@ -229,6 +230,18 @@ remote_accept_any_id (bool accepts)
 }
 
 void
+remote_offer_retry (bool retries)
+{
+  calls.retries = retries;
+}
+
+bool
+remote_caller_retries (void)
+{
+  return take_id (RETRIES) != 0;
+}
+
+void
 remote_pin (const char *destination)
 {
   calls.destination = destination;
@@ -240,7 +253,7 @@ static int
 run_there (const char *peer_via, const struct conf_node *node,
            const char *const *words, enum run_output output, uint64_t limit_ms)
 {
-  const char *const *command = build_for_peer (peer_via, node, words);
+  const char *const *command = remote_command (peer_via, node, words);
   int status = command != NULL ? run_limited (command, output, limit_ms)
                                : RUN_FAILED;
 
@@ -251,14 +264,14 @@ int
 remote_run (const char *peer_via, const struct conf_node *node,
             const char *const *words)
 {
-  return run_there (peer_via, node, words, RUN_ALL, COMMAND_MS);
+  return run_there (peer_via, node, words, RUN_ALL, LIMIT_SSH_COMMAND_MS);
 }
 
 int
 remote_run_quietly (const char *peer_via, const struct conf_node *node,
                     const char *const *words)
 {
-  return run_there (peer_via, node, words, RUN_SILENT, COMMAND_MS);
+  return run_there (peer_via, node, words, RUN_SILENT, LIMIT_SSH_COMMAND_MS);
 }
 
 int
@@ -292,8 +305,9 @@ static json_t *
 ask_there (const char *peer_via, const struct conf_node *node,
            const char *const *words, const char *input, bool is_quiet)
 {
-  const char *const *command = build_for_peer (peer_via, node, words);
-  uint64_t limit_ms = input[0] != '\0' ? COMMAND_MS : REACH_MS;
+  const char *const *command = remote_command (peer_via, node, words);
+  uint64_t limit_ms = input[0] != '\0' ? LIMIT_SSH_COMMAND_MS
+                                       : LIMIT_SSH_LOGIN_MS;
   CLEANUP_FREE char *text = command != NULL
     ? run_capture (command, input, is_quiet, limit_ms)
     : NULL;
@@ -330,10 +344,11 @@ struct run_capture
 remote_send_start (const char *peer_via, const struct conf_node *node,
                    const char *const *words, const char *input)
 {
-  const char *const *command = build_for_peer (peer_via, node, words);
+  const char *const *command = remote_command (peer_via, node, words);
 
-  return command != NULL ? run_capture_start (command, input, false, COMMAND_MS)
-                         : (struct run_capture){ .child = 0 };
+  return command != NULL
+    ? run_capture_start (command, input, false, LIMIT_SSH_COMMAND_MS)
+    : (struct run_capture){ .child = 0 };
 }
 
 json_t *
@@ -348,9 +363,18 @@ pid_t
 remote_start_node (const char *peer_via, const struct conf_node *node,
                    const char *const *words, int socket)
 {
-  const char *const *command = build_for_peer (peer_via, node, words);
+  const char *const *command = remote_command (peer_via, node, words);
 
   return command != NULL ? run_start (command, socket, -1) : -1;
+}
+
+char *
+remote_tunnel_path (const struct conf_node *node, const char *path,
+                    const char *suffix)
+{
+  return format_text (SHARED TUNNEL "%.40s-%" PRIx64 "%s", (long) getpid (),
+                      node->name, (uint64_t) XXH64 (path, strlen (path), 0),
+                      suffix);
 }
 
 /* The forwarding belongs to the shared login, and outlasts this call of ssh. */
@@ -358,16 +382,15 @@ char *
 remote_tunnel (const char *peer_via, const struct conf_node *node,
                const char *path)
 {
-  CLEANUP_FREE char *local = format_text (
-    SHARED TUNNEL "%.40s-%" PRIx64, (long) getpid (), node->name,
-    (uint64_t) XXH64 (path, strlen (path), 0));
+  CLEANUP_FREE char *local = remote_tunnel_path (node, path, "");
   CLEANUP_FREE char *via = format_text ("%s -oBatchMode=yes -L %s:%s", peer_via,
                                         local, path);
   CLEANUP_CLOSE int earlier = socketfile_connect (local, 0);
 
   return earlier != -1 ||
       (reach_has_ssh (node) &&
-       run_there (via, node, WORDS ("--version"), RUN_SILENT, REACH_MS) == 0)
+       run_there (via, node, WORDS ("--version"), RUN_SILENT,
+                  LIMIT_SSH_LOGIN_MS) == 0)
     ? format_text ("%s", local)
     : NULL;
 }
@@ -391,7 +414,8 @@ static enum peer_answer
 try_login (const char *peer_via, const struct conf_node *node)
 {
   int status = run_there (peer_via, node, WORDS ("--version"), RUN_ERRORS,
-                          isatty (STDIN_FILENO) != 0 ? PASSWORD_MS : REACH_MS);
+                          isatty (STDIN_FILENO) != 0 ? LIMIT_SSH_PASSWORD_MS
+                                                     : LIMIT_SSH_LOGIN_MS);
 
   if (status == 0)
     return PEER_READY;
@@ -428,9 +452,10 @@ pid_t
 remote_start (const char *const *options, const char *host,
               const char *const *words, int socket, int errors)
 {
-  const char *const *command = build (
-    "ssh -oControlPath=none -oServerAliveInterval=10", options, host, "duetctl",
-    words);
+  CLEANUP_FREE char *via = format_text (
+    "ssh -oControlPath=none -oServerAliveInterval=%d",
+    LIMIT_SSH_SITE_INTERVAL_S);
+  const char *const *command = build (via, options, host, "duetctl", words);
 
   return command != NULL ? run_start (command, socket, errors) : -1;
 }
@@ -480,7 +505,8 @@ remote_test_login (const struct remote_target *from, const char *address,
 
   if (login != NULL && from->via != NULL)
     login = build_for_target (from, "", login);
-  return login != NULL && run_limited (login, RUN_ERRORS, PASSWORD_MS) == 0;
+  return login != NULL &&
+    run_limited (login, RUN_ERRORS, LIMIT_SSH_PASSWORD_MS) == 0;
 }
 
 unsigned
@@ -489,7 +515,7 @@ remote_resolve (const char *peer_via, const char *host, char address[CONF_HOST])
   const char *options[] = { "-G", NULL };
   const char *const *command = build (peer_via, options, host, "", NULL);
   CLEANUP_FREE char *text = command != NULL
-    ? run_capture (command, "", false, REACH_MS)
+    ? run_capture (command, "", false, LIMIT_SSH_LOGIN_MS)
     : NULL;
   unsigned port = 0;
 

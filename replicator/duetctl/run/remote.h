@@ -30,6 +30,14 @@ bool remote_check_caller (void);
  * them.
  */
 void remote_accept_any_id (bool accepts);
+/* While RETRIES is true, a duetctl on another host whose node is no longer the
+ * primary prints no error, and ends with REMOTE_NOT_PRIMARY.  An older one
+ * refuses as usual.
+ */
+enum { REMOTE_NOT_PRIMARY = 75 };
+void remote_offer_retry (bool retries);
+/* Has the calling host made that offer?  Call this only once. */
+bool remote_caller_retries (void);
 /* From now on, DESTINATION replaces the addresses of the other node. */
 void remote_pin (const char *destination);
 
@@ -65,12 +73,26 @@ json_t *remote_send_end (struct run_capture call);
 /* Like run_start, for duetctl on NODE. */
 pid_t remote_start_node (const char *peer_via, const struct conf_node *node,
                          const char *const *words, int socket);
-/* Returns a socket of this machine that leads to the socket PATH on NODE, or
- * NULL.  It lasts as long as the shared login.  The caller frees the result.
+/* Returns the command line that runs duetctl with WORDS on NODE, or NULL after
+ * printing an error.  It is valid until the next call of a function here.
+ */
+const char *const *remote_command (const char *via,
+                                   const struct conf_node *node,
+                                   const char *const *words);
+/* Returns a name for the local end of a tunnel to PATH on NODE.  The file is
+ * deleted when duetctl ends.  The caller frees the result.
+ */
+char *remote_tunnel_path (const struct conf_node *node, const char *path,
+                          const char *suffix);
+/* Lets ssh forward a socket of this machine to the socket PATH on NODE, as long
+ * as the shared login lasts.  Returns its path, which the caller frees, or
+ * NULL.
  */
 char *remote_tunnel (const char *peer_via, const struct conf_node *node,
                      const char *path);
-/* Like remote_run, with the user's standard input and without a time limit. */
+/* Like remote_run, with the user's standard input.  It waits as long as the
+ * other host answers ssh's keepalives.
+ */
 int remote_forward (const char *peer_via, const struct conf_node *node,
                     const char *const *words);
 

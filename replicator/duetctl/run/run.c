@@ -232,6 +232,58 @@ run_limited (const char *const *words, enum run_output output,
                                  .limit_ms = limit_ms });
 }
 
+/* Returns the processor time of CHILD, which grows while the child works. */
+static uint64_t
+used_ns (pid_t child)
+{
+  struct timespec used = { 0 };
+  clockid_t clock;
+
+  if (clock_getcpuclockid (child, &clock) == 0)
+    clock_gettime (clock, &used);
+  return (uint64_t) used.tv_sec * 1000000000 + (uint64_t) used.tv_nsec;
+}
+
+/* Returns false if CHILD runs, but has done nothing for IDLE_MS. */
+static bool
+await_end_of_work (pid_t child, uint64_t idle_ms)
+{
+  CLEANUP_CLOSE int exited = pidfd_open (child, 0);
+  uint64_t worked_ms = clock_ms (), before_ns = 0;
+
+  while (exited != -1 && !run_was_interrupted () &&
+         poll (&(struct pollfd){ .fd = exited, .events = POLLIN }, 1,
+               10 * POLL_MS) != 1) {
+    uint64_t now_ns = used_ns (child);
+
+    if (now_ns != before_ns)
+      worked_ms = clock_ms ();
+    else if (clock_ms () - worked_ms > idle_ms)
+      return false;
+    before_ns = now_ns;
+  }
+  return true;
+}
+
+int
+run_while_working (const char *const *words, enum run_output output,
+                   uint64_t idle_ms)
+{
+  pid_t child = start (&(struct program){ .words = words,
+                                          .output = -1,
+                                          .no_output = output != RUN_ALL,
+                                          .no_errors = output == RUN_SILENT });
+
+  if (child == -1)
+    return RUN_FAILED;
+  if (await_end_of_work (child, idle_ms))
+    return wait_for_program (child, 0);
+  complain ("%s has done nothing for %" PRIu64
+            " s, and is ended.  Check the disks and servers that it reads.",
+            words[0], idle_ms / 1000);
+  return wait_for_program (child, 1);
+}
+
 int
 run_with_input (const char *const *words, int input, uint64_t limit_ms)
 {

@@ -29,6 +29,11 @@ int run_quietly (const char *const *words);
 /* Like run_program, with a time limit and without standard input. */
 int run_limited (const char *const *words, enum run_output output,
                  uint64_t limit_ms);
+/* Like run_limited, for work of any length.  The program is ended if it uses no
+ * processor time for IDLE_MS.
+ */
+int run_while_working (const char *const *words, enum run_output output,
+                       uint64_t idle_ms);
 /* Like run_limited, but the program reads the open file INPUT. */
 int run_with_input (const char *const *words, int input, uint64_t limit_ms);
 /* Starts a program that reads and writes SOCKET.  Its error output goes to

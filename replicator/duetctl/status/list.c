@@ -51,10 +51,23 @@ hosts_text (const json_t *volume, char text[PATH_MAX])
                     second != NULL ? second : "-");
 }
 
+/* Returns the column SERVED BY.  A report from another host has its age. */
+static const char *
+server_text (const json_t *volume, char text[PATH_MAX])
+{
+  const char *server = format_get_text (volume, "served_by");
+
+  return string_at (volume, "served_by") != NULL &&
+      has_key (volume, "report_age_s")
+    ? files_format (text, "%s (%" PRIu64 " s ago)", server,
+                    number_at (volume, "report_age_s"))
+    : server;
+}
+
 static void
 show_volumes (json_t *list)
 {
-  char holder[HOLDER_TEXT], hosts[PATH_MAX];
+  char holder[HOLDER_TEXT], hosts[PATH_MAX], server[PATH_MAX];
   int name_width = 6, server_width = 9, holder_width = 6, hosts_width = 0;
 
   list_foreach (volume, list) {
@@ -62,7 +75,7 @@ show_volumes (json_t *list)
     widen (&hosts_width, hosts_text (volume, hosts));
     if (hosts_width > 0)
       widen (&hosts_width, "HOSTS  ");
-    widen (&server_width, format_get_text (volume, "served_by"));
+    widen (&server_width, server_text (volume, server));
     widen (&holder_width,
            format_holder (json_object_get (volume, "holder"), holder));
   }
@@ -70,15 +83,14 @@ show_volumes (json_t *list)
           "STATE", "SIZE", "USED", hosts_width, hosts_width > 0 ? "HOSTS" : "",
           server_width, "SERVED BY", holder_width, "HOLDER", "PROBLEM");
   list_foreach (volume, list)
-    printf ("%-*s  %-9s  %10s  %10s  %-*s%-*s  %-*s  %s\n", name_width,
-            format_get_text (volume, "volume"),
-            format_get_text (volume, "state"),
-            SIZE_IF_KNOWN (volume, "size_bytes"),
-            SIZE_IF_KNOWN (volume, "used_bytes"), hosts_width,
-            hosts_text (volume, hosts), server_width,
-            format_get_text (volume, "served_by"), holder_width,
-            format_holder (json_object_get (volume, "holder"), holder),
-            problem_text (volume));
+    printf (
+      "%-*s  %-9s  %10s  %10s  %-*s%-*s  %-*s  %s\n", name_width,
+      format_get_text (volume, "volume"), format_get_text (volume, "state"),
+      SIZE_IF_KNOWN (volume, "size_bytes"),
+      SIZE_IF_KNOWN (volume, "used_bytes"), hosts_width,
+      hosts_text (volume, hosts), server_width, server_text (volume, server),
+      holder_width, format_holder (json_object_get (volume, "holder"), holder),
+      problem_text (volume));
 }
 
 static bool
@@ -231,7 +243,7 @@ list_volumes (const char *peer_via, bool json)
   settings_read (&settings);
   report_refresh ();
   problems = problems_of_host (&settings, &volumes, &list, NULL);
-  cluster_view_complete (list);
+  cluster_view_complete (list, &volumes);
   if (json) {
     show_json (list, &volumes, peer_via);
     return EXIT_OK;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "image.h"
+#include "net/time-limits.h"
 #include "volumes.h"
 #include "store/contents.h"
 
@@ -176,9 +177,11 @@ check_complete (const char *from, const struct image *image)
 
   if (strcmp (image->format, "raw") == 0)
     return true;
-  status = run_quietly (check);
+  status = run_while_working (check, RUN_SILENT, LIMIT_SILENT_MS);
   if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
     return true;
+  if (status == RUN_TIMEOUT)
+    return false;
   return fail_with (
     false,
     "--from=%s is damaged, or was not copied completely: run qemu-img check "
@@ -306,7 +309,7 @@ copy_image (const struct image *image, const char *to)
     return image_copy_remote (image, to);
   /* Other users must not open the file while it is being filled. */
   mask = umask (S_IRWXG | S_IRWXO);
-  status = run_program (words);
+  status = run_while_working (words, RUN_ALL, LIMIT_SILENT_MS);
   umask (mask);
   if (status != 0)
     return false;

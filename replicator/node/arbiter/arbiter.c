@@ -13,13 +13,13 @@
 #include <string.h>
 
 #include "arbiter.h"
+#include "net/time-limits.h"
 #include "base/json-values.h"
 
 enum {
   FORMAT = 1, /* version of the value's format */
   /* Leaves some time to process the answer. */
   ANSWER_MS = CORE_ARBITER_MS - 100,
-  CONNECT_MS = 400,
 };
 
 struct arbiter {
@@ -325,7 +325,7 @@ arbiter_new (const struct arbiter_config *config, char *error,
     return NULL;
   }
   etcd.total_ms = ANSWER_MS;
-  etcd.connect_ms = CONNECT_MS;
+  etcd.connect_ms = LIMIT_ETCD_NODE_CONNECT_MS;
   snprintf (arbiter->prefix, sizeof arbiter->prefix, "%s", config->prefix);
   arbiter->etcd = etcd_new (&etcd, error, error_size);
   if (arbiter->etcd == NULL) {

@@ -372,7 +372,7 @@ read_volumes (int stop, char error[CONF_ERROR])
     return NULL;
   json_t *list = volumes_json (&volumes, stop);
 
-  cluster_view_complete (list);
+  cluster_view_complete (list, &volumes);
   volumes_free (&volumes);
   return list;
 }
@@ -394,6 +394,12 @@ put_volumes (struct metrics *m, const json_t *list)
   list_foreach (one, list)
     metrics_number (m, json_array_size (json_object_get (one, "problems")),
                     "name", text_at (one, "volume"), NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_volume_report_age_seconds",
+                  "Age of the report about a volume of other hosts.");
+  list_foreach (one, list)
+    if (has_key (one, "report_age_s"))
+      metrics_number (m, number_at (one, "report_age_s"), "name",
+                      text_at (one, "volume"), NULL);
   metrics_family (m, METRICS_GAUGE, "duet_volume_host",
                   "1 for each host of a cluster that has a copy.");
   list_foreach (one, list)

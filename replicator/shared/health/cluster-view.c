@@ -4,8 +4,14 @@
  */
 #include "cluster-view.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/json-lists.h"
+#include "net/paths.h"
+#include "net/probe.h"
+#include "net/time-limits.h"
 #include "problems.h"
 
 enum { AGE_MS = 120000 };
@@ -20,8 +26,8 @@ cluster_view_load (void)
     : NULL;
 }
 
-void
-cluster_view_copy_keys (json_t *to, const json_t *from)
+static void
+copy_keys (json_t *to, const json_t *from)
 {
   static const char *const keys[] = { "state",     "size_bytes", "used_bytes",
                                       "served_by", "holder",     "healthy",
@@ -32,33 +38,147 @@ cluster_view_copy_keys (json_t *to, const json_t *from)
 }
 
 void
-cluster_view_complete (json_t *list)
+cluster_view_copy_keys (json_t *to, const json_t *from)
 {
-  static const char unknown[] = "none of its hosts reports: see duetctl host";
-  json_auto_t *view = cluster_view_load ();
+  copy_keys (to, from);
+  json_object_set_new (to, "reported_s", json_integer (time (NULL)));
+}
 
-  list_foreach (entry, list) {
-    const json_t *copy = json_object_get (json_object_get (view, "volumes"),
-                                          text_at (entry, "volume"));
+/* -------------------------------------------------- volumes of other hosts */
 
-    if (!has_key (entry, "placement") || !text_is (entry, "state", "client"))
-      continue;
-    json_auto_t *own = json_pack ("{s:s, s:b, s:O}", "state", "client",
-                                  "serving", false, "problems",
-                                  json_object_get (entry, "problems"));
+/* Tests of NBD ports, for each path.  The tests of one node are a group. */
+struct batch {
+  struct probe probes[PROBES_MAX];
+  char addresses[PROBES_MAX][PATHS_TEXT];
+  size_t count;
+};
 
-    cluster_view_copy_keys (entry, copy);
-    json_object_update (entry, own);
-    cluster_view_merge (json_object_get (own, "problems"),
-                        json_object_get (copy, "problems"), NULL);
-    if (copy == NULL) {
-      json_object_set_new (entry, "healthy", json_false ());
-      json_object_set_new (entry, "problem", json_string (unknown));
-      problems_add (json_object_get (own, "problems"), PROBLEM_DOWN, "",
-                    unknown);
-    }
+static bool
+is_elsewhere (const json_t *entry)
+{
+  return has_key (entry, "placement") && text_is (entry, "state", "client");
+}
+
+/* VOLUME is an index of the list. */
+static void
+add_probes (struct batch *batch, const struct volume_conf *conf, size_t volume)
+{
+  struct paths_text paths;
+
+  for (int node = 0; node < conf->node_count; node++) {
+    paths_split (conf->nodes[node].address, &paths);
+    for (size_t i = 0; i < paths.count; i++, batch->count++)
+      batch->probes[batch->count] = (struct probe){
+        .address = strcpy (batch->addresses[batch->count], paths.items[i]),
+        .port = conf->nbd_port,
+        .group = volume * CONF_NODES + (size_t) node,
+      };
   }
 }
+
+static bool
+has_answered (const struct batch *batch, size_t volume, int node)
+{
+  for (size_t i = 0; i < batch->count; i++)
+    if (batch->probes[i].group == volume * CONF_NODES + (size_t) node &&
+        batch->probes[i].answer == PROBE_OPEN)
+      return true;
+  return false;
+}
+
+static void
+set_problem (json_t *entry, const char *text)
+{
+  json_object_set_new (entry, "healthy", json_false ());
+  json_object_set_new (entry, "problem", json_string (text));
+  problems_add (json_object_get (entry, "problems"), PROBLEM_DOWN, "", "%s",
+                text);
+}
+
+/* COPY may be NULL.  Its time is from the clock of another host. */
+static void
+add_report (json_t *entry, const json_t *copy)
+{
+  json_auto_t *own = json_pack ("{s:s, s:b, s:O}", "state", "client", "serving",
+                                false, "problems",
+                                json_object_get (entry, "problems"));
+  uint64_t now_s = (uint64_t) time (NULL),
+           then_s = number_at (copy, "reported_s");
+
+  copy_keys (entry, copy);
+  json_object_update (entry, own);
+  cluster_view_merge (json_object_get (own, "problems"),
+                      json_object_get (copy, "problems"), NULL);
+  if (then_s != 0)
+    json_object_set_new (entry, "report_age_s",
+                         number_json (now_s > then_s ? now_s - then_s : 0));
+  if (copy == NULL)
+    set_problem (entry, "none of its hosts reports: see duetctl host");
+}
+
+/* A report outlasts its host, so the present answers of the nodes overrule it.
+ */
+static void
+check_nodes (json_t *entry, const struct volume_conf *conf,
+             const struct batch *batch, size_t volume)
+{
+  const char *silent[CONF_NODES] = { NULL };
+  char text[2 * CONF_HOST + 80];
+  int count = 0;
+
+  for (int i = 0; i < conf->node_count; i++) {
+    if (has_answered (batch, volume, i))
+      continue;
+    silent[count++] = conf->nodes[i].name;
+    if (text_is (entry, "served_by", conf->nodes[i].name))
+      json_object_set_new (entry, "served_by", json_null ());
+  }
+  if (count == 0)
+    return;
+  snprintf (text, sizeof text, "no node answers on %s%s%s: see duetctl host",
+            silent[0], count > 1 ? " or " : "", count > 1 ? silent[1] : "");
+  set_problem (entry, text);
+}
+
+/* Checks the volumes from FIRST on at the same time, so that a host without
+ * power delays them only once.  Returns the first one that did not fit.
+ */
+static size_t
+check_batch (json_t *list, const struct volumes *volumes, size_t first)
+{
+  struct batch *batch = calloc (1, sizeof *batch);
+  size_t end = first;
+
+  if (batch == NULL)
+    return volumes->count;
+  for (; end < volumes->count &&
+       batch->count + CONF_NODES * PATHS_MAX <= PROBES_MAX;
+       end++)
+    if (is_elsewhere (json_array_get (list, end)))
+      add_probes (batch, volumes->list[end].conf, end);
+  probe_all (batch->probes, batch->count, LIMIT_PROBE_NODE_MS);
+  for (size_t i = first; i < end; i++)
+    if (is_elsewhere (json_array_get (list, i)))
+      check_nodes (json_array_get (list, i), volumes->list[i].conf, batch, i);
+  free (batch);
+  return end;
+}
+
+void
+cluster_view_complete (json_t *list, const struct volumes *volumes)
+{
+  json_auto_t *view = cluster_view_load ();
+
+  list_foreach (entry, list)
+    if (is_elsewhere (entry))
+      add_report (entry,
+                  json_object_get (json_object_get (view, "volumes"),
+                                   text_at (entry, "volume")));
+  for (size_t next = 0; next < json_array_size (list);)
+    next = check_batch (list, volumes, next);
+}
+
+/* ---------------------------------------------------------------- problems */
 
 void
 cluster_view_merge (json_t *problems, const json_t *more, const char *host)

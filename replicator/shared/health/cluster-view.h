@@ -15,13 +15,17 @@
 
 #include <jansson.h>
 
+#include "conf/volumes.h"
+
 #define CLUSTER_VIEW_FILE "/run/duet-cluster.json"
 
 /* Returns NULL if the file is missing or outdated. */
 json_t *cluster_view_load (void);
-/* Fills in those entries of LIST, from volumes_json, that have no node here. */
-void cluster_view_complete (json_t *list);
-/* Copies the part of such an entry that other hosts show. */
+/* Fills in those entries of LIST, from volumes_json, that have no node here.
+ * Adds the age of each report, and tests whether the nodes still answer.
+ */
+void cluster_view_complete (json_t *list, const struct volumes *volumes);
+/* Copies the part of such an entry that other hosts show, and adds the time. */
 void cluster_view_copy_keys (json_t *to, const json_t *from);
 /* Adds the problems in MORE.  If HOST is not NULL, their texts name it. */
 void cluster_view_merge (json_t *problems, const json_t *more,

@@ -9,16 +9,13 @@
 #include <sys/socket.h>
 
 #include "keepalive.h"
+#include "time-limits.h"
 
 enum {
   /* The other machine may count as dead only after this many unanswered
    * retransmissions or probes, because a single packet may just be lost.
    */
   REPEATED = 2,
-  CLIENT_IDLE_S = 30,
-  CLIENT_INTERVAL_S = 10,
-  CLIENT_PROBES = 4,
-  CLIENT_LIMIT_MS = 60000,
 };
 
 void
@@ -55,6 +52,7 @@ keepalive_client (int fd)
 
   /* Set the times only once, because each change restarts the timer. */
   if (getsockopt (fd, SOL_SOCKET, SO_KEEPALIVE, &on, &length) == 0 && on == 0)
-    keepalive_start (fd, CLIENT_IDLE_S, CLIENT_INTERVAL_S, CLIENT_PROBES);
-  keepalive_end_dead (fd, CLIENT_LIMIT_MS);
+    keepalive_start (fd, LIMIT_CLIENT_IDLE_S, LIMIT_CLIENT_INTERVAL_S,
+                     LIMIT_CLIENT_PROBES);
+  keepalive_end_dead (fd, LIMIT_CLIENT_DEAD_MS);
 }

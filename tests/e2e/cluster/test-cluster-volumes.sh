@@ -5,6 +5,12 @@
 . tests/e2e/lib/cluster-functions.sh
 
 start_blank_hosts alpha beta gamma
+# The nodes of alpha are reached without sshd's forwarding, and those of the
+# other hosts with it.
+printf '%s no\n' AllowTcpForwarding AllowStreamLocalForwarding \
+  >> "$(root_of alpha)/etc/ssh/sshd_config"
+on_machine alpha sh -c 'systemctl reload ssh; sshd -T | grep "tcpforwarding no"'
+echo 'printf "duet-relay {"' > "$(root_of alpha)/root/.bashrc"
 as_documented cluster alpha 'duetctl setup root@beta root@gamma' 's/$/ --yes/'
 succeeds gamma host
 [ "$(grep -c 'up .* member' "$dir/says")" = 3 ] || fail "$(cat "$dir/says")"
@@ -20,10 +26,11 @@ refused_at 1 'no such host' beta create other 8M --to=alpha,omega
 refused_at 1 'alpha has one already' beta create other 8M --to=alpha,alpha
 refused_at 2 'for all hosts' beta delete data --data --yes --peer-via=none
 refused_at 1 'needs no witness' beta witness remove --yes
-lists gamma 'data .* 64.* alpha,beta '
+lists gamma 'data .* 64.* alpha,beta  *[a-z]* ([0-9]* s ago) '
 on_machine gamma curl -sSf http://127.0.0.1:17101/volumes/metrics > "$dir/says"
 said '^duet_volume_host{name="data",host="alpha"} 1$'
 said '^duet_volume_problems{name="data"} [0-9]'
+said '^duet_volume_report_age_seconds{name="data"} [0-9]'
 
 echo 'A host without a copy'
 does gamma data 'write -P 1 0 8M'
@@ -36,6 +43,7 @@ succeeds gamma snapshot rollback first data --no-undo
 succeeds gamma create clone 64M --from=snapshot/first@data
 does beta clone 'read -P 1 0 8M'
 refused_at 2 'no copy on this host' gamma discard data --yes
+refused_at 2 'Run the command on' gamma restart data
 does beta data 'write -z 0 8M'
 
 echo 'The roles change after duetctl has chosen the primary'
@@ -92,7 +100,14 @@ does alpha clone 'read -P 1 0 8M'
 
 echo 'A host misses a swap of names, and a deletion'
 does beta vm-7-disk-0 'write -P 7 0 1M'
+succeeds beta switchover vm-7-disk-0 --to=gamma
+lists alpha 'vm-7-disk-0 .* gamma ([0-9]* s ago) '
 cut_power gamma
+# The last report of gamma has not expired yet.
+succeeds alpha list --json
+jq -e '.[] | select (.volume == "vm-7-disk-0") | .served_by != "gamma" and
+  (.healthy | not) and (.problem | test ("no node answers on gamma"))' \
+  "$dir/says" || fail "$(cat "$dir/says")"
 succeeds alpha rename vm-7-disk-0 other
 said 'gamma cannot be reached'
 succeeds alpha rename vm-7-disk-1 vm-7-disk-0

@@ -36,6 +36,23 @@ odd=$'a b;touch "/root/$USER\'s" `id` \\ *\n~'
 refused_at 2 '' alpha resize "$odd" data
 [[ $(< "$dir/says") = *Production*"$odd"* ]] || fail "$(cat "$dir/says")"
 
+echo 'the roles change after duetctl has chosen the primary'
+# This ssh moves the role while the command is on its way.
+printf '%s\n' '#!/bin/sh' '[ -e /root/moved ] ||' \
+  '  duetctl switchover data --to=alpha > /root/moved' \
+  'exec /usr/bin/ssh "$@"' > "$(root_of alpha)/usr/local/bin/ssh"
+on_machine alpha chmod +x /usr/local/bin/ssh
+on_machine alpha duetctl snapshot create old data
+for command in 'verify data' 'resize 48M data' 'resync --full --yes data' \
+    'snapshot rollback old data --no-undo'; do
+  on_machine alpha sh -c 'duetctl switchover data --to=beta; rm -f moved'
+  # shellcheck disable=SC2086  # several words
+  works '' alpha $command
+  on_machine alpha grep 'primary now' moved
+  on_machine alpha duetctl wait insync data --timeout=60
+done
+on_machine alpha rm /usr/local/bin/ssh
+
 works '' beta snapshot create both --volumes=data --volumes=log
 works both beta snapshot list data
 works both beta snapshot list log

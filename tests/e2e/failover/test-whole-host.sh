@@ -67,3 +67,24 @@ on_machine beta sh -c 'cd /etc/systemd/system; mkdir duet@late.service.d
 refused_at 4 'time limit is over' alpha create late 16M --timeout=6 \
   --peer-via=ssh
 no_trace_of late
+
+# The cable is pulled, and the node of alpha needs seconds to notice that.
+echo 'dead=4s' | tee -a "$(root_of alpha)/etc/duet/one.conf"
+on_machine alpha systemctl restart duet@one
+
+# unnoticed STATUS PART ARGUMENT...: runs duetctl on alpha just after the
+# primary has fallen silent.
+unnoticed ()
+{
+  run alpha wait insync one --timeout=60
+  run alpha switchover one --to=beta
+  ip -n "$net-beta" link set dev eth0 down
+  refused_at "$1" "$2" alpha "${@:3}"
+  [ "$1" != 0 ] || on_machine alpha duetctl wait serving one --timeout=0.1
+  ip -n "$net-beta" link set dev eth0 up
+}
+
+unnoticed 1 'has failed for 1 of 1' switchover --all
+unnoticed 1 'the node says' switchover one --to=peer
+unnoticed 0 'held by alpha now' take --all --fence
+unnoticed 0 '"state": "solo"' take one --other-host=fenced --writing --json
