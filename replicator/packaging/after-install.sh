@@ -24,6 +24,9 @@ case $units in
 esac
 commands+=("$4/duet/duet-start --after-install")
 [ ! -d /run/systemd/system ] || commands+=('systemctl daemon-reload')
+# An etcd that runs already has not started the target.
+[ ! -d /run/systemd/system ] ||
+  commands+=('systemctl start --no-block duet-etcd.target')
 for timer in duet-monitor.timer duet-verify.timer; do
   [ ! -d /run/systemd/system ] ||
     [ "$(systemctl is-enabled $timer 2> /dev/null)" = masked ] ||

@@ -21,6 +21,7 @@ SYSTEMD := $(PACKAGING)/systemd
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
   duet-cluster.service
 TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer
+WITNESS_DROP_IN := duet-witness-.service.d/duet.conf
 EXAMPLES := $(wildcard docs/examples/*)
 
 DOCUMENTS := $(filter-out docs/contributing.md docs/performance.md \
@@ -65,7 +66,10 @@ install-files: installed
 	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
 	done
 	install -m 644 $(addprefix $(SYSTEMD)/,duetproxy@.socket $(TIMERS) \
-	  duet-mirror@.timer) $(DESTDIR)$(unitdir)
+	  duet-mirror@.timer duet-etcd.target) $(DESTDIR)$(unitdir)
+	install -d $(DESTDIR)$(unitdir)/$(dir $(WITNESS_DROP_IN))
+	sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/witness.conf.in \
+	  > $(DESTDIR)$(unitdir)/$(WITNESS_DROP_IN)
 	for unit in $(HOST_SERVICES); do \
 	  sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/$$unit.in \
 	    > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
@@ -93,6 +97,7 @@ uninstall-files:
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
 	    duet-mirror@.service duet-mirror@.timer duet-pool@.service \
+	    duet-etcd.target $(WITNESS_DROP_IN) \
 	    multi-user.target.wants/duet-finish.service) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules
