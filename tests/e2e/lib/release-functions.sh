@@ -42,7 +42,7 @@ build_older ()
   exec {lock}>&-
 }
 
-# No older release knows cache=.
+# Releases before 0.6 do not know cache=.
 start_older_node ()
 {
   CACHE='' DUET=$older/nbdkit-duet-plugin.so start_node "$@"

@@ -151,21 +151,24 @@ stop_node a
 stop_node b
 
 # --- local sockets and durability=flush; an upgraded node gets cache=none
-[ -n "${LONG:-}" ] || exit 0
 LOCAL=yes DURABILITY=flush CACHE=none
-for run in {0.4,0.5}:{older,BUILD}; do
+runs=({0.4,0.5,0.6}:{older,BUILD})
+[ -n "${LONG:-}" ] || runs=(0.6:{older,BUILD})
+for run in "${runs[@]}"; do
+  cache=()
+  [[ $run = 0.[45]:* ]] || cache=(cache=none)
   build_older "${run%:*}" build/{nbdkit-duet-plugin.so,duetctl,duetproxy}
   proxy_folder=${run#*:}
   program=${!proxy_folder}/duetproxy
   rm -rf "$dir"/{a,b}.img* "$dir"/proxy.{sock,state*} "$writer_state"
-  start_older_node a
-  start_older_node b
+  start_older_node a "${cache[@]}"
+  start_older_node b "${cache[@]}"
   start_server_of "$program" proxy -U "$dir/proxy.sock" \
     node="$(proxied_uri a)" node="$(proxied_uri b)" state="$dir/proxy.state"
   wait_insync
   start_writer "${light[@]}"
   upgrade_node b
-  kill_each
+  kill_each "${cache[@]}"
   ask_each
   upgrade_node a
   stop_writer
