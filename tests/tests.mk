@@ -173,8 +173,8 @@ daily-built: all tests
 	  SEED=$(SEED) tests/e2e/snapshot/test-daily.sh
 
 .PHONY: hosts-built
-hosts-built: all deb
-	@tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
+hosts-built: all deb $(BUILD)/tests/tool-slow-disk
+	@BUILD=$(BUILD) tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(TOUR),--tour $(TOUR)) \
 	  --logs $(BUILD)/hosts $(HOSTS_FLAGS)
 

@@ -24,6 +24,7 @@ import changes                                                  # noqa: E402
 import cuts                                                     # noqa: E402
 import faults                                                   # noqa: E402
 import larger                                                   # noqa: E402
+import slow                                                     # noqa: E402
 import steps                                                    # noqa: E402
 import successor                                                # noqa: E402
 import tour                                                     # noqa: E402
@@ -35,6 +36,7 @@ from world import World                                         # noqa: E402
 Fault = Callable[[World, Member], faults.Repairs]
 # These faults need a healthy pair, and repair it themselves.
 SINGLE_FAULTS: List[Fault] = [faults.hung_disk, faults.full_pools,
+                              *[slow.slow_disks] * 2,
                               *[cuts.cut_in_step] * 6]
 ALL_FAULTS = faults.FAULTS + faults.WITNESS_FAULTS + SINGLE_FAULTS
 ALL_CHANGES = changes.CHANGES + successor.CHANGES

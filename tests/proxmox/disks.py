@@ -9,7 +9,9 @@
 Each disk is a file system on a loop device, whose image is in memory.  The
 system disk is mounted at FOLDER/system, and the data disk at FOLDER/disk.  Both
 are mounted also while the host is off.  With KEEP=1, "remove" leaves the images
-in FOLDER."""
+in FOLDER.  A disk that has to be slow, or to get bad sectors, uses the loop
+device of tool-slow-disk."""
+import contextlib
 import errno
 import fcntl
 import os
@@ -19,7 +21,7 @@ import struct
 import subprocess
 import sys
 import time
-from typing import Callable, Dict, List
+from typing import Callable, Dict, Iterator, List
 
 SYSTEM_MIB = 8 << 10
 DATA_MIB = 64 << 10
@@ -27,7 +29,8 @@ POOL_RESERVE = 256 << 10        # bytes that are left when a pool gets full
 PATIENCE = 120
 # ext4 and XFS share this ioctl.  With the flag, it writes neither data nor log.
 FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
-LOOP_CLR_FD = 0x4C01
+LOOP_CLR_FD, BLKFLSBUF = 0x4C01, 0x1261
+QUEUE = 32                      # requests that a slow disk accepts at a time
 MKFS = {
     "ext4": "mkfs.ext4 -q -m 0 -b 4096 -I 256 -i 65536 -J size=4 "
             "-O ^resize_inode,sparse_super2 "
@@ -51,12 +54,23 @@ def read(path: str) -> str:
         return ""
 
 
+def wait_while(is_used: Callable[[], bool], path: str) -> None:
+    end = time.monotonic() + PATIENCE
+    while is_used():
+        if time.monotonic() > end:
+            raise OSError("a process still uses %s" % path)
+        time.sleep(0.02)
+
+
 class Disk:
     def __init__(self, folder: str, name: str) -> None:
         self.path = os.path.join(os.path.realpath(folder), name)
         self.memory = self.path + ".memory"
         self.image = self.memory + "/image"
         self.kind_file = self.path + ".kind"
+        # These exist while tool-slow-disk serves the image.
+        self.tool_folder = self.path + ".tool"
+        self.device_file = self.path + ".device"
 
     def create(self, mib: int, kind: str) -> None:
         os.makedirs(self.memory)
@@ -72,8 +86,39 @@ class Disk:
     def mount(self) -> None:
         kind = read(self.kind_file)
         os.mkdir(self.path)
-        run("mount", "-t", kind, "-o", "loop," + OPTIONS[kind], self.image,
-            self.path)
+        source = [read(self.device_file)] if self.has_tool() \
+            else ["-o", "loop", self.image]
+        run("mount", "-t", kind, "-o", OPTIONS[kind], *source, self.path)
+
+    def has_tool(self) -> bool:
+        return os.path.exists(self.device_file)
+
+    def start_tool(self) -> None:
+        """The disk must be unmounted.  The tool ends with this process."""
+        os.mkdir(self.tool_folder)
+        with open(self.device_file, "w") as file:
+            subprocess.run(
+                [os.environ.get("BUILD", "build") + "/tests/tool-slow-disk",
+                 self.tool_folder, self.image, str(QUEUE), str(os.getpid())],
+                stdout=file, check=True)
+
+    def tell_tool(self, command: str) -> None:
+        """The top of tool-slow-disk.c lists the commands."""
+        with open(self.tool_folder + "/control", "w") as file:
+            file.write(command + "\n")
+
+    def stop_tool(self) -> None:
+        """The disk must be unmounted."""
+        os.remove(self.device_file)
+        self.tell_tool("end")
+        wait_while(lambda: os.path.ismount(self.tool_folder), self.tool_folder)
+        os.rmdir(self.tool_folder)
+
+    def is_own_device(self, device: int) -> bool:
+        if self.has_tool():
+            return device == os.stat(read(self.device_file)).st_rdev
+        return read("/sys/dev/block/%d:%d/loop/backing_file" % (
+            os.major(device), os.minor(device))) == self.image
 
     def shut_down(self) -> None:
         """Afterwards, nothing reaches the image.  The ioctl would stop any file
@@ -85,9 +130,7 @@ class Disk:
                 return
             raise
         try:
-            device = os.fstat(folder).st_dev
-            if read("/sys/dev/block/%d:%d/loop/backing_file" % (
-                    os.major(device), os.minor(device))) != self.image:
+            if not self.is_own_device(os.fstat(folder).st_dev):
                 raise OSError("%s is not the disk of a test host" % self.path)
             fcntl.ioctl(folder, FS_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
         finally:
@@ -99,19 +142,33 @@ class Disk:
         run("umount", "--lazy", "--no-canonicalize", self.path)
         os.rmdir(self.path)
 
-    def is_attached(self) -> bool:
-        return any(read("/sys/block/%s/loop/backing_file" % one) == self.image
-                   for one in os.listdir("/sys/block"))
+    def is_in_use(self) -> bool:
+        """True while the file system exists, with its cache."""
+        if not self.has_tool():
+            return any(
+                read("/sys/block/%s/loop/backing_file" % one) == self.image
+                for one in os.listdir("/sys/block"))
+        try:
+            device = os.open(read(self.device_file), os.O_RDONLY | os.O_EXCL)
+        except OSError as error:
+            if error.errno == errno.EBUSY:
+                return True
+            raise
+        fcntl.ioctl(device, BLKFLSBUF)      # the device has a cache too
+        os.close(device)
+        return False
+
+    @contextlib.contextmanager
+    def unmounted(self) -> Iterator[None]:
+        """The host must be off."""
+        self.unmount()
+        wait_while(self.is_in_use, self.path)
+        yield
+        self.mount()
 
     def remount(self) -> None:
-        """The old cache exists until the loop device is detached."""
-        self.unmount()
-        end = time.monotonic() + PATIENCE
-        while self.is_attached():
-            if time.monotonic() > end:
-                raise OSError("a process still uses %s" % self.path)
-            time.sleep(0.02)
-        self.mount()
+        with self.unmounted():
+            pass
 
     def fill_pool(self) -> None:
         """As on a thin volume whose pool is full: the file system shows room,
@@ -134,6 +191,8 @@ class Disk:
                 run("cp", "--sparse=always", self.image, self.path + ".img")
             self.shut_down()
             self.unmount()
+        if self.has_tool():
+            self.stop_tool()
         if os.path.ismount(self.memory):
             run("umount", "--lazy", self.memory)
             os.rmdir(self.memory)
