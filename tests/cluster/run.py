@@ -1,0 +1,86 @@
+#!/usr/bin/python3 -B
+# SPDX-License-Identifier: BSD-3-Clause
+"""A random test of a cluster of four hosts with duet's packages.  rounds.py has
+the faults, and checks.py the rules.  It needs root, and tool-slow-disk in
+$BUILD/tests."""
+import argparse
+import os
+import random
+import signal
+import sys
+import time
+import traceback
+from typing import List
+
+if os.environ.get("DUET_OWN_MOUNTS") != "1":
+    os.environ["DUET_OWN_MOUNTS"] = "1"
+    os.execvp("unshare", ["unshare", "--mount", "--propagation", "private",
+                          sys.executable, "-B"] + sys.argv)
+HERE = os.path.dirname(os.path.realpath(__file__))
+sys.path += [HERE + "/../proxmox", HERE + "/../hosts"]
+
+import checks                                                   # noqa: E402
+import older                                                    # noqa: E402
+import rounds                                                   # noqa: E402
+from rules import Broken                                        # noqa: E402
+from scene import Scene                                         # noqa: E402
+
+
+def parse_arguments() -> argparse.Namespace:
+    names = sorted({one.__name__ for one in rounds.ROUNDS})
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("packages", help="folder with the output of `make deb`")
+    parser.add_argument("--seconds", type=int, default=600,
+                        help="begin no round after this time")
+    parser.add_argument("--seed", type=int, default=random.randrange(10 ** 6))
+    parser.add_argument("--plan", nargs="+", choices=names, metavar="ROUND",
+                        help="play only these, in this order, of: %(choices)s")
+    parser.add_argument("--upgrade-from", metavar="FOLDER",
+                        help="instead of random rounds, begin with these older "
+                        "packages, and upgrade one host after the other")
+    parser.add_argument("--logs", default="build/cluster", metavar="FOLDER",
+                        help="gets journals and status if the test fails")
+    return parser.parse_args()
+
+
+def play(scene: Scene, arguments: argparse.Namespace) -> None:
+    scene.set_up(arguments.packages, "rebuild-after=3s")
+    for name in "red", "blue":
+        scene.create(name)
+    for name in arguments.plan or []:
+        rounds.play(scene, getattr(rounds, name))
+    end = time.monotonic() + (0 if arguments.plan else arguments.seconds)
+    deck: List[rounds.Round] = []
+    while time.monotonic() < end:
+        deck = deck or scene.random.sample(rounds.ROUNDS, len(rounds.ROUNDS))
+        rounds.play(scene, deck.pop())
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    print("seed %d" % arguments.seed, flush=True)
+    scene = Scene(arguments.seed)
+    try:
+        if arguments.upgrade_from:
+            scene.set_up(arguments.upgrade_from, *older.SETTINGS)
+            older.play(scene, arguments.packages)
+        else:
+            play(scene, arguments)
+        checks.check_no_crash(scene)
+    except (Exception, KeyboardInterrupt) as error:
+        if not isinstance(error, Broken):
+            traceback.print_exc()
+        scene.log("the test has failed")
+        print("failed: seed %d: %s" % (arguments.seed, error), flush=True)
+        folder = "%s/%d" % (arguments.logs, arguments.seed)
+        os.makedirs(folder, exist_ok=True)
+        scene.save_logs(folder)
+        print("Steps, journals and status are in %s." % folder)
+        return 1
+    scene.log("seed %d: no rule was broken: %s" % (arguments.seed, ", ".join(
+        "%s: %d" % one for one in sorted(scene.counts.items()))))
+    return 0
+
+
+sys.exit(main())
