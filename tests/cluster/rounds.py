@@ -173,7 +173,7 @@ def move_from_full_pools(scene: Scene, volume: Volume) -> None:
     scene.start_guest(volume, at)
     full = scene.random.choice([[source], [keeper], *[[source, keeper]] * 2])
     for machine in full:
-        mib = scene.random.randint(2, 12)
+        mib = scene.random.randint(1, 6)
         scene.log("FAULT: the pool of %s has %d MiB left" % (machine, mib))
         machine.fill_pool(mib * MIB)
     must_move(scene, volume, source, target)

@@ -16,6 +16,6 @@ findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
 run_cluster ()
 {
   make_packages
-  BUILD=$BUILD tests/cluster/run.py "$dir/duet/build/deb" \
-    --logs="$BUILD/cluster" "$@"
+  export BUILD
+  tests/cluster/run.py "$dir/duet/build/deb" --logs="$BUILD/cluster" "$@"
 }
