@@ -33,6 +33,7 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
     abort ();
   snprintf (sending->pool, POOL_NAME, "%s", pools_of_volume (conf));
   pools_data_folder (conf, sending->pool, sending->folder);
+  sending->is_elsewhere = conf_is_elsewhere (conf);
   snprintf (sending->id, ID_TEXT, "%s", text_at (status, "volume"));
   snprintf (sending->volume, CONF_VOLUME, "%s", volume);
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);

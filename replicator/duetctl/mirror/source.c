@@ -119,37 +119,72 @@ guest_json (const char *volume)
 
 /* ------------------------------------------------------------- free space */
 
+/* Notes the pool of SENDING in POOLS, if it is the fullest one so far. */
+static void
+note_pool (struct sending *sending, const char *host, const json_t *pools)
+{
+  const json_t *pool = json_array_get (
+    json_object_get (list_find (pools, "pool", sending->pool), "hosts"), 0);
+  uint64_t left = number_at (pool, "free_bytes");
+  uint64_t total = number_at (pool, "total_bytes");
+
+  if (total == 0 ||
+      (sending->there.total_bytes > 0 && sending->there.free_bytes <= left))
+    return;
+  snprintf (sending->host, sizeof sending->host, "%s", host);
+  sending->there = (struct free_space){
+    .free_bytes = left,
+    .total_bytes = total,
+    .used_percent = (unsigned) ((total - left) * 100 / total),
+  };
+}
+
 /* Each query is an ssh login.  So the next one is due when guests could have
  * used up the free space.
  */
 static void
-query_other_host (struct source *source)
+query_other_hosts (struct source *source)
 {
-  const char *words[] = { "pool", "list", "--json", NULL };
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  const struct conf_node *peer = volume_other_node (pair);
+  json_auto_t *answers = json_object ();
   uint64_t pause_ms = QUERY_MAX_MS;
-  json_auto_t *pools = NULL;
 
-  if (peer != NULL && strcmp (mirror_via (), "none") != 0)
-    pools = remote_ask_quietly (mirror_via (), peer, words);
   for (struct sending *one = source->sendings; one != NULL; one = one->next) {
-    json_t *hosts = json_object_get (list_find (pools, "pool", one->pool),
-                                     "hosts");
-    uint64_t left = number_at (json_array_get (hosts, 0), "free_bytes");
-    uint64_t total = number_at (json_array_get (hosts, 0), "total_bytes");
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (one->volume);
+    int me = mirror_this_node (one->volume);
 
-    one->there = (struct free_space){ .free_bytes = left };
-    if (total > 0) {
-      one->there.used_percent = (unsigned) ((total - left) * 100 / total);
-      pause_ms = least (pause_ms, left / FASTEST_BYTES_PER_MS);
+    one->there = (struct free_space){ .total_bytes = 0 };
+    for (int i = 0; conf != NULL && i < conf->node_count; i++) {
+      const struct conf_node *node = &conf->nodes[i];
+
+      if (i == me || strcmp (mirror_via (), "none") == 0)
+        continue;
+      if (!has_key (answers, node->name))
+        json_object_set_new (
+          answers, node->name,
+          json_pack ("[o*]",
+                     remote_ask_quietly (mirror_via (), node,
+                                         WORDS ("pool", "list", "--json"))));
+      note_pool (one, node->name,
+                 json_array_get (json_object_get (answers, node->name), 0));
     }
+    if (one->there.total_bytes > 0)
+      pause_ms = least (pause_ms, one->there.free_bytes / FASTEST_BYTES_PER_MS);
   }
   source->query_ms = clock_ms () + pause_ms;
 }
 
+static bool
+fail_for_room (bool result, const char *place)
+{
+  return fail_with (result,
+                    "the round has stopped, because its snapshots would fill "
+                    "%s.  Make room there, or use a faster line.",
+                    place);
+}
+
 /* A round gives way if a disk or its thin pool is 90 % full, and if the round's
- * snapshots take more of it than is still free.  Both hosts keep the same data.
+ * snapshots take more of it than is still free.  Both copies have the same
+ * data.  If the round is too late, the nodes act: see snapshot/temporary.c.
  */
 static bool
 fills_disk (const struct source *source, bool is_here)
@@ -159,18 +194,18 @@ fills_disk (const struct source *source, bool is_here)
   for (struct sending *one = source->sendings; one != NULL; one = one->next) {
     struct free_space disk = one->there;
 
-    if ((is_here && !free_space_of_path (one->folder, &disk)) ||
+    if ((is_here &&
+         (one->is_elsewhere || !free_space_of_path (one->folder, &disk))) ||
         disk.used_percent < 90)
       continue;
     json_auto_t *all = mirror_snapshots (one->volume);
-    const char *there = files_text ("the pool %s on the other host", one->pool);
 
     bytes += number_at (list_find (all, "name", one->snapshot), "disk_bytes");
     if (bytes > disk.free_bytes)
-      return fail_with (true,
-                        "the round has stopped, because its snapshots would "
-                        "fill %s.  Make room there, or use a faster line.",
-                        is_here ? one->folder : there);
+      return fail_for_room (
+        true,
+        is_here ? one->folder
+                : files_text ("the pool %s on %s", one->pool, one->host));
   }
   return false;
 }
@@ -238,7 +273,7 @@ answer_survey (struct source *source, const json_t *request)
   /* For fills_host.  A survey follows each checkpoint. */
   thin_status_renew ();
   if (source->sendings != NULL && clock_ms () >= source->query_ms)
-    query_other_host (source);
+    query_other_hosts (source);
   return json_pack ("{s:O, s:s*, s:I}", "volumes", source->volumes, "peer",
                     peer != NULL ? peer->name : NULL, "time",
                     (json_int_t) time (NULL));
@@ -339,6 +374,28 @@ answer_snapshot (struct source *source, const json_t *request)
 }
 
 static json_t *
+answer_read (struct source *source, struct sending *sending,
+             const json_t *request, struct line_payload hashes)
+{
+  json_t *answer = sending_read (sending, source->line, request, hashes);
+
+  if (answer != NULL || line_is_lost (source->line))
+    return answer;
+  json_auto_t *all = mirror_snapshots (sending->volume);
+  const json_t *snapshot = list_find (all, "name", sending->snapshot);
+
+  if (all == NULL ||
+      (snapshot != NULL && !text_is (snapshot, "state", "released")))
+    return NULL;
+  /* While the snapshot is open, only a node that lacks room gives it up. */
+  json_decref (complain_take ());
+  fail_for_room (
+    false,
+    files_text ("the pool %s on a host of %s", sending->pool, sending->volume));
+  return NULL;
+}
+
+static json_t *
 answer_request (struct source *source, const json_t *request,
                 struct line_payload payload)
 {
@@ -356,7 +413,7 @@ answer_request (struct source *source, const json_t *request,
     return sending_plan (sending, request,
                          since != 0 ? own_name (source->mirror, since) : NULL);
   if (strcmp (what, "read") == 0 && sending != NULL)
-    return sending_read (sending, source->line, request, payload);
+    return answer_read (source, sending, request, payload);
   return fail_with (NULL, "this request is not allowed.");
 }
 

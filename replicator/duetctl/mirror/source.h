@@ -18,7 +18,7 @@ struct source {
   json_t *(*list) (struct mirror *mirror);
   json_t *volumes; /* the last result of "list" */
   struct sending *sendings;
-  uint64_t query_ms; /* when the other host is next asked for its free space */
+  uint64_t query_ms; /* when the other hosts are next asked for their space */
 };
 
 /* Answers requests.  Returns the last one, "end", or NULL if the line is lost.
@@ -83,7 +83,12 @@ struct sending {
   struct sending *next;
   char id[ID_TEXT], volume[CONF_VOLUME], snapshot[OWN_NAME];
   char pool[POOL_NAME], folder[POOL_PATH];
-  struct free_space there; /* of that pool on the other host; zero: unknown */
+  bool is_elsewhere; /* this host has no copy */
+  /* Of the other hosts with a copy, the one with the least room in that pool.
+   * The total is 0 if that is unknown.
+   */
+  char host[CONF_HOST];
+  struct free_space there;
   struct nbd_reader_backup_options nodes;
   /* While this connection is open, the timer cannot release the snapshot. */
   struct snapshot_source source;

@@ -79,7 +79,7 @@ io alpha vm1 'write -s random 0 36M'
 succeeds alpha mirror add offsite --rate=300K
 start_round alpha filling
 io alpha vm1 'write -s random 1M 23M'
-has_logged alpha filling 'would fill the pool default on the other host'
+has_logged alpha filling 'would fill the pool default on beta'
 wait_for 30 is_released || fail 'not released'
 
 echo 'the node of the mirror hangs'
