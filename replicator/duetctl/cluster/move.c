@@ -6,16 +6,20 @@
  * stays a member.  Snapshots show what has changed meanwhile, and each round
  * sends that.  Then the node stops, and the last round follows.  For its peer,
  * the same node returns at a new address, and gets an ordinary resync.
+ *
+ * If these files cannot be the source (move-check.c), the node stops without
+ * any round.  The new node is then blank, and the peer's resync fills it.
  */
+#include "move.h"
 #include "base/clock.h"
-#include "cluster.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/duetctl.h"
 
 enum {
-  ROUNDS = 8,
+  ATTEMPTS = 3,
   LAST_BYTES = 32 << 20, /* so few changes need no further round */
   POLL_MS = 50,
+  RETRY_MS = 1000,
   SWITCH_MS = 10000,
   CONNECT_MS = 60000,
 };
@@ -25,51 +29,139 @@ struct move {
   struct replacement change;
   const char *name;
   const struct conf_node *keeper; /* has the other copy */
+  bool uses_other;                /* the keeper is the source */
+  /* The present attempt. */
   char *control, *other_control;
   struct transfer *transfer;
   char snapshot[CONF_HOST]; /* the newest one */
   bool releases;
+  uint64_t epoch;
+  enum move_verdict verdict;
+  const char *why; /* for the verdict */
 };
 
 /* --------------------------------------------- on the host that is emptied */
 
 static json_t *
-ask_changes (const struct move *move, const char *since)
+list_quietly (const char *control)
 {
-  return snapshot_ask_changes (move->control, since, NULL, &(int){ 0 });
+  json_auto_t *answer = ask_quietly (
+    control, json_pack ("{s:s}", "command", "snapshots"));
+
+  return json_incref (json_object_get (answer, "snapshots"));
 }
 
-/* If older snapshots have content, the new one keeps their files unchanged.
- * Otherwise its list of changes is enough.
+static bool
+reach_keeper (struct move *move)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (move->name);
+
+  free (move->other_control);
+  move->other_control = find_node_on (move->name, conf, move->keeper);
+  return move->other_control != NULL;
+}
+
+/* Returns false if this attempt must end, and sets the verdict. */
+static bool
+check_source (void *opaque)
+{
+  struct move *move = opaque;
+  json_auto_t *own = ask_status_quietly (move->control);
+  json_auto_t *snapshots = list_quietly (move->control);
+  json_auto_t *other = peer_is (own, "connected")
+    ? ask_status_quietly (move->other_control)
+    : NULL;
+  const struct move_state state = { own, other, snapshots, move->epoch,
+                                    move->snapshot };
+
+  move->verdict = move_check_source (&state, &move->why);
+  move->epoch = number_at (json_object_get (own, "generation"), "epoch");
+  return move->verdict == MOVE_CONTINUE;
+}
+
+static bool
+use_other (struct move *move, const char *why)
+{
+  move->verdict = MOVE_USE_OTHER;
+  move->why = why;
+  return false;
+}
+
+/* Returns the ranges of the data file that may have changed between SINCE and
+ * the snapshot UNTIL, or NULL for now.  A list of changes ends with the volume.
+ * But a rollback that shrinks the volume zeroes the file beyond that end.
+ */
+static json_t *
+ask_ranges (const struct move *move, const char *since, const char *until)
+{
+  json_auto_t *changes = snapshot_ask_changes (move->control, since, until,
+                                               &(int){ 0 });
+  json_t *ranges = json_object_get (changes, "ranges");
+
+  json_array_append_new (
+    ranges,
+    json_pack ("[o, o]", number_json (number_at (changes, "size_bytes")),
+               number_json (INT64_MAX)));
+  return json_incref (ranges);
+}
+
+/* A node refuses this during some other commands.  If older snapshots have
+ * content, the new one keeps their files unchanged.  Otherwise its list of
+ * changes is enough.
  */
 static bool
-send_round (struct move *move, int round)
+create_snapshot (struct move *move, unsigned round)
 {
-  const char *previous = files_text ("%s", move->snapshot);
-  json_auto_t *changes = NULL;
+  char name[CONF_HOST];
+  bool done = false;
 
-  snprintf (move->snapshot, sizeof move->snapshot,
-            MOVE_SNAPSHOT "%" PRIu64 "-%d", move->change.serial, round);
-  return ask_to (move->control, snapshot_request ("create", move->snapshot)) ==
-    EXIT_OK &&
-    (!move->releases ||
-     ask_to (move->control, snapshot_request ("release", move->snapshot)) ==
-       EXIT_OK) &&
-    (round == 0 || (changes = ask_changes (move, previous)) != NULL) &&
-    transfer_round (move->transfer, json_object_get (changes, "ranges"), false);
+  snprintf (name, sizeof name, MOVE_SNAPSHOT "%" PRIu64 "-%u",
+            move->change.serial, round);
+  for (int tries = 1; !done && tries <= ATTEMPTS; tries++) {
+    complain_silence (tries < ATTEMPTS);
+    done = ask_to (move->control, snapshot_request ("create", name)) == EXIT_OK;
+    complain_silence (false);
+    if (!done)
+      run_sleep_ms (RETRY_MS);
+    if (!done && !check_source (move))
+      return false;
+  }
+  if (!done)
+    return use_other (move, "no snapshot can be created to track the changes");
+  strcpy (move->snapshot, name);
+  return !move->releases ||
+    ask_to (move->control, snapshot_request ("release", name)) == EXIT_OK;
+}
+
+static bool
+send_round (struct move *move, unsigned round)
+{
+  char previous[CONF_HOST];
+  json_auto_t *ranges = NULL;
+
+  strcpy (previous, move->snapshot);
+  if (!create_snapshot (move, round))
+    return false;
+  if (round > 0 &&
+      (ranges = ask_ranges (move, previous, move->snapshot)) == NULL)
+    return false;
+  return transfer_round (move->transfer, ranges, false);
 }
 
 static bool
 fill (struct move *move)
 {
-  json_auto_t *snapshots = snapshot_list (move->control, NULL, &(int){ 0 });
+  json_auto_t *snapshots = list_quietly (move->control);
+  unsigned rounds = move_check_rounds (snapshots);
   uint64_t left = UINT64_MAX;
 
   move->releases = list_find (snapshots, "state", "kept") == NULL;
-  for (int round = 0; round < ROUNDS && left > LAST_BYTES; round++) {
-    json_auto_t *changes = send_round (move, round)
-      ? ask_changes (move, move->snapshot)
-      : NULL;
+  for (unsigned round = 0; round == 0 || (round < rounds && left > LAST_BYTES);
+       round++) {
+    if (!send_round (move, round) || !check_source (move))
+      return false;
+    json_auto_t *changes = snapshot_ask_changes (move->control, move->snapshot,
+                                                 NULL, &(int){ 0 });
 
     if (changes == NULL)
       return false;
@@ -126,53 +218,128 @@ pause_link (struct move *move)
                     move->keeper->name);
 }
 
-/* With the new serial, the node cannot connect if it starts again.  Returns the
- * changes that are not sent yet.
+/* With the new serial, the node cannot connect if it starts again.  Sets
+ * *RANGES to what is not sent yet, unless RANGES is NULL.
  */
-static json_t *
-stop_node (struct move *move)
+static bool
+stop_node (struct move *move, json_t **ranges)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
   const json_t *entry = lock != -1 && cluster_read (move->cluster)
     ? cluster_entry (move->cluster, move->change.key)
     : NULL;
-  json_auto_t *changes = NULL;
 
   if (number_at (entry_next (entry), "serial") != move->change.serial)
-    return fail_with (NULL, "%s: its move was cancelled.", move->name);
-  return sync_write_conf (move->cluster, move->change.key, entry_hosts (entry),
-                          move->change.serial) &&
-      pause_link (move) &&
-      (changes = ask_changes (move, move->snapshot)) != NULL &&
-      units_run_job ("stop", "duet", move->name)
-    ? json_incref (changes)
-    : NULL;
+    return fail_with (false, "%s: its move was cancelled.", move->name);
+  if (!reach_keeper (move) || (ranges != NULL && !check_source (move)))
+    return false;
+  if (!sync_write_conf (move->cluster, move->change.key, entry_hosts (entry),
+                        move->change.serial) ||
+      !pause_link (move))
+    return false;
+  if (ranges != NULL &&
+      (*ranges = ask_ranges (move, move->snapshot, NULL)) == NULL)
+    return use_other (move, "its list of changes is not available");
+  return units_run_job ("stop", "duet", move->name);
+}
+
+static bool
+commit (const struct move *move)
+{
+  json_auto_t *answer = calls_ask (
+    move->cluster->pair, move->keeper,
+    json_pack ("{s:s, s:s, s:o, s:o}", "step", "commit", "key",
+               move->change.key, "serial", number_json (move->change.serial),
+               "paused", id_json (move->change.paused)));
+
+  return answer != NULL;
+}
+
+static bool
+send_files (struct move *move)
+{
+  json_auto_t *ranges = NULL;
+
+  transfer_set_guard (move->transfer, check_source, move);
+  if (!fill (move)) {
+    /* A request may have failed for a reason that the check knows. */
+    if (move->verdict == MOVE_CONTINUE)
+      check_source (move);
+    return false;
+  }
+  transfer_set_guard (move->transfer, NULL, NULL);
+  return stop_node (move, &ranges) &&
+    transfer_round (move->transfer, ranges, true);
 }
 
 static bool
 send_copy (struct move *move)
 {
-  json_auto_t *changes = NULL, *answer = NULL;
+  bool done;
 
+  if (!check_source (move) || !replace_begin (move->cluster, &move->change))
+    return false;
   printf ("%s: sending its copy from %s to %s\n", move->name,
           view_name (move->cluster, move->change.from),
           view_name (move->cluster, move->change.to));
   move->transfer = transfer_open (move->cluster, &move->change);
-  if (fill (move)) {
-    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (move->name);
-
-    move->other_control = find_node_on (move->name, conf, move->keeper);
-  }
-  if (move->other_control != NULL && (changes = stop_node (move)) != NULL &&
-      transfer_round (move->transfer, json_object_get (changes, "ranges"),
-                      true))
-    answer = calls_ask (move->cluster->pair, move->keeper,
-                        json_pack ("{s:s, s:s, s:o, s:o}", "step", "commit",
-                                   "key", move->change.key, "serial",
-                                   number_json (move->change.serial), "paused",
-                                   id_json (move->change.paused)));
+  done = send_files (move) && commit (move);
+  if (transfer_is_unreadable (move->transfer))
+    use_other (move, "its files cannot be read");
   transfer_close (move->transfer);
-  return answer != NULL;
+  return done;
+}
+
+/* The leaving copy stays current if it has something that the keeper lacks. */
+static bool
+check_keeper (const struct move *move)
+{
+  json_auto_t *own = ask_status_quietly (move->control);
+  json_auto_t *other = ask_status_quietly (move->other_control);
+  json_auto_t *snapshots = list_quietly (move->control);
+  const struct move_state state = { .leaving = own, .keeper = other };
+  const char *missing = move_check_missing (snapshots, false);
+
+  if (missing != NULL)
+    return fail_with (false,
+                      "%s: the copy on %s lacks the snapshot %s.  Make room "
+                      "there, or delete that snapshot.",
+                      move->name, move->keeper->name, missing);
+  if (move_check_keeper_is_damaged (&state))
+    return fail_with (false,
+                      "%s: the copy on %s has blocks that cannot be read.  To "
+                      "repair them, run: duetctl verify %s",
+                      move->name, move->keeper->name, move->name);
+  return true;
+}
+
+static bool
+rebuild_from_keeper (struct move *move)
+{
+  if (!check_keeper (move) || !replace_begin (move->cluster, &move->change))
+    return false;
+  printf ("%s: %s sends its copy to %s, and has the only current one until "
+          "that is complete\n",
+          move->name, move->keeper->name,
+          view_name (move->cluster, move->change.to));
+  return stop_node (move, NULL) && commit (move);
+}
+
+/* The guests must not wait for this room until the nodes are in sync again.  If
+ * a node does not answer, sync.c deletes its snapshots later.
+ */
+static void
+delete_snapshots (const struct move *move, const char *control)
+{
+  json_auto_t *snapshots = control != NULL ? list_quietly (control) : NULL;
+  char start[CONF_HOST];
+
+  snprintf (start, sizeof start, MOVE_SNAPSHOT "%" PRIu64 "-",
+            move->change.serial);
+  list_foreach (one, snapshots)
+    if (strncmp (text_at (one, "name"), start, strlen (start)) == 0)
+      json_decref (ask_quietly (
+        control, snapshot_request ("delete", text_at (one, "id"))));
 }
 
 /* Without the lock, the last step cancels a move that has failed. */
@@ -186,16 +353,70 @@ move_from_here (struct move *move)
     return fail_with (false, "%s is being moved already.", move->name);
   /* A volume that no client has used has no primary, which snapshots need. */
   create_use_once (move->name);
+  move->snapshot[0] = '\0';
+  move->epoch = 0;
   move->control = find_node (move->name, (char[CONF_VOLUME]){ "" });
-  done = move->control != NULL &&
-    replace_begin (move->cluster, &move->change) && send_copy (move);
+  done = move->control != NULL && reach_keeper (move) &&
+    (move->uses_other ? rebuild_from_keeper (move) : send_copy (move));
+  if (!done) {
+    delete_snapshots (move, move->control);
+    delete_snapshots (move, move->other_control);
+  }
   fclose (lock);
   free (move->control);
   free (move->other_control);
+  move->control = move->other_control = NULL;
   return calls_sync_all (move->cluster, move->change.key) && done;
 }
 
+/* Waits until the nodes are in sync again, or no resync has run for a while. */
+static void
+await_nodes (const struct move *move)
+{
+  for (uint64_t until_ms = clock_ms () + SWITCH_MS; clock_ms () < until_ms;
+       run_sleep_ms (POLL_MS)) {
+    json_auto_t *status = volume_ask_status (move->name, NULL);
+
+    if (format_status_is (status, "insync"))
+      return;
+    if (json_is_object (json_object_get (status, "resync")))
+      until_ms = clock_ms () + SWITCH_MS;
+  }
+}
+
+/* Returns true if another attempt follows the one that has failed. */
+static bool
+prepare_next (struct move *move, int attempt)
+{
+  enum move_verdict verdict = move->verdict;
+
+  move->verdict = MOVE_CONTINUE;
+  if (verdict == MOVE_CONTINUE)
+    return false;
+  if (verdict == MOVE_RESTART && attempt >= ATTEMPTS)
+    return fail_with (false, "%s: %s.", move->name, move->why);
+  move->uses_other = verdict == MOVE_USE_OTHER;
+  if (move->uses_other)
+    printf ("%s: the copy on %s cannot be the source, because %s\n", move->name,
+            cluster_host_name (move->cluster, move->cluster->me), move->why);
+  else
+    printf ("%s: the move begins again, because %s\n", move->name, move->why);
+  await_nodes (move);
+  return true;
+}
+
 /* -------------------------------------------------------------- on any host */
+
+/* A keeper whose pool is full may never get the snapshots that it lacks. */
+static bool
+has_sent_all (const char *control, const json_t *status)
+{
+  if (!format_status_is (status, "insync"))
+    return false;
+  json_auto_t *snapshots = list_quietly (control);
+
+  return snapshots != NULL && move_check_missing (snapshots, true) == NULL;
+}
 
 /* Waits for as long as the nodes are connected. */
 static bool
@@ -208,10 +429,8 @@ await_two_copies (struct move *move)
 
   while (control != NULL && clock_ms () < until_ms) {
     json_auto_t *status = ask_status_quietly (control);
-    const json_t *snapshots = json_object_get (status, "snapshots");
 
-    if (format_status_is (status, "insync") &&
-        number_at (snapshots, "one_copy") == 0) {
+    if (has_sent_all (control, status)) {
       terminal_clear_line ();
       return true;
     }
@@ -225,6 +444,24 @@ await_two_copies (struct move *move)
                     "%s: the new copy is not in sync, so the old one stays.  "
                     "See: duetctl status %s",
                     move->name, move->name);
+}
+
+/* Unlike volume->is_in_sync, this ignores the snapshots.  A copy whose pool is
+ * full may have lost its own.
+ */
+static bool
+has_two_members (const struct cluster *cluster,
+                 const struct place_volume *volume)
+{
+  for (int i = 0; i < CONF_NODES; i++) {
+    const json_t *copy = view_copy (cluster, volume->key,
+                                    view_host (cluster, volume->hosts[i]));
+
+    if (!text_is (copy, "state", "primary") &&
+        !text_is (copy, "state", "backup"))
+      return false;
+  }
+  return true;
 }
 
 /* By default, the copy that is outdated or does not serve comes to this host.
@@ -249,7 +486,7 @@ choose_hosts (struct move *move, const struct place_volume *volume,
   if (!place_has_copy (volume, change->from))
     return fail_with (false, "%s has no copy on %s: duetctl list.", move->name,
                       from);
-  if (!volume->is_in_sync &&
+  if (!has_two_members (cluster, volume) &&
       (volume->source == NO_HOST || volume->source == change->from))
     return fail_with (false,
                       "%s: its other copy is not known to be current.  See: "
@@ -276,31 +513,61 @@ forward (const struct move *move, int host)
     EXIT_OK;
 }
 
+static bool
+fail_incomplete (const struct move *move)
+{
+  return fail_with (false,
+                    "%s: the move is not complete.  Check duetctl list, fix "
+                    "the cause, and run the command again.",
+                    move->name);
+}
+
+/* Returns the volume as the hosts report it now, if it can move. */
+static const struct place_volume *
+plan (struct move *move, const char *from, const char *to)
+{
+  const struct place_volume *volume = calls_sync_all (move->cluster,
+                                                      move->change.key)
+    ? view_volume (move->cluster, move->change.key)
+    : NULL;
+
+  if (volume == NULL || !choose_hosts (move, volume, from, to))
+    return fail_with (NULL, "%s: nothing was changed.", move->name);
+  return volume;
+}
+
 bool
 move_copy (struct cluster *cluster, const char *name, const char *from,
            const char *to)
 {
   struct move move = { .cluster = cluster, .name = name };
   const char *key = move.change.key;
-  const struct place_volume *volume;
+  char chosen_from[CONF_HOST], chosen_to[CONF_HOST];
 
   if (!view_find_volume (cluster, name, move.change.key))
     return fail_with (
       false, "%s: the cluster has no such volume: duetctl list.", name);
-  if (!calls_sync_all (cluster, key) ||
-      (volume = view_volume (cluster, key)) == NULL ||
-      !choose_hosts (&move, volume, from, to))
-    return fail_with (false, "%s: nothing was changed.", name);
-  int driver = volume->is_in_sync ? move.change.from : volume->source;
+  for (int attempt = 1;; attempt++) {
+    const struct place_volume *volume = plan (&move, from, to);
 
-  if (driver != view_index (cluster, cluster->me))
-    return forward (&move, driver);
-  if (!(volume->is_in_sync ? move_from_here (&move)
-                           : replace_rebuild (cluster, &move.change)))
-    return fail_with (false,
-                      "%s: the move is not complete.  Check duetctl list, fix "
-                      "the cause, and run the command again.",
-                      name);
+    if (volume == NULL)
+      return false;
+    bool has_two = has_two_members (cluster, volume);
+    int driver = has_two ? move.change.from : volume->source;
+
+    if (driver != view_index (cluster, cluster->me))
+      return forward (&move, driver);
+    snprintf (chosen_from, CONF_HOST, "%s",
+              view_name (cluster, move.change.from));
+    snprintf (chosen_to, CONF_HOST, "%s", view_name (cluster, move.change.to));
+    from = chosen_from;
+    to = chosen_to;
+    if (has_two ? move_from_here (&move)
+                : replace_rebuild (cluster, &move.change))
+      break;
+    if (!prepare_next (&move, attempt))
+      return fail_incomplete (&move);
+  }
   if (!await_two_copies (&move) || !calls_sync_all (cluster, key))
     return false;
   json_decref (sync_host (cluster));

@@ -7,9 +7,11 @@
  * set.  "close" makes the file durable, and "sync" asks for a confirmation.
  */
 #include <fcntl.h>
+#include <poll.h>
 #include <pwd.h>
 #include <signal.h>
 #include <sys/fsuid.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -17,8 +19,8 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "base/free-space.h"
-#include "cluster.h"
 #include "format/zeros.h"
+#include "move.h"
 
 #define SNAPSHOTS ".snapshots/"
 #define DURABLE   "duet-files-are-durable\n"
@@ -29,7 +31,9 @@ enum {
   SYNC_BYTES = 32 << 20, /* limits the receiver's dirty pages */
   FULL_PERCENT = 95,
   PROGRESS_MS = 5000,
-  TICK_MS = 50, /* longer than a step of the clock for file times */
+  GUARD_MS = 1000,
+  END_MS = 5000, /* for the receiver to close its files */
+  TICK_MS = 50,  /* longer than a step of the clock for file times */
 };
 
 struct transfer {
@@ -37,7 +41,10 @@ struct transfer {
   pid_t ssh;
   char *file;
   json_t *sent; /* by ending: the time of the file's last change, or 0 */
-  uint64_t rate, bytes, began_ms, shown_ms;
+  uint64_t rate, bytes, began_ms, shown_ms, guarded_ms;
+  bool (*may_continue) (void *opaque);
+  void *opaque;
+  bool is_stopped, is_unreadable;
 };
 
 static _Alignas(BLOCK) uint8_t buffer[PIECE];
@@ -81,8 +88,28 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
 }
 
 void
+transfer_set_guard (struct transfer *transfer,
+                    bool (*may_continue) (void *opaque), void *opaque)
+{
+  transfer->may_continue = may_continue;
+  transfer->opaque = opaque;
+}
+
+bool
+transfer_is_unreadable (const struct transfer *transfer)
+{
+  return transfer->is_unreadable;
+}
+
+/* The next attempt may need the room of files that the receiver has open. */
+void
 transfer_close (struct transfer *transfer)
 {
+  struct pollfd end = { .fd = fileno (transfer->answers), .events = POLLRDHUP };
+
+  if ((transfer->is_stopped || transfer->is_unreadable) &&
+      shutdown (end.fd, SHUT_WR) == 0)
+    poll (&end, 1, END_MS);
   fclose (transfer->answers);
   if (transfer->ssh > 0 && kill (transfer->ssh, SIGTERM) == 0)
     waitpid (transfer->ssh, NULL, 0);
@@ -132,6 +159,26 @@ count_bytes (struct transfer *transfer, uint64_t length)
   }
 }
 
+static bool
+ask_guard (struct transfer *transfer)
+{
+  if (transfer->may_continue == NULL ||
+      clock_ms () < transfer->guarded_ms + GUARD_MS)
+    return true;
+  act_as_node (false);
+  transfer->is_stopped = !transfer->may_continue (transfer->opaque);
+  act_as_node (true);
+  transfer->guarded_ms = clock_ms ();
+  return !transfer->is_stopped;
+}
+
+static bool
+fail_to_read (struct transfer *transfer)
+{
+  transfer->is_unreadable = true;
+  return false;
+}
+
 /* Returns the length of the hole at AT, or else reads up to the next hole, and
  * sets *IS_DATA.  Returns -1 after an error.
  */
@@ -160,8 +207,11 @@ send_range (struct transfer *transfer, int fd, off_t at, off_t end)
   bool is_data;
 
   for (off_t length; at < end; at += length) {
-    if ((length = read_piece (fd, at, end, &is_data)) == -1 ||
-        !send_message (transfer,
+    if (!ask_guard (transfer))
+      return false;
+    if ((length = read_piece (fd, at, end, &is_data)) == -1)
+      return fail_to_read (transfer);
+    if (!send_message (transfer,
                        json_pack ("{s:I, s:I, s:b}", "offset", (json_int_t) at,
                                   "length", (json_int_t) length, "zeros",
                                   !is_data)) ||
@@ -180,33 +230,64 @@ nanoseconds (struct timespec time)
 
 /* Cached reads could leave old pages behind while the node writes directly. */
 static bool
-send_file (struct transfer *transfer, const char *ending, const json_t *ranges)
+send_file (struct transfer *transfer, const char *ending, int fd,
+           const json_t *ranges)
 {
-  CLEANUP_CLOSE int fd = open (files_text ("%s%s", transfer->file, ending),
-                               O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
   struct stat file;
-  bool good = fd != -1 && fstat (fd, &file) == 0 &&
-    send_message (transfer,
-                  json_pack ("{s:s, s:I}", "open", ending, "size",
-                             (json_int_t) file.st_size));
 
-  if (!good)
+  if (fstat (fd, &file) == -1)
+    return fail_to_read (transfer);
+  if (!send_message (transfer,
+                     json_pack ("{s:s, s:I}", "open", ending, "size",
+                                (json_int_t) file.st_size)))
     return false;
   fcntl (fd, F_SETFL, O_DIRECT);
-  good = ranges != NULL || send_range (transfer, fd, 0, file.st_size);
-  list_foreach (range, ranges)
-    good = good &&
-      send_range (
-             transfer, fd, (off_t) list_number_at (range, 0),
-             (off_t) (list_number_at (range, 0) + list_number_at (range, 1)));
+  if (ranges == NULL && !send_range (transfer, fd, 0, file.st_size))
+    return false;
+  list_foreach (range, ranges) {
+    uint64_t at = list_number_at (range, 0);
+    uint64_t end = MIN (at + list_number_at (range, 1),
+                        (uint64_t) file.st_size);
+
+    if (!send_range (transfer, fd, (off_t) (at / BLOCK * BLOCK), (off_t) end))
+      return false;
+  }
   /* With another time, the node would take the data for changed. */
-  return good &&
-    send_message (transfer,
-                  json_pack ("{s:o}", "close",
-                             number_json (nanoseconds (file.st_mtim))));
+  return send_message (
+    transfer,
+    json_pack ("{s:o}", "close", number_json (nanoseconds (file.st_mtim))));
 }
 
-/* A file that has changed since BEGAN may change again with the same time. */
+static int
+open_to_send (const struct transfer *transfer, const char *ending)
+{
+  return open (files_text ("%s%s", transfer->file, ending),
+               O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+}
+
+static bool
+send_existing (struct transfer *transfer, const char *ending,
+               const json_t *ranges)
+{
+  CLEANUP_CLOSE int fd = open_to_send (transfer, ending);
+
+  return fd != -1 ? send_file (transfer, ending, fd, ranges)
+                  : fail_to_read (transfer);
+}
+
+/* Returns the time of the last change, or 0 if FILE may change again after
+ * BEGAN with the same time.  Some file systems store only the seconds.
+ */
+static uint64_t
+reliable_time (const struct stat *file, uint64_t began)
+{
+  struct timespec latest = file->st_ctim;
+
+  latest.tv_sec += latest.tv_nsec == 0;
+  return nanoseconds (latest) < began ? nanoseconds (file->st_ctim) : 0;
+}
+
+/* A node that runs may delete a file at any time. */
 static bool
 send_snapshots (struct transfer *transfer, uint64_t began, bool is_last)
 {
@@ -218,16 +299,21 @@ send_snapshots (struct transfer *transfer, uint64_t began, bool is_last)
   transfer->sent = json_object ();
   list_foreach (path, paths) {
     const char *ending = json_string_value (path) + strlen (transfer->file);
+    CLEANUP_CLOSE int fd = open_to_send (transfer, ending);
 
-    if (stat (json_string_value (path), &file) == 0 &&
-        (number_at (before, ending) == nanoseconds (file.st_ctim) ||
-         send_file (transfer, ending, NULL)))
-      set_number (
-        transfer->sent, ending,
-        nanoseconds (file.st_ctim) < began ? nanoseconds (file.st_ctim) : 0);
-    else if (errno != ENOENT || is_last)
+    if (fd == -1 && errno == ENOENT && !is_last)
+      continue;
+    if (fd == -1 || fstat (fd, &file) == -1)
+      return fail_to_read (transfer);
+    if (number_at (before, ending) != nanoseconds (file.st_ctim) &&
+        !send_file (transfer, ending, fd, NULL))
       return false;
+    set_number (transfer->sent, ending, reliable_time (&file, began));
   }
+  /* A move has a snapshot.  An unreadable folder looks like an empty one. */
+  errno = EIO;
+  if (!has_key (transfer->sent, SNAPSHOTS "index"))
+    return fail_to_read (transfer);
   object_foreach (ending, time, before)
     if (!has_key (transfer->sent, ending) &&
         !send_message (transfer, json_pack ("{s:s}", "delete", ending)))
@@ -263,10 +349,10 @@ transfer_round (struct transfer *transfer, const json_t *ranges, bool is_last)
     run_sleep_ms (TICK_MS);
   act_as_node (true);
   good = send_snapshots (transfer, nanoseconds (began), is_last) &&
-    send_file (transfer, "", ranges) &&
-    (!is_last || send_file (transfer, ".duet", NULL)) &&
+    send_existing (transfer, "", ranges) &&
+    (!is_last || send_existing (transfer, ".duet", NULL)) &&
     await_durable (transfer);
-  if (!good)
+  if (!good && !transfer->is_stopped)
     complain ("%s was not sent: %s.", transfer->file,
               errno == EPIPE || errno == ECONNRESET
                 ? "the other host has ended the connection"

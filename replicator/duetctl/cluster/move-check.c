@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * move-check.c: decides whether the files of the leaving node can be the source
+ * of a move.
+ *
+ * A move relies on the node's list of changes, which must have each block that
+ * has changed in the data file.  Two events break that rule.  After a resync,
+ * the node may take the list from its peer, which lacks the writes that the
+ * resync has undone.  And the repair of an unreadable block is not a change.
+ */
+#include <sys/param.h>
+
+#include "base/temporary-snapshots.h"
+#include "move.h"
+#include "wire.h"
+
+enum {
+  ROUNDS = 8,
+  SPARE_SNAPSHOTS = 2, /* for a rollback and a backup during the move */
+};
+
+static bool
+begins_with (const char *text, const char *start)
+{
+  return strncmp (text, start, strlen (start)) == 0;
+}
+
+static const json_t *
+unreadable_ranges (const json_t *status)
+{
+  return json_object_get (json_object_get (status, "unreadable"), "ranges");
+}
+
+/* A switchover adds one generation.  A loss of the link adds two, if a node has
+ * continued alone.
+ */
+static bool
+has_stayed_in_sync (const struct move_state *state)
+{
+  uint64_t epoch = number_at (json_object_get (state->leaving, "generation"),
+                              "epoch");
+
+  return format_status_is (state->leaving, "insync") &&
+    (state->epoch == 0 || epoch == state->epoch || epoch == state->epoch + 1);
+}
+
+/* Nodes of earlier releases do not give up these snapshots by themselves. */
+static bool
+fills_pool (const json_t *status, const json_t *snapshots)
+{
+  const json_t *space = json_object_get (status, "space");
+  uint64_t bytes = 0;
+
+  list_foreach (one, snapshots)
+    if (begins_with (text_at (one, "name"), MOVE_SNAPSHOT) &&
+        text_is (one, "state", "kept"))
+      bytes += number_at (one, "disk_bytes");
+  return json_is_object (space) &&
+    snapshots_take_last_room (bytes, number_at (space, "free_bytes"),
+                              number_at (space, "total_bytes"));
+}
+
+static const char *
+why_no_source (const struct move_state *state)
+{
+  const json_t *tracking = list_find (state->snapshots, "name",
+                                      state->snapshot);
+
+  if (json_array_size (unreadable_ranges (state->leaving)) > 0)
+    return "it has blocks that cannot be read";
+  if (state->snapshot[0] == '\0')
+    return move_check_rounds (state->snapshots) == 0
+      ? "the volume has too many snapshots to track the changes with another"
+      : NULL;
+  if (!is_true (tracking, "here") || text_is (tracking, "state", "lost"))
+    return "the snapshot that tracks the changes was lost, or was given up for "
+           "lack of room";
+  if (fills_pool (state->leaving, state->snapshots) ||
+      fills_pool (state->keeper, state->snapshots))
+    return "the snapshots that track the changes would fill a pool";
+  return NULL;
+}
+
+enum move_verdict
+move_check_source (const struct move_state *state, const char **why)
+{
+  if (!has_stayed_in_sync (state) || state->snapshots == NULL) {
+    *why = "its nodes have not stayed in sync";
+    return MOVE_RESTART;
+  }
+  *why = why_no_source (state);
+  return *why != NULL ? MOVE_USE_OTHER : MOVE_CONTINUE;
+}
+
+unsigned
+move_check_rounds (const json_t *snapshots)
+{
+  uint64_t taken = json_array_size (snapshots) + SPARE_SNAPSHOTS;
+
+  return taken < WIRE_SNAPSHOTS_MAX
+    ? (unsigned) MIN (WIRE_SNAPSHOTS_MAX - taken, ROUNDS)
+    : 0;
+}
+
+/* An overruled state belongs to one node, and is never sent to its peer. */
+const char *
+move_check_missing (const json_t *snapshots, bool also_temporary)
+{
+  list_foreach (one, snapshots) {
+    const char *name = text_at (one, "name");
+
+    if (is_true (one, "here") && !text_is (one, "state", "lost") &&
+        (string_at (one, "peer") == NULL || text_is (one, "peer", "lost")) &&
+        (also_temporary || !snapshot_is_temporary (name)) &&
+        !begins_with (name, "overruled."))
+      return name;
+  }
+  return NULL;
+}
+
+bool
+move_check_keeper_is_damaged (const struct move_state *state)
+{
+  list_foreach (range, unreadable_ranges (state->keeper)) {
+    bool is_common = false;
+
+    list_foreach (other, unreadable_ranges (state->leaving))
+      is_common |= json_equal (range, other);
+    if (!is_common)
+      return true;
+  }
+  return false;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * move.h: what move.c needs of move-check.c and transfer.c, beyond cluster.h.
+ */
+#ifndef DUET_DUETCTL_MOVE_H
+#define DUET_DUETCTL_MOVE_H
+
+#include "cluster.h"
+
+/* ------------------------------------------------------------- move-check.c */
+
+/* The functions of this file only read their arguments. */
+
+enum move_verdict {
+  MOVE_CONTINUE,
+  MOVE_RESTART,   /* what was sent so far is not reliable */
+  MOVE_USE_OTHER, /* the leaving copy cannot be the source */
+};
+
+/* What the nodes report while the leaving copy is sent. */
+struct move_state {
+  const json_t *leaving, *keeper; /* statuses; NULL: no answer */
+  const json_t *snapshots;        /* as the leaving node lists them */
+  uint64_t epoch;       /* at the previous check; 0: this is the first */
+  const char *snapshot; /* tracks the changes; "": none yet */
+};
+
+/* Sets *WHY, unless the result is MOVE_CONTINUE. */
+enum move_verdict move_check_source (const struct move_state *state,
+                                     const char **why);
+/* Returns how many snapshots a move may add to these. */
+unsigned move_check_rounds (const json_t *snapshots);
+/* Returns the name of a snapshot that the node with this list has, and its peer
+ * lacks, or NULL.
+ */
+const char *move_check_missing (const json_t *snapshots, bool also_temporary);
+/* Does only the keeper fail to read some blocks? */
+bool move_check_keeper_is_damaged (const struct move_state *state);
+
+/* --------------------------------------------------------------- transfer.c */
+
+/* While a round sends data, it calls MAY_CONTINUE once a second.  If that
+ * returns false, the round fails without a message.
+ */
+void transfer_set_guard (struct transfer *transfer,
+                         bool (*may_continue) (void *opaque), void *opaque);
+/* Has a round failed because it could not read a file? */
+bool transfer_is_unreadable (const struct transfer *transfer);
+
+#endif /* DUET_DUETCTL_MOVE_H */

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * volume-text.c: keeps the user's lines in each host's VOLUME.conf.
+ *
+ * When a copy changes its host, the record gets the text of the host that keeps
+ * its copy.  The new node needs these settings.  But the user may have edited
+ * the file on each host, for example for its proxy.  So a host takes over only
+ * what has changed in the record.
+ */
+#include "volume-text.h"
+#include "duetctl/apply/apply.h"
+
+static bool
+is_own_line (const struct volume_conf *conf, const struct conf_line *line)
+{
+  return line->path == conf->path;
+}
+
+/* Returns the values that the file itself has for KEY. */
+static json_t *
+values_of (const struct volume_conf *conf, const char *key)
+{
+  json_t *values = json_array ();
+  char plain[VALUES_TEXT];
+
+  for (size_t i = 0; i < conf->count; i++)
+    if (is_own_line (conf, &conf->lines[i]) &&
+        strcmp (conf->lines[i].key, key) == 0)
+      json_array_append_new (
+        values, text_json (conf_plain_value (&conf->lines[i], plain)));
+  return values;
+}
+
+struct versions {
+  const struct volume_conf *own, *before, *after;
+};
+
+static bool
+follows_record (const struct versions *versions, const char *key)
+{
+  json_auto_t *own = values_of (versions->own, key);
+  json_auto_t *before = values_of (versions->before, key);
+  json_auto_t *after = values_of (versions->after, key);
+
+  return json_equal (own, before) && !json_equal (before, after);
+}
+
+static void
+append_line (char **result, const char *text, unsigned number)
+{
+  while (--number > 0)
+    text += strcspn (text, "\n") + 1;
+  format_append (result, "%.*s\n", (int) strcspn (text, "\n"), text);
+}
+
+static struct volume_conf *
+parse (const char *path, const char *text)
+{
+  return conf_parse_in_pair (path, text, NULL, (char[CONF_ERROR]){ "" });
+}
+
+char *
+volume_text_merge (const char *path, const char *own, const char *before,
+                   const char *after)
+{
+  CLEANUP_CONF struct volume_conf *mine = parse (path, own);
+  CLEANUP_CONF struct volume_conf *old = parse (path, before);
+  CLEANUP_CONF struct volume_conf *new = parse (path, after);
+  const struct versions versions = { mine, old, new };
+  const char *lines[CONF_LINES_MAX] = { NULL };
+
+  if (mine == NULL || old == NULL || new == NULL)
+    return NULL;
+  for (size_t i = 0; i < mine->count; i++)
+    if (is_own_line (mine, &mine->lines[i]) &&
+        follows_record (&versions, mine->lines[i].key))
+      lines[i] = "";
+  char *result = edit_pair (mine, own, lines);
+
+  for (size_t i = 0; i < new->count; i++)
+    if (is_own_line (new, &new->lines[i]) &&
+        follows_record (&versions, new->lines[i].key))
+      append_line (&result, after, new->lines[i].line);
+  CLEANUP_CONF struct volume_conf *merged = parse (path, result);
+
+  if (merged != NULL)
+    return result;
+  free (result);
+  return NULL;
+}
+
+/* A node that keeps its copy is the origin of the record's text.  A file that
+ * cannot be merged stays as it is.
+ */
+static bool
+follow_volume (const struct cluster *cluster, const json_t *stored,
+               const struct volume_conf *conf)
+{
+  char key[ID_TEXT];
+  const json_t *entry = cluster_entry (cluster, id_text (conf->key, key));
+  const char *after = string_at (entry, "text");
+  const char *before = string_at (
+    json_object_get (json_object_get (stored, "volumes"), key), "text");
+  bool keeps_copy = !conf_is_elsewhere (conf) &&
+    has_key (entry_hosts (entry), cluster->me) &&
+    number_at (entry_hosts (entry), cluster->me) <= conf->serial;
+
+  if (before == NULL || after == NULL || strcmp (before, after) == 0 ||
+      keeps_copy)
+    return true;
+  json_auto_t *own = conf_files_text (conf->path);
+  CLEANUP_FREE char *merged = own != NULL
+    ? volume_text_merge (conf->path, json_string_value (own), before, after)
+    : NULL;
+
+  return merged == NULL || conf_files_write (conf->path, merged);
+}
+
+bool
+volume_text_follow (const struct cluster *cluster, const json_t *stored)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (!volumes_list (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (volumes.list[i].conf != NULL && volumes.list[i].conf->key != 0 &&
+        !follow_volume (cluster, stored, volumes.list[i].conf))
+      return false;
+  return true;
+}
