@@ -343,12 +343,13 @@ enum core_event_type {
    * is room, and this event is repeated meanwhile.  Fields: error.
    */
   EV_METADATA_FULL,
-  /* The full disk has room again, and the page cache has only data that is on
-   * the disk.  Ignored unless core_awaits_room returns true.
+  /* The slow disk has finished all operations.  Or the full disk has room
+   * again, and the page cache has only data that is on the disk.  Ignored if
+   * core_awaits_store returns SETBACK_NONE.
    */
-  EV_STORE_ROOM,
-  /* The disk has finished a part of long work for the snapshots.  So the
-   * operations in progress do not count as hung.
+  EV_STORE_BACK,
+  /* The disk has finished a part of a long fdatasync, or of long work for the
+   * snapshots.  So the operations in progress do not count as hung.
    */
   EV_STORE_PROGRESS,
   /* The host's resync queue limits the resync that this node sends.  The limit
@@ -727,10 +728,11 @@ bool core_hash_wanted (const struct core *core, const struct wire_frame *frame);
  */
 bool core_takes_data (const struct core *core);
 
-/* Has the store failed only because it was full, and have all operations on it
- * ended?
+/* If the store has failed for a reason that can pass, and all operations on it
+ * have ended, returns that reason.
  */
-bool core_awaits_room (const struct core *core);
+enum core_setback { SETBACK_NONE, SETBACK_FULL, SETBACK_SLOW };
+enum core_setback core_awaits_store (const struct core *core);
 
 /* Could the data in REGION be old or torn, because this copy has failed or its
  * resync has not finished?
@@ -887,6 +889,10 @@ void core_view (const struct core *core, struct core_view *view);
  * writes.  A proxy that sees a new number sends these writes again.
  */
 uint64_t core_write_verifier (const struct core *core);
+/* After a switchover to this node, returns the former primary's number; else 0.
+ * All writes that were acknowledged with that number are durable.
+ */
+uint64_t core_flushed_verifier (const struct core *core);
 
 /* Returns a counter that grows when the state, its reason, the link, the
  * generation or the size changes, or when a resync begins or ends.

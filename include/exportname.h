@@ -10,7 +10,8 @@
  *   duet/1:<client>:<session>:<epoch>.<id>[:unreachable][:idle]
  *          [:turn=<turn>[:take|:fence|:release][:host=<host>]]
  *   duet/1 state=<word> generation=<epoch>.<id> node=<node> size=<bytes>
- *          primary=<address or -> [durability=flush boot=<boot>] [parallel]
+ *          primary=<address or -> [durability=flush boot=<boot>]
+ *          [flushed=<boot>] [parallel]
  *          [knows-idle] [volume=<volume>] [newest=<session>]
  *          [turn=<turn> [held=<turn> [holder=<host>] since=<s since 1970>]
  *          [fenced]] [discarded=unwritten|discarded=lost] [pending]
@@ -123,6 +124,10 @@ struct export_description {
    * overwrites its copy.  0 if "cached" is false.
    */
   uint64_t boot;
+  /* After a switchover: the former primary's "boot".  All writes that were
+   * acknowledged with that id are durable.  Otherwise 0.
+   */
+  uint64_t flushed;
   /* True if the node processes several requests of one connection concurrently.
    * The proxy can then batch its requests on fewer connections, which saves CPU
    * time on the node.

@@ -81,7 +81,8 @@ enum {
   X (WIRE_ADOPTED, "adopted", false)                                           \
   /* backup: request to become primary.  The primary finishes writes and */    \
   /* grants it, or denies it (busy, or the higher id with a request of its */  \
-  /* own).  arg = enum wire_switch, enum wire_deny */                          \
+  /* own).  arg = enum wire_switch, enum wire_deny.  seq of the grant: */      \
+  /* the sender's write verifier, whose writes are all durable; or 0 */        \
   X (WIRE_SWITCH_REQUEST, "switch-request", false)                             \
   X (WIRE_SWITCH_GRANT, "switch-grant", false)                                 \
   X (WIRE_SWITCH_DENY, "switch-deny", false)                                   \
@@ -136,7 +137,9 @@ enum {
   /* with WIRE_CAN_DIFFERENCE: a part of a snapshot (snapshot/difference.c) */ \
   /* arg = number of the request; the answer has the same arg */               \
   X (WIRE_DIFFERENCE_REQUEST, "difference-request", true)                      \
-  X (WIRE_DIFFERENCE, "difference", true)
+  X (WIRE_DIFFERENCE, "difference", true)                                      \
+  /* with WIRE_CAN_PROGRESS; target: its disk is slow, but makes progress */   \
+  X (WIRE_PROGRESS, "progress", false)
 #define WIRE_TYPE_ENUM(name, word, payload) name,
 enum wire_type { WIRE_TYPES (WIRE_TYPE_ENUM) WIRE_TYPE_COUNT };
 
@@ -260,13 +263,14 @@ enum wire_ability {
   WIRE_CAN_FOLLOW = 1024,       /* primary=holder: WIRE_SWITCH_FOLLOW */
   WIRE_CAN_OFFER_RESIGN = 2048, /* WIRE_RESIGN from the backup */
   WIRE_CAN_HELLO_COUNT = 4096, /* a write counter in HELLO's seq, from bit 32 */
+  WIRE_CAN_PROGRESS = 32768,   /* progress */
 };
 
 #define WIRE_ABILITIES                                                    \
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES |      \
                WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE |      \
                WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN | \
-               WIRE_CAN_HELLO_COUNT))
+               WIRE_CAN_HELLO_COUNT | WIRE_CAN_PROGRESS))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

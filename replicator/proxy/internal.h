@@ -289,7 +289,7 @@ struct proxy {
   /* Time of the proxy's next flush.  It comes earlier if "unflushed" is half
    * full.
    */
-  uint64_t next_flush_ms;
+  uint64_t next_flush_ms, flush_every_ms, flush_began_ms;
   uint64_t retry_flush_ms; /* earliest retry after a failed flush */
 
   bool problem_logged; /* a problem was logged since the last session began */

@@ -2,7 +2,8 @@
 /*
  * unflushed.c: copies of unflushed writes, for nodes with durability=flush.  If
  * a session begins at another node, or at one that was restarted, the proxy
- * resends these writes.  core/unflushed.h has the rules.
+ * resends these writes, unless a switchover has flushed them.  core/unflushed.h
+ * has the rules.
  *
  * A copy is made before the write is sent.  The copy joins the list of
  * unflushed writes at the moment when the write counts as answered.  So if the
@@ -27,6 +28,12 @@ enum {
   /* Overhead that is added to the size of each write. */
   UNFLUSHED_COST = 64,
   UNFLUSHED_FLUSH_MS = 5000, /* the longest time between two flushes */
+  /* If a flush takes this long, the disks limit the rate of writes.  They would
+   * need as long for the resent writes as for the original ones.  So the next
+   * flush comes soon, which keeps the pause of a failover short.
+   */
+  UNFLUSHED_SLOW_MS = 100,
+  UNFLUSHED_SOON_MS = 500,
 };
 
 struct unflushed_data {
@@ -44,6 +51,7 @@ unflushed_init (struct proxy *proxy)
 
   proxy->unflushed = unflushed_new (UNFLUSHED_WRITES, UNFLUSHED_BYTES);
   proxy->resend_ms = UINT64_MAX;
+  proxy->flush_every_ms = UNFLUSHED_FLUSH_MS;
   proxy->unflushed_flush = (struct proxy_request){
     .call.kind = UPSTREAM_FLUSH,
     .internal = true,
@@ -184,7 +192,7 @@ unflushed_answer (struct proxy *proxy, struct proxy_request *request)
   unflushed_add (proxy->unflushed, &write, cost (request->copy));
   request->copy = NULL;
   if (unflushed_count (proxy->unflushed) == 1)
-    proxy->next_flush_ms = proxy->now_us / 1000 + UNFLUSHED_FLUSH_MS;
+    proxy->next_flush_ms = proxy->now_us / 1000 + proxy->flush_every_ms;
 }
 
 /* ------------------------------------------------------------- sessions */
@@ -196,6 +204,7 @@ unflushed_adopted_locked (struct proxy *proxy)
 
   proxy->needs_flush = (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 &&
     node->cached;
+  drop (proxy, unflushed_switched (proxy->unflushed, node->flushed));
   unflushed_session (proxy->unflushed, proxy->needs_flush ? node->boot : 0);
   if (!unflushed_all_sent (proxy->unflushed))
     proxy_log_locked (
@@ -269,7 +278,10 @@ on_flushed (struct proxy_request *request, int error)
   struct proxy *proxy = request->proxy;
   uint64_t now_ms = proxy->now_us / 1000;
 
-  proxy->next_flush_ms = now_ms + UNFLUSHED_FLUSH_MS;
+  proxy->flush_every_ms = now_ms - proxy->flush_began_ms >= UNFLUSHED_SLOW_MS
+    ? UNFLUSHED_SOON_MS
+    : UNFLUSHED_FLUSH_MS;
+  proxy->next_flush_ms = now_ms + proxy->flush_every_ms;
   proxy->retry_flush_ms = error != 0 ? now_ms + PROXY_RETRY_MS : 0;
 }
 
@@ -287,8 +299,10 @@ unflushed_step (struct proxy *proxy)
       proxy->unflushed_flush.stage == REQUEST_NEW &&
       now_ms >= proxy->retry_flush_ms &&
       (now_ms >= proxy->next_flush_ms ||
-       unflushed_wants_flush (proxy->unflushed)))
+       unflushed_wants_flush (proxy->unflushed))) {
+    proxy->flush_began_ms = now_ms;
     proxy_begin (proxy, &proxy->unflushed_flush);
+  }
 }
 
 void

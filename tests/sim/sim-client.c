@@ -162,6 +162,21 @@ flap (struct sim *sim, const struct sim_event *event)
                client_event (client, turn_away));
 }
 
+/* As unflushed_adopted_locked of the proxy. */
+static void
+begin_unflushed (struct sim *sim, struct unflushed *unflushed,
+                 const struct nbd *nbd)
+{
+  uint64_t flushed = unflushed_switched (unflushed, nbd->flushed);
+  struct unflushed_write write;
+
+  while (unflushed_flushed (unflushed, flushed, &write))
+    sim_trace (sim, "the switchover has flushed a write of the proxy");
+  unflushed_session (unflushed, nbd->boot);
+  if (!unflushed_all_sent (unflushed))
+    flush_note_again (sim);
+}
+
 static void
 adopt (struct sim *sim, struct client *client)
 {
@@ -178,10 +193,7 @@ adopt (struct sim *sim, struct client *client)
     hosts_adopted (sim, client, nbd);
   client->keeper.boot = nbd->boot;
   if (client->keeper.unflushed != NULL)
-    unflushed_session (client->keeper.unflushed, client->keeper.boot);
-  if (client->keeper.unflushed != NULL &&
-      !unflushed_all_sent (client->keeper.unflushed))
-    flush_note_again (sim);
+    begin_unflushed (sim, client->keeper.unflushed, nbd);
   client->nbd[0] = nbd;
   client->nbd_count = 1;
   client->accepted = NULL;

@@ -37,7 +37,7 @@ mend (struct sim *sim, struct node *node)
   if (!node->alive)
     return false;
   core_view (node->core, &view);
-  if (view.state != STATE_FAILED || node_poll_room (sim, node) ||
+  if (view.state != STATE_FAILED || node_poll_return (sim, node) ||
       view.reason == REASON_FAILED_EARLIER || view.refused)
     return false;
   node_crash (sim, node, false);
@@ -81,8 +81,8 @@ fault_mend_late (struct sim *sim)
 {
   int n;
 
-  for (n = 0; n < SIM_NODES && sim->store_fault; n++)
-    if (sim->nodes[n].alive && !node_poll_room (sim, &sim->nodes[n]) &&
+  for (n = 0; n < SIM_NODES && (sim->store_fault || sim->disk_hung); n++)
+    if (sim->nodes[n].alive && !node_poll_return (sim, &sim->nodes[n]) &&
         !sim->nodes[n].mended_late)
       sim->nodes[n].mended_late = mend (sim, &sim->nodes[n]);
 }
@@ -232,8 +232,8 @@ strike_wander (struct sim *sim, const struct fault *fault)
   repair_after (sim, length_us, forget_and_turn, (uint32_t) fault->node, 0);
 }
 
-/* As good as hanging: the node gives its role away, and is started again
- * when the last operation must have ended.
+/* As good as hanging: the node gives its role away, and returns when the
+ * last operation must have ended.
  */
 static void
 strike_hang (struct sim *sim, const struct fault *fault)
@@ -811,7 +811,7 @@ fault_heal (struct sim *sim)
     node->etcd_cut_until = node->deaf_until = 0;
     if (node->alive) {
       core_view (node->core, &view);
-      if ((view.state == STATE_FAILED && !node_poll_room (sim, node)) ||
+      if ((view.state == STATE_FAILED && !node_poll_return (sim, node)) ||
           node->alone)
         node_crash (sim, node, false);
     }

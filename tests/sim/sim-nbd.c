@@ -279,6 +279,7 @@ nbd_opened (struct sim *sim, struct nbd *nbd, int error, struct gen_id gen)
   nbd->bound = gen;
   nbd->permit = sim->nodes[nbd->node].permit;
   nbd->boot = core_write_verifier (sim->nodes[nbd->node].core);
+  nbd->flushed = core_flushed_verifier (sim->nodes[nbd->node].core);
   nbd->has_backup = core_record (sim->nodes[nbd->node].core)->both;
   message->type = MSG_OPENED;
   message->error = error;

@@ -132,23 +132,27 @@ node_step (struct sim *sim, struct node *node, struct core_event *event)
   schedule_tick (sim, node, actions->more);
 }
 
-/* As engine/full-disk.c.  Returns false if the node has not failed for lack of
- * room.
- */
+/* As engine/disk-return.c.  Returns false if the node's failure cannot pass. */
 bool
-node_poll_room (struct sim *sim, struct node *node)
+node_poll_return (struct sim *sim, struct node *node)
 {
-  struct core_event room = { .type = EV_STORE_ROOM };
+  struct core_event back = { .type = EV_STORE_BACK };
   struct core_view view;
 
   core_view (node->core, &view);
+  if (view.reason == REASON_DISK_HANGS) {
+    if (node->pause_until <= sim->now_us && !node->syncing &&
+        node->syncs_unreported == 0)
+      node_step (sim, node, &back);
+    return true;
+  }
   if (view.reason != REASON_DATA_NO_SPACE)
     return false;
   if (node->disk.fail_space || node->pause_until > sim->now_us)
     return true;
   /* As store_resume, which cannot see that a thin pool is still full. */
   if (node->disk.sync_failed) {
-    if (!core_awaits_room (node->core) || node->syncing ||
+    if (core_awaits_store (node->core) == SETBACK_NONE || node->syncing ||
         node->syncs_unreported > 0)
       return true;
     disk_sync_fail (sim, node->index);
@@ -156,7 +160,7 @@ node_poll_room (struct sim *sim, struct node *node)
     disk_open (sim, node->index);
     node->disk.sync_failed = false;
   }
-  node_step (sim, node, &room);
+  node_step (sim, node, &back);
   return true;
 }
 

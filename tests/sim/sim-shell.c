@@ -161,7 +161,7 @@ shell_read_freely (struct sim *sim, struct node *node, uint32_t number)
 
 /* --- metadata and store ------------------------------------------------- */
 
-/* As engine/full-disk.c: the write that EVENT ends is repeated later. */
+/* As engine/disk-return.c: the write that EVENT ends is repeated later. */
 static bool
 waits_for_room (struct sim *sim, struct node *node,
                 const struct sim_event *event)

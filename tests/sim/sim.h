@@ -362,7 +362,8 @@ struct nbd {
   uint32_t id;
   int node;
   uint32_t node_life;
-  uint64_t boot; /* core_write_verifier when the node answered */
+  /* core_write_verifier and core_flushed_verifier when the node answered */
+  uint64_t boot, flushed;
   int client;
   uint32_t client_life;
   struct core_open open;
@@ -869,7 +870,7 @@ void etcd_check_served (struct sim *sim, int node, struct gen_id gen);
 
 /* sim-node.c */
 void node_init (struct sim *sim, int index);
-bool node_poll_room (struct sim *sim, struct node *node);
+bool node_poll_return (struct sim *sim, struct node *node);
 void node_start (struct sim *sim, struct node *node);
 void node_crash (struct sim *sim, struct node *node, bool power);
 uint64_t node_clock_ms (const struct sim *sim, const struct node *node);

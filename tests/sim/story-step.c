@@ -401,7 +401,7 @@ do_repair (struct sim *sim, const struct step_arguments *arguments)
   disk->fail_space = disk->fail_sync = disk->thin = false;
   disk->slow_us = 0;
   if (sim->nodes[arguments->node].alive)
-    node_poll_room (sim, &sim->nodes[arguments->node]);
+    node_poll_return (sim, &sim->nodes[arguments->node]);
 }
 
 /* The high digit of a node id tells whose it is. */

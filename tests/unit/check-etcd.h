@@ -49,6 +49,8 @@ static struct {
   struct arbiter_value asked;
   uint64_t grow;           /* length of an ACT_GROW */
   uint64_t word, word_arg; /* offset and arg of the newest RESIZE, RESIZED */
+  /* The newest ACT_FLUSH_STORE and WIRE_FLUSH; seq of WIRE_SWITCH_GRANT. */
+  uint64_t flushing, peer_flush, granted;
   uint32_t link;
   uint64_t tx;
   uint64_t frames; /* a bit for each type that was sent */
@@ -119,6 +121,10 @@ act (const struct core_action *action)
     w.frames |= UINT64_C (1) << action->frame.type;
     if (action->frame.type == WIRE_PING)
       w.ping = action->frame.arg;
+    if (action->frame.type == WIRE_FLUSH)
+      w.peer_flush = action->frame.arg;
+    if (action->frame.type == WIRE_SWITCH_GRANT)
+      w.granted = action->frame.seq;
     if (action->frame.type == WIRE_RESIZE ||
         action->frame.type == WIRE_RESIZED) {
       w.word = action->frame.offset;
@@ -134,6 +140,7 @@ act (const struct core_action *action)
     w.open_error = action->error;
     break;
   case ACT_LOCAL: w.local = action->slot + 1; break;
+  case ACT_FLUSH_STORE: w.flushing = action->version; break;
   case ACT_GROW: w.grow = action->length; break;
   case ACT_ADMIN_DONE:
     w.told = true;

@@ -270,6 +270,18 @@ START_TEST (nothing_is_lost)
 }
 END_TEST
 
+START_TEST (a_switchover_flushes_only_what_its_primary_has)
+{
+  uint64_t number = keep (0, 10);
+
+  ck_assert_uint_eq (unflushed_switched (unflushed, 1), number);
+  ck_assert_uint_eq (unflushed_switched (unflushed, 0), 0);
+  ck_assert_uint_eq (unflushed_switched (unflushed, 2), 0);
+  unflushed_session (unflushed, 2);
+  ck_assert_uint_eq (unflushed_switched (unflushed, 2), 0);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -283,6 +295,7 @@ main (void)
   tcase_add_test (tcase, the_same_process_needs_nothing);
   tcase_add_test (tcase, another_gets_all_in_order);
   tcase_add_test (tcase, lost_again);
+  tcase_add_test (tcase, a_switchover_flushes_only_what_its_primary_has);
   tcase_add_loop_test (tcase, nothing_is_lost, 0, 50);
   suite_add_tcase (suite, tcase);
   return run_suite (suite);

@@ -24,7 +24,8 @@
  *   diverged   split brain: no data is replicated, and the node serves only if
  *              it went solo before the split brain was detected
  *   failed     does not serve; does not link until it is restarted, or until
- *              its full disk has room again.  Then it is resynced, or recovers
+ *              its disk has room or answers again.  Then it is resynced, or
+ *              recovers
  *
  * The files of this folder must never block or make system calls.  A step never
  * allocates memory.
@@ -114,6 +115,7 @@ core_new (const struct core_config *config, const struct gen_record *record,
   }
   etcd_init (core);
   client_requests_init (core);
+  flush_init (core);
   resync_source_reset (core);
   return core;
 }
@@ -296,9 +298,9 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_STORE_FLUSHED: store_events_on_flushed (core, event); break;
   case EV_GROWN: resize_on_grown (core, event); break;
   case EV_METADATA_FULL: disk_on_metadata_full (core, event); break;
-  case EV_STORE_PROGRESS: disk_note_awake (core, core->now_ms); break;
+  case EV_STORE_PROGRESS: store_events_on_progress (core); break;
   case EV_BUDGET: resync_speed_on_budget (core, event->budget); break;
-  case EV_STORE_ROOM: store_events_on_room (core); break;
+  case EV_STORE_BACK: store_events_on_back (core); break;
   case EV_HOLES: resync_holes_on_found (core, event); break;
   case EV_SNAPSHOT: snapshot_on_store_done (core, event); break;
   case EV_SNAPSHOTS: snapshot_on_store_changed (core, event); break;

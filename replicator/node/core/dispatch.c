@@ -131,7 +131,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
     else if (switchover_on_request (core, frame->arg))
       admin_postpone_switch (core);
     break;
-  case WIRE_SWITCH_GRANT: switchover_on_grant (core, frame->arg); break;
+  case WIRE_SWITCH_GRANT: switchover_on_grant (core, frame); break;
   case WIRE_SWITCH_DENY:
     admin_denied (core, frame->arg);
     switchover_on_deny (core);
@@ -146,6 +146,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
     if (flush_on_done (core, frame->arg))
       client_requests_flushed (core, frame->arg);
     break;
+  case WIRE_PROGRESS: heartbeat_progress (core); break;
   case WIRE_COUNT: write_counter_on_frame (core, frame); break;
   case WIRE_HOLES_REQUEST: resync_holes_on_request (core, frame); break;
   case WIRE_HOLES: resync_holes_on_reply (core, frame, event->payload); break;

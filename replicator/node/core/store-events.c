@@ -10,6 +10,7 @@
 #include "core/state/alone.h"
 #include "core/state/disk.h"
 #include "core/state/link.h"
+#include "core/state/peering.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/role.h"
@@ -70,21 +71,33 @@ store_events_on_superblock (struct core *core, const struct core_event *event)
   link_bye (core, WIRE_BYE_STORE, REASON_METADATA_ERROR);
 }
 
-bool
-core_awaits_room (const struct core *core)
+/* The peer may be waiting for this disk, and has a time limit of its own. */
+void
+store_events_on_progress (struct core *core)
 {
-  return core->disk.failed && core->disk.only_full && !core->stopping &&
-    core->phase == LINK_NONE && role_is_drained (core) &&
+  disk_note_awake (core, core->now_ms);
+  if (core->phase == LINK_DECIDED && !role_is_source (core) &&
+      peering_can (core, WIRE_CAN_PROGRESS))
+    link_send (core, WIRE_PROGRESS);
+}
+
+enum core_setback
+core_awaits_store (const struct core *core)
+{
+  bool is_idle = core->phase == LINK_NONE && role_is_drained (core) &&
     core->saving.durable == core->saving.version && !resize_runs (core);
+
+  return core->disk.failed && !core->stopping && is_idle ? core->disk.setback
+                                                         : SETBACK_NONE;
 }
 
 /* The node continues as after a restart: its copy stays failed until it is
  * resynced or recovers (disk-failure.c).
  */
 void
-store_events_on_room (struct core *core)
+store_events_on_back (struct core *core)
 {
-  if (!core_awaits_room (core))
+  if (core_awaits_store (core) == SETBACK_NONE)
     return;
   disk_recover (core);
   disk_failure_end (core);

@@ -5,7 +5,7 @@
  *   engine.c            start and stop
  *   step.c              calls the core, dispatches its actions; the timer
  *   store.c             actions on the store
- *   full-disk.c         waits until a full disk has room again
+ *   disk-return.c       waits until a full or slow disk can be used again
  *   connection.c        opens and closes the connections of clients
  *   request.c           the steps of a client's request
  *   client.c            requests whose caller waits, as nbdkit's threads do
@@ -381,9 +381,8 @@ struct engine_events {
   struct engine_event list[ENGINE_EVENTS];
 };
 
-/* The return of a copy whose disk was full.  Only engine_poll_room uses this.
- */
-struct engine_full {
+/* The return of a copy whose disk was full or slow, for engine_poll_return. */
+struct engine_return {
   uint64_t delay_ms;   /* between the last failure and the return */
   uint64_t due_ms;     /* earliest time of the return; 0: no failure */
   uint64_t resumed_ms; /* time of the last return */
@@ -460,7 +459,7 @@ struct engine {
   struct engine_syncing syncing;
   bool polling;       /* run_poll is queued or running */
   uint32_t sync_jobs; /* ACT_SYNC_STORE and ACT_FLUSH_STORE in progress */
-  struct engine_full full;
+  struct engine_return back;
   /* True if another program has changed the data (store_changed_why), and the
    * copies have not been in sync since.
    */
@@ -575,13 +574,13 @@ void engine_store_locked (struct engine *engine,
  */
 void engine_poll_store_locked (struct engine *engine);
 
-/* full-disk.c */
+/* disk-return.c */
 /* A write of the metadata has failed with ERROR.  If the disk is full, waits a
  * moment and returns true: then the caller repeats the write.
  */
 bool engine_wait_for_metadata_room (struct engine *engine, int error);
 /* Lets a copy return if its disk has room again.  Called once a second. */
-void engine_poll_room (struct engine *engine);
+void engine_poll_return (struct engine *engine);
 
 /* queue-file.c */
 /* Updates this node's entry in the resync queue, if that is due.  Returns the

@@ -517,6 +517,7 @@ engine_describe_to (struct engine *engine,
   if (engine->config.core.durability == DURABILITY_FLUSH) {
     description.cached = true;
     description.boot = core_write_verifier (engine->core);
+    description.flushed = core_flushed_verifier (engine->core);
   }
   pthread_mutex_unlock (&engine->lock);
   if (view.record.primary == view.record.node)

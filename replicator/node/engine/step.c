@@ -253,14 +253,15 @@ engine_step (struct engine *engine, struct core_event *event)
 
 /* --------------------------------------------------------------- timer */
 
-/* Tells the core that the disk is working, if the snapshots have made progress
- * since *SEEN.  Long copying must not count as a disk that hangs.
+/* Tells the core that the disk is working, if the snapshots or a long fdatasync
+ * have made progress since *SEEN.  Neither must count as a disk that hangs.
  */
 static void
 report_progress_locked (struct engine *engine, uint64_t *seen)
 {
   struct core_event event = { .type = EV_STORE_PROGRESS };
-  uint64_t progress = snapshots_progress (engine->snapshots.store);
+  uint64_t progress = snapshots_progress (engine->snapshots.store) +
+    store_sync_progress (engine->store, engine->config.core.dead_ms);
 
   if (progress == *seen)
     return;

@@ -221,7 +221,7 @@ run_poll (void *opaque, void *job)
   store_save_unreadable (engine->store);
   engine_poll_snapshots (engine, true);
   store_fill_reserve (engine->store, space);
-  engine_poll_room (engine);
+  engine_poll_return (engine);
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;

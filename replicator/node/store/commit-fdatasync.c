@@ -95,7 +95,8 @@ struct commit {
 
   /* The number of writes, and how many of them an fdatasync has covered. */
   _Atomic uint64_t writes, synced_writes;
-  int watch_fd; /* -1: none */
+  _Atomic uint64_t began_ms; /* of the running fdatasync; 0: none */
+  int watch_fd;              /* -1: none */
   /* Held from the kernel's report until "error" is set. */
   pthread_mutex_t watch_lock;
 
@@ -295,12 +296,14 @@ run_round (struct commit *commit, uint32_t round, bool failed, uint32_t self)
   unsigned side = round % 2;
   uint64_t began_us = clock_us (), writes = commit->writes;
 
+  commit->began_ms = began_us / 1000;
   if (!failed && fileio_sync (commit->fd) == -1) {
     set_error (commit, errno); /* before a read can see the disk's old data */
     drop_cache (commit);
   }
   else if (!failed)
     commit->synced_writes = writes;
+  commit->began_ms = 0;
   if (!failed)
     latency_add (&commit->duration, clock_us () - began_us);
   int r = result (commit);
@@ -395,6 +398,12 @@ commit_start (struct commit *commit, struct commit_waiter *first,
     unlock (commit);
   else
     lead (commit, round, 0);
+}
+
+uint64_t
+commit_began_ms (const struct commit *commit)
+{
+  return commit->began_ms;
 }
 
 void

@@ -73,6 +73,9 @@ int commit_check (struct commit *commit);
  */
 int commit_start_over (struct commit *commit);
 
+/* Returns when the running fdatasync began, by clock_ms; 0: none runs. */
+uint64_t commit_began_ms (const struct commit *commit);
+
 /* Counts the fdatasyncs that have begun, and the callers that they have served.
  */
 void commit_counts (struct commit *commit, uint64_t *syncs, uint64_t *served);

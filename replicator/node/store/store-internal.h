@@ -14,6 +14,7 @@
 #include "commit-fdatasync.h"
 #include "metafile.h"
 #include "store.h"
+#include "sync-progress.h"
 #include "uncached.h"
 #include "unreadable.h"
 
@@ -77,6 +78,7 @@ struct store {
   uint64_t block_size;   /* of the data file; on ZFS, its record size */
   struct metafile *meta;
   struct commit *commit;
+  struct sync_progress *progress;
   struct allocation *allocation; /* on ZFS; elsewhere NULL */
   struct uncached *uncached;     /* with cache=none; otherwise NULL */
   const char *cached_why;

@@ -510,6 +510,9 @@ open_volume (struct store *store, const struct store_config *config,
   store->commit = commit_new (store->fd);
   if (store->commit == NULL || commit_watch (store->commit, store->path) == -1)
     return store_refuse (message, errno, "%s: %m", store->path);
+  store->progress = sync_progress_new (store->fd);
+  if (store->progress == NULL)
+    return store_refuse (message, ENOMEM, "out of memory");
   if (config->cache == STORE_CACHE_NONE)
     open_uncached (store);
   store_fill_reserve (store, store_space (store));

@@ -61,6 +61,7 @@ store_close (struct store *store)
     detector_stop (store->detector, store->size);
   detector_free (store->detector);
   uncached_free (store->uncached);
+  sync_progress_free (store->progress);
   commit_free (store->commit);
   allocation_free (store->allocation);
   metafile_close (store->meta);
@@ -339,6 +340,7 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
     if (followed)
       detector_after_write (store->detector);
   } while (r == -1 && make_room (store));
+  sync_progress_note_write (store->progress, offset);
   return r;
 }
 
@@ -441,6 +443,13 @@ store_on_synced (struct store *store,
                  void *opaque)
 {
   commit_on_done (store->commit, synced, opaque);
+}
+
+uint64_t
+store_sync_progress (struct store *store, uint64_t late_ms)
+{
+  return sync_progress_poll (store->progress, commit_began_ms (store->commit),
+                             late_ms);
 }
 
 void

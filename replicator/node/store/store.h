@@ -283,6 +283,10 @@ void store_poll (struct store *store, uint64_t now_ms);
  * errno, because the kernel may have dropped the data.
  */
 int store_sync (struct store *store);
+/* Returns a number that grows while a long fdatasync advances; see
+ * sync_progress_poll.
+ */
+uint64_t store_sync_progress (struct store *store, uint64_t late_ms);
 /* Begins a sync.  Does not wait for an fdatasync of another caller, see
  * commit_start and commit_on_done.
  */

@@ -121,6 +121,15 @@ unflushed_add (struct unflushed *unflushed, const struct unflushed_write *write,
 
 /* ------------------------------------------------------------ sessions */
 
+uint64_t
+unflushed_switched (const struct unflushed *unflushed, uint64_t flushed_boot)
+{
+  return flushed_boot != 0 && flushed_boot == unflushed->boot &&
+      unflushed_all_sent (unflushed)
+    ? unflushed_newest (unflushed)
+    : 0;
+}
+
 void
 unflushed_session (struct unflushed *unflushed, uint64_t boot)
 {

@@ -50,6 +50,12 @@ void unflushed_release (struct unflushed *unflushed, uint64_t bytes);
 uint64_t unflushed_add (struct unflushed *unflushed,
                         const struct unflushed_write *write, uint64_t bytes);
 
+/* Call this before unflushed_session.  A switchover has flushed the writes of
+ * the node process FLUSHED_BOOT; 0: of none.  Returns the number for
+ * unflushed_flushed, which is 0 if that process may lack one of the writes.
+ */
+uint64_t unflushed_switched (const struct unflushed *unflushed,
+                             uint64_t flushed_boot);
 /* Records that a session has begun at the node process with the boot id BOOT.
  */
 void unflushed_session (struct unflushed *unflushed, uint64_t boot);

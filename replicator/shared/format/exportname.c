@@ -154,6 +154,10 @@ exportname_describe (const struct export_description *description, char *text)
     at = put_text (at, " durability=flush boot=");
     at = put_hex (at, description->boot);
   }
+  if (description->flushed != 0) {
+    at = put_text (at, " flushed=");
+    at = put_hex (at, description->flushed);
+  }
   if (description->parallel)
     at = put_text (at, " parallel");
   if (description->knows_idle)
@@ -418,6 +422,8 @@ exportname_parse_description (const char *text,
       description->cached = true;
     else if (get_text (&at, "boot="))
       good = get_hex (&at, &description->boot);
+    else if (get_text (&at, "flushed="))
+      good = get_hex (&at, &description->flushed);
     else if (get_flag (&at, "parallel"))
       description->parallel = true;
     else if (get_flag (&at, "knows-idle"))

@@ -286,11 +286,12 @@ ADVICE (DATA_NO_QUOTA, "the quota for the data file is used up",
         "raise it or delete other files, and this node is resynced "
         "automatically")
 
-/* The restart is needed because the hanging operations may still change the
- * file.
+/* The node waits for the hanging operations, which may still change the file.
+ * If the disk hangs again soon, the node waits longer, at most 16 minutes.
  */
 ADVICE (DISK_HANGS, "the disk did not answer for ten times dead=",
-        "repair its disk and restart this node")
+        "check its disk.  When it answers again, this node is resynced "
+        "automatically")
 
 /* If this node was serving alone, see [No whole copy](#no-whole-copy). */
 ADVICE (DATA_SHORTER, "another program has truncated the data file",

@@ -13,11 +13,9 @@ window_ms=$((patience == 1 ? 500 : 1000))
 
 start_nodes
 start_proxy
-# fio flushes often, because each unflushed write adds to the delay:
-# the proxy sends them again.
 fio --name=load --ioengine=nbd --uri="$proxy_uri" --rw=randwrite --bs=4k \
   --iodepth=4 --offset=32M --size=16M --verify=crc32c --verify_fatal=1 \
-  --verify_state_save=0 --rate_iops=$((150 / patience)) --fsync=4 \
+  --verify_state_save=0 --rate_iops=$((150 / patience)) \
   --write_lat_log="$dir/fio" --log_unix_epoch=1 > "$dir/fio.log" 2>&1 &
 fio=$!
 tracked+=("$fio")

@@ -280,6 +280,7 @@ replicate (struct core *core, uint32_t slot)
     r->last_seq = data_send_request (core, slot);
   }
   write_counter_wrote (core);
+  flush_begin_write (core, r);
   return true;
 }
 
@@ -618,6 +619,9 @@ client_requests_acquire (struct core *core, struct conn *conn)
 
   if (holder_may_write (core, conn, &next))
     return true;
+  /* The client repeats its write at the new primary. */
+  if (core->peering.switching == SWITCH_GRANTING)
+    return false;
   if (!replace_holder (core, &next))
     return false;
   holder_take (core, &next);
@@ -758,7 +762,9 @@ client_requests_advance (struct core *core, bool hold_writes)
     for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
       maybe_finish (core, i);
   own (core)->were_served = serving;
-  if (serving && core->peering.switching != SWITCH_GRANTING)
+  if (serving &&
+      (core->peering.switching != SWITCH_GRANTING ||
+       flush_prepares_switch (core)))
     advance_requests (core, hold_writes);
   if (serving)
     refuse_marking (core);

@@ -6,6 +6,7 @@
 #define DUET_CORE_CLIENT_REQUESTS_H
 
 #include "core.h"
+#include "flush.h"
 
 struct conn;
 
@@ -61,8 +62,7 @@ struct request {
   uint64_t last_seq; /* sequence number of the last frame sent */
   /* FLUSH: number of the WIRE_FLUSH that the peer must complete; 0: none. */
   uint64_t flush;
-  /* FLUSH: total bytes written when the flush began. */
-  uint64_t began_bytes;
+  struct flush_totals began; /* FLUSH: the writes that it covers */
   /* Links in the list of all requests that are in the same state. */
   uint32_t prev, next;
 };

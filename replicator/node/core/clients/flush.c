@@ -9,8 +9,10 @@
  * each link.  If no data was sent since the newest WIRE_FLUSH, a client's flush
  * waits for that one instead of sending another.
  *
- * The node flushes by itself when too many bytes are unflushed, or when the
- * oldest unflushed write is too old.  Before a switchover, both nodes flush.
+ * The node flushes by itself when too many bytes are unflushed, when the disks
+ * would need too long for them (flush-window.h), or when the oldest unflushed
+ * write is too old.  Before a switchover, both nodes flush twice: first while
+ * requests continue, and then for the few writes of that time.
  *
  * When a node's process ends, its unflushed writes may be lost.  So
  *
@@ -44,6 +46,18 @@ static bool
 is_flusher (const struct core *core)
 {
   return core_uses_flush (core) && core_may_serve (core);
+}
+
+static struct flush_totals
+totals (const struct flush *f)
+{
+  return (struct flush_totals){ f->wrote, f->window.added };
+}
+
+void
+flush_init (struct core *core)
+{
+  flush_window_init (&own (core)->window);
 }
 
 /* -------------------------------------------------------------- the link */
@@ -111,12 +125,17 @@ flush_sends (struct core *core)
   own (core)->sent_data = true;
 }
 
-/* Records a completed flush.  It began at BEGAN_MS, when a total of BYTES had
- * been written.  MUTUAL is true if both nodes flushed.
+/* Records a completed flush, which began at BEGAN_MS with the totals BEGAN.
+ * MUTUAL is true if both nodes flushed.
  */
 static void
-flushed (struct flush *f, uint64_t bytes, uint64_t began_ms, bool mutual)
+flushed (struct core *core, struct flush_totals began, uint64_t began_ms,
+         bool mutual)
 {
+  struct flush *f = own (core);
+  uint64_t bytes = began.bytes;
+
+  flush_window_flushed (&f->window, began.cost, began_ms, core->now_ms);
   if (bytes > f->durable)
     f->durable = bytes;
   /* The flush may have missed a write that ended in the millisecond in which
@@ -141,7 +160,7 @@ maybe_flushed (struct core *core)
   if (!f->running || !f->local_done || (f->mutual && f->done < f->number))
     return;
   f->running = false;
-  flushed (f, f->began_bytes, f->began_ms, f->mutual);
+  flushed (core, f->began, f->began_ms, f->mutual);
 }
 
 /* Handles WIRE_FLUSHED.  Returns false if the frame violates the protocol. */
@@ -197,12 +216,27 @@ flush_timeout_ms (const struct core *core)
     (core_uses_flush (core) ? (uint64_t) CORE_STALL_FACTOR : 1);
 }
 
+/* Called when this primary has agreed to a switchover. */
+void
+flush_prepare_switch (struct core *core)
+{
+  own (core)->prepare_bytes = core->flush.wrote;
+}
+
+/* Does a switchover still wait for the writes from before its request? */
+bool
+flush_prepares_switch (const struct core *core)
+{
+  return core->peering.switching == SWITCH_GRANTING &&
+    core->flush.durable < core->flush.prepare_bytes;
+}
+
 /* ----------------------------------------------------------- requests */
 
 void
 flush_begin_request (struct core *core, struct request *r)
 {
-  r->began_bytes = core->flush.wrote;
+  r->began = totals (&core->flush);
   r->flush = 0;
   if (!core->record.both)
     return;
@@ -214,7 +248,18 @@ void
 flush_end_request (struct core *core, const struct request *r)
 {
   if (core_uses_flush (core))
-    flushed (own (core), r->began_bytes, r->local_ms, r->flush != 0);
+    flushed (core, r->began, r->local_ms, r->flush != 0);
+}
+
+/* The window counts a write at its start, so that a deep queue cannot overfill
+ * the window.
+ */
+void
+flush_begin_write (struct core *core, const struct request *r)
+{
+  if (core_uses_flush (core))
+    flush_window_add (&own (core)->window, r->offset,
+                      r->kind == REQ_WRITE ? r->length : 0, core->now_ms);
 }
 
 /* Counts a finished write as unflushed. */
@@ -239,7 +284,9 @@ flush_holds_back (const struct core *core)
 {
   const struct flush *f = &core->flush;
 
-  return f->running && f->wrote - f->began_bytes >= core->config.flush_bytes;
+  return f->running &&
+    (f->wrote - f->began.bytes >= core->config.flush_bytes ||
+     flush_window_is_full (&f->window, f->began.cost));
 }
 
 /* ----------------------------------------------------- background flush */
@@ -251,10 +298,13 @@ is_due (const struct core *core)
 
   if (f->running || !is_flusher (core))
     return false;
+  if (flush_prepares_switch (core))
+    return true;
   if (core->peering.switching == SWITCH_GRANTING)
     return core->requests.lists[R_RUNNING].head == NO_SLOT &&
       !flush_covers_all (core);
   return f->wrote - f->durable >= core->config.flush_bytes ||
+    flush_window_is_full (&f->window, f->window.flushed) ||
     (f->oldest_ms != 0 && core->now_ms >= f->oldest_ms + core->config.flush_ms);
 }
 
@@ -265,7 +315,7 @@ begin (struct core *core)
 
   f->running = true;
   f->local_done = false;
-  f->began_bytes = f->wrote;
+  f->began = totals (f);
   f->began_ms = core->now_ms;
   f->local_version = ++f->version;
   action_emit (core, ACT_FLUSH_STORE)->version = f->local_version;
@@ -362,6 +412,7 @@ flush_advance (struct core *core)
   advance_backup (core);
   if (!core_is_primary (core)) {
     f->durable = f->wrote;
+    flush_window_forget (&f->window);
     f->oldest_ms = 0;
     f->mutual_done = false;
     return;

@@ -299,7 +299,7 @@ refusal (const struct core *core)
 
   /* If the copy has failed for lack of room, this is how room is made. */
   if (frees_space (snapshot->op) &&
-      (!core->disk.failed || core->disk.only_full))
+      (!core->disk.failed || core->disk.setback == SETBACK_FULL))
     return REASON_NONE;
   if (core->disk.failed || core->record.data == DATA_FAILED)
     return REASON_STORE_FAILED;

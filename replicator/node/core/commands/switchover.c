@@ -3,9 +3,10 @@
  * switchover.c: the planned change of the primary (GEN_SWITCH).  Only this file
  * changes core->switchover.
  *
- * The backup requests the role.  The primary finishes its running requests,
- * ends its clients' connections, and grants the request.  Then the backup
- * creates a generation, which the former primary adopts (adoption.c).
+ * The backup requests the role.  The primary flushes while it still serves.  It
+ * then finishes its running requests, flushes again, ends its clients'
+ * connections, and grants the request.  Then the backup creates a generation,
+ * which the former primary adopts (adoption.c).
  */
 #include <errno.h>
 
@@ -101,6 +102,7 @@ switchover_on_request (struct core *core, uint64_t how)
   }
   peering_switch (core, SWITCH_GRANTING,
                   core->now_ms + flush_timeout_ms (core));
+  flush_prepare_switch (core);
   return false;
 }
 
@@ -117,8 +119,10 @@ switchover_advance (struct core *core)
     client_requests_end_conns (core, true, ESHUTDOWN);
     peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
     etcd_key_switch_granted (core);
-    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = write_counter_granted (
-      core);
+    struct wire_frame *grant = &link_send (core, WIRE_SWITCH_GRANT)->frame;
+
+    grant->arg = write_counter_granted (core);
+    grant->seq = core_uses_flush (core) ? core_write_verifier (core) : 0;
   }
 }
 
@@ -132,8 +136,10 @@ switchover_cancel (struct core *core)
 }
 
 void
-switchover_on_grant (struct core *core, uint64_t counted)
+switchover_on_grant (struct core *core, const struct wire_frame *grant)
 {
+  struct switchover *switchover = (struct switchover *) &core->switchover;
+
   if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
       core->peering.switching == SWITCH_GRANTING ||
       core->peering.switching == SWITCH_GRANTED) {
@@ -154,7 +160,9 @@ switchover_on_grant (struct core *core, uint64_t counted)
   }
   generation_change_bind_link (core);
   peering_await_adoption (core);
-  write_counter_grant_received (core, counted != 0);
+  write_counter_grant_received (core, grant->arg != 0);
+  switchover->granted_link = core->link;
+  switchover->flushed_verifier = grant->seq;
   heartbeat_await_answer (core);
   peering_switch (core, SWITCH_NONE, 0);
   lease_resigned (core);
@@ -164,6 +172,16 @@ switchover_on_grant (struct core *core, uint64_t counted)
   }
   new_generation_begin (core, GEN_SWITCH, core->switchover.client,
                         core->switchover.session);
+}
+
+/* While the link of the grant lasts, the peer cannot have served again. */
+uint64_t
+core_flushed_verifier (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core_is_primary (core) &&
+      core->link == core->switchover.granted_link
+    ? core->switchover.flushed_verifier
+    : 0;
 }
 
 void
@@ -181,18 +199,24 @@ switchover_on_deny (struct core *core)
 void
 switchover_tick (struct core *core)
 {
-  if (core->peering.switching == SWITCH_NONE ||
-      core->now_ms < core->peering.switch_deadline_ms)
+  if (core->now_ms < switchover_deadline (core))
     return;
   if (core->peering.switching == SWITCH_ASKED)
     peering_switch (core, SWITCH_NONE, 0);
+  else if (flush_prepares_switch (core))
+    switchover_cancel (core);
   else
     link_drop_now (core, REASON_SWITCH_NOT_COMPLETED);
 }
 
+/* The first flush gets half of the time.  If it is slower, the primary denies
+ * the request, and neither the clients nor the link notice anything.
+ */
 uint64_t
 switchover_deadline (const struct core *core)
 {
+  if (flush_prepares_switch (core))
+    return core->peering.switch_deadline_ms - flush_timeout_ms (core) / 2;
   return core->peering.switching != SWITCH_NONE
     ? core->peering.switch_deadline_ms
     : UINT64_MAX;

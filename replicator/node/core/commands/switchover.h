@@ -13,6 +13,11 @@ struct conn;
 struct switchover {
   uint64_t client, session; /* the session that caused it; 0: none */
   uint64_t next_ms; /* earliest time for a client to cause another switchover */
+  /* The link on which the peer has granted it, and the peer's write verifier at
+   * that time.  Older releases send 0.
+   */
+  uint32_t granted_link;
+  uint64_t flushed_verifier;
 };
 
 bool switchover_may_request (const struct core *core);
@@ -21,7 +26,7 @@ void switchover_request (struct core *core, const struct conn *conn,
 bool switchover_on_request (struct core *core, uint64_t how);
 void switchover_advance (struct core *core);
 void switchover_cancel (struct core *core);
-void switchover_on_grant (struct core *core, uint64_t counted);
+void switchover_on_grant (struct core *core, const struct wire_frame *grant);
 void switchover_on_deny (struct core *core);
 void switchover_tick (struct core *core);
 uint64_t switchover_deadline (const struct core *core);

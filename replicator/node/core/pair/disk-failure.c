@@ -6,11 +6,12 @@
  * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary treats
  * its own disk as failed and hands its role over, provided that the backup is
  * in sync.  The reason is that a hung system call can neither be cancelled nor
- * waited for.
+ * waited for.  These times begin again whenever the disk shows progress.
  *
- * The former primary counts as failed even if all its system calls return a
- * moment later.  Those calls may have changed the data after the peer took over
- * (invariants I1 and I8 in docs/architecture.md).
+ * The former primary's copy needs a resync even if all its system calls return
+ * a moment later.  Those calls may have changed the data after the peer took
+ * over (invariants I1 and I8 in docs/architecture.md).  The node links again
+ * when the last of them has returned.
  *
  * After the same time, a backup ends the link.  The primary cannot always
  * detect such a disk: the page cache accepts writes while an fdatasync hangs.
@@ -89,7 +90,7 @@ disk_failure_recover (struct core *core, bool chosen)
     link_pause_end (core);
 }
 
-/* Called when the store works again, at the start or when there is room.
+/* Called when the store works again, at the start or after a setback.
  *
  * A copy that has served clients alone recovers, because the peer cannot
  * replace it.  A copy that failed in its first resync has no generation in

@@ -267,7 +267,7 @@ disk_on_metadata_full (struct core *core, const struct core_event *event)
   own (core)->awake_ms = core->now_ms; /* the disk does not hang */
 }
 
-/* Called when a full disk has room again.  The store is used again. */
+/* Called when the disk has room or answers again.  The store is used again. */
 void
 disk_recover (struct core *core)
 {
@@ -294,9 +294,13 @@ disk_set_failed (struct core *core, int error, enum reason reason)
   /* After a failed fdatasync, the metadata file is not written again. */
   bool full = disk_is_full (error) && reason != REASON_METADATA_ERROR;
 
-  if (disk->failed && (full || !disk->only_full))
+  if (disk->failed &&
+      (disk->setback == SETBACK_NONE ||
+       (disk->setback == SETBACK_FULL && full)))
     return false;
-  disk->only_full = full;
+  disk->setback = full            ? SETBACK_FULL
+    : reason == REASON_DISK_HANGS ? SETBACK_SLOW
+                                  : SETBACK_NONE;
   disk->reason = !full ? reason
     : error == ENOSPC  ? REASON_DATA_NO_SPACE
                        : REASON_DATA_NO_QUOTA;

@@ -22,7 +22,7 @@ struct disk {
   int metadata_full;
   /* The store has failed since this process started. */
   bool failed;
-  bool only_full; /* each of its errors was a lack of room */
+  enum core_setback setback; /* SETBACK_NONE: the node needs a restart */
   enum reason reason;
   int error;
 

@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-core-slow-disk.c: a primary with durability=flush whose flushes take
+ * long.  A flush ends only when a test says so.
+ */
+#include "check-etcd.h"
+#include "check-suite.h"
+#include "core/structures/flush-window.h"
+
+enum { LIMIT = CORE_STALL_FACTOR * DEAD, BLOCK = 4096 };
+
+static uint64_t writes;
+
+/* Lets MS pass.  The peer answers heartbeats, and reports progress if asked. */
+static void
+pass_linked (uint64_t ms, bool peer_advances, bool disk_advances)
+{
+  uint64_t frames = 0;
+
+  for (uint64_t end_ms = w.now + ms; w.now < end_ms && view ().linked;) {
+    pass (BEAT);
+    if (disk_advances)
+      step ((struct core_event){ .type = EV_STORE_PROGRESS });
+    frames |= w.frames;
+    frame (WIRE_PONG, w.ping);
+    if (peer_advances)
+      frame (WIRE_PROGRESS, 0);
+  }
+  w.frames = frames;
+}
+
+static void
+end_flush (void)
+{
+  frame (WIRE_FLUSHED, w.peer_flush);
+  step ((struct core_event){ .type = EV_STORE_FLUSHED, .version = w.flushing });
+}
+
+static void
+start_pair (uint64_t primary)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame map = { .type = WIRE_MARKS,
+                            .arg = 1,
+                            .payload_length = BITMAPS_PAGE_BYTES };
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_PROGRESS };
+  struct wire_hello hello;
+
+  w.flush = w.no_etcd = true;
+  begin (primary);
+  hello = peer_hello ();
+  hello.features = WIRE_CACHED;
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+  if (primary != ME)
+    return;
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &map, .payload = page });
+  step ((struct core_event){
+    .type = EV_OPEN,
+    .open = {
+      .proxied = true, .client = 1, .session = 1, .shown = { 5, 55 } } });
+  ck_assert (w.opened && w.open_error == 0);
+}
+
+/* Sends a scattered write, and completes it.  Returns false if it must wait. */
+static bool
+write_block (void)
+{
+  struct wire_frame received = { .type = WIRE_RECEIVED, .seq = ++writes };
+
+  forget_actions ();
+  step ((struct core_event){ .type = EV_REQUEST,
+                             .request = { .kind = REQ_WRITE,
+                                          .offset = writes % 64 * 2 * BLOCK,
+                                          .length = BLOCK } });
+  if (w.local == 0)
+    return false;
+  step ((struct core_event){ .type = EV_LOCAL_DONE });
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &received });
+  ck_assert (w.complete && w.error == 0);
+  return true;
+}
+
+START_TEST (scattered_writes_wait_for_the_flush)
+{
+  enum { WINDOW = FLUSH_WINDOW_START / FLUSH_WINDOW_SEEK };
+
+  start_pair (ME);
+  while (write_block ())
+    ck_assert_uint_le (writes, 2 * WINDOW);
+  ck_assert_uint_gt (writes, WINDOW);
+  end_flush ();
+  ck_assert_uint_ne (w.local, 0);
+  end ();
+}
+END_TEST
+
+START_TEST (disks_that_advance_keep_the_pair)
+{
+  start_pair (ME);
+  write_block ();
+  pass_linked (3 * LIMIT, true, true);
+  ck_assert (view ().linked && view ().state == STATE_PRIMARY);
+  pass_linked (LIMIT + DEAD, false, true);
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
+START_TEST (a_backup_reports_its_progress)
+{
+  start_pair (PEER);
+  frame (WIRE_FLUSH, 1);
+  pass_linked (3 * LIMIT, false, true);
+  ck_assert (view ().linked && sent (WIRE_PROGRESS));
+  pass_linked (LIMIT + DEAD, false, false);
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
+/* In the second run, the late flush fails. */
+START_TEST (a_slow_primary_returns_unless_its_disk_fails)
+{
+  start_pair (ME);
+  write_block ();
+  pass_linked (LIMIT + 2 * DEAD, true, false);
+  ck_assert_int_eq (reason (), REASON_DISK_HANGS);
+  link_down (true);
+  step ((struct core_event){
+    .type = EV_STORE_FLUSHED, .version = w.flushing, .error = _i * EIO });
+  ck_assert_int_eq (core_awaits_store (w.core),
+                    _i == 0 ? SETBACK_SLOW : SETBACK_NONE);
+  step ((struct core_event){ .type = EV_STORE_BACK });
+  ck_assert (core_takes_data (w.core) == (_i == 0));
+  ck_assert (!serving ());
+  end ();
+}
+END_TEST
+
+START_TEST (requests_continue_during_the_first_flush_of_a_switchover)
+{
+  start_pair (ME);
+  write_block ();
+  frame (WIRE_SWITCH_REQUEST, 0);
+  ck_assert (sent (WIRE_FLUSH));
+  ck_assert (write_block ());
+  end_flush ();
+  ck_assert (!sent (WIRE_SWITCH_GRANT));
+  ck_assert (!write_block ());
+  end_flush ();
+  pass (1);
+  ck_assert_uint_eq (w.granted, core_write_verifier (w.core));
+  end ();
+}
+END_TEST
+
+START_TEST (a_slow_first_flush_denies_the_switchover)
+{
+  start_pair (ME);
+  write_block ();
+  frame (WIRE_SWITCH_REQUEST, 0);
+  pass_linked (LIMIT + DEAD, true, true);
+  ck_assert (sent (WIRE_SWITCH_DENY));
+  ck_assert (view ().linked && write_block ());
+  end ();
+}
+END_TEST
+
+START_TEST (the_new_primary_knows_which_writes_are_flushed)
+{
+  struct wire_frame grant = { .type = WIRE_SWITCH_GRANT, .seq = 77 };
+
+  start_pair (PEER);
+  frame (WIRE_SWITCH_OFFER, 0);
+  step (
+    (struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &grant });
+  frame (WIRE_ADOPTED, 0);
+  ck_assert_uint_eq (core_flushed_verifier (w.core), 77);
+  link_down (true);
+  ck_assert_uint_eq (core_flushed_verifier (w.core), 0);
+  end ();
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("core-slow-disk");
+  TCase *tests = tcase_create ("core-slow-disk");
+
+  tcase_add_test (tests, scattered_writes_wait_for_the_flush);
+  tcase_add_test (tests, disks_that_advance_keep_the_pair);
+  tcase_add_test (tests, a_backup_reports_its_progress);
+  tcase_add_loop_test (tests, a_slow_primary_returns_unless_its_disk_fails, 0,
+                       2);
+  tcase_add_test (tests,
+                  requests_continue_during_the_first_flush_of_a_switchover);
+  tcase_add_test (tests, a_slow_first_flush_denies_the_switchover);
+  tcase_add_test (tests, the_new_primary_knows_which_writes_are_flushed);
+  suite_add_tcase (suite, tests);
+  return run_suite (suite);
+}
