@@ -21,7 +21,7 @@ BENCH ?= full
 
 .PHONY: bench-built
 bench-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so \
-    $(BUILD)/tests/tool-pause
+    $(BUILD)/tests/tool-pause $(BUILD)/tests/tool-slow-disk
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' OUT='$(OUT)' \
 	  PARTS='$(PARTS)' bench/run.py
 

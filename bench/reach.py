@@ -128,6 +128,14 @@ def pause_rows(results):
               '<=', 20, 'max')
 
 
+def slow_rows(results):
+    if 'skipped' in results['slow']:
+        return
+    for request_ms, figures in results['slow'].items():
+        yield row(f'pause, switchover on disks of {request_ms} ms: median',
+                  figures['pause_ms'], ' ms', '<=', 1000)
+
+
 def cpu_rows(results):
     """Processor time for one write that is durable."""
     jobs = results['proxies']['write-32']
@@ -254,7 +262,7 @@ def mirror_rows(results: dict) -> Iterator[dict]:
 
 def rows(results):
     for part, make in (('jobs', job_rows), ('growth', growth_rows),
-                       ('pauses', pause_rows),
+                       ('pauses', pause_rows), ('slow', slow_rows),
                        ('proxies', proxy_rows), ('lines', line_rows),
                        ('processor', processor_rows), ('idle', idle_rows),
                        ('snapshots', snapshot_rows),

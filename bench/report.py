@@ -105,6 +105,19 @@ def pauses_lines(results):
          f'{p["max"]:.1f}') for kind, p in results['pauses'].items()])
 
 
+def slow_lines(results):
+    if 'skipped' in results['slow']:
+        return ['', f'Slow disks: skipped: {results["slow"]["skipped"]}']
+    return section(
+        'A guest that never flushes, on slow disks',
+        ['ms for a request', 'writes/s', 'longest wait in a second, ms',
+         'switchovers', 'pause, ms: median', 'greatest'],
+        [(ms, f'{one["per_second"]:.0f}', f'{one["calm_ms"]["median"]:.0f}',
+          one['pause_ms']['count'], f'{one["pause_ms"]["median"]:.0f}',
+          f'{one["pause_ms"]["max"]:.0f}')
+         for ms, one in results['slow'].items()])
+
+
 def latency_row(name, s):
     return (name, s['count'], *(f'{s[key]:.2f}' for key in (
         'p50_ms', 'p90_ms', 'p99_ms', 'p999_ms', 'max_ms')))
@@ -411,9 +424,10 @@ def draw_growth(out, results):
 
 
 LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
-         'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
-         'growth': growth_lines, 'counts': counts_lines,
-         'proxies': proxies_lines, 'processor': processor_lines,
+         'jobs': jobs_lines, 'pauses': pauses_lines, 'slow': slow_lines,
+         'figures': figures_lines, 'growth': growth_lines,
+         'counts': counts_lines, 'proxies': proxies_lines,
+         'processor': processor_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
          'volumes': volumes_lines, 'cluster': cluster_lines, 'drbd': drbd_lines}

@@ -6,8 +6,9 @@
 docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
-PARTS="disk limits hosts jobs pauses figures growth counts proxies processor
-lines idle snapshots snapshot_scale mirror volumes cluster drbd" chooses.
+PARTS="disk limits hosts jobs pauses slow figures growth counts proxies
+processor lines idle snapshots snapshot_scale mirror volumes cluster drbd"
+chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -40,6 +41,7 @@ import pauses
 import processor
 import proxies
 import report
+import slow
 import snapshot_scale
 import snapshots
 import volumes
@@ -73,6 +75,7 @@ class Scale:
     clients: int = 8   # the most that write at the same time
     drbd_rounds: int = 0
     flush_ms: tuple = (0.1, 2, 10)  # of the disks of the part hosts
+    request_ms: tuple = (3, 10)  # of the disks of the part slow
     resyncs: int = 20  # that a returning host needs
     jobs: tuple = tuple(jobs.job_list())
 
@@ -88,13 +91,14 @@ SCALES = {
                    tuple(lines.LINES), 16 * MIB, 1, 20),
     'smoke': Scale(8 * MIB, 1, 0.03, 0, 1, 0, 0.1, (50,),
                    (4 * MIB,), 0.1, (64 * MIB,), 1, 50,
-                   ('5',), 4 * MIB, 1, 2, flush_ms=(2,), resyncs=3),
+                   ('5',), 4 * MIB, 1, 2, flush_ms=(2,), request_ms=(1,),
+                   resyncs=3),
 }
 SCALES['manual'] = dataclasses.replace(
     SCALES['full'], jobs=tuple(manual.JOBS), figure_s=3,
     dirty=(100 * MIB, GIB), sizes=(GIB, 1024 * GIB), clients=2)
 PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts,
-         'jobs': jobs, 'pauses': pauses, 'figures': figures,
+         'jobs': jobs, 'pauses': pauses, 'slow': slow, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,

@@ -19,6 +19,7 @@ wrong=$(jq -r '
     rounds: all (.jobs.jobs[][]; length == 1),
     figures: all (.jobs.jobs[][][], .jobs.floors[][]; sane),
     pauses: ([.pauses[].ms] | length == 2),
+    slow: (.slow | .skipped or all (.[]; .pause_ms.median > 0)),
     latency: all (.pauses[].ms[], .figures.latency[].p50_ms; . > 0),
     phases: ([.figures.transitions.phases[].phase] | length == 7),
     conflicts: (.figures.conflicts | all (.count == 1000)),
