@@ -6,16 +6,17 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
+. tests/e2e/lib/slow-disk-functions.sh
 
-mount_hanging_disk
+create_disk data
 
 start_node a dead=400
-start_node b dead=400 file="$dir/mnt/img" meta="$dir/b.meta"
+start_node b dead=400 file="$dir/data.disk/img" meta="$dir/b.meta"
 wait_insync
 choose_primary a
 start_proxy
 start_paced_writer
-hang_disk
+hang_disk data
 start=$(now_ms)
 wait_for 20 'node_status a .reason | grep -q "the peer has not acknowledged"' ||
   fail "a says: $(node_status a .reason)"
@@ -26,7 +27,7 @@ took=$(($(now_ms) - start))
 wait_written 50
 echo "given up after $took ms"
 [ "$took" -ge 3500 ] || fail 'given up too soon'
-unhang_disk
+repair_disk data
 wait_insync
 stop_writer
-cmp "$dir/a.img" "$dir/mnt/img" || fail 'the data files differ'
+cmp "$dir/a.img" "$dir/data.disk/img" || fail 'the data files differ'

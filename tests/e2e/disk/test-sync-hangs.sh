@@ -1,22 +1,23 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A node's fdatasync hangs, while its process runs and its page cache accepts
-# writes.  The other node serves alone, with etcd and without.
+# A node's disk hangs in a flush, while its process runs and its page cache
+# accepts writes.  The other node serves alone, with etcd and without.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/linear-functions.sh
 . tests/e2e/lib/etcd-functions.sh
+. tests/e2e/lib/slow-disk-functions.sh
 
-add_preload slow-sync
+create_disk a
+create_disk b
 etcd_args=("${node_args[@]}")
 client_args=(arbiter=client beat=50 dead=$((300 * patience)))
 
 start_with_disk ()
 {
-  preload[1]=SLOW_SYNC_FILE="$dir/$1.delay"
+  local node_args=("${node_args[@]}" file="$dir/$1.disk/img")
   restart_node "$1"
-  unset 'preload[1]'
 }
 
 # flush_while_hung NODE: like a guest, the client writes on during its flush.
@@ -27,7 +28,7 @@ import os, pathlib, time
 data = os.urandom(4096)
 buffer = nbd.Buffer.from_bytearray(bytearray(data))
 h.pwrite(data, 0)
-pathlib.Path('$dir/$1.delay').write_text('-1')
+pathlib.Path('$dir/$1.fuse/control').write_text('hang f')
 end = time.monotonic() + $((30 * patience))
 h.aio_pwrite(buffer, 4096)
 h.aio_flush()
@@ -43,14 +44,14 @@ assert h.pread(8192, 0) == data * 2" || fail "the disk of $1 stops the volume"
 # attach_while_hung NODE: the first operation that hangs records a new holder.
 attach_while_hung ()
 {
-  echo -1 > "$dir/$1.delay"
+  hang_disk "$1" f
   timeout $((30 * patience)) qemu-io -f raw -c 'write 0 4k' "$uri" \
     > /dev/null || fail "the disk of $1 keeps a new client out"
 }
 
 snapshot_while_hung ()
 {
-  echo -1 > "$dir/$1.delay"
+  hang_disk "$1" f
   ! "$DUETCTL" -s "$dir/$first.ctl" snapshot create s 2> /dev/null ||
     fail 'the snapshot has not waited for the backup'
   attach_while_hung "$1"
@@ -72,14 +73,14 @@ hang ()
   echo "${node_args[*]}: $*"
   "$2_while_hung" "$victim"
   wait_state "$(peer_of "$victim")" solo
-  rm "$dir/$victim.delay"
+  repair_disk "$victim"
   # Only a former primary needs a restart.
   if [ "$1" = first ]; then
     stop_node "$victim"
     start_with_disk "$victim"
   fi
   wait_insync 60
-  identical
+  same_images "$dir"/[ab].disk/img || fail 'the data files differ'
 }
 
 # new_volume proxy|direct PARAMETER...: sets "uri" for this kind of client.
@@ -89,7 +90,7 @@ new_volume ()
   for name in proxy a b; do
     [ -z "${pid[$name]:-}" ] || stop_node "$name"
   done
-  rm -rf "$dir"/[ab].img*
+  rm -rf "$dir"/[ab].disk/img*
   node_args=(insecure=yes "${@:2}")
   start_with_disk a
   start_with_disk b

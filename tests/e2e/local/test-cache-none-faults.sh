@@ -5,25 +5,10 @@
 SIZE=16M
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/slow-disk-functions.sh
 
-require_root
-require_command nbdfuse
-[ -c /dev/fuse ] || skip 'no FUSE'
-
-# A loop device on nbdkit, which fails while a file exists.
-mkdir "$dir/fuse"
-nbdfuse -P "$dir/fuse.pid" "$dir/fuse/disk" --command nbdkit -s \
-  --exit-with-parent --log=null --filter=error memory 16M \
-  error-pwrite=ENOSPC error-pwrite-rate=1 error-pwrite-file="$dir/no-writes" \
-  error-pread-rate=1 error-pread-file="$dir/no-reads" &
-tracked+=($!)
-wait_for 10 "[ -s '$dir/fuse.pid' ]" || fail 'nbdfuse has not started'
-disk=$(< "$dir/fuse.pid")
-before_kills "kill -CONT $disk"
-at_exit "umount -l '$dir/fuse'"
-device=$(losetup --find --show --direct-io=on "$dir/fuse/disk") ||
-  skip 'no loop device'
-at_exit "losetup -d $device"
+create_device a $SIZE
+device=${disk_device[a]}
 
 start_a ()
 {
@@ -31,13 +16,16 @@ start_a ()
   ! grep 'cache=none has no effect' "$dir/a.log" || skip 'no direct I/O here'
 }
 
-# survive FAULT REPAIR: FAULT is Python, which may change the expected data.
+# survive FAULT: FAULT is Python, which may change the expected data.
 survive ()
 {
   wait_insync 60
   [ "$(node_state a)" = primary ] || "$DUETCTL" -s "$dir/b.ctl" switchover
   wait_state a primary
   nbdsh "$proxy_uri" "
+def tell_disk(command):
+    with open('$dir/a.fuse/control', 'w') as control:
+        control.write(command)
 data, at = os.urandom(8192), 5 << 20
 h.pwrite(data, at)
 h.flush()
@@ -46,7 +34,7 @@ $1
 assert h.pread(len(data), at) == data
 h.flush()"
   wait_state b solo
-  eval "$2"
+  repair_disk a
   stop_node a
   start_a
 }
@@ -59,12 +47,12 @@ start_proxy
 
 # The kernel writes the page back by itself, and no request sees that error.
 survive "
-open('$dir/no-writes', 'w').close()
+tell_disk('fail w')
 data = os.urandom(len(data))
 h.pwrite(data, at)
-assert os.system('sync $device') != 0" "rm '$dir/no-writes'"
-survive "open('$dir/no-reads', 'w').close()" "rm '$dir/no-reads'"
-survive "$(python_stop "$disk")" "kill -CONT $disk"
+assert os.system('sync $device') != 0"
+survive "tell_disk('fail r')"
+survive "tell_disk('hang rwf')"
 wait_insync 60
 cmp "$device" "$dir/b.img"
 stop_node a
