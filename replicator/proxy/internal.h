@@ -10,6 +10,7 @@
  *   node-paths.c       moves a session to another path to the same node
  *   request.c          a request and its answer
  *   local-reads.c      reads the copy on this machine without its node
+ *   local-disk.c       the system calls of those reads
  *   export-info.c      clients that wait for the size of the volume
  *   status.c           the status of the proxy
  *   unflushed.c        copies of unflushed writes
@@ -36,6 +37,7 @@
 #include "base/latency.h"
 #include "base/stalls.h"
 #include "local-copy.h"
+#include "private-fd.h"
 #include "proxy.h"
 #include "proxy/core/unflushed.h"
 #include "proxy/core/last-served.h"
@@ -48,7 +50,7 @@
 #define PROXY_SESSIONS_AHEAD (1000 * PROXYSTATE_STEP)
 
 enum {
-  PROXY_THREADS = 3,          /* in addition to one thread for each node */
+  PROXY_THREADS = 2,          /* besides the disk thread and those for nodes */
   PROXY_SEARCH_THREADS = 256, /* further searches for snapshots wait */
   PROXY_LOG_LINES = 64,
   PROXY_LOG_MAX = 1024,
@@ -167,8 +169,8 @@ struct resend {
 };
 
 struct proxy {
-  struct proxy_config config; /* does not change */
-  int state_lock;             /* lock of the state file, or -1; constant */
+  struct proxy_config config;   /* does not change */
+  struct private_fd state_lock; /* only the main thread uses it */
   /* Each thread, including the loop, takes "turnstile" before the mutex.  So
    * the loop cannot starve a thread that waits for the mutex.
    */
@@ -187,12 +189,16 @@ struct proxy {
   bool ended;
 
   /* Two threads can run the loop, see loop.c. */
-  const void *leader; /* identifies the thread that runs it; NULL: none yet */
-  bool is_submitting; /* one of the threads starts local reads */
-  uint64_t submissions;
-  bool is_standby_idle; /* the other thread waits without a time limit */
-  sem_t standby_wake;
-  struct local_reads *reads; /* NULL until the first local read */
+  bool is_at_disk; /* the disk thread may be waiting for the disk */
+  uint64_t disk_since_us, disk_calls;
+  bool is_standby_running; /* the standby thread runs the loop */
+  bool is_standby_idle;    /* it waits without a time limit */
+  bool is_loop_over;
+  /* proxy_stop has not waited for the disk thread, which must touch nothing. */
+  bool is_disk_given_up;
+  sem_t standby_wake, disk_wake;
+  struct local_copy_list unused_copies; /* the disk thread closes them */
+  struct local_reads *reads;            /* NULL until the first local read */
 
   struct route route;
   struct inflight *table;
@@ -313,7 +319,7 @@ struct proxy {
    * have ended.
    */
   uint32_t searches;
-  /* Searches, and closes local copies.  Exists while the threads run. */
+  /* Exists while the threads run. */
   struct jobs *search_jobs;
   uint64_t snapshot_sent;  /* requests to snapshots since the start */
   bool snapshots_may_send; /* a waiting snapshot request may be ready */
@@ -321,6 +327,8 @@ struct proxy {
   struct node nodes[ROUTE_NODES_MAX];
   pthread_t threads[PROXY_THREADS + ROUTE_NODES_MAX];
   uint32_t thread_count;
+  pthread_t disk_thread;
+  bool has_disk_thread;
 };
 
 /* -------------------------------------------------------------- proxy.c */
@@ -362,7 +370,8 @@ bool proxy_is_fresh (const struct proxy *proxy);
 
 /* Wakes up the loop, or the thread that waits for this eventfd. */
 void proxy_kick (int eventfd);
-void *loop_main (void *argument);
+void *loop_disk_main (void *argument);
+void *loop_standby_main (void *argument);
 /* These release and take the mutex around calls that may wait for the disk. */
 void loop_before_disk (struct proxy *proxy);
 void loop_after_disk (struct proxy *proxy);
@@ -374,18 +383,20 @@ void loop_after_disk (struct proxy *proxy);
  */
 bool local_reads_begin (struct proxy *proxy, struct sending *sending,
                         uint64_t cookie);
-bool local_reads_are_queued (const struct proxy *proxy);
-/* Starts the queued reads, and releases the mutex meanwhile.  Returns true if
- * a read has ended.
+/* Has local_reads_run anything to do? */
+bool local_reads_are_due (const struct proxy *proxy);
+/* Starts the queued reads, ends the completed ones, and closes unused copies.
+ * Releases the mutex meanwhile.  Returns true if a read has ended.  Disk thread
+ * only.
  */
-bool local_reads_submit (struct proxy *proxy);
-/* Ends the reads that the disk has completed. */
-void local_reads_collect (struct proxy *proxy);
+bool local_reads_run (struct proxy *proxy);
+/* COPY may be NULL. */
+void local_reads_unref_copy (struct proxy *proxy, struct local_copy *copy);
 /* Sends late reads to the node. */
 void local_reads_tick (struct proxy *proxy);
 /* Call this when the live session has been abandoned. */
 void local_reads_lost (struct proxy *proxy);
-/* Call this when the loop has ended. */
+/* The disk thread calls this after the loop.  It waits for all reads. */
 void local_reads_end (struct proxy *proxy);
 
 /* ------------------------------------------------------- session.c */

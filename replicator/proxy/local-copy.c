@@ -3,6 +3,7 @@
  * local-copy.c: keeps the descriptors that the local node has sent.
  */
 #include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "local-copy.h"
@@ -10,15 +11,12 @@
 struct local_copy *
 local_copy_new (struct read_files *files)
 {
-  struct read_page *page = files->data != -1 ? read_page_map (files->page)
-                                             : NULL;
-  struct local_copy *copy;
+  struct local_copy *copy = files->data != -1 ? malloc (sizeof *copy) : NULL;
 
-  if (page == NULL)
+  if (copy == NULL)
     return NULL;
-  copy = job_new (sizeof *copy);
   *copy = (struct local_copy){
-    .page = page,
+    .page = read_page_map (files->page),
     .fd = files->data,
     .is_direct = (fcntl (files->data, F_GETFL) & O_DIRECT) != 0,
     /* Only files in memory can have seals. */
@@ -29,19 +27,10 @@ local_copy_new (struct read_files *files)
   return copy;
 }
 
-static void
-run_close (void *owner, void *job)
+void
+local_copy_free (struct local_copy *copy)
 {
-  struct local_copy *copy = job;
-
-  (void) owner;
   close (copy->fd);
   read_page_free (copy->page);
-}
-
-void
-local_copy_unref (struct local_copy *copy, struct jobs *jobs)
-{
-  if (copy != NULL && --copy->refs == 0)
-    jobs_add (jobs, run_close, copy);
+  free (copy);
 }

@@ -16,37 +16,31 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/uio.h>
-
-#include <liburing.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/clock.h"
-#include "base/fileio.h"
 #include "internal.h"
+#include "local-disk.h"
 
 enum {
-  READS_MAX = 256,   /* further reads go to the node */
-  SUBMITTED_MAX = 8, /* reads in one system call */
-  LATE_PART = 10,    /* a read is late after this part of timeout= */
+  LATE_PART = 10, /* a read is late after this part of timeout= */
   /* After a late read, the node does all reads for this long.  Otherwise an
    * overloaded disk would get each read twice.
    */
   PAUSE_US = 5000000,
-  /* The kernel's threads for reads that must block, as all do on ZFS. */
-  WORKERS_MAX = 32,
-  IN_RING = -EINPROGRESS,
+  RETRY_US = 1000000, /* after an error of io_uring */
+  HANG_US = 500000,   /* see proxy_disk_hangs */
+  DRAIN_US = 1000,    /* at the end, how often the last reads are checked */
 };
 
 struct local_read {
+  struct disk_read disk; /* must be first */
   TAILQ_ENTRY (local_read) all;
   struct sending *sending; /* NULL: abandoned; the request goes on without it */
-  struct local_copy *copy;
   struct chunk *chunk;
-  struct iovec buffer;
-  uint64_t offset;
   uint64_t period; /* of the permit */
   uint64_t began_us;
-  ssize_t result; /* bytes, a negative errno, or IN_RING */
 };
 
 struct local_reads {
@@ -54,59 +48,55 @@ struct local_reads {
   TAILQ_HEAD (, local_read) all; /* oldest first */
   uint32_t count;
   uint32_t abandoned;
-  /* While proxy->is_submitting, only that thread uses the following fields. */
-  struct local_read *queued[READS_MAX];
-  uint32_t queued_count;
-  struct io_uring ring;
-  bool has_ring;
-  int ring_error; /* after an error, the ring's entries are never submitted */
+  uint64_t retry_us; /* io_uring has failed, and is tried again at this time */
+  uint32_t failures; /* of io_uring, in a row */
+  int logged_error;
+  /* While proxy->is_at_disk, only the disk thread uses the following fields. */
+  struct disk_reads queued;
+  struct local_disk disk;
 };
 
 /* -------------------------------------------------------------- life cycle */
 
-/* The loop calls local_reads_collect after each wait. */
+/* The loop calls local_reads_are_due after each wait. */
 static void
-on_ring (struct proxy_source *source, uint32_t events)
+on_result (struct proxy_source *source, uint32_t events)
 {
   (void) source;
   (void) events;
 }
 
-static void
-log_ring_error (struct proxy *proxy)
-{
-  proxy_log_locked (proxy, PROXY_NOTICE,
-                    "io_uring cannot be used (%s), so reads from the disk go "
-                    "through the node and are slower: allow io_uring, and "
-                    "reload this proxy",
-                    strerror (proxy->reads->ring_error));
-}
-
-/* A proxy that never reads needs neither the ring nor its locked memory. */
 static bool
 create_reads (struct proxy *proxy)
 {
-  struct io_uring_params params = { .flags = IORING_SETUP_CQSIZE,
-                                    .cq_entries = READS_MAX };
-  struct local_reads *reads = proxy->reads = calloc (1, sizeof *reads);
+  struct local_reads *reads = calloc (1, sizeof *reads);
 
   if (reads == NULL)
     return false;
   TAILQ_INIT (&reads->all);
-  reads->source.ready = on_ring;
-  reads->ring_error = -io_uring_queue_init_params (SUBMITTED_MAX, &reads->ring,
-                                                   &params);
-  reads->has_ring = reads->ring_error == 0;
-  if (reads->has_ring &&
-      proxy_watch (proxy, reads->ring.ring_fd, EPOLLIN | EPOLLET,
-                   &reads->source, false) == -1)
-    reads->ring_error = errno;
-  if (reads->ring_error != 0)
-    log_ring_error (proxy);
-  else
-    io_uring_register_iowq_max_workers (&reads->ring,
-                                        (unsigned[]){ WORKERS_MAX, 0 });
+  reads->source.ready = on_result;
+  reads->disk.eventfd = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (reads->disk.eventfd == -1) {
+    free (reads);
+    return false;
+  }
+  if (proxy_watch (proxy, reads->disk.eventfd, EPOLLIN | EPOLLET,
+                   &reads->source, false) == -1) {
+    local_disk_end (&reads->disk);
+    free (reads);
+    return false;
+  }
+  proxy->reads = reads;
   return true;
+}
+
+void
+local_reads_unref_copy (struct proxy *proxy, struct local_copy *copy)
+{
+  if (copy == NULL || --copy->refs > 0)
+    return;
+  SLIST_INSERT_HEAD (&proxy->unused_copies, copy, unused);
+  proxy_kick (proxy->kick);
 }
 
 static void
@@ -116,28 +106,22 @@ free_read (struct proxy *proxy, struct local_read *read)
   proxy->reads->count--;
   proxy->reads->abandoned -= read->sending == NULL;
   buffer_chunk_unref (read->chunk);
-  local_copy_unref (read->copy, proxy->search_jobs);
+  local_reads_unref_copy (proxy, read->disk.copy);
   free (read);
 }
 
 void
 local_reads_end (struct proxy *proxy)
 {
-  struct __kernel_timespec limit = { .tv_sec = 1 };
-  struct local_reads *reads = proxy->reads;
-  struct io_uring_cqe *ended;
-
-  if (reads == NULL)
-    return;
-  while (reads->queued_count > 0)
-    free_read (proxy, reads->queued[--reads->queued_count]);
-  /* If the disk hangs, the buffers must stay allocated. */
-  while (reads->count > 0 &&
-         io_uring_wait_cqe_timeout (&reads->ring, &ended, &limit) == 0)
-    local_reads_collect (proxy);
-  if (reads->has_ring)
-    io_uring_queue_exit (&reads->ring);
-  free (reads);
+  while (proxy_uses_disk (proxy)) {
+    local_reads_run (proxy);
+    loop_before_disk (proxy);
+    usleep (DRAIN_US);
+    loop_after_disk (proxy);
+  }
+  if (proxy->reads != NULL)
+    local_disk_end (&proxy->reads->disk);
+  free (proxy->reads);
   proxy->reads = NULL;
 }
 
@@ -161,15 +145,16 @@ can_read (struct proxy *proxy, const struct upstream_call *call)
 {
   const struct local_copy *copy = proxy->session.copy;
 
-  if (call->kind != UPSTREAM_PREAD || copy == NULL || copy->has_failed ||
-      proxy->now_us < copy->resume_us || proxy->is_submitting ||
-      (proxy->reads == NULL && !create_reads (proxy)))
+  if (call->kind != UPSTREAM_PREAD || copy == NULL || copy->page == NULL ||
+      copy->has_failed || proxy->now_us < copy->resume_us ||
+      proxy->is_at_disk || (proxy->reads == NULL && !create_reads (proxy)))
     return false;
   if (copy->is_direct &&
-      (proxy->reads->ring_error != 0 ||
+      (proxy->now_us < proxy->reads->retry_us ||
        (call->offset | call->length) % BUFFER_ALIGN != 0))
     return false;
-  return proxy->reads->count < READS_MAX && proxy->reads->abandoned == 0;
+  return proxy->reads->count < LOCAL_DISK_READS_MAX &&
+    proxy->reads->abandoned == 0;
 }
 
 bool
@@ -190,14 +175,14 @@ local_reads_begin (struct proxy *proxy, struct sending *sending,
   if (period == 0 || (read = malloc (sizeof *read)) == NULL)
     return false;
   *read = (struct local_read){ .sending = sending,
-                               .copy = copy,
-                               .buffer.iov_len = call->length,
-                               .offset = call->offset,
+                               .disk.copy = copy,
+                               .disk.buffer.iov_len = call->length,
+                               .disk.offset = call->offset,
                                .period = period,
                                .began_us = proxy->now_us };
-  read->buffer.iov_base = buffer_slice (&proxy->pool, call->length,
-                                        &read->chunk);
-  if (read->buffer.iov_base == NULL) {
+  read->disk.buffer.iov_base = buffer_slice (&proxy->pool, call->length,
+                                             &read->chunk);
+  if (read->disk.buffer.iov_base == NULL) {
     free (read);
     return false;
   }
@@ -205,7 +190,7 @@ local_reads_begin (struct proxy *proxy, struct sending *sending,
   copy->refs++;
   TAILQ_INSERT_TAIL (&proxy->reads->all, read, all);
   proxy->reads->count++;
-  proxy->reads->queued[proxy->reads->queued_count++] = read;
+  proxy->reads->queued.reads[proxy->reads->queued.count++] = &read->disk;
   return true;
 }
 
@@ -221,72 +206,40 @@ send_to_node (struct proxy *proxy, struct sending *sending)
 static void
 answer (struct proxy *proxy, const struct local_read *read)
 {
+  const struct iovec *buffer = &read->disk.buffer;
   struct sending *sending = read->sending;
 
-  latency_add_request (&read->copy->page->reads, read->buffer.iov_len,
+  latency_add_request (&read->disk.copy->page->reads, buffer->iov_len,
                        proxy->now_us - read->began_us);
   sending->chunk = NULL;
   if (sending->call.in != NULL)
-    memcpy (sending->call.in, read->buffer.iov_base, read->buffer.iov_len);
+    memcpy (sending->call.in, buffer->iov_base, buffer->iov_len);
   else {
     sending->chunk = buffer_chunk_ref (read->chunk);
-    sending->data = read->buffer.iov_base;
+    sending->data = buffer->iov_base;
   }
   sending->answered (sending, 0);
 }
 
-/* Ends the COUNT reads in LIST, which have their results. */
 static void
-finish (struct proxy *proxy, struct local_read **list, uint32_t count)
+finish (struct proxy *proxy, const struct disk_reads *ended)
 {
-  struct local_copy *copy = proxy->session.copy;
+  const struct local_copy *live = proxy->session.copy;
   struct read_view seen = { .is_node_alive = false };
 
-  if (count > 0 && copy != NULL) {
-    /* After a failed writeback, the file can show old data or holes. */
-    copy->has_failed |= !copy->is_in_memory &&
-      fileio_take_writeback_error (copy->fd) != 0;
+  if (ended->count > 0 && live != NULL && live->page != NULL)
     seen = view_of (proxy);
-  }
-  for (uint32_t i = 0; i < count; i++) {
-    struct local_read *read = list[i];
+  for (uint32_t i = 0; i < ended->count; i++) {
+    struct local_read *read = (struct local_read *) ended->reads[i];
+    const struct local_copy *copy = read->disk.copy;
 
-    if (read->sending != NULL && !read->copy->has_failed &&
-        read->result == (ssize_t) read->buffer.iov_len &&
-        read_permit_holds (&read->copy->page->permit, &seen, read->period))
+    if (read->sending != NULL && read->disk.is_good && !copy->has_failed &&
+        read_permit_holds (&copy->page->permit, &seen, read->period))
       answer (proxy, read);
     else if (read->sending != NULL)
       send_to_node (proxy, read->sending);
     free_read (proxy, read);
   }
-}
-
-/* Stores the reads that the ring has completed in LIST.  Returns their number.
- */
-static uint32_t
-take_completed (struct local_reads *reads, struct local_read **list)
-{
-  struct io_uring_cqe *ended;
-  uint32_t count = 0;
-
-  while (reads->has_ring && io_uring_peek_cqe (&reads->ring, &ended) == 0) {
-    list[count] = io_uring_cqe_get_data (ended);
-    list[count++]->result = ended->res;
-    io_uring_cqe_seen (&reads->ring, ended);
-  }
-  return count;
-}
-
-void
-local_reads_collect (struct proxy *proxy)
-{
-  struct local_read *list[READS_MAX];
-
-  if (proxy->reads == NULL || proxy->is_submitting)
-    return;
-  uint32_t count = take_completed (proxy->reads, list);
-
-  finish (proxy, list, count);
 }
 
 /* Gives up the reads that began at least AGE_US ago. */
@@ -302,7 +255,7 @@ abandon (struct proxy *proxy, uint64_t age_us)
       if (proxy->live)
         send_to_node (proxy, read->sending);
       read->sending = NULL;
-      read->copy->resume_us = proxy->now_us + PAUSE_US;
+      read->disk.copy->resume_us = proxy->now_us + PAUSE_US;
       proxy->reads->abandoned++;
     }
 }
@@ -317,102 +270,102 @@ void
 local_reads_lost (struct proxy *proxy)
 {
   abandon (proxy, 0);
-  local_copy_unref (proxy->session.copy, proxy->search_jobs);
+  local_reads_unref_copy (proxy, proxy->session.copy);
   proxy->session.copy = NULL;
 }
 
 bool
-proxy_reads_disk (const struct proxy *proxy)
+proxy_uses_disk (const struct proxy *proxy)
 {
-  return proxy->reads != NULL && proxy->reads->count > 0;
-}
-
-/* ---------------------------------------------------------------- the disk */
-
-/* Returns the result of READ, or IN_RING if it has to wait for the disk. */
-static ssize_t
-read_cached (const struct local_read *read)
-{
-  const struct local_copy *copy = read->copy;
-  ssize_t count;
-
-  if (copy->is_direct)
-    return IN_RING;
-  /* tmpfs refuses RWF_NOWAIT, but has no disk to wait for. */
-  count = preadv2 (copy->fd, &read->buffer, 1, (off_t) read->offset,
-                   copy->is_in_memory ? 0 : RWF_NOWAIT);
-  if (count == -1 && errno != EAGAIN && errno != EOPNOTSUPP)
-    return -EIO;
-  return count == (ssize_t) read->buffer.iov_len ? count : IN_RING;
-}
-
-static void
-submit_to_ring (struct local_reads *reads, struct local_read **list,
-                uint32_t count)
-{
-  uint32_t prepared = 0, started = 0;
-  struct io_uring_sqe *entry;
-
-  while (started < count && reads->ring_error == 0) {
-    while (prepared < count &&
-           (entry = io_uring_get_sqe (&reads->ring)) != NULL) {
-      struct local_read *read = list[prepared++];
-
-      io_uring_prep_read (entry, read->copy->fd, read->buffer.iov_base,
-                          (unsigned) read->buffer.iov_len, read->offset);
-      io_uring_sqe_set_data (entry, read);
-    }
-    int submitted = io_uring_submit (&reads->ring);
-
-    if (submitted > 0)
-      started += (uint32_t) submitted;
-    else
-      reads->ring_error = submitted < 0 ? -submitted : EAGAIN;
-  }
-  while (started < count)
-    list[started++]->result = -EIO;
-}
-
-/* Runs without the mutex, and may block. */
-static void
-start_queued (struct local_reads *reads)
-{
-  struct local_read *uncached[READS_MAX];
-  uint32_t count = 0;
-
-  for (uint32_t i = 0; i < reads->queued_count; i++) {
-    reads->queued[i]->result = read_cached (reads->queued[i]);
-    if (reads->queued[i]->result == IN_RING)
-      uncached[count++] = reads->queued[i];
-  }
-  submit_to_ring (reads, uncached, count);
+  return proxy->is_at_disk || !SLIST_EMPTY (&proxy->unused_copies) ||
+    (proxy->reads != NULL && proxy->reads->count > 0);
 }
 
 bool
-local_reads_are_queued (const struct proxy *proxy)
+proxy_disk_hangs (const struct proxy *proxy)
 {
-  return proxy->reads != NULL && !proxy->is_submitting &&
-    proxy->reads->queued_count > 0;
+  if (proxy->is_at_disk && proxy->now_us - proxy->disk_since_us >= HANG_US)
+    return true;
+  return proxy->reads != NULL && proxy->reads->count > 0 &&
+    proxy->now_us - TAILQ_FIRST (&proxy->reads->all)->began_us >= HANG_US;
+}
+
+/* --------------------------------------------------------- the disk thread */
+
+static void
+note_ring_error (struct proxy *proxy, int error)
+{
+  bool is_refused = error == EPERM || error == ENOSYS || error == EINVAL;
+
+  proxy->reads->retry_us = proxy->now_us + RETRY_US;
+  if (error == proxy->reads->logged_error)
+    return;
+  proxy->reads->logged_error = error;
+  if (is_refused)
+    proxy_log_locked (proxy, PROXY_NOTICE,
+                      "io_uring cannot be used (%s), so reads from the disk go "
+                      "through the node and are slower: use Linux 6.1 or "
+                      "later, and allow io_uring",
+                      strerror (error));
+  else
+    proxy_log_locked (proxy, PROXY_NOTICE,
+                      "io_uring has failed (%s): reads from the disk go "
+                      "through the node until it works again",
+                      strerror (error));
+}
+
+static void
+close_unused_copies (struct proxy *proxy)
+{
+  struct local_copy *copy;
+
+  while ((copy = SLIST_FIRST (&proxy->unused_copies)) != NULL) {
+    SLIST_REMOVE_HEAD (&proxy->unused_copies, unused);
+    loop_before_disk (proxy);
+    local_copy_free (copy);
+    loop_after_disk (proxy);
+  }
+}
+
+static bool
+has_work (const struct proxy *proxy)
+{
+  const struct local_reads *reads = proxy->reads;
+
+  if (reads == NULL)
+    return false;
+  /* If io_uring keeps failing, its results must not make the loop spin. */
+  bool may_collect = reads->failures <= 1 || proxy->now_us >= reads->retry_us;
+
+  return reads->queued.count > 0 ||
+    (may_collect && local_disk_has_results (&reads->disk));
 }
 
 bool
-local_reads_submit (struct proxy *proxy)
+local_reads_are_due (const struct proxy *proxy)
+{
+  return !proxy->is_at_disk &&
+    (has_work (proxy) || !SLIST_EMPTY (&proxy->unused_copies));
+}
+
+bool
+local_reads_run (struct proxy *proxy)
 {
   struct local_reads *reads = proxy->reads;
-  struct local_read *list[READS_MAX];
-  int earlier_error = reads->ring_error;
-  uint32_t count = 0;
+  struct disk_reads ended;
 
+  close_unused_copies (proxy);
+  if (!has_work (proxy))
+    return false;
+  ended.count = 0;
   loop_before_disk (proxy);
-  start_queued (reads);
+  int error = local_disk_run (&reads->disk, &reads->queued, &ended);
+
   loop_after_disk (proxy);
-  if (reads->ring_error != earlier_error)
-    log_ring_error (proxy);
-  for (uint32_t i = 0; i < reads->queued_count; i++)
-    if (reads->queued[i]->result != IN_RING)
-      list[count++] = reads->queued[i];
-  reads->queued_count = 0;
-  count += take_completed (reads, list + count);
-  finish (proxy, list, count);
-  return count > 0;
+  reads->queued.count = 0;
+  reads->failures = error != 0 ? reads->failures + 1 : 0;
+  if (error != 0)
+    note_ring_error (proxy, error);
+  finish (proxy, &ended);
+  return ended.count > 0;
 }

@@ -9,10 +9,12 @@
  * file, or a lock that is held during such a wait, so that nothing delays a
  * failover.
  *
- * The one exception is the start of local reads.  Even io_uring waits if the
- * file system must read metadata first, or if the disk's queue is full.  So a
- * second thread stands by, and continues the loop if that start takes too long.
- * The two threads then keep their new roles.
+ * The one exception is the local copy.  Even io_uring waits if the file system
+ * must read metadata first, or if the disk's queue is full.  So there are two
+ * threads.  The disk thread normally runs the loop, and is the only one that
+ * uses the local copy, between loop_before_disk and loop_after_disk.  If that
+ * takes too long, the standby thread runs the loop until the disk thread is
+ * back.  Meanwhile, all reads go to the node.
  */
 #include <assert.h>
 #include <errno.h>
@@ -31,7 +33,7 @@
 enum {
   TICK_MS = 250, /* longest time between two calls of route_step */
   EVENTS_MAX = 64,
-  STANDBY_US = 20000, /* how often the second thread checks the loop */
+  STANDBY_US = 20000, /* how often the standby thread checks the loop */
   TRIM_MS = 5000,     /* how often unused memory is returned */
 };
 
@@ -301,7 +303,7 @@ loop_init (struct proxy *proxy)
 static void
 handle_events (struct proxy *proxy)
 {
-  int timeout_ms = local_reads_are_queued (proxy) ? 0 : -1;
+  int timeout_ms = local_reads_are_due (proxy) ? 0 : -1;
   struct epoll_event events[EVENTS_MAX];
   struct proxy_source *source;
   uint64_t kicks;
@@ -319,35 +321,31 @@ handle_events (struct proxy *proxy)
     else if (read (proxy->kick, &kicks, sizeof kicks) == -1)
       assert (errno == EAGAIN);
   }
-  local_reads_collect (proxy);
   run_tasks (proxy);
   tick (proxy);
 }
 
 static void
-run_round (struct proxy *proxy, const void *self)
+wait_or_end (struct proxy *proxy)
 {
-  bool has_answers;
-
-  end_round (proxy);
-  has_answers = local_reads_are_queued (proxy) && local_reads_submit (proxy);
-  /* end_round frees what the events of the new leader may refer to. */
-  if (proxy->leader != self) {
-    proxy_kick (proxy->kick);
+  if (!proxy->ended || proxy->searches > 0) {
+    handle_events (proxy);
     return;
   }
-  if (has_answers)
-    end_round (proxy);
-  handle_events (proxy);
+  end_round (proxy);
+  proxy->is_loop_over = true;
+  sem_post (&proxy->standby_wake);
+  sem_post (&proxy->disk_wake);
 }
 
-/* ------------------------------------------------------ the second thread */
+/* --------------------------------------------------------- the disk thread */
 
 void
 loop_before_disk (struct proxy *proxy)
 {
-  proxy->is_submitting = true;
-  proxy->submissions++;
+  proxy->is_at_disk = true;
+  proxy->disk_since_us = proxy->now_us;
+  proxy->disk_calls++;
   if (proxy->is_standby_idle)
     sem_post (&proxy->standby_wake);
   proxy->is_standby_idle = false;
@@ -358,14 +356,62 @@ void
 loop_after_disk (struct proxy *proxy)
 {
   proxy_lock (proxy);
-  proxy->is_submitting = false;
+  if (proxy->is_disk_given_up) {
+    proxy_unlock (proxy);
+    pthread_exit (NULL);
+  }
+  proxy->is_at_disk = false;
   proxy->now_us = clock_us ();
 }
 
+/* Only the standby thread knows when it has handled all its events. */
 static void
-stand_by (struct proxy *proxy, const void *self)
+wait_for_standby (struct proxy *proxy)
 {
-  uint64_t submissions = proxy->submissions;
+  proxy_kick (proxy->kick);
+  proxy_unlock (proxy);
+  sem_wait (&proxy->disk_wake);
+  proxy_lock (proxy);
+}
+
+static void
+run_disk_round (struct proxy *proxy)
+{
+  end_round (proxy);
+  bool has_answers = local_reads_run (proxy);
+
+  /* end_round frees what the events of the standby thread may refer to. */
+  if (proxy->is_standby_running)
+    return;
+  if (has_answers)
+    end_round (proxy);
+  wait_or_end (proxy);
+}
+
+void *
+loop_disk_main (void *argument)
+{
+  struct proxy *proxy = argument;
+
+  proxy_lock (proxy);
+  proxy->now_us = clock_us ();
+  proxy_event_locked (proxy, ROUTE_START, 0);
+  while (!proxy->is_loop_over)
+    if (proxy->is_standby_running)
+      wait_for_standby (proxy);
+    else
+      run_disk_round (proxy);
+  local_reads_end (proxy);
+  proxy_unlock (proxy);
+  return NULL;
+}
+
+/* ------------------------------------------------------ the standby thread */
+
+static void
+stand_by (struct proxy *proxy)
+{
+  uint64_t disk_calls = proxy->disk_calls;
   bool is_idle = proxy->is_standby_idle;
 
   proxy_unlock (proxy);
@@ -374,34 +420,29 @@ stand_by (struct proxy *proxy, const void *self)
   else
     usleep (STANDBY_US);
   proxy_lock (proxy);
-  if (proxy->submissions != submissions)
-    return;
-  if (proxy->is_submitting)
-    proxy->leader = self;
-  else
-    proxy->is_standby_idle = true;
+  if (proxy->disk_calls == disk_calls) {
+    proxy->is_standby_running = proxy->is_at_disk;
+    proxy->is_standby_idle = !proxy->is_at_disk;
+  }
 }
 
 void *
-loop_main (void *argument)
+loop_standby_main (void *argument)
 {
   struct proxy *proxy = argument;
-  static _Thread_local char self;
 
   proxy_lock (proxy);
-  if (proxy->leader == NULL) {
-    proxy->leader = &self;
-    proxy->now_us = clock_us ();
-    proxy_event_locked (proxy, ROUTE_START, 0);
-  }
-  while (!proxy->ended || proxy->searches > 0)
-    if (proxy->leader == &self)
-      run_round (proxy, &self);
-    else
-      stand_by (proxy, &self);
-  if (proxy->leader == &self)
-    end_round (proxy);
-  sem_post (&proxy->standby_wake);
+  while (!proxy->is_loop_over)
+    if (!proxy->is_standby_running)
+      stand_by (proxy);
+    else if (proxy->is_at_disk) {
+      end_round (proxy);
+      wait_or_end (proxy);
+    }
+    else {
+      proxy->is_standby_running = false;
+      sem_post (&proxy->disk_wake);
+    }
   proxy_unlock (proxy);
   return NULL;
 }

@@ -481,7 +481,7 @@ open_session (struct node *node, const struct node_task *task,
   else
     report (node, task, opening->stage, opening->message);
   proxy_lock (node->proxy);
-  local_copy_unref (session.copy, node->proxy->search_jobs);
+  local_reads_unref_copy (node->proxy, session.copy);
   proxy_unlock (node->proxy);
 }
 

@@ -23,6 +23,8 @@
 #include "base/thread.h"
 #include "turnfile.h"
 
+enum { DISK_WAIT_S = 1 }; /* at the end, for the last local reads */
+
 void
 proxy_lock (struct proxy *proxy)
 {
@@ -318,10 +320,9 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
   const char *path = proxy->config.state_path, *why;
   bool has_saved_state;
 
-  proxy->state_lock = -1;
   if (path != NULL) {
-    proxy->state_lock = proxystate_load (path, &proxy->state, &why);
-    if (proxy->state_lock == -1) {
+    proxy->state_lock.fd = proxystate_load (path, &proxy->state, &why);
+    if (proxy->state_lock.fd == -1) {
       snprintf (error, error_size, "state=%s: %s: %m", path, why);
       return false;
     }
@@ -397,12 +398,13 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   }
   proxy->config = *config;
   stalls_init (&proxy->stalls, config->timeout_ms);
-  proxy->epoll = proxy->kick = proxy->timer = proxy->state_lock = -1;
+  proxy->epoll = proxy->kick = proxy->timer = proxy->state_lock.fd = -1;
   pthread_mutex_init (&proxy->turnstile, NULL);
   pthread_mutex_init (&proxy->mutex, NULL);
   pthread_mutex_init (&proxy->save_mutex, NULL);
   sem_init (&proxy->writer_wake, 0, 0);
   sem_init (&proxy->standby_wake, 0, 0);
+  sem_init (&proxy->disk_wake, 0, 0);
   TAILQ_INIT (&proxy->queued);
   TAILQ_INIT (&proxy->unsaved);
   STAILQ_INIT (&proxy->writing);
@@ -473,6 +475,15 @@ start_thread (struct proxy *proxy, const char *name, void *(*run) (void *),
   return 0;
 }
 
+static int
+start_disk_thread (struct proxy *proxy)
+{
+  errno = thread_start (&proxy->disk_thread, "proxy-loop", loop_disk_main,
+                        proxy);
+  proxy->has_disk_thread = errno == 0;
+  return proxy->has_disk_thread ? 0 : -1;
+}
+
 int
 proxy_start (struct proxy *proxy)
 {
@@ -482,13 +493,16 @@ proxy_start (struct proxy *proxy)
   proxy->search_jobs = jobs_new (PROXY_SEARCH_THREADS, proxy);
   if (proxy->search_jobs == NULL)
     return -1;
+  private_fd_move (&proxy->state_lock);
   result = jobs_keep_thread (proxy->search_jobs);
   for (i = 0; i < proxy->config.nodes && result == 0; i++)
     result = start_thread (proxy, "proxy-node", node_main, &proxy->nodes[i]);
   if (result == 0)
     result = start_thread (proxy, "proxy-writer", writer_main, proxy);
-  for (i = 0; i < 2 && result == 0; i++)
-    result = start_thread (proxy, "proxy-loop", loop_main, proxy);
+  if (result == 0)
+    result = start_disk_thread (proxy);
+  if (result == 0)
+    result = start_thread (proxy, "proxy-standby", loop_standby_main, proxy);
   if (result == 0)
     return 0;
   error = errno;
@@ -519,21 +533,53 @@ proxy_end_requests (struct proxy *proxy)
   proxy_unlock (proxy);
 }
 
-void
+static void
+join_disk_thread (struct proxy *proxy)
+{
+  struct timespec until;
+
+  clock_gettime (CLOCK_REALTIME, &until);
+  until.tv_sec += DISK_WAIT_S;
+  if (pthread_timedjoin_np (proxy->disk_thread, NULL, &until) == 0)
+    return;
+  proxy_lock (proxy);
+  proxy->is_disk_given_up = true;
+  proxy_unlock (proxy);
+  pthread_detach (proxy->disk_thread);
+  notice_error ("the disk of this host's copy does not answer: the proxy has "
+                "stopped, but its process may remain until the disk answers");
+}
+
+bool
 proxy_stop (struct proxy *proxy)
 {
+  uint32_t joined = 0;
+
   if (proxy->search_jobs == NULL)
-    return;
+    return !proxy->is_disk_given_up;
+  proxy_end_requests (proxy);
+  /* The nodes' threads end first, because the disk thread closes their copies.
+   */
+  while (joined < proxy->thread_count && joined < proxy->config.nodes)
+    pthread_join (proxy->threads[joined++], NULL);
   proxy_lock (proxy);
   proxy->ended = true;
   stop_locked (proxy);
   proxy_unlock (proxy);
-  while (proxy->thread_count > 0)
-    pthread_join (proxy->threads[--proxy->thread_count], NULL);
-  local_reads_end (proxy);
+  while (joined < proxy->thread_count)
+    pthread_join (proxy->threads[joined++], NULL);
+  if (proxy->has_disk_thread)
+    join_disk_thread (proxy);
   jobs_stop (proxy->search_jobs);
   jobs_free (proxy->search_jobs);
   proxy->search_jobs = NULL;
+  return !proxy->is_disk_given_up;
+}
+
+void
+proxy_unlock_state_file (struct proxy *proxy)
+{
+  private_fd_close (&proxy->state_lock);
 }
 
 static void
@@ -549,6 +595,10 @@ proxy_free (struct proxy *proxy)
   struct conn *conn;
   uint32_t i;
 
+  proxy_unlock_state_file (proxy);
+  /* The disk thread still needs the mutex, and the kernel the buffers. */
+  if (proxy->is_disk_given_up)
+    return;
   /* Free any connections that the per-node threads closed after the loop thread
    * exited.
    */
@@ -563,7 +613,6 @@ proxy_free (struct proxy *proxy)
   close_file (proxy->kick);
   close_file (proxy->timer);
   close_file (proxy->epoll);
-  close_file (proxy->state_lock);
   inflight_free (proxy->table);
   unflushed_end (proxy);
   buffer_pool_empty (&proxy->pool);

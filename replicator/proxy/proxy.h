@@ -86,8 +86,13 @@ int proxy_start (struct proxy *proxy);
  */
 void proxy_end_requests (struct proxy *proxy);
 
-/* Calls proxy_end_requests if necessary, and ends all threads. */
-void proxy_stop (struct proxy *proxy);
+/* Calls proxy_end_requests if necessary, and ends all threads.  Returns false
+ * if a thread or a read still waits for the local disk.
+ */
+bool proxy_stop (struct proxy *proxy);
+
+/* Lets another proxy use the state file.  Call this only just before exit. */
+void proxy_unlock_state_file (struct proxy *proxy);
 
 /* ------------------------------------------------------------- the loop */
 
@@ -121,8 +126,10 @@ struct pool *proxy_pool (struct proxy *proxy);
  */
 uint64_t proxy_size_bytes (const struct proxy *proxy);
 
-/* Is a read of the local copy in progress?  Loop thread only. */
-bool proxy_reads_disk (const struct proxy *proxy);
+/* Is the local copy being read or closed?  Loop thread only. */
+bool proxy_uses_disk (const struct proxy *proxy);
+/* Has the local disk not answered for half a second?  Loop thread only. */
+bool proxy_disk_hangs (const struct proxy *proxy);
 
 /* A function to run in the loop thread.  Any thread may queue a task with
  * proxy_post.

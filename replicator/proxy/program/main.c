@@ -10,6 +10,7 @@
 #include <getopt.h>
 #include <semaphore.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,7 @@
 #include "conf/exposure.h"
 #include "reread-conf.h"
 #include "base/fileio.h"
+#include "guard.h"
 #include "listen.h"
 #include "base/notice.h"
 #include "base/process.h"
@@ -75,6 +77,8 @@ static struct tls_context *keys;
 static char without_http[MESSAGE];
 static bool ending; /* shutting down; used only by the loop */
 static sem_t ended; /* posted when all clients have disconnected */
+/* The loop sends SIGIO to the main thread when it changes this. */
+static atomic_bool disk_hangs;
 
 /* ------------------------------------------------------------ command line */
 
@@ -232,6 +236,10 @@ static void
 on_round (void *opaque)
 {
   (void) opaque;
+  if (disk_hangs != proxy_disk_hangs (proxy)) {
+    disk_hangs = !disk_hangs;
+    kill (getpid (), SIGIO);
+  }
   upgrade_step ();
   clients_grow (&clients);
   clients_end_dead (&clients);
@@ -362,12 +370,47 @@ finish (void)
     proxy_end_requests (proxy);
     wait_ended ();
   }
-  proxy_stop (proxy);
+  bool has_stopped = proxy_stop (proxy);
+
   clients_free (&clients);
   tls_files_free (keys);
   http_free (http);
   proxy_free (proxy);
   options_free (&proxy_table, &options);
+  if (!has_stopped || !guard_stop ())
+    guard_prepare_exit ();
+  /* The exit handlers of a sanitizer would wait for all threads. */
+  if (!has_stopped)
+    _exit (EXIT_SUCCESS);
+}
+
+static void
+follow_disk (void)
+{
+  if (!disk_hangs)
+    guard_stop ();
+  else if (!guard_start ())
+    notice_error ("the disk of this host's copy does not answer, and no second "
+                  "process can be started (%m): a restart of this proxy may "
+                  "wait for that disk");
+}
+
+/* Returns when the proxy must end. */
+static void
+handle_signals (void)
+{
+  for (;;) {
+    int number = guard_wait_for_signal ();
+
+    if (number == SIGUSR2) {
+      upgrade_run ();
+      if (!command.foreground && chdir ("/") == -1)
+        notice_error ("/: %m");
+    }
+    else if (number != SIGIO)
+      return;
+    follow_disk ();
+  }
 }
 
 /* Logs a warning if other machines can connect without a key. */
@@ -396,7 +439,6 @@ int
 main (int argc, char **argv)
 {
   sigset_t signals;
-  int signal_number;
 
   reread_conf (argv);
   upgrade_init (argv);
@@ -417,7 +459,9 @@ main (int argc, char **argv)
   sigaddset (&signals, SIGQUIT);
   sigaddset (&signals, SIGHUP);
   sigaddset (&signals, SIGUSR2);
+  sigaddset (&signals, SIGIO);
   sigprocmask (SIG_BLOCK, &signals, NULL);
+  guard_init (&signals);
   signal (SIGPIPE, SIG_IGN);
   if (read_parameters (argv + optind) == -1)
     return EXIT_FAILURE;
@@ -439,11 +483,7 @@ main (int argc, char **argv)
   process_report_ready ();
   if (upgrade_inherited () != NULL)
     reload_report (without_http[0] != '\0' ? without_http : NULL);
-  while (sigwait (&signals, &signal_number) == 0 && signal_number == SIGUSR2) {
-    upgrade_run ();
-    if (!command.foreground && chdir ("/") == -1)
-      notice_error ("/: %m");
-  }
+  handle_signals ();
   finish ();
   return EXIT_SUCCESS;
 }

@@ -3,6 +3,9 @@
  * result on an abstract unix socket that is named after the proxy's process id
  * (which exec does not change).  The old or the new program connects to this
  * socket, and sends an error message, or nothing if the reload succeeded.
+ *
+ * After a hang of the disk, the proxy and its guard (guard.h) have two process
+ * ids, and either may have got the signal.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,18 +18,24 @@
 #include <string.h>
 #include <sys/pidfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/notice.h"
+#include "guard.h"
 #include "reload.h"
 
 enum {
   TIMEOUT_MS = 30000,
+  SUCCESSOR_MS = 3000, /* for a report after the process has ended */
   TEXT_MAX = 2048,
   NAME_MAX_BYTES = 16, /* the kernel's size limit for a process name */
 };
+
+static const char variable[] = "DUETPROXY_PREDECESSOR";
+static pid_t predecessor; /* 0: none, or it had the same process id */
 
 static socklen_t
 address_of (pid_t proxy, struct sockaddr_un *address)
@@ -40,10 +49,28 @@ address_of (pid_t proxy, struct sockaddr_un *address)
 }
 
 void
-reload_report (const char *error)
+reload_name_predecessor (void)
+{
+  char number[32];
+
+  snprintf (number, sizeof number, "%ld", (long) getpid ());
+  setenv (variable, number, 1);
+}
+
+void
+reload_init (void)
+{
+  const char *number = getenv (variable);
+
+  predecessor = number != NULL ? atoi (number) : 0;
+  unsetenv (variable);
+}
+
+static void
+report_as (pid_t pid, const char *error)
 {
   struct sockaddr_un address;
-  socklen_t length = address_of (getpid (), &address);
+  socklen_t length = address_of (pid, &address);
   int fd = socket (AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
   if (fd == -1)
@@ -51,6 +78,17 @@ reload_report (const char *error)
   if (connect (fd, (struct sockaddr *) &address, length) == 0 && error != NULL)
     send (fd, error, strlen (error), MSG_NOSIGNAL);
   close (fd);
+}
+
+void
+reload_report (const char *error)
+{
+  report_as (getpid (), error);
+  if (guard_pid () != 0)
+    report_as (guard_pid (), error);
+  if (predecessor != 0)
+    report_as (predecessor, error);
+  predecessor = 0;
 }
 
 /* Does PID belong to a duetproxy?  The reload signal would kill other programs,
@@ -69,11 +107,23 @@ is_duetproxy (pid_t pid)
   if (fgets (name, sizeof name, file) != NULL)
     name[strcspn (name, "\n")] = '\0';
   fclose (file);
-  return strcmp (name, "duetproxy") == 0;
+  return strcmp (name, "duetproxy") == 0 || strcmp (name, GUARD_NAME) == 0;
+}
+
+/* Returns -1 if there is no such process. */
+static uid_t
+user_of (pid_t pid)
+{
+  char path[64];
+  struct stat st;
+
+  snprintf (path, sizeof path, "/proc/%ld", (long) pid);
+  return stat (path, &st) == 0 ? st.st_uid : (uid_t) -1;
 }
 
 /* Waits for the proxy PID to report the result of its reload.  Ignores other
- * processes that connect to LISTENER.  Returns false if no report arrives.
+ * programs and users that connect to LISTENER.  Returns false if no report
+ * arrives.
  */
 static bool
 await_report (int listener, int process, pid_t pid, char text[TEXT_MAX])
@@ -81,6 +131,7 @@ await_report (int listener, int process, pid_t pid, char text[TEXT_MAX])
   uint64_t until_ms = clock_ms () + TIMEOUT_MS, now_ms;
   struct pollfd polls[] = { { .fd = listener, .events = POLLIN },
                             { .fd = process, .events = POLLIN } };
+  uid_t user = user_of (pid);
 
   while ((now_ms = clock_ms ()) < until_ms) {
     struct ucred sender = { 0 };
@@ -90,23 +141,27 @@ await_report (int listener, int process, pid_t pid, char text[TEXT_MAX])
 
     if (poll (polls, 2, (int) (until_ms - now_ms)) == -1 && errno != EINTR)
       return false;
-    if (polls[0].revents == 0 && polls[1].revents != 0) {
-      snprintf (text, TEXT_MAX, "it has ended");
-      return true;
+    if (polls[1].revents != 0) {
+      polls[1].fd = -1;
+      until_ms = clock_ms () + SUCCESSOR_MS;
     }
     fd = polls[0].revents != 0 ? accept4 (listener, NULL, NULL, SOCK_CLOEXEC)
                                : -1;
     if (fd == -1)
       continue;
     getsockopt (fd, SOL_SOCKET, SO_PEERCRED, &sender, &size);
-    length = sender.pid == pid ? recv (fd, text, TEXT_MAX - 1, 0) : -1;
+    bool is_trusted = sender.pid == pid ||
+      (sender.uid == user && is_duetproxy (sender.pid));
+
+    length = is_trusted ? recv (fd, text, TEXT_MAX - 1, 0) : -1;
     close (fd);
     if (length < 0)
       continue;
     text[length] = '\0';
     return true;
   }
-  return false;
+  snprintf (text, TEXT_MAX, "it has ended");
+  return polls[1].fd == -1;
 }
 
 int

@@ -16,4 +16,10 @@ int reload_proxy (const char *text);
  */
 void reload_report (const char *error);
 
+/* If the new program gets another process id, the old one calls
+ * reload_name_predecessor.  Each program calls reload_init at its start.
+ */
+void reload_name_predecessor (void);
+void reload_init (void);
+
 #endif /* DUET_RELOAD_H */

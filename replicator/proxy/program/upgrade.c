@@ -3,7 +3,8 @@
  * upgrade.c: live upgrade.  The loop stops reading from the clients, and has
  * some time to answer their requests.  Meanwhile, the main thread sleeps.  The
  * remaining requests are then saved in a memfd (handover.h), and the main
- * thread calls exec.  If the exec fails, the loop resumes.
+ * thread calls exec.  If the exec fails, the loop resumes.  If a thread hangs in
+ * the disk, exec would wait for it, so the guard calls exec (guard.h).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +20,8 @@
 
 #include "base/fileio.h"
 #include "base/notice.h"
+#include "base/process.h"
+#include "guard.h"
 #include "reload.h"
 #include "upgrade.h"
 
@@ -42,6 +45,7 @@ static struct {
   bool wanted; /* an upgrade is pending; used only by the loop */
   uint64_t until_us;
   bool is_saved;
+  bool uses_disk; /* the loop has not waited for the local disk any longer */
   sem_t ready, failed;
 } upgrade;
 
@@ -148,7 +152,8 @@ upgrade_step (void)
     return;
   proxy_flush_soon (proxy);
   flushed = proxy_is_flushed (proxy);
-  if (!(flushed && clients_are_idle (clients) && !proxy_reads_disk (proxy)) &&
+  upgrade.uses_disk = proxy_uses_disk (proxy);
+  if (!(flushed && clients_are_idle (clients) && !upgrade.uses_disk) &&
       proxy_now_us (proxy) < upgrade.until_us)
     return;
   upgrade.wanted = false;
@@ -159,10 +164,6 @@ upgrade_step (void)
       "running");
   else if (!flushed)
     refuse ("no node has answered a flush: the old program keeps running");
-  /* exec would wait for a thread that hangs with the disk. */
-  else if (proxy_reads_disk (proxy))
-    refuse ("the disk of this host's copy does not answer a read: the old "
-            "program keeps running");
   else if (save_all (handover))
     upgrade.is_saved = true;
   else
@@ -265,6 +266,23 @@ check_new_program (char why[TEXT_MAX])
   return status == 0;
 }
 
+/* Returns only after an error. */
+static void
+execute (void)
+{
+  bool is_blocked = upgrade.uses_disk && process_has_blocked_thread ();
+
+  if (!is_blocked && guard_stop ())
+    execv (upgrade.program, upgrade.words);
+  else if (guard_start ()) {
+    reload_name_predecessor ();
+    proxy_unlock_state_file (proxy);
+    guard_exec (upgrade.program, upgrade.words);
+  }
+  refuse ("%s: %s: the old program keeps running", upgrade.program,
+          strerror (errno));
+}
+
 void
 upgrade_run (void)
 {
@@ -282,11 +300,8 @@ upgrade_run (void)
     proxy_post (proxy, &task);
     while (sem_wait (&upgrade.ready) == -1)
       ;
-    if (upgrade.is_saved) {
-      execv (upgrade.program, upgrade.words);
-      refuse ("%s: %s: the old program keeps running", upgrade.program,
-              strerror (errno));
-    }
+    if (upgrade.is_saved)
+      execute ();
     sem_post (&upgrade.failed);
   }
 }
@@ -298,6 +313,7 @@ upgrade_init (char **words)
    */
   upgrade.program = fileio_absolute_path ((const char *) getauxval (AT_EXECFN));
   upgrade.words = words;
+  reload_init ();
   upgrade.home = open (".", O_PATH | O_DIRECTORY | O_CLOEXEC);
   sem_init (&upgrade.ready, 0, 0);
   sem_init (&upgrade.failed, 0, 0);

@@ -5,6 +5,7 @@
  */
 #include "process.h"
 
+#include <glob.h>
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -132,27 +133,76 @@ process_descriptor_limit (void)
 /* ---------------------------------------------------------------- systemd */
 
 /* Like sd_notify(3), without its library. */
-void
-process_report_ready (void)
+static bool
+notify (const char *message)
 {
-  static const char message[] = "READY=1";
   struct sockaddr_un address = { .sun_family = AF_UNIX };
   const char *path = getenv ("NOTIFY_SOCKET");
   size_t length = path != NULL ? strlen (path) : 0;
   int fd;
 
   if (length == 0 || length >= sizeof address.sun_path)
-    return;
+    return false;
   memcpy (address.sun_path, path, length);
   if (path[0] == '@') /* an abstract socket */
     address.sun_path[0] = '\0';
   fd = socket (AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd == -1)
-    return;
-  sendto (fd, message, sizeof message - 1, MSG_DONTWAIT | MSG_NOSIGNAL,
-          (struct sockaddr *) &address,
-          (socklen_t) (offsetof (struct sockaddr_un, sun_path) + length));
+    return false;
+  ssize_t sent = sendto (
+    fd, message, strlen (message), MSG_DONTWAIT | MSG_NOSIGNAL,
+    (struct sockaddr *) &address,
+    (socklen_t) (offsetof (struct sockaddr_un, sun_path) + length));
+
   close (fd);
+  return sent != -1;
+}
+
+void
+process_report_ready (void)
+{
+  notify ("READY=1");
+}
+
+bool
+process_report_main (int64_t pid)
+{
+  char message[32];
+
+  snprintf (message, sizeof message, "MAINPID=%" PRIi64, pid);
+  return notify (message);
+}
+
+/* ------------------------------------------------------------------ /proc */
+
+static bool
+is_blocked (const char *stat_path)
+{
+  FILE *file = fopen (stat_path, "re");
+  char line[64] = "";
+
+  if (file == NULL)
+    return false;
+  const char *name_end = fgets (line, sizeof line, file) != NULL
+    ? strrchr (line, ')')
+    : NULL;
+
+  fclose (file);
+  return name_end != NULL && strncmp (name_end, ") D", 3) == 0;
+}
+
+bool
+process_has_blocked_thread (void)
+{
+  bool found = false;
+  glob_t threads;
+
+  if (glob ("/proc/self/task/*/stat", GLOB_NOSORT, NULL, &threads) != 0)
+    return true;
+  for (size_t i = 0; i < threads.gl_pathc && !found; i++)
+    found = is_blocked (threads.gl_pathv[i]);
+  globfree (&threads);
+  return found;
 }
 
 void

@@ -23,6 +23,13 @@ void process_prepare_threads (void);
  * clients.  Never blocks.
  */
 void process_report_ready (void);
+/* Tells systemd that PID is the main process from now on.  Returns false if
+ * systemd did not start this process, or cannot be reached.
+ */
+bool process_report_main (int64_t pid);
+
+/* Is a thread of this process in a wait that a signal may not end? */
+bool process_has_blocked_thread (void);
 
 /* Returns true if new clients must be refused, because the remaining file
  * descriptors are reserved for the server's own use.
