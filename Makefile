@@ -89,7 +89,7 @@ help:
 # ------------------------------------------------------------------ tests
 
 .PHONY: check test tidy check-kernel check-network check-releases check-boot \
-  check-long check-proxmox check-containers check-trixie
+  check-quick check-long check-proxmox check-containers check-trixie
 
 ## make check          deps, all, then unit and end-to-end tests
 ##   SAN=address       the same under ASan, UBSan and LSan
@@ -102,6 +102,12 @@ check: deps-check
 	@$(MAKE) deps-optional
 	@$(if $(PVE_SRC),$(MAKE) check-proxmox)
 	@$(MAKE) $(all_processors) check-built
+
+## make check-quick    the same without the tests with whole hosts, except
+##                     those that the uncommitted changes can affect
+##   SINCE=main        the changes since that commit instead
+check-quick:
+	@$(MAKE) check QUICK=yes PVE_SRC=
 
 ## make check-long     the same with all repetitions and the long tests
 check-long:

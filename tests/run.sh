@@ -12,9 +12,11 @@
 # Exit status 77 is "skipped".  If a test passes without some of its parts, each
 # line "skip: WHY" of it counts as skipped.  Logs: $BUILD/logs/NAME.log.
 # A test during which a sanitizer reported something has failed, whatever
-# it says itself.  With LONG=yes, tests do all their repetitions.
+# it says itself.  With LONG=yes, tests do all their repetitions.  With
+# QUICK=yes, only the TESTs run that selection.sh chooses.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. tests/selection.sh
 
 export BUILD=${BUILD:-build}
 export SAN=${SAN:-}
@@ -24,7 +26,8 @@ export LONG=${LONG:-}
 unset MAKEFLAGS MFLAGS MAKELEVEL
 # Seconds for each test.  This limit ends a test that hangs, not a slow one.
 TIMEOUT=${TIMEOUT:-$([ -n "$SAN$LONG" ] && echo 3600 || echo 900)}
-# Most tests wait a lot.  free_port has ports for 16 tests.
+# Many tests wait, and leave the processors to others.  free_port has ports for
+# 16 tests.
 JOBS=${JOBS:-$(($(nproc) < 4 ? 4 * $(nproc) : 16))}
 logs=$BUILD/logs
 # libcheck gives each check 4 seconds, which are too few on a busy machine.
@@ -183,6 +186,15 @@ is_slow ()
   return 1
 }
 
+if [ -n "${QUICK:-}" ]; then
+  chosen=$(quick_tests "$@") ||
+    { echo 'run.sh: git cannot list the changes: run make check'; exit 2; }
+  mapfile -t tests <<< "$chosen"
+  echo "left out: $(($# - ${#tests[@]})) tests with whole hosts"
+  set -- "${tests[@]}"
+  unset QUICK
+fi
+
 # Long tests begin first, so that none is left running alone.  The programs come
 # last: they are short, and use the processors while the last scripts wait.
 longest=() with_hosts=() scripts=() programs=() alone=()
@@ -193,8 +205,7 @@ for test in "$@"; do
     alone+=("$test")
   elif is_slow "$file"; then
     longest+=("$test")
-  elif [[ $text =~ /(hosts|guide|mirror|proxmox|setup|witness)-functions ]]
-  then
+  elif [[ $file = *.sh ]] && has_hosts "$file"; then
     with_hosts+=("$test")
   elif [[ $file = *.sh ]]; then
     scripts+=("$test")
