@@ -263,19 +263,29 @@ enum wire_ability {
   WIRE_CAN_FOLLOW = 1024,       /* primary=holder: WIRE_SWITCH_FOLLOW */
   WIRE_CAN_OFFER_RESIGN = 2048, /* WIRE_RESIGN from the backup */
   WIRE_CAN_HELLO_COUNT = 4096, /* a write counter in HELLO's seq, from bit 32 */
-  WIRE_CAN_PROGRESS = 32768,   /* progress */
+  /* HELLO has enum wire_doubt, and the peer's counter in arg, from bit 32. */
+  WIRE_CAN_DOUBT = 16384,
+  WIRE_CAN_PROGRESS = 32768, /* progress */
 };
 
 #define WIRE_ABILITIES                                                    \
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES |      \
                WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE |      \
                WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN | \
-               WIRE_CAN_HELLO_COUNT | WIRE_CAN_PROGRESS))
+               WIRE_CAN_HELLO_COUNT | WIRE_CAN_DOUBT | WIRE_CAN_PROGRESS))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {
   WIRE_OVERRULES = 1,        /* gen_record.overrules of the sender */
   WIRE_CAN_BE_OVERRULED = 2, /* the sender has overruled=resync */
+};
+
+/* More bits in the length of HELLO, with WIRE_CAN_DOUBT: struct gen_doubt. */
+enum wire_doubt {
+  WIRE_WRITTEN = 4,
+  WIRE_CHANGED = 8,
+  WIRE_GIVEN_UP = 16,
+  WIRE_UNWRITTEN = 256, /* the unit of a count of 8 bits */
 };
 
 /* The accepting node's answer to a greeting. */
@@ -342,6 +352,10 @@ void wire_encode_hello (const struct wire_hello *hello,
 /* Refuses all values that are not allowed. */
 enum wire_reason wire_decode_hello (const uint8_t *payload, size_t length,
                                     struct wire_hello *hello);
+uint32_t wire_encode_doubt (const struct gen_doubt *doubt);
+/* Ignores unknown bits, and values that contradict RECORD. */
+struct gen_doubt wire_decode_doubt (uint32_t bits,
+                                    const struct gen_record *record);
 void wire_encode_holder (const struct gen_holder *holder,
                          uint8_t payload[WIRE_HOLDER]);
 /* Decodes a holder.  Returns false if a value is not allowed. */

@@ -151,7 +151,7 @@ check_granted (struct sim *sim, const struct node *node)
       node->wanted_in_doubt && !record->both &&
       record->history[0].kind != GEN_FORCE)
     return;
-  if (sim->model->arbiter == ARBITER_ETCD &&
+  if (sim->model->arbiter == ARBITER_ETCD && !sim->blackout.has_begun &&
       (node->wanted.kind == ADMIN_FORCE || node->wanted.kind == ADMIN_DISCARD))
     sim_fail (sim, "%c does %s, past etcd", 'A' + node->index,
               names[node->wanted.kind]);

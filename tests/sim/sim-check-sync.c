@@ -57,6 +57,7 @@ check_equal (struct sim *sim, const struct node *node)
 {
   uint32_t region, cell;
 
+  blackout_check_equal (sim);
   restore_over (sim);
   hosts_equal (sim);
   /* What is lost now was answered, and its node will hear of it. */

@@ -163,7 +163,7 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
   const struct seen_gen *newest = find_gen (sim, gen_current (peer));
   uint32_t i;
 
-  if (sim->model->force)
+  if (sim->model->force || sim->blackout.has_begun)
     return;
   if (record->discarded.overruled &&
       (peer->overrules || sim->hosts.overruled)) {
@@ -177,7 +177,8 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
     if (((sim->gens[i].acked_by == node && !sim->hosts.overruled) ||
          (sim->gens[i].acked_by >= 0 &&
           gen_knows (record, sim->gens[i].gen))) &&
-        (sim->gens[i].written || !sim->model->hosts) &&
+        (sim->gens[i].written ||
+         (!sim->model->hosts && !record->doubt.given_up)) &&
         !descends (newest, &sim->gens[i]))
       sim_fail (sim,
                 "I1: %c gives up its copy, in which generation %llu.%llx"
@@ -312,6 +313,8 @@ check_record (struct sim *sim, int node, const struct gen_record *record)
 {
   struct seen_gen *seen;
 
+  if (record->data == DATA_SYNCING)
+    blackout_check_target (sim, &sim->nodes[node]);
   if (record->data == DATA_SYNCING && !sim->nodes[node].given_up)
     check_void (sim, node, record);
   if (record->data == DATA_SYNCING || record->outdated)
@@ -490,6 +493,7 @@ check_answer (struct sim *sim, struct node *node, const struct slot *slot,
   if (sim->model->arbiter == ARBITER_ETCD)
     etcd_check_served (sim, node->index, node->gen_before);
   resize_answered (sim, node, op);
+  blackout_note_answer (sim, node, op);
   /* A copy may fail in the very step that answers. */
   if (node->data_before != DATA_CURRENT)
     sim_fail (sim, "I7: %c serves a copy that is %s", 'A' + node->index,

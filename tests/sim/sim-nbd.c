@@ -416,6 +416,7 @@ nbd_request (struct sim *sim, struct nbd *nbd, uint32_t op)
 {
   struct message *message = sim_alloc (sim, sizeof *message);
 
+  blackout_note_request (sim, &sim->ops[op]);
   message->type = MSG_REQUEST;
   message->op = op;
   push_server (sim, nbd, message);

@@ -12,9 +12,9 @@
  * original is not simulated while the clone runs.
  *
  * The peer may fail before it has resynced an old copy of the newest
- * generation.  If that copy goes solo, acknowledged writes are lost, and no
- * node can detect it.  This is a known limit, so the data that clients see in
- * such a run is not checked.
+ * generation.  If that copy goes solo, it serves old data until the peer
+ * returns.  This is a known limit, so the data that clients see in such a run
+ * is not checked.  sim-blackout.c checks that the peer's copy survives.
  */
 #include <assert.h>
 #include <string.h>
@@ -44,14 +44,14 @@ is_restore_due (const struct sim *sim)
 /* Does NODE's image belong to the present pair and size?  Other images are not
  * restored.
  */
-static bool
-image_matches_pair (const struct sim *sim, int node)
+bool
+restore_fits (const struct sim *sim, int node)
 {
   const struct gen_record *then = &sim->images[node].record;
   const struct gen_record *now = &sim->nodes[node].disk.record;
 
-  return then->data != DATA_BLANK && then->size == now->size &&
-    then->node == now->node &&
+  return sim->images[node].taken && then->data != DATA_BLANK &&
+    then->size == now->size && then->node == now->node &&
     then->peer == sim->nodes[1 - node].disk.record.node;
 }
 
@@ -107,6 +107,24 @@ void
 restore_put (struct sim *sim, int node)
 {
   restore_image (sim, &sim->nodes[node], &sim->images[node]);
+}
+
+/* Another program zeroes CELL, and the store notices it at the next start.
+ * If CERTAIN is false, only the file's modification time shows the change.
+ */
+void
+restore_change (struct sim *sim, int node, uint32_t cell, bool certain)
+{
+  struct disk *disk = &sim->nodes[node].disk;
+
+  assert (!sim->nodes[node].alive);
+  sim->spoilt = true;
+  disk->cache[cell] = disk->durable[cell] = TAG_ZERO;
+  check_cell (sim, cell);
+  for (uint32_t i = 0; i * sim->region_cells < disk->cells; i++)
+    disk->map[i / 8] |= (uint8_t) (1u << i % 8);
+  disk->count.own = 0;
+  gen_distrust (&disk->record, certain);
 }
 
 /* Called when NODE creates a generation or accepts a client.  Records whether a
@@ -201,7 +219,7 @@ restore_node (struct sim *sim)
   struct node *n = &sim->nodes[node];
   const struct image *image = &sim->images[node];
 
-  if (!is_restore_due (sim) || !image->taken || !image_matches_pair (sim, node))
+  if (!is_restore_due (sim) || !restore_fits (sim, node))
     return false;
   /* A frozen peer could not reveal the restore. */
   if (sim->nodes[1 - node].pause_until > sim->now_us)
@@ -391,7 +409,7 @@ clone_look (struct sim *sim)
   take_image (&node->disk, &clone->first);
   sim_trace (sim, "%c: has a clone, which is linked in its place",
              'A' + clone->node);
-  if (is_old && image_matches_pair (sim, clone->node))
+  if (is_old && restore_fits (sim, clone->node))
     restore_image (sim, node, &sim->images[clone->node]);
   sim->spoilt = true;
   node_start (sim, node);

@@ -331,6 +331,8 @@ poll_heal (struct sim *sim, uint64_t elapsed_ms)
 {
   const char *why = "requests do not end";
 
+  if (sim->blackout.has_begun && blackout_poll (sim))
+    return;
   if (check_converged (sim, &why) && load_idle (sim) && nodes_idle (sim) &&
       !resize_goes_on (sim)) {
     if (restore_node (sim))
@@ -344,7 +346,8 @@ poll_heal (struct sim *sim, uint64_t elapsed_ms)
     admin_choose_copy (sim);
   if (sim->model->force)
     admin_resolve (sim);
-  else if ((sim->may_split || sim->model->split) && check_diverged (sim)) {
+  else if ((sim->may_split || sim->model->split) && !sim->blackout.has_begun &&
+           check_diverged (sim)) {
     hosts_check_diverged (sim);
     enter (sim, PHASE_DONE);
     return;
@@ -391,6 +394,7 @@ poll (struct sim *sim, const struct sim_event *event)
   case PHASE_RUN:
     resize_reconnect (sim, false);
     restore_note (sim);
+    blackout_note (sim);
     clone_look (sim);
     if ((sim->op_count >= sim->op_limit &&
          sim->fault_next >= sim->fault_count && sim->repairs == 0) ||
@@ -415,7 +419,7 @@ poll (struct sim *sim, const struct sim_event *event)
         else
           history_check (sim);
       }
-      enter (sim, PHASE_DONE);
+      enter (sim, blackout_begin (sim) ? PHASE_HEAL : PHASE_DONE);
     }
     else if (elapsed_ms > READ_LIMIT_MS)
       sim_fail (sim,

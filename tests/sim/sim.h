@@ -27,6 +27,7 @@
  *   sim-once.c    a switchover applies no write twice
  *   sim-hang.c    the volume is served while one disk hangs
  *   sim-replace.c  a cluster moves or rebuilds a copy
+ *   sim-blackout.c  an old or changed copy starts before the good one
  *   sim-resize.c  the volume grows
  *   sim-snapshot.c  snapshots
  *   sim-check.c, sim-check-sync.c   invariants looked at while it runs
@@ -146,6 +147,16 @@ struct clone {
   bool linked; /* it has been: the node was turned away */
   int node;
   struct image first; /* the node's disks meanwhile */
+};
+
+/* An old or changed copy starts before the good one (sim-blackout.c). */
+struct blackout {
+  bool has_begun;
+  bool is_open;      /* no resync has begun since the power cut */
+  bool changes_late; /* the copy is changed after it has served alone */
+  bool differs;      /* the good copy has data that the other one has lost */
+  bool is_written;   /* the other copy has acknowledged a write alone */
+  bool may_diverge;  /* the nodes must assume that it was written */
 };
 
 /* One node gets another host (sim-replace.c). */
@@ -702,6 +713,7 @@ struct sim {
   struct image images[SIM_NODES];
   struct clone clone;
   struct replacement replace;
+  struct blackout blackout;
   uint32_t restores;    /* so far */
   uint64_t tried_until; /* and its clients ask for more until then */
   uint64_t settled_us;  /* the pair is whole and idle since; 0: is not */
@@ -818,6 +830,8 @@ void fault_mend_late (struct sim *sim);
 /* sim-restore.c */
 void restore_take (struct sim *sim, int node);
 void restore_put (struct sim *sim, int node);
+bool restore_fits (const struct sim *sim, int node);
+void restore_change (struct sim *sim, int node, uint32_t cell, bool certain);
 void restore_note (struct sim *sim);
 bool restore_node (struct sim *sim);
 void restore_serves (struct sim *sim, const struct node *node);
@@ -826,6 +840,16 @@ void clone_linked (struct sim *sim);
 void clone_look (struct sim *sim);
 void clone_counted (struct sim *sim);
 bool clone_hides (const struct sim *sim, int node);
+
+/* sim-blackout.c */
+void blackout_note (struct sim *sim);
+bool blackout_begin (struct sim *sim);
+bool blackout_poll (struct sim *sim);
+void blackout_note_request (struct sim *sim, const struct op *op);
+void blackout_note_answer (struct sim *sim, const struct node *node,
+                           const struct op *op);
+void blackout_check_target (struct sim *sim, const struct node *node);
+void blackout_check_equal (struct sim *sim);
 
 /* sim-replace.c */
 void replace_poll (struct sim *sim);

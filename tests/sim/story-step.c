@@ -337,11 +337,14 @@ do_lose_block (struct sim *sim, const struct step_arguments *arguments)
                BLOCK_CELLS, true);
 }
 
-/* One that knows nothing of unreadable blocks, and resigns without asking. */
+/* One that knows nothing of unreadable blocks or of doubtful copies, and
+ * resigns without asking.
+ */
 static void
 do_downgrade (struct sim *sim, const struct step_arguments *arguments)
 {
-  sim->nodes[arguments->node].unable = WIRE_CAN_READ | WIRE_CAN_OFFER_RESIGN;
+  sim->nodes[arguments->node].unable = WIRE_CAN_READ | WIRE_CAN_OFFER_RESIGN |
+    WIRE_CAN_DOUBT;
 }
 
 /* The node finds at its start that the file was changed from outside. */
@@ -355,6 +358,16 @@ do_change_file (struct sim *sim, const struct step_arguments *arguments)
   node->disk.record.data = DATA_FAILED;
   node->disk.record.has_data = false;
   sim->both_fail = true;
+}
+
+/* Only the modification time of the file shows the change. */
+static void
+do_change_block (struct sim *sim, const struct step_arguments *arguments)
+{
+  if (sim->nodes[arguments->node].alive)
+    sim_fail (sim, "this node still runs");
+  restore_change (sim, arguments->node, arguments->number[0] * BLOCK_CELLS,
+                  false);
 }
 
 static void
@@ -670,6 +683,7 @@ static const struct step steps[] = {
   { "NODE's version is older", do_downgrade, true },
   { "NODE's disk fails syncs", do_fail_syncs, false },
   { "NODE's data file is changed", do_change_file, false },
+  { "another program changes block N on NODE", do_change_block, false },
   { "NODE's disk is full", do_fill, false },
   { "NODE's thin pool is full", do_fill_pool, false },
   { "NODE's disk is slow", do_slow, false },

@@ -83,6 +83,10 @@ assert_same (const struct gen_record *a, const struct gen_record *b)
   ck_assert_mem_eq (&a->holder, &b->holder, sizeof a->holder);
   ck_assert_int_eq (a->holder_pending, b->holder_pending);
   ck_assert_int_eq (a->overrules, b->overrules);
+  ck_assert_uint_eq (a->doubt.unwritten, b->doubt.unwritten);
+  ck_assert_int_eq (a->doubt.written, b->doubt.written);
+  ck_assert_int_eq (a->doubt.changed, b->doubt.changed);
+  ck_assert_int_eq (a->doubt.given_up, b->doubt.given_up);
   ck_assert_int_eq (a->discarded.same_data, b->discarded.same_data);
   ck_assert_int_eq (a->discarded.overruled, b->discarded.overruled);
   ck_assert_mem_eq (a->discarded.ids, b->discarded.ids,
@@ -147,6 +151,12 @@ START_TEST (what_is_written_is_read)
                                              .fenced = "beta" };
       record.holder_pending = (flags & 3) == 3;
       record.overrules = (flags & 2) != 0;
+      record.doubt = (struct gen_doubt){
+        .unwritten = flags & 8 ? record.history_count : 0,
+        .written = flags & 16,
+        .changed = flags & 32,
+        .given_up = record.outdated && (flags & 64) != 0,
+      };
       record.discarded.same_data = (flags & 4) != 0;
       record.discarded.overruled = (flags & 8) != 0;
       record.discarded.ids[flags % GEN_DISCARDED] = flags & 16;
@@ -217,7 +227,7 @@ START_TEST (strange_values_are_refused)
   } cases[] = {
     { 8, 2, META_BAD_VERSION },   /* version */
     { 8, 0, META_BAD_VALUE },     /* version 0 never was */
-    { 13, 8, META_BAD_VERSION },  /* features */
+    { 13, 16, META_BAD_VERSION }, /* features */
     { 13, 2, META_BAD_VALUE },    /* a fork, but its fields are empty */
     { 13, 1, META_BAD_VALUE },    /* a holder, but nothing is told of it */
     { 12, 128, META_BAD_VALUE },  /* unreadable, but no range is there */
@@ -255,7 +265,8 @@ START_TEST (strange_values_are_refused)
     { 1916, 1, META_BAD_VALUE }, /* a fork without its feature */
     { 1920, 1, META_BAD_VALUE }, /* the same */
     { 2048, 1, META_BAD_VALUE }, /* a cache id without its feature */
-    { 2056, 1, META_BAD_VALUE }, /* reserved */
+    { 2056, 4, META_BAD_VALUE }, /* a doubt without its feature */
+    { 2060, 1, META_BAD_VALUE }, /* reserved */
     { 2160, 1, META_BAD_VALUE }, /* unreadable without its feature */
     { 4091, 1, META_BAD_VALUE }, /* reserved */
   };

@@ -386,7 +386,7 @@ values_json (const struct engine_status *status)
     " s:o, s:o, s:s, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o,"
     " s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:s?, s:s, s:o, s:o, s:o,"
     " s:o, s:s?, s:s?, s:o, s:o, s:o, s:o, s:o,"
-    " s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b,"
+    " s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b, s:b,"
     " s:o, s:o}",
     "version", duet_version, "replaced", (int) version_is_replaced (), "volume",
     id_or_null_json (record->volume), "node", id_json (record->node), "state",
@@ -418,7 +418,8 @@ values_json (const struct engine_status *status)
     holder_json (status), "active_clients", clients_json (status, false),
     "idle_connections", number_json (status->idle_connections), "written_alone",
     (int) gen_written_alone (record), "overrules", (int) record->overrules,
-    "snapshots", snapshots_json (status), "mirrors",
+    "unconfirmed", (int) gen_is_unconfirmed (record), "snapshots",
+    snapshots_json (status), "mirrors",
     mirrors_of_volume (record->volume, status->names.volume));
 }
 

@@ -262,9 +262,7 @@ distrust (struct store *store, struct gen_record *record, bool changed,
   if (regions % 8 != 0)
     store->map[regions / 8] = (uint8_t) ((1U << regions % 8) - 1);
   identity_adopt (store, keep_samples);
-  record->cached |= changed && record->data != DATA_BLANK;
-  if (changed)
-    record->cache_id = 0;
+  gen_distrust (record, changed);
   metafile_forget_count (store->meta);
   if (metafile_save_pages (store->meta, 0, store->pages, store->map,
                            metafile_count (store->meta)) == -1 ||

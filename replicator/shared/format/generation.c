@@ -140,10 +140,21 @@ gen_adopt (struct gen_record *record, const struct gen_record *other)
   record->has_data = false;
   record->possibly_outdated = false;
   record->overrules = false;
+  record->doubt = (struct gen_doubt){ 0 };
   /* The primary may have served clients in the adopted generations, so none of
    * them counts as idle.
    */
   record->idle = 0;
+}
+
+void
+gen_distrust (struct gen_record *record, bool certain)
+{
+  record->doubt.changed = record->peer != 0 && record->history_count > 0;
+  if (!certain)
+    return;
+  record->cached |= record->data != DATA_BLANK;
+  record->cache_id = 0;
 }
 
 /* --- the table -------------------------------------------------------- */
@@ -329,6 +340,12 @@ is_forced (const struct gen_record *record, uint32_t count)
     if (record->history[i].kind == GEN_FORCE)
       return true;
   return false;
+}
+
+bool
+gen_is_forced (const struct gen_record *me, const struct gen_record *peer)
+{
+  return is_forced (me, gen_fork (me, peer));
 }
 
 /* Can the copy ME be discarded without losing an acknowledged write? MINE and
@@ -635,6 +652,8 @@ gen_decide (const struct gen_record *me, const struct gen_record *peer)
   if (!accepts_peer (me, peer) || !accepts_peer (peer, me))
     return GEN_REFUSE_NODE;
 
+  if (me->doubt.given_up != peer->doubt.given_up)
+    return resync_from (peer->doubt.given_up, peer->doubt.given_up ? me : peer);
   if (me->outdated && peer->outdated)
     return GEN_REFUSE_STALE;
   if (is_reinstated (me, peer) || is_reinstated (peer, me))
@@ -685,7 +704,8 @@ gen_discard (const struct gen_record *me, const struct gen_record *peer)
 {
   uint32_t count = gen_fork (me, peer), used;
   struct gen_discarded next = {
-    .same_data = count <= me->idle && gen_fork (peer, me) <= peer->idle,
+    .same_data = !me->doubt.given_up && count <= me->idle &&
+      gen_fork (peer, me) <= peer->idle,
   };
 
   for (used = 0; used < count && used < GEN_DISCARDED; used++)

@@ -110,6 +110,23 @@ struct gen_discarded {
   bool overruled; /* the newest were given up for the peer's take --fence */
 };
 
+/* What decides the fate of a copy that was restored or changed (freshness.c).
+ * A node is unchecked from its start until its peer has accepted its write
+ * counter.  That check also resets the first three fields.
+ */
+struct gen_doubt {
+  /* Counts the newest generations, if the node has created them while it was
+   * unchecked, and no client has written in them.
+   */
+  uint32_t unwritten;
+  bool written; /* a client has written while the node was solo and unchecked */
+  bool changed; /* another program may have changed the data */
+  /* The copy is outdated, and the peer's copy replaces it even if that one has
+   * an older generation or a lower write counter.
+   */
+  bool given_up;
+};
+
 /*
  * The persistent state of a node.  It is stored in the superblock and sent in
  * the hello, unless a field's comment says otherwise.  history[0] is the
@@ -175,6 +192,7 @@ struct gen_record {
   /* take --fence has chosen this copy, and the peer was not resynced since. */
   bool overrules;
   struct gen_discarded discarded; /* not sent to the peer */
+  struct gen_doubt doubt;         /* sent in the header of the hello */
 };
 
 /* The result of a handshake, from this node's point of view. */
@@ -264,6 +282,11 @@ void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
  */
 void gen_adopt (struct gen_record *record, const struct gen_record *other);
 
+/* Records that another program may have changed the data.  If the change is
+ * CERTAIN, the copy is not served while the peer may have a complete one.
+ */
+void gen_distrust (struct gen_record *record, bool certain);
+
 /* Are both copies up to date in a generation of this kind?  Do not pass
  * GEN_CREATE: a new volume may start with one such copy or with two.
  */
@@ -277,6 +300,9 @@ gen_keeps_both (uint32_t kind)
  * unknown to PEER.
  */
 uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
+
+/* Has promote --force created one of ME's generations that PEER has missed? */
+bool gen_is_forced (const struct gen_record *me, const struct gen_record *peer);
 
 /* Returns ME's list of discarded generations, after ME's copy is given up for
  * PEER's.  If the list is full, the oldest entries are dropped.
@@ -292,6 +318,15 @@ enum gen_fate gen_discarded_fate (const struct gen_discarded *discarded,
  * that the peer has missed?
  */
 bool gen_written_alone (const struct gen_record *record);
+
+/* Has RECORD's node gone on alone after a start, and not met its peer since?
+ * Then the copy may be a restored one.
+ */
+static inline bool
+gen_is_unconfirmed (const struct gen_record *record)
+{
+  return record->doubt.unwritten > 0 || record->doubt.written;
+}
 
 /* For two copies that have diverged (GEN_DIVERGED): returns true if ME can be
  * discarded in favour of PEER, because all its generations since the fork are

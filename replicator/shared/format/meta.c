@@ -19,7 +19,8 @@
  *       8  u32  version         META_VERSION
  *      12  u32  features        1 attempt, 2 cached, 4 growing, 8 grown,
  *                               16 disk, 32 compared, 64 idle, 128 unreadable,
- *                               256 holder, 512 fork, 1024 cache_id;
+ *                               256 holder, 512 fork, 1024 cache_id,
+ *                               2048 doubt;
  *                               an unknown bit counts as a newer version
  *      16  u64  sequence        starts at 1 and is incremented at each write;
  *                               at most INT64_MAX
@@ -75,7 +76,9 @@
  *          (bytes 1916 .. 2047 are zeros without feature 512)
  *    2048  u64  cache_id        with features 2 and 1024, else 0: id of the
  *                               boot whose cache has the unflushed writes
- *    2056  zeros
+ *    2056  u32  doubt           with feature 2048, else 0: struct gen_doubt as
+ *                               in a hello (enum wire_doubt)
+ *    2060  zeros
  *    2160  u32  unreadable      number of ranges, 1 .. 120
  *    2164  u32  0
  *    2168  120 ranges of the data that cannot be read, ascending, without
@@ -162,7 +165,8 @@ enum {
   SLOT_DISCARDED = SLOT_FORK + 4,
   SLOT_FORK_END = SLOT_DISCARDED + GEN_DISCARDED * 8,
   SLOT_CACHE_ID = SLOT_FORK_END,
-  SLOT_UNUSED = SLOT_CACHE_ID + 8,
+  SLOT_DOUBT = SLOT_CACHE_ID + 8,
+  SLOT_UNUSED = SLOT_DOUBT + 4,
   SLOT_UNREADABLE = 2160,
   SLOT_RANGES = SLOT_UNREADABLE + 8,
   SLOT_RANGE = 16,
@@ -186,7 +190,8 @@ enum {
   FEATURE_HOLDER = 256,
   FEATURE_FORK = 512,
   FEATURE_CACHE_ID = 1024,
-  FEATURE_ALL = 2047,
+  FEATURE_DOUBT = 2048,
+  FEATURE_ALL = 4095,
 
   FORK_OVERRULES = 1,
   FORK_SAME_DATA = 2,
@@ -275,6 +280,8 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
     features |= FEATURE_COMPARED;
   if (record->idle != 0)
     features |= FEATURE_IDLE;
+  if (wire_encode_doubt (&record->doubt) != 0)
+    features |= FEATURE_DOUBT;
   if (record->both)
     flags |= FLAG_BOTH;
   if (record->answered)
@@ -303,6 +310,7 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
   put_u64 (slot + SLOT_MADE_SIZE, record->made_size);
   put_u32 (slot + SLOT_IDLE, record->idle);
   put_u64 (slot + SLOT_CACHE_ID, record->cache_id);
+  put_u32 (slot + SLOT_DOUBT, wire_encode_doubt (&record->doubt));
   if ((features & FEATURE_COMPARED) != 0) {
     put_u64 (slot + SLOT_WHOLE_S, record->compared.whole_s);
     put_u64 (slot + SLOT_FOUND_S, record->compared.found_s);
@@ -463,6 +471,16 @@ decode_cache_id (const uint8_t *slot, struct gen_record *record)
     all_bytes (slot + SLOT_UNUSED, SLOT_UNREADABLE - SLOT_UNUSED, 0);
 }
 
+static bool
+decode_doubt (const uint8_t *slot, struct gen_record *record)
+{
+  bool used = (get_u32 (slot + SLOT_FEATURES) & FEATURE_DOUBT) != 0;
+  uint32_t bits = get_u32 (slot + SLOT_DOUBT);
+
+  record->doubt = wire_decode_doubt (bits, record);
+  return used == (bits != 0) && wire_encode_doubt (&record->doubt) == bits;
+}
+
 /* Is the list of unreadable ranges in SLOT valid? */
 static bool
 unreadable_is_valid (const uint8_t *slot, uint64_t size)
@@ -596,7 +614,7 @@ meta_decode (const uint8_t slot[META_SLOT], struct gen_record *record,
       !decode_growth (slot, &found) || !disk_is_valid (slot, found.size) ||
       !decode_compared (slot, &found) || !decode_holder (slot, &found) ||
       !decode_fork (slot, &found) || !decode_cache_id (slot, &found) ||
-      !unreadable_is_valid (slot, found.size))
+      !decode_doubt (slot, &found) || !unreadable_is_valid (slot, found.size))
     return META_BAD_VALUE;
 
   *record = found;

@@ -197,6 +197,19 @@ REASON (RESTORED_HERE,
         "this copy is older than the peer remembers, as after a restore from "
         "a backup, and needs a resync from the peer")
 
+/* See [The data was
+ * changed](#the-data-was-changed-while-the-node-was-stopped).
+ */
+REASON (CHANGED_HERE,
+        "another program may have changed this copy, so it needs a resync from "
+        "the peer")
+
+/* Both copies stay as they are. The peer may serve old data meanwhile. */
+ADVICE (DOUBT_PEER_OLD,
+        "one copy was restored from a backup or changed by another program, "
+        "and the peer's version cannot decide which copy to keep",
+        "upgrade duet on the peer")
+
 /* If the peer is lost, prefer the [clone's](#a-node-was-cloned) copy, unless
  * the clone was stopped long ago. **Lost** otherwise: all writes since the
  * clone took this node's place.
@@ -228,6 +241,18 @@ ADVICE (
   DIVERGED_SERVES_THERE,
   "both copies were written independently, and only the peer serves clients",
   "discard one copy with duetctl discard on its node")
+
+/* See [A node was restored](#a-node-was-restored). First stop the clients of
+ * the copy that you discard. **Lost:** the writes that only that copy has.
+ */
+ADVICE (DIVERGED_RESTORED_HERE,
+        "this copy was restored from a backup or changed by another program, "
+        "and each copy may have writes that the other one lacks",
+        "discard one copy with duetctl discard on its node")
+ADVICE (DIVERGED_RESTORED_THERE,
+        "the peer's copy was restored from a backup or changed by another "
+        "program, and each copy may have writes that the other one lacks",
+        "discard one copy with duetctl discard on its node")
 
 /* The node's state is `failed`. If you keep this copy, read
  * [No whole copy](#no-whole-copy), and then discard the other one.
@@ -874,6 +899,10 @@ REASON (DISCARDED_ALREADY, "this copy was discarded already")
 REASON (DISCARD_NOT_DIVERGED,
         "a copy can be discarded only while the node is diverged and "
         "connected to its peer")
+
+ADVICE (DISCARD_CANCELLED,
+        "both copies were discarded at the same time, so both are kept",
+        "run duetctl discard on only one node")
 
 ADVICE (DISCARD_PEER_FAILED,
         "the peer's store has failed, so its copy cannot replace this one",

@@ -3,8 +3,9 @@
 #
 # A node detects that its image was mounted or modified while it was stopped.
 # It logs this, and gets the peer's data back before it counts as in sync.  A
-# solo node serves the changed image and warns.  A crash alone does not cause a
-# full comparison.  Neither does reading, moving or chmod of the image.
+# solo node serves the changed image and warns, but does not overwrite its peer.
+# A crash alone does not cause a full comparison.  Neither does reading, moving
+# or chmod of the image.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
@@ -168,7 +169,28 @@ wait_state "$first" solo
 node_status "$first" .warnings | grep -q "has changed" ||
   fail "$(node_status "$first")"
 nbdsh "$proxy_uri" 'assert h.pread (7, 50000000) == b"outside"'
+# It has a write that its peer lacks.  But it overwrites the peer's unchanged
+# copy only after a command.
 start_node "$backup"
+wait_state "$backup" diverged
+! cmp -s -n 4096 "$dir/a.img" "$dir/b.img" || fail 'a copy was overwritten'
+ctl "$backup" discard --yes || fail "$(cat "$dir/says")"
 wait_insync
 identical
 nbdsh "$proxy_uri" 'assert h.pread (7, 50000000) == b"outside"'
+
+# Only the modification time shows the change, so the primary serves alone.  No
+# client writes, and the backup's copy wins when it returns.
+first=$(primary)
+backup=$(peer_of "$first")
+stop_nbdkit proxy
+stop_node "$backup"
+stop_node "$first"
+printf 'changed' | dd of="$dir/$first.img" bs=1 seek=61000000 conv=notrunc \
+  status=none
+start_node "$first" takeover=any
+nbdsh "$(node_uri "$first")" 'assert h.pread (7, 61000000) == b"changed"'
+start_node "$backup"
+wait_insync
+identical
+cmp -n 7 -i 61000000:0 "$dir/a.img" /dev/zero || fail 'the changed copy has won'

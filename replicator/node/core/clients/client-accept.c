@@ -315,7 +315,8 @@ may_be_stale (const struct core *core, const struct core_open *open)
   if (!open->proxied || open->shown.epoch == 0)
     return false;
   return core_uses_etcd (core)
-    ? open->shown.epoch > gen_current (&core->record).epoch
+    ? open->shown.epoch > gen_current (&core->record).epoch ||
+      core_fate (core, open->shown) != GEN_VALID
     : !gen_holds (&core->record, open->shown);
 }
 

@@ -220,15 +220,6 @@ admin_denied (struct core *core, uint64_t why)
 
 /* ------------------------------------------------------ forced promotion */
 
-/* With arbiter=etcd, "promote --force" and "discard" are refused: etcd approves
- * each generation, so copies cannot diverge.
- */
-static enum reason
-etcd_refusal (const struct core *core)
-{
-  return core_uses_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
-}
-
 /* Does this copy need a resync before it may serve? */
 static bool
 is_in_doubt (const struct core *core)
@@ -273,7 +264,9 @@ choice_refusal (const struct core *core)
                                           : REASON_FORCE_INCOMPLETE;
 }
 
-/* Returns why "promote --force" is refused, or NONE. */
+/* Returns why "promote --force" is refused, or NONE.  With arbiter=etcd, the
+ * command only makes a copy count again, and etcd approves the generation.
+ */
 static enum reason
 force_refusal (const struct core *core)
 {
@@ -281,8 +274,8 @@ force_refusal (const struct core *core)
 
   if (core->disk.failed)
     return REASON_STORE_FAILED_FORCE;
-  if (core_uses_etcd (core) && !is_in_doubt (core))
-    return etcd_refusal (core);
+  if (core_uses_etcd (core) && !is_in_doubt (core) && !record->doubt.given_up)
+    return REASON_ETCD_DECIDES;
   if (record->data == DATA_BLANK)
     return REASON_FORCE_BLANK;
   if (record->history_count == 0)
@@ -340,8 +333,10 @@ force (struct core *core)
   }
   own (core)->asked = true;
   peering_refused (core, REASON_NONE);
-  if (core_uses_etcd (core))
+  if (core_uses_etcd (core)) {
+    record_reinstate (core);
     alone_peer_resigned (core);
+  }
   else {
     new_generation_begin (core, GEN_FORCE, 0, 0);
     record_confirm (core);
@@ -388,14 +383,20 @@ advance_force (struct core *core)
 
 /* ----------------------------------------------------------- discard */
 
+/* With arbiter=etcd, copies diverge only if one was restored or changed. */
 static enum reason
 discard_refusal (const struct core *core)
 {
+  enum freshness freshness = core->peering.freshness;
+
+  if (core_uses_etcd (core) && freshness != FRESHNESS_KEEP_BOTH)
+    return REASON_ETCD_DECIDES;
   if (core->disk.failed)
     return REASON_STORE_FAILED_DISCARD;
-  if (core->record.outdated)
+  if (core->record.outdated && freshness != FRESHNESS_KEEP_BOTH)
     return REASON_DISCARDED_ALREADY;
-  if (core->phase != LINK_DECIDED || core->peering.relation != REL_DIVERGED)
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_DIVERGED ||
+      freshness == FRESHNESS_KEEP_MINE)
     return REASON_DISCARD_NOT_DIVERGED;
   if (core->peer.hello.record.data != DATA_CURRENT)
     return REASON_DISCARD_PEER_FAILED;
@@ -412,9 +413,7 @@ advance_discard (struct core *core)
   enum reason why;
 
   if (!core->admin.asked) {
-    why = etcd_refusal (core);
-    if (why == REASON_NONE)
-      why = discard_refusal (core);
+    why = discard_refusal (core);
     if (why != REASON_NONE) {
       admin_reply (core, EPERM, why);
       return;
@@ -424,6 +423,8 @@ advance_discard (struct core *core)
   }
   if (core->disk.failed)
     admin_reply (core, EIO, REASON_STORE_FAILED);
+  else if (!core->record.outdated)
+    admin_reply (core, EPERM, REASON_DISCARD_CANCELLED);
   else if (record_is_saved (core)) {
     if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
       link_drop_now (core, REASON_DISCARDED);

@@ -9,6 +9,9 @@
 
 uint32_t discard_fencing (const struct core *core);
 void discard_begin (struct core *core, bool overruled);
+enum reason discard_doubtful (struct core *core);
+bool discard_cancel_both (struct core *core);
+bool discard_is_overruled (const struct core *core);
 enum reason discard_if_decided (struct core *core);
 bool discard_is_peers_turn (const struct core *core);
 void discard_note_target (struct core *core);

@@ -960,7 +960,7 @@ core_must_forget_missed (const struct core *core)
 {
   if (!core->record.outdated)
     return false;
-  return !core->record.both ||
+  return !core->record.both || core->record.doubt.given_up ||
     (core->phase == LINK_DECIDED &&
      !gen_knows (&core->peer.hello.record, gen_current (&core->record)));
 }

@@ -21,6 +21,7 @@
 #include "core/state/overruled.h"
 #include "core/state/record.h"
 #include "core/state/rollback.h"
+#include "core/state/write-counter.h"
 #include "core/structures/bitmaps.h"
 #include "discard.h"
 #include "link-pause.h"
@@ -111,7 +112,7 @@ sync_state (const struct core *core, enum reason *reason)
 static bool
 diverged_serves (const struct gen_record *record)
 {
-  return !record->both && record->data == DATA_CURRENT;
+  return !record->both && record->data == DATA_CURRENT && !record->outdated;
 }
 
 /* Is there a split brain, in which the two copies were written independently?
@@ -125,10 +126,22 @@ is_diverged (const struct core *core)
 }
 
 static enum reason
+restored_reason (const struct core *core)
+{
+  struct freshness_copy me = write_counter_describe (core, true);
+  struct freshness_copy peer = write_counter_describe (core, false);
+
+  return freshness_is_doubtful (&me, &peer) ? REASON_DIVERGED_RESTORED_HERE
+                                            : REASON_DIVERGED_RESTORED_THERE;
+}
+
+static enum reason
 diverged_reason (const struct core *core)
 {
   bool peer = diverged_serves (&core->peer.hello.record);
 
+  if (core->peering.freshness == FRESHNESS_KEEP_BOTH)
+    return restored_reason (core);
   if (core->record.both)
     return peer ? REASON_DIVERGED_SERVES_THERE : REASON_DIVERGED_SERVES_NONE;
   return peer ? REASON_DIVERGED_SERVES_BOTH : REASON_DIVERGED_SERVES_HERE;

@@ -151,7 +151,7 @@ wanted_alone (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
-  if (!record->both || record_needs_peer (core))
+  if (!record->both || record_needs_peer (core) || record->doubt.given_up)
     return GEN_NONE;
   if (core->alone.consent)
     return core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER;

@@ -64,10 +64,12 @@ become_target (struct core *core)
   peering_decided (core, REL_TARGET);
   discard_note_target (core);
   data_receive_follow (core, gen_current (&core->peer.hello.record));
-  /* A blank or failed copy may differ anywhere.  All bits of this node's region
-   * map are set, so that the full comparison survives a crash of either node.
+  /* A blank or failed copy may differ anywhere, and so may two copies of which
+   * one was restored.  All bits of this node's region map are set, so that the
+   * full comparison survives a crash of either node.
    */
-  if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
+  if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED ||
+      (core->record.doubt.given_up && core->record.data != DATA_SYNCING))
     bitmaps_compare_all (core->bitmaps);
   /* The histories forked, and this copy is discarded because it served no
    * client after the fork.  Its dirty bits may be incomplete, so compare all
@@ -138,7 +140,8 @@ refuse (struct core *core, enum gen_verdict verdict)
 }
 
 /* Handles a split brain, in which each copy has generations that the other does
- * not know.  discard.c decides whether this copy is given up.
+ * not know, or in which one copy is doubtful (freshness.c).  discard.c decides
+ * whether this copy is given up.
  */
 static void
 diverge (struct core *core)
@@ -146,6 +149,9 @@ diverge (struct core *core)
   enum reason discarded;
 
   peering_decided (core, REL_DIVERGED);
+  /* The status shows the dirty bits as the most that a discard can lose. */
+  if (core->peering.freshness == FRESHNESS_KEEP_BOTH)
+    bitmaps_compare_all (core->bitmaps);
   discarded = discard_if_decided (core);
   if (discarded != REASON_NONE)
     link_drop_now (core, discarded);
@@ -161,6 +167,60 @@ same_arbiter (const struct core *core)
   return ((peer->features & WIRE_ETCD) != 0) == core_uses_etcd (core) &&
     peer->lease_ms == core->config.lease_ms &&
     peer->grace_ms == core->config.grace_ms;
+}
+
+static enum freshness
+freshness_of (const struct core *core)
+{
+  struct freshness_copy me = write_counter_describe (core, true);
+  struct freshness_copy peer = write_counter_describe (core, false);
+
+  return freshness_decide (&me, &peer);
+}
+
+/* A peer of an older release acts on the histories alone.  If that would
+ * overwrite this copy although it must be kept, the link must be refused.
+ */
+static bool
+is_peer_too_old (const struct core *core)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  enum gen_verdict verdict = gen_decide (&core->record, peer);
+  enum freshness freshness = freshness_of (core);
+
+  if (peering_can (core, WIRE_CAN_DOUBT) || discard_is_overruled (core) ||
+      (freshness != FRESHNESS_KEEP_MINE && freshness != FRESHNESS_KEEP_BOTH))
+    return false;
+  return verdict == GEN_TARGET ||
+    (verdict == GEN_DIVERGED && gen_can_discard (&core->record, peer));
+}
+
+/* Checks *VERDICT for a copy that was restored or changed, and replaces it by
+ * GEN_DIVERGED if it does not hold.  Returns true if the link was dropped.
+ */
+static bool
+check_freshness (struct core *core, enum gen_verdict *verdict)
+{
+  enum freshness freshness = freshness_of (core);
+
+  if (freshness == FRESHNESS_BY_HISTORY || *verdict > GEN_REFUSE_STALE)
+    return false;
+  if (is_peer_too_old (core)) {
+    peering_refused (core, REASON_DOUBT_PEER_OLD);
+    link_bye (core, GEN_REFUSE_STALE, REASON_DOUBT_PEER_OLD);
+    return true;
+  }
+  if (!peering_can (core, WIRE_CAN_DOUBT))
+    return false;
+  *verdict = GEN_DIVERGED;
+  peering_judged (core, freshness);
+  if (gen_is_intact (&core->record)) {
+    disk_failure_recover (core, false);
+    link_drop_now (core, REASON_RECOVERED);
+  }
+  else if (freshness == FRESHNESS_KEEP_PEERS)
+    link_drop_now (core, discard_doubtful (core));
+  return core->phase != LINK_DECIDED;
 }
 
 static void
@@ -199,6 +259,12 @@ decide (struct core *core)
     link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
     return;
   }
+  if (discard_cancel_both (core)) {
+    link_drop_now (core, REASON_DISCARD_CANCELLED);
+    return;
+  }
+  if (check_freshness (core, &verdict))
+    return;
   if (verdict == GEN_SOURCE)
     record_reinstate (core);
   if (link_pause_handshake (core, verdict) ||
@@ -231,19 +297,31 @@ decide (struct core *core)
     liveness_ping (core);
 }
 
+/* An older peer that is refused after the handshake connects again at once.  It
+ * waits if it has got no hello.  So after such a refusal, this node reads the
+ * peer's hello first, and sends none if it must refuse again.
+ */
 static void
 send_hello (struct core *core)
 {
+  bool was_refused = core->peer.lost == REASON_DOUBT_PEER_OLD;
   struct core_action *hello;
+  uint64_t counter;
 
+  if (was_refused && !core->peering.hello_received)
+    return;
+  counter = write_counter_for_hello (core);
   link_fill_hello (core);
   link_enter (core, LINK_HELLO);
+  if (was_refused && is_peer_too_old (core))
+    return;
   hello = link_send (core, WIRE_HELLO_FRAME);
-  hello->frame.arg = WIRE_ABILITIES & ~core->config.disabled;
+  hello->frame.arg = (uint64_t) core->counters.count.peer << 32 |
+    (WIRE_ABILITIES & ~core->config.disabled);
   hello->frame.offset = core->config.version;
-  hello->frame.seq = (uint64_t) write_counter_for_hello (core) << 32 |
-    core->record.idle;
-  hello->frame.length = discard_fencing (core);
+  hello->frame.seq = counter << 32 | core->record.idle;
+  hello->frame.length = discard_fencing (core) |
+    wire_encode_doubt (&core->record.doubt);
 }
 
 void
@@ -266,7 +344,7 @@ handshake_on_hello (struct core *core, const struct wire_hello *hello,
     return;
   }
   peering_hello (core, hello, frame);
-  write_counter_on_hello (core, (uint32_t) (frame->seq >> 32));
+  write_counter_on_hello (core, frame);
   /* A hello proves that the peer lost the previous link.  The peer's lease
    * ended with that link, so this node need not wait for the lease to expire.
    */

@@ -103,6 +103,7 @@ resync_source_on_marks (struct core *core, const struct wire_frame *frame,
   resync_progress_page (core);
   if (page + 1 < pages || finds_restored_copy (core))
     return;
+  record_peer_gave_up (core);
   resync_progress_copy (core);
   resync_holes_start (core);
   if (core->resync.total_bytes >= core->record.size)

@@ -55,7 +55,8 @@ classify_key (const struct core *core, const struct arbiter_answer *answer)
     return KEY_FOREIGN;
   if (gen_id_equal (value->gen, gen_current (record)))
     return KEY_MINE;
-  if (gen_holds (record, value->gen))
+  if (gen_holds (record, value->gen) ||
+      gen_discarded_fate (&record->discarded, value->gen.id) != GEN_VALID)
     return KEY_OLDER;
   child = gen_id_equal (value->parent, gen_current (record)) &&
     value->gen.epoch == gen_current (record).epoch + 1;

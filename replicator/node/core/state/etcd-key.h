@@ -12,7 +12,10 @@ enum key_state {
   KEY_UNREAD,
   KEY_MINE,
   KEY_ABSENT,
-  KEY_OLDER, /* an earlier generation of this node: etcd was restored */
+  /* An earlier generation of this node, because etcd was restored.  Or a
+   * generation that was given up (record_peer_gave_up).
+   */
+  KEY_OLDER,
   /* The key names this node as the creator of a generation that this node does
    * not know.  A node records each generation before it asks etcd, so this node
    * was restored or cloned.

@@ -110,14 +110,16 @@ took_over (const struct core *core)
     core->record.history[0].kind == GEN_TAKEOVER && !core->record.answered;
 }
 
-/* Is this node resyncing the peer?  If so, the peer's lease ended at the
- * handshake.  This node still answers the peer's pings, but the peer serves no
- * client.
+/* Is this node resyncing the peer, or have the copies diverged?  If so, the
+ * peer's lease ended at the handshake.  This node still answers the peer's
+ * pings, but these give the peer no right to serve.
  */
 static bool
-peer_is_target (const struct core *core)
+peer_has_no_lease (const struct core *core)
 {
-  return core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE;
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SOURCE ||
+     core->peering.relation == REL_DIVERGED);
 }
 
 /* Do the leases allow this node to serve?  A primary with a backup needs a
@@ -132,7 +134,7 @@ lease_holds (const struct core *core)
     return true;
   if (core->record.both)
     return core->now_ms < core->lease.ends_ms;
-  return !took_over (core) || peer_is_target (core) ||
+  return !took_over (core) || peer_has_no_lease (core) ||
     core->now_ms >= lease_free_ms (core);
 }
 
@@ -159,8 +161,8 @@ lease_deadline (const struct core *core)
 {
   if (core->record.both && lease_left_ms (core) > 0)
     return core->lease.ends_ms;
-  return core_uses_etcd (core) && took_over (core) && !peer_is_target (core) &&
-      lease_free_ms (core) > core->now_ms
+  return core_uses_etcd (core) && took_over (core) &&
+      !peer_has_no_lease (core) && lease_free_ms (core) > core->now_ms
     ? lease_free_ms (core)
     : UINT64_MAX;
 }

@@ -22,7 +22,8 @@ overruled_is_pending (const struct core *core)
 
   return record->outdated && record->data == DATA_CURRENT &&
     record->discarded.overruled &&
-    record_has_discarded (record, gen_current (record));
+    (record->doubt.given_up ||
+     record_has_discarded (record, gen_current (record)));
 }
 
 /* The snapshot has the id of the overruled generation.  So a node that was

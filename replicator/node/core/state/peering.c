@@ -92,11 +92,13 @@ peering_hello (struct core *core, const struct wire_hello *hello,
 {
   assert (!core->peering.hello_received);
   own (core)->hello_received = true;
-  own (core)->abilities = frame->arg & ~core->config.disabled;
+  own (core)->abilities = (uint32_t) frame->arg & ~core->config.disabled;
   own (core)->version = frame->offset;
   peer_of (core)->hello = *hello;
   peer_of (core)->hello.record.idle = (uint32_t) frame->seq;
   own (core)->fencing = frame->length;
+  peer_of (core)->hello.record.doubt = wire_decode_doubt (
+    peering_can (core, WIRE_CAN_DOUBT) ? frame->length : 0, &hello->record);
 }
 
 /* Do both nodes support ABILITY? */
@@ -104,6 +106,12 @@ bool
 peering_can (const struct core *core, enum wire_ability ability)
 {
   return (core->peering.abilities & (uint64_t) ability) != 0;
+}
+
+void
+peering_judged (struct core *core, enum freshness freshness)
+{
+  own (core)->freshness = freshness;
 }
 
 /* Records the result of the handshake. */

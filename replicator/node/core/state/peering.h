@@ -16,6 +16,7 @@
 #define DUET_CORE_PEERING_H
 
 #include "core.h"
+#include "format/freshness.h"
 
 enum relation {
   REL_NONE,
@@ -42,7 +43,8 @@ struct peering {
   uint64_t version;   /* the peer's duet version, for the status */
   uint32_t fencing;   /* enum wire_fencing of the peer */
   enum relation relation;
-  bool peer_joined; /* the peer has adopted the present generation */
+  enum freshness freshness; /* with REL_DIVERGED: which copy is kept */
+  bool peer_joined;         /* the peer has adopted the present generation */
   enum switch_phase switching;
   uint64_t switch_deadline_ms;
   /* The peer has granted a switchover, which etcd still has to approve. */
@@ -69,6 +71,7 @@ void peering_peer_grown (struct core *core, uint64_t size);
 void peering_hello (struct core *core, const struct wire_hello *hello,
                     const struct wire_frame *frame);
 bool peering_can (const struct core *core, enum wire_ability ability);
+void peering_judged (struct core *core, enum freshness freshness);
 void peering_decided (struct core *core, enum relation relation);
 void peering_await_adoption (struct core *core);
 void peering_joined (struct core *core);

@@ -25,6 +25,7 @@
 
 #include "core/internal.h"
 #include "action.h"
+#include "etcd-key.h"
 #include "record.h"
 
 /* core->record is const so that other source files cannot change it (see OWNED
@@ -107,6 +108,8 @@ record_check (const struct gen_record *record)
   if (record->data == DATA_CURRENT)
     assert (record->history_count > 0);
   assert (record->idle <= record->history_count);
+  assert (record->doubt.unwritten <= record->history_count);
+  assert (record->outdated || !record->doubt.given_up);
   if (record->possibly_outdated)
     assert (record->both && record->cached);
 }
@@ -201,6 +204,45 @@ record_discard (struct core *core, const struct gen_discarded *discarded)
   save (core, true);
 }
 
+/* Like record_outdate, but the peer's copy may be the older one. */
+void
+record_give_up (struct core *core)
+{
+  record_outdate (core);
+  writable (&core->record)->doubt.given_up = true;
+}
+
+/* Called when the peer has durably become the target of a resync.  If it was
+ * given up, this node records the generations that only the peer had.  They
+ * then count neither in etcd's key nor for a proxy that was served in them.
+ */
+void
+record_peer_gave_up (struct core *core)
+{
+  struct gen_record peer = core->peer.hello.record;
+
+  if (!peer.doubt.given_up || gen_fork (&peer, &core->record) == 0)
+    return;
+  peer.discarded = core->record.discarded;
+  writable (&core->record)->discarded = gen_discard (&peer, &core->record);
+  save (core, true);
+}
+
+/* Called when the nodes have checked each other's write counter, and have
+ * agreed on the copy that counts.
+ */
+void
+record_checked (struct core *core)
+{
+  struct gen_doubt *doubt = &writable (&core->record)->doubt;
+
+  saving_of (core)->checked = true;
+  if (!gen_is_unconfirmed (&core->record) && !doubt->changed)
+    return;
+  *doubt = (struct gen_doubt){ .given_up = doubt->given_up };
+  save (core, false);
+}
+
 /* Is GENERATION one of those that this copy has given up? */
 bool
 record_has_discarded (const struct gen_record *record, struct gen_id generation)
@@ -219,13 +261,16 @@ record_overrule (struct core *core)
   assert (!record->both);
   record->overrules = true;
   record->idle = 0;
+  record->doubt.written |= record->doubt.unwritten > 0;
+  record->doubt.unwritten = 0;
   save (core, true);
 }
 
 /* Clears the "outdated" flag, which this node set so that the peer could serve
  * alone.  Called if the peer never answered a client as a solo node, and the
  * peer's copy is now failed or possibly outdated.  In that case, the local copy
- * still has all acknowledged writes.
+ * still has all acknowledged writes.  Also called if the peer's copy is given
+ * up, or if giving up this copy is cancelled.
  */
 void
 record_reinstate (struct core *core)
@@ -233,6 +278,7 @@ record_reinstate (struct core *core)
   if (!core->record.outdated)
     return;
   writable (&core->record)->outdated = false;
+  writable (&core->record)->doubt.given_up = false;
   save (core, true);
 }
 
@@ -356,6 +402,8 @@ record_recover (struct core *core, bool chosen)
   record->data = DATA_CURRENT;
   record->has_data = false;
   record->outdated = record->outdated && !chosen;
+  if (chosen)
+    record->doubt = (struct gen_doubt){ 0 };
   record->possibly_outdated = record->cached && record->both && !chosen;
   if (record->cached)
     record->cache_id = lost_cache_id;
@@ -405,6 +453,21 @@ note_idle (struct core *core, enum gen_kind kind)
     record->idle = idle < record->history_count ? idle + 1 : idle;
 }
 
+/* Counts the new generation in doubt.unwritten.  An ordinary failover is not
+ * counted, so it needs no further write of the superblock.
+ */
+static void
+note_unwritten (struct core *core, enum gen_kind kind)
+{
+  struct gen_record *record = writable (&core->record);
+
+  if (kind != GEN_SOLO && kind != GEN_TAKEOVER)
+    record->doubt.unwritten = 0;
+  else if (!core->saving.checked && record->peer != 0 &&
+           record->doubt.unwritten < record->history_count)
+    record->doubt.unwritten++;
+}
+
 static void
 advance (struct core *core, enum gen_kind kind, uint64_t id, uint64_t client,
          uint64_t session)
@@ -413,6 +476,7 @@ advance (struct core *core, enum gen_kind kind, uint64_t id, uint64_t client,
 
   gen_advance (record, kind, id, client, session);
   record->history[0].made_s = (uint32_t) core->wall_s;
+  note_unwritten (core, kind);
 }
 
 /* Makes this node the primary of the new generation. */
@@ -424,6 +488,9 @@ become_primary (struct core *core, enum gen_kind kind)
   record->primary = record->node;
   record->both = gen_keeps_both (kind);
   record->outdated = record->possibly_outdated = false;
+  record->doubt.given_up = false;
+  if (kind == GEN_FORCE)
+    record->doubt.changed = false;
   if (record->both)
     record->overrules = false;
   else
@@ -444,7 +511,7 @@ record_make (struct core *core, enum gen_kind kind, uint64_t client,
   assert (core->change.kind == GEN_NONE);
   assert (record->data == DATA_CURRENT);
   if (kind == GEN_FORCE)
-    record->outdated = false;
+    record->outdated = record->doubt.given_up = false;
   else
     assert (!record->outdated && !record_needs_peer (core));
   if (kind == GEN_TAKEOVER || kind == GEN_SWITCH)
@@ -566,17 +633,39 @@ record_hold_pending (struct core *core, bool pending)
   save (core, false);
 }
 
-/* Called before requests are started.  If one of them ends the idle
- * generations, resets record.idle to 0, so that this copy can no longer be
- * discarded automatically (gen_can_discard).  Requests wait until the updated
- * superblock is durable.
+/* Is a write in progress that must be recorded in doubt.written?  If etcd has
+ * the generation in which this node was solo at its start, the peer has not
+ * been resynced since.
+ */
+static bool
+is_first_unchecked_write (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (core->requests.writes == 0 || record->both)
+    return false;
+  return record->doubt.unwritten > 0 ||
+    (!core->saving.checked && !record->doubt.written && record->peer != 0 &&
+     !core->config.alone && !etcd_key_confirms (core));
+}
+
+/* Called before requests are started.  Records if one of them ends the idle or
+ * unwritten generations, so that this copy can no longer be discarded
+ * automatically.  Requests wait until the updated superblock is durable.
  */
 void
 record_serve (struct core *core)
 {
-  if (core->record.idle == 0 || !ends_idle (core))
+  struct gen_record *record = writable (&core->record);
+  bool is_first_write = is_first_unchecked_write (core);
+
+  if (!is_first_write && (record->idle == 0 || !ends_idle (core)))
     return;
-  writable (&core->record)->idle = 0;
+  record->idle = 0;
+  if (is_first_write) {
+    record->doubt.unwritten = 0;
+    record->doubt.written = true;
+  }
   save (core, false);
   saving_of (core)->serving = core->saving.version;
 }

@@ -28,6 +28,7 @@ struct saving {
    * requested from etcd, or 0.
    */
   uint64_t old_join;
+  bool checked; /* see struct gen_doubt */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);
@@ -38,6 +39,9 @@ bool record_needs_peer (const struct core *core);
 void record_create (struct core *core);
 void record_outdate (struct core *core);
 void record_discard (struct core *core, const struct gen_discarded *discarded);
+void record_give_up (struct core *core);
+void record_peer_gave_up (struct core *core);
+void record_checked (struct core *core);
 void record_overrule (struct core *core);
 void record_reinstate (struct core *core);
 void record_suspect (struct core *core);

@@ -117,6 +117,7 @@ write_counter_begin (struct core *core)
 {
   struct counters *counters = own (core);
 
+  record_checked (core);
   if (core->counters.counting || !peering_can (core, WIRE_CAN_COUNT))
     return;
   own (core)->counting = true;
@@ -133,6 +134,7 @@ write_counter_link_lost (struct core *core)
   counters->counting = counters->restored = counters->peer_restored = false;
   counters->peer_counted_seq = 0;
   counters->hello_sent = counters->hello_received = 0;
+  counters->hello_remembered = 0;
 }
 
 void
@@ -160,7 +162,8 @@ write_counter_tick (struct core *core)
 
 /* Must the write of the superblock wait?  The counter of a replaced peer must
  * be erased on disk before the superblock names the new peer.  Otherwise the
- * old counter would be compared with the new peer's.
+ * old counter would be compared with the new peer's.  Likewise, counters that
+ * show a restore must be corrected before the superblock ends the resync.
  */
 bool
 write_counter_forgets_peer (const struct core *core)
@@ -346,9 +349,28 @@ write_counter_for_hello (struct core *core)
 }
 
 void
-write_counter_on_hello (struct core *core, uint32_t counter)
+write_counter_on_hello (struct core *core, const struct wire_frame *frame)
 {
-  own (core)->hello_received = counter;
+  own (core)->hello_received = (uint32_t) (frame->seq >> 32);
+  if (peering_can (core, WIRE_CAN_DOUBT))
+    own (core)->hello_remembered = (uint32_t) (frame->arg >> 32);
+}
+
+/* Returns what the hello says of this node's copy (MINE), or of the peer's. */
+struct freshness_copy
+write_counter_describe (const struct core *core, bool mine)
+{
+  const struct counters *counters = &core->counters;
+  struct freshness_copy copy = {
+    .record = mine ? &core->record : &core->peer.hello.record,
+    .counter = mine ? counters->hello_sent : counters->hello_received,
+    .remembered = mine ? counters->count.peer : counters->hello_remembered,
+  };
+
+  if (!peering_can (core, WIRE_CAN_COUNT) ||
+      !peering_can (core, WIRE_CAN_HELLO_COUNT))
+    copy.counter = META_UNKNOWN;
+  return copy;
 }
 
 /* Must a failed copy recover instead of being overwritten, because the other
@@ -491,6 +513,9 @@ write_counter_compare (struct core *core, const struct wire_frame *frame)
     has_forgotten (core, theirs);
   if (core->counters.peer_restored || core->counters.restored)
     counters->known = false;
+  if (core->peering.relation != REL_SYNC &&
+      (theirs < counters->count.peer || counters->durable < known))
+    counters->forgets = FORGETS_PEER;
   /* A backup node whose files were restored must learn that its copy is old.
    * Keep the higher counter, so that the next handshake detects the restore
    * again if this link is lost.
@@ -498,6 +523,10 @@ write_counter_compare (struct core *core, const struct wire_frame *frame)
   if (core->peering.relation != REL_SYNC || !core->counters.peer_restored)
     counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
   bitmaps_want_first (core->bitmaps);
+  /* Likewise, a restored primary keeps its lower counter. */
+  if (core->peering.relation == REL_SYNC && counters->restored &&
+      !counters->peer_restored)
+    return;
   if (counters->count.own < known || counters->count.own == META_UNKNOWN)
     counters->count.own = (uint32_t) known;
 }

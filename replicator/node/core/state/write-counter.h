@@ -6,6 +6,7 @@
 #define DUET_CORE_WRITE_COUNTER_H
 
 #include "core.h"
+#include "format/freshness.h"
 #include "format/meta.h"
 
 /* Which copy of a pair in sync was restored to an older state. */
@@ -29,15 +30,17 @@ struct counters {
   uint64_t counted_seq;
   enum {
     FORGETS_NOTHING,
-    FORGETS_PEER, /* the counter of a replaced peer must be erased on disk */
-    /* A write of the region map is now erasing the replaced peer's counter. */
+    FORGETS_PEER, /* counters on disk are obsolete, and must be replaced */
+    /* A write of the region map is now replacing them. */
     FORGETS_NOW,
   } forgets;
 
   /* The following fields are reset when the link is lost. */
 
   uint32_t hello_sent, hello_received; /* see write_counter_for_hello */
-  bool counting; /* both nodes update their write counters */
+  uint32_t
+    hello_remembered; /* this node's counter, as the peer has stored it */
+  bool counting;      /* both nodes update their write counters */
   /* This copy, or the peer's copy, was restored to an older state. */
   bool restored, peer_restored;
   uint64_t peer_counted_seq; /* the last frame that the peer's counter covers */
@@ -83,7 +86,9 @@ void write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
 uint64_t write_counter_covered_ms (const struct core *core);
 
 uint32_t write_counter_for_hello (struct core *core);
-void write_counter_on_hello (struct core *core, uint32_t counter);
+void write_counter_on_hello (struct core *core, const struct wire_frame *frame);
+struct freshness_copy write_counter_describe (const struct core *core,
+                                              bool mine);
 bool write_counter_protects (const struct core *core, bool mine);
 void write_counter_handshake (struct core *core, enum gen_verdict verdict);
 void write_counter_compare (struct core *core, const struct wire_frame *frame);

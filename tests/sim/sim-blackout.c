@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * sim-blackout.c: an old or changed copy starts before the good one.
+ *
+ * When a run has passed all its checks, both nodes lose power.  One of them is
+ * restored, or another program changes its data.  That node starts first, and
+ * clients may read or write.  Then the good copy returns, while nodes crash and
+ * the link breaks.  The rules are:
+ *
+ *   - Only a command lets a resync overwrite the good copy.
+ *   - The same holds for the other copy, once it has acknowledged a write.
+ *   - If no client has sent a write, the good copy wins without a command.
+ *   - If the copies have diverged, discarding either one repairs the pair.
+ */
+#include "sim.h"
+
+enum {
+  COUNTERS_SYNCED_MS = 3000, /* then the write counters cover all writes */
+  ALONE_MS = 6000,
+  MISHAP_MS = 30,
+};
+
+static bool
+has_blackout (const struct sim *sim)
+{
+  return sim->options.script == NULL && sim->options.seed % 8 == 1 &&
+    !sim->model->force && !sim->model->split;
+}
+
+static struct node *
+bad_node (struct sim *sim)
+{
+  return &sim->nodes[sim->options.seed / 8 % SIM_NODES];
+}
+
+static struct node *
+good_node (struct sim *sim)
+{
+  return &sim->nodes[1 - bad_node (sim)->index];
+}
+
+/* Takes the image at a moment that depends only on the seed. */
+void
+blackout_note (struct sim *sim)
+{
+  if (has_blackout (sim) && !sim->images[bad_node (sim)->index].taken &&
+      sim->op_count > sim->op_limit / 8 * (sim->options.seed / 16 % 8))
+    restore_take (sim, bad_node (sim)->index);
+}
+
+/* --- the faults --------------------------------------------------------- */
+
+static void
+schedule (struct sim *sim, uint64_t longest_ms, sim_handler *run)
+{
+  sim->repairs++;
+  sim_after (sim, sim_below (sim, longest_ms * SIM_MS),
+             (struct sim_event){ .run = run, .node = -1 });
+}
+
+static void
+change_data (struct sim *sim, struct node *node)
+{
+  uint32_t cell = 0;
+
+  sim_trace (sim, "%c: another program changes its data", 'A' + node->index);
+  while (cell + 1 < node->disk.cells && tag_value (node->disk.cache[cell]) == 0)
+    cell++;
+  restore_change (sim, node->index, cell, sim_chance (sim, 3));
+  sim->blackout.differs = true;
+}
+
+static void
+restore_machine (struct sim *sim, struct node *node)
+{
+  sim_trace (sim, "%c: its machine is restored", 'A' + node->index);
+  restore_put (sim, node->index);
+  for (uint32_t i = 0; i < SIM_REGIONS; i++)
+    sim->blackout.differs |= sim->differing[i] > 0;
+  /* The image does not show whether its solo writes have reached the peer. */
+  sim->blackout.may_diverge |= !node->disk.record.both;
+}
+
+static void
+mishap (struct sim *sim, const struct sim_event *event)
+{
+  struct node *node = &sim->nodes[sim_below (sim, SIM_NODES)];
+
+  (void) event;
+  sim->repairs--;
+  if (sim_chance (sim, 2))
+    link_cut (sim);
+  else if (node->alive) {
+    node_crash (sim, node, sim_chance (sim, 2));
+    node_start (sim, node);
+  }
+  if (sim_chance (sim, 2))
+    schedule (sim, MISHAP_MS, mishap);
+}
+
+static void
+start_good_node (struct sim *sim, const struct sim_event *event)
+{
+  struct node *bad = bad_node (sim);
+
+  (void) event;
+  sim->repairs--;
+  if (sim->blackout.changes_late || sim_chance (sim, 4)) {
+    node_crash (sim, bad, true);
+    if (sim->blackout.changes_late)
+      change_data (sim, bad);
+    node_start (sim, bad);
+  }
+  node_start (sim, good_node (sim));
+  if (sim_chance (sim, 2))
+    schedule (sim, MISHAP_MS, mishap);
+}
+
+/* The good copy has failed, or has resigned for a pause, at the last moment. */
+static void
+weaken (struct sim *sim, struct gen_record *record)
+{
+  if (sim_chance (sim, 2)) {
+    sim->store_fault = true;
+    record->data = DATA_FAILED;
+    record->has_data = true;
+  }
+  else if (record->primary != record->node)
+    record->outdated = true;
+}
+
+static void
+cut_power (struct sim *sim, const struct sim_event *event)
+{
+  struct blackout *blackout = &sim->blackout;
+  struct node *bad = bad_node (sim), *good = good_node (sim);
+  bool restores = restore_fits (sim, bad->index) && !sim_chance (sim, 4);
+
+  (void) event;
+  sim->repairs--;
+  sim->old_served = sim->may_split = true;
+  blackout->may_diverge = blackout->changes_late = !restores &&
+    sim_chance (sim, 2);
+  node_crash (sim, good, true);
+  if (!blackout->changes_late) {
+    node_crash (sim, bad, true);
+    if (restores)
+      restore_machine (sim, bad);
+    else
+      change_data (sim, bad);
+    if (blackout->differs && sim_chance (sim, 4))
+      weaken (sim, &good->disk.record);
+    node_start (sim, bad);
+  }
+  blackout->is_open = bad->disk.record.data != DATA_SYNCING;
+  if (sim_chance (sim, 2))
+    sim->reads_percent = 100;
+  sim->tried_until = sim->now_us + sim_below (sim, ALONE_MS * SIM_MS);
+  schedule (sim, ALONE_MS, start_good_node);
+}
+
+/* Called at the end of a run.  Returns true if a blackout follows. */
+bool
+blackout_begin (struct sim *sim)
+{
+  const char *why;
+
+  if (!has_blackout (sim) || sim->blackout.has_begun || sim->may_split ||
+      !check_converged (sim, &why))
+    return false;
+  sim->blackout.has_begun = true;
+  sim->read_next = 0;
+  sim->repairs++;
+  sim_after (sim, COUNTERS_SYNCED_MS * SIM_MS,
+             (struct sim_event){ .run = cut_power, .node = -1 });
+  return true;
+}
+
+/* --- the rules ---------------------------------------------------------- */
+
+void
+blackout_note_request (struct sim *sim, const struct op *op)
+{
+  sim->blackout.may_diverge |= sim->blackout.is_open && op_writes (op);
+}
+
+void
+blackout_note_answer (struct sim *sim, const struct node *node,
+                      const struct op *op)
+{
+  if (sim->blackout.is_open && node == bad_node (sim) && op_writes (op) &&
+      !core_record (node->core)->both)
+    sim->blackout.is_written = true;
+}
+
+/* NODE is about to record that a resync overwrites its copy. */
+void
+blackout_check_target (struct sim *sim, const struct node *node)
+{
+  struct blackout *blackout = &sim->blackout;
+  bool is_good = node == good_node (sim);
+
+  if (!blackout->is_open)
+    return;
+  blackout->is_open = false;
+  /* The winner's next generations may have the epochs of those given up. */
+  sim->etcd.served[node->index] = 0;
+  if (node->given_up || sim->hosts.overruled)
+    return;
+  if (is_good && blackout->differs)
+    sim_fail (sim, "%c is overwritten with an old or changed copy",
+              'A' + node->index);
+  if (!is_good && blackout->is_written)
+    sim_fail (sim, "%c is overwritten, although both copies were written",
+              'A' + node->index);
+}
+
+/* Called when a node takes both copies for equal. */
+void
+blackout_check_equal (struct sim *sim)
+{
+  if (sim->blackout.is_open && sim->blackout.differs)
+    sim_fail (sim, "an old or changed copy counts as in sync");
+}
+
+/* The operator discards a copy if they have diverged, but sometimes gives that
+ * command on both nodes.  Returns true until the blackout's faults are over.
+ */
+bool
+blackout_poll (struct sim *sim)
+{
+  const struct core_command discard = { .kind = ADMIN_DISCARD };
+  const struct blackout *blackout = &sim->blackout;
+  uint64_t loser = sim_below (sim, SIM_NODES);
+
+  if (sim->repairs > 0)
+    return true;
+  if (!check_diverged (sim))
+    return false;
+  if (!blackout->may_diverge && !sim->hosts.overruled)
+    sim_fail (sim, "the copies have diverged, although no client has written");
+  admin_ask (sim, &sim->nodes[loser], &discard);
+  if (sim_chance (sim, 8))
+    admin_ask (sim, &sim->nodes[1 - loser], &discard);
+  if (sim_chance (sim, 2))
+    schedule (sim, MISHAP_MS, mishap);
+  return false;
+}
