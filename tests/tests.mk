@@ -43,9 +43,7 @@ $(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 inputs = -Wl,--start-group $^ -Wl,--end-group
 
 $(BUILD)/tests/check-retain $(BUILD)/tests/check-waits \
-  $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
-$(BUILD)/tests/check-retain $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
-$(BUILD)/tests/check-move: $(BUILD)/libduetctl.a
+  $(BUILD)/tests/check-move $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
 
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
     $(BUILD)/libduet-check.a

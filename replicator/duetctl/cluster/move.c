@@ -148,6 +148,26 @@ send_round (struct move *move, unsigned round)
   return transfer_round (move->transfer, ranges, false);
 }
 
+/* The end of a move restarts the nodes, which would interrupt a rollback.  If
+ * no client writes the snapshot back, the rollback is interrupted already.
+ */
+static bool
+await_rollback (struct move *move)
+{
+  for (uint64_t until_ms = clock_ms () + SWITCH_MS; check_source (move);
+       run_sleep_ms (RETRY_MS)) {
+    json_auto_t *own = ask_status_quietly (move->control);
+    json_auto_t *other = ask_status_quietly (move->other_control);
+
+    if (format_get_connections (own) + format_get_connections (other) > 0)
+      until_ms = clock_ms () + SWITCH_MS;
+    if (string_at (json_object_get (own, "snapshots"), "rollback") == NULL ||
+        clock_ms () >= until_ms)
+      return true;
+  }
+  return false;
+}
+
 static bool
 fill (struct move *move)
 {
@@ -158,7 +178,7 @@ fill (struct move *move)
   move->releases = list_find (snapshots, "state", "kept") == NULL;
   for (unsigned round = 0; round == 0 || (round < rounds && left > LAST_BYTES);
        round++) {
-    if (!send_round (move, round) || !check_source (move))
+    if (!send_round (move, round) || !await_rollback (move))
       return false;
     json_auto_t *changes = snapshot_ask_changes (move->control, move->snapshot,
                                                  NULL, &(int){ 0 });
@@ -286,6 +306,8 @@ send_copy (struct move *move)
   done = send_files (move) && commit (move);
   if (transfer_is_unreadable (move->transfer))
     use_other (move, "its files cannot be read");
+  if (transfer_is_full (move->transfer))
+    use_other (move, "its files would fill the pool of the new host");
   transfer_close (move->transfer);
   return done;
 }

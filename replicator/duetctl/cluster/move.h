@@ -46,5 +46,7 @@ void transfer_set_guard (struct transfer *transfer,
                          bool (*may_continue) (void *opaque), void *opaque);
 /* Has a round failed because it could not read a file? */
 bool transfer_is_unreadable (const struct transfer *transfer);
+/* Has a round failed because the other host's pool is nearly full? */
+bool transfer_is_full (const struct transfer *transfer);
 
 #endif /* DUET_DUETCTL_MOVE_H */

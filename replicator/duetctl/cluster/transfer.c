@@ -5,6 +5,7 @@
  * Each message is a line of JSON.  "open" names a file by the ending of its
  * path.  "length" is followed by so many bytes for "offset", unless "zeros" is
  * set.  "close" makes the file durable, and "sync" asks for a confirmation.
+ * The receiver's only other answer is that its pool is full.
  */
 #include <fcntl.h>
 #include <poll.h>
@@ -21,9 +22,11 @@
 #include "base/free-space.h"
 #include "format/zeros.h"
 #include "move.h"
+#include "net/time-limits.h"
 
 #define SNAPSHOTS ".snapshots/"
 #define DURABLE   "duet-files-are-durable\n"
+#define FULL      "duet-pool-is-full\n"
 
 enum {
   BLOCK = 4096,
@@ -44,7 +47,7 @@ struct transfer {
   uint64_t rate, bytes, began_ms, shown_ms, guarded_ms;
   bool (*may_continue) (void *opaque);
   void *opaque;
-  bool is_stopped, is_unreadable;
+  bool is_stopped, is_unreadable, is_full;
 };
 
 static _Alignas(BLOCK) uint8_t buffer[PIECE];
@@ -67,6 +70,7 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   const char *name = text_at (cluster_entry (cluster, change->key), "name");
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct transfer *transfer = calloc (1, sizeof *transfer);
+  const struct timeval limit = { .tv_sec = LIMIT_SILENT_MS / 1000 };
   int ends[2];
 
   if (transfer == NULL ||
@@ -78,6 +82,8 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
            files_text ("--number=%" PRIu64, change->serial)),
     ends[1]);
   close (ends[1]);
+  setsockopt (ends[0], SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+  setsockopt (ends[0], SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
   transfer->answers = fdopen (ends[0], "r");
   transfer->file = volume_file (name, conf);
   transfer->sent = json_object ();
@@ -99,6 +105,12 @@ bool
 transfer_is_unreadable (const struct transfer *transfer)
 {
   return transfer->is_unreadable;
+}
+
+bool
+transfer_is_full (const struct transfer *transfer)
+{
+  return transfer->is_full;
 }
 
 /* The next attempt may need the room of files that the receiver has open. */
@@ -321,19 +333,40 @@ send_snapshots (struct transfer *transfer, uint64_t began, bool is_last)
   return true;
 }
 
-/* A login script may print text before the answer. */
+/* Returns true for the confirmation.  A login script may print text first. */
 static bool
-await_durable (const struct transfer *transfer)
+read_answer (struct transfer *transfer)
 {
   char line[BLOCK];
 
-  if (!send_message (transfer, json_pack ("{s:b}", "sync", true)))
-    return false;
   errno = EPIPE;
-  while (fgets (line, sizeof line, transfer->answers) != NULL)
+  while (fgets (line, sizeof line, transfer->answers) != NULL) {
     if (strstr (line, DURABLE) != NULL)
       return true;
+    transfer->is_full |= strstr (line, FULL) != NULL;
+  }
   return false;
+}
+
+static bool
+await_durable (struct transfer *transfer)
+{
+  return send_message (transfer, json_pack ("{s:b}", "sync", true)) &&
+    read_answer (transfer);
+}
+
+static void
+report_error (struct transfer *transfer, int error)
+{
+  bool has_ended = error == EPIPE || error == ECONNRESET;
+
+  if (has_ended)
+    read_answer (transfer);
+  complain ("%s was not sent: %s.", transfer->file,
+            has_ended ? "the other host has ended the connection"
+              : error == EAGAIN
+              ? "the other host does not answer.  Check its disk"
+              : strerror (error));
 }
 
 bool
@@ -353,10 +386,7 @@ transfer_round (struct transfer *transfer, const json_t *ranges, bool is_last)
     (!is_last || send_existing (transfer, ".duet", NULL)) &&
     await_durable (transfer);
   if (!good && !transfer->is_stopped)
-    complain ("%s was not sent: %s.", transfer->file,
-              errno == EPIPE || errno == ECONNRESET
-                ? "the other host has ended the connection"
-                : strerror (errno));
+    report_error (transfer, errno);
   act_as_node (false);
   return good;
 }
@@ -373,15 +403,26 @@ struct receiver {
 static bool
 flush_data (struct receiver *receiver)
 {
-  struct free_space space;
-
   receiver->unsynced = 0;
   if (fileio_sync (receiver->fd) == -1)
     return false;
   posix_fadvise (receiver->fd, 0, 0, POSIX_FADV_DONTNEED);
+  return true;
+}
+
+/* The guests of this host need the last room.  The files can be larger than the
+ * move has reserved, because they include its snapshots.
+ */
+static bool
+check_room (const struct receiver *receiver)
+{
+  struct free_space space;
+
   if (!free_space_of_path (receiver->path, &space) ||
       space.used_percent < FULL_PERCENT)
     return true;
+  fputs (FULL, stdout);
+  fflush (stdout);
   errno = ENOSPC;
   return false;
 }
@@ -398,6 +439,8 @@ receive_range (struct receiver *receiver, const json_t *message)
             fallocate (receiver->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                        (off_t) at, (off_t) length) == 0) ||
       fileio_write_zeros (receiver->fd, length, at) == 0;
+  if (!check_room (receiver))
+    return false;
   errno = EPIPE;
   receiver->unsynced += length;
   return length <= PIECE && fread (buffer, length, 1, stdin) == 1 &&

@@ -130,7 +130,6 @@ access_connect (const struct mirror *mirror, size_t i)
     mirror_path (mirror->name, KEY_FILE),
     "-oIdentitiesOnly=yes",
     "-oBatchMode=yes",
-    "-oConnectTimeout=10",
     "-oControlPath=none",
     "-oCompression=no",
     "-oStrictHostKeyChecking=yes",
