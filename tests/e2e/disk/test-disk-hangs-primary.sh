@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The primary's disk neither works nor gives an error: after dead= its
 # status says so, after ten times that the backup takes over, the client
-# sees a pause and no error.  After a restart, the node is brought up to
-# date.  Once with the metadata on a disk that works, once with it on the one
+# sees a pause and no error.  When the disk answers again, the node returns by
+# itself.  Once with the metadata on a disk that works, once with it on the one
 # that hangs; and a node alone only says so.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -41,8 +41,6 @@ round ()
   wait_written 50
   repair_disk data
   wait_written 50
-  stop_node a
-  start_a "$1"
   wait_insync
   stop_writer
   cmp "$dir/data.disk/img" "$dir/b.img" || fail 'the data files differ'

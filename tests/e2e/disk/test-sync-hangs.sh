@@ -74,11 +74,6 @@ hang ()
   "$2_while_hung" "$victim"
   wait_state "$(peer_of "$victim")" solo
   repair_disk "$victim"
-  # Only a former primary needs a restart.
-  if [ "$1" = first ]; then
-    stop_node "$victim"
-    start_with_disk "$victim"
-  fi
   wait_insync 60
   same_images "$dir"/[ab].disk/img || fail 'the data files differ'
 }
