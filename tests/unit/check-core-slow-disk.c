@@ -186,6 +186,22 @@ START_TEST (the_new_primary_knows_which_writes_are_flushed)
 }
 END_TEST
 
+START_TEST (a_busy_peer_gets_time_to_record_a_generation)
+{
+  struct wire_frame grant = { .type = WIRE_SWITCH_GRANT };
+
+  start_pair (PEER);
+  frame (WIRE_SWITCH_OFFER, 0);
+  step (
+    (struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &grant });
+  pass_linked (LIMIT - DEAD, false, false);
+  ck_assert (view ().linked);
+  pass_linked (2 * DEAD, false, false);
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -201,6 +217,7 @@ main (void)
                   requests_continue_during_the_first_flush_of_a_switchover);
   tcase_add_test (tests, a_slow_first_flush_denies_the_switchover);
   tcase_add_test (tests, the_new_primary_knows_which_writes_are_flushed);
+  tcase_add_test (tests, a_busy_peer_gets_time_to_record_a_generation);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -43,18 +43,32 @@ liveness_on_pong (struct core *core, uint64_t token)
 
 /* ---------------------------------------------------------------- timeouts */
 
+/* Does this node wait until the peer has stored something in its metadata? */
 static bool
-awaits_answer (const struct core *core)
+awaits_peer_disk (const struct core *core)
 {
-  if (core->phase == LINK_DRAINING || core->phase == LINK_HELLO)
-    return true;
-  if (core->phase != LINK_DECIDED)
-    return false;
   return core->peering.relation == REL_CREATE ||
     core->resync.phase == SYNC_MARKS ||
     (core->peering.relation == REL_SYNC && !core->peering.peer_joined) ||
-    core->disk.failed || core->pause.resigning == RESIGN_REPORTED ||
     holder_awaits (core);
+}
+
+/* Returns when the peer's answer is late, or UINT64_MAX if none is expected.  A
+ * busy disk gets as much time for the metadata as for a write.  Heartbeats show
+ * meanwhile that the peer is running.
+ */
+static uint64_t
+answer_due_ms (const struct core *core)
+{
+  if (core->phase == LINK_DRAINING || core->phase == LINK_HELLO)
+    return core->heartbeat.answer_ms;
+  if (core->phase != LINK_DECIDED)
+    return UINT64_MAX;
+  if (core->disk.failed || core->pause.resigning == RESIGN_REPORTED)
+    return core->heartbeat.answer_ms;
+  return awaits_peer_disk (core)
+    ? core->heartbeat.answer_ms + (CORE_STALL_FACTOR - 1) * core->config.dead_ms
+    : UINT64_MAX;
 }
 
 /* Returns the time at which a silent peer counts as dead.  While this node's
@@ -88,7 +102,7 @@ ping_due_ms (const struct core *core)
 void
 liveness_check_answer (struct core *core)
 {
-  if (awaits_answer (core) && core->now_ms >= core->heartbeat.answer_ms)
+  if (core->now_ms >= answer_due_ms (core))
     link_bye (core, WIRE_BYE_DEADLINE, REASON_PEER_SLOW_TO_ANSWER);
 }
 
@@ -108,8 +122,7 @@ liveness_tick (struct core *core)
 uint64_t
 liveness_deadline (const struct core *core)
 {
-  uint64_t deadline = awaits_answer (core) ? core->heartbeat.answer_ms
-                                           : UINT64_MAX;
+  uint64_t deadline = answer_due_ms (core);
   const uint64_t others[] = {
     ping_due_ms (core),
     silent_at (core),
