@@ -266,6 +266,51 @@ index_forget (struct snapshots *snapshots)
   free (path);
 }
 
+static void
+summarize (const uint8_t *slot, struct snapshot_summary *summary)
+{
+  uint64_t ended = (uint64_t) get_u32 (slot + 48) + get_u32 (slot + 52);
+
+  for (uint32_t i = 0; i < get_u32 (slot + 12); i++) {
+    const uint8_t *from = slot + entry_at (i);
+
+    if (get_u32 (from + 24) != SNAPSHOT_KEPT ||
+        summary->kept_count == SNAPSHOTS_MAX)
+      continue;
+    struct snapshot_label *label = &summary->kept[summary->kept_count++];
+
+    *label = (struct snapshot_label){ .id = get_u64 (from),
+                                      .made_ms = get_u64 (from + 8) };
+    memcpy (label->name, from + 32, SNAPSHOT_NAME - 1);
+  }
+  summary->ended_count = ended <= SNAPSHOTS_MISSED ? (uint32_t) ended : 0;
+  for (uint32_t i = 0; i < summary->ended_count; i++)
+    summary->ended[i] = get_u64 (slot + MISSED_AT + (size_t) i * MISSED);
+}
+
+int
+snapshots_summarize (const char *beside, struct snapshot_summary *summary)
+{
+  uint8_t *slots = calloc (2, EXTENDED);
+  char *path;
+
+  summary->kept_count = summary->ended_count = 0;
+  if (slots == NULL || asprintf (&path, FOLDER_NAME "/index", beside) == -1)
+    abort ();
+  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+  int64_t first = fd != -1 ? read_slot (fd, 0, slots) : -1;
+  int64_t second = first != -1 ? read_slot (fd, 1, slots + EXTENDED) : -1;
+  int error = second == -1 ? errno : first == 0 && second == 0 ? EINVAL : 0;
+
+  if (error == 0)
+    summarize (second > first ? slots + EXTENDED : slots, summary);
+  if (fd != -1)
+    close (fd);
+  free (path);
+  free (slots);
+  return result_of (error == ENOENT ? 0 : error);
+}
+
 /* -------------------------------------------------------------- writing */
 
 /* Stores the pending or the confirmed entries from position FIRST on.  Returns

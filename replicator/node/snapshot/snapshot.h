@@ -91,6 +91,18 @@ struct snapshots *snapshots_open (struct store *store,
                                   char *why, size_t why_size);
 void snapshots_close (struct snapshots *snapshots);
 
+struct snapshot_summary {
+  uint32_t kept_count, ended_count;
+  struct snapshot_label kept[SNAPSHOTS_MAX];
+  /* Ids of the deleted and released snapshots that are still remembered. */
+  uint64_t ended[SNAPSHOTS_MISSED];
+};
+
+/* Reads the index in BESIDE.snapshots, and changes nothing.  A node may use the
+ * files meanwhile.  Without an index, the summary is empty.
+ */
+int snapshots_summarize (const char *beside, struct snapshot_summary *summary);
+
 /* Returns true if NAME is valid for a snapshot: it consists of letters, digits
  * and ".:_+@-", and begins with a letter or digit.
  */
