@@ -11,6 +11,7 @@
 #include "conf/inherit.h"
 #include "conf/server-command.h"
 #include "duetctl/host/task.h"
+#include "duetctl/host/unit-state.h"
 #include "duetctl/volume/create.h"
 
 enum { ETCD_ATTEMPTS = 10 };
@@ -51,17 +52,13 @@ static json_t *
 running_settings (long pid)
 {
   json_t *settings = json_object ();
-  FILE *file = fopen (files_text ("/proc/%ld/cmdline", pid), "re");
-  CLEANUP_FREE char *word = NULL;
-  char previous[4] = "";
-  size_t size = 0;
+  json_auto_t *words = unit_state_command (pid);
+  const char *previous = "";
 
-  while (file != NULL && getdelim (&word, &size, '\0', file) != -1) {
-    add_setting (settings, previous, word);
-    snprintf (previous, sizeof previous, "%.3s", word);
+  list_foreach (word, words) {
+    add_setting (settings, previous, json_string_value (word));
+    previous = json_string_value (word);
   }
-  if (file != NULL)
-    fclose (file);
   return settings;
 }
 

@@ -79,3 +79,30 @@ calls_sync_all (struct cluster *cluster, const char *key)
   report_publish (cluster);
   return good;
 }
+
+void
+calls_confirm_names (const struct cluster *cluster)
+{
+  json_auto_t *newest = NULL;
+
+  volume_foreach_other (node, cluster->pair) {
+    json_auto_t *request = json_pack ("{s:s}", "step", "record");
+    json_auto_t *record = reach_has_ssh (node)
+      ? remote_send (volume_via (cluster->pair), node, COMMAND, request)
+      : NULL;
+
+    if (number_at (record, "revision") > number_at (newest, "revision")) {
+      json_decref (newest);
+      newest = json_incref (record);
+    }
+  }
+  CLEANUP_CLOSE int lock = sync_lock ();
+  json_auto_t *own = files_load (CLUSTER_COPY);
+
+  if (newest == NULL)
+    known_names_expire ();
+  else
+    known_names_save (
+      number_at (own, "revision") > number_at (newest, "revision") ? own
+                                                                   : newest);
+}

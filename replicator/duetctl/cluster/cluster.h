@@ -124,6 +124,44 @@ json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
  * Returns false if one of them has failed with the volume KEY.  "" means any.
  */
 bool calls_sync_all (struct cluster *cluster, const char *key);
+/* If etcd does not answer: takes the names from the newest record that a host
+ * has stored.  If no other host answers either, the names expire.
+ */
+void calls_confirm_names (const struct cluster *cluster);
+
+/* ------------------------------------------------------------ known-names.c */
+
+/* Lets the proxies start that have the same name in RECORD. */
+void known_names_save (const json_t *record);
+/* Lets new clients wait for the next known_names_save. */
+void known_names_expire (void);
+/* May a new client use the volume that has this NAME here? */
+bool known_names_check (const char *name);
+void known_names_await (const char *name);
+
+/* ---------------------------------------------------------------- restart.c */
+
+struct command;
+
+/* If the node of NAME runs, checks that it could start again with the
+ * VOLUME.conf TEXT, or with its present one if TEXT is NULL.
+ */
+bool restart_check (const char *name, const char *text);
+/* The same before the node stops.  Until restart_end of NEXT_NAME, the node of
+ * that name starts with the applied settings of NAME.
+ */
+bool restart_prepare (const char *name, const char *next_name,
+                      const char *text);
+void restart_end (const char *name);
+/* For duet-start: changes the node's COMMAND after restart_prepare. */
+void restart_use_applied (const char *name, struct command *command);
+/* Returns the APPLIED command line, with the peer and the name of FRESH. */
+json_t *restart_merge (const json_t *applied, const json_t *fresh,
+                       bool is_renamed);
+/* Returns the VOLUME.conf of NAME for a new peer: without placement=, and
+ * without edits that the node does not use.
+ */
+json_t *restart_applied_text (const char *name);
 
 /* ------------------------------------------------------------- copy-files.c */
 
@@ -159,8 +197,9 @@ json_t *sync_volumes (struct cluster *cluster);
 /* Writes the VOLUME.conf of KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
                       json_t *hosts, uint64_t serial);
-/* Returns the VOLUME.conf of NAME without that line. */
-json_t *sync_read_settings (const char *name);
+/* Calls restart_prepare for that file. */
+bool sync_prepare_restart (const struct cluster *cluster, const char *key,
+                           json_t *hosts, uint64_t serial);
 /* Takes the lock, reads the record, follows it, and reports.  Returns like
  * sync_volumes, or NULL.
  */

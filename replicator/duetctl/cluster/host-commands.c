@@ -29,6 +29,8 @@ run_scheduled (void)
   complain_collect (false);
   if (errors == NULL) {
     report_failure (json_string_value (why));
+    if (cluster.pair != NULL && cluster.record == NULL)
+      calls_confirm_names (&cluster);
     return EXIT_UNREACHABLE;
   }
   object_foreach (key, text, errors)

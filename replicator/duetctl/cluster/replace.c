@@ -71,7 +71,7 @@ commit (struct cluster *cluster, void *argument)
     return false;
   set_number (entry, "serial", change->serial);
   json_object_set_new (entry, "text",
-                       sync_read_settings (text_at (entry, "name")));
+                       restart_applied_text (text_at (entry, "name")));
   json_object_del (entry, "next");
   return true;
 }
@@ -114,10 +114,19 @@ replace_commit (struct cluster *cluster, struct replacement *change)
 
   if (conf == NULL || conf->key != strtoull (change->key, NULL, 16))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
-  return hosts != NULL && await_only_member (cluster, change) &&
-    sync_write_conf (cluster, change->key, hosts, change->serial) &&
-    units_run_job ("restart", "duet", name) &&
-    await_only_member (cluster, change) &&
+  if (hosts == NULL || !await_only_member (cluster, change))
+    return false;
+  if (!sync_prepare_restart (cluster, change->key, hosts, change->serial))
+    return false;
+  bool restarted = sync_write_conf (cluster, change->key, hosts,
+                                    change->serial) &&
+    units_run_job ("restart", "duet", name);
+
+  /* After a failed start, sync.c starts the node with its former peer. */
+  if (!restarted)
+    return false;
+  restart_end (name);
+  return await_only_member (cluster, change) &&
     cluster_update (cluster, commit, change);
 }
 
@@ -145,13 +154,43 @@ rebuild_after_ms (const struct cluster *cluster)
   return ms;
 }
 
+/* Adds to PROBLEMS why a lost copy cannot be rebuilt.  Such a volume then counts
+ * as paused in VIEW, so that it does not hold back the others.
+ */
+static void
+find_obstacles (struct cluster *cluster, struct place_view *view,
+                json_t *problems)
+{
+  int me = view_index (cluster, cluster->me);
+
+  complain_collect (true);
+  for (size_t i = 0; i < view->count; i++) {
+    struct place_volume *volume = &view->volumes[i];
+    const char *name = text_at (cluster_entry (cluster, volume->key), "name");
+
+    if (!place_is_lost (volume, me, rebuild_after_ms (cluster)) ||
+        (view_choose (cluster, volume, NO_HOST) != NO_HOST &&
+         restart_check (name, NULL)))
+      continue;
+    json_auto_t *why = complain_take ();
+
+    problems_add (problems, PROBLEM_UNFINISHED, name,
+                  "its second copy is not rebuilt, because %s",
+                  json_string_value (why));
+    volume->is_paused = true;
+  }
+  complain_collect (false);
+}
+
 static bool
-rebuild_next (struct cluster *cluster, int me)
+rebuild_next (struct cluster *cluster, json_t *problems)
 {
   struct place_view *view = view_build (cluster);
   struct replacement change = { .to = NO_HOST };
   const struct place_volume *volume;
+  int me = view_index (cluster, cluster->me);
 
+  find_obstacles (cluster, view, problems);
   /* The report of a host outlasts it by some seconds. */
   while ((volume = place_next_rebuild (view, me, rebuild_after_ms (cluster),
                                        &change.to)) != NULL &&
@@ -170,25 +209,6 @@ rebuild_next (struct cluster *cluster, int me)
 void
 replace_lost_copies (struct cluster *cluster, json_t *problems)
 {
-  int me = view_index (cluster, cluster->me);
-
-  while (rebuild_next (cluster, me))
+  while (rebuild_next (cluster, problems))
     ;
-  const struct place_view *view = view_build (cluster);
-
-  complain_collect (true);
-  for (size_t i = 0; i < view->count; i++) {
-    const struct place_volume *volume = &view->volumes[i];
-
-    if (place_is_lost (volume, me, rebuild_after_ms (cluster)) &&
-        view_choose (cluster, volume, NO_HOST) == NO_HOST) {
-      json_auto_t *why = complain_take ();
-
-      problems_add (problems, PROBLEM_UNFINISHED,
-                    text_at (cluster_entry (cluster, volume->key), "name"),
-                    "its second copy is not rebuilt, because %s",
-                    json_string_value (why));
-    }
-  }
-  complain_collect (false);
 }

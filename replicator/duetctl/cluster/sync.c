@@ -11,6 +11,7 @@
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
+#include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
 #include "format/generation.h"
@@ -25,8 +26,9 @@ sync_lock (void)
 
 /* -------------------------------------------------------------- VOLUME.conf */
 
-json_t *
-sync_read_settings (const char *name)
+/* Returns the VOLUME.conf of NAME without placement=. */
+static json_t *
+read_settings (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
   json_auto_t *file = conf != NULL ? conf_files_text (conf->path) : NULL;
@@ -45,19 +47,17 @@ sync_read_settings (const char *name)
 /* A node keeps what the user has added to its file.  A new node needs the
  * settings of its peer, which the record has.
  */
-bool
-sync_write_conf (const struct cluster *cluster, const char *key, json_t *hosts,
-                 uint64_t serial)
+static char *
+format_conf (const struct cluster *cluster, const char *key, json_t *hosts,
+             uint64_t serial)
 {
   const json_t *entry = cluster_entry (cluster, key);
   const char *name = text_at (entry, "name"), *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *own = conf != NULL && !conf_is_elsewhere (conf)
-    ? sync_read_settings (name)
+    ? read_settings (name)
     : NULL;
-  json_auto_t *task = json_object ();
-  CLEANUP_FREE char *path = conf_path (name);
-  CLEANUP_FREE char *text = format_text (
+  char *text = format_text (
     "%s", own != NULL ? json_string_value (own) : text_at (entry, "text"));
 
   if (text[0] != '\0' && text[strlen (text) - 1] != '\n')
@@ -67,8 +67,30 @@ sync_write_conf (const struct cluster *cluster, const char *key, json_t *hosts,
     before = ",";
   }
   format_append (&text, "/%s.%" PRIu64 "\n", key, serial);
+  return text;
+}
+
+bool
+sync_write_conf (const struct cluster *cluster, const char *key, json_t *hosts,
+                 uint64_t serial)
+{
+  const char *name = text_at (cluster_entry (cluster, key), "name");
+  json_auto_t *task = json_object ();
+  CLEANUP_FREE char *path = conf_path (name);
+  CLEANUP_FREE char *text = format_conf (cluster, key, hosts, serial);
+
   return path != NULL && task_write (name, TASK_PLACE, task) &&
     conf_files_write (path, text);
+}
+
+bool
+sync_prepare_restart (const struct cluster *cluster, const char *key,
+                      json_t *hosts, uint64_t serial)
+{
+  const char *name = text_at (cluster_entry (cluster, key), "name");
+  CLEANUP_FREE char *text = format_conf (cluster, key, hosts, serial);
+
+  return restart_prepare (name, name, text);
 }
 
 /* ---------------------------------------------------------- names that end */
@@ -81,11 +103,24 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
   bool erases = has_key (json_object_get (cluster->record, "erased"), key);
 
   task_end (volume->name, TASK_PLACE);
+  restart_end (volume->name);
   if (!conf_is_elsewhere (volume->conf))
     return delete_here (volume->name, file, erases) == EXIT_OK;
   return units_stop (volume->name) &&
     delete_default_proxy_state (volume->name) &&
     files_save (volume->conf->path, NULL);
+}
+
+/* A client that waits for the proxy means the volume that has the name now.
+ * Its connection is closed, because it would count as a client of this volume.
+ */
+static bool
+drop_waiting_clients (const char *name)
+{
+  return units_is_active (PROXY_UNIT (name)) ||
+    clients_count_here (name) == 0 ||
+    (units_stop_if_active (SOCKET_UNIT (name)) &&
+     units_run_job ("stop", "duetproxy", name));
 }
 
 /* Two volumes may have swapped their names while this host was away.  Then the
@@ -105,10 +140,17 @@ follow_name (const struct cluster *cluster, const struct volume *volume,
 
   if (cluster_entry (cluster, key) == NULL)
     return remove_volume (cluster, volume, key);
-  if (rename_volume (&request) != EXIT_OK)
+  if (!drop_waiting_clients (volume->name))
     return false;
-  task_end (volume->name, TASK_PLACE);
-  return true;
+  if (has_key (entry_hosts (cluster_entry (cluster, key)), cluster->me) &&
+      !restart_prepare (volume->name, request.new_name, NULL))
+    return false;
+  int status = rename_volume (&request);
+
+  restart_end (request.new_name);
+  if (status == EXIT_OK)
+    task_end (volume->name, TASK_PLACE);
+  return status == EXIT_OK;
 }
 
 /* Returns true if a volume had to be deleted or renamed. */
@@ -214,8 +256,10 @@ start_units (const struct own *own)
   if (own->local.is_host && is_single && !has_own_files (own))
     return fail_with (false, "%s: its last copy is missing on this host.",
                       own->name);
-  if (units_start (own->name) != EXIT_OK ||
-      (own->local.is_host && is_single && !confirm_only_copy (own)) ||
+  if (units_start (own->name) != EXIT_OK)
+    return false;
+  restart_end (own->name);
+  if ((own->local.is_host && is_single && !confirm_only_copy (own)) ||
       (own->local.has_conf && !units_reload_proxy (own->name)))
     return false;
   task_end (own->name, TASK_PLACE);
@@ -225,6 +269,10 @@ start_units (const struct own *own)
 static bool
 carry_out (const struct own *own, unsigned steps)
 {
+  if (steps == (PLACE_STOP | PLACE_CONFIGURE) &&
+      !sync_prepare_restart (own->cluster, own->key, entry_hosts (own->entry),
+                             own->local.serial))
+    return false;
   if ((steps & PLACE_STOP) != 0 && !units_stop_node (own->name))
     return false;
   /* A disk that has failed, or is missing, must not keep the proxy from the new
@@ -313,6 +361,7 @@ follow_record (struct cluster *cluster, json_t *errors)
   json_auto_t *record = json_incref (cluster->record);
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
+  known_names_save (record);
   /* A recovery without etcd must know all that a host has acted on. */
   if (!json_equal (stored, record) && !files_save (CLUSTER_COPY, record)) {
     object_foreach (key, entry, cluster_volumes (cluster))

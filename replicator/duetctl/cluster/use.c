@@ -25,8 +25,12 @@ catch_up (void)
   CLEANUP_CLOSE int output = dup (STDOUT_FILENO);
 
   dup2 (STDERR_FILENO, STDOUT_FILENO);
-  if (cluster_open (&cluster) && !json_equal (stored, cluster.record))
+  if (!cluster_open (&cluster))
+    calls_confirm_names (&cluster);
+  else if (!json_equal (stored, cluster.record))
     json_decref (sync_host (&cluster));
+  else
+    known_names_save (cluster.record);
   fflush (stdout);
   dup2 (output, STDOUT_FILENO);
 }
@@ -91,6 +95,8 @@ use_volume (const struct takeover_request *request, const char *name,
   catch_up ();
   if (!volume_check_exists (name))
     return EXIT_NO_VOLUME;
+  if (!known_names_check (name))
+    return EXIT_REFUSED;
   json_auto_t *node = await_server (name, request->other != OTHER_ONLINE);
   json_auto_t *problems = node != NULL ? problems_of_status (node) : NULL;
   int status = node != NULL ? prepare (request, name) : EXIT_REFUSED;

@@ -34,6 +34,17 @@ check_free (const struct cluster *cluster, const char *name)
 
 /* ------------------------------------------------------------------- delete */
 
+/* In Proxmox VE, vm-101-disk-0.base-100-disk-0 reads base-100-disk-0. */
+static bool
+is_clone_of (const char *name, const char *template)
+{
+  const char *dot = strchr (name, '.');
+
+  return dot != NULL && names_guest (name) != 0 &&
+    strncmp (template, "base-", strlen ("base-")) == 0 &&
+    strcmp (dot + 1, template) == 0;
+}
+
 /* Have all hosts reported since REVISION, and without the volume KEY? */
 static bool
 is_gone_everywhere (const struct cluster *cluster, const char *key,
@@ -63,6 +74,28 @@ remove_entry (struct cluster *cluster, void *argument)
       work->erases)
     set_number (erased, work->key, number_at (cluster->record, "revision"));
   return json_object_set_new (cluster->record, "erased", erased) == 0;
+}
+
+/* This host's list may lack what another host has just changed. */
+static bool
+delete_entry (struct cluster *cluster, void *argument)
+{
+  const struct work *work = argument;
+  const char *name = work->request->name;
+  const json_t *own = cluster_entry (cluster, work->key);
+
+  if (own != NULL && !text_is (own, "name", name))
+    return fail_with (false,
+                      "%s: the volume was renamed to %s meanwhile.  Nothing "
+                      "was changed.",
+                      name, text_at (own, "name"));
+  object_foreach (key, entry, cluster_volumes (cluster))
+    if (is_clone_of (text_at (entry, "name"), name))
+      return fail_with (false,
+                        "%s is the template of the linked clone %s.  Delete "
+                        "the clone first.",
+                        name, text_at (entry, "name"));
+  return remove_entry (cluster, argument);
 }
 
 /* Makes the change, and names the hosts that have yet to follow. */
@@ -102,7 +135,7 @@ delete_in_cluster (struct cluster *cluster, struct work *work,
       (request->if_unused && !clients_check_none (clients)))
     return fail_with (false, "%s: nothing was changed.", request->name);
   work->erases = request->data;
-  if (!change_everywhere (cluster, work, remove_entry))
+  if (!change_everywhere (cluster, work, delete_entry))
     return false;
   if (conf_is_elsewhere (clients->conf))
     printf ("%s: deleted%s\n", request->name,

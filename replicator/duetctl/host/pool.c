@@ -40,6 +40,19 @@ pool_check_mounted (const struct volume_conf *conf, const char *pool)
   return !pools_is_missing (conf, pool, why) || fail_with (false, "%s.", why);
 }
 
+/* The folder of the data does not exist before the first volume. */
+bool
+pool_is_writable (const struct volume_conf *conf, const char *pool)
+{
+  char folder[POOL_PATH];
+
+  if (access (pools_data_folder (conf, pool, folder), W_OK) == 0)
+    return true;
+  return errno == ENOENT &&
+    access (pools_mount_point (conf, pool, folder) ? folder : "/var/lib",
+            W_OK) == 0;
+}
+
 json_t *
 pool_measure (const struct volume_conf *conf, const char *pool,
               const char *host)

@@ -13,6 +13,8 @@
 
 /* Returns false after printing an error if POOL is missing. */
 bool pool_check_mounted (const struct volume_conf *conf, const char *pool);
+/* False if POOL is read-only, for example after an error of its file system. */
+bool pool_is_writable (const struct volume_conf *conf, const char *pool);
 /* Returns the state of POOL on this machine, which is called HOST. */
 json_t *pool_measure (const struct volume_conf *conf, const char *pool,
                       const char *host);

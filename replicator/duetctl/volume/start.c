@@ -10,6 +10,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
 #include "duetctl/host/files.h"
@@ -34,6 +35,8 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
 
   if (!print)
     server_command_prepare_keys (command, conf, proxy);
+  if (!print && !proxy && conf->key != 0)
+    restart_use_applied (volume, command);
   if (command->error != NULL)
     status = refuse_start (command->error);
   else if (print)
@@ -77,6 +80,8 @@ start_main (int count, char **words)
     return refuse_start (files_text (
       "%.200s: a volume's name consists of letters, digits, _ . and -",
       volume));
+  if (!print && strcmp (role, "proxy") == 0)
+    known_names_await (volume);
   CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
   if (conf == NULL)
     return refuse_start (error);

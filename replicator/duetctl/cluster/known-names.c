@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * known-names.c: keeps new clients from a volume that has lost its name.
+ *
+ * While this host is away, a name can pass to another volume.  So a proxy
+ * starts only if the record gives its name to the volume in VOLUME.conf.  A
+ * file in /run has the key for each name.  After a boot, the file is missing.
+ */
+#include "cluster.h"
+#include "duetctl/status/clients.h"
+
+#define NAMES_FILE "/run/duet-names.json"
+/* The administrator creates it if no other host can be started. */
+#define TRUST_FILE "/run/duet-trust-names"
+#define ADVICE                                                              \
+  "this host does not know yet whether the name still means this volume.  " \
+  "Start another host of the cluster, and see duetctl list.  If no volume " \
+  "was renamed or deleted while this host was away, you can run: touch " TRUST_FILE
+
+enum { POLL_MS = 200 };
+
+void
+known_names_save (const json_t *record)
+{
+  json_auto_t *names = json_object (), *before = files_load (NAMES_FILE);
+
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    json_object_set_new (names, text_at (entry, "name"), json_string (key));
+  if (!json_equal (names, before))
+    files_publish (NAMES_FILE, names);
+  if (files_exists (TRUST_FILE))
+    files_save (TRUST_FILE, NULL);
+}
+
+/* A proxy with clients must be able to start again after a crash. */
+void
+known_names_expire (void)
+{
+  json_auto_t *before = files_load (NAMES_FILE), *used = json_object ();
+
+  object_foreach (name, key, before)
+    if (clients_count_here (name) > 0)
+      json_object_set (used, name, key);
+  if (json_object_size (used) == json_object_size (before) ||
+      !files_publish (NAMES_FILE, used))
+    return;
+  object_foreach (name, key, before)
+    if (!has_key (used, name) && units_is_active (PROXY_UNIT (name)) &&
+        clients_count_here (name) == 0)
+      units_stop_proxy (name);
+}
+
+static bool
+is_confirmed (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  json_auto_t *names = files_load (NAMES_FILE);
+
+  return conf == NULL || conf->key == 0 || id_at (names, name) == conf->key ||
+    files_exists (TRUST_FILE);
+}
+
+bool
+known_names_check (const char *name)
+{
+  return is_confirmed (name) || fail_with (false, "%s: " ADVICE, name);
+}
+
+void
+known_names_await (const char *name)
+{
+  if (!known_names_check (name))
+    while (!is_confirmed (name))
+      run_sleep_ms (POLL_MS);
+}

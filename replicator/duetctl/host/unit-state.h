@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * unit-state.h: how a unit runs, and whether it could start again.
+ */
+#ifndef DUET_DUETCTL_UNIT_STATE_H
+#define DUET_DUETCTL_UNIT_STATE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* Returns the words of the command line of the process PID.  The list is empty
+ * if there is no such process.
+ */
+json_t *unit_state_command (long pid);
+bool unit_state_is_masked (const char *unit);
+
+#endif /* DUET_DUETCTL_UNIT_STATE_H */
