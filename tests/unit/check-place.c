@@ -211,7 +211,7 @@ follow (struct volume *volume, int host)
     require (site->copy == volume->since[host], "P1: a superseded copy runs");
   }
   if (site->superseded > 0 &&
-      place_may_delete (&volume->reported, count_members (volume))) {
+      place_has_two_copies (&volume->reported, count_members (volume))) {
     require (count_members (volume) == 2, "P2: a copy is deleted too early");
     site->superseded = 0;
     deletions++;

@@ -2,8 +2,8 @@
 /*
  * calls.c: sends requests to the other hosts.  host-commands.c answers them.
  */
-#include "cluster.h"
 #include "duetctl/run/reach.h"
+#include "spares.h"
 
 #define COMMAND WORDS ("host", "--second")
 
@@ -78,6 +78,65 @@ calls_sync_all (struct cluster *cluster, const char *key)
     return false;
   report_publish (cluster);
   return good;
+}
+
+/* Waits while the primary of NAME compares the copies.  Returns its last status.
+ */
+static json_t *
+await_comparison (const char *name)
+{
+  enum { POLL_MS = 500 };
+
+  for (;; run_sleep_ms (POLL_MS)) {
+    json_t *status = find_node_status (name);
+
+    if (!is_true (json_object_get (status, "verify"), "active"))
+      return status;
+    json_decref (status);
+  }
+}
+
+static bool
+has_waiting_spare (const struct cluster *cluster, const char *key)
+{
+  json_auto_t *spares = spares_of_cluster (cluster);
+
+  list_foreach (spare, spares)
+    if (text_is (spare, "key", key) && is_true (spare, "waits"))
+      return true;
+  return false;
+}
+
+/* In each round, the hosts act on the reports of the previous one. */
+bool
+calls_await_spares (struct cluster *cluster, const char *key)
+{
+  enum { ROUNDS = 8 };
+  const char *name = files_text (
+    "%s", text_at (cluster_entry (cluster, key), "name"));
+  json_auto_t *status = NULL;
+
+  for (int round = 0; round < ROUNDS; round++) {
+    if (!calls_sync_all (cluster, key))
+      return false;
+    json_decref (status);
+    status = await_comparison (name);
+    if (!has_waiting_spare (cluster, key))
+      break;
+  }
+  json_auto_t *spares = spares_of_cluster (cluster);
+
+  list_foreach (spare, spares) {
+    CLEANUP_FREE char *place = spares_format (spare);
+
+    if (text_is (spare, "key", key))
+      printf ("%s: the old copy %s stays, because %s.  See: duetctl list\n",
+              name, place, text_at (spare, "reason"));
+  }
+  return number_at (json_object_get (status, "verify"), "different_blocks") ==
+    0 ||
+    fail_with (false, "%s: its current copies differ.  See: duetctl list",
+               name);
 }
 
 void

@@ -112,6 +112,9 @@ void report_publish (const struct cluster *cluster);
 void report_refresh (void);
 /* Returns the saved state of POOL for each host of PAIR, this one first. */
 json_t *report_pool (const struct volume_conf *pair, const char *pool);
+/* Add the saved spares of all hosts to the LIST of volumes, or print them. */
+void report_add_spares (json_t *list);
+void report_show_spares (void);
 
 /* ------------------------------------------------------------------ calls.c */
 
@@ -124,6 +127,10 @@ json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
  * Returns false if one of them has failed with the volume KEY.  "" means any.
  */
 bool calls_sync_all (struct cluster *cluster, const char *key);
+/* Waits until the current copies of KEY are compared, and its superseded copies
+ * are deleted.  Names those that stay.  Returns false if the copies differ.
+ */
+bool calls_await_spares (struct cluster *cluster, const char *key);
 /* If etcd does not answer: takes the names from the newest record that a host
  * has stored.  If no other host answers either, the names expire.
  */
@@ -177,9 +184,6 @@ json_t *restart_applied_text (const char *name);
 /* Renames the data file FROM with its metadata and snapshots, if they exist. */
 bool copy_files_rename (const char *from, const char *to);
 bool copy_files_exist (const char *file);
-bool copy_files_delete (const char *file);
-/* Deletes the files of both kinds that are no longer needed. */
-void copy_files_collect (struct cluster *cluster);
 /* A process locks the volume KEY while it creates or moves a copy on this host.
  * Returns the file, or NULL without a message if it is locked.
  */
@@ -197,7 +201,9 @@ json_t *sync_volumes (struct cluster *cluster);
 /* Writes the VOLUME.conf of KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
                       json_t *hosts, uint64_t serial);
-/* Calls restart_prepare for that file. */
+/* Returns the VOLUME.conf of NAME without that line. */
+json_t *sync_read_settings (const char *name);
+/* Calls restart_prepare for the file that sync_write_conf would write. */
 bool sync_prepare_restart (const struct cluster *cluster, const char *key,
                            json_t *hosts, uint64_t serial);
 /* Takes the lock, reads the record, follows it, and reports.  Returns like

@@ -4,12 +4,14 @@
  * being filled by a move or an import.  A superseded one has a successor on
  * another host.
  */
+#include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
+#include "base/clock.h"
 #include "base/fileio.h"
-#include "cluster.h"
-#include "duetctl/volume/create.h"
-#include "format/generation.h"
+#include "format/zeros.h"
+#include "spares.h"
 
 /* The metadata is last, because it shows whose files these are. */
 static const char *const endings[] = { ".snapshots", "", ".duet" };
@@ -36,15 +38,6 @@ copy_files_exist (const char *file)
   return files_exists (file) || files_exists (files_text ("%s.duet", file));
 }
 
-bool
-copy_files_delete (const char *file)
-{
-  for (size_t i = 0; i < ENDINGS; i++)
-    if (!files_remove (files_text ("%s%s", file, endings[i])))
-      return false;
-  return true;
-}
-
 FILE *
 copy_files_lock (const char *key)
 {
@@ -60,68 +53,93 @@ copy_files_is_locked (const char *key)
   return lock == NULL || fclose (lock) != 0;
 }
 
-/* The process that fills the copy may have changed the record just before it
- * ended.  So the record is read after the test of the lock.
- */
-static bool
-is_abandoned (struct cluster *cluster, const char *key, uint64_t serial)
-{
-  if (copy_files_is_locked (key) || !cluster_read (cluster))
-    return false;
-  const json_t *entry = cluster_entry (cluster, key);
+/* ------------------------------------------------------------------ reading */
 
-  return number_at (entry_hosts (entry), cluster->me) != serial &&
-    number_at (entry_next (entry), "serial") != serial;
+/* The pool belongs to the user duet, so root must not follow a link there. */
+static int
+open_file (const char *path)
+{
+  return open (path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 }
 
-static bool
-is_obsolete (struct cluster *cluster, const char *key, const char *file)
-{
-  const struct place_volume *volume = view_volume (cluster, key);
-  struct place_generation now;
-  struct gen_record meta;
-
-  if (volume == NULL)
-    return has_key (json_object_get (cluster->record, "erased"), key);
-  /* Rebuilds that were given up have never been copies, and must not pile up.
-   */
-  if (existing_read_metadata (NULL, file, &meta) && meta.history_count == 0)
-    return true;
-  cluster_read_generation (cluster,
-                           text_at (cluster_entry (cluster, key), "id"), &now);
-  return place_may_delete (volume, now.members);
-}
-
+/* A page that is damaged or cannot be read counts as dirty. */
 static void
-collect_in (struct cluster *cluster, const char *pool)
+read_region_map (int fd, struct spare_metadata *meta)
 {
-  char folder[POOL_PATH], key[ID_TEXT], kind[16];
-  json_auto_t *paths = files_glob (
-    files_text ("%s/*.{" COPY_NEW "," COPY_SUPERSEDED "}{,.duet}",
-                pools_data_folder (cluster->pair, pool, folder)));
-  uint64_t serial;
+  uint64_t per_page = (uint64_t) meta->record.region_size * BITMAPS_PAGE_BYTES *
+    8;
+  uint8_t page[META_PAGE], bits[BITMAPS_PAGE_BYTES];
 
-  list_foreach (path, paths)
-    if (sscanf (basename (json_string_value (path)),
-                "%16[0-9a-f]-%18" SCNu64 ".%15[a-z]", key, &serial,
-                kind) == 3) {
-      const char *file = files_text ("%s/%s-%" PRIu64 ".%s", folder, key,
-                                     serial, kind);
+  for (uint32_t i = 0;
+       i * per_page < meta->record.size && !meta->has_dirty_regions; i++) {
+    bool good = fileio_read (fd, page, META_PAGE,
+                             META_MAP_OFFSET + (uint64_t) i * META_PAGE) == 0;
 
-      if (copy_files_exist (file) &&
-          (strcmp (kind, COPY_NEW) == 0 ? is_abandoned (cluster, key, serial)
-                                        : is_obsolete (cluster, key, file)))
-        copy_files_delete (file);
-    }
+    if (good && i == 0)
+      meta_decode_count (page, &meta->count);
+    good = good && meta_decode_page (i, page, bits);
+    if (!good && i == 0)
+      meta->count = (struct meta_count){ META_UNKNOWN, META_UNKNOWN };
+    meta->has_dirty_regions = !good || !is_zeros (bits, sizeof bits);
+  }
 }
 
-void
-copy_files_collect (struct cluster *cluster)
+bool
+copy_files_read (const char *file, struct copy_contents *contents)
 {
-  char pool[POOL_NAME];
+  CLEANUP_CLOSE int fd = open_file (files_text ("%s.duet", file));
+  struct spare_metadata *meta = &contents->meta;
+  uint8_t slots[META_SLOTS * META_SLOT];
+  uint64_t sequence;
+  unsigned newest;
 
-  collect_in (cluster, POOL_DEFAULT);
-  for (size_t i = 0; i < cluster->pair->count; i++)
-    if (pools_get_name (&cluster->pair->lines[i], pool))
-      collect_in (cluster, pool);
+  memset (contents, 0, sizeof *contents);
+  if (fd == -1 || fileio_read (fd, slots, sizeof slots, 0) == -1 ||
+      meta_newest (slots, &meta->record, &sequence, &newest) != META_OK)
+    return false;
+  meta_get_unreadable (slots + newest * META_SLOT, &meta->unreadable);
+  read_region_map (fd, meta);
+  return snapshots_summarize (file, &contents->snapshots) == 0;
+}
+
+json_t *
+copy_files_measure (const char *file)
+{
+  json_auto_t *paths = files_glob (files_text ("%s{,.snapshots/*}", file));
+  struct stat data = { .st_size = 0 }, one;
+  uint64_t bytes = 0;
+
+  lstat (file, &data);
+  list_foreach (path, paths)
+    if (lstat (json_string_value (path), &one) == 0)
+      bytes += (uint64_t) one.st_blocks * 512;
+  return json_pack ("{s:o, s:o, s:I, s:I}", "file", text_json (file), "bytes",
+                    number_json (bytes), "size_bytes",
+                    (json_int_t) data.st_size, "written",
+                    (json_int_t) data.st_mtime);
+}
+
+/* The page cache could hide a bad sector. */
+bool
+copy_files_scan (const char *file, uint64_t *offset, uint64_t until_ms)
+{
+  enum { BLOCK = 4096, PIECE = 1 << 20 };
+  static _Alignas(BLOCK) uint8_t buffer[PIECE];
+  CLEANUP_CLOSE int fd = open_file (file);
+
+  if (fd == -1)
+    return fail_with (false, "%s cannot be read: %s.", file, strerror (errno));
+  fcntl (fd, F_SETFL, O_DIRECT);
+  while (*offset != INT64_MAX && clock_ms () < until_ms) {
+    off_t at = lseek (fd, (off_t) *offset, SEEK_DATA);
+
+    if (at == -1 && errno == ENXIO)
+      *offset = INT64_MAX;
+    else if (at == -1 || pread (fd, buffer, PIECE, at / BLOCK * BLOCK) == -1)
+      return fail_with (false, "%s cannot be read: %s.", file,
+                        strerror (errno));
+    else
+      *offset = (uint64_t) at / BLOCK * BLOCK + PIECE;
+  }
+  return true;
 }

@@ -10,6 +10,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
 #include "health/problems.h"
+#include "spares.h"
 
 /* ---------------------------------------------------------------- the timer */
 
@@ -70,6 +71,28 @@ follow (json_t *record)
   return json_incref (errors);
 }
 
+/* What this host has for a forced removal, which may find no etcd. */
+static json_t *
+list_remains (struct cluster *cluster)
+{
+  json_t *incomplete = json_array ();
+  struct copy_contents contents;
+
+  cluster->record = files_load (CLUSTER_COPY);
+  object_foreach (key, entry, cluster_volumes (cluster)) {
+    CLEANUP_FREE char *file = volume_file_in_pool (
+      text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+
+    if (!has_key (entry_hosts (entry), cluster->me))
+      continue;
+    copy_files_read (file, &contents);
+    if (contents.meta.record.data != DATA_CURRENT)
+      json_array_append_new (incomplete, json_string (key));
+  }
+  return json_pack ("{s:o, s:o}", "incomplete", incomplete, "spares",
+                    spares_describe (cluster));
+}
+
 static json_t *
 answer (const json_t *request)
 {
@@ -89,6 +112,8 @@ answer (const json_t *request)
     return follow (json_object_get (request, "record"));
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return NULL;
+  if (text_is (request, "step", "remains"))
+    return list_remains (&cluster);
   if (text_is (request, "step", "sync")) {
     if ((result = sync_host (&cluster)) != NULL)
       report_publish (&cluster);

@@ -8,6 +8,7 @@
 #include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/run/reach.h"
+#include "spares.h"
 
 struct removal {
   struct apply apply;
@@ -112,20 +113,68 @@ count_leaving (const struct removal *removal, const json_t *record,
   return count;
 }
 
+/* Collects the spares of the hosts that stay, and the keys of their INCOMPLETE
+ * copies.
+ */
+static void
+ask_for_remains (const struct removal *removal, json_t *spares,
+                 json_t *incomplete)
+{
+  apply_foreach (host, &removal->apply) {
+    complain_silence (true);
+    json_auto_t *answer = calls_ask (removal->apply.pair, host->node,
+                                     json_pack ("{s:s}", "step", "remains"));
+
+    complain_silence (false);
+    if (answer == NULL)
+      printf ("  NOTE: %s cannot list its superseded copies.  Look for "
+              "*." COPY_SUPERSEDED " in its pools\n",
+              host->node->name);
+    json_array_extend (incomplete, json_object_get (answer, "incomplete"));
+    list_foreach (spare, json_object_get (answer, "spares")) {
+      json_object_set_new (spare, "host", json_string (host->node->name));
+      json_array_append (spares, spare);
+    }
+  }
+}
+
+static void
+show_spares (const json_t *spares, const char *key)
+{
+  list_foreach (spare, spares) {
+    CLEANUP_FREE char *place = spares_format (spare);
+
+    if (text_is (spare, "key", key) && is_true (spare, "whole"))
+      printf ("    Its superseded copy %s stays.  To get that data as a new "
+              "volume, run there after the removal: %s\n",
+              place, spares_import_command (spare));
+  }
+}
+
 static void
 show_losses (const struct removal *removal, const json_t *record)
 {
+  json_auto_t *spares = json_array (), *incomplete = json_array ();
+
+  ask_for_remains (removal, spares, incomplete);
   object_foreach (key, entry, json_object_get (record, "volumes")) {
     size_t lost = count_leaving (removal, record, entry);
     const char *name = text_at (entry, "name");
 
+    if (lost == 0)
+      continue;
     if (lost == json_object_size (entry_hosts (entry)))
-      printf ("  FORGET %s, which has no other copy\n", name);
-    else if (lost > 0)
+      printf ("  FORGET %s, which has no other current copy\n", name);
+    else if (list_has_text (incomplete, key))
+      printf ("  leave %s WITHOUT SERVICE, because its remaining copy is "
+              "incomplete\n",
+              name);
+    else
       printf (
         "  continue %s with its remaining copy.  If the lost one had newer "
         "writes, these are LOST\n",
         name);
+    show_spares (spares, key);
   }
 }
 
@@ -242,6 +291,16 @@ empty_hosts (struct removal *removal)
           !move_copy (&cluster, text_at (entry, "name"), text_at (host, "name"),
                       NULL))
         return false;
+  json_auto_t *spares = spares_of_cluster (&cluster);
+
+  list_foreach (spare, spares) {
+    CLEANUP_FREE char *place = spares_format (spare);
+
+    if (is_leaving (removal, text_at (spare, "host")))
+      printf ("The copy %s leaves the cluster with its host.  It was kept, "
+              "because %s.\n",
+              place, text_at (spare, "reason"));
+  }
   return true;
 }
 

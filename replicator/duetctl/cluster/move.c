@@ -590,9 +590,8 @@ move_copy (struct cluster *cluster, const char *name, const char *from,
     if (!prepare_next (&move, attempt))
       return fail_incomplete (&move);
   }
-  if (!await_two_copies (&move) || !calls_sync_all (cluster, key))
+  if (!await_two_copies (&move) || !calls_await_spares (cluster, key))
     return false;
-  json_decref (sync_host (cluster));
   printf ("%s: its copies on %s and %s are in sync.\n", name, move.keeper->name,
           view_name (cluster, move.change.to));
   return true;

@@ -12,8 +12,54 @@
 #include "cluster.h"
 #include "duetctl/run/reach.h"
 #include "health/problems.h"
+#include "spares.h"
 
-enum { SERVE_MS = 10000, POLL_MS = 20 };
+#define SCAN_FILE(key) files_text ("/run/duet-scan/%s.json", key)
+
+enum { SERVE_MS = 10000, POLL_MS = 20, SCAN_MS = 5000 };
+
+/* A spare gives its room to the next copy only if all data of this host's copy
+ * can be read.  Continues that test until UNTIL_MS, and sets *IS_DONE.
+ */
+static bool
+scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
+             bool *is_done)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  CLEANUP_FREE char *file = volume_file_in_pool (
+    text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+  json_auto_t *saved = files_load (SCAN_FILE (key));
+  uint64_t serial = number_at (entry, "serial");
+  uint64_t offset = number_at (saved, "serial") == serial
+    ? number_at (saved, "offset")
+    : 0;
+  bool good = copy_files_scan (file, &offset, until_ms);
+  json_auto_t *next = json_pack ("{s:o, s:o}", "serial", number_json (serial),
+                                 "offset", number_json (offset));
+
+  *is_done = offset == INT64_MAX;
+  if (!good)
+    return fail_with (false,
+                      "A superseded copy may have these blocks, and no other "
+                      "host has room.  Make room on a host.");
+  return files_save (SCAN_FILE (key), next);
+}
+
+/* Allows the new host to delete its spares, if it needs their room. */
+static bool
+note_eviction (struct cluster *cluster, const struct place_volume *volume,
+               const struct replacement *change)
+{
+  bool is_done;
+
+  if (!place_needs_eviction (&cluster->view, volume, change->to))
+    return true;
+  if (!scan_source (cluster, change->key, 0, &is_done) || !is_done)
+    return fail_with (false, "%s has too little room now.  Try again.",
+                      view_name (cluster, change->to));
+  set_number (cluster_entry (cluster, change->key), "evicts", change->serial);
+  return true;
+}
 
 static bool
 reserve (struct cluster *cluster, void *argument)
@@ -38,7 +84,7 @@ reserve (struct cluster *cluster, void *argument)
                "from", view_host (cluster, change->from), "to",
                view_host (cluster, change->to), "serial",
                number_json (change->serial)));
-  return change->to != NO_HOST;
+  return change->to != NO_HOST && note_eviction (cluster, volume, change);
 }
 
 bool
@@ -61,14 +107,25 @@ next_hosts (const struct cluster *cluster, const struct replacement *change)
                     number_json (change->serial));
 }
 
+struct commitment {
+  const struct replacement *change;
+  json_t
+    *keeper; /* this node before its restart, for the replaced copy's host */
+};
+
 static bool
 commit (struct cluster *cluster, void *argument)
 {
-  const struct replacement *change = argument;
+  const struct commitment *commitment = argument;
+  const struct replacement *change = commitment->change;
   json_t *entry = cluster_entry (cluster, change->key);
+  const char *from = text_at (entry_next (entry), "from");
 
   if (json_object_set_new (entry, "hosts", next_hosts (cluster, change)) != 0)
     return false;
+  if (from[0] != '\0')
+    json_object_set (child_at (entry, "replaced", json_object ()), from,
+                     commitment->keeper);
   set_number (entry, "serial", change->serial);
   json_object_set_new (entry, "text",
                        restart_applied_text (text_at (entry, "name")));
@@ -118,6 +175,7 @@ replace_commit (struct cluster *cluster, struct replacement *change)
     return false;
   if (!sync_prepare_restart (cluster, change->key, hosts, change->serial))
     return false;
+  json_auto_t *keeper = spare_answers_describe_keeper (name);
   bool restarted = sync_write_conf (cluster, change->key, hosts,
                                     change->serial) &&
     units_run_job ("restart", "duet", name);
@@ -127,12 +185,18 @@ replace_commit (struct cluster *cluster, struct replacement *change)
     return false;
   restart_end (name);
   return await_only_member (cluster, change) &&
-    cluster_update (cluster, commit, change);
+    cluster_update (cluster, commit, &(struct commitment){ change, keeper });
 }
 
 bool
 replace_rebuild (struct cluster *cluster, struct replacement *change)
 {
+  const struct place_volume *volume = view_volume (cluster, change->key);
+
+  if (volume != NULL && change->to != NO_HOST &&
+      place_needs_eviction (&cluster->view, volume, change->to) &&
+      !scan_source (cluster, change->key, UINT64_MAX, &(bool){ false }))
+    return false;
   int lock = sync_lock ();
   bool done = lock != -1 && replace_begin (cluster, change) &&
     replace_commit (cluster, change);
@@ -154,6 +218,24 @@ rebuild_after_ms (const struct cluster *cluster)
   return ms;
 }
 
+/* Sets *IS_READY if the rebuild of VOLUME can begin now. */
+static bool
+check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
+               uint64_t until_ms, bool *is_ready)
+{
+  int to = view_choose (cluster, volume, NO_HOST);
+
+  *is_ready = false;
+  if (to == NO_HOST ||
+      !restart_check (text_at (cluster_entry (cluster, volume->key), "name"),
+                      NULL))
+    return false;
+  if (place_needs_eviction (&cluster->view, volume, to))
+    return scan_source (cluster, volume->key, until_ms, is_ready);
+  *is_ready = true;
+  return true;
+}
+
 /* Adds to PROBLEMS why a lost copy cannot be rebuilt.  Such a volume then counts
  * as paused in VIEW, so that it does not hold back the others.
  */
@@ -162,22 +244,24 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
                 json_t *problems)
 {
   int me = view_index (cluster, cluster->me);
+  uint64_t until_ms = clock_ms () + SCAN_MS;
 
   complain_collect (true);
   for (size_t i = 0; i < view->count; i++) {
     struct place_volume *volume = &view->volumes[i];
-    const char *name = text_at (cluster_entry (cluster, volume->key), "name");
+    bool is_ready;
 
-    if (!place_is_lost (volume, me, rebuild_after_ms (cluster)) ||
-        (view_choose (cluster, volume, NO_HOST) != NO_HOST &&
-         restart_check (name, NULL)))
+    if (!place_is_lost (volume, me, rebuild_after_ms (cluster)))
       continue;
+    bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
     json_auto_t *why = complain_take ();
 
-    problems_add (problems, PROBLEM_UNFINISHED, name,
-                  "its second copy is not rebuilt, because %s",
-                  json_string_value (why));
-    volume->is_paused = true;
+    if (!good)
+      problems_add (problems, PROBLEM_UNFINISHED,
+                    text_at (cluster_entry (cluster, volume->key), "name"),
+                    "its second copy is not rebuilt, because %s",
+                    json_string_value (why));
+    volume->is_paused = !is_ready;
   }
   complain_collect (false);
 }

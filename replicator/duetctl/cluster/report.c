@@ -10,6 +10,7 @@
 #include "duetctl/host/thin-status.h"
 #include "health/cluster-view.h"
 #include "health/problems.h"
+#include "spares.h"
 
 /* The previous report.  After a boot, the wait for a rebuild begins again. */
 #define LAST_REPORT   "/run/duet-report.json"
@@ -51,9 +52,14 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
   json_auto_t *paths = files_glob (
     files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
 
-  json_object_set_new (json_object_get (report, "pools"), pool,
-                       pool_measure (cluster->pair, pool,
-                                     cluster_host_name (cluster, cluster->me)));
+  json_t *state = pool_measure (cluster->pair, pool,
+                                cluster_host_name (cluster, cluster->me));
+
+  /* Hosts of 0.6 look only at the free bytes. */
+  if (is_true (state, "mounted") && !pool_is_writable (cluster->pair, pool))
+    json_object_update_new (
+      state, json_pack ("{s:b, s:i}", "read_only", true, "free_bytes", 0));
+  json_object_set_new (json_object_get (report, "pools"), pool, state);
   list_foreach (path, paths) {
     char *name = files_text ("%s/%s", pool,
                              basename (json_string_value (path)));
@@ -89,6 +95,18 @@ add_copies (json_t *report, const json_t *last)
   return list != NULL;
 }
 
+/* This host may have both a spare and a current copy of a volume. */
+static void
+add_spares (struct cluster *cluster, json_t *report)
+{
+  json_object_set_new (report, "spares", spares_describe (cluster));
+  json_object_set (cluster->reports, cluster->me, report);
+  json_auto_t *spares = spares_of_cluster (cluster);
+
+  spare_answers_compare (cluster, spares);
+  spare_answers_add (cluster, json_object_get (report, "copies"), spares);
+}
+
 bool
 report_send (struct cluster *cluster)
 {
@@ -105,8 +123,10 @@ report_send (struct cluster *cluster)
   for (size_t i = 0; i < cluster->pair->count; i++)
     if (pools_get_name (&cluster->pair->lines[i], pool))
       add_pool (cluster, report, pool);
-  return add_copies (report, json_object_get (last, "copies")) &&
-    files_save (LAST_REPORT, report) && cluster_report (cluster, report);
+  if (!add_copies (report, json_object_get (last, "copies")))
+    return false;
+  add_spares (cluster, report);
+  return files_save (LAST_REPORT, report) && cluster_report (cluster, report);
 }
 
 void
@@ -144,6 +164,23 @@ best_copy (const struct cluster *cluster, const char *key)
   return best;
 }
 
+static void
+add_kept_spares (const struct cluster *cluster, json_t *problems)
+{
+  json_auto_t *spares = spares_of_cluster (cluster);
+
+  list_foreach (spare, spares)
+    if (has_key (spare, "advice"))
+      problems_add (
+        problems, PROBLEM_SUPERSEDED,
+        files_text ("%s:%s", text_at (spare, "host"), text_at (spare, "file")),
+        "this superseded copy%s%s stays, because %s.  %s  Then delete it: rm "
+        "-r %s*",
+        string_at (spare, "name") != NULL ? " of " : "",
+        text_at (spare, "name"), text_at (spare, "reason"),
+        text_at (spare, "advice"), text_at (spare, "file"));
+}
+
 static json_t *
 list_problems (const struct cluster *cluster)
 {
@@ -170,6 +207,7 @@ list_problems (const struct cluster *cluster)
                     name);
     cluster_view_merge (problems, json_object_get (report, "problems"), NULL);
   }
+  add_kept_spares (cluster, problems);
   return problems;
 }
 
@@ -207,6 +245,7 @@ report_publish (const struct cluster *cluster)
                           json_object_get (report, "monitor"),
                           text_at (host, "name"));
   }
+  json_object_set_new (view, "spares", spares_of_cluster (cluster));
   save_view (view);
 }
 
@@ -258,4 +297,39 @@ report_pool (const struct volume_conf *pair, const char *pool)
       json_array_append (hosts, state);
   }
   return hosts;
+}
+
+void
+report_add_spares (json_t *list)
+{
+  json_auto_t *view = cluster_view_load ();
+
+  list_foreach (spare, json_object_get (view, "spares")) {
+    json_t *volume = list_find (list, "volume", text_at (spare, "name"));
+
+    if (volume != NULL && !text_is (spare, "key", ""))
+      json_array_append_new (
+        child_at (volume, "superseded", json_array ()),
+        json_pack ("{s:s, s:s, s:o, s:o, s:b, s:s}", "host",
+                   text_at (spare, "host"), "file", text_at (spare, "file"),
+                   "bytes", number_json (number_at (spare, "bytes")), "written",
+                   number_json (number_at (spare, "written")), "waits",
+                   is_true (spare, "waits"), "reason",
+                   text_at (spare, "reason")));
+  }
+}
+
+void
+report_show_spares (void)
+{
+  json_auto_t *view = cluster_view_load ();
+
+  list_foreach (spare, json_object_get (view, "spares")) {
+    CLEANUP_FREE char *place = spares_format (spare);
+
+    printf ("%s copy%s%s: %s: %s\n",
+            text_is (spare, "key", "") ? "unused" : "superseded",
+            string_at (spare, "name") != NULL ? " of " : "",
+            text_at (spare, "name"), place, text_at (spare, "reason"));
+  }
 }

@@ -15,6 +15,7 @@
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
 #include "format/generation.h"
+#include "spares.h"
 
 enum { CONNECT_MS = 3000, POLL_MS = 20 };
 
@@ -26,9 +27,8 @@ sync_lock (void)
 
 /* -------------------------------------------------------------- VOLUME.conf */
 
-/* Returns the VOLUME.conf of NAME without placement=. */
-static json_t *
-read_settings (const char *name)
+json_t *
+sync_read_settings (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
   json_auto_t *file = conf != NULL ? conf_files_text (conf->path) : NULL;
@@ -55,7 +55,7 @@ format_conf (const struct cluster *cluster, const char *key, json_t *hosts,
   const char *name = text_at (entry, "name"), *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *own = conf != NULL && !conf_is_elsewhere (conf)
-    ? read_settings (name)
+    ? sync_read_settings (name)
     : NULL;
   char *text = format_text (
     "%s", own != NULL ? json_string_value (own) : text_at (entry, "text"));
@@ -100,7 +100,7 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
                const char *key)
 {
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-  bool erases = has_key (json_object_get (cluster->record, "erased"), key);
+  bool erases = spares_may_erase (cluster, key, volume->conf, file);
 
   task_end (volume->name, TASK_PLACE);
   restart_end (volume->name);
@@ -254,7 +254,10 @@ start_units (const struct own *own)
     return false;
   /* A blank node without a peer would begin an empty volume. */
   if (own->local.is_host && is_single && !has_own_files (own))
-    return fail_with (false, "%s: its last copy is missing on this host.",
+    return fail_with (false,
+                      "%s: its last copy is missing on this host, or was never "
+                      "complete.  If duetctl list shows a superseded copy, "
+                      "import that with duetctl create --from.",
                       own->name);
   if (units_start (own->name) != EXIT_OK)
     return false;
@@ -428,6 +431,7 @@ note_complete (struct cluster *cluster, void *ids)
       json_object_update (entry, seen);
       json_object_del (entry, "filling");
       json_object_del (entry, "bytes");
+      json_object_del (entry, "evicts");
     }
   }
   return true;
@@ -471,14 +475,14 @@ json_t *
 sync_host (struct cluster *cluster)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
-  json_auto_t *errors = lock != -1 && cluster_read (cluster)
-    ? sync_volumes (cluster)
-    : NULL;
 
-  if (errors == NULL)
+  if (lock == -1 || !cluster_read (cluster))
     return NULL;
+  /* A new node may need the room of a spare. */
+  spares_collect (cluster);
+  json_auto_t *errors = sync_volumes (cluster);
+
   complete_volumes (cluster);
-  copy_files_collect (cluster);
   return cluster->record != NULL && report_send (cluster) ? json_incref (errors)
                                                           : NULL;
 }

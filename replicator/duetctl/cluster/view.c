@@ -131,6 +131,13 @@ describe_volume (const struct cluster *cluster, const char *key)
       add_copy (&volume, index, view_copy (cluster, key, host));
     }
   }
+  for (int i = 0; i < cluster->view.host_count; i++)
+    list_foreach (
+      spare,
+      json_object_get (
+        json_object_get (cluster->reports, view_host (cluster, i)), "spares"))
+      if (text_is (spare, "key", key) && is_true (spare, "redundant"))
+        volume.spare_bytes[i] += number_at (spare, "bytes");
   /* Just after a change of hosts, no report has the size. */
   if (is_true (entry, "filling") && count > 0 &&
       volume.bytes[volume.hosts[0]] == 0)
@@ -164,6 +171,7 @@ view_build (struct cluster *cluster)
     object_foreach (name, pool, json_object_get (report, "pools")) {
       unsigned index = pool_index (cluster, name);
 
+      host->is_read_only[index] = is_true (pool, "read_only");
       host->free_bytes[index] = number_at (pool, "free_bytes");
       host->total_bytes[index] = index > 0 ? number_at (pool, "total_bytes")
                                            : 0;
@@ -194,6 +202,7 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
     [PLACE_AWAY] = "is away",
     [PLACE_LEAVING] = "is being removed",
     [PLACE_NO_POOL] = "lacks the pool",
+    [PLACE_READ_ONLY] = "cannot write to the pool",
     [PLACE_BLOCKED] = "has the data of a deleted volume of this name",
     [PLACE_FULL] = "has too little room",
   };

@@ -21,9 +21,10 @@ size_of (const struct place_volume *volume)
 /* Returns what stays free on HOST when all its other copies are complete. */
 static uint64_t
 room_for (const struct place_view *view, const struct place_volume *volume,
-          int host)
+          int host, uint64_t freed)
 {
-  uint64_t left = view->hosts[host].free_bytes[volume->pool], promised = 0;
+  uint64_t left = view->hosts[host].free_bytes[volume->pool] + freed;
+  uint64_t promised = 0;
 
   view_foreach (one, view)
     if (one != volume && one->pool == volume->pool &&
@@ -33,12 +34,33 @@ room_for (const struct place_view *view, const struct place_volume *volume,
   return left > promised ? left - promised : 0;
 }
 
+/* Is there room on HOST if FREED bytes are deleted? */
+static bool
+fits (const struct place_view *view, const struct place_volume *volume,
+      int host, uint64_t freed)
+{
+  uint64_t total = view->hosts[host].total_bytes[volume->pool];
+  uint64_t needed = size_of (volume);
+
+  /* As in a pair, a new and empty volume needs no reserve. */
+  if (needed > 0)
+    needed += total / 100 * PLACE_RESERVE_PERCENT;
+  return room_for (view, volume, host, freed) > needed;
+}
+
+bool
+place_needs_eviction (const struct place_view *view,
+                      const struct place_volume *volume, int host)
+{
+  return !fits (view, volume, host, 0);
+}
+
 enum place_refusal
 place_check (const struct place_view *view, const struct place_volume *volume,
              int host)
 {
-  uint64_t total = view->hosts[host].total_bytes[volume->pool];
-  uint64_t needed = size_of (volume);
+  /* With two copies, a comparison frees the room of a spare. */
+  uint64_t freed = volume->source != NO_HOST ? volume->spare_bytes[host] : 0;
 
   if (place_has_copy (volume, host))
     return PLACE_HAS_COPY;
@@ -46,14 +68,13 @@ place_check (const struct place_view *view, const struct place_volume *volume,
     return PLACE_AWAY;
   if (view->hosts[host].is_leaving)
     return PLACE_LEAVING;
-  if (total == 0)
+  if (view->hosts[host].total_bytes[volume->pool] == 0)
     return PLACE_NO_POOL;
+  if (view->hosts[host].is_read_only[volume->pool])
+    return PLACE_READ_ONLY;
   if (volume->is_blocked[host])
     return PLACE_BLOCKED;
-  /* As in a pair, a new and empty volume needs no reserve. */
-  if (needed > 0)
-    needed += total / 100 * PLACE_RESERVE_PERCENT;
-  return room_for (view, volume, host) > needed ? PLACE_OK : PLACE_FULL;
+  return fits (view, volume, host, freed) ? PLACE_OK : PLACE_FULL;
 }
 
 /* A guest stops if it loses any disk, so its disks should share their hosts. */
@@ -79,12 +100,13 @@ place_choose (const struct place_view *view, const struct place_volume *volume)
   for (int i = 0; i < view->host_count; i++) {
     if (place_check (view, volume, i) != PLACE_OK)
       continue;
-    uint64_t room = room_for (view, volume, i);
-    bool is_near = has_sibling (view, volume, i) &&
+    uint64_t room = room_for (view, volume, i, 0);
+    bool is_near = has_sibling (view, volume, i) && fits (view, volume, i, 0) &&
       room >
         view->hosts[i].total_bytes[volume->pool] / 100 * PLACE_RESERVE_PERCENT;
 
-    if (is_near != best_is_near ? is_near : room > best_room) {
+    if (best == NO_HOST ||
+        (is_near != best_is_near ? is_near : room > best_room)) {
       best = i;
       best_room = room;
       best_is_near = is_near;
@@ -165,7 +187,7 @@ place_may_commit (const struct place_generation *now, uint64_t paused)
 }
 
 bool
-place_may_delete (const struct place_volume *volume, unsigned members)
+place_has_two_copies (const struct place_volume *volume, unsigned members)
 {
   return volume->is_in_sync && members == 2;
 }

@@ -19,6 +19,7 @@ enum {
 
 struct place_host {
   bool is_up, is_leaving;
+  bool is_read_only[PLACE_POOLS];
   /* The total is 0 if the host lacks the pool. */
   uint64_t free_bytes[PLACE_POOLS], total_bytes[PLACE_POOLS];
 };
@@ -29,9 +30,11 @@ struct place_volume {
   /* The numbers of its guest and its template in Proxmox VE; 0: none. */
   unsigned guest, base;
   unsigned pool;
-  int hosts[2];               /* each may be NO_HOST */
-  int target;                 /* a move or rebuild has reserved room there */
-  uint64_t bytes[HOSTS_MAX];  /* that each host stores, with the snapshots */
+  int hosts[2];              /* each may be NO_HOST */
+  int target;                /* a move or rebuild has reserved room there */
+  uint64_t bytes[HOSTS_MAX]; /* that each host stores, with the snapshots */
+  /* Of superseded copies that may give their room to a rebuild. */
+  uint64_t spare_bytes[HOSTS_MAX];
   bool is_blocked[HOSTS_MAX]; /* other data has its name there */
   bool is_in_use, is_in_sync, is_paused;
   int source;        /* has the only current copy, or is NO_HOST */
@@ -52,6 +55,7 @@ enum place_refusal {
   PLACE_AWAY,
   PLACE_LEAVING,
   PLACE_NO_POOL,
+  PLACE_READ_ONLY,
   PLACE_BLOCKED,
   PLACE_FULL,
 };
@@ -63,6 +67,9 @@ enum place_refusal {
 /* May HOST get a copy of VOLUME?  VOLUME need not be in VIEW. */
 enum place_refusal place_check (const struct place_view *view,
                                 const struct place_volume *volume, int host);
+/* Does that copy fit only if the superseded copies on HOST are deleted? */
+bool place_needs_eviction (const struct place_view *view,
+                           const struct place_volume *volume, int host);
 /* Returns the best of these hosts, or NO_HOST. */
 int place_choose (const struct place_view *view,
                   const struct place_volume *volume);
@@ -113,7 +120,7 @@ struct place_generation {
  * peer's files were copied, PAUSED is the generation at that time, or else 0.
  */
 bool place_may_commit (const struct place_generation *now, uint64_t paused);
-/* May the superseded copies of VOLUME be deleted?  MEMBERS is from its key. */
-bool place_may_delete (const struct place_volume *volume, unsigned members);
+/* Are both copies of VOLUME current and complete?  MEMBERS is from its key. */
+bool place_has_two_copies (const struct place_volume *volume, unsigned members);
 
 #endif /* DUET_DUETCTL_PLACE_H */

@@ -245,6 +245,7 @@ list_volumes (const char *peer_via, bool json)
   problems = problems_of_host (&settings, &volumes, &list, NULL);
   cluster_view_complete (list, &volumes);
   if (json) {
+    report_add_spares (list);
     show_json (list, &volumes, peer_via);
     return EXIT_OK;
   }
@@ -254,6 +255,7 @@ list_volumes (const char *peer_via, bool json)
     show_volumes (list);
   resyncs_show (list);
   mirror_show_ages ();
+  report_show_spares ();
   show_problems (list, problems);
   show_exposure_warning (&volumes);
   return EXIT_OK;

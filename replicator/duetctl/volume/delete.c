@@ -78,25 +78,6 @@ delete_default_proxy_state (const char *name)
   return delete_proxy_state (files_text (PROXY_FOLDER "/%s.state", name));
 }
 
-bool
-delete_data (const char *name, const char *file)
-{
-  bool deleted = delete_file (file, "");
-
-  deleted &= delete_file (file, ".duet");
-  deleted &= delete_default_proxy_state (name);
-  return deleted;
-}
-
-/* Deletes the files that meta= and proxy-state= name. */
-static bool
-delete_configured (const struct volume_conf *conf)
-{
-  return conf == NULL ||
-    (delete_file (conf_value (conf, "meta"), "") &&
-     delete_proxy_state (conf_value (conf, "proxy-state")));
-}
-
 static bool
 is_snapshot_file (const char *name)
 {
@@ -136,6 +117,25 @@ delete_snapshots (const char *path)
   return true;
 }
 
+/* The metadata is last, because it shows whose files these are. */
+bool
+delete_copy (const struct volume_conf *conf, const char *file)
+{
+  const char *meta = conf_value (conf, "meta");
+  const char *beside = meta != NULL ? meta : file;
+
+  if (beside != NULL && !delete_snapshots (files_text ("%s.snapshots", beside)))
+    return false;
+  return delete_file (file, "") && delete_file (file, ".duet") &&
+    delete_file (meta, "");
+}
+
+bool
+delete_data (const char *name, const char *file)
+{
+  return delete_copy (NULL, file) && delete_default_proxy_state (name);
+}
+
 bool
 delete_loses_nothing (const char *name, const struct volume_conf *conf,
                       const char *file)
@@ -152,16 +152,13 @@ delete_here (const char *name, const char *file, bool with_data)
 {
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  CLEANUP_FREE char *snapshots = conf != NULL
-    ? volume_snapshots (name, conf)
-    : format_text ("%s.snapshots", file);
   bool data = with_data || delete_loses_nothing (name, conf, file);
 
   if (!pool_check_mounted (conf, pools_of_volume (conf)) || !units_stop (name))
     return EXIT_REFUSED;
   if (data &&
-      (!delete_data (name, file) || !delete_configured (conf) ||
-       snapshots == NULL || !delete_snapshots (snapshots)))
+      (!delete_copy (conf, file) || !delete_default_proxy_state (name) ||
+       !delete_proxy_state (conf_value (conf, "proxy-state"))))
     return EXIT_REFUSED;
   if (path != NULL && !files_save (path, NULL))
     return EXIT_REFUSED;

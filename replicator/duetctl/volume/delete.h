@@ -17,9 +17,11 @@ bool delete_default_proxy_state (const char *name);
 /* The same for the state file PATH. */
 bool delete_proxy_state (const char *path);
 
-/* Deletes the data FILE of the volume, its metadata, and the state of its
- * proxy.  Returns false after printing an error.
+/* Deletes the data FILE with its snapshots and metadata.  No other function
+ * deletes a copy.  CONF may be NULL.  Returns false after printing an error.
  */
+bool delete_copy (const struct volume_conf *conf, const char *file);
+/* The same, and the state of the proxy of the volume NAME. */
 bool delete_data (const char *name, const char *file);
 /* Can the data in FILE be deleted without loss?  This is true if no client has
  * changed the data, for example because "duetctl create" was interrupted before

@@ -24,6 +24,7 @@
 #define PROBLEM_PATH       "path down"
 #define PROBLEM_RETIRED    "retired"
 #define PROBLEM_STALLED    "requests stall"
+#define PROBLEM_SUPERSEDED "superseded copy"
 #define PROBLEM_THREADS    "threads refused"
 #define PROBLEM_UNFINISHED "not finished"
 #define PROBLEM_UNREADABLE "unreadable"
