@@ -502,6 +502,29 @@ START_TEST (rebuilds_wait_and_have_an_order)
 }
 END_TEST
 
+START_TEST (a_spare_gives_its_room_only_to_a_rebuild)
+{
+  struct place_volume volume = { .hosts = { 0, 1 },
+                                 .target = NO_HOST,
+                                 .bytes = { 600 },
+                                 .spare_bytes = { [2] = 600 } };
+  struct place_host full = { .is_up = true,
+                             .free_bytes = { 400 },
+                             .total_bytes = { 1000 } };
+  struct place_view view = { { full, full, full, full }, 4, &volume, 1 };
+
+  ck_assert_int_eq (place_choose (&view, &volume), 2);
+  ck_assert (place_needs_eviction (&view, &volume, 2));
+  view.hosts[3].free_bytes[0] = 800;
+  ck_assert_int_eq (place_choose (&view, &volume), 3);
+  ck_assert (!place_needs_eviction (&view, &volume, 3));
+  view.hosts[3].is_read_only[0] = true;
+  ck_assert_int_eq (place_check (&view, &volume, 3), PLACE_READ_ONLY);
+  volume.source = NO_HOST;
+  ck_assert_int_eq (place_choose (&view, &volume), NO_HOST);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -512,6 +535,7 @@ main (void)
   tcase_add_test (runs_case, the_rules_hold);
   tcase_add_test (plans, a_thousand_volumes_are_planned);
   tcase_add_test (plans, rebuilds_wait_and_have_an_order);
+  tcase_add_test (plans, a_spare_gives_its_room_only_to_a_rebuild);
   suite_add_tcase (suite, runs_case);
   suite_add_tcase (suite, plans);
 

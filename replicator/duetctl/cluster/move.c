@@ -468,24 +468,6 @@ await_two_copies (struct move *move)
                     move->name, move->name);
 }
 
-/* Unlike volume->is_in_sync, this ignores the snapshots.  A copy whose pool is
- * full may have lost its own.
- */
-static bool
-has_two_members (const struct cluster *cluster,
-                 const struct place_volume *volume)
-{
-  for (int i = 0; i < CONF_NODES; i++) {
-    const json_t *copy = view_copy (cluster, volume->key,
-                                    view_host (cluster, volume->hosts[i]));
-
-    if (!text_is (copy, "state", "primary") &&
-        !text_is (copy, "state", "backup"))
-      return false;
-  }
-  return true;
-}
-
 /* By default, the copy that is outdated or does not serve comes to this host.
  */
 static bool
@@ -508,7 +490,7 @@ choose_hosts (struct move *move, const struct place_volume *volume,
   if (!place_has_copy (volume, change->from))
     return fail_with (false, "%s has no copy on %s: duetctl list.", move->name,
                       from);
-  if (!has_two_members (cluster, volume) &&
+  if (!volume->has_two_members &&
       (volume->source == NO_HOST || volume->source == change->from))
     return fail_with (false,
                       "%s: its other copy is not known to be current.  See: "
@@ -574,7 +556,7 @@ move_copy (struct cluster *cluster, const char *name, const char *from,
 
     if (volume == NULL)
       return false;
-    bool has_two = has_two_members (cluster, volume);
+    bool has_two = volume->has_two_members;
     int driver = has_two ? move.change.from : volume->source;
 
     if (driver != view_index (cluster, cluster->me))

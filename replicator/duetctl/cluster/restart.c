@@ -8,6 +8,7 @@
  * from the files only what the record has changed.
  */
 #include "cluster.h"
+#include "conf/inherit.h"
 #include "conf/server-command.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/host/pool.h"
@@ -28,8 +29,19 @@ begins_with (const char *word, const char *const *starts)
 /* These settings act only at a start, so the running node's are used up. */
 #define is_for_start(word) \
   begins_with (word, WORDS ("size=", "existing=", "moved="))
+
 /* A node has these settings only if it has a peer. */
-#define is_for_link(word) begins_with (word, WORDS ("listen=", "resync-queue="))
+static bool
+is_for_link (const char *word)
+{
+  struct conf_line line = {
+    .key = files_text ("%.*s", (int) strcspn (word, "="), word), .value = ""
+  };
+
+  conf_identify (&line);
+  return begins_with (word, WORDS ("listen=", "resync-queue=")) ||
+    inherit_is_for_arbiter (&line);
+}
 
 /* Returns the first of WORDS that sets the same key as WORD, or NULL. */
 static const char *
@@ -64,6 +76,8 @@ json_t *
 restart_merge (const json_t *applied, const json_t *fresh, bool is_renamed)
 {
   json_t *words = json_array ();
+  bool had_peer = !list_has_text (applied, "peer=none");
+  bool has_peer = !list_has_text (fresh, "peer=none");
 
   list_foreach (one, applied) {
     const char *word = json_string_value (one);
@@ -72,14 +86,15 @@ restart_merge (const json_t *applied, const json_t *fresh, bool is_renamed)
     if (is_converted_key (word) && other != NULL)
       json_array_append_new (words, json_string (other));
     else if (!comes_from_files (word, is_renamed) &&
-             (!is_for_link (word) || other != NULL))
+             (has_peer || !is_for_link (word)))
       json_array_append (words, one);
   }
   list_foreach (one, fresh) {
     const char *word = json_string_value (one);
 
     if (comes_from_files (word, is_renamed) ||
-        (is_for_link (word) && find_setting (applied, word) == NULL))
+        (!had_peer && is_for_link (word) &&
+         find_setting (applied, word) == NULL))
       json_array_append (words, one);
   }
   /* An upgrade may have replaced the program. */

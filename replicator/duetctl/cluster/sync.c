@@ -16,6 +16,7 @@
 #include "duetctl/volume/delete.h"
 #include "format/generation.h"
 #include "spares.h"
+#include "volume-text.h"
 
 enum { CONNECT_MS = 3000, POLL_MS = 20 };
 
@@ -44,9 +45,7 @@ sync_read_settings (const char *name)
   return json_string (text);
 }
 
-/* A node keeps what the user has added to its file.  A new node needs the
- * settings of its peer, which the record has.
- */
+/* Only a new file gets the record's text.  volume-text.c updates the others. */
 static char *
 format_conf (const struct cluster *cluster, const char *key, json_t *hosts,
              uint64_t serial)
@@ -54,9 +53,7 @@ format_conf (const struct cluster *cluster, const char *key, json_t *hosts,
   const json_t *entry = cluster_entry (cluster, key);
   const char *name = text_at (entry, "name"), *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  json_auto_t *own = conf != NULL && !conf_is_elsewhere (conf)
-    ? sync_read_settings (name)
-    : NULL;
+  json_auto_t *own = conf != NULL ? sync_read_settings (name) : NULL;
   char *text = format_text (
     "%s", own != NULL ? json_string_value (own) : text_at (entry, "text"));
 
@@ -366,7 +363,9 @@ follow_record (struct cluster *cluster, json_t *errors)
 
   known_names_save (record);
   /* A recovery without etcd must know all that a host has acted on. */
-  if (!json_equal (stored, record) && !files_save (CLUSTER_COPY, record)) {
+  if (!json_equal (stored, record) &&
+      (!volume_text_follow (cluster, stored) ||
+       !files_save (CLUSTER_COPY, record))) {
     object_foreach (key, entry, cluster_volumes (cluster))
       json_object_set_new (
         errors, key,

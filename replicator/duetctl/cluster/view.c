@@ -106,6 +106,8 @@ add_copy (struct place_volume *volume, int host, const json_t *copy)
   volume->is_in_use |= is_true (copy, "in_use");
   volume->is_paused |= is_true (copy, "paused");
   volume->is_in_sync &= is_true (copy, "in_sync");
+  volume->has_two_members &= text_is (copy, "state", "primary") ||
+    text_is (copy, "state", "backup");
   if (text_is (copy, "state", "solo") && is_true (copy, "serving")) {
     volume->source = host;
     volume->alone_ms = number_at (copy, "alone_ms");
@@ -123,6 +125,7 @@ describe_volume (const struct cluster *cluster, const char *key)
   volume.key = key;
   volume.target = view_index (cluster, text_at (entry_next (entry), "to"));
   volume.is_in_sync = json_object_size (entry_hosts (entry)) == CONF_NODES;
+  volume.has_two_members = volume.is_in_sync;
   object_foreach (host, since, entry_hosts (entry)) {
     int index = view_index (cluster, host);
 

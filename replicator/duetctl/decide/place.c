@@ -152,7 +152,8 @@ place_empty (struct place_view *view, int host)
     if (place_has_copy (one, host)) {
       one->target = place_choose (view, one);
       if (one->target == NO_HOST ||
-          !(one->is_in_sync || (one->source != NO_HOST && one->source != host)))
+          !(one->is_in_sync || one->has_two_members ||
+            (one->source != NO_HOST && one->source != host)))
         return one;
     }
   return NULL;

@@ -37,9 +37,10 @@ struct place_volume {
   uint64_t spare_bytes[HOSTS_MAX];
   bool is_blocked[HOSTS_MAX]; /* other data has its name there */
   bool is_in_use, is_in_sync, is_paused;
-  int source;        /* has the only current copy, or is NO_HOST */
-  uint64_t alone_ms; /* how long that node has had no usable peer */
-  bool is_filling;   /* a new copy gets its data, or is about to */
+  bool has_two_members; /* like is_in_sync, but a copy may lack snapshots */
+  int source;           /* has the only current copy, or is NO_HOST */
+  uint64_t alone_ms;    /* how long that node has had no usable peer */
+  bool is_filling;      /* a new copy gets its data, or is about to */
 };
 
 struct place_view {
