@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-restart.c: a node that the cluster restarts gets its new peer and name,
+ * and no other edit.
+ */
+#include "check-suite.h"
+#include "duetctl/cluster/cluster.h"
+
+const char duet_version[] = "test";
+
+#define LINK "arbiter=etcd,etcd=e,listen=a"
+
+/* The words are separated by commas. */
+static const struct {
+  const char *applied, *fresh;
+  bool is_renamed;
+  const char *merged;
+} rows[] = {
+  { "old,dead=3,file=x,moved=yes," LINK ",peer=b,placement=1",
+    "new,beat=2,file=typo,size=9,listen=typo,peer=c,placement=2", false,
+    "new,dead=3,file=x," LINK ",size=9,peer=c,placement=2" },
+  { "n,dead=3,file=x,control=x,peer=b", "n,file=y,control=y,peer=b", true,
+    "n,dead=3,file=y,control=y,peer=b" },
+  { "n,dead=3," LINK ",resync-queue=q,peer=b", "n,dead=9,peer=none", false,
+    "n,dead=3,peer=none" },
+  { "n,dead=3,peer=none", "n,dead=9," LINK ",peer=c", false,
+    "n,dead=3," LINK ",peer=c" },
+  { "n,--tls-psk=x/control.keys,peer=b", "n,--tls-psk=y/control.keys,peer=b",
+    true, "n,--tls-psk=y/control.keys,peer=b" },
+};
+
+START_TEST (only_the_record_changes_the_command)
+{
+  json_auto_t *applied = list_split (rows[_i].applied);
+  json_auto_t *fresh = list_split (rows[_i].fresh);
+  json_auto_t *merged = restart_merge (applied, fresh, rows[_i].is_renamed);
+  CLEANUP_FREE char *text = NULL;
+
+  list_foreach (word, merged)
+    format_append (&text, word_i > 0 ? ",%s" : "%s", json_string_value (word));
+  ck_assert_str_eq (text, rows[_i].merged);
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("restart");
+  TCase *tcase = tcase_create ("restart");
+
+  tcase_add_loop_test (tcase, only_the_record_changes_the_command, 0,
+                       sizeof rows / sizeof rows[0]);
+  suite_add_tcase (suite, tcase);
+
+  return run_suite (suite);
+}
