@@ -80,8 +80,7 @@ calls_sync_all (struct cluster *cluster, const char *key)
   return good;
 }
 
-/* Waits while the primary of NAME compares the copies.  Returns its last status.
- */
+/* Waits while the primary compares the copies.  Returns its last status. */
 static json_t *
 await_comparison (const char *name)
 {

@@ -142,9 +142,8 @@ void calls_confirm_names (const struct cluster *cluster);
 void known_names_save (const json_t *record);
 /* Lets new clients wait for the next known_names_save. */
 void known_names_expire (void);
-/* May a new client use the volume that has this NAME here? */
-bool known_names_check (const char *name);
-void known_names_await (const char *name);
+/* Waits until a new client may use the volume that has this NAME here. */
+bool known_names_await (const char *name, uint64_t until_ms);
 
 /* ---------------------------------------------------------------- restart.c */
 

@@ -6,16 +6,13 @@
  * starts only if the record gives its name to the volume in VOLUME.conf.  A
  * file in /run has the key for each name.  After a boot, the file is missing.
  */
+#include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/status/clients.h"
 
 #define NAMES_FILE "/run/duet-names.json"
 /* The administrator creates it if no other host can be started. */
 #define TRUST_FILE "/run/duet-trust-names"
-#define ADVICE                                                              \
-  "this host does not know yet whether the name still means this volume.  " \
-  "Start another host of the cluster, and see duetctl list.  If no volume " \
-  "was renamed or deleted while this host was away, you can run: touch " TRUST_FILE
 
 enum { POLL_MS = 200 };
 
@@ -61,15 +58,18 @@ is_confirmed (const char *name)
 }
 
 bool
-known_names_check (const char *name)
+known_names_await (const char *name, uint64_t until_ms)
 {
-  return is_confirmed (name) || fail_with (false, "%s: " ADVICE, name);
-}
-
-void
-known_names_await (const char *name)
-{
-  if (!known_names_check (name))
-    while (!is_confirmed (name))
-      run_sleep_ms (POLL_MS);
+  if (is_confirmed (name))
+    return true;
+  complain (
+    "%s: this host does not know yet whether the name still means this "
+    "volume.  Start another host of the cluster, and see duetctl list.  "
+    "If no volume was renamed or deleted while this host was away, you "
+    "can run: touch %s",
+    name, TRUST_FILE);
+  for (; !is_confirmed (name); run_sleep_ms (POLL_MS))
+    if (clock_ms () > until_ms)
+      return false;
+  return true;
 }

@@ -236,8 +236,8 @@ check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
   return true;
 }
 
-/* Adds to PROBLEMS why a lost copy cannot be rebuilt.  Such a volume then counts
- * as paused in VIEW, so that it does not hold back the others.
+/* Adds to PROBLEMS why a lost copy cannot be rebuilt.  Such a volume then
+ * counts as paused in VIEW, so that it does not hold back the others.
  */
 static void
 find_obstacles (struct cluster *cluster, struct place_view *view,

@@ -53,7 +53,7 @@ find_setting (const json_t *words, const char *word)
   return NULL;
 }
 
-/* ------------------------------------------------------------- in duet-start */
+/* ------------------------------------------------------------ in duet-start */
 
 static bool
 comes_from_files (const char *word, bool is_renamed)
@@ -123,7 +123,7 @@ restart_use_applied (const char *name, struct command *command)
     command->words[word_i] = format_text ("%s", json_string_value (word));
 }
 
-/* ----------------------------------------------------------- before the stop */
+/* ---------------------------------------------------------- before the stop */
 
 /* The process has opened its files long ago.  They may be gone by now. */
 static bool
@@ -211,7 +211,7 @@ restart_end (const char *name)
     files_save (SAVED (name), NULL);
 }
 
-/* -------------------------------------------------------------- for the peer */
+/* ------------------------------------------------------------- for the peer */
 
 json_t *
 restart_applied_text (const char *name)

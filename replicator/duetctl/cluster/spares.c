@@ -21,7 +21,7 @@ struct spare {
   uint64_t offset, length;
 };
 
-/* ------------------------------------------------------------------ the pools */
+/* ---------------------------------------------------------------- the pools */
 
 /* Adds the data files in POOL that match PATTERN to FILES, as keys. */
 static void
@@ -72,7 +72,7 @@ parse_name (const char *file, struct spare *spare)
   return true;
 }
 
-/* ------------------------------------------------------------------ the facts */
+/* ---------------------------------------------------------------- the facts */
 
 /* The snapshots of a move or of a mirror's round are temporary. */
 static bool
@@ -227,7 +227,7 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   return spare_decide (facts);
 }
 
-/* ------------------------------------------------------------------- deleting */
+/* ----------------------------------------------------------------- deleting */
 
 void
 spares_collect (struct cluster *cluster)
@@ -269,7 +269,7 @@ spares_may_erase (const struct cluster *cluster, const char *key,
   return spare_decide (&facts) == SPARE_DELETE;
 }
 
-/* ------------------------------------------------------------------ reporting */
+/* ---------------------------------------------------------------- reporting */
 
 static const char *const reasons[] = {
   [SPARE_DELETE] = "it is about to be deleted",

@@ -185,10 +185,13 @@ struct own {
 static bool
 set_aside (const struct own *own)
 {
-  return copy_files_rename (own->file,
-                            copy_spare_path (own->cluster->pair, own->entry,
-                                             own->key, own->local.conf_serial,
-                                             COPY_SUPERSEDED));
+  const char *spare = copy_spare_path (own->cluster->pair, own->entry, own->key,
+                                       own->local.conf_serial, COPY_SUPERSEDED);
+
+  if (files_exists (own->file) && files_exists (spare))
+    return fail_with (false, "%s cannot be renamed, because %s exists.",
+                      own->file, spare);
+  return copy_files_rename (own->file, spare);
 }
 
 static bool

@@ -95,7 +95,7 @@ use_volume (const struct takeover_request *request, const char *name,
   catch_up ();
   if (!volume_check_exists (name))
     return EXIT_NO_VOLUME;
-  if (!known_names_check (name))
+  if (!known_names_await (name, clock_ms () + SERVE_MS))
     return EXIT_REFUSED;
   json_auto_t *node = await_server (name, request->other != OTHER_ONLINE);
   json_auto_t *problems = node != NULL ? problems_of_status (node) : NULL;

@@ -81,7 +81,7 @@ start_main (int count, char **words)
       "%.200s: a volume's name consists of letters, digits, _ . and -",
       volume));
   if (!print && strcmp (role, "proxy") == 0)
-    known_names_await (volume);
+    known_names_await (volume, UINT64_MAX);
   CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
   if (conf == NULL)
     return refuse_start (error);
