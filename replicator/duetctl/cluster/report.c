@@ -174,8 +174,8 @@ add_kept_spares (const struct cluster *cluster, json_t *problems)
       problems_add (
         problems, PROBLEM_SUPERSEDED,
         files_text ("%s:%s", text_at (spare, "host"), text_at (spare, "file")),
-        "this superseded copy%s%s stays, because %s.  %s  Afterwards, delete it: rm "
-        "-r %s*",
+        "this superseded copy%s%s stays, because %s.  %s  Afterwards, "
+        "delete it: rm -r %s*",
         string_at (spare, "name") != NULL ? " of " : "",
         text_at (spare, "name"), text_at (spare, "reason"),
         text_at (spare, "advice"), text_at (spare, "file"));
