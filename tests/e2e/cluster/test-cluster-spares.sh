@@ -47,8 +47,7 @@ done
 succeeds alpha snapshot create monday --volumes=snapped,plain
 does alpha snapped 'write -P 2 0 1M'
 succeeds alpha create base-1-disk-0 8M --to=beta,gamma
-succeeds alpha create shared 8M --to=beta,gamma
-on_machine alpha systemctl start duetproxy@shared
+succeeds beta create shared 8M --to=beta,gamma
 on_machine alpha systemctl disable -q --now duet-cluster.timer
 sync_disks alpha
 cp "$(root_of beta)/etc/duet/pair.conf" "$dir/pair.conf"
