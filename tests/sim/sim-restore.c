@@ -75,6 +75,19 @@ same_generation (const struct gen_record *now, const struct gen_record *then)
     gen_id_equal (gen_current (now), then->attempt.gen);
 }
 
+/* Was IMAGE taken of a node that wrote alone after a start, and did so again
+ * after another start?  Then NOW cannot show that it has the image's writes.
+ */
+static bool
+is_ambiguous (const struct gen_record *now, const struct gen_record *image)
+{
+  uint32_t i = gen_fork (now, image);
+
+  return image->doubt.written &&
+    (i == now->history_count ||
+     now->history[i].session != image->history[gen_fork (image, now)].session);
+}
+
 static void
 restore_image (struct sim *sim, struct node *node, const struct image *image)
 {
@@ -85,6 +98,8 @@ restore_image (struct sim *sim, struct node *node, const struct image *image)
   sim->spoilt = true;
   node->old = same_generation (&sim->nodes[1 - node->index].disk.record,
                                &image->record);
+  sim->may_split |= is_ambiguous (&sim->nodes[1 - node->index].disk.record,
+                                  &image->record);
   disk->record = image->record;
   disk->count = image->count;
   disk->cells = cell_at (image->record.size);

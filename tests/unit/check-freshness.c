@@ -102,6 +102,8 @@ START_TEST (an_ended_solo_generation_shows_a_restore)
   gen_adopt (&b, &joined);
   ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_BY_HISTORY);
   a.doubt = (struct gen_doubt){ .written = true };
+  ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_BY_HISTORY);
+  a.history[0].session++;
   ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_KEEP_BOTH);
 }
 END_TEST

@@ -60,6 +60,19 @@ is_unwritten (const struct gen_record *copy, const struct gen_record *other)
     gen_holds (other, copy->history[count].gen);
 }
 
+/* May a client have written to COPY in a generation that OTHER knows, after
+ * OTHER got that generation?  Such a write changes the generation's session.
+ */
+static bool
+is_written_again (const struct gen_record *copy, const struct gen_record *other)
+{
+  uint32_t mine = gen_fork (copy, other), theirs = gen_fork (other, copy);
+
+  return copy->doubt.written &&
+    (mine == copy->history_count || theirs == other->history_count ||
+     copy->history[mine].session != other->history[theirs].session);
+}
+
 /* Is there a choice between COPY and OTHER?  VERDICT is that of COPY's node. */
 static bool
 is_open (const struct gen_record *copy, const struct gen_record *other,
@@ -92,7 +105,7 @@ judge (const struct freshness_copy *copy, const struct freshness_copy *other)
 
   if (!freshness_is_doubtful (copy, other) || !is_open (mine, theirs, verdict))
     return FRESHNESS_BY_HISTORY;
-  if (mine->doubt.written)
+  if (is_written_again (mine, theirs))
     return FRESHNESS_KEEP_BOTH;
   if (verdict == GEN_TARGET)
     return FRESHNESS_BY_HISTORY;

@@ -52,7 +52,7 @@ enum gen_kind { GEN_KINDS (GEN_ENUM) GEN_KIND_COUNT };
 struct generation {
   struct gen_id gen;
   uint64_t client;  /* the client that caused it; 0: none */
-  uint64_t session; /* that client's session; 0 if there is no client */
+  uint64_t session; /* that client's session; but see note_written */
   uint32_t kind;    /* enum gen_kind */
   /* When this node created the generation, in seconds since 1970; 0: unknown.
    * Only for display, and not sent to the peer.

@@ -485,6 +485,7 @@ become_primary (struct core *core, enum gen_kind kind)
 {
   struct gen_record *record = writable (&core->record);
 
+  saving_of (core)->made = true;
   record->primary = record->node;
   record->both = gen_keeps_both (kind);
   record->outdated = record->possibly_outdated = false;
@@ -645,8 +646,26 @@ is_first_unchecked_write (const struct core *core)
   if (core->requests.writes == 0 || record->both)
     return false;
   return record->doubt.unwritten > 0 ||
-    (!core->saving.checked && !record->doubt.written && record->peer != 0 &&
+    (!core->saving.checked && !core->saving.wrote && record->peer != 0 &&
      !core->config.alone && !etcd_key_confirms (core));
+}
+
+/* A backup may contain doubt.written.  So a write in the generation of an
+ * earlier process also changes that generation's session, at random.  The peer
+ * gets the number at the end of its resync, and can then tell whether a
+ * restored copy was written again.  A client that uses such a generation has
+ * recorded it, so the session no longer decides a fork.
+ */
+static void
+note_written (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  record->doubt.unwritten = 0;
+  record->doubt.written = true;
+  saving_of (core)->wrote = true;
+  if (!core->saving.made)
+    record->history[0].session += 1 + (uint32_t) random_id (core);
 }
 
 /* Called before requests are started.  Records if one of them ends the idle or
@@ -662,10 +681,8 @@ record_serve (struct core *core)
   if (!is_first_write && (record->idle == 0 || !ends_idle (core)))
     return;
   record->idle = 0;
-  if (is_first_write) {
-    record->doubt.unwritten = 0;
-    record->doubt.written = true;
-  }
+  if (is_first_write)
+    note_written (core);
   save (core, false);
   saving_of (core)->serving = core->saving.version;
 }

@@ -29,6 +29,8 @@ struct saving {
    */
   uint64_t old_join;
   bool checked; /* see struct gen_doubt */
+  bool wrote;   /* this process has recorded doubt.written */
+  bool made;    /* this process has created a generation */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);
