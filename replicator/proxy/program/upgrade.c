@@ -3,8 +3,8 @@
  * upgrade.c: live upgrade.  The loop stops reading from the clients, and has
  * some time to answer their requests.  Meanwhile, the main thread sleeps.  The
  * remaining requests are then saved in a memfd (handover.h), and the main
- * thread calls exec.  If the exec fails, the loop resumes.  If a thread hangs in
- * the disk, exec would wait for it, so the guard calls exec (guard.h).
+ * thread calls exec.  If the exec fails, the loop resumes.  If a thread hangs
+ * in the disk, exec would wait for it, so the guard calls exec (guard.h).
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -63,7 +63,7 @@ assert h.aio_command_completed(cookie)" || status=$?
 
 for cache in none default; do
   echo "cache=$cache: failover and reload"
-  new_pair cache=$cache dead=$((1000 * patience))
+  new_pair cache=$cache dead=1000
   hang_proxy
   wait_for 60 "[ -e $dir/has-read ]" || fail 'the reads do not reach b'
   wait_blocked "${pid[proxy]}"
