@@ -125,7 +125,9 @@ weaken (struct sim *sim, struct gen_record *record)
     record->data = DATA_FAILED;
     record->has_data = true;
   }
-  else if (record->primary != record->node)
+  /* If the other copy is incomplete, the pair would wait for promote --force. */
+  else if (record->primary != record->node &&
+           bad_node (sim)->disk.record.data == DATA_CURRENT)
     record->outdated = true;
 }
 

@@ -45,6 +45,7 @@ black_out ()
   fill "$(serving_uri)" "$2" 0 1
   snapshot a create "after-$2"
   snapshot a delete "before-$1"
+  wait_for 20 '! remembers a' || fail 'the deletion is not confirmed'
   wait_for 20 "[ \$(counter_at a.img.duet 4088) -gt $taken ]" ||
     fail 'a has not stored the write counter of b'
   kill_node a STOP
