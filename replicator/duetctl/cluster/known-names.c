@@ -8,7 +8,6 @@
  */
 #include "base/clock.h"
 #include "cluster.h"
-#include "duetctl/status/clients.h"
 
 #define NAMES_FILE "/run/duet-names.json"
 /* The administrator creates it if no other host can be started. */
@@ -29,22 +28,20 @@ known_names_save (const json_t *record)
     files_save (TRUST_FILE, NULL);
 }
 
-/* A proxy with clients must be able to start again after a crash. */
+/* A proxy that runs may have clients, so it must be able to start again after a
+ * crash.  It is never stopped here, because /proc/net/unix does not show the
+ * clients in other network namespaces.
+ */
 void
 known_names_expire (void)
 {
   json_auto_t *before = files_load (NAMES_FILE), *used = json_object ();
 
   object_foreach (name, key, before)
-    if (clients_count_here (name) > 0)
+    if (units_is_active (PROXY_UNIT (name)))
       json_object_set (used, name, key);
-  if (json_object_size (used) == json_object_size (before) ||
-      !files_publish (NAMES_FILE, used))
-    return;
-  object_foreach (name, key, before)
-    if (!has_key (used, name) && units_is_active (PROXY_UNIT (name)) &&
-        clients_count_here (name) == 0)
-      units_stop_proxy (name);
+  if (json_object_size (used) < json_object_size (before))
+    files_publish (NAMES_FILE, used);
 }
 
 static bool
