@@ -37,7 +37,7 @@ HEAD = '| message | explanation |\n|---|---|\n'
 REPORTERS = {'complain': 0, 'fail_with': 1, 'problems_add': 3}
 CALL = re.compile(rf'\b({"|".join(REPORTERS)}) \(')
 TOKEN = re.compile(rf"{LITERAL}|'(?:[^'\\]|\\.)'|[(),]")
-CONVERSION = re.compile(r'%[-.*\d]*[lz]*[a-z]')
+CONVERSION = re.compile(r'(?:%[-.*\d]*[lz]*[a-z])+')
 PLACEHOLDERS = {'$H': 'HOST', '$R': 'HOST', '$V': 'VOLUME'}
 
 
