@@ -62,6 +62,7 @@ class User:
         volume.other_size = (old + MIB_STEP) * PER_MIB
         if not self.duetctl("resize %dM %s" % (old + MIB_STEP, volume)):
             return False
+        volume.other_size = 0
         with self.stopped_guest():
             volume.state += [0] * (MIB_STEP * PER_MIB)
             volume.check_content(self.at)
@@ -89,7 +90,10 @@ class User:
                 *[self.rollback] * 3 * (count > 0)]
 
     def act(self, count: int, during: str = "") -> None:
+        """After a failed resize, the size is in doubt until the round ends."""
         for _ in range(count):
+            if self.volume.other_size:
+                return
             action = self.scene.random.choice(self.possible())
             if action() and during:
                 self.scene.count("%s during a %s" % (action.__name__, during))
