@@ -97,17 +97,17 @@ await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
 
 /* Delays reporting the size to a new client until a test read shows that the
  * session still works.  A node whose volume has grown ends its sessions, but an
- * idle proxy may not have noticed yet.  The wait is limited to PROXY_CHECK_MS,
- * because all nodes may be down.  Returns true when the wait is over.
+ * idle proxy may not have noticed yet.  A proxy without a session may have
+ * missed a rollback, and cannot serve a client that knows the larger size.  The
+ * wait is limited to PROXY_CHECK_MS, because all nodes may be down.  Returns
+ * true when the wait is over.
  */
 static bool
 await_session_check (struct proxy *proxy, struct proxy_wait *wait,
                      uint64_t now_ms)
 {
   if (wait->check == 0) {
-    /* A request in flight may just have noticed the end of the session. */
-    if ((!proxy->live && inflight_count (proxy->table) == 0) ||
-        !is_duet (proxy))
+    if (!is_duet (proxy))
       return true;
     wait->check = ++proxy->checks_wanted;
     wait->check_ms = now_ms + PROXY_CHECK_MS;

@@ -96,3 +96,40 @@ wait_for 10 "[ \"\$(node_status b .size_bytes)\" = $((64 << 30)) ]" ||
   fail "b has $(node_status b .size_bytes) bytes"
 nbdsh "$proxy_uri" 'assert h.get_size() == 64 << 30
 assert h.pread(15, (64 << 30) - 512) == b"partition table"'
+
+# The volume shrinks while the proxy has no session, and the nodes answer a bit
+# later than its first client connects.  True if that client gets the new size.
+first_client_gets_size ()
+{
+  : > "$dir/proxy.log"
+  stop_node b
+  stop_node a
+  wait_grep 'cannot be reached' "$dir/proxy.log" || fail 'the session stays'
+  kill_nbdkit proxy STOP
+  start_node a
+  start_node b
+  wait_insync
+  wait_primary
+  ctl "$first" snapshot rollback small --no-undo \
+    --from="$(node_uri "$first")" || fail "$(cat "$dir/says")"
+  kill_node a STOP
+  kill_node b STOP
+  kill_nbdkit proxy CONT
+  /usr/bin/python3 -c "
+import nbd, os, signal, threading
+for node in ${pid[a]}, ${pid[b]}:
+    threading.Timer(0.1, os.kill, (node, signal.SIGCONT)).start()
+h = nbd.NBD()
+h.connect_uri('$proxy_uri')
+assert h.get_size() == 16 << 20, h.get_size()"
+}
+
+# The proxy waits only half a second for a node, which a busy machine can miss.
+for attempt in {1..5}; do
+  ! first_client_gets_size || break
+  ((attempt < 5)) || fail 'the first client gets the old size'
+  has_size 16
+  ctl "$first" resize 24M || fail "$(cat "$dir/says")"
+  has_size 24
+done
+is_now "$dir/small.raw"
