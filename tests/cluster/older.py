@@ -63,16 +63,34 @@ def upgrade(scene: Scene, machine: Machine, packages: str) -> None:
         volume.guest.wait_for_writes()
 
 
+def wait_until_replicated(scene: Scene) -> None:
+    """A superseded copy stays until the hosts of the current copies are
+    upgraded, because older ones cannot confirm that they have all its data."""
+    def problem() -> str:
+        for machine in scene.machines:
+            if machine.has_file("*.incoming"):
+                return "%s has the files %s" % (machine, machine.files())
+            for line in checks.complaints(machine):
+                if not line.startswith("superseded copy of"):
+                    return "%s lists: %s" % (machine, line)
+        return ""
+
+    scene.wait_for(problem, 2)
+    for volume in scene.volumes:
+        scene.machines[0].run("duetctl wait insync %s --snapshots --timeout=150"
+                              % volume)
+
+
 def use_commands(scene: Scene, at: Machine) -> None:
     """They must work while the hosts have different releases."""
     volume = scene.random.choice(scene.volumes)
     user = User(scene, volume, at)
     user.snapshot()
     source, _, target, _ = rounds.roles(scene, volume)
-    checks.wait_until_healthy(scene)
+    wait_until_replicated(scene)
     rounds.must_move(scene, volume, source, target)
     user.delete_snapshot()
-    checks.wait_until_healthy(scene)
+    wait_until_replicated(scene)
 
 
 def check_versions(scene: Scene) -> None:
@@ -102,7 +120,7 @@ def play(scene: Scene, packages: str) -> None:
     upgrade(scene, first, packages)
     scene.run(first, "systemctl start duet-cluster.timer")
     for machine in scene.random.sample([second, third, fourth], 3):
-        checks.wait_until_healthy(scene)
+        wait_until_replicated(scene)
         use_commands(scene, machine)
         upgrade(scene, machine, packages)
     check_versions(scene)
