@@ -18,7 +18,7 @@ from scene import Scene
 from volumes import Volume, difference, stamps_in
 
 # "duetctl list" has these words for a copy that waits for the administrator.
-KEPT = re.compile("superseded copy .*stays|diverged")
+KEPT = re.compile("superseded copy .*stays|diverged|discard one copy")
 # The timer of each host runs at least twice in this time, unless it is late.
 KEPT_SECONDS = 25
 SCANS = 3       # a scan can miss a file that is being renamed
