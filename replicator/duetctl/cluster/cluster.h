@@ -269,6 +269,10 @@ int cluster_change_volume (const struct volume_request *request);
 
 struct takeover_request;
 
+/* Follows the record before a guest starts, because NAME may have passed to
+ * another volume.  Returns an exit status.
+ */
+int use_confirm_name (const char *name);
 /* What takeover_run is for a pair. */
 int use_volume (const struct takeover_request *request, const char *name,
                 json_t **result);

@@ -89,18 +89,27 @@ prepare (const struct takeover_request *request, const char *name)
 }
 
 int
-use_volume (const struct takeover_request *request, const char *name,
-            json_t **result)
+use_confirm_name (const char *name)
 {
   catch_up ();
   if (!volume_check_exists (name))
     return EXIT_NO_VOLUME;
-  if (!known_names_await (name, clock_ms () + SERVE_MS))
-    return EXIT_REFUSED;
+  return known_names_await (name, clock_ms () + SERVE_MS) ? EXIT_OK
+                                                          : EXIT_REFUSED;
+}
+
+int
+use_volume (const struct takeover_request *request, const char *name,
+            json_t **result)
+{
+  int status = use_confirm_name (name);
+
+  if (status != EXIT_OK)
+    return status;
   json_auto_t *node = await_server (name, request->other != OTHER_ONLINE);
   json_auto_t *problems = node != NULL ? problems_of_status (node) : NULL;
-  int status = node != NULL ? prepare (request, name) : EXIT_REFUSED;
 
+  status = node != NULL ? prepare (request, name) : EXIT_REFUSED;
   if (status == EXIT_OK && !request->dry_run &&
       !files_exists (files_text (PROXY_SOCKET, name)) &&
       !units_start_proxy (name))

@@ -14,6 +14,9 @@ run_take (const struct command_line *line)
   struct export_description holder;
   int status;
 
+  if (is_given (line, OPTION_IF_NEEDED) && cluster_exists () &&
+      (status = use_confirm_name (volume)) != EXIT_OK)
+    return status;
   if (is_given (line, OPTION_IF_NEEDED) && !take_is_needed (volume))
     return EXIT_OK;
   status = take_ask (

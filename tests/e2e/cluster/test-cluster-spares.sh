@@ -75,9 +75,11 @@ tracked+=("$early")
 wait_for 30 "on_machine alpha journalctl -u duetproxy@shared |
   grep -q 'does not know yet'" || fail 'the proxy does not wait'
 refused_at 1 'template of the linked clone' alpha delete base-1-disk-0 --yes
-on_machine alpha systemctl enable -q --now duet-cluster.timer
+# The hook of libvirt runs this, and does not wait for the timer.
+succeeds alpha take --if-needed shared
 ! wait "$early" || fail 'the client was served'
 does alpha shared 'read -P 5 0 1M'
+on_machine alpha systemctl enable -q --now duet-cluster.timer
 does alpha former 'read -P 0 0 2M'
 
 echo 'Only the copy without anything unique is deleted'
