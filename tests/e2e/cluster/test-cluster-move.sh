@@ -48,7 +48,10 @@ succeeds alpha snapshot create small data
 succeeds alpha resize 96M data
 does alpha data 'write -P 1 48M 48M'
 printf '# slow disks\nresync-rate=4M\n' >> "$(conf_of beta data)"
+# The new node gets only the settings that the remaining one runs with.
 echo flush-every=7s >> "$(conf_of alpha data)"
+succeeds alpha restart data
+succeeds alpha wait insync data --timeout=60
 printf '# a busy host\nproxy-timeout=9s\n' >> "$(conf_of gamma data)"
 begin_move data beta gamma
 succeeds alpha snapshot rollback small data --no-undo
