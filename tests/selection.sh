@@ -32,6 +32,7 @@ affected='
   docs/*                         docs/*
   README.md                      docs/* packages/*
   tests/hosts/*                  */test-hosts*
+  tests/cluster/*
   tests/mirror/*                 mirror/*
   tests/e2e/*/test-*.sh          itself
   tests/e2e/*/long-*.sh

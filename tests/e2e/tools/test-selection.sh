@@ -7,7 +7,8 @@
 
 cluster=tests/e2e/cluster/test-cluster-volumes.sh
 mirror=tests/e2e/mirror/test-mirror-rounds.sh
-plain=tests/e2e/failover/test-kill-both.sh@write
+plain=tests/e2e/failover/test-kill-both.sh
+plain+=@write
 
 # runs FILE TEST...: a change of FILE selects these of the three tests.
 runs ()
@@ -23,7 +24,7 @@ runs tests/unit/check-wire.c $plain
 runs replicator/duetctl/cluster/move.c $cluster $plain
 runs $mirror $mirror $plain
 runs replicator/duetctl/run/remote.c $cluster $mirror $plain
-runs new-folder/file.c $cluster $mirror $plain
+runs new-folder/file $cluster $mirror $plain
 
 # No line of the table has outlived its files or tests.
 while read -r -a words; do
