@@ -125,7 +125,7 @@ weaken (struct sim *sim, struct gen_record *record)
     record->data = DATA_FAILED;
     record->has_data = true;
   }
-  /* If the other copy is incomplete, the pair would wait for promote --force. */
+  /* With an incomplete other copy, the pair would wait for promote --force. */
   else if (record->primary != record->node &&
            bad_node (sim)->disk.record.data == DATA_CURRENT)
     record->outdated = true;

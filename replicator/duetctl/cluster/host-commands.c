@@ -11,6 +11,7 @@
 #include "duetctl/status/clients.h"
 #include "health/problems.h"
 #include "spares.h"
+#include "move.h"
 
 /* ---------------------------------------------------------------- the timer */
 
@@ -114,6 +115,8 @@ answer (const json_t *request)
     return NULL;
   if (text_is (request, "step", "remains"))
     return list_remains (&cluster);
+  if (text_is (request, "step", "scan"))
+    return move_keeper_scan (&cluster, request);
   if (text_is (request, "step", "sync")) {
     if ((result = sync_host (&cluster)) != NULL)
       report_publish (&cluster);

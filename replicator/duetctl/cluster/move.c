@@ -30,6 +30,7 @@ struct move {
   const char *name;
   const struct conf_node *keeper; /* has the other copy */
   bool uses_other;                /* the keeper is the source */
+  bool has_read_keeper;
   /* The present attempt. */
   char *control, *other_control;
   struct transfer *transfer;
@@ -364,6 +365,16 @@ delete_snapshots (const struct move *move, const char *control)
         control, snapshot_request ("delete", text_at (one, "id"))));
 }
 
+static bool
+read_keeper_once (struct move *move)
+{
+  if (!move->has_read_keeper)
+    move->has_read_keeper = move_keeper_repair (move->cluster, move->change.key,
+                                                move->keeper, move->control,
+                                                move->other_control);
+  return move->has_read_keeper;
+}
+
 /* Without the lock, the last step cancels a move that has failed. */
 static bool
 move_from_here (struct move *move)
@@ -379,6 +390,7 @@ move_from_here (struct move *move)
   move->epoch = 0;
   move->control = find_node (move->name, (char[CONF_VOLUME]){ "" });
   done = move->control != NULL && reach_keeper (move) &&
+    read_keeper_once (move) &&
     (move->uses_other ? rebuild_from_keeper (move) : send_copy (move));
   if (!done) {
     delete_snapshots (move, move->control);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * move.h: what move.c needs of move-check.c and transfer.c, beyond cluster.h.
+ * move.h: what move.c needs of other files, beyond cluster.h.
  */
 #ifndef DUET_DUETCTL_MOVE_H
 #define DUET_DUETCTL_MOVE_H
@@ -36,6 +36,17 @@ unsigned move_check_rounds (const json_t *snapshots);
 const char *move_check_missing (const json_t *snapshots, bool also_temporary);
 /* Does only the keeper fail to read some blocks? */
 bool move_check_keeper_is_damaged (const struct move_state *state);
+
+/* ------------------------------------------------------------ move-keeper.c */
+
+/* Makes sure that KEEPER can read its copy of the volume KEY.  The last two
+ * arguments are the control sockets of the nodes.
+ */
+bool move_keeper_repair (const struct cluster *cluster, const char *key,
+                         const struct conf_node *keeper,
+                         const char *own_control, const char *keeper_control);
+/* The step "scan" on the keeper: reads the next part of its copy. */
+json_t *move_keeper_scan (const struct cluster *cluster, const json_t *request);
 
 /* --------------------------------------------------------------- transfer.c */
 

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * move-keeper.c: repairs the copy that stays, before the other one moves.
+ *
+ * At the end of a move, the keeper has the only current copy, and resyncs the
+ * new one.  A bad sector that nobody has noticed would then be lost on both.
+ * So the keeper first reads its data.  If that fails, a verify repairs the
+ * sector from the leaving copy.
+ */
+#include "base/clock.h"
+#include "move.h"
+#include "spares.h"
+
+enum {
+  PART_MS = 30000, /* well within the time limit of a call */
+  POLL_MS = 200,
+};
+
+json_t *
+move_keeper_scan (const struct cluster *cluster, const json_t *request)
+{
+  const json_t *entry = cluster_entry (cluster, text_at (request, "key"));
+  uint64_t offset = number_at (request, "offset");
+
+  if (entry == NULL)
+    return fail_with (NULL, "the volume has changed meanwhile: duetctl list.");
+  CLEANUP_FREE char *file = volume_file_in_pool (
+    text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+
+  if (file == NULL || !copy_files_scan (file, &offset, clock_ms () + PART_MS))
+    return NULL;
+  return json_pack ("{s:o}", "offset", number_json (offset));
+}
+
+/* Also returns false if the keeper's release cannot do this step. */
+static bool
+reads_all (const struct cluster *cluster, const char *key,
+           const struct conf_node *keeper)
+{
+  for (uint64_t offset = 0; offset != INT64_MAX;) {
+    complain_silence (true);
+    json_auto_t *answer = calls_ask (cluster->pair, keeper,
+                                     json_pack ("{s:s, s:s, s:o}", "step",
+                                                "scan", "key", key, "offset",
+                                                number_json (offset)));
+
+    complain_silence (false);
+    if (answer == NULL)
+      return false;
+    offset = number_at (answer, "offset");
+  }
+  return true;
+}
+
+/* Returns true if the primary at CONTROL has compared both copies to the end.
+ */
+static bool
+verify_copies (const char *control)
+{
+  if (ask_to (control, json_pack ("{s:s}", "command", "verify")) != EXIT_OK)
+    return false;
+  for (;; run_sleep_ms (POLL_MS)) {
+    json_auto_t *status = ask_status_quietly (control);
+    const json_t *verify = json_object_get (status, "verify");
+
+    if (!json_is_object (verify) || string_at (verify, "ended") != NULL)
+      return false;
+    if (!is_true (verify, "active") && format_status_is (status, "insync"))
+      return true;
+    if (!peer_is (status, "connected"))
+      return false;
+  }
+}
+
+bool
+move_keeper_repair (const struct cluster *cluster, const char *key,
+                    const struct conf_node *keeper, const char *own_control,
+                    const char *keeper_control)
+{
+  CLEANUP_FREE char *name = format_text (
+    "%s", text_at (cluster_entry (cluster, key), "name"));
+
+  printf ("%s: reading the copy that stays on %s\n", name, keeper->name);
+  if (reads_all (cluster, key, keeper))
+    return true;
+  printf ("%s: %s has not read all its data, so the copies are compared and "
+          "repaired\n",
+          name, keeper->name);
+  json_auto_t *own = ask_status_quietly (own_control);
+
+  if (verify_copies (format_is_in_charge (own) ? own_control : keeper_control))
+    return true;
+  return fail_with (false,
+                    "%s: the copy on %s may have blocks that cannot be read.  "
+                    "To repair them, run: duetctl verify %s",
+                    name, keeper->name, name);
+}
