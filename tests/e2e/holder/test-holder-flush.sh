@@ -50,7 +50,10 @@ wait_for 20 'grep -q "may have changed" "$dir/a.log"' || fail 'no false alarm'
 start_host_proxy alpha
 on alpha "assert h.pread(65536, 0) == b'1' * 65536; h.pwrite(b'3' * 4096, 0)"
 wait_state a solo
+# A copy that may have been changed replaces its peer only after a command.
 boot b
+wait_state b diverged
+ctl b discard --yes || fail "$(cat "$dir/says")"
 wait_insync 60
 identical
 
