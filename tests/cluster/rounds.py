@@ -310,6 +310,9 @@ def restored_host(scene: Scene, volume: Volume) -> None:
     restored.restore()
     volume.may_keep_snapshots = True
     bring_back(scene, *(one for one in scene.machines if one is not current))
+    # The guest runs outside the host, so a proxy takes it for a remote client
+    # that has survived the boot.  A real guest is forgotten, and not fenced.
+    restored.run("rm -f /var/lib/duetproxy/*.turn")
     # The node may serve or refuse.  Some rounds leave time for a rebuild.
     end = time.monotonic() + 30
     while not (serves := scene.status(restored, volume).get("serving")) \
