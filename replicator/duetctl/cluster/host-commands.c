@@ -116,7 +116,8 @@ answer (const json_t *request)
   if (text_is (request, "step", "remains"))
     return list_remains (&cluster);
   if (text_is (request, "step", "scan"))
-    return move_keeper_scan (&cluster, request);
+    return cluster_read (&cluster) ? move_keeper_scan (&cluster, request)
+                                   : NULL;
   if (text_is (request, "step", "sync")) {
     if ((result = sync_host (&cluster)) != NULL)
       report_publish (&cluster);

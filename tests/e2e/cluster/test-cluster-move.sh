@@ -57,6 +57,7 @@ begin_move data beta gamma
 succeeds alpha snapshot rollback small data --no-undo
 end_move 'are in sync'
 ! grep 'again\|cannot' "$dir/move" || fail 'the files were not the source'
+! grep 'has not read' "$dir/move" || fail 'a good copy was repaired'
 succeeds alpha resize 96M data
 succeeds gamma switchover data --to=this
 does gamma data 'read -P 0 0 96M'

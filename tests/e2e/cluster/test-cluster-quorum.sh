@@ -21,6 +21,8 @@ on_all ()
 }
 
 echo 'One mail'
+# With delay=0, the switchover to the writer's host would cause a mail too.
+await gamma data '.state == "primary" and .healthy'
 all_is_well alpha beta gamma
 on_all sh -c 'printf "%s\n" "#!/bin/sh" "cat >> /root/mails" > sendmail
   chmod +x sendmail; : > mails; duetctl monitor; duetctl host --scheduled
