@@ -23,8 +23,11 @@ clock_gettime (clockid_t clock, struct timespec *now)
 {
   int result = (int) syscall (SYS_clock_gettime, clock, now);
 
-  if (clock == CLOCK_MONOTONIC)
-    now->tv_sec += ahead_s += step_s;
+  if (clock == CLOCK_MONOTONIC) {
+    long step = step_s;
+
+    now->tv_sec += atomic_fetch_add (&ahead_s, step) + step;
+  }
   return result;
 }
 

@@ -154,7 +154,7 @@ calls_confirm_names (const struct cluster *cluster)
       newest = json_incref (record);
     }
   }
-  CLEANUP_CLOSE int lock = sync_lock ();
+  int lock = sync_lock ();
   json_auto_t *own = files_load (CLUSTER_COPY);
 
   if (newest == NULL)
@@ -163,4 +163,5 @@ calls_confirm_names (const struct cluster *cluster)
     known_names_save (
       number_at (own, "revision") > number_at (newest, "revision") ? own
                                                                    : newest);
+  cleanup_close (&lock);
 }
