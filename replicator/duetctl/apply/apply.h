@@ -47,7 +47,9 @@ struct apply {
   bool changes_witness; /* unused witnesses are removed at the end */
   bool peer_is_lost;    /* ssh has failed */
   bool has_fresh_keys;  /* they replace those of a retired host */
-  json_t *task;         /* that of an earlier command, or NULL */
+  /* The cluster's nodes and etcd may be unable to connect at the old ones. */
+  bool has_new_addresses;
+  json_t *task; /* that of an earlier command, or NULL */
   char *new_key_name;
 };
 
