@@ -92,6 +92,16 @@ assert_reason (const struct etcd *etcd, const char *part)
 
 /* ------------------------------------------------------------ a real etcd */
 
+static void
+write_line (const char *path, const char *line)
+{
+  FILE *file = fopen (path, "we");
+
+  ck_assert_ptr_nonnull (file);
+  fprintf (file, "%s\n", line);
+  ck_assert_int_eq (fclose (file), 0);
+}
+
 START_TEST (reads_and_swaps)
 {
   struct etcd *etcd = client (server.url);
@@ -229,6 +239,73 @@ has_stopped (pid_t pid)
   globfree (&stats);
   return all;
 }
+
+START_TEST (follows_the_file_of_the_members)
+{
+  char ca[96], members[128], dead[64];
+  const struct etcd_config config = { .urls = dead, .ca = ca };
+  const struct etcd_config only = { .urls = dead, .ca = ca, .is_fixed = true };
+
+  snprintf (dead, sizeof dead, "http://127.0.0.1:%u", free_port ());
+  snprintf (ca, sizeof ca, "%s/ca", server.folder);
+  snprintf (members, sizeof members, "%s" ETCD_MEMBERS_ENDING, ca);
+  write_line (ca, "unused");
+  struct etcd *etcd = etcd_new (&config, error, sizeof error);
+  struct etcd *fixed = etcd_new (&only, error, sizeof error);
+
+  ck_assert_int_eq (etcd_read (etcd, KEY, &value), ETCD_UNREACHABLE);
+  write_line (members, server.url);
+  ck_assert_int_eq (etcd_read (etcd, KEY, &value), ETCD_DONE);
+  ck_assert_int_eq (etcd_read (fixed, KEY, &value), ETCD_UNREACHABLE);
+  write_line (members, "damaged");
+  json_auto_t *list = etcd_ask_members (etcd, "list", json_object ());
+
+  ck_assert_uint_eq (json_array_size (json_object_get (list, "members")), 1);
+  ck_assert_int_eq (etcd_read (etcd, KEY, &value), ETCD_DONE);
+  etcd_free (etcd);
+  etcd_free (fixed);
+}
+END_TEST
+
+/* Two prefixes stand for the two etcds. */
+START_TEST (a_key_moves_once)
+{
+  const struct arbiter_value first = { .volume = 7,
+                                       .gen = { .epoch = 3, .id = 4 },
+                                       .kind = GEN_SOLO,
+                                       .maker = 1,
+                                       .members = { 1 } };
+  struct arbiter_config config = { .etcd.urls = server.url, .prefix = "/old/" };
+  struct arbiter *old = arbiter_new (&config, error, sizeof error);
+  struct arbiter_answer answer;
+
+  config.prefix = "/new/";
+  struct arbiter *next = arbiter_new (&config, error, sizeof error);
+
+  ck_assert (arbiter_reserve (next, 7));
+  ck_assert_int_eq (arbiter_transfer (next, old, 7), KEY_TRANSFER_NO_KEY);
+  arbiter_swap (old, 0, &first, &answer);
+  uint64_t revision = answer.revision;
+
+  ck_assert_int_eq (arbiter_transfer (next, NULL, 7), KEY_TRANSFER_NO_KEY);
+  ck_assert_int_eq (arbiter_transfer (next, old, 7), KEY_TRANSFER_DONE);
+  ck_assert_int_eq (arbiter_transfer (next, NULL, 7), KEY_TRANSFER_DONE);
+  ck_assert (arbiter_release (next, 7));
+  arbiter_read (next, 7, &answer);
+  ck_assert (answer.understood && answer.value.gen.id == 4);
+  /* A node that still uses the previous etcd cannot continue alone. */
+  arbiter_swap (old, revision, &first, &answer);
+  ck_assert (answer.result == ARBITER_CONFLICT && !answer.understood);
+  /* If the new key is lost, the outdated value does not come back. */
+  struct etcd *etcd = client (server.url);
+
+  ck_assert (etcd_delete (etcd, "/new/0000000000000007"));
+  ck_assert_int_eq (arbiter_transfer (next, old, 7), KEY_TRANSFER_NO_KEY);
+  etcd_free (etcd);
+  arbiter_free (old);
+  arbiter_free (next);
+}
+END_TEST
 
 START_TEST (stopped_server_ends_in_time)
 {
@@ -731,6 +808,8 @@ main (void)
   tcase_add_test (real, reads_and_swaps);
   tcase_add_test (real, keeps_every_byte);
   tcase_add_test (real, goes_to_the_next_endpoint);
+  tcase_add_test (real, follows_the_file_of_the_members);
+  tcase_add_test (real, a_key_moves_once);
   tcase_add_test (real, stopped_server_ends_in_time);
   tcase_add_test (real, logs_in);
   tcase_add_test (real, a_probe_writes_nothing);

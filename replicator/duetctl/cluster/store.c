@@ -42,6 +42,7 @@ cluster_connect (struct cluster *cluster, struct volume_conf *pair,
     .total_ms = LIMIT_ETCD_CALL_MS,
     .patience_ms = PATIENCE_MS,
     .answer_bytes = ANSWER_BYTES,
+    .is_fixed = urls != NULL,
   };
   char error[CONF_ERROR];
 

@@ -238,6 +238,15 @@ arbiter_swap (struct arbiter *arbiter, uint64_t revision,
 }
 
 static const char placeholder[] = "reserved by duetctl";
+/* Stands before a value that another etcd takes over. */
+static const char moved[] = "moved by duetctl: ";
+
+static bool
+is_reserved (const struct etcd_value *value)
+{
+  return value->size == strlen (placeholder) &&
+    memcmp (value->bytes, placeholder, value->size) == 0;
+}
 
 bool
 arbiter_reserve (struct arbiter *arbiter, uint64_t volume)
@@ -261,9 +270,69 @@ arbiter_release (struct arbiter *arbiter, uint64_t volume)
   name_key (arbiter, volume, key);
   if (etcd_read (arbiter->etcd, key, &present) != ETCD_DONE)
     return false;
-  return present.size != strlen (placeholder) ||
-    memcmp (present.bytes, placeholder, present.size) != 0 ||
-    etcd_delete (arbiter->etcd, key);
+  return !is_reserved (&present) || etcd_delete (arbiter->etcd, key);
+}
+
+/* Makes the key in PREVIOUS one that no node understands.  Sets the bytes of
+ * *VALUE to its last generation, and *REVISION to its new revision.
+ */
+static enum arbiter_transfer
+close_key (struct arbiter *previous, const char *key, struct etcd_value *value,
+           uint64_t *revision)
+{
+  const size_t skip = strlen (moved);
+  struct etcd_value present, closed;
+  struct arbiter_value parsed;
+
+  if (etcd_read (previous->etcd, key, &present) != ETCD_DONE)
+    return KEY_TRANSFER_NO_KEY;
+  if (present.size < skip || memcmp (present.bytes, moved, skip) != 0) {
+    if (!arbiter_parse (&present, &parsed) ||
+        present.size + skip > sizeof closed.bytes)
+      return KEY_TRANSFER_NO_KEY;
+    closed.revision = present.revision;
+    closed.size = skip + present.size;
+    memcpy (closed.bytes, moved, skip);
+    memcpy (closed.bytes + skip, present.bytes, present.size);
+    if (etcd_swap (previous->etcd, key, &closed, &present) != ETCD_DONE)
+      return KEY_TRANSFER_UNKNOWN;
+  }
+  *revision = present.revision;
+  value->size = present.size - skip;
+  memcpy (value->bytes, present.bytes + skip, value->size);
+  return arbiter_parse (value, &parsed) ? KEY_TRANSFER_DONE
+                                        : KEY_TRANSFER_NO_KEY;
+}
+
+enum arbiter_transfer
+arbiter_transfer (struct arbiter *arbiter, struct arbiter *previous,
+                  uint64_t volume)
+{
+  struct etcd_value wanted, present;
+  enum arbiter_transfer result;
+  char key[ETCD_KEY_MAX], old_key[ETCD_KEY_MAX];
+  uint64_t revision;
+
+  name_key (arbiter, volume, key);
+  if (etcd_read (arbiter->etcd, key, &present) != ETCD_DONE)
+    return KEY_TRANSFER_UNKNOWN;
+  if (present.revision != 0 && !is_reserved (&present))
+    return KEY_TRANSFER_DONE;
+  if (previous == NULL)
+    return KEY_TRANSFER_NO_KEY;
+  name_key (previous, volume, old_key);
+  wanted.revision = present.revision;
+  result = close_key (previous, old_key, &wanted, &revision);
+  if (result != KEY_TRANSFER_DONE)
+    return result;
+  if (etcd_swap (arbiter->etcd, key, &wanted, &present) != ETCD_DONE)
+    return KEY_TRANSFER_UNKNOWN;
+  /* The closed value is about to be outdated, and must not be used again. */
+  wanted.revision = revision;
+  wanted.size = strlen (moved);
+  memcpy (wanted.bytes, moved, wanted.size);
+  etcd_swap (previous->etcd, old_key, &wanted, &present);
+  return KEY_TRANSFER_DONE;
 }
 
 bool

@@ -49,6 +49,19 @@ bool arbiter_reserve (struct arbiter *arbiter, uint64_t volume);
  */
 bool arbiter_release (struct arbiter *arbiter, uint64_t volume);
 
+/* If the key has the placeholder, or is missing, takes its generation from the
+ * PREVIOUS etcd.  From then on, no node can create a generation there.  Each
+ * step can be repeated, also by another host.
+ */
+enum arbiter_transfer {
+  KEY_TRANSFER_DONE,    /* the key has a generation */
+  KEY_TRANSFER_NO_KEY,  /* PREVIOUS is NULL, does not answer, or has none */
+  KEY_TRANSFER_UNKNOWN, /* try again */
+};
+enum arbiter_transfer arbiter_transfer (struct arbiter *arbiter,
+                                        struct arbiter *previous,
+                                        uint64_t volume);
+
 /* Has etcd ever lost data that this client had seen?  Calls fail for as long as
  * etcd answers with older data.
  */

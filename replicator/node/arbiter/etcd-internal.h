@@ -50,6 +50,9 @@ struct etcd {
   struct endpoint endpoints[ETCD_ENDPOINTS_MAX];
   unsigned count;
   unsigned preferred; /* the endpoint that answered most recently */
+  char *urls;         /* of the endpoints */
+  char *members_file; /* may be NULL */
+  uint32_t answer_bytes;
   CURLM *multi;
   struct curl_slist *plain_header, *token_header;
   char *user;

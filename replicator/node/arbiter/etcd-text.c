@@ -206,6 +206,19 @@ etcd_parse_any (const char *text, size_t size, struct etcd_header *header,
 }
 
 const char *
+etcd_parse_members (const char *text, size_t size, struct etcd_header *header,
+                    json_t **answer)
+{
+  *answer = load (text, size);
+  if (!json_is_object (*answer))
+    return NOT_JSON;
+  if (!hear_number (json_object_get (*answer, "header"), "cluster_id",
+                    &header->cluster))
+    return NO_HEADER;
+  return NULL;
+}
+
+const char *
 etcd_parse_range (const char *text, size_t size, const char *key,
                   struct etcd_header *header, struct etcd_value *value)
 {

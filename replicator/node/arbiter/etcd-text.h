@@ -62,6 +62,11 @@ const char *etcd_parse_login (const char *text, size_t size,
 /* Sets *ANSWER to the whole answer, or to NULL.  The caller frees it. */
 const char *etcd_parse_any (const char *text, size_t size,
                             struct etcd_header *header, json_t **answer);
+/* The same for the member API.  Its answers have no revision, so
+ * header->revision stays as it is.
+ */
+const char *etcd_parse_members (const char *text, size_t size,
+                                struct etcd_header *header, json_t **answer);
 
 /* Convert between a text and its form in the gateway.  The second function
  * expects JSON in the text.  Both return NULL after an error.

@@ -95,6 +95,63 @@ etcd_check_urls (const char *urls, char *error, size_t error_size)
   return -1;
 }
 
+/* ------------------------------------------------------------- endpoints */
+
+static void
+close_endpoints (struct etcd *etcd)
+{
+  for (unsigned i = 0; i < etcd->count; i++) {
+    curl_easy_cleanup (etcd->endpoints[i].easy);
+    free (etcd->endpoints[i].answer);
+    resolve_close (&etcd->endpoints[i].resolve);
+  }
+  memset (etcd->endpoints, 0, sizeof etcd->endpoints);
+  etcd->count = etcd->preferred = 0;
+  free (etcd->urls);
+  etcd->urls = NULL;
+}
+
+/* URLS must be valid.  If there is no memory, leaves no endpoint, and returns
+ * false.
+ */
+static bool
+open_endpoints (struct etcd *etcd, const char *urls)
+{
+  close_endpoints (etcd);
+  split_urls (urls, &etcd->count, etcd->endpoints);
+  for (unsigned i = 0; i < etcd->count; i++) {
+    struct endpoint *endpoint = &etcd->endpoints[i];
+
+    endpoint->capacity = etcd->answer_bytes;
+    endpoint->answer = malloc (endpoint->capacity);
+    if (endpoint->answer == NULL || !etcd_prepare (etcd, endpoint)) {
+      close_endpoints (etcd);
+      return false;
+    }
+  }
+  etcd->urls = strdup (urls);
+  return true;
+}
+
+/* If the file is missing or invalid, the endpoints stay as they are. */
+static void
+follow_members (struct etcd *etcd)
+{
+  struct textfile file;
+  const char *urls;
+  unsigned count;
+
+  if (etcd->members_file == NULL ||
+      textfile_read (etcd->members_file, &file) != NULL)
+    return;
+  file.text[strcspn (file.text, "\n")] = '\0';
+  urls = file.text;
+  if ((etcd->urls == NULL || strcmp (urls, etcd->urls) != 0) &&
+      split_urls (urls, &count, NULL) == NULL)
+    open_endpoints (etcd, urls);
+  textfile_free (&file);
+}
+
 /* --------------------------------------------------------------- calls */
 
 static const char *
@@ -204,6 +261,7 @@ static void
 begin (struct etcd *etcd)
 {
   etcd->deadline_ms = clock_ms () + etcd->total_ms;
+  follow_members (etcd);
 }
 
 /* Tests whether etcd would accept a write.  Sends a swap whose condition is
@@ -314,18 +372,44 @@ parse_any (struct call *call, const char *text, size_t size)
   return etcd_parse_any (text, size, &call->header, &call->json);
 }
 
+static const char *
+parse_members (struct call *call, const char *text, size_t size)
+{
+  json_decref (call->json);
+  return etcd_parse_members (text, size, &call->header, &call->json);
+}
+
+static json_t *
+ask_json (struct etcd *etcd, struct call *call, json_t *request)
+{
+  char *body = json_dumps (request, JSON_COMPACT);
+
+  begin (etcd);
+  if (!ask_as_user (etcd, call, body))
+    json_decrefp (&call->json);
+  free (body);
+  json_decref (request);
+  return call->json;
+}
+
 json_t *
 etcd_ask (struct etcd *etcd, const char *path, json_t *request)
 {
   struct call call = { .path = path, .parse = parse_any };
-  char *body = json_dumps (request, JSON_COMPACT);
 
-  begin (etcd);
-  if (!ask_as_user (etcd, &call, body))
-    json_decrefp (&call.json);
-  free (body);
-  json_decref (request);
-  return call.json;
+  return ask_json (etcd, &call, request);
+}
+
+json_t *
+etcd_ask_members (struct etcd *etcd, const char *action, json_t *request)
+{
+  char path[sizeof "/v3/cluster/member/promote"];
+  struct call call = { .path = path,
+                       .parse = parse_members,
+                       .header = etcd->newest };
+
+  snprintf (path, sizeof path, "/v3/cluster/member/%s", action);
+  return ask_json (etcd, &call, request);
 }
 
 bool
@@ -430,14 +514,14 @@ allocate (struct etcd *etcd, const struct etcd_config *config)
       return false;
     etcd->plain_header = longer;
   }
-  for (unsigned i = 0; i < etcd->count; i++) {
-    struct endpoint *endpoint = &etcd->endpoints[i];
-
-    endpoint->capacity = or_default (config->answer_bytes, ETCD_ANSWER_MAX);
-    endpoint->answer = malloc (endpoint->capacity);
-    if (endpoint->answer == NULL || !etcd_prepare (etcd, endpoint))
-      return false;
+  if (config->ca != NULL && !config->is_fixed &&
+      asprintf (&etcd->members_file, "%s" ETCD_MEMBERS_ENDING, config->ca) ==
+        -1) {
+    etcd->members_file = NULL;
+    return false;
   }
+  if (!open_endpoints (etcd, config->urls))
+    return false;
   etcd->multi = curl_multi_init ();
   return etcd->multi != NULL;
 }
@@ -448,6 +532,7 @@ etcd_new (const struct etcd_config *config, char *error, size_t error_size)
   struct etcd *etcd;
   const char *which = config->urls;
   const char *wrong;
+  unsigned count;
 
   if (curl_global_init (CURL_GLOBAL_DEFAULT) != CURLE_OK ||
       (etcd = calloc (1, sizeof *etcd)) == NULL) {
@@ -457,7 +542,8 @@ etcd_new (const struct etcd_config *config, char *error, size_t error_size)
   etcd->connect_ms = or_default (config->connect_ms, ETCD_CONNECT_MS);
   etcd->total_ms = or_default (config->total_ms, ETCD_TOTAL_MS);
   etcd->patience_ms = or_default (config->patience_ms, ETCD_PATIENCE_MS);
-  wrong = split_urls (config->urls, &etcd->count, etcd->endpoints);
+  etcd->answer_bytes = or_default (config->answer_bytes, ETCD_ANSWER_MAX);
+  wrong = split_urls (config->urls, &count, NULL);
   if (wrong == NULL)
     wrong = check_files (config, &which);
   if (wrong == NULL && config->password_file != NULL) {
@@ -480,11 +566,8 @@ etcd_free (struct etcd *etcd)
 {
   if (etcd == NULL)
     return;
-  for (unsigned i = 0; i < etcd->count; i++) {
-    curl_easy_cleanup (etcd->endpoints[i].easy);
-    free (etcd->endpoints[i].answer);
-    resolve_close (&etcd->endpoints[i].resolve);
-  }
+  close_endpoints (etcd);
+  free (etcd->members_file);
   curl_multi_cleanup (etcd->multi);
   curl_slist_free_all (etcd->plain_header);
   curl_slist_free_all (etcd->token_header);

@@ -23,6 +23,12 @@ enum {
   ETCD_REASON_MAX = 520,
 };
 
+/* If a file has the path of config.ca with this ending, it lists the present
+ * members in the form of config.urls.  Each call then uses that list.  So the
+ * members of etcd can change while its clients run.
+ */
+#define ETCD_MEMBERS_ENDING ".members"
+
 struct etcd_config {
   const char *urls;          /* separated by commas */
   const char *user;          /* NULL: no user */
@@ -33,6 +39,7 @@ struct etcd_config {
   const char *cert_key;
   uint32_t connect_ms, total_ms, patience_ms; /* 0: the defaults above */
   uint32_t answer_bytes;                      /* 0: ETCD_ANSWER_MAX */
+  bool is_fixed; /* the file of the members is ignored */
 };
 
 /* UNKNOWN: a swap may have been carried out, or may still be.  UNREACHABLE:
@@ -93,6 +100,11 @@ bool etcd_delete (struct etcd *etcd, const char *key);
  * endpoints may carry it out.  Returns the answer, or NULL.
  */
 json_t *etcd_ask (struct etcd *etcd, const char *path, json_t *request);
+/* The same for the ACTION "list", "add", "promote" or "remove" of the member
+ * API.  A member answers "list" from its own state, which may be outdated.
+ */
+json_t *etcd_ask_members (struct etcd *etcd, const char *action,
+                          json_t *request);
 
 /* Has an answer ever had an older revision, or come from another cluster?  Such
  * answers count as failures.
