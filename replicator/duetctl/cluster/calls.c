@@ -57,6 +57,9 @@ calls_sync_all (struct cluster *cluster, const char *key)
 {
   const struct volume_conf *pair = cluster->pair;
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
+  bool has_part[CONF_HOSTS] = { false };
+  const char *request = files_text ("{\"step\": \"sync\", \"key\": \"%s\"}",
+                                    key);
   json_t *errors;
   bool good;
 
@@ -64,16 +67,21 @@ calls_sync_all (struct cluster *cluster, const char *key)
   object_foreach (host, value, cluster_hosts (cluster)) {
     const struct conf_node *node = calls_node (cluster, host);
 
-    if (node != NULL && strcmp (host, cluster->me) != 0 &&
-        (key[0] == '\0' || has_key (cluster->reports, host)) &&
-        reach_has_ssh (node))
-      calls[node - pair->nodes] = remote_send_start (
-        volume_via (pair), node, COMMAND, "{\"step\": \"sync\"}");
+    if (node == NULL || strcmp (host, cluster->me) == 0 ||
+        (key[0] != '\0' && !has_key (cluster->reports, host)) ||
+        !reach_has_ssh (node))
+      continue;
+    has_part[node - pair->nodes] = key[0] == '\0' ||
+      has_key (entry_hosts (cluster_entry (cluster, key)), host);
+    calls[node - pair->nodes] = remote_send_start (volume_via (pair), node,
+                                                   COMMAND, request);
   }
-  errors = sync_host (cluster);
+  errors = sync_changes (cluster, key);
   good = errors != NULL && check_errors ("this host", errors, key);
   for (int i = 0; i < pair->node_count; i++)
-    good &= check_errors (pair->nodes[i].name, remote_send_end (calls[i]), key);
+    if (!check_errors (pair->nodes[i].name, remote_send_end (calls[i]), key) &&
+        has_part[i])
+      good = false;
   if (!cluster_read (cluster))
     return false;
   report_publish (cluster);

@@ -24,6 +24,7 @@ struct cluster {
   json_t *reports;        /* by host; a host without one is away */
   json_t *revision;       /* of the record's key in etcd */
   struct place_view view; /* see view_build */
+  json_t *changed;        /* see sync_changes */
 };
 
 #define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))
@@ -36,8 +37,11 @@ struct cluster {
   text_at (json_object_get (cluster_hosts (cluster), host), "name")
 /* An object: for each host, the serial at which it got its copy. */
 #define entry_hosts(entry) json_object_get (entry, "hosts")
+/* Does the present sync leave out the volume KEY? */
+#define cluster_skips(cluster, key) \
+  ((cluster)->changed != NULL && !has_key ((cluster)->changed, key))
 /* The change of hosts that has begun, or NULL. */
-#define entry_next(entry)  json_object_get (entry, "next")
+#define entry_next(entry) json_object_get (entry, "next")
 
 /* ------------------------------------------------------------------ store.c */
 
@@ -124,7 +128,9 @@ const struct conf_node *calls_node (const struct cluster *cluster,
 json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
                    json_t *request);
 /* Lets all hosts that answer follow the record, and reads their new reports.
- * Returns false if one of them has failed with the volume KEY.  "" means any.
+ * KEY is the volume that the command changes, or "" for all.  Prints the error
+ * of each host with that volume.  Returns false if such a host has a part in
+ * the volume: it has a copy, or runs the command.
  */
 bool calls_sync_all (struct cluster *cluster, const char *key);
 /* Waits until the current copies of KEY are compared, and its superseded copies
@@ -209,7 +215,11 @@ bool sync_prepare_restart (const struct cluster *cluster, const char *key,
  * sync_volumes, or NULL.
  */
 json_t *sync_host (struct cluster *cluster);
-/* The same for "duetctl finish".  Returns the exit status. */
+/* The same for a command that changes the volume KEY, or all if KEY is "".
+ * Leaves the volumes to the timer whose entries this host has seen before.
+ */
+json_t *sync_changes (struct cluster *cluster, const char *key);
+/* Like sync_host, for "duetctl finish".  Returns the exit status. */
 int sync_finish (const char *name);
 
 /* ---------------------------------------------------------------- replace.c */

@@ -119,7 +119,7 @@ answer (const json_t *request)
     return cluster_read (&cluster) ? move_keeper_scan (&cluster, request)
                                    : NULL;
   if (text_is (request, "step", "sync")) {
-    if ((result = sync_host (&cluster)) != NULL)
+    if ((result = sync_changes (&cluster, text_at (request, "key"))) != NULL)
       report_publish (&cluster);
     return result;
   }

@@ -3,6 +3,7 @@
  * report.c: each host tells the others about its pools, nodes and problems.
  */
 #include <sys/file.h>
+#include <sys/statvfs.h>
 
 #include "base/clock.h"
 #include "cluster.h"
@@ -70,27 +71,55 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
   }
 }
 
+/* Was COPY in sync when the timer last asked its node? */
 static bool
-add_copies (json_t *report, const json_t *last)
+is_recently_in_sync (const json_t *copy)
+{
+  enum { RECENT_S = 15 };
+
+  return is_true (copy, "in_sync") &&
+    (uint64_t) time (NULL) - number_at (copy, "reported_s") <= RECENT_S;
+}
+
+/* A command does not wait for the nodes of the volumes that it leaves alone. */
+static bool
+add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *list = volumes_list (&volumes) ? volumes_json (&volumes, -1)
-                                              : NULL;
+  json_t *copies = json_object_get (report, "copies");
   char key[ID_TEXT];
 
-  list_foreach (entry, list) {
-    const struct volume *volume = &volumes.list[entry_i];
-    const struct volume_conf *conf = volume->conf;
+  if (!volumes_list (&volumes))
+    return false;
+  CLEANUP_FREE struct volume *chosen = calloc (volumes.count + 1,
+                                               sizeof *chosen);
+  struct volumes asked = { .list = chosen };
+
+  if (chosen == NULL)
+    abort ();
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
 
     if (conf == NULL || conf->key == 0 || conf_is_elsewhere (conf))
       continue;
-    id_text (conf->key, key);
-    json_object_set_new (
-      json_object_get (report, "copies"), key,
-      describe_copy (conf, entry, json_object_get (last, key)));
+    json_t *before = json_object_get (last, id_text (conf->key, key));
+
+    if (cluster_skips (cluster, key) && is_recently_in_sync (before))
+      json_object_set (copies, key, before);
+    else
+      chosen[asked.count++] = volumes.list[i];
     json_object_del (
       json_object_get (report, "other_data"),
-      files_text ("%s/%s", pools_of_volume (conf), volume->name));
+      files_text ("%s/%s", pools_of_volume (conf), volumes.list[i].name));
+  }
+  json_auto_t *list = volumes_json (&asked, -1);
+
+  list_foreach (entry, list) {
+    const struct volume_conf *conf = chosen[entry_i].conf;
+
+    id_text (conf->key, key);
+    json_object_set_new (
+      copies, key, describe_copy (conf, entry, json_object_get (last, key)));
   }
   return list != NULL;
 }
@@ -107,6 +136,18 @@ add_spares (struct cluster *cluster, json_t *report)
   spare_answers_add (cluster, json_object_get (report, "copies"), spares);
 }
 
+/* Such a host cannot write VOLUME.conf, so a new node would not start there. */
+static bool
+has_full_system_disk (void)
+{
+  enum { FULL_BYTES = 1 << 20 };
+  struct statvfs disk;
+
+  /* Root can also use the reserved blocks. */
+  return statvfs (conf_folder (), &disk) == 0 && disk.f_blocks > 0 &&
+    (uint64_t) disk.f_bfree * disk.f_frsize < FULL_BYTES;
+}
+
 bool
 report_send (struct cluster *cluster)
 {
@@ -118,12 +159,14 @@ report_send (struct cluster *cluster)
     problems_of_monitor ());
   char pool[POOL_NAME];
 
+  if (has_full_system_disk ())
+    json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();
   add_pool (cluster, report, POOL_DEFAULT);
   for (size_t i = 0; i < cluster->pair->count; i++)
     if (pools_get_name (&cluster->pair->lines[i], pool))
       add_pool (cluster, report, pool);
-  if (!add_copies (report, json_object_get (last, "copies")))
+  if (!add_copies (cluster, report, json_object_get (last, "copies")))
     return false;
   add_spares (cluster, report);
   return files_save (LAST_REPORT, report) && cluster_report (cluster, report);

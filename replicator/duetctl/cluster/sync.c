@@ -357,6 +357,16 @@ follow_volume (struct cluster *cluster, const char *key)
   return cluster_update (cluster, cancel_change, &own);
 }
 
+static void
+note_changes (struct cluster *cluster, const json_t *stored)
+{
+  const json_t *before = json_object_get (stored, "volumes");
+
+  object_foreach (key, entry, cluster_volumes (cluster))
+    if (!json_equal (entry, json_object_get (before, key)))
+      json_object_set_new (cluster->changed, key, json_true ());
+}
+
 /* Returns false if the record has changed meanwhile. */
 static bool
 follow_record (struct cluster *cluster, json_t *errors)
@@ -364,6 +374,8 @@ follow_record (struct cluster *cluster, json_t *errors)
   json_auto_t *record = json_incref (cluster->record);
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
+  if (cluster->changed != NULL)
+    note_changes (cluster, stored);
   known_names_save (record);
   /* A recovery without etcd must know all that a host has acted on. */
   if (!json_equal (stored, record) &&
@@ -378,6 +390,8 @@ follow_record (struct cluster *cluster, json_t *errors)
   if (follow_names (cluster, errors))
     follow_names (cluster, errors);
   object_foreach (key, entry, json_object_get (record, "volumes")) {
+    if (cluster_skips (cluster, key))
+      continue;
     json_decref (complain_take ());
     if (!has_key (errors, key) && !follow_volume (cluster, key))
       json_object_set_new (errors, key, complain_take ());
@@ -452,7 +466,8 @@ complete_volumes (struct cluster *cluster)
     json_auto_t *status = NULL;
 
     if (!is_true (entry, "filling") || entry_next (entry) != NULL ||
-        !has_key (entry_hosts (entry), cluster->me))
+        !has_key (entry_hosts (entry), cluster->me) ||
+        cluster_skips (cluster, key))
       continue;
     while (
       !format_status_is (status = volume_ask_status (name, NULL), "insync") &&
@@ -487,6 +502,16 @@ sync_host (struct cluster *cluster)
   complete_volumes (cluster);
   return cluster->record != NULL && report_send (cluster) ? json_incref (errors)
                                                           : NULL;
+}
+
+json_t *
+sync_changes (struct cluster *cluster, const char *key)
+{
+  cluster->changed = key[0] != '\0' ? json_pack ("{s:b}", key, true) : NULL;
+  json_t *errors = sync_host (cluster);
+
+  json_decrefp (&cluster->changed);
+  return errors;
 }
 
 int

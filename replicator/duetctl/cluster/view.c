@@ -174,7 +174,8 @@ view_build (struct cluster *cluster)
     object_foreach (name, pool, json_object_get (report, "pools")) {
       unsigned index = pool_index (cluster, name);
 
-      host->is_read_only[index] = is_true (pool, "read_only");
+      host->is_read_only[index] = is_true (pool, "read_only") ||
+        is_true (report, "system_disk_full");
       host->free_bytes[index] = number_at (pool, "free_bytes");
       host->total_bytes[index] = index > 0 ? number_at (pool, "total_bytes")
                                            : 0;
@@ -196,9 +197,9 @@ view_volume (struct cluster *cluster, const char *key)
   return NULL;
 }
 
-int
-view_choose (const struct cluster *cluster, const struct place_volume *volume,
-             int wanted)
+static const char *
+explain_refusal (const struct cluster *cluster,
+                 const struct place_volume *volume, int host)
 {
   static const char *const texts[] = {
     [PLACE_HAS_COPY] = "has one already",
@@ -209,6 +210,19 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
     [PLACE_BLOCKED] = "has the data of a deleted volume of this name",
     [PLACE_FULL] = "has too little room",
   };
+  enum place_refusal refusal = place_check (&cluster->view, volume, host);
+  const json_t *report = json_object_get (cluster->reports,
+                                          view_host (cluster, host));
+
+  return refusal == PLACE_READ_ONLY && is_true (report, "system_disk_full")
+    ? "has a full system disk"
+    : texts[refusal];
+}
+
+int
+view_choose (const struct cluster *cluster, const struct place_volume *volume,
+             int wanted)
+{
   const struct place_view *view = &cluster->view;
   int host = wanted != NO_HOST ? wanted : place_choose (view, volume);
   CLEANUP_FREE char *reasons = NULL;
@@ -219,7 +233,7 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
     if (wanted == NO_HOST || i == wanted)
       format_append (&reasons, "%s %s %s", reasons != NULL ? "," : "",
                      view_name (cluster, i),
-                     texts[place_check (view, volume, i)]);
+                     explain_refusal (cluster, volume, i));
   return fail_with (
     NO_HOST, "there is no place for the copy:%s.  See: duetctl pool list",
     reasons);

@@ -98,7 +98,10 @@ delete_entry (struct cluster *cluster, void *argument)
   return remove_entry (cluster, argument);
 }
 
-/* Makes the change, and names the hosts that have yet to follow. */
+/* Makes the change, and names the hosts that have yet to follow.  The result
+ * is that of the transaction, because each host will follow it.  A caller that
+ * gets a failure must be able to go on with the former name.
+ */
 static bool
 change_everywhere (struct cluster *cluster, struct work *work,
                    bool (*edit) (struct cluster *, void *))
@@ -108,10 +111,9 @@ change_everywhere (struct cluster *cluster, struct work *work,
   uint64_t revision = number_at (cluster->record, "revision");
 
   if (!calls_sync_all (cluster, work->key))
-    return fail_with (false,
-                      "%s: the change is recorded, and each host follows when "
-                      "the cause is fixed.",
-                      work->request->name);
+    complain ("%s: the change is recorded, and each host follows when the "
+              "cause is fixed.",
+              work->request->name);
   object_foreach (id, host, cluster_hosts (cluster))
     if (number_at (json_object_get (cluster->reports, id), "revision") <
         revision)
