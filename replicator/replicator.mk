@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# replicator.mk: builds the library, duetctl and duetproxy.  New files in the
-# folders named here need no entry.
+# replicator.mk: builds the library, duetctl, duetproxy and duet-status.  New
+# files in the folders named here need no entry.
 
 sources_in = $(sort $(wildcard $(1:%=replicator/%/*.c)))
 
@@ -17,7 +17,8 @@ SHELLS := $(filter-out $(PURE),\
 LIBRARY := $(PURE) $(SHELLS)
 DUETCTL_SRC := $(filter-out $(LIBRARY),$(call sources_in,duetctl duetctl/*))
 DUETPROXY_SRC := $(call sources_in,proxy/program)
-SOURCES += $(LIBRARY) $(DUETCTL_SRC) $(DUETPROXY_SRC)
+STATUS_SRC := $(call sources_in,cluster-page)
+SOURCES += $(LIBRARY) $(DUETCTL_SRC) $(DUETPROXY_SRC) $(STATUS_SRC)
 
 # The version is linked only into the installed programs, so that the tests
 # need not be linked again after each commit.
@@ -35,15 +36,19 @@ $(BUILD)/obj/version.o: $(BUILD)/version include/version.h
 	  "$$(cat $<)" | \
 	  $(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -x c -c -o $@ -
 
-# The status page, converted so that page.c can include it.
+# The status pages, converted so that C files can include them.
 PAGE := replicator/node/monitoring
-$(BUILD)/gen/page.inc: $(PAGE)/page.pl $(PAGE)/page.html
+PAGES := $(addprefix $(BUILD)/gen/,page.inc cluster-page.inc)
+$(BUILD)/gen/page.inc: $(PAGE)/page.html
+$(BUILD)/gen/cluster-page.inc: replicator/cluster-page/page.html
+$(PAGES): $(addprefix $(PAGE)/,page.pl common.css common.js)
 	@mkdir -p $(@D)
 	$(call say,PAGE)
-	$(Q)perl $^ > $@
+	$(Q)perl $(PAGE)/page.pl $(filter %.html,$^) > $@
 
 $(call obj,$(PAGE)/page.c): $(BUILD)/gen/page.inc
-$(call obj,$(PAGE)/page.c): CPPFLAGS_ALL += -I$(BUILD)/gen
+$(call obj,$(STATUS_SRC)): $(BUILD)/gen/cluster-page.inc
+$(call obj,$(PAGE)/page.c $(STATUS_SRC)): CPPFLAGS_ALL += -I$(BUILD)/gen
 
 # The scripts that duetctl runs on other hosts, as the bytes of an array.
 SCRIPTS := $(addprefix $(BUILD)/gen/,instance.inc machine.inc prepare.inc)
@@ -90,6 +95,12 @@ $(BUILD)/duetctl: $(call obj,$(DUETCTL_SRC)) $(BUILD)/obj/version.o \
 	  $(filter-out -lcurl% -lgnutls,$(LIBS_CORE))
 
 $(BUILD)/duetproxy: $(call obj,$(DUETPROXY_SRC)) $(BUILD)/obj/version.o \
+    $(BUILD)/libduet.a
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CORE)
+
+all: $(BUILD)/duet-status
+$(BUILD)/duet-status: $(call obj,$(STATUS_SRC)) $(BUILD)/obj/version.o \
     $(BUILD)/libduet.a
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CORE)

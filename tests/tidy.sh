@@ -96,7 +96,7 @@ declare -A room_of=([core.h]=core [wire.h]=format [exportname.h]=format
 edges=
 declare -A is_room
 rooms=(replicator/{duetctl{,/attach},proxy{,/program},node/*,shared/*}/
-       replicator/{packaging,proxmox}/)
+       replicator/{cluster-page,packaging,proxmox}/)
 for folder in "${rooms[@]}"; do
   is_room[$(basename "$folder")]=yes
 done
@@ -220,7 +220,7 @@ complain_lines < <(
 
 complain_lines < <(
   tests/sim/planted.py tests/sim/mutants.txt replicator/node/core/{,*/}*.c \
-    replicator/{shared/{format,nbd},proxy/core,duetctl/decide}/*.c)
+    replicator/{shared/{format,nbd},proxy/core,duetctl/{decide,cluster}}/*.c)
 
 # ----------------------------------------------------------------- pure
 

@@ -8,7 +8,8 @@ DEB := $(BUILD)/deb
 # Tests of the packages' contents set PREBUILT.  The programs are then copied
 # from $(BUILD), instead of being compiled again with Debian's flags.
 PREBUILT ?=
-prebuilt = $(addprefix $(BUILD)/,libduet.a duetctl duetproxy man gen) $(PLUGINS)
+prebuilt = $(addprefix $(BUILD)/,libduet.a duetctl duetproxy duet-status man \
+  gen) $(PLUGINS)
 
 .PHONY: deb-built
 deb-built: $(BUILD)/version $(BUILD)/nbdkit

@@ -19,7 +19,7 @@ PACKAGING := replicator/packaging
 SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
-  duet-cluster.service
+  duet-cluster.service duet-status.service
 TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer
 WITNESS_DROP_IN := duet-witness-.service.d/duet.conf
 EXAMPLES := $(wildcard docs/examples/*)
@@ -30,7 +30,7 @@ DOCUMENTS := $(filter-out docs/contributing.md docs/performance.md \
 # All that is installed.
 .PHONY: installed
 installed: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(MAN) \
-  $(BUILD)/nbdkit
+  $(BUILD)/duet-status $(BUILD)/nbdkit
 
 # If duet has built its own nbdkit, that server and its filters are installed
 # too, for the systemd units.
@@ -46,6 +46,7 @@ install-files: installed
 	  $(docdir)/docs)
 	install -m 755 $(PLUGINS) $(DESTDIR)$(plugindir)
 	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
+	install -m 755 $(BUILD)/duet-status $(DESTDIR)$(libexecdir)/duet
 	install -m 755 $(SYSTEMD)/duet-start.sh \
 	  $(DESTDIR)$(libexecdir)/duet/duet-start
 	install -m 755 $(SYSTEMD)/duet-detach.sh \
@@ -71,8 +72,8 @@ install-files: installed
 	sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/witness.conf.in \
 	  > $(DESTDIR)$(unitdir)/$(WITNESS_DROP_IN)
 	for unit in $(HOST_SERVICES); do \
-	  sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/$$unit.in \
-	    > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
+	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
+	    $(SYSTEMD)/$$unit.in > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
 	done
 	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants
 	ln -sf ../duet-finish.service $(DESTDIR)$(unitdir)/multi-user.target.wants

@@ -139,7 +139,7 @@ revoke ()
   sync -f "$file"
 }
 
-# Ends this host's timer and its member of etcd.
+# Ends this host's timer, its status page and its member of etcd.
 leave_cluster ()
 {
   local file unit
@@ -150,7 +150,8 @@ leave_cluster ()
     systemctl disable -q --now "$unit" || true
     rm -rf "/etc/systemd/system/$unit" "$file"
   done
-  rm -f /run/duet-{cluster,report}.json
+  systemctl stop duet-status.service 2> /dev/null || true
+  rm -f /run/duet-{cluster,report,etcd}.json
 }
 
 # Only proxies are left of these volumes.
@@ -223,6 +224,15 @@ listen ()
     close (STDOUT); close (STDERR); sleep (60)' -- "$@" < /dev/null
 }
 
+# range_of PORT: the first port of the volumes, or an end of the range of etcd.
+range_of ()
+{
+  case $1 in
+    2390 | 2419) echo '2390 to 2419, for etcd' ;;
+    *) echo "$1 to $(($1 + 999))" ;;
+  esac
+}
+
 # check_ports NAME ADDRESSES PORTS SECONDS: the host NAME must accept each
 # connection in that time.  pve-firewall loads new rules only every ten seconds.
 check_ports ()
@@ -234,7 +244,7 @@ check_ports ()
               2> /dev/null; do
         ((SECONDS < end)) ||
           fail "$1 cannot be reached at $address, port $port.  Check the" \
-            "network, and allow TCP ports $port to $((port + 999))."
+            "network, and allow TCP ports $(range_of "$port")."
         [ -n "$waits" ] || echo "  $HOSTNAME waits up to $4 seconds for port" \
           "$port of $1 ($address)" >&2
         waits=yes

@@ -114,11 +114,25 @@ void report_failure (const char *why);
 void report_publish (const struct cluster *cluster);
 /* The same with new reports, if this is a cluster.  Prints no error. */
 void report_refresh (void);
+/* Returns the name, id, state and number of copies of each host. */
+json_t *report_hosts (const struct cluster *cluster);
+/* Returns the running moves, rebuilds and resyncs, as in health/overview.h. */
+json_t *report_jobs (const struct cluster *cluster);
 /* Returns the saved state of POOL for each host of PAIR, this one first. */
 json_t *report_pool (const struct volume_conf *pair, const char *pool);
 /* Add the saved spares of all hosts to the LIST of volumes, or print them. */
 void report_add_spares (json_t *list);
 void report_show_spares (void);
+
+/* ------------------------------------------------------------- etcd-check.c */
+
+/* Tests each member of etcd on each path, and adds to PROBLEMS.  Saves the
+ * result for the page, together with IS_WRITABLE.
+ */
+void etcd_check_members (const struct cluster *cluster, bool is_writable,
+                         json_t *problems);
+/* Returns a message if etcd answers reads but refuses writes, or NULL. */
+json_t *etcd_check_writes (const struct cluster *cluster);
 
 /* ------------------------------------------------------------------ calls.c */
 

@@ -9,11 +9,27 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
+#include "health/overview.h"
 #include "health/problems.h"
 #include "spares.h"
 #include "move.h"
 
 /* ---------------------------------------------------------------- the timer */
+
+/* This host could not read the record, or not report.  WHY has the errors. */
+static void
+report_no_etcd (const struct cluster *cluster, const char *why)
+{
+  json_auto_t *refusal = cluster->record != NULL ? etcd_check_writes (cluster)
+                                                 : NULL;
+  json_auto_t *unused = json_array ();
+
+  report_failure (refusal != NULL ? json_string_value (refusal) : why);
+  if (cluster->pair != NULL && cluster->record == NULL)
+    calls_confirm_names (cluster);
+  if (cluster->etcd != NULL)
+    etcd_check_members (cluster, false, unused);
+}
 
 static int
 run_scheduled (void)
@@ -30,9 +46,7 @@ run_scheduled (void)
 
   complain_collect (false);
   if (errors == NULL) {
-    report_failure (json_string_value (why));
-    if (cluster.pair != NULL && cluster.record == NULL)
-      calls_confirm_names (&cluster);
+    report_no_etcd (&cluster, json_string_value (why));
     return EXIT_UNREACHABLE;
   }
   object_foreach (key, text, errors)
@@ -46,6 +60,9 @@ run_scheduled (void)
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
   vote_check (&cluster, problems);
+  /* A running change of hosts starts and stops members. */
+  if (!task_is_locked (PAIR_NAME))
+    etcd_check_members (&cluster, true, problems);
   report_problems (&cluster, problems);
   report_publish (&cluster);
   return EXIT_OK;
@@ -164,7 +181,6 @@ int
 run_host (const struct command_line *line)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *list = json_array ();
 
   if (is_given (line, OPTION_SCHEDULED))
     return run_scheduled ();
@@ -172,19 +188,17 @@ run_host (const struct command_line *line)
     return run_second (line);
   if (!cluster_open (&cluster))
     return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
-  object_foreach (id, host, cluster_hosts (&cluster)) {
-    int copies = 0;
+  json_auto_t *list = report_hosts (&cluster);
+  json_auto_t *silent = overview_find_silent (cluster.pair);
 
-    object_foreach (key, entry, cluster_volumes (&cluster))
-      copies += has_key (entry_hosts (entry), id);
-    json_array_append_new (list,
-                           json_pack ("{s:s, s:s, s:s, s:i, s:b}", "host",
-                                      text_at (host, "name"), "id", id, "state",
-                                      !has_key (cluster.reports, id) ? "away"
-                                        : is_true (host, "leaving")  ? "leaving"
-                                                                     : "up",
-                                      "copies", copies, "etcd",
-                                      vote_is_member (&cluster, id)));
+  list_foreach (host, list) {
+    const struct conf_node *node = calls_node (&cluster, text_at (host, "id"));
+
+    if (node != NULL && list_has_text (silent, node->name))
+      json_object_set_new (host, "state", json_string ("away"));
+    json_object_set_new (
+      host, "etcd",
+      json_boolean (vote_is_member (&cluster, text_at (host, "id"))));
   }
   if (!commands_needs_text (line, list))
     return EXIT_OK;

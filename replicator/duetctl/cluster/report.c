@@ -3,6 +3,7 @@
  * report.c: each host tells the others about its pools, nodes and problems.
  */
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/clock.h"
@@ -34,6 +35,8 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
   uint64_t now_ms = clock_ms (), since_ms = number_at (last, "since_ms");
 
   cluster_view_copy_keys (copy, entry);
+  if (json_is_object (json_object_get (entry, "resync")))
+    json_object_set (copy, "resync", json_object_get (entry, "resync"));
   if (format_status_is (entry, "solo") && !is_true (entry, "paused") &&
       (!peer_is (entry, "connected") ||
        text_is (json_object_get (entry, "peer"), "state", "failed"))) {
@@ -43,6 +46,20 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
     set_number (copy, "alone_ms", now_ms - since_ms);
   }
   return copy;
+}
+
+/* Adds how much of each moving volume has arrived in FOLDER. */
+static void
+add_arrivals (json_t *report, const char *folder)
+{
+  json_auto_t *paths = files_glob (files_text ("%s/*." COPY_NEW, folder));
+  struct stat file;
+
+  list_foreach (path, paths)
+    if (lstat (json_string_value (path), &file) == 0)
+      set_number (child_at (report, "arrived", json_object ()),
+                  basename (json_string_value (path)),
+                  (uint64_t) file.st_blocks * 512);
 }
 
 /* Until add_copies runs, all data in the pool counts as other data. */
@@ -61,6 +78,7 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
     json_object_update_new (
       state, json_pack ("{s:b, s:i}", "read_only", true, "free_bytes", 0));
   json_object_set_new (json_object_get (report, "pools"), pool, state);
+  add_arrivals (report, folder);
   list_foreach (path, paths) {
     char *name = files_text ("%s/%s", pool,
                              basename (json_string_value (path)));
@@ -254,6 +272,98 @@ list_problems (const struct cluster *cluster)
   return problems;
 }
 
+json_t *
+report_hosts (const struct cluster *cluster)
+{
+  json_t *list = json_array ();
+
+  object_foreach (id, host, cluster_hosts (cluster)) {
+    const char *state = is_true (host, "leaving") ? "leaving" : "up";
+    int copies = 0;
+
+    object_foreach (key, entry, cluster_volumes (cluster))
+      copies += has_key (entry_hosts (entry), id);
+    json_array_append_new (
+      list,
+      json_pack ("{s:s, s:s, s:s, s:i}", "host", text_at (host, "name"), "id",
+                 id, "state", has_key (cluster->reports, id) ? state : "away",
+                 "copies", copies));
+  }
+  return list;
+}
+
+static json_t *
+new_job (const struct cluster *cluster, const json_t *entry, const char *kind,
+         const char *from, const char *to)
+{
+  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", text_at (entry, "name"),
+                    "kind", kind, "from", cluster_host_name (cluster, from),
+                    "to", cluster_host_name (cluster, to));
+}
+
+/* The record names the next host of the volume KEY, which has no node yet. */
+static json_t *
+describe_next (const struct cluster *cluster, const char *key)
+{
+  const json_t *entry = cluster_entry (cluster, key),
+               *next = entry_next (entry);
+  const char *source = text_at (next, "owner"), *target = text_at (next, "to");
+  const json_t *report = json_object_get (cluster->reports, target);
+  uint64_t done = number_at (
+    json_object_get (report, "arrived"),
+    files_text ("%s-%" PRIu64 "." COPY_NEW, key, number_at (next, "serial")));
+  uint64_t total = number_at (view_copy (cluster, key, source), "used_bytes");
+  bool is_move = text_is (next, "from", source);
+  json_t *job = new_job (cluster, entry, is_move ? "move" : "rebuild", source,
+                         target);
+
+  if (is_move) {
+    set_number (job, "done_bytes", done < total ? done : total);
+    set_number (job, "total_bytes", total);
+  }
+  return job;
+}
+
+/* Returns NULL unless a node of the volume KEY sends data to the other one. */
+static json_t *
+describe_resync (const struct cluster *cluster, const char *key)
+{
+  const json_t *entry = cluster_entry (cluster, key),
+               *best = best_copy (cluster, key);
+  const json_t *resync = json_object_get (best, "resync");
+  const char *source = "", *target = "";
+
+  if (resync == NULL)
+    return NULL;
+  object_foreach (host, since, entry_hosts (entry))
+    if (view_copy (cluster, key, host) == best)
+      source = host;
+    else
+      target = host;
+  json_t *job = new_job (cluster, entry,
+                         is_true (entry, "filling") ? "rebuild" : "resync",
+                         source, target);
+
+  if (!is_true (resync, "waiting")) {
+    set_number (job, "done_bytes", number_at (resync, "done_bytes"));
+    set_number (job, "total_bytes", number_at (resync, "total_bytes"));
+  }
+  return job;
+}
+
+json_t *
+report_jobs (const struct cluster *cluster)
+{
+  json_t *jobs = json_array ();
+
+  object_foreach (key, entry, cluster_volumes (cluster))
+    json_array_append_new (jobs,
+                           entry_next (entry) != NULL
+                             ? describe_next (cluster, key)
+                             : describe_resync (cluster, key));
+  return jobs;
+}
+
 static void
 save_view (const json_t *view)
 {
@@ -288,6 +398,8 @@ report_publish (const struct cluster *cluster)
                           json_object_get (report, "monitor"),
                           text_at (host, "name"));
   }
+  json_object_set_new (view, "hosts", report_hosts (cluster));
+  json_object_set_new (view, "jobs", report_jobs (cluster));
   json_object_set_new (view, "spares", spares_of_cluster (cluster));
   save_view (view);
 }

@@ -336,12 +336,7 @@ check_cluster (struct search *search)
 
   if (!cluster_exists () || record_retires_this_host ())
     return;
-  if (view == NULL)
-    problems_add (search->problems, PROBLEM_ETCD, "cluster",
-                  "this host does not follow the cluster's record.  Check: "
-                  "systemctl status duet-cluster.timer duet-cluster");
-  cluster_view_merge (search->problems, json_object_get (view, "problems"),
-                      NULL);
+  cluster_view_add_problems (search->problems, view);
 }
 
 /* Finds the enabled nodes that have lost their configuration file. */

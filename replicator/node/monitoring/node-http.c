@@ -18,6 +18,7 @@
 #include "control/status.h"
 #include "version.h"
 #include "health/cluster-view.h"
+#include "health/list-metrics.h"
 #include "health/problems.h"
 #include "conf/volumes.h"
 #include "base/json-lists.h"
@@ -363,49 +364,13 @@ say_command (struct node_http *node, json_t *request,
 }
 
 /* This runs in its own thread, because other nodes may be slow. */
-static json_t *
-read_volumes (int stop, char error[CONF_ERROR])
-{
-  struct volumes volumes;
-
-  if (!volumes_read (&volumes, error))
-    return NULL;
-  json_t *list = volumes_json (&volumes, stop);
-
-  cluster_view_complete (list, &volumes);
-  volumes_free (&volumes);
-  return list;
-}
-
 static void
 say_volumes (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory";
-  json_t *list = read_volumes (stop, error);
+  json_t *list = cluster_view_list (stop, error);
 
   http_json (answer, list != NULL ? list : json_pack ("{s:s}", "error", error));
-}
-
-static void
-put_volumes (struct metrics *m, const json_t *list)
-{
-  metrics_family (m, METRICS_GAUGE, "duet_volume_problems",
-                  "Problems of each volume that duetctl list shows.");
-  list_foreach (one, list)
-    metrics_number (m, json_array_size (json_object_get (one, "problems")),
-                    "name", text_at (one, "volume"), NULL);
-  metrics_family (m, METRICS_GAUGE, "duet_volume_report_age_seconds",
-                  "Age of the report about a volume of other hosts.");
-  list_foreach (one, list)
-    if (has_key (one, "report_age_s"))
-      metrics_number (m, number_at (one, "report_age_s"), "name",
-                      text_at (one, "volume"), NULL);
-  metrics_family (m, METRICS_GAUGE, "duet_volume_host",
-                  "1 for each host of a cluster that has a copy.");
-  list_foreach (one, list)
-    list_foreach (host, json_object_get (one, "placement"))
-      metrics_number (m, 1, "name", text_at (one, "volume"), "host",
-                      json_string_value (host), NULL);
 }
 
 /* These metrics have their own path, so that not every node repeats them. */
@@ -413,7 +378,7 @@ static void
 say_volume_metrics (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory", *text = NULL;
-  json_auto_t *list = read_volumes (stop, error);
+  json_auto_t *list = cluster_view_list (stop, error);
   struct metrics *m = list != NULL ? metrics_new (false) : NULL;
   size_t length = 0;
 
@@ -422,7 +387,7 @@ say_volume_metrics (struct http_answer *answer, int stop)
     return;
   }
   if (m != NULL) {
-    put_volumes (m, list);
+    list_metrics_of_volumes (m, list);
     text = metrics_end (m, &length);
   }
   http_say (answer, metrics_content_type (false), text, length);

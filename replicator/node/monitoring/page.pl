@@ -3,14 +3,24 @@
 #
 # page.pl PAGE.html: prints the page as a list of bytes for the C compiler.
 # Also prints a Content-Security-Policy that allows only the page's own style
-# and script, identified by their hashes.
+# and script, identified by their hashes.  A line "/* include FILE */" is
+# replaced by that file from the folder of this script.
 use strict;
 use warnings;
 use Digest::SHA qw (sha256_base64);
+use File::Basename qw (dirname);
+
+sub content_of
+{
+  my ($path) = @_;
+  open my $in, '<:raw', $path or die "$path: $!\n";
+  local $/;
+  return <$in>;
+}
 
 my ($name) = @ARGV;
-open my $in, '<:raw', $name or die "$name: $!\n";
-my $page = do { local $/; <$in> };
+my $page = content_of ($name);
+$page =~ s{^/\* include (\S+) \*/\n}{content_of (dirname ($0) . "/$1")}gme;
 
 # The hash of the only element of KIND, as a browser computes it.
 sub hash_of

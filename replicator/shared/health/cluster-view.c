@@ -17,13 +17,19 @@
 enum { AGE_MS = 120000 };
 
 json_t *
-cluster_view_load (void)
+cluster_view_load_file (const char *path)
 {
-  json_auto_t *view = json_load_file (CLUSTER_VIEW_FILE, 0, NULL);
+  json_auto_t *view = json_load_file (path, 0, NULL);
 
   return clock_ms () - number_at (view, "clock_ms") <= AGE_MS
     ? json_incref (view)
     : NULL;
+}
+
+json_t *
+cluster_view_load (void)
+{
+  return cluster_view_load_file (CLUSTER_VIEW_FILE);
 }
 
 static void
@@ -178,7 +184,31 @@ cluster_view_complete (json_t *list, const struct volumes *volumes)
     next = check_batch (list, volumes, next);
 }
 
+json_t *
+cluster_view_list (int stop, char error[CONF_ERROR])
+{
+  struct volumes volumes;
+
+  if (!volumes_read (&volumes, error))
+    return NULL;
+  json_t *list = volumes_json (&volumes, stop);
+
+  cluster_view_complete (list, &volumes);
+  volumes_free (&volumes);
+  return list;
+}
+
 /* ---------------------------------------------------------------- problems */
+
+void
+cluster_view_add_problems (json_t *problems, const json_t *view)
+{
+  if (view == NULL)
+    problems_add (problems, PROBLEM_ETCD, "cluster",
+                  "this host does not follow the cluster's record.  Check: "
+                  "systemctl status duet-cluster.timer duet-cluster");
+  cluster_view_merge (problems, json_object_get (view, "problems"), NULL);
+}
 
 void
 cluster_view_merge (json_t *problems, const json_t *more, const char *host)

@@ -5,6 +5,8 @@
  *
  *   clock_ms         when it was saved
  *   volumes          by name: the state of the node that serves
+ *   hosts            as "duetctl host --json" prints them
+ *   jobs             the moves, rebuilds and resyncs, as in overview.h
  *   pools            by host and pool: the result of pool_measure
  *   problems         of the cluster itself
  *   monitor          what "duetctl monitor" has found on the other hosts
@@ -21,12 +23,20 @@
 
 /* Returns NULL if the file is missing or outdated. */
 json_t *cluster_view_load (void);
+/* The same for another file that has "clock_ms". */
+json_t *cluster_view_load_file (const char *path);
 /* Fills in those entries of LIST, from volumes_json, that have no node here.
  * Adds the age of each report, and tests whether the nodes still answer.
  */
 void cluster_view_complete (json_t *list, const struct volumes *volumes);
+/* Returns such a complete list of all volumes, or NULL with a message in ERROR.
+ * STOP is for volumes_json.
+ */
+json_t *cluster_view_list (int stop, char error[CONF_ERROR]);
 /* Copies the part of such an entry that other hosts show, and adds the time. */
 void cluster_view_copy_keys (json_t *to, const json_t *from);
+/* Adds the problems of VIEW.  It is a problem too if VIEW is NULL. */
+void cluster_view_add_problems (json_t *problems, const json_t *view);
 /* Adds the problems in MORE.  If HOST is not NULL, their texts name it. */
 void cluster_view_merge (json_t *problems, const json_t *more,
                          const char *host);

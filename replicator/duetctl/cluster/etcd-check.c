@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * etcd-check.c: tests from this host whether etcd would survive the loss of a
+ * member.  An answer of etcd does not show that: it may come from the only
+ * member that this host reaches.  And two members that cannot reach each other
+ * work well while the third one is their leader.
+ */
+#include "arbiter/etcd.h"
+#include "base/clock.h"
+#include "cluster.h"
+#include "health/overview.h"
+#include "health/problems.h"
+#include "net/probe.h"
+#include "net/time-limits.h"
+
+enum { PORTS_MAX = 64, READS = 2 };
+
+#define TEST_KEY CLUSTER_PREFIX "test"
+
+/* The ports of all members, for clients and for peers, on each path. */
+struct ports {
+  struct probe probes[PORTS_MAX];
+  char addresses[PORTS_MAX][CONF_HOST];
+  const json_t *urls[PORTS_MAX]; /* the list that has the port */
+  size_t count;
+};
+
+static void
+add_ports (struct ports *ports, const json_t *urls)
+{
+  list_foreach (url, urls) {
+    const char *text = json_is_string (url) ? json_string_value (url) : "";
+    size_t i = ports->count;
+    unsigned port;
+
+    if (i == PORTS_MAX)
+      return;
+    if (sscanf (text, "https://[%255[^]]]:%u", ports->addresses[i], &port) !=
+          2 &&
+        sscanf (text, "https://%255[^:]:%u", ports->addresses[i], &port) != 2)
+      continue;
+    ports->probes[i] = (struct probe){ .address = ports->addresses[i],
+                                       .port = port,
+                                       .group = i };
+    ports->urls[ports->count++] = urls;
+  }
+}
+
+/* Returns a port of URLS that is open, or one that is not, or NULL. */
+static const struct probe *
+find_port (const struct ports *ports, const json_t *urls, bool is_open)
+{
+  for (size_t i = 0; i < ports->count; i++)
+    if (ports->urls[i] == urls &&
+        (ports->probes[i].answer == PROBE_OPEN) == is_open)
+      return &ports->probes[i];
+  return NULL;
+}
+
+/* A member answers such a read only if it is a part of a quorum. */
+static bool
+has_quorum (const json_t *urls)
+{
+  CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
+  CLEANUP_FREE char *list = NULL;
+
+  list_foreach (url, urls)
+    format_append (&list, url_i > 0 ? ",%s" : "%s", json_string_value (url));
+  if (!cluster_connect (&member, conf_files_read_pair (), list))
+    return false;
+  for (int i = 0; i < READS; i++) {
+    json_auto_t *answer = etcd_ask (
+      member.etcd, "/v3/kv/range",
+      json_pack ("{s:o}", "key", etcd_encode (TEST_KEY)));
+
+    if (answer != NULL)
+      return true;
+  }
+  return false;
+}
+
+/* Returns the state of MEMBER, as in overview.h. */
+static const char *
+check_member (const struct cluster *cluster, const json_t *member,
+              const struct ports *ports, json_t *problems)
+{
+  const json_t *lists[] = { json_object_get (member, "clientURLs"),
+                            json_object_get (member, "peerURLs") };
+  const char *name = text_at (member, "name");
+  char here[CONF_HOST] = "";
+
+  conf_this_node (cluster->pair, here);
+  for (size_t i = 0; i < 2; i++) {
+    const struct probe *closed = find_port (ports, lists[i], false);
+
+    if (closed == NULL)
+      continue;
+    if (find_port (ports, lists[i], true) != NULL) {
+      problems_add (problems, PROBLEM_PATH, name,
+                    "%s cannot reach this member of etcd at %s, port %u, and "
+                    "uses another path.  Check the network and the firewall",
+                    here, closed->address, closed->port);
+      continue;
+    }
+    problems_add (problems, PROBLEM_ETCD, name,
+                  "%s cannot reach this member of etcd at %s, port %u, so the "
+                  "next failure can stop all failovers.  Check that it runs, "
+                  "and allow TCP ports 2390 to 2419.  To repair it, run: "
+                  "duetctl host add",
+                  here, closed->address, closed->port);
+    return "unreachable";
+  }
+  /* If no member has sent the record, further reads would only take long. */
+  if (cluster->record != NULL && has_quorum (lists[0]))
+    return "up";
+  problems_add (problems, PROBLEM_ETCD, name,
+                "this member of etcd does not answer: see journalctl -u "
+                "'duet-witness-*' there.  To repair it, run: duetctl host add");
+  return "no quorum";
+}
+
+/* A learner has no vote, and a member without a name has never started. */
+static json_t *
+list_voters (const struct cluster *cluster)
+{
+  json_auto_t *answer = etcd_ask_members (cluster->etcd, "list",
+                                          json_object ());
+  json_t *voters = json_array ();
+
+  list_foreach (member, json_object_get (answer, "members"))
+    if (!is_true (member, "isLearner") && has_key (member, "name") &&
+        has_key (member, "clientURLs"))
+      json_array_append (voters, member);
+  return voters;
+}
+
+void
+etcd_check_members (const struct cluster *cluster, bool is_writable,
+                    json_t *problems)
+{
+  json_auto_t *voters = list_voters (cluster), *states = json_array ();
+  struct ports ports = { .count = 0 };
+
+  list_foreach (member, voters) {
+    add_ports (&ports, json_object_get (member, "clientURLs"));
+    add_ports (&ports, json_object_get (member, "peerURLs"));
+  }
+  probe_all (ports.probes, ports.count, LIMIT_PROBE_NODE_MS);
+  list_foreach (member, voters)
+    json_array_append_new (
+      states,
+      json_pack ("{s:s, s:s}", "host", text_at (member, "name"), "state",
+                 check_member (cluster, member, &ports, problems)));
+  json_auto_t *result = json_pack ("{s:o, s:b, s:O}", "clock_ms",
+                                   number_json (clock_ms ()), "writable",
+                                   is_writable, "members", states);
+
+  files_publish (OVERVIEW_ETCD_FILE, result);
+}
+
+json_t *
+etcd_check_writes (const struct cluster *cluster)
+{
+  struct etcd_value value;
+
+  if (etcd_read (cluster->etcd, TEST_KEY, &value) != ETCD_DONE ||
+      etcd_write_refusal (cluster->etcd)[0] == '\0')
+    return NULL;
+  return json_sprintf ("etcd refuses writes, so no node can take over (%s).  "
+                       "Make room on the system disks of its hosts, and run: "
+                       "duetctl host add",
+                       etcd_write_refusal (cluster->etcd));
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * list-metrics.c: converts the list of volumes and the overview to metrics.
+ */
+#include "list-metrics.h"
+
+#include "base/json-lists.h"
+
+void
+list_metrics_of_volumes (struct metrics *m, const json_t *list)
+{
+  metrics_family (m, METRICS_GAUGE, "duet_volume_problems",
+                  "Problems of each volume that duetctl list shows.");
+  list_foreach (one, list)
+    metrics_number (m, json_array_size (json_object_get (one, "problems")),
+                    "name", text_at (one, "volume"), NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_volume_report_age_seconds",
+                  "Age of the report about a volume of other hosts.");
+  list_foreach (one, list)
+    if (has_key (one, "report_age_s"))
+      metrics_number (m, number_at (one, "report_age_s"), "name",
+                      text_at (one, "volume"), NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_volume_host",
+                  "1 for each host of a cluster that has a copy.");
+  list_foreach (one, list)
+    list_foreach (host, json_object_get (one, "placement"))
+      metrics_number (m, 1, "name", text_at (one, "volume"), "host",
+                      json_string_value (host), NULL);
+}
+
+static void
+put_pools (struct metrics *m, const json_t *hosts, const char *key)
+{
+  list_foreach (host, hosts)
+    object_foreach (name, pool, json_object_get (host, "pools"))
+      if (json_is_integer (json_object_get (pool, key)))
+        metrics_number (m, number_at (pool, key), "host",
+                        text_at (host, "host"), "pool", name, NULL);
+}
+
+static void
+put_hosts (struct metrics *m, const json_t *hosts)
+{
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_host_up",
+                  "1 if the host reports and answers.");
+  list_foreach (host, hosts)
+    if (!text_is (host, "state", "unknown"))
+      metrics_number (m, !text_is (host, "state", "away"), "host",
+                      text_at (host, "host"), NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_free_bytes",
+                  "Free space of a pool on a host.");
+  put_pools (m, hosts, "free_bytes");
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_size_bytes",
+                  "Size of a pool on a host.");
+  put_pools (m, hosts, "total_bytes");
+}
+
+static void
+put_etcd (struct metrics *m, const json_t *etcd)
+{
+  if (!json_is_object (etcd))
+    return;
+  metrics_gauge (m, "duet_cluster_etcd_writable",
+                 "1 if etcd has accepted the last report of this host.",
+                 is_true (etcd, "writable"));
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_etcd_member_up",
+                  "1 if this host reaches the member, and it has a quorum.");
+  list_foreach (member, json_object_get (etcd, "members"))
+    metrics_number (m, text_is (member, "state", "up"), "host",
+                    text_at (member, "host"), NULL);
+}
+
+static void
+put_jobs (struct metrics *m, const json_t *jobs, const char *key)
+{
+  list_foreach (job, jobs)
+    metrics_number (m, number_at (job, key), "name", text_at (job, "volume"),
+                    "kind", text_at (job, "kind"), NULL);
+}
+
+void
+list_metrics_of_cluster (struct metrics *m, const json_t *overview)
+{
+  const json_t *jobs = json_object_get (overview, "jobs");
+
+  metrics_gauge (m, "duet_cluster_problems",
+                 "Problems of all hosts and volumes.",
+                 json_array_size (json_object_get (overview, "problems")));
+  put_hosts (m, json_object_get (overview, "hosts"));
+  put_etcd (m, json_object_get (overview, "etcd"));
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_job_done_bytes",
+                  "Data that a move, rebuild or resync has copied.");
+  put_jobs (m, jobs, "done_bytes");
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_job_size_bytes",
+                  "Data that it has to copy in all; 0 while it waits.");
+  put_jobs (m, jobs, "total_bytes");
+  list_metrics_of_volumes (m, json_object_get (overview, "volumes"));
+}

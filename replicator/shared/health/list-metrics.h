@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * list-metrics.h: the metrics of all volumes and of a cluster.  Their names
+ * must not change; docs/metrics.md lists them.
+ */
+#ifndef DUET_LIST_METRICS_H
+#define DUET_LIST_METRICS_H
+
+#include <jansson.h>
+
+#include "http/metrics.h"
+
+/* LIST is from cluster_view_list. */
+void list_metrics_of_volumes (struct metrics *m, const json_t *list);
+/* OVERVIEW is as in overview.h.  This includes the metrics of its volumes. */
+void list_metrics_of_cluster (struct metrics *m, const json_t *overview);
+
+#endif /* DUET_LIST_METRICS_H */

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * overview.c: combines the reports of all hosts with tests from this host.
+ */
+#include "overview.h"
+
+#include <strings.h>
+
+#include "base/json-lists.h"
+#include "cluster-view.h"
+#include "net/paths.h"
+#include "net/probe.h"
+#include "net/time-limits.h"
+#include "problems.h"
+
+/* -------------------------------------------------------------------- hosts */
+
+/* The record has names in lower case, and without a domain. */
+static const json_t *
+find_host (const json_t *view, const char *name)
+{
+  size_t length = strcspn (name, ".");
+
+  list_foreach (host, json_object_get (view, "hosts"))
+    if (strlen (text_at (host, "host")) == length &&
+        strncasecmp (text_at (host, "host"), name, length) == 0)
+      return host;
+  return NULL;
+}
+
+static json_t *
+describe_host (const struct overview_sources *sources,
+               const struct conf_node *node, json_t *problems)
+{
+  const json_t *saved = find_host (sources->view, node->name);
+  const char *name = saved != NULL ? text_at (saved, "host") : node->name;
+  const char *state = saved != NULL ? text_at (saved, "state") : "unknown";
+  json_t *pools = json_object_get (json_object_get (sources->view, "pools"),
+                                   name);
+
+  if (list_has_text (sources->silent, node->name)) {
+    state = "away";
+    problems_add (problems, PROBLEM_DOWN, name,
+                  "this host does not answer.  Start it, or check its network. "
+                  " If it is lost, run: duetctl host remove %s",
+                  name);
+  }
+  return json_pack ("{s:s, s:o, s:s, s:O?, s:o}", "host", name, "addresses",
+                    list_split (node->address), "state", state, "copies",
+                    json_object_get (saved, "copies"), "pools",
+                    pools != NULL ? json_incref (pools) : json_object ());
+}
+
+/* A closed port also shows that its host runs.  Each firewall allows this one.
+ */
+json_t *
+overview_find_silent (const struct volume_conf *pair)
+{
+  struct probe probes[CONF_HOSTS * PATHS_MAX];
+  struct paths_text paths[CONF_HOSTS];
+  char here[CONF_HOST];
+  int me = conf_this_node (pair, here);
+  json_t *silent = json_array ();
+  size_t count = 0;
+
+  for (int i = 0; i < pair->node_count; i++) {
+    paths_split (pair->nodes[i].address, &paths[i]);
+    for (size_t j = 0; i != me && j < paths[i].count; j++)
+      probes[count++] = (struct probe){ .address = paths[i].items[j],
+                                        .port = pair->nbd_port,
+                                        .group = (size_t) i };
+  }
+  probe_all (probes, count, LIMIT_PROBE_NODE_MS);
+  for (int i = 0; i < pair->node_count; i++) {
+    bool answers = i == me;
+
+    for (size_t j = 0; j < count; j++)
+      answers |= probes[j].group == (size_t) i &&
+        probes[j].answer != PROBE_SILENT;
+    if (!answers)
+      json_array_append_new (silent, text_json (pair->nodes[i].name));
+  }
+  return silent;
+}
+
+/* ----------------------------------------------------------------- problems */
+
+static void
+add_volume_problems (json_t *problems, const json_t *volume)
+{
+  const json_t *own = json_object_get (volume, "problems");
+  const char *name = text_at (volume, "volume");
+
+  list_foreach (one, own) {
+    const char *subject = text_at (one, "subject");
+
+    problems_add (problems, text_at (one, "kind"),
+                  subject[0] != '\0' ? subject : name, "%s",
+                  text_at (one, "text"));
+  }
+  if (json_array_size (own) == 0 && string_at (volume, "problem") != NULL)
+    problems_add (problems, PROBLEM_DEGRADED, name, "%s",
+                  text_at (volume, "problem"));
+}
+
+/* The result of a monitor can be a minute old.  So this omits the kinds for
+ * which the overview has newer sources.
+ */
+static void
+add_monitor_problems (json_t *problems, const json_t *found)
+{
+  list_foreach (one, found)
+    if (!text_is (one, "kind", PROBLEM_DOWN) &&
+        !text_is (one, "kind", PROBLEM_DEGRADED) &&
+        !text_is (one, "kind", PROBLEM_ETCD))
+      problems_add (problems, text_at (one, "kind"), text_at (one, "subject"),
+                    "%s", text_at (one, "text"));
+}
+
+/* ---------------------------------------------------------------- the whole */
+
+json_t *
+overview_build (const struct overview_sources *sources)
+{
+  const struct volume_conf *pair = sources->pair;
+  json_t *problems = json_array (), *hosts = json_array ();
+  json_t *jobs = json_object_get (sources->view, "jobs");
+  char here[CONF_HOST] = "";
+
+  conf_this_node (pair, here);
+  for (int i = 0; i < pair->node_count; i++)
+    json_array_append_new (hosts,
+                           describe_host (sources, &pair->nodes[i], problems));
+  cluster_view_add_problems (problems, sources->view);
+  list_foreach (volume, sources->volumes)
+    add_volume_problems (problems, volume);
+  add_monitor_problems (problems, sources->monitor);
+  add_monitor_problems (problems, json_object_get (sources->view, "monitor"));
+  return json_pack ("{s:o, s:o, s:o, s:O?, s:o, s:O?}", "host",
+                    text_json (here), "problems", problems, "hosts", hosts,
+                    "etcd", sources->etcd, "jobs",
+                    jobs != NULL ? json_incref (jobs) : json_array (),
+                    "volumes", sources->volumes);
+}
+
+struct volume_conf *
+overview_read_pair (char error[CONF_ERROR])
+{
+  char *path = conf_path (PAIR_NAME);
+  struct volume_conf *pair = NULL;
+
+  snprintf (error, CONF_ERROR, "out of memory");
+  if (path != NULL)
+    pair = conf_read (path, error);
+  free (path);
+  return pair;
+}
+
+json_t *
+overview_read (int stop, char error[CONF_ERROR])
+{
+  json_auto_t *volumes = cluster_view_list (stop, error);
+  struct volume_conf *pair = volumes != NULL ? overview_read_pair (error)
+                                             : NULL;
+
+  if (pair == NULL)
+    return NULL;
+  json_auto_t *silent = overview_find_silent (pair);
+  json_auto_t *view = cluster_view_load (), *monitor = problems_of_monitor ();
+  json_auto_t *etcd = cluster_view_load_file (OVERVIEW_ETCD_FILE);
+
+  json_object_del (etcd, "clock_ms");
+  json_t *overview = overview_build (
+    &(struct overview_sources){ pair, view, etcd, monitor, silent, volumes });
+
+  conf_free (pair);
+  return overview;
+}
+
+bool
+overview_address (const struct volume_conf *pair,
+                  char address[OVERVIEW_ADDRESS])
+{
+  const char *http = conf_value (pair, "http");
+  const char *colon = http != NULL ? strrchr (http, ':') : NULL;
+  unsigned long port = colon != NULL ? strtoul (colon + 1, NULL, 10) : 0;
+
+  if (port < 2)
+    return false;
+  snprintf (address, OVERVIEW_ADDRESS, "%.*s:%lu", (int) (colon - http), http,
+            port - 1);
+  return true;
+}

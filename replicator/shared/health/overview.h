@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * overview.h: the state of a whole cluster as one host sees it, for the page
+ * and the metrics of duet-status.  It has these keys:
+ *
+ *   host      the name of this host
+ *   problems  all that needs attention, as in problems.h
+ *   hosts     for each one: "host", "addresses", "copies", "pools", and the
+ *             "state" up, leaving, away or unknown
+ *   etcd      "writable", and "members", each with its "host", and the "state"
+ *             up, unreachable or "no quorum".  null: it was not tested lately
+ *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";
+ *             if they are known, also "done_bytes" and "total_bytes"
+ *   volumes   as "duetctl list --json" prints them
+ */
+#ifndef DUET_OVERVIEW_H
+#define DUET_OVERVIEW_H
+
+#include "conf/volumes.h"
+
+/* duet-cluster.service saves "etcd" here, with its "clock_ms". */
+#define OVERVIEW_ETCD_FILE "/run/duet-etcd.json"
+
+enum { OVERVIEW_ADDRESS = 300 };
+
+/* What the overview is made of.  Each JSON value may be NULL. */
+struct overview_sources {
+  const struct volume_conf *pair;
+  const json_t *view;    /* from cluster_view_load */
+  json_t *etcd;          /* the content of OVERVIEW_ETCD_FILE */
+  const json_t *monitor; /* from problems_of_monitor */
+  const json_t *silent;  /* from overview_find_silent */
+  json_t *volumes;       /* from cluster_view_list */
+};
+
+/* Returns the overview.  Asks nobody. */
+json_t *overview_build (const struct overview_sources *sources);
+/* Reads the sources, and calls overview_build.  Takes up to some seconds, or
+ * less if STOP becomes readable.  Returns NULL with a message in ERROR.
+ */
+json_t *overview_read (int stop, char error[CONF_ERROR]);
+/* Returns NULL with a message in ERROR if pair.conf cannot be read. */
+struct volume_conf *overview_read_pair (char error[CONF_ERROR]);
+/* Returns the names of the other hosts of PAIR that answer on no path.  A
+ * report outlasts its host, but this test does not.
+ */
+json_t *overview_find_silent (const struct volume_conf *pair);
+/* Finds the ADDRESS of the cluster's page: that of http=, with the port before
+ * those of the volumes.  Returns false if PAIR has no such line.
+ */
+bool overview_address (const struct volume_conf *pair,
+                       char address[OVERVIEW_ADDRESS]);
+
+#endif /* DUET_OVERVIEW_H */

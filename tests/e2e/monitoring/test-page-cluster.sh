@@ -1,0 +1,129 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The page of a cluster in a real browser, on a host without a node.  Its first
+# screen has the verdict, the hosts with their room, etcd, and the moves.  The
+# reports come from this script.  Pictures are left in $BUILD/page.
+. "$(dirname "$0")/../lib/functions.sh"
+require_root
+require_command unshare ip
+[ -z "$SAN" ] || skip 'the script starts duet-status without the sanitizer'
+browser=$(command -v chromium || command -v chromium-browser ||
+          command -v google-chrome) ||
+  skip 'no chromium here: make deps-page'
+
+mkdir -p "$dir/conf" "$BUILD/page"
+cat > "$dir/page.py" << 'END'
+import json
+import os
+import socket
+import subprocess
+import sys
+import time
+import urllib.request
+
+sys.path.insert(0, 'tests/tools')
+from browser import Browser
+
+program, build = sys.argv[1:]
+GIB = 1 << 30
+NAMES = ['alpha', 'beta', 'gamma', 'delta']
+URL = 'http://127.0.0.1:17099/'
+# The text of an element, if all of it is on the first screen.
+SEEN = '''(e => e.getBoundingClientRect ().bottom <= innerHeight
+  ? e.innerText : '') (document.getElementById (%r))'''
+
+
+def save(path, text):
+    with open(path + '.new', 'w') as file:
+        file.write(text)
+    os.rename(path + '.new', path)
+
+
+def report(problems=(), jobs=(), beta='up'):
+    now = {'clock_ms': int(time.monotonic() * 1000)}
+    volume = {'healthy': True, 'problem': None, 'problems': [],
+              'served_by': 'alpha', 'size_bytes': 64 * GIB,
+              'used_bytes': 20 * GIB}
+    save('/run/duet-cluster.json', json.dumps({
+        **now, 'problems': problems, 'jobs': jobs,
+        'volumes': {'vm%d' % n: volume for n in range(3)},
+        'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2)}
+                  for n, name in enumerate(NAMES)],
+        'pools': {name: {'default': {'mounted': True, 'total_bytes': 900 * GIB,
+                                     'free_bytes': (n + 1) * 200 * GIB}}
+                  for n, name in enumerate(NAMES)}}))
+    save('/run/duet-etcd.json', json.dumps({
+        **now, 'writable': True,
+        'members': [{'host': name, 'state': beta if name == 'beta' else 'up'}
+                    for name in NAMES[:3]]}))
+
+
+def shows(element, *texts):
+    for text in texts:
+        page.wait(SEEN % element + '.includes (%r)' % text)
+
+
+def metrics():
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    return opener.open(URL + 'metrics').read().decode().split('\n')
+
+
+conf = os.environ['DUET_CONF_DIR']
+save(conf + '/pair.conf', ''.join(
+    'node=%s 192.0.2.%d\n' % (name, n) for n, name in enumerate(NAMES, 1))
+    + 'insecure=yes\nhttp=127.0.0.1:17100\narbiter=etcd\n'
+    + 'etcd=http://192.0.2.1:2390\netcd-prefix=/duet/cluster-1/\n')
+for n in range(1, 5):
+    subprocess.check_call(['ip', 'addr', 'add', '192.0.2.%d' % n, 'dev', 'lo'])
+nodes = [socket.create_server(('', 10809 + n)) for n in range(3)]
+for n in range(3):
+    save('%s/vm%d.conf' % (conf, n), 'link-port=%d\nnbd-port=%d\n'
+         'placement=alpha,beta/%016x.1\n' % (7100 + n, 10809 + n, n + 1))
+report()
+server = subprocess.Popen([build + '/duet-status'])
+with Browser(program) as page:
+    while socket.socket().connect_ex(('127.0.0.1', 17099)):
+        assert server.poll() is None
+        time.sleep(0.1)
+    page.size(1280, 720)
+    page.open(URL)
+    shows('verdict', 'Nothing needs attention', '4 of 4 hosts')
+    shows('hosts', *NAMES, '200 GiB free of 900 GiB')
+    shows('etcd', '3 of 3 members')
+    page.picture(build + '/page/cluster.png')
+    assert 'duet_cluster_problems 0' in metrics()
+
+    # The report of beta is still there.
+    subprocess.check_call(['ip', 'addr', 'del', '192.0.2.2/32', 'dev', 'lo'])
+    report([], [{'volume': 'vm1', 'kind': 'rebuild', 'from': 'alpha',
+                 'to': 'gamma', 'done_bytes': 5 * GIB,
+                 'total_bytes': 20 * GIB}], 'unreachable')
+    shows('verdict', 'The cluster needs attention', '3 of 4 hosts',
+          'beta: This host does not answer', 'vm0, vm1, vm2: No node answers')
+    shows('members', 'beta: unreachable')
+    shows('jobs', 'vm1: rebuild from alpha to gamma', '5 GiB of 20 GiB')
+    page.picture(build + '/page/cluster-failure.png')
+    assert {'duet_cluster_host_up{host="beta"} 0',
+            'duet_cluster_etcd_member_up{host="beta"} 0',
+            'duet_cluster_pool_free_bytes{host="delta",pool="default"} %d'
+            % (800 * GIB),
+            'duet_cluster_job_done_bytes{name="vm1",kind="rebuild"} %d'
+            % (5 * GIB)} <= set(metrics()), metrics()
+    report([{'kind': 'not finished', 'subject': 'vm2', 'text': '<b>as text'}])
+    shows('verdict', 'vm2: <b>as text')
+    assert not page.problems, page.problems
+
+    # Without reports, the page must not say that all is well.
+    subprocess.check_call(['ip', 'addr', 'add', '192.0.2.2', 'dev', 'lo'])
+    os.remove('/run/duet-cluster.json')
+    shows('verdict', "does not follow the cluster's record")
+
+    os.remove(conf + '/pair.conf')
+    assert server.wait(60) == 0
+    shows('verdict', 'Open this page on another host')
+END
+DUET_CONF_DIR=$dir/conf DUET_NODE=delta PYTHONDONTWRITEBYTECODE=1 \
+  unshare --net --mount --pid --fork --kill-child --mount-proc bash -ec '
+    ip link set lo up
+    mount -t tmpfs tmpfs /run
+    exec /usr/bin/python3 "$@"' - "$dir/page.py" "$browser" "$BUILD"

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-overview.c: which moves and rebuilds the page of a cluster shows, and
+ * which problems.  In the texts of JSON, ' stands for ".
+ */
+#include "check-suite.h"
+#include "duetctl/cluster/cluster.h"
+#include "health/overview.h"
+
+static json_t *
+parse (const char *text)
+{
+  CLEANUP_FREE char *copy = format_text ("%s", text);
+
+  for (char *at = copy; (at = strchr (at, '\'')) != NULL;)
+    *at = '"';
+  json_t *json = json_loads (copy, 0, NULL);
+
+  ck_assert_msg (json != NULL, "%s", copy);
+  return json;
+}
+
+static void
+expect (const json_t *found, const char *text)
+{
+  json_auto_t *wanted = parse (text);
+
+  ck_assert_msg (json_equal (found, wanted), "%s", json_dumps (found, 0));
+}
+
+#define SOURCE "'serial': 1, 'state': 'solo', 'serving': true, 'used_bytes': 80"
+#define RESYNC ", 'resync': {'done_bytes': 10, 'total_bytes': 40"
+#define JOB    "[{'volume': 'vm', 'from': 'beta', "
+
+static const struct {
+  const char *entry; /* further keys in the record */
+  const char *copy;  /* what beta reports */
+  const char *jobs;
+} jobs[] = {
+  { "", SOURCE, "[]" },
+  { "", SOURCE RESYNC "}",
+    JOB
+    "'kind': 'resync', 'to': 'alpha', 'done_bytes': 10, 'total_bytes': 40}]" },
+  { ", 'filling': true", SOURCE RESYNC "}",
+    JOB
+    "'kind': 'rebuild', 'to': 'alpha', 'done_bytes': 10, 'total_bytes': 40}]" },
+  { ", 'filling': true", SOURCE RESYNC ", 'waiting': true}",
+    JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
+  { ", 'next': {'owner': 'b', 'from': 'a', 'to': 'c', 'serial': 7}", SOURCE,
+    JOB "'kind': 'rebuild', 'to': 'gamma'}]" },
+  { ", 'next': {'owner': 'b', 'from': 'b', 'to': 'c', 'serial': 7}", SOURCE,
+    JOB
+    "'kind': 'move', 'to': 'gamma', 'done_bytes': 30, 'total_bytes': 80}]" },
+};
+
+START_TEST (the_record_and_the_reports_give_the_jobs)
+{
+  json_auto_t *record = parse (files_text (
+    "{'hosts': {'a': {'name': 'alpha'}, 'b': {'name': 'beta'}, 'c': "
+    "{'name': 'gamma'}}, 'volumes': {'k': {'name': 'vm', 'serial': 1, "
+    "'hosts': {'a': 1, 'b': 0}%s}}}",
+    jobs[_i].entry));
+  json_auto_t *reports = parse (files_text (
+    "{'b': {'copies': {'k': {%s}}}, 'c': {'arrived': {'k-6.incoming': 70, "
+    "'k-7.incoming': 30}}}",
+    jobs[_i].copy));
+  json_auto_t *found = report_jobs (
+    &(struct cluster){ .record = record, .reports = reports });
+
+  expect (found, jobs[_i].jobs);
+}
+END_TEST
+
+/* A monitor may still have a problem that is resolved. */
+START_TEST (only_lasting_problems_come_from_the_monitors)
+{
+  static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n";
+  CLEANUP_CONF struct volume_conf *pair = conf_parse (
+    "pair.conf", text, strlen (text), (char[CONF_ERROR]){ "" });
+  json_auto_t *view = parse (
+    "{'monitor': [{'kind': 'nearly full', 'subject': 'beta:/', 'text': "
+    "'a'}, {'kind': 'degraded', 'subject': 'vm', 'text': 'b'}]}");
+  json_auto_t *monitor = parse (
+    "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
+    "'not verified', 'subject': 'vm', 'text': 'd'}]");
+  json_auto_t *volumes = parse (
+    "[{'volume': 'new', 'problem': 'e', 'problems': []}]");
+  json_auto_t *overview = overview_build (&(struct overview_sources){
+    .pair = pair, .view = view, .monitor = monitor, .volumes = volumes });
+
+  expect (json_object_get (overview, "problems"),
+          "[{'kind': 'degraded', 'subject': 'new', 'text': 'e'}, {'kind': 'not "
+          "verified', 'subject': 'vm', 'text': 'd'}, {'kind': 'nearly full', "
+          "'subject': 'beta:/', 'text': 'a'}]");
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("overview");
+  TCase *tests = tcase_create ("page");
+
+  tcase_add_loop_test (tests, the_record_and_the_reports_give_the_jobs, 0,
+                       sizeof jobs / sizeof jobs[0]);
+  tcase_add_test (tests, only_lasting_problems_come_from_the_monitors);
+  suite_add_tcase (suite, tests);
+  return run_suite (suite);
+}
