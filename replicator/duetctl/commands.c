@@ -47,7 +47,7 @@ const struct duetctl_command duetctl_commands[] = {
   { "teardown", "", "take a pair apart, with its keys, logins and witness",
     GROUP_PAIR, SCOPE_VOLUMES, "yes peer-via", run_teardown },
   { "apply", "", "make both hosts and all volumes match pair.conf", GROUP_PAIR,
-    SCOPE_VOLUMES, "from new-keys yes peer-via second", run_apply },
+    SCOPE_VOLUMES, "from new-keys yes peer-via second", run_apply_to_hosts },
   { "finish", "[VOLUME]", "complete or undo interrupted commands",
     GROUP_RECOVERY, SCOPE_VOLUMES, "", run_finish },
   { "pool", "", "list, add or remove file systems for volumes", GROUP_PAIR,

@@ -249,13 +249,14 @@ int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);
 int run_setup (const struct command_line *line);
-int run_setup_pair (const struct command_line *line);
 int run_host (const struct command_line *line);
 int run_host_add (const struct command_line *line);
 int run_host_remove (const struct command_line *line);
 int run_move (const struct command_line *line);
 int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);
+/* The same, but new addresses of a cluster are applied as by "host add". */
+int run_apply_to_hosts (const struct command_line *line);
 int run_finish (const struct command_line *line);
 int run_witness_add (const struct command_line *line);
 int run_witness_recover (const struct command_line *line);

@@ -77,7 +77,8 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
               name, here);
-  else if (survey_changes_arbiter (volume) && !is_connected && !is_continued)
+  else if (survey_changes_arbiter (volume) && !is_connected && !is_continued &&
+           !apply->has_new_addresses)
     complain ("%s: the arbiter can change only while the nodes are connected.  "
               "Undo that change in pair.conf until they are.",
               name);

@@ -21,6 +21,7 @@ struct wanted {
   struct volume_conf *pair;
   const char *pair_text;
   json_t *changed_files; /* their paths, as keys */
+  bool etcd_moves;       /* the command tests the next etcd itself */
 };
 
 /* -------------------------------------------------------------- processes */
@@ -304,7 +305,8 @@ describe_converted (const struct wanted *wanted, const char *name,
   entry = conf != NULL ? describe (wanted, name, conf)
                        : json_pack ("{s:s}", "refused", error);
   /* Files that this host does not have yet were tested on the other host. */
-  if (conf != NULL && needs_etcd (entry) && !lacks_key (wanted, conf))
+  if (conf != NULL && needs_etcd (entry) && !wanted->etcd_moves &&
+      !lacks_key (wanted, conf))
     json_object_set_new (entry, "refused", survey_etcd_problem (conf));
   json_object_set_new (entry, "text", json_string (new));
   json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
@@ -475,7 +477,8 @@ survey_host (const json_t *request)
   CLEANUP_FREE char *path = conf_path (PAIR_NAME);
   const char *text = format_get_text (files, path);
   CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
-  struct wanted wanted = { pair, text, changed };
+  struct wanted wanted = { pair, text, changed,
+                           is_true (request, "etcd_moves") };
   const struct conf_node *node = pair != NULL ? check_host (&wanted) : NULL;
 
   if (node == NULL)

@@ -7,6 +7,9 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 
+/* The ends of the range from which witness/instance.sh takes free ports. */
+#define ETCD_PORTS "2390 2419"
+
 void
 change_add (struct change *change, enum role role, struct remote_target target)
 {
@@ -377,7 +380,8 @@ bool
 change_check_ports (struct change *change, const struct volume_conf *pair,
                     unsigned seconds)
 {
-  const char *ports = files_text ("%u %u", pair->link_port, pair->nbd_port);
+  const char *ports = files_text ("%u %u%s", pair->link_port, pair->nbd_port,
+                                  conf_is_cluster (pair) ? " " ETCD_PORTS : "");
   const struct facts *facts = &change->facts;
   bool good = true;
 

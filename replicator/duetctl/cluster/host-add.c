@@ -2,18 +2,21 @@
 /*
  * host-add.c: "duetctl host add" makes a pair a cluster, or a cluster larger.
  * It prepares each new host like the setup.  Without a new host, it repairs.
+ * It also gives the hosts other addresses, because etcd must move with them.
  */
 #include "cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/setup/setup.h"
 #include "duetctl/witness/instance.h"
+#include "health/overview.h"
 
 enum { LOGIN_MS = 120000, PORTS_S = 30 };
 
 struct addition {
   struct setup setup;
-  json_t *destinations;
-  char *network, *text; /* the text is the next pair.conf */
+  char *networks, *text; /* the text is the next pair.conf */
+  const char *network;   /* --network, or empty */
+  const char *edited;    /* for "duetctl apply": the file that it applies */
 };
 
 /* A repeated command names hosts that pair.conf has already.  Returns false
@@ -47,16 +50,69 @@ add_destination (struct setup *setup, const char *destination)
   return true;
 }
 
+static bool
+read_pair (struct addition *addition)
+{
+  struct setup *setup = &addition->setup;
+  json_auto_t *file = addition->edited != NULL
+    ? conf_files_text (addition->edited)
+    : NULL;
+  const char *text = json_string_value (file);
+
+  if (addition->edited != NULL && text == NULL)
+    return fail_with (false, "%s cannot be read as text.", addition->edited);
+  conf_free (setup->pair);
+  setup->pair = text != NULL ? edit_parse (text) : conf_files_read_pair ();
+  if (setup->pair == NULL ||
+      !apply_load (&setup->apply, volume_via (setup->pair)))
+    return false;
+  if (text != NULL && !apply_use_pair (&setup->apply, text))
+    return false;
+  setup->sets_logins = pair_text_is_own_via (volume_via (setup->pair));
+  setup->sets_nodes = addresses_are_edited (setup->pair);
+  setup->change.request.accepts_moved = setup->sets_nodes;
+  remote_find_keys_by_name (setup->sets_nodes && setup->sets_logins);
+  return true;
+}
+
+/* Finds the addresses of all hosts.  A new host gets the networks of this one.
+ */
+static bool
+survey_hosts (struct addition *addition)
+{
+  struct setup *setup = &addition->setup;
+
+  /* The plan of a new cluster was made without the networks of its pair. */
+  free (addition->networks);
+  addition->networks = prepare_find_networks (
+    setup,
+    setup->mode == SETUP_CONFIRMED ? "" : setup->apply.hosts[0].node->address,
+    addition->network);
+  setup->network = addition->networks;
+  if (setup->network == NULL || !prepare_survey (setup))
+    return false;
+  for (size_t i = 0; i < setup->host_count; i++) {
+    struct machine *machine = &setup->change.facts.machines[i];
+
+    machine->ssh_address = setup->hosts[i].ssh_address;
+    machine->ssh_port = (unsigned) strtoul (setup->hosts[i].ssh_port, NULL, 10);
+    if (i < setup->members)
+      setup->hosts[i].addresses = volume_find_node (
+                                    setup->pair,
+                                    setup->apply.hosts[i].node->name)
+                                    ->address;
+  }
+  return addition->network[0] == '\0' ||
+    addresses_use_network (setup, addition->network);
+}
+
 static int
 load (struct change *change)
 {
   struct addition *addition = change->context;
   struct setup *setup = &addition->setup;
 
-  conf_free (setup->pair);
-  setup->pair = conf_files_read_pair ();
-  if (setup->pair == NULL ||
-      !apply_load (&setup->apply, volume_via (setup->pair)))
+  if (!read_pair (addition))
     return EXIT_REFUSED;
   if (conf_find (setup->pair, "tls-psk") == NULL ||
       conf_find (setup->pair, "nbd-tls-psk") == NULL)
@@ -66,7 +122,7 @@ load (struct change *change)
                       setup->pair->path);
   change_add_hosts (change, setup->pair, volume_via (setup->pair));
   setup->members = change->facts.count;
-  list_foreach (destination, addition->destinations)
+  list_foreach (destination, setup->destinations)
     if (!add_destination (setup, json_string_value (destination)))
       return EXIT_REFUSED;
   setup->host_count = change->facts.count;
@@ -78,48 +134,53 @@ load (struct change *change)
     if (remote_reach (change->targets[i].via, change->targets[i].node) !=
         PEER_READY)
       return fail_with (EXIT_UNREACHABLE,
-                        "%s cannot be reached.  Start it.  If it is lost, see "
-                        "\"Replace a host\" in docs/cluster.md.",
+                        "%s cannot be reached.  Start it.  If it is lost, "
+                        "first run: duetctl host remove %s",
+                        change->targets[i].node->name,
                         change->targets[i].node->name);
-  if (setup->network == NULL)
-    setup->network = addition->network = prepare_find_network (
-      setup, setup->apply.hosts[0].node->address);
-  if (setup->network == NULL || !prepare_survey (setup))
-    return EXIT_REFUSED;
-  for (size_t i = 0; i < setup->host_count; i++) {
-    struct machine *machine = &change->facts.machines[i];
-
-    machine->ssh_address = setup->hosts[i].ssh_address;
-    machine->ssh_port = (unsigned) strtoul (setup->hosts[i].ssh_port, NULL, 10);
-    if (i < setup->members)
-      setup->hosts[i].addresses = volume_find_node (
-                                    setup->pair,
-                                    setup->apply.hosts[i].node->name)
-                                    ->address;
-  }
-  return EXIT_OK;
+  return survey_hosts (addition) ? EXIT_OK : EXIT_REFUSED;
 }
 
-/* New hosts come last, because the volumes of a pair stay on the first two. */
+/* Returns the lines that replace the node= line of member I, or NULL.  New
+ * hosts come last, because the volumes of a pair stay on the first two.
+ */
+static json_t *
+format_nodes (const struct setup *setup, size_t i, const struct conf_node *node)
+{
+  bool is_last = node == &setup->pair->nodes[setup->pair->node_count - 1];
+  CLEANUP_FREE char *text = format_text ("node=%s %s\n", node->name,
+                                         setup->hosts[i].addresses);
+
+  if (is_last && setup->host_count > setup->members)
+    for (size_t j = setup->members; j < setup->host_count; j++)
+      format_append (&text, "node=%s %s\n", setup->hosts[j].name,
+                     setup->hosts[j].addresses);
+  else if (strcmp (node->address, setup->hosts[i].addresses) == 0)
+    return NULL;
+  return json_string (text);
+}
+
 static char *
 next_text (const struct setup *setup)
 {
   const struct volume_conf *pair = setup->pair;
-  const struct conf_node *last = &pair->nodes[pair->node_count - 1];
   const char *lines[CONF_LINES_MAX] = { NULL };
-  CLEANUP_FREE char *nodes = format_text ("node=%s %s\n", last->name,
-                                          last->address);
+  json_auto_t *kept = json_array ();
   char *text;
 
-  for (size_t i = setup->members; i < setup->host_count; i++)
-    format_append (&nodes, "node=%s %s\n", setup->hosts[i].name,
-                   setup->hosts[i].addresses);
+  for (size_t i = 0; i < setup->members; i++) {
+    const struct conf_node *node = volume_find_node (
+      pair, setup->apply.hosts[i].node->name);
+    json_t *nodes = format_nodes (setup, i, node);
+
+    json_array_append_new (kept, nodes);
+    for (size_t j = 0; j < pair->count; j++)
+      if (pair->lines[j].line == node->line)
+        lines[j] = json_string_value (nodes);
+  }
   for (size_t i = 0; i < pair->count; i++)
-    if (pair->lines[i].line == last->line)
-      lines[i] = nodes;
-    else if (strcmp (pair->lines[i].key, "etcd-prefix") == 0 ||
-             (setup->sets_logins &&
-              strcmp (pair->lines[i].key, "peer-via") == 0))
+    if (strcmp (pair->lines[i].key, "etcd-prefix") == 0 ||
+        (setup->sets_logins && strcmp (pair->lines[i].key, "peer-via") == 0))
       lines[i] = "";
   text = edit_pair (pair, text_at (setup->apply.files, pair->path), lines);
   format_append (&text, "%s" CLUSTER_LINE,
@@ -127,11 +188,32 @@ next_text (const struct setup *setup)
   return text;
 }
 
-static bool
-show_plan (const struct setup *setup)
+static void
+show_addresses (const struct addition *addition)
 {
+  const struct setup *setup = &addition->setup;
+
+  for (size_t i = 0; i < setup->members; i++) {
+    const struct setup_host *host = &setup->hosts[i];
+
+    if (host->lacks_network)
+      printf ("  keep %s at %s, because it has no address in %s\n", host->name,
+              host->addresses, addition->network);
+    else if (setup->sets_nodes)
+      printf ("  let %s replicate at %s\n", host->name, host->addresses);
+  }
+  if (setup->sets_nodes && conf_is_cluster (setup->pair))
+    printf ("  move etcd to these addresses\n"
+            "  restart the nodes of one volume at a time; its clients wait\n");
+}
+
+static bool
+show_plan (const struct addition *addition)
+{
+  const struct setup *setup = &addition->setup;
+
   printf ("The plan for a cluster of %zu hosts:\n", setup->host_count);
-  for (size_t i = 1; i < setup->host_count; i++) {
+  for (size_t i = 1; addition->edited == NULL && i < setup->host_count; i++) {
     const struct setup_host *host = &setup->hosts[i];
     CLEANUP_FREE char *space = i >= setup->members
       ? prepare_plan_space (setup, i)
@@ -148,14 +230,36 @@ show_plan (const struct setup *setup)
         "  on %s, %s",
         host->name, host->addresses, host->name, space);
   }
+  show_addresses (addition);
   printf (
     conf_is_cluster (setup->pair)
-      ? "  if etcd lacks a member, install it anew, and restart the nodes\n"
+      ? "  if etcd lacks a member, replace it.  If that is impossible, "
+        "install etcd anew, and restart the nodes\n"
       : "  run etcd on three hosts, in place of a witness\n"
         "  restart the nodes of one volume at a time; its clients wait\n"
         "  from then on, rebuild a copy that has been lost for a while\n");
   plan_show (&setup->apply);
   return true;
+}
+
+/* NEXT is the next pair.conf.  Changes nothing. */
+static bool
+check_hosts (struct setup *setup, const struct volume_conf *next)
+{
+  if (setup->change.request.accepts_moved) {
+    if (!addresses_check_clones (setup))
+      return false;
+    setup->apply.has_new_addresses = addresses_are_gone (setup);
+  }
+  if (apply_check (&setup->apply) != EXIT_OK)
+    return false;
+  json_auto_t *record = vote_find_record (&setup->apply);
+
+  if (record == NULL)
+    return false;
+  return setup->mode == SETUP_CONFIRMED ||
+    (change_check_ports (&setup->change, next, PORTS_S) &&
+     prepare_check_ssh (setup));
 }
 
 static int
@@ -164,18 +268,19 @@ preview (struct change *change)
   struct addition *addition = change->context;
   struct setup *setup = &addition->setup;
 
-  setup->sets_logins = pair_text_is_own_via (volume_via (setup->pair));
+  free (addition->text);
   addition->text = next_text (setup);
   CLEANUP_CONF struct volume_conf *next = edit_parse (addition->text);
-  json_auto_t *record = next != NULL && apply_check (&setup->apply) == EXIT_OK
-    ? vote_find_record (&setup->apply)
-    : NULL;
 
-  return record != NULL && change_check_ports (change, next, PORTS_S) &&
-      show_plan (setup) &&
-      (is_given (setup->apply.line, OPTION_YES) || terminal_agree ("Continue?"))
-    ? EXIT_OK
-    : EXIT_REFUSED;
+  if (next == NULL || !check_hosts (setup, next))
+    return EXIT_REFUSED;
+  if (setup->mode == SETUP_CONFIRMED)
+    return EXIT_OK;
+  if (!show_plan (addition))
+    return EXIT_REFUSED;
+  if (is_given (setup->apply.line, OPTION_YES))
+    return EXIT_OK;
+  return terminal_agree ("Continue?") ? EXIT_OK : EXIT_REFUSED;
 }
 
 static int
@@ -183,6 +288,9 @@ prepare (struct change *change, size_t machine)
 {
   struct addition *addition = change->context;
 
+  /* "duetctl apply" installs no packages. */
+  if (addition->edited != NULL)
+    return EXIT_OK;
   return prepare_host (&addition->setup, machine) ? EXIT_OK : EXIT_REFUSED;
 }
 
@@ -208,8 +316,20 @@ work (struct change *change, size_t machine)
   return vote_apply (&addition->setup.apply, addition->text, false);
 }
 
-int
-run_host_add (const struct command_line *line)
+static void
+show_result (const struct setup *setup)
+{
+  char page[OVERVIEW_ADDRESS];
+
+  if (overview_address (setup->pair, page))
+    printf ("The status page and /metrics, on each host: http://%s/\n", page);
+  printf ("The cluster has %zu hosts.\n", setup->host_count);
+}
+
+/* EDITED is as in struct addition. */
+static int
+add_hosts (const struct command_line *line, enum setup_mode mode,
+           const char *edited)
 {
   static const struct change_hooks hooks = {
     load,
@@ -222,50 +342,77 @@ run_host_add (const struct command_line *line)
                       .context = &addition },
     .setup.apply.change = &addition.setup.change,
     .setup.via = is_given (line, OPTION_PEER_VIA) ? line->peer_via : "ssh",
-    .setup.network = line->options[OPTION_NETWORK],
+    .setup.mode = mode,
+    .setup.durability = is_given (line, OPTION_DURABILITY)
+      ? line->options[OPTION_DURABILITY]
+      : "",
     .setup.pool = line->options[OPTION_FROM],
-    .destinations = line->words[0] != NULL ? list_split (line->words[0]) : NULL,
+    .setup.destinations = line->words[0] != NULL ? list_split (line->words[0])
+                                                 : NULL,
+    .network = is_given (line, OPTION_NETWORK) ? line->options[OPTION_NETWORK]
+                                               : "",
+    .edited = edited,
   };
   struct setup *setup = &addition.setup;
   int status;
 
   setlinebuf (stdout);
-  printf ("Looking at the hosts\n");
+  if (mode != SETUP_CONFIRMED)
+    printf ("Looking at the hosts\n");
   status = setup_read_options (setup, line) ? apply_change (&setup->apply, line)
                                             : EXIT_USAGE;
   if (status == EXIT_OK)
-    printf ("The cluster has %zu hosts.\n", setup->host_count);
+    show_result (setup);
   else if (setup->change.has_begun)
     complain ("the command is not complete.  Fix the cause, and run it again.");
   setup_clear (setup);
-  json_decref (addition.destinations);
-  free (addition.network);
+  remote_find_keys_by_name (false);
+  free (addition.networks);
   free (addition.text);
   return status;
 }
 
-/* With several hosts, the first one makes a pair, which then grows.  No host of
- * an existing pair is replaced in this way.
- */
 int
-run_setup (const struct command_line *line)
+host_add_run (const struct command_line *line, enum setup_mode mode)
 {
-  struct command_line next = *line;
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  char *first = files_text ("%s", line->words[0]), *comma = strchr (first, ',');
-  int status = EXIT_OK;
+  return add_hosts (line, mode, NULL);
+}
 
-  if (comma == NULL)
-    return run_setup_pair (line);
-  if (is_given (line, OPTION_WITNESS) || is_given (line, OPTION_ATTEMPT))
-    return fail_with (EXIT_USAGE, "three or more hosts need no --witness.");
-  *comma = '\0';
-  next.words[0] = first;
-  next.options[OPTION_SECOND] = "";
-  if (pair_text_is_new (pair))
-    status = run_setup_pair (&next);
-  remote_pin (NULL);
-  next.words[0] = line->words[0];
-  next.options[OPTION_DURABILITY] = NULL;
-  return status == EXIT_OK ? run_host_add (&next) : status;
+int
+run_host_add (const struct command_line *line)
+{
+  return add_hosts (line, SETUP_ASK, NULL);
+}
+
+/* Does FILE give a cluster other addresses?  run_apply reports its errors. */
+static bool
+changes_addresses (const char *file)
+{
+  char error[CONF_ERROR];
+  json_auto_t *text = cluster_exists () ? conf_files_text (file) : NULL;
+  CLEANUP_CONF struct volume_conf *pair = text != NULL
+    ? conf_parse (PAIR_NAME ".conf", json_string_value (text),
+                  json_string_length (text), error)
+    : NULL;
+
+  return addresses_are_edited (pair);
+}
+
+int
+run_apply_to_hosts (const struct command_line *line)
+{
+  CLEANUP_FREE char *path = conf_path (PAIR_NAME);
+  const char *edited = is_given (line, OPTION_FROM) ? line->options[OPTION_FROM]
+                                                    : path;
+  struct command_line next = *line;
+  int status;
+
+  if (is_given (line, OPTION_SECOND) || !changes_addresses (edited))
+    return run_apply (line);
+  next.options[OPTION_FROM] = NULL;
+  next.from_count = 0;
+  status = add_hosts (&next, SETUP_ASK, edited);
+  if (status == EXIT_OK && is_given (line, OPTION_NEW_KEYS))
+    status = run_apply (&next);
+  return status;
 }

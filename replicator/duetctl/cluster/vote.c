@@ -213,8 +213,8 @@ vote_find_record (struct apply *apply)
                                           : record_of_pair (apply);
 
   object_foreach (key, entry, json_object_get (record, "volumes"))
-    if (apply->task == NULL && !is_true (record, "frozen") &&
-        !check_connected (apply, entry))
+    if (apply->task == NULL && !apply->has_new_addresses &&
+        !is_true (record, "frozen") && !check_connected (apply, entry))
       return NULL;
   return json_incref (record);
 }

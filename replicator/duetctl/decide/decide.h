@@ -109,6 +109,7 @@ struct change_request {
    * that join are the last machines.
    */
   bool is_cluster;
+  bool accepts_moved; /* a member at other addresses keeps its id */
   size_t joining;
   struct texts leaving;
 };

@@ -270,7 +270,8 @@ is_at_home (const struct facts *facts, size_t i, const struct record_host *host)
 }
 
 static enum standing
-find_standing (const struct facts *facts, size_t i, struct decision *plan)
+find_standing (const struct facts *facts, size_t i,
+               const struct change_request *request, struct decision *plan)
 {
   const struct machine *machine = &facts->machines[i];
   const struct machine *self = &facts->machines[0];
@@ -298,8 +299,9 @@ find_standing (const struct facts *facts, size_t i, struct decision *plan)
   index = index_in (record, plan->ids[i]);
   if (index == -1)
     return STANDING_BLANK;
-  return is_at_home (facts, i, &record->hosts[index]) ? STANDING_MEMBER
-                                                      : STANDING_MOVED;
+  return request->accepts_moved || is_at_home (facts, i, &record->hosts[index])
+    ? STANDING_MEMBER
+    : STANDING_MOVED;
 }
 
 void
@@ -330,7 +332,7 @@ standing_find_all (const struct facts *facts,
       plan->ids[i] = machines[i].id;
   for (size_t i = 0; i < facts->count; i++)
     if (machines[i].role == ROLE_HOST && machines[i].answers)
-      plan->standings[i] = find_standing (facts, i, plan);
+      plan->standings[i] = find_standing (facts, i, request, plan);
   if (plan->standings[0] == STANDING_RETURNED)
     standing_refuse (plan, REFUSAL_RETIRED, 0, NULL);
 }

@@ -37,7 +37,7 @@ enum {
 
 static struct {
   const char *destination; /* of all nodes, or NULL */
-  bool skips_id, shares_logins, retries;
+  bool skips_id, shares_logins, retries, finds_keys_by_name;
   json_t *answers; /* the results of remote_reach, by address */
 } calls;
 
@@ -148,23 +148,42 @@ build (const char *via, const char *const *options, const char *host,
     via);
 }
 
+/* Returns an option for ssh if the key of HOST is not stored under ADDRESS, or
+ * NULL.  The caller frees it.  The setup has stored the key under the name too.
+ */
+static char *
+key_alias (const struct record_host *host, const char *address)
+{
+  if (!calls.finds_keys_by_name || host == NULL)
+    return NULL;
+  for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++)
+    if (strcmp (host->addresses[i], address) == 0)
+      return NULL;
+  return reach_ssh_port (host) == SSH_PORT
+    ? format_text ("-oHostKeyAlias=%s", host->name)
+    : format_text ("-oHostKeyAlias=[%s]:%u", host->name, host->ssh_port);
+}
+
 static const char *const *
 build_for_target (const struct remote_target *target, const char *program,
                   const char *const *words)
 {
   const char *host = target->destination;
   unsigned port = target->port;
-  CLEANUP_FREE char *option = NULL;
+  CLEANUP_FREE char *option = NULL, *alias = NULL;
 
   if (target->node != NULL && calls.destination != NULL)
     host = calls.destination;
   else if (target->node != NULL) {
     host = reach_address (target->node);
     port = reach_ssh_port (record_find_name (target->node->name));
+    alias = key_alias (record_find_name (target->node->name), host);
   }
   if (port != 0 && port != SSH_PORT && is_ssh (target->via))
     option = format_text ("-p%u", port);
-  return build (target->via, WORDS (option), host, program, words);
+  return build (target->via,
+                alias != NULL ? WORDS (alias, option) : WORDS (option), host,
+                program, words);
 }
 
 /* An older duetctl ignores the ids. */
@@ -227,6 +246,12 @@ void
 remote_accept_any_id (bool accepts)
 {
   calls.skips_id = accepts;
+}
+
+void
+remote_find_keys_by_name (bool finds)
+{
+  calls.finds_keys_by_name = finds;
 }
 
 void

@@ -30,6 +30,10 @@ bool remote_check_caller (void);
  * them.
  */
 void remote_accept_any_id (bool accepts);
+/* While FINDS is true, ssh accepts a recorded host at a new address, if it has
+ * the key that is known for its name.  peer-via= must be ssh.
+ */
+void remote_find_keys_by_name (bool finds);
 /* While RETRIES is true, a duetctl on another host whose node is no longer the
  * primary prints no error, and ends with REMOTE_NOT_PRIMARY.  An older one
  * refuses as usual.

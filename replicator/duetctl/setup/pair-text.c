@@ -84,7 +84,11 @@ format_nodes (const struct setup *setup)
 void
 pair_text_explain (const struct setup *setup)
 {
-  if (setup->sets_nodes)
+  if (setup->mode == SETUP_PLAN_CLUSTER)
+    for (size_t i = 0; i < setup->host_count; i++)
+      printf ("  let %s replicate at %s, encrypted\n", setup->hosts[i].name,
+              setup->hosts[i].addresses);
+  else if (setup->sets_nodes)
     printf ("  replicate between %s and %s%s\n", setup->hosts[0].addresses,
             setup->hosts[1].addresses,
             pair_text_is_new (setup->pair) ? ", encrypted" : "");
@@ -101,7 +105,8 @@ pair_text_explain (const struct setup *setup)
             setup->path);
     return;
   }
-  printf ("  give both hosts this host's %s%s", setup->path,
+  printf ("  give %s hosts this host's %s%s",
+          setup->host_count > 2 ? "all" : "both", setup->path,
           json_object_size (setup->settings) > 0 ? ", with" : "");
   object_foreach (key, line, setup->settings)
     printf (" %s", json_string_value (line));

@@ -115,10 +115,22 @@ prepare_survey (struct setup *setup)
 }
 
 char *
-prepare_find_network (const struct setup *setup, const char *address)
+prepare_find_networks (const struct setup *setup, const char *addresses,
+                       const char *network)
 {
-  return output_of (setup, 0,
-                    (struct step){ .words = { "network_of", address } });
+  struct step step = { .words = { "networks_of", addresses, network } };
+
+  return output_of (setup, 0, step);
+}
+
+char *
+prepare_find_paths (const struct setup *setup, size_t i, const char *network)
+{
+  const struct setup_host *host = &setup->hosts[i];
+  struct step step = { .words = { "paths_with", network, host->addresses,
+                                  host->ssh_address } };
+
+  return output_of (setup, i, step);
 }
 
 char *
@@ -220,6 +232,27 @@ for_each_direction (const struct setup *setup,
       if (from != to && !action (setup, from, to))
         return false;
   return true;
+}
+
+static bool
+check_ssh_port (const struct setup *setup, size_t from, size_t to)
+{
+  const struct setup_host *host = &setup->hosts[to];
+  struct step step = { .words = { "check_ssh_port", host->name,
+                                  files_text ("%s,%s", host->ssh_address,
+                                              host->addresses),
+                                  host->ssh_port } };
+
+  /* This host has logged in on all others. */
+  if (from == 0 || (from < setup->members && to < setup->members))
+    return true;
+  return run_step (setup, from, step);
+}
+
+bool
+prepare_check_ssh (const struct setup *setup)
+{
+  return !setup->sets_logins || for_each_direction (setup, check_ssh_port);
 }
 
 bool

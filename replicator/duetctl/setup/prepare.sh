@@ -39,11 +39,40 @@ address_in ()
     sed -En '1s/.* inet6? ([0-9a-f.:]+).*/\1/p' || true
 }
 
-# network_of ADDRESSES: prints the network of the first one, or nothing.
-network_of ()
+# is_in NETWORK ADDRESS: is this one of the host's addresses in NETWORK?
+is_in ()
 {
-  ip -o address show to "${1%%,*}" 2> /dev/null |
-    sed -En '1s/.* inet6? ([0-9a-f.:/]+).*/\1/p' | tr -d '\n' || true
+  [[ $(ip -o address show to "$1" 2> /dev/null) = *" $2"[/\ ]* ]]
+}
+
+# networks_of ADDRESSES NETWORK: see prepare_find_networks.
+networks_of ()
+{
+  local address found=$2 addresses=$1
+  if [ -n "$2" ]; then
+    addresses=
+    [[ $1 != *,* ]] || ! is_in "$2" "${1%%,*}" || addresses=${1#*,}
+  fi
+  for address in ${addresses//,/ }; do
+    address=$(ip -o address show to "$address" 2> /dev/null |
+      sed -En '1s/.* inet6? ([0-9a-f.:/]+).*/\1/p' || true)
+    [ -z "$address" ] || found+=${found:+,}$address
+  done
+  printf %s "$found"
+}
+
+# paths_with NETWORK ADDRESSES SSH-ADDRESS: see prepare_find_paths.
+paths_with ()
+{
+  local first
+  first=$(address_in "$1")
+  if is_in "$1" "${2%%,*}"; then
+    printf %s "$2"
+  elif [[ -z $first || $first = "$3" ]]; then
+    printf %s "$first"
+  else
+    printf %s "$first,$3"
+  fi
 }
 
 # own_sshd ADDRESS PORT: prints the address and the port at which sshd listens,
@@ -60,25 +89,44 @@ own_sshd ()
     END { print best ? found : address " " port }' || true
 }
 
-# describe NETWORK [ADDRESS PORT]: prints the fields of struct setup_host.
+# describe NETWORKS [ADDRESS PORT]: prints the fields of struct setup_host.  The
+# host gets a path in each of the NETWORKS in which it has an address, and needs
+# the first one.  If it has only one path, the network of ssh is the second.
 # ADDRESS is this host's end of the ssh connection, and PORT is the other end's.
 # The other host reads them from sshd.
 describe ()
 {
-  local client server port first second
+  local client server port paths second network address wanted=${1%%,*}
   read -r client _ server port <<< "${SSH_CONNECTION:-}"
   second=$(address_in "${2-$server}")
-  first=$(address_in "${1:-$second}")
-  [ -n "$first" ] || fail "this host has no address in ${1:-the network of \
-the ssh connection}.  Select the network for replication with --network=CIDR."
-  server=${second:-$first} port=${port:-22}
+  paths=$(address_in "${wanted:-$second}")
+  [ -n "$paths" ] || fail "this host has no address in ${wanted:-the network \
+of the ssh connection}.  Select the network for replication with" \
+    "--network=CIDR."
+  server=${second:-$paths} port=${port:-22}
   (($# < 3)) || read -r server port < <(own_sshd "$server" "$3")
-  [ "$second" != "$first" ] || second=
-  printf '%s\n' "${HOSTNAME%%.*}" "$first${second:+,$second}" "$client" \
+  for network in ${1//,/ }; do
+    address=$(address_in "$network")
+    [[ -z $address || ,$paths, = *,"$address",* ]] || paths+=,$address
+  done
+  [[ $paths = *,* || ${second:-$paths} = "$paths" ]] || paths+=,$second
+  printf '%s\n' "${HOSTNAME%%.*}" "$paths" "$client" \
     "$server" "$port" "$(system)" "$(installed)"
 }
 
 # ------------------------------------------------------------------------- ssh
+
+# check_ssh_port NAME ADDRESSES PORT: one of the addresses must answer.
+check_ssh_port ()
+{
+  local address
+  for address in ${2//,/ }; do
+    ! timeout 10 bash -c ': < "/dev/tcp/$1/$2"' - "$address" "$3" \
+      2> /dev/null || return 0
+  done
+  fail "$1 cannot be reached at ${2%%,*}, port $3.  Allow ssh between all" \
+    "hosts."
+}
 
 # Prints a default key of root that needs no passphrase, and then the host keys.
 public_keys ()

@@ -3,7 +3,8 @@
  * setup.c: the command "duetctl setup".  It prepares both hosts, and leaves the
  * rest to "apply" and "witness".  duet-proxmox calls it with --second, and
  * prints its own advice at the end.  With --attempt, it only asks whether the
- * setup would be refused.
+ * setup would be refused.  For a new cluster, a first run checks all its hosts,
+ * and shows the plan.
  */
 #include <arpa/inet.h>
 
@@ -48,12 +49,16 @@ static int
 load (struct change *change)
 {
   struct setup *setup = change->context;
-  struct remote_target target = { .via = setup->via,
-                                  .destination = setup->destination };
 
   if (!read_pair (setup))
     return EXIT_REFUSED;
-  change_add (change, ROLE_HOST, target);
+  if (json_array_size (setup->destinations) >= HOSTS_MAX)
+    return fail_with (EXIT_REFUSED, "a cluster has at most %d hosts.",
+                      HOSTS_MAX);
+  list_foreach (one, setup->destinations)
+    change_add (change, ROLE_HOST,
+                (struct remote_target){
+                  .via = setup->via, .destination = json_string_value (one) });
   setup->host_count = change->facts.count;
   if (!prepare_survey (setup))
     return EXIT_REFUSED;
@@ -71,6 +76,9 @@ load (struct change *change)
 }
 
 /* -------------------------------------------------------------------- plan */
+
+/* Does duet-proxmox only ask whether the setup would be refused? */
+#define is_attempt(setup) is_given ((setup)->apply.line, OPTION_ATTEMPT)
 
 /* Returns the addresses of HOST in PAIR, or NULL if it is not in the pair. */
 static const char *
@@ -158,6 +166,9 @@ check_new_text (struct setup *setup)
   struct change *change = &setup->change;
   CLEANUP_FREE char *text = pair_text_edit (setup, setup->pair,
                                             json_string_value (setup->text));
+
+  if (setup->mode == SETUP_PLAN_CLUSTER)
+    format_append (&text, CLUSTER_LINE);
   CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
   int status = pair != NULL ? EXIT_OK : EXIT_REFUSED;
 
@@ -166,17 +177,47 @@ check_new_text (struct setup *setup)
       return EXIT_REFUSED;
     /* duet-proxmox asks a duetctl that is newer than the installed packages. */
     for (size_t i = 1; i < setup->host_count; i++)
-      setup->apply.hosts[i].is_bare = change->only_checks ||
+      setup->apply.hosts[i].is_bare = is_attempt (setup) ||
         setup->hosts[i].missing[0] != '\0';
     status = apply_check (&setup->apply);
     if (status != EXIT_OK && has_lost_witness (setup))
       complain ("if the witness is lost, see \"If the witness and a host are "
                 "down\" in docs/failover.md.  Then run the setup again.");
   }
-  if (status == EXIT_OK && !change->only_checks &&
+  if (status == EXIT_OK && !is_attempt (setup) &&
+      setup->mode != SETUP_CONFIRMED &&
       !change_check_ports (change, pair, PORTS_S) && setup->sets_nodes)
     status = EXIT_REFUSED;
   return status;
+}
+
+/* Makes the checks that only three or more new hosts need.  Returns false after
+ * printing an error.
+ */
+static bool
+check_new_cluster (const struct setup *setup)
+{
+  for (size_t i = 0; i < setup->host_count; i++)
+    for (size_t j = 0; j < i; j++)
+      if (strcasecmp (setup->hosts[i].name, setup->hosts[j].name) == 0)
+        return fail_with (false,
+                          "two hosts have the name %s.  Give each host its "
+                          "own name.",
+                          setup->hosts[i].name);
+  return prepare_check_ssh (setup);
+}
+
+/* Confirms the resync of the volumes that the other host does not have. */
+static void
+confirm_missing_copies (const struct setup *setup)
+{
+  const struct machine *self = &setup->change.facts.machines[0];
+  const struct machine *other = &setup->change.facts.machines[1];
+
+  for (size_t i = 0; i < self->copy_count; i++)
+    if (decide_find_copy (other, 0, self->copies[i].name) == NULL)
+      json_object_set_new (setup->confirmed, self->copies[i].name,
+                           json_true ());
 }
 
 /* Only a host with this duet can tell which of its volumes have lost their
@@ -196,10 +237,7 @@ show_volumes (const struct setup *setup)
                             plan_single_copies (&setup->apply));
     return;
   }
-  for (size_t i = 0; i < self->copy_count; i++)
-    if (decide_find_copy (other, 0, self->copies[i].name) == NULL)
-      json_object_set_new (setup->confirmed, self->copies[i].name,
-                           json_true ());
+  confirm_missing_copies (setup);
   count = json_object_size (setup->confirmed);
   if (count > 0)
     printf ("  copy data and snapshots from %s to %s: %zu volume%s.  Newer "
@@ -223,10 +261,13 @@ show_plan (const struct setup *setup)
       return false;
     format_append (&spaces, "  on %s, %s", setup->hosts[i].name, space);
   }
-  if (setup->change.only_checks)
+  if (is_attempt (setup))
     return true;
-  printf ("The plan for %s and %s:\n", setup->hosts[0].name,
-          setup->hosts[1].name);
+  if (setup->mode == SETUP_PLAN_CLUSTER)
+    printf ("The plan for a cluster of %zu hosts:\n", setup->host_count);
+  else
+    printf ("The plan for %s and %s:\n", setup->hosts[0].name,
+            setup->hosts[1].name);
   plan_show_retired (&setup->change);
   for (size_t i = 1; i < setup->host_count; i++)
     if (setup->hosts[i].missing[0] != '\0')
@@ -234,8 +275,13 @@ show_plan (const struct setup *setup)
               setup->hosts[i].name);
   printf ("%s", spaces);
   if (setup->sets_logins)
-    printf ("  let root of each host log in on the other one\n");
+    printf ("  let root of each host log in on the other%s\n",
+            setup->host_count > 2 ? "s" : " one");
   pair_text_explain (setup);
+  if (setup->mode == SETUP_PLAN_CLUSTER)
+    printf ("  run etcd on three hosts, which decides if a host fails\n"
+            "  keep each volume on two hosts, and rebuild a copy that has "
+            "been lost for a while\n");
   if (setup->witness != NULL && strcmp (setup->witness, "none") == 0)
     printf ("  use no witness\n");
   else if (setup->witness != NULL)
@@ -259,11 +305,17 @@ preview (struct change *change)
   status = check_new_text (setup);
   if (status != EXIT_OK)
     return status;
-  return show_plan (setup) &&
-      (change->only_checks || is_given (setup->apply.line, OPTION_YES) ||
-       terminal_agree ("Continue?"))
-    ? EXIT_OK
-    : EXIT_REFUSED;
+  if (setup->mode == SETUP_CONFIRMED) {
+    confirm_missing_copies (setup);
+    return EXIT_OK;
+  }
+  if (setup->mode == SETUP_PLAN_CLUSTER && !check_new_cluster (setup))
+    return EXIT_REFUSED;
+  if (!show_plan (setup))
+    return EXIT_REFUSED;
+  if (is_attempt (setup) || is_given (setup->apply.line, OPTION_YES))
+    return EXIT_OK;
+  return terminal_agree ("Continue?") ? EXIT_OK : EXIT_REFUSED;
 }
 
 /* ------------------------------------------------------------------- steps */
@@ -355,9 +407,10 @@ set_up (struct setup *setup, const struct command_line *line)
   int status;
 
   /* Then one login is enough, although pair.conf has other addresses. */
-  remote_pin (setup->destination);
-  if (!setup->change.only_checks)
-    printf ("Looking at this host and %s\n", setup->destination);
+  if (setup->mode != SETUP_PLAN_CLUSTER)
+    remote_pin (line->words[0]);
+  if (!is_given (line, OPTION_ATTEMPT) && setup->mode != SETUP_CONFIRMED)
+    printf ("Looking at this host and %s\n", line->words[0]);
   status = apply_change (&setup->apply, line);
   if (!setup->change.has_begun)
     return status == EXIT_OK ? EXIT_OK : EXIT_REFUSED;
@@ -373,7 +426,7 @@ set_up (struct setup *setup, const struct command_line *line)
       status, "the setup is not complete.  Fix the cause, and run it again.");
   CLEANUP_CONF struct volume_conf *stored = conf_files_read_pair ();
   const char *http = conf_value (stored, "http");
-  if (http != NULL)
+  if (http != NULL && setup->mode == SETUP_ASK)
     printf ("The first volume's status page and /metrics: http://%s/\n", http);
   if (!is_second && setup->witness == NULL &&
       conf_find (setup->pair, "arbiter") == NULL)
@@ -436,7 +489,9 @@ setup_clear (struct setup *setup)
   for (size_t i = 0; i < setup->host_count; i++) {
     free (setup->hosts[i].output);
     free (setup->hosts[i].missing);
+    free (setup->hosts[i].moved);
   }
+  json_decref (setup->destinations);
   conf_free (setup->pair);
   json_decref (setup->text);
   json_decref (setup->settings);
@@ -445,7 +500,7 @@ setup_clear (struct setup *setup)
 }
 
 int
-run_setup_pair (const struct command_line *line)
+setup_run (const struct command_line *line, enum setup_mode mode)
 {
   static const struct change_hooks hooks = {
     load,
@@ -459,7 +514,8 @@ run_setup_pair (const struct command_line *line)
                 .context = &setup,
                 .only_checks = is_given (line, OPTION_ATTEMPT) },
     .apply.change = &setup.change,
-    .destination = line->words[0],
+    .mode = mode,
+    .destinations = list_split (line->words[0]),
     .via = choose_via (line),
     .network = value_of (line, OPTION_NETWORK),
     .durability = value_of (line, OPTION_DURABILITY),
@@ -471,6 +527,11 @@ run_setup_pair (const struct command_line *line)
   };
   int status;
 
+  if (mode == SETUP_PLAN_CLUSTER) {
+    setup.change.only_checks = true;
+    setup.change.request.is_cluster = true;
+    setup.change.request.joining = json_array_size (setup.destinations);
+  }
   /* In a log too, the plan must come before the errors of its steps. */
   setlinebuf (stdout);
   status = setup_read_options (&setup, line) ? set_up (&setup, line)

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * setup.h: "duetctl setup" makes two hosts a pair.
+ * setup.h: "duetctl setup" makes two hosts a pair, and more hosts a cluster.
  *
- *   setup.c       the command: its part of the change (change.h)
- *   pair-text.c   the lines that it writes into pair.conf
- *   prepare.c     runs the steps of prepare.sh on the hosts
- *   teardown.c    the command that takes a pair apart
+ *   setup-command.c  chooses between a pair, a new cluster, and "host add"
+ *   setup.c          the part of the change (change.h) that makes a pair
+ *   pair-text.c      the lines that it writes into pair.conf
+ *   prepare.c        runs the steps of prepare.sh on the hosts
+ *   addresses.c      the hosts of a cluster get other addresses
+ *   teardown.c       the command that takes a pair apart
  *
  * The command records no progress.  Each run does what is missing.
  */
@@ -24,12 +26,23 @@ struct setup_host {
   const char *system, *packages;
   char name[CONF_HOST];
   char *missing; /* the names of the packages that the host needs */
+  /* For a host that the cluster has already, with --network: */
+  char *moved; /* the buffer of its new addresses */
+  bool lacks_network;
+};
+
+enum setup_mode {
+  SETUP_ASK,          /* check, show the plan, ask, and carry it out */
+  SETUP_PLAN_CLUSTER, /* the same for all hosts, but change nothing */
+  SETUP_CONFIRMED,    /* carry out a part of that plan */
 };
 
 struct setup {
   struct change change;
   struct apply apply;
-  const char *destination, *via;
+  enum setup_mode mode;
+  json_t *destinations;
+  const char *via;
   const char *network, *durability; /* empty: not given */
   char size[VALUES_TEXT];           /* the same */
   const char *pool;                 /* --from, or NULL */
@@ -40,14 +53,38 @@ struct setup {
   /* In the order of the change's machines. */
   struct setup_host hosts[HOSTS_MAX];
   size_t host_count;
-  size_t members;   /* for "host add": the first hosts keep network and space */
-  bool sets_nodes;  /* the node= lines are written anew */
-  bool sets_logins; /* false: the pair has its own kind of peer-via= */
-  bool drops_via;   /* the hosts cannot use plain ssh */
-  bool is_prepared; /* the steps before "apply" have succeeded */
-  json_t *settings; /* the lines to add to pair.conf, by key */
+  size_t members;    /* for "host add": the first hosts are set up already */
+  bool sets_nodes;   /* the node= lines are written anew */
+  bool sets_logins;  /* false: the pair has its own kind of peer-via= */
+  bool drops_via;    /* the hosts cannot use plain ssh */
+  bool is_prepared;  /* the steps before "apply" have succeeded */
+  json_t *settings;  /* the lines to add to pair.conf, by key */
   json_t *confirmed; /* as in struct apply: those that the plan has shown */
 };
+
+/* ------------------------------------------------------------------ setup.c */
+
+/* Returns the exit status.  So does host_add_run, in cluster/host-add.c. */
+int setup_run (const struct command_line *line, enum setup_mode mode);
+int host_add_run (const struct command_line *line, enum setup_mode mode);
+/* Checks the options of LINE, and sets setup->size.  Returns false after
+ * printing an error.
+ */
+bool setup_read_options (struct setup *setup, const struct command_line *line);
+void setup_clear (struct setup *setup);
+
+/* -------------------------------------------------------------- addresses.c */
+
+/* Is PAIR the file of a cluster, with addresses that are not applied yet? */
+bool addresses_are_edited (const struct volume_conf *pair);
+/* Do the nodes or etcd still use an address that its host no longer has? */
+bool addresses_are_gone (const struct setup *setup);
+/* Refuses a member at a new address if its original still runs.  This function
+ * and the next one return false after printing an error.
+ */
+bool addresses_check_clones (const struct setup *setup);
+/* Makes NETWORK the first path of the members. */
+bool addresses_use_network (struct setup *setup, const char *network);
 
 /* -------------------------------------------------------------- pair-text.c */
 
@@ -73,11 +110,17 @@ bool pair_text_create (const struct setup *setup);
 
 /* All these functions return false or NULL after printing an error. */
 
-/* Returns the network of ADDRESS on this host, which the caller frees. */
-char *prepare_find_network (const struct setup *setup, const char *address);
-/* Checks the options of LINE, and sets setup->size.  This is in setup.c. */
-bool setup_read_options (struct setup *setup, const struct command_line *line);
-void setup_clear (struct setup *setup);
+/* Returns the networks of this host's ADDRESSES, with commas in between.  If
+ * NETWORK is not empty, they are those of the result of prepare_find_paths.
+ * The caller frees the result of both functions.
+ */
+char *prepare_find_networks (const struct setup *setup, const char *addresses,
+                             const char *network);
+/* Returns the addresses of host I with NETWORK as its first path, or "" if it
+ * has no address there.
+ */
+char *prepare_find_paths (const struct setup *setup, size_t i,
+                          const char *network);
 /* Fills setup->hosts.  Changes nothing. */
 bool prepare_survey (struct setup *setup);
 /* Returns the lines of the plan about the space on host I, which the caller
@@ -89,6 +132,8 @@ char *prepare_plan_space (const struct setup *setup, size_t i);
  * would not start.
  */
 bool prepare_host (struct setup *setup, size_t i);
+/* Tests the ports of ssh that prepare_logins will need for the new hosts. */
+bool prepare_check_ssh (const struct setup *setup);
 /* Lets root of each host log in on the others, and tests that. */
 bool prepare_logins (const struct setup *setup);
 

@@ -1,13 +1,25 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The first setup takes all three hosts of Proxmox VE.  A host without a copy
-# does everything with a disk, and starts its guest after a power failure.
+# does everything with a disk, and starts its guest after a power failure.  A
+# later setup moves the cluster to another network.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
 require_command etcd openssl ss nbdfuse losetup
+is_refused_for_gamma ()
+{
+  ! proxmox_at alpha setup --yes --network=198.51.100.0/24 &&
+    grep 'gamma.* has no address in 198' "$dir/says" ||
+    fail "$(cat "$dir/says")"
+}
+
 start_three_hosts
 cluster_has alpha beta gamma
+ip -n "$net-alpha" addr add 198.51.100.1/24 dev eth0
+ip -n "$net-beta" addr add 198.51.100.2/24 dev eth0
+is_refused_for_gamma
+[ ! -e "$(root_of beta)/etc/duet/pair.conf" ] || fail 'a pair was made'
 proxmox_at alpha setup --storage=shop --yes || fail "$(cat "$dir/says")"
 grep -q 'nodes alpha,beta,gamma' "$pve/storage.cfg" ||
   fail "$(cat "$pve/storage.cfg")"
@@ -36,6 +48,15 @@ use $far $disk 'read -P 1 0 1M'
 ! on_machine alpha qemu-io -f raw -c 'write -P 9 0 1M' \
   nbd:unix:/run/guest-$disk || fail 'the old host still writes'
 stop_guest alpha $disk
+
+echo 'A network for replication'
+is_refused_for_gamma
+ip -n "$net-gamma" addr add 198.51.100.3/24 dev eth0
+proxmox_at beta setup --yes --network=198.51.100.0/24 ||
+  fail "$(cat "$dir/says")"
+await_status alpha $disk \
+  '.healthy and any (.peer.paths[]; .current and (.address | test ("^198")))'
+grep '^IN .* 198.51.100.2 ' "$pve/nodes/gamma/host.fw"
 
 echo 'The device of a container'
 on_machine $far ln -sf /bin/false /usr/sbin/modprobe

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * addresses.c: the hosts of a cluster get other addresses, by --network or by
+ * an edit of pair.conf on one host.
+ */
+#include <arpa/inet.h>
+
+#include "arbiter/etcd.h"
+#include "duetctl/run/reach.h"
+#include "setup.h"
+
+enum { LOGIN_MS = 30000 };
+
+/* Is ADDRESS written as the kernel prints it?  Only such an address can be
+ * compared with those of a machine, or of the record.
+ */
+static bool
+is_plain (const char *address)
+{
+  int family = strchr (address, ':') != NULL ? AF_INET6 : AF_INET;
+  char plain[INET6_ADDRSTRLEN];
+  struct in6_addr binary;
+
+  return inet_pton (family, address, &binary) == 1 &&
+    strcmp (inet_ntop (family, &binary, plain, sizeof plain), address) == 0;
+}
+
+/* Returns the plain addresses of etcd's present members. */
+static json_t *
+list_of_etcd (const struct volume_conf *pair)
+{
+  const char *ca = conf_value (pair, "etcd-ca");
+  json_auto_t *file = ca != NULL
+    ? conf_files_text (files_text ("%s" ETCD_MEMBERS_ENDING, ca))
+    : NULL;
+  const char *line = file != NULL ? json_string_value (file)
+                                  : conf_value (pair, "etcd");
+  json_auto_t *urls = line != NULL ? list_split (line) : NULL;
+  json_t *addresses = json_array ();
+  char address[CONF_HOST];
+
+  list_foreach (url, urls)
+    if ((sscanf (json_string_value (url), "https://[%255[^]]", address) == 1 ||
+         sscanf (json_string_value (url), "https://%255[^:]", address) == 1) &&
+        is_plain (address))
+      json_array_append_new (addresses, json_string (address));
+  return addresses;
+}
+
+/* ------------------------------------------------------ an edited pair.conf */
+
+static bool
+differs_from_record (const json_t *listed, const struct record_host *host)
+{
+  json_auto_t *recorded = json_array ();
+
+  for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++) {
+    const char *address = host->addresses[i];
+
+    if (!list_has_text (listed, address) &&
+        strcmp (address, host->ssh_address) != 0)
+      return true;
+    json_array_append_new (recorded, json_string (address));
+  }
+  list_foreach (one, listed)
+    if (is_plain (json_string_value (one)) &&
+        !list_has_text (recorded, json_string_value (one)))
+      return true;
+  return false;
+}
+
+/* An interrupted command has stored the record, but has not moved etcd. */
+bool
+addresses_are_edited (const struct volume_conf *pair)
+{
+  json_auto_t *all = json_array (), *of_etcd = list_of_etcd (pair);
+
+  if (!conf_is_cluster (pair))
+    return false;
+  for (int i = 0; i < pair->node_count; i++) {
+    const struct record_host *host = record_find_name (pair->nodes[i].name);
+    json_auto_t *listed = list_split (pair->nodes[i].address);
+
+    /* The plan refuses a pair.conf with other hosts. */
+    if (host == NULL)
+      return false;
+    if (differs_from_record (listed, host))
+      return true;
+    json_array_extend (all, listed);
+  }
+  list_foreach (address, of_etcd)
+    if (!list_has_text (all, json_string_value (address)))
+      return true;
+  return false;
+}
+
+/* -------------------------------------------------- addresses that are gone */
+
+static const struct record_host *
+record_of (const struct setup *setup, size_t i)
+{
+  return record_find_name (setup->apply.hosts[i].node->name);
+}
+
+/* Returns the recorded addresses of member I that it no longer has. */
+static json_t *
+list_former (const struct setup *setup, size_t i)
+{
+  const struct machine *machine = &setup->change.facts.machines[i];
+  const struct record_host *host = record_of (setup, i);
+  json_t *former = json_array ();
+
+  for (size_t j = 0;
+       host != NULL && j < HOST_ADDRESSES && host->addresses[j] != NULL; j++)
+    if (!standing_has_text (&machine->addresses, host->addresses[j]))
+      json_array_append_new (former, json_string (host->addresses[j]));
+  return former;
+}
+
+static bool
+is_gone (const struct setup *setup, const char *address)
+{
+  for (size_t i = 0; i < setup->members; i++)
+    if (standing_has_text (&setup->change.facts.machines[i].addresses, address))
+      return false;
+  return is_plain (address);
+}
+
+bool
+addresses_are_gone (const struct setup *setup)
+{
+  json_auto_t *of_etcd = list_of_etcd (setup->pair);
+
+  for (size_t i = 0; i < setup->members; i++) {
+    const struct texts *stored = &setup->change.facts.machines[i]
+                                    .node_addresses;
+    json_auto_t *former = list_former (setup, i);
+
+    if (json_array_size (former) > 0)
+      return true;
+    for (size_t j = 0; j < stored->count; j++)
+      if (is_gone (setup, stored->items[j]))
+        return true;
+  }
+  list_foreach (address, of_etcd)
+    if (is_gone (setup, json_string_value (address)))
+      return true;
+  return false;
+}
+
+static bool
+answers_at (const struct setup *setup, const struct record_host *host,
+            const char *address)
+{
+  struct remote_target target = { .via = volume_via (setup->pair),
+                                  .destination = address,
+                                  .port = host->ssh_port,
+                                  .is_quiet = true };
+
+  if (!reach_is_open (address, reach_ssh_port (host)))
+    return false;
+  json_auto_t *id = remote_script (&target, "cat /etc/duet/host.id",
+                                   WORDS (NULL), LOGIN_MS);
+
+  return id != NULL && strtoull (json_string_value (id), NULL, 16) == host->id;
+}
+
+bool
+addresses_check_clones (const struct setup *setup)
+{
+  for (size_t i = 0; i < setup->members; i++) {
+    json_auto_t *former = list_former (setup, i);
+
+    list_foreach (address, former)
+      if (answers_at (setup, record_of (setup, i), json_string_value (address)))
+        return fail_with (false,
+                          "%s still runs at %s, so the machine at %s is a "
+                          "clone.  Switch the clone off, and correct %s.",
+                          setup->hosts[i].name, json_string_value (address),
+                          setup->hosts[i].addresses, setup->pair->path);
+  }
+  return true;
+}
+
+/* ---------------------------------------------------------------- --network */
+
+bool
+addresses_use_network (struct setup *setup, const char *network)
+{
+  for (size_t i = 0; i < setup->members; i++) {
+    struct setup_host *host = &setup->hosts[i];
+
+    free (host->moved);
+    host->moved = prepare_find_paths (setup, i, network);
+    if (host->moved == NULL)
+      return false;
+    host->lacks_network = host->moved[0] == '\0';
+    /* A new host may be in another subnet, behind a router. */
+    if (host->lacks_network && setup->members == setup->host_count)
+      return fail_with (false,
+                        "%s has no address in %s.  Configure its network "
+                        "first.",
+                        host->name, network);
+    if (host->lacks_network || strcmp (host->moved, host->addresses) == 0)
+      continue;
+    host->addresses = host->moved;
+    setup->sets_nodes = true;
+  }
+  return true;
+}
