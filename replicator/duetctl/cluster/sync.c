@@ -137,7 +137,11 @@ follow_name (const struct cluster *cluster, const struct volume *volume,
 
   if (cluster_entry (cluster, key) == NULL)
     return remove_volume (cluster, volume, key);
-  if (!drop_waiting_clients (volume->name))
+  /* If the rename is undone, start_units must check the former name. */
+  json_auto_t *task = json_object ();
+
+  if (!task_write (volume->name, TASK_PLACE, task) ||
+      !drop_waiting_clients (volume->name))
     return false;
   if (has_key (entry_hosts (cluster_entry (cluster, key)), cluster->me) &&
       !restart_prepare (volume->name, request.new_name, NULL))
@@ -148,6 +152,55 @@ follow_name (const struct cluster *cluster, const struct volume *volume,
   if (status == EXIT_OK)
     task_end (volume->name, TASK_PLACE);
   return status == EXIT_OK;
+}
+
+/* An interrupted rename of NAME has left its task, and perhaps files of both
+ * names.  If the new name has its units, clients may use it already, so that
+ * rename counts.  Otherwise it is undone, and follow_name begins again.
+ */
+static bool
+finish_rename (const char *name, const char *new_name)
+{
+  json_auto_t *task = json_object ();
+
+  if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
+    return rename_finish (name) == EXIT_OK;
+  if (!task_write (new_name, TASK_PLACE, task))
+    return false;
+  task_end (name, TASK_RENAME);
+  return !task_exists (name, TASK_RENAME);
+}
+
+static void
+finish_renames (json_t *errors)
+{
+  json_auto_t *names = task_list (TASK_RENAME);
+
+  list_foreach (one, names) {
+    const char *name = json_string_value (one);
+    json_auto_t *task = task_read (name, TASK_RENAME);
+    const char *new_name = text_at (task, "new_name");
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
+      is_volume (name) ? name : new_name);
+
+    if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
+      json_object_set_new (errors, id_text (conf->key, (char[ID_TEXT]){ "" }),
+                           complain_take ());
+  }
+}
+
+/* An interruption can leave the task of a name that has no VOLUME.conf. */
+static void
+end_orphaned_tasks (void)
+{
+  json_auto_t *names = task_list (TASK_PLACE);
+
+  list_foreach (one, names) {
+    const char *name = json_string_value (one);
+
+    if (!is_volume (name) && !task_exists (name, TASK_RENAME))
+      task_end (name, TASK_PLACE);
+  }
 }
 
 /* Returns true if a volume had to be deleted or renamed. */
@@ -387,8 +440,10 @@ follow_record (struct cluster *cluster, json_t *errors)
         json_sprintf ("%s cannot be saved.  Make room there.", CLUSTER_COPY));
     return true;
   }
+  finish_renames (errors);
   if (follow_names (cluster, errors))
     follow_names (cluster, errors);
+  end_orphaned_tasks ();
   object_foreach (key, entry, json_object_get (record, "volumes")) {
     if (cluster_skips (cluster, key))
       continue;

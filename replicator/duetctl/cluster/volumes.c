@@ -21,6 +21,7 @@ struct work {
   char key[ID_TEXT];
   uint64_t bytes; /* of an imported image */
   bool erases;
+  int *gate; /* see lock_share_gate */
 };
 
 static bool
@@ -84,7 +85,12 @@ delete_entry (struct cluster *cluster, void *argument)
   const char *name = work->request->name;
   const json_t *own = cluster_entry (cluster, work->key);
 
-  if (own != NULL && !text_is (own, "name", name))
+  if (own == NULL)
+    return fail_with (false,
+                      "%s: another command has deleted the volume meanwhile.  "
+                      "duetctl list shows any data that is left.",
+                      name);
+  if (!text_is (own, "name", name))
     return fail_with (false,
                       "%s: the volume was renamed to %s meanwhile.  Nothing "
                       "was changed.",
@@ -122,6 +128,17 @@ change_everywhere (struct cluster *cluster, struct work *work,
   return true;
 }
 
+/* An open question must not hold back a change of the hosts. */
+static bool
+confirm_deletion (struct work *work)
+{
+  cleanup_close (work->gate);
+  bool is_confirmed = terminal_confirm ("Delete it?");
+
+  *work->gate = is_confirmed ? lock_share_gate () : -1;
+  return *work->gate != -1;
+}
+
 static bool
 delete_in_cluster (struct cluster *cluster, struct work *work,
                    const struct client_query *clients)
@@ -133,7 +150,7 @@ delete_in_cluster (struct cluster *cluster, struct work *work,
     printf ("The volume is removed from all hosts.  Its data %s.\n",
             request->data ? "is deleted" : "stays");
   }
-  if ((!request->confirmed && !terminal_confirm ("Delete it?")) ||
+  if ((!request->confirmed && !confirm_deletion (work)) ||
       (request->if_unused && !clients_check_none (clients)))
     return fail_with (false, "%s: nothing was changed.", request->name);
   work->erases = request->data;
@@ -403,10 +420,14 @@ create_in_cluster (struct cluster *cluster, struct work *work)
   }
   int status = run_timed_out () ? EXIT_TIMEOUT : EXIT_REFUSED;
 
-  complain ("%s: the incomplete volume is deleted.", request->name);
   run_set_timeout (0);
   work->erases = !request->keep;
-  change_everywhere (cluster, work, remove_entry);
+  if (change_everywhere (cluster, work, remove_entry))
+    complain ("%s: the incomplete volume is deleted.", request->name);
+  else
+    complain ("%s: the incomplete volume may still exist.  When etcd answers, "
+              "run: duetctl delete %s%s",
+              request->name, request->name, work->erases ? " --data" : "");
   return status;
 }
 
@@ -446,6 +467,7 @@ cluster_change_volume (const struct volume_request *request)
     return EXIT_USAGE;
   CLEANUP_CLOSE int gate = lock_share_gate ();
 
+  work.gate = &gate;
   if (gate == -1 || !cluster_open (&cluster))
     return fail_with (EXIT_UNREACHABLE, "nothing was changed.");
   json_auto_t *stored = files_load (CLUSTER_COPY);
