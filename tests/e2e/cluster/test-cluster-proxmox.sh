@@ -97,3 +97,22 @@ no_trace_of vm-101-disk-0.base-100-disk-0
 proxmox_at beta remove --yes || fail "$(cat "$dir/says")"
 [ -z "$(ls "$(root_of gamma)/etc/duet")" ]
 [ ! -e "$pve/nodes/gamma/host.fw" ]
+
+echo 'An added host gets the networks of the others, and their rules'
+proxmox_at alpha setup --peer=beta --network=198.51.100.0/24 --yes ||
+  fail "$(cat "$dir/says")"
+# The firewall must be open before duetctl tests the ports.  Without --yes,
+# duetctl only shows its plan.
+cat > "$(root_of alpha)/usr/local/bin/duetctl" << 'END'
+#!/bin/bash
+[ "$1" != --after-install ] || exec -a duet-start /usr/bin/duetctl "$@"
+[ "$1 $2" = 'host add' ] || exec /usr/bin/duetctl "$@"
+cp /etc/pve/nodes/beta/host.fw /root/rules
+for word; do [ "$word" = --yes ] || words+=("$word"); done
+exec /usr/bin/duetctl "${words[@]}" < /dev/null
+END
+chmod +x "$(root_of alpha)/usr/local/bin/duetctl"
+! proxmox_at alpha setup --add=gamma --yes &&
+  grep 'add gamma at 198.51.100.3,192.0.2.3' "$dir/says" ||
+  fail "$(cat "$dir/says")"
+on_machine alpha grep '^IN .* 198.51.100.3 .*2390:' rules
