@@ -37,6 +37,7 @@ page_shows gamma '.problems == [] and .volumes[0].served_by == "alpha" and
   ([.hosts[].pools.default.free_bytes, .etcd.members[]] | length == 6 and all)'
 # etcd keeps its connections, so it still works.
 etcd_ports delete beta
+page_shows gamma 'any (.etcd.members[]; .state == "unreachable")'
 lists gamma 'beta: .* cannot reach this member of etcd'
 page_of gamma metrics | grep -x 'duet_cluster_etcd_member_up{host="beta"} 0'
 etcd_ports add beta
@@ -55,13 +56,14 @@ rollback=$!
 wait_for 60 '(($(sent_by_gamma) > 1000000))' || fail "$(cat "$dir/rollback")"
 cut_power alpha
 tc -n "$net-gamma" qdisc del dev eth0 root
-succeeds beta host
-said '^alpha  *away'
 status=0
 wait $rollback || status=$?
 cat "$dir/rollback"
 [ $status = 1 ] || fail "the rollback ends with $status"
 grep 'The rollback is incomplete' "$dir/rollback"
+# The last report of alpha has not expired yet.
+succeeds beta host
+said '^alpha  *away'
 succeeds gamma snapshot rollback old data
 does gamma data 'read -P 1 0 16M'
 give_power alpha
