@@ -25,6 +25,18 @@ is_plain (const char *address)
     strcmp (inet_ntop (family, &binary, plain, sizeof plain), address) == 0;
 }
 
+/* Unlike record_find_name, this also finds this host. */
+static const struct record_host *
+find_recorded (const char *name)
+{
+  const struct record *record = record_stored ();
+
+  for (size_t i = 0; i < record->host_count; i++)
+    if (names_is_host (record->hosts[i].name, name))
+      return &record->hosts[i];
+  return NULL;
+}
+
 /* Returns the plain addresses of etcd's present members. */
 static json_t *
 list_of_etcd (const struct volume_conf *pair)
@@ -78,7 +90,7 @@ addresses_are_edited (const struct volume_conf *pair)
   if (!conf_is_cluster (pair))
     return false;
   for (int i = 0; i < pair->node_count; i++) {
-    const struct record_host *host = record_find_name (pair->nodes[i].name);
+    const struct record_host *host = find_recorded (pair->nodes[i].name);
     json_auto_t *listed = list_split (pair->nodes[i].address);
 
     /* The plan refuses a pair.conf with other hosts. */
@@ -99,7 +111,7 @@ addresses_are_edited (const struct volume_conf *pair)
 static const struct record_host *
 record_of (const struct setup *setup, size_t i)
 {
-  return record_find_name (setup->apply.hosts[i].node->name);
+  return find_recorded (setup->apply.hosts[i].node->name);
 }
 
 /* Returns the recorded addresses of member I that it no longer has. */

@@ -115,10 +115,10 @@ for name in alpha beta gamma; do
 done
 await alpha data '.peer.connected | not'
 sed -Ei '/^node=/s/\.([123])\b(,|$)/.1\1\2/g' \
-  "$(root_of gamma)/etc/duet/pair.conf"
-succeeds gamma apply --yes
-grep '^etcd=.*//198.51.100.12:.*//192.0.2.12:' \
   "$(root_of alpha)/etc/duet/pair.conf"
+succeeds alpha apply --yes
+grep '^etcd=.*//198.51.100.12:.*//192.0.2.12:' \
+  "$(root_of gamma)/etc/duet/pair.conf"
 does gamma data 'read -P 3 0 1M'
 succeeds alpha create other 8M --to=beta,gamma
 page_shows beta '.problems == [] and .hosts[0].addresses[1] == "192.0.2.11"'
