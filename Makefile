@@ -193,6 +193,17 @@ sim-mutants: deps-check
 sim-coverage: deps
 	@$(MAKE) sim-coverage-built
 
+## make cluster-sim    duetctl's commands and timer in a simulated cluster
+##   SEEDS=20000 SEED=1  number of runs, ten in a second; first seed
+.PHONY: cluster-sim cluster-sim-coverage
+cluster-sim: deps
+	@$(MAKE) cluster-sim-built
+
+## make cluster-sim-coverage  the share of duetctl/cluster that it runs
+##   COVERAGE_SEEDS=5000, GCOV=
+cluster-sim-coverage: deps
+	@$(MAKE) cluster-sim-coverage-built
+
 ## make stories-update rewrite the traces in tests/sim/stories; review the diff
 stories-update: $(STORY)
 	@$(STORY) --update

@@ -33,6 +33,7 @@ affected='
   README.md                      docs/* packages/*
   tests/hosts/*                  */test-hosts*
   tests/cluster/*
+  tests/cluster-sim/*
   tests/mirror/*                 mirror/*
   tests/e2e/*/test-*.sh          itself
   tests/e2e/*/long-*.sh

@@ -25,11 +25,12 @@ PRELOAD := $(PRELOAD_SRC:tests/tools/%.c=$(BUILD)/tests/%.so)
 SAN_FIRST := $(if $(SAN),$(BUILD)/sanitizer-first.so)
 
 include tests/sim/sim.mk
+include tests/cluster-sim/cluster-sim.mk
 include tests/fuzz/fuzz.mk
 
 .PHONY: tests
 tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
-  $(SAN_FIRST) $(BENCHES)
+  $(SAN_FIRST) $(BENCHES) $(if $(SAN),,$(CLUSTER_SIM))
 
 # Only tests and benchmarks may include the headers in tests/.
 $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
@@ -85,8 +86,9 @@ E2E := $(filter-out $(RANDOM_RUNS) \
   $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
   $(filter-out $(if $(SAN),,tests/e2e/kernel/test-kernel-short.sh),$(KERNEL)),\
   $(sort $(wildcard tests/e2e/*/test-*.sh $(if $(LONG),tests/e2e/*/long-*.sh))))
-# Single-threaded programs, which are not run under TSan.
-ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
+# Single-threaded programs, which are not run under TSan.  cluster-sim ends its
+# coroutines at any point, and replaces functions that sanitizers also replace.
+ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS) $(if $(SAN),,$(CLUSTER_SIM))
 
 chosen = $(filter $(foreach name,$(1),%/test-$(name).sh),$(E2E))
 

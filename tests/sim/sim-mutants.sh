@@ -14,6 +14,7 @@
 #   OBJECTS, LIBS   of the simulator
 #   STORY_OBJECTS   of the program that runs stories
 #   SOURCES         where a bug may be planted
+#   CLUSTER_OBJECTS, CLUSTER_LIBS, CLUSTER_SOURCES  the same for cluster-sim
 # BUILD and JOBS as for run.sh; SEEDS: for each mode that a mutant names,
 # unless its own line says more.
 set -euo pipefail
@@ -157,6 +158,22 @@ hunt ()
   echo "- $tried SURVIVED"
 }
 
+# Like hunt, in the simulator of a cluster.
+hunt_in_cluster ()
+{
+  local name=$1 seeds line
+  seeds=$(field "$name" seeds)
+  line=$("$work/$name/sim" --seeds "${seeds:-$seeds_default}" |
+           sed -n 's/^FAILED seed //p') || true
+  if [ -z "$line" ]; then
+    echo "- ${seeds:-$seeds_default} SURVIVED"
+  elif "$build/cluster-sim" --seed "${line%%:*}" > "$work/$name/plain.log"; then
+    echo "cluster ${line%%:*} ${line#*: }"
+  else
+    echo "cluster - FAILS WITHOUT IT: $line"
+  fi
+}
+
 # Like hunt, for a mutant that names a test.
 run_test ()
 {
@@ -180,6 +197,9 @@ one ()
   local name=$1
   rm -rf "${work:?}/$name"
   mkdir -p "$work/$name"
+  if [ "$(field "$name" modes)" = cluster ]; then
+    OBJECTS=$CLUSTER_OBJECTS LIBS=$CLUSTER_LIBS SOURCES=$CLUSTER_SOURCES
+  fi
   plant_all "$name"
   if [ -n "$trouble" ]; then
     echo "- - $trouble"
@@ -188,6 +208,8 @@ one ()
   else
     if [ -n "$(field "$name" test)" ]; then
       run_test "$name"
+    elif [ "$(field "$name" modes)" = cluster ]; then
+      hunt_in_cluster "$name"
     else
       hunt "$name"
     fi

@@ -46,17 +46,19 @@ sim-built: $(BUILD)/sim
 # Planted bugs that the simulator must catch; MUTANTS: only these.
 MUTANTS ?=
 # A mutated source is compiled in another folder, but needs the same headers.
-own_folders = $(addprefix -I,$(sort $(dir $(PURE))))
+own_folders = $(addprefix -I,$(sort $(dir $(PURE) $(CLUSTER_SRC))))
 mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   STORY_OBJECTS='$(call checkobj,$(STORY_SRC) $(WORLD_SRC))' \
-  SOURCES='$(PURE)' \
+  SOURCES='$(PURE)' CLUSTER_OBJECTS='$(CLUSTER_SIM_OBJ)' \
+  CLUSTER_SOURCES='$(CLUSTER_SRC) $(filter replicator/duetctl/%,$(PURE))' \
+  CLUSTER_LIBS='$(CLUSTER_SIM_LIBS)' \
   LIBS='$(BUILD)/libduet-check.a $(LIBS_CORE) $(LIBS_CHECK)' \
   COMPILE='$(CC) $(CPPFLAGS_ALL) $(own_folders) -DDUET_CHECK=1 \
   $(CFLAGS_PC) $(CFLAGS_ALL)' \
   LINK='$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL)'
 
 .PHONY: sim-mutants-built
-sim-mutants-built: $(BUILD)/sim $(STORY) $(UNIT)
+sim-mutants-built: $(BUILD)/sim $(BUILD)/cluster-sim $(STORY) $(UNIT)
 	@$(mutants_env) tests/sim/sim-mutants.sh $(MUTANTS)
 
 GCOV ?= $(if $(is_clang),llvm-cov gcov,gcov)

@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# cluster-sim.mk: builds and runs the simulator of a cluster.
+
+CLUSTER_SIM_SRC := $(sort $(wildcard tests/cluster-sim/*.c))
+SOURCES += $(CLUSTER_SIM_SRC)
+CLUSTER_SRC := $(call sources_in,duetctl/cluster)
+CLUSTER_SIM := $(BUILD)/cluster-sim
+CLUSTER_SIM_OBJ := $(call obj,$(CLUSTER_SIM_SRC)) $(BUILD)/obj/version.o
+CLUSTER_SIM_LIBS = -Wl,--start-group $(BUILD)/libduetctl.a $(BUILD)/libduet.a \
+  -Wl,--end-group @$(CLUSTER_SIM).wraps $(LIBS_CORE)
+
+# The linker replaces each function for which the simulator has a WRAP.
+$(CLUSTER_SIM).wraps: $(CLUSTER_SIM_OBJ)
+	$(Q)nm --defined-only $^ | sed -n 's/.* T __wrap_/-Wl,--wrap=/p' > $@
+
+$(CLUSTER_SIM): $(CLUSTER_SIM).wraps $(BUILD)/libduetctl.a $(BUILD)/libduet.a
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -Wl,-z,now -o $@ \
+	  $(CLUSTER_SIM_OBJ) $(CLUSTER_SIM_LIBS)
+
+.PHONY: cluster-sim-built
+cluster-sim-built: $(CLUSTER_SIM)
+	$(CLUSTER_SIM) --seeds $(SEEDS) --seed $(or $(SEED),1) $(SIM_FLAGS)
+
+.PHONY: cluster-sim-coverage-built
+cluster-sim-coverage-built: $(CLUSTER_SIM)
+	@BUILD=$(BUILD) GCOV='$(GCOV)' SEEDS=$(COVERAGE_SEEDS) \
+	  SOURCES='$(CLUSTER_SRC)' OBJECTS='$(CLUSTER_SIM_OBJ)' \
+	  COMPILE='$(CC) $(CPPFLAGS_ALL) $(CFLAGS_PC) $(CFLAGS_ALL)' \
+	  LIBS='$(LIBS_CORE)' tests/cluster-sim/coverage.sh

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * health.c: the state that a cluster must reach once all faults have ended.
+ */
+#include "world.h"
+
+static const json_t *
+entry_of (const struct model_volume *volume)
+{
+  return json_object_get (json_object_get (etcd_model_record (), "volumes"),
+                          id_text (volume->key, (char[ID_TEXT]){ "" }));
+}
+
+static bool
+has_member (struct host *host, const struct generation_key *key)
+{
+  struct gen_record record;
+
+  disk_foreach (file, host->disk)
+    if (ends_with (file->path, ".duet") &&
+        node_read_record (file->inode, &record) &&
+        record.data == DATA_CURRENT &&
+        gen_id_equal (gen_current (&record), key->gen) &&
+        (record.node == key->members[0] || record.node == key->members[1]))
+      return true;
+  return false;
+}
+
+bool
+health_has_current_copy (const struct model_volume *volume)
+{
+  const json_t *entry = entry_of (volume);
+  bool has_lost_host = false, has_copy = false;
+
+  object_foreach (host_id, since, entry_hosts (entry)) {
+    struct host *host = world_find_host (host_id);
+    const struct node *node = node_find (host, volume->name);
+
+    if (node != NULL && node_has_diverged (node))
+      return false;
+    has_lost_host |= host->is_lost;
+    has_copy |= has_member (host, etcd_model_key (id_at (entry, "id")));
+  }
+  /* The nodes of a new volume may have yet to meet. */
+  return has_copy ||
+    (!has_key (entry, "id") && !has_lost_host && !world.has_restored &&
+     !volume->creator->keeps);
+}
+
+static char *
+check_nodes (const struct model_volume *volume)
+{
+  const json_t *entry = entry_of (volume);
+  const struct node *server = node_find_server (volume->key);
+
+  if (server == NULL || server->state != NODE_IN_SYNC)
+    return format_text ("%s does not have two copies in sync", volume->name);
+  if (!has_key (entry_hosts (entry), server->host->id) ||
+      !has_key (entry_hosts (entry), server->peer->host->id) ||
+      server->serial != number_at (entry, "serial"))
+    return format_text ("%s runs on other hosts than recorded", volume->name);
+  if (entry_next (entry) != NULL || is_true (entry, "filling"))
+    return format_text ("%s has an unfinished change", volume->name);
+  for (unsigned i = 0; i < node_snapshots (server)->count; i++)
+    if (starts_with (node_snapshots (server)->list[i].name, MOVE_SNAPSHOT))
+      return format_text ("%s keeps a snapshot of a move", volume->name);
+  /* After a restore, the newest writes may be in a superseded copy. */
+  for (unsigned block = 0; block < BLOCKS && !world.has_restored; block++)
+    if (volume->writes[block] != 0 &&
+        volume->writes[block] != disk_read_block (server->data, block))
+      return format_text ("%s serves old data", volume->name);
+  return NULL;
+}
+
+static char *
+check_configuration (struct host *host, const struct model_volume *volume)
+{
+  const json_t *entry = entry_of (volume);
+  bool has_copy = has_key (entry_hosts (entry), host->id);
+
+  running->host = host;
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume->name);
+
+  running->host = NULL;
+  if (conf == NULL || conf->key != volume->key ||
+      conf->serial != number_at (entry, "serial"))
+    return format_text ("%s has not followed %s", host->name, volume->name);
+  if (systemctl_is_enabled (host, NODE_UNIT (volume->name)) != has_copy ||
+      !systemctl_is_enabled (host, SOCKET_UNIT (volume->name)))
+    return format_text ("%s has wrong units for %s", host->name, volume->name);
+  return NULL;
+}
+
+/* Does PATH belong to a recorded volume that needs --force? */
+static bool
+is_of_stuck_volume (const char *path)
+{
+  model_volume_foreach (volume)
+    if (volume->is_recorded && !health_has_current_copy (volume) &&
+        (strstr (path, id_text (volume->key, (char[ID_TEXT]){ "" })) != NULL ||
+         strstr (path, files_text ("/%s.", volume->name)) != NULL))
+      return true;
+  return false;
+}
+
+static bool
+is_recorded_conf (const char *path)
+{
+  model_volume_foreach (volume)
+    if (volume->is_recorded &&
+        ends_with (path, files_text ("/%s.conf", volume->name)))
+      return true;
+  return ends_with (path, "/pair.conf");
+}
+
+static bool
+is_left_over (const char *path)
+{
+  if (ends_with (path, ".conf"))
+    return !is_recorded_conf (path);
+  return (ends_with (path, ".placing") || ends_with (path, ".renaming") ||
+          ends_with (path, "." COPY_NEW) ||
+          ends_with (path, "." COPY_SUPERSEDED)) &&
+    !is_of_stuck_volume (path);
+}
+
+static char *
+check_host (struct host *host)
+{
+  char *problem = NULL;
+
+  model_volume_foreach (volume)
+    if (problem == NULL && volume->is_recorded &&
+        health_has_current_copy (volume))
+      problem = check_configuration (host, volume);
+  disk_foreach (file, host->disk)
+    if (problem == NULL && is_left_over (file->path))
+      problem = format_text ("%s keeps %s", host->name, file->path);
+  return problem;
+}
+
+char *
+health_find_problem (void)
+{
+  char *problem = NULL;
+
+  model_volume_foreach (volume)
+    if (problem == NULL && volume->is_recorded &&
+        health_has_current_copy (volume))
+      problem = check_nodes (volume);
+  host_foreach (host)
+    if (problem == NULL && !host->is_lost)
+      problem = check_host (host);
+  return problem;
+}

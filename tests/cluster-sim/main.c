@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * main.c: runs seeds.  Each seed gets a process of its own, so that it starts
+ * with fresh memory and static variables.
+ */
+#include <getopt.h>
+#include <malloc.h>
+#include <sys/wait.h>
+
+#include "world.h"
+
+enum {
+  DEFAULT_SEEDS = 50,
+  LIMIT_S = 600, /* of real time for one seed */
+};
+
+__typeof__ (fork) __real_fork;
+__typeof__ (waitpid) __real_waitpid;
+
+static bool
+run_seed (uint64_t seed)
+{
+  pid_t child = __real_fork ();
+  int status;
+
+  if (child == 0) {
+    alarm (LIMIT_S);
+    world.seed = seed;
+    world_create ();
+    process_start (NULL, admin_run, NULL);
+    process_schedule ();
+  }
+  if (child == -1 || __real_waitpid (child, &status, 0) == -1) {
+    perror ("cluster-sim");
+    exit (EXIT_USAGE);
+  }
+  if (WIFSIGNALED (status))
+    dprintf (STDOUT_FILENO, "FAILED seed %" PRIu64 ": %s\n", seed,
+             strsignal (WTERMSIG (status)));
+  return status == 0;
+}
+
+int
+main (int argc, char **argv)
+{
+  static const struct option options[] = {
+    { "seed", required_argument, NULL, 's' },
+    { "seeds", required_argument, NULL, 'n' },
+    { "keep-going", no_argument, NULL, 'k' },
+    { "trace", no_argument, NULL, 't' },
+    { NULL, 0, NULL, 0 },
+  };
+  uint64_t first = 1, count = 0, done = 0, failed = 0;
+  bool has_seed = false, keeps_going = false;
+
+  for (int option;
+       (option = getopt_long (argc, argv, "", options, NULL)) != -1;)
+    switch (option) {
+    case 's':
+      first = strtoull (optarg, NULL, 10);
+      has_seed = true;
+      break;
+    case 'n': count = strtoull (optarg, NULL, 10); break;
+    case 'k': keeps_going = true; break;
+    case 't': world.is_traced = true; break;
+    default:
+      fprintf (stderr,
+               "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
+               "[--keep-going] [--trace]\n");
+      return EXIT_USAGE;
+    }
+  if (count == 0)
+    count = has_seed ? 1 : DEFAULT_SEEDS;
+  /* duetctl reads each configuration into a large buffer. */
+  mallopt (M_MMAP_THRESHOLD, 16 << 20);
+  mallopt (M_TRIM_THRESHOLD, 64 << 20);
+  for (; done < count && (failed == 0 || keeps_going); done++)
+    failed += !run_seed (first + done);
+  printf ("%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed\n", done,
+          first, failed);
+  return failed > 0;
+}

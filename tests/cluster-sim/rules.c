@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * rules.c: the rules that hold at any time.  README.md lists them.
+ */
+#include "health/cluster-view.h"
+#include "world.h"
+
+enum {
+  /* A host may act on a report of this age.  That is its lease, and a late
+   * answer.
+   */
+  REPORT_AGE_MS = 90 * SECOND,
+};
+
+struct model_volumes model_volumes;
+
+/* Content that the simulator has just taken from one of its copies. */
+static struct damage {
+  uint64_t write_or_snapshot, until_ms;
+} damages[VOLUMES_MAX * (BLOCKS + MODEL_SNAPSHOTS)];
+static size_t damage_count;
+
+struct model_volume *
+rules_volume (uint64_t key)
+{
+  model_volume_foreach (volume)
+    if (volume->key == key)
+      return volume;
+  require (model_volumes.count < VOLUMES_MAX, "there are too many volumes");
+  model_volumes.list[model_volumes.count].key = key;
+  return &model_volumes.list[model_volumes.count++];
+}
+
+/* --------------------------------------------------------------------- data */
+
+static bool
+has_write (const struct file *file, unsigned block, uint64_t write)
+{
+  return file->inode->size == BLOCKS * BLOCK &&
+    disk_read_block (file->inode, block) == write &&
+    (file->inode->bad_blocks >> block & 1) == 0;
+}
+
+static bool
+has_snapshot (const struct file *file, uint64_t id)
+{
+  return file->inode->size == sizeof (struct model_snapshots) &&
+    ends_with (file->path, "/index") &&
+    node_snapshot_find ((struct model_snapshots *) (void *) file->inode->bytes,
+                        id) != NULL;
+}
+
+/* BLOCK is BLOCKS for the id of a snapshot. */
+static bool
+is_stored (unsigned block, uint64_t content)
+{
+  host_foreach (host)
+    disk_foreach (file, host->disk)
+      if (block < BLOCKS ? has_write (file, block, content)
+                         : has_snapshot (file, content))
+        return true;
+  return false;
+}
+
+static bool
+was_damaged (uint64_t content)
+{
+  for (size_t i = 0; i < damage_count; i++)
+    if (damages[i].write_or_snapshot == content &&
+        damages[i].until_ms > world.now_ms)
+      return true;
+  return false;
+}
+
+/* PATH is what duetctl has deleted, or NULL if the simulator has done that. */
+static void
+check_content (const struct model_volume *volume, unsigned block,
+               uint64_t *content, const char *path)
+{
+  if (*content == 0)
+    return;
+  if (path == NULL && damage_count < sizeof damages / sizeof damages[0])
+    damages[damage_count++] = (struct damage){ *content,
+                                               world.now_ms + REPORT_AGE_MS };
+  if (is_stored (block, *content))
+    return;
+  require (path == NULL || was_damaged (*content),
+           "data: the last copy of a %s of %s is deleted: %s",
+           block < BLOCKS ? "write" : "snapshot", volume->name, path);
+  *content = 0;
+}
+
+void
+rules_check_removed (const char *path)
+{
+  model_volume_foreach (volume) {
+    for (unsigned i = 0; i < BLOCKS; i++)
+      check_content (volume, i, &volume->writes[i], path);
+    for (unsigned i = 0; i < MODEL_SNAPSHOTS; i++)
+      check_content (volume, BLOCKS, &volume->snapshots[i], path);
+  }
+}
+
+void
+rules_note_damage (void)
+{
+  rules_check_removed (NULL);
+}
+
+void
+rules_check_unused (const struct host *host, const char *path)
+{
+  for (int i = 0; i < NODES_MAX; i++)
+    require (host->nodes[i] == NULL ||
+               !starts_with (path, host->nodes[i]->file),
+             "data: a file of a running node is renamed or deleted: %s", path);
+}
+
+/* --------------------------------------------------------------- the record */
+
+static void
+forget_content (struct model_volume *volume)
+{
+  memset (volume->writes, 0, sizeof volume->writes);
+  memset (volume->snapshots, 0, sizeof volume->snapshots);
+}
+
+static bool
+is_command (const struct job *job, const char *verb, const char *name)
+{
+  return job != NULL && strcmp (job->verb, verb) == 0 &&
+    strcmp (job->name, name) == 0;
+}
+
+static void
+note_added (struct job *job, struct model_volume *volume, const char *name)
+{
+  require (is_command (job, "create", name), "record: %s appears", name);
+  model_volume_foreach (other) {
+    require (!other->is_recorded || strcmp (other->name, name) != 0,
+             "record: two volumes are called %s", name);
+    /* With --keep, the files of a deleted volume may get new content. */
+    if (job->keeps && !other->is_recorded)
+      forget_content (other);
+  }
+  job->added++;
+  job->volume = volume;
+  volume->creator = job;
+  volume->is_recorded = true;
+  volume->in_sync_ms = world.now_ms;
+}
+
+static void
+note_removed (struct job *job, struct model_volume *volume, bool is_erased)
+{
+  bool is_undone = job != NULL && job == volume->creator;
+
+  require (is_undone || is_command (job, "delete", volume->name),
+           "record: %s is deleted by a command for another name", volume->name);
+  require (!is_erased || (is_undone ? !job->keeps : job->erases),
+           "record: %s is erased without --data", volume->name);
+  model_volume_foreach (clone)
+    require (is_undone || !clone->is_recorded ||
+               !ends_with (clone->name, files_text (".%s", volume->name)),
+             "record: the template of %s is deleted", clone->name);
+  job->removed++;
+  volume->is_recorded = false;
+  volume->renamed_ms = world.now_ms;
+  if (is_erased)
+    forget_content (volume);
+}
+
+static void
+check_hosts (const json_t *entry)
+{
+  const struct generation_key *key = etcd_model_key (id_at (entry, "id"));
+
+  for (int i = 0; i < 2; i++)
+    require (key->hosts[i] == NULL ||
+               has_key (entry_hosts (entry), key->hosts[i]->id),
+             "record: the current copy of %s on %s is superseded",
+             text_at (entry, "name"), key->hosts[i]->name);
+}
+
+static void
+trace_entry (const char *key, const json_t *entry)
+{
+  json_auto_t *shown = json_deep_copy (entry);
+
+  json_object_del (shown, "text");
+  CLEANUP_FREE char *text = json_dumps (shown, JSON_COMPACT);
+
+  trace ("RECORD %s: %s", key, text != NULL ? text : "deleted");
+}
+
+static void
+check_entry (struct job *job, const char *key, const json_t *before,
+             const json_t *after)
+{
+  struct model_volume *volume = rules_volume (strtoull (key, NULL, 16));
+  const char *name = text_at (after, "name");
+
+  if (before == NULL)
+    note_added (job, volume, name);
+  else if (strcmp (volume->name, name) != 0) {
+    require (is_command (job, "rename", volume->name), "record: %s is renamed",
+             volume->name);
+    job->renamed++;
+    volume->renamed_ms = world.now_ms;
+  }
+  snprintf (volume->name, sizeof volume->name, "%s", name);
+  if (before == NULL || json_equal (entry_hosts (before), entry_hosts (after)))
+    return;
+  check_hosts (after);
+  if (job != NULL)
+    job->moved++;
+}
+
+void
+rules_check_record (struct job *job, const json_t *before, const json_t *after)
+{
+  json_t *old = json_object_get (before, "volumes");
+  json_t *new = json_object_get (after, "volumes");
+
+  object_foreach (key, entry, old)
+    if (!has_key (new, key)) {
+      trace_entry (key, NULL);
+      note_removed (job, rules_volume (strtoull (key, NULL, 16)),
+                    has_key (json_object_get (after, "erased"), key));
+    }
+  object_foreach (key, entry, new)
+    if (!json_equal (entry, json_object_get (old, key))) {
+      trace_entry (key, entry);
+      check_entry (job, key, json_object_get (old, key), entry);
+    }
+}
+
+/* ----------------------------------------------------------------- commands */
+
+static bool
+has_said (const struct job *job, const char *text)
+{
+  return job->output.size > 0 && strstr (job->output.bytes, text) != NULL;
+}
+
+static bool
+has_had_effect (const struct job *job)
+{
+  if (strcmp (job->verb, "create") == 0)
+    return job->added > job->removed;
+  if (strcmp (job->verb, "move") == 0)
+    return job->moved > 0;
+  return job->removed + job->renamed > 0;
+}
+
+void
+rules_check_status (const struct job *job, int status)
+{
+  bool is_unknown = has_said (job, "may still take effect") ||
+    has_said (job, "has not confirmed the change") ||
+    has_said (job, "may still exist") ||
+    has_said (job, "ssh: the connection is lost");
+  /* A move has several steps.  Its message names those that are done. */
+  bool is_partial = strcmp (job->verb, "move") == 0 &&
+    !has_said (job, "nothing was changed");
+
+  if (status == EXIT_OK)
+    require (has_had_effect (job), "status: %s %s succeeds without an effect",
+             job->verb, job->name);
+  else {
+    require (job->output.size > 0, "status: %s %s fails without a message",
+             job->verb, job->name);
+    require (!has_had_effect (job) || is_unknown || is_partial,
+             "status: %s %s fails, but has taken effect", job->verb, job->name);
+  }
+}
+
+/* Without etcd, a host relies on the newest record that it can find. */
+void
+rules_check_name (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+  if (conf == NULL || running->host->has_missed_etcd)
+    return;
+  const struct model_volume *volume = rules_volume (conf->key);
+
+  require ((volume->is_recorded && strcmp (volume->name, name) == 0) ||
+             volume->renamed_ms >= running->host->booted_ms,
+           "name: a guest gets the volume that was once called %s", name);
+}
+
+void
+rules_check_reported (const struct process *timer)
+{
+  json_auto_t *view = NULL;
+
+  model_volume_foreach (volume) {
+    if (!volume->is_recorded || volume->renamed_ms >= timer->began_ms ||
+        volume->in_sync_ms + REPORT_AGE_MS >= timer->began_ms)
+      continue;
+    if (view == NULL)
+      view = disk_load (timer->host->disk, CLUSTER_VIEW_FILE);
+    const json_t *copy = json_object_get (json_object_get (view, "volumes"),
+                                          volume->name);
+
+    require (copy == NULL ||
+               json_array_size (json_object_get (copy, "problems")) > 0,
+             "report: %s shows no problem of %s, which has one copy",
+             timer->host->name, volume->name);
+  }
+}

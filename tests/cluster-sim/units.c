@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * units.c: a model of systemctl.  An enabled unit has its usual link, so that a
+ * backup of the host includes that state.
+ */
+#include "conf/server-command.h"
+#include "duetctl/host/task.h"
+#include "world.h"
+
+#define LINKS             "/etc/systemd/system/multi-user.target.wants/"
+#define link_of(unit)     files_text (LINKS "%s", unit)
+/* For the units that have no process in the model. */
+#define active_mark(unit) files_text ("/run/systemd/active/%s", unit)
+
+/* Copies the volume of a node's UNIT to NAME.  Returns false for other units.
+ */
+static bool
+parse_node_unit (const char *unit, char name[CONF_VOLUME])
+{
+  if (!starts_with (unit, "duet@"))
+    return false;
+  snprintf (name, CONF_VOLUME, "%s", unit + strlen ("duet@"));
+  *strrchr (name, '.') = '\0';
+  return true;
+}
+
+bool
+systemctl_is_enabled (const struct host *host, const char *unit)
+{
+  return disk_find (host->disk, link_of (unit)) != NULL;
+}
+
+/* Like duet-start.  Sets *IS_BAD if the node would get BAD_SETTING. */
+static bool
+start_node (const char *name, bool *is_bad)
+{
+  static pid_t last_pid;
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  struct pipe line = { .size = 0 };
+
+  *is_bad = false;
+  if (node_find (running->host, name) != NULL)
+    return true;
+  if (conf == NULL || conf_is_elsewhere (conf))
+    return false;
+  struct command *command = server_command_new (conf, name, false);
+
+  require (command->error == NULL, "%s", command->error);
+  restart_use_applied (name, command);
+  for (size_t i = 0; i < command->count; i++) {
+    *is_bad |= strcmp (command->words[i], BAD_SETTING) == 0;
+    pipe_write (&line, command->words[i], strlen (command->words[i]) + 1);
+  }
+  server_command_free (command);
+  bool runs = !*is_bad && node_start (name, conf, ++last_pid);
+
+  if (runs)
+    disk_store (running->host->disk, files_text ("/proc/%d/cmdline", last_pid),
+                line.bytes, line.size);
+  free (line.bytes);
+  return runs;
+}
+
+static bool
+control_node (const char *verb, const char *name)
+{
+  struct node *node = node_find (running->host, name);
+  bool is_bad;
+
+  if (strcmp (verb, "is-active") == 0)
+    return node != NULL;
+  if (node != NULL && strcmp (verb, "start") != 0)
+    node_stop (node);
+  if (strcmp (verb, "stop") == 0)
+    return true;
+  bool runs = start_node (name, &is_bad);
+
+  require (node == NULL || !is_bad,
+           "a node is restarted with an edit that was never applied");
+  return runs;
+}
+
+static bool
+control_unit (const char *verb, const char *unit)
+{
+  struct disk *disk = running->host->disk;
+  char name[CONF_VOLUME];
+
+  if (strcmp (verb, "is-enabled") == 0)
+    return systemctl_is_enabled (running->host, unit);
+  if (strcmp (verb, "enable") == 0) {
+    if (has_trouble (running->host, SYSTEM_DISK_FULL))
+      return false;
+    disk_create (disk, link_of (unit));
+  }
+  else if (strcmp (verb, "disable") == 0)
+    disk_remove (disk, link_of (unit));
+  else if (parse_node_unit (unit, name))
+    return control_node (verb, name);
+  else if (strcmp (verb, "is-active") == 0)
+    return disk_find (disk, active_mark (unit)) != NULL;
+  else if (strcmp (verb, "stop") == 0)
+    disk_remove (disk, active_mark (unit));
+  else
+    disk_create (disk, active_mark (unit));
+  return true;
+}
+
+int
+systemctl (const char *const *words)
+{
+  require (strcmp (words[0], "systemctl") == 0, "%s is not modelled", words[0]);
+  bool is_query = starts_with (words[1], "is-"), good = true;
+  enum fault fault = is_query ? FAULT_NONE : world_begin_call ();
+
+  if (fault == FAULT_FAILS)
+    return 1;
+  for (size_t i = 2; words[i] != NULL; i++)
+    if (words[i][0] != '-')
+      good &= control_unit (words[1], words[i]);
+  if (!is_query) {
+    running->has_changed = true;
+    world_end_call ();
+  }
+  return !good || fault != FAULT_NONE;
+}
+
+/* duet-finish.service.  In a cluster, only a rename leaves a task for it. */
+static int
+finish_renames (struct process *process UNUSED)
+{
+  for (;; process_sleep (20 * SECOND)) {
+    json_auto_t *names = task_list (TASK_RENAME);
+
+    if (json_array_size (names) == 0)
+      return EXIT_OK;
+    list_foreach (name, names)
+      rename_finish (json_string_value (name));
+  }
+}
+
+int
+systemctl_boot (struct process *process)
+{
+  process_start (process->host, finish_renames, NULL);
+  return systemctl_start_nodes (process);
+}
+
+int
+systemctl_start_nodes (struct process *process)
+{
+  json_auto_t *links = files_glob (LINKS "duet@*");
+  char name[CONF_VOLUME];
+
+  disk_create (process->host->disk, "/run/systemd/system");
+  list_foreach (link, links)
+    if (parse_node_unit (json_string_value (link) + strlen (LINKS), name))
+      start_node (name, &(bool){ false });
+  return EXIT_OK;
+}
+
+/* ----------------------------------------------- the functions of run/run.h */
+
+WRAP (int, run_program, const char *const *words)
+{
+  return systemctl (words);
+}
+
+WRAP (int, run_quietly, const char *const *words)
+{
+  return systemctl (words);
+}
+
+/* Only for the start of duet-finish.service. */
+WRAP (int, run_limited, const char *const *words, enum run_output output UNUSED,
+      uint64_t limit_ms UNUSED)
+{
+  require (strcmp (words[3], "duet-finish.service") == 0, "%s is not modelled",
+           words[3]);
+  process_start (running->host, finish_renames, NULL)->job = NULL;
+  return 0;
+}
+
+/* Only for "systemctl show -P MainPID UNIT". */
+WRAP (json_t *, run_for_json, const char *const *words)
+{
+  char name[CONF_VOLUME];
+  const struct node *node = parse_node_unit (words[4], name)
+    ? node_find (running->host, name)
+    : NULL;
+
+  return json_integer (node != NULL ? node->pid : 0);
+}
+
+/* Only for "systemctl show -P LoadState UNIT". */
+WRAP (char *, run_capture, const char *const *words UNUSED,
+      const char *input UNUSED, bool is_quiet UNUSED, uint64_t limit_ms UNUSED)
+{
+  return strdup ("loaded\n");
+}
