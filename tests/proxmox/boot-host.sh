@@ -103,7 +103,7 @@ first_boot ()
   printf '%s\n' '[Journal]' Audit= ReadKMsg=no RateLimitBurst=0 \
     > /etc/systemd/journald.conf
   printf '%s\n' '127.0.0.1 localhost' '192.0.2.1 alpha' '192.0.2.2 beta' \
-    '192.0.2.3 gamma' '192.0.2.4 delta' > /etc/hosts
+    '192.0.2.3 gamma' '192.0.2.4 delta' '192.0.2.5 epsilon' > /etc/hosts
   echo "$name" > /etc/hostname
   tr -d - < /proc/sys/kernel/random/uuid > /etc/machine-id
   # sshd refuses a locked account.

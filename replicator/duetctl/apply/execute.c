@@ -16,6 +16,7 @@
  */
 #include "apply.h"
 #include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
 #include "duetctl/witness/instance.h"
 
 /* Returns false after printing an error. */
@@ -29,6 +30,8 @@ converge_volumes (struct apply *apply, json_t *names)
 
     printf ("[%zu/%zu] %s\n", ++number, count, name);
     fflush (stdout);
+    waiting_set_step ("restarting the nodes of %s, or waiting for their sync",
+                      name);
     result = converge_volume (apply, name);
     done += result == CONVERGE_DONE;
     if (result == CONVERGE_FAILED)
@@ -127,6 +130,7 @@ replace_retired_keys (struct apply *apply)
 int
 apply_check (struct apply *apply)
 {
+  waiting_set_step ("comparing the hosts with pair.conf, and testing etcd");
   replace_retired_keys (apply);
   if (step_survey (apply, NULL) && plan_check (apply))
     return EXIT_OK;

@@ -10,6 +10,7 @@
 #include "apply.h"
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
+#include "duetctl/output/waiting.h"
 
 enum { RETRY_MS = 100, LIMIT_MS = 30000 };
 
@@ -55,6 +56,8 @@ act_on_key (const struct apply *apply, const struct apply_volume *volume,
   bool done = id == 0 || conf == NULL || conf_find (conf, "etcd") == NULL;
   struct arbiter *arbiter = NULL;
 
+  if (!done && problem != NULL)
+    waiting_set_step ("moving %s to etcd", name);
   if (!done)
     arbiter = survey_open_etcd (conf, error, sizeof error);
   while (arbiter != NULL && !(done = action (arbiter, id)) &&

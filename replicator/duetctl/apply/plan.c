@@ -69,7 +69,10 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   bool is_connected = is_true (peer, "connected");
   /* An interrupted command may have stopped or changed the other node. */
   bool is_continued = is_true (other, "has_copy") &&
-    is_true (apply->hosts[0].survey, "applying");
+    (is_true (apply->hosts[0].survey, "applying") ||
+     /* A host of a cluster may have missed the move of its peer. */
+     (conf_is_cluster (apply->pair) && is_true (other, "runs") &&
+      !survey_changes_arbiter (other)));
 
   if (string_at (volume, "refused") != NULL)
     complain ("%s on %s: %s", name, here, string_at (volume, "refused"));

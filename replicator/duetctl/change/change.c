@@ -4,6 +4,7 @@
  */
 #include "change.h"
 #include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 
@@ -53,6 +54,9 @@ begin (struct change *change, struct change_lock *lock)
   change_add (change, ROLE_HOST, (struct remote_target){ .via = NULL });
   arc4random_buf (change->facts.fresh, sizeof change->facts.fresh);
   remote_accept_any_id (request_changes_hosts (&change->request));
+  waiting_set_step ("looking at the hosts");
+  waiting_show (change->request.is_cluster && !change->is_optional &&
+                request_changes_hosts (&change->request));
   return status == EXIT_OK ? change->hooks->load (change) : status;
 }
 
@@ -245,6 +249,8 @@ execute (struct change *change)
                         "the lock on the other host has ended, because its "
                         "connection was lost.  Run the command again.");
     change->has_begun = true;
+    waiting_set_step ("working on %s",
+                      change->facts.machines[step->machine].name);
     if (shared[step->kind] != NULL)
       status = shared[step->kind](change, step->machine);
     else if (change->hooks->steps[step->kind] != NULL)
@@ -258,6 +264,7 @@ static int
 check (struct change *change, uint64_t volume)
 {
   run_set_timeout (0);
+  waiting_set_step ("checking the result on each host");
   decide_free (&change->plan);
   if (!facts_survey (change))
     return EXIT_REFUSED;
@@ -308,20 +315,54 @@ summarize (const struct change *change)
       format_append (&text, " %" PRIx64 " %" PRIx64 " %d",
                      change->facts.machines[i].token,
                      change->facts.machines[i].conf, change->plan.standings[i]);
+  /* The command has read the keys, and would store them on all hosts. */
+  for (size_t i = 0; i < SECRETS && change->request.is_cluster; i++)
+    format_append (&text, " %" PRIx64, change->facts.machines[0].secrets[i]);
   return text;
+}
+
+static int
+lock_all (struct change *change, struct change_lock *lock)
+{
+  int status;
+
+  waiting_set_step ("waiting for the other commands on the hosts");
+  do {
+    status = lock_here (change, lock, false);
+    if (status == EXIT_OK)
+      status = lock_others (change, lock);
+  } while (status == EXIT_TAKEN && !change->is_optional);
+  return status;
 }
 
 int
 change_close_gate (struct change *change)
 {
+  return lock_all (change, &change->gate);
+}
+
+/* The answer may never come. */
+static void
+unlock_for_question (void *change)
+{
+  waiting_show (false);
+  lock_release (&((struct change *) change)->pair_lock);
+}
+
+static int
+preview (struct change *change)
+{
   int status;
 
-  do {
-    status = lock_here (change, &change->gate, false);
-    if (status == EXIT_OK)
-      status = lock_others (change, &change->gate);
-  } while (status == EXIT_TAKEN && !change->is_optional);
-  return status;
+  waiting_set_step ("checking the plan");
+  if (change->request.is_cluster)
+    terminal_before_question (unlock_for_question, change);
+  status = change->hooks->preview (change);
+  terminal_before_question (NULL, NULL);
+  if (status != EXIT_OK || change->only_checks || change->pair_lock.count > 0)
+    return status;
+  waiting_show (true);
+  return lock_all (change, &change->pair_lock);
 }
 
 /* Commands for volumes may have run while the user read the plan. */
@@ -353,7 +394,7 @@ change_hosts (struct change *change)
   int status = lock_and_plan (change);
 
   if (status == EXIT_OK && change->hooks->preview != NULL)
-    status = change->hooks->preview (change);
+    status = preview (change);
   if (status == EXIT_OK && !change->only_checks)
     status = plan_again (change);
   if (status == EXIT_OK && !change->only_checks)
@@ -362,6 +403,7 @@ change_hosts (struct change *change)
   if (status == EXIT_OK && change->has_begun &&
       change->request.kind != REQUEST_TEARDOWN)
     status = check (change, 0);
+  waiting_show (false);
   clear (change);
   record_forget ();
   return status;
@@ -409,6 +451,61 @@ change_check_ports (struct change *change, const struct volume_conf *pair,
       change, i, WORDS ("kill", json_string_value (listener)), NULL);
   }
   return good;
+}
+
+/* ----------------------------------------------- the record of another host */
+
+/* A present host may have the key of a removed one, and also its name. */
+static void
+mark_missed_logins (const struct record *known, struct record *record)
+{
+  for (size_t i = 0; i < record->retired_count; i++) {
+    struct record_host *host = &record->retired[i];
+    int index = standing_index (known->retired, known->retired_count, host->id);
+
+    host->may_log_in = index == -1 || known->retired[index].may_log_in;
+    for (size_t j = 0; j < record->host_count; j++)
+      if (host->login != 0 && record->hosts[j].login == host->login) {
+        host->login = 0;
+        host->may_log_in &= strcmp (record->hosts[j].name, host->name) != 0;
+      }
+  }
+}
+
+static int
+adopt_record (struct change *change, const json_t *json)
+{
+  const struct machine *self = &change->facts.machines[0];
+  CLEANUP_FREE char *text = json_dumps (json, JSON_INDENT (1));
+  int status;
+
+  if (!facts_survey (change))
+    return EXIT_REFUSED;
+  if (!record_parse (json, &change->plan.record))
+    return fail_with (EXIT_REFUSED,
+                      "another host has an invalid " RECORD_FILE ".");
+  if (change->plan.record.revision < self->record.revision)
+    return EXIT_OK;
+  mark_missed_logins (&self->record, &change->plan.record);
+  status = self->login_count > 0 ? revoke_logins (change, 0) : EXIT_OK;
+  if (status != EXIT_OK)
+    return status;
+  return run_script (
+    change, 0, WORDS ("store_record", text_at (change->answers[0], "stamp")),
+    text);
+}
+
+bool
+change_adopt_record (const json_t *record)
+{
+  struct change change = { .is_optional = true };
+  int status;
+
+  change_add (&change, ROLE_HOST, (struct remote_target){ .via = NULL });
+  status = adopt_record (&change, record);
+  clear (&change);
+  record_forget ();
+  return status == EXIT_OK;
 }
 
 /* ------------------------------------------------------------------ volumes */

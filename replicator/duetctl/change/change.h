@@ -12,6 +12,7 @@
  * all of them.  While it changes the record and pair.conf, or lists the
  * volumes, it also holds the gate.  The commands for volumes share the gate of
  * their own host, so they can run beside each other, and beside a long resync.
+ * In a cluster, the lock holds back rebuilds, so it is released for a question.
  */
 #ifndef DUET_DUETCTL_CHANGE_H
 #define DUET_DUETCTL_CHANGE_H
@@ -78,6 +79,12 @@ void change_open_gate (struct change *change);
 bool change_check_ports (struct change *change, const struct volume_conf *pair,
                          unsigned seconds);
 
+/* Stores the RECORD of another host on this one, and revokes the logins of the
+ * hosts that it has retired.  The caller has lock_try_pair.  Returns false
+ * after printing an error.
+ */
+bool change_adopt_record (const json_t *record);
+
 /* A command that leaves the hosts as they are. */
 struct change_work {
   enum request_kind kind;
@@ -127,6 +134,8 @@ int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
 int lock_others (struct change *change, struct change_lock *lock);
 /* Shares the gate of this host.  Returns the file to close, or -1. */
 int lock_share_gate (void);
+/* Takes the pair's lock on this host, if it is free.  Returns the same. */
+int lock_try_pair (void);
 bool lock_is_held (const struct change_lock *lock);
 void lock_release (struct change_lock *lock);
 

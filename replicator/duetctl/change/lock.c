@@ -67,6 +67,19 @@ lock_share_gate (void)
   return -1;
 }
 
+int
+lock_try_pair (void)
+{
+  struct change change = { .is_optional = true };
+  int fd = open (path_of (&change, &change.pair_lock),
+                 O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+  if (fd == -1 || flock (fd, LOCK_EX | LOCK_NB) == 0)
+    return fd;
+  close (fd);
+  return -1;
+}
+
 /* Ends when the other end of the socket is closed, and closes the socket. */
 static void *
 send_heartbeats (void *argument)

@@ -151,7 +151,7 @@ leave_cluster ()
     rm -rf "/etc/systemd/system/$unit" "$file"
   done
   systemctl stop duet-status.service 2> /dev/null || true
-  rm -f /run/duet-{cluster,report,etcd}.json
+  rm -f /run/duet-{cluster,report,etcd,members}.json
 }
 
 # Only proxies are left of these volumes.
@@ -165,7 +165,7 @@ forget_cluster ()
     systemctl disable -q --now "duetproxy@$name".{socket,service}
     rm -f "/var/lib/duetproxy/$name".state{,.turn} "./$name".{placing,conf}
   done
-  rm -f cluster.json
+  rm -f cluster.json witness-*.pem.members
   sync -f /etc
 }
 
@@ -186,7 +186,7 @@ drop_witnesses ()
   cd "$folder"
   for file in witness-*.pem; do
     [[ $known = *"/$file"* ]] || grep -qsF "/$file" ./*.conf /dev/null ||
-      rm "$file"
+      rm -f "$file"{.members,}
   done
   sync .
 }

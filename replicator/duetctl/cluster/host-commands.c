@@ -4,13 +4,16 @@
  * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With
  * --second, it answers a request of calls.c.
  */
+#include "catch-up.h"
 #include "cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
+#include "etcd-move.h"
 #include "health/overview.h"
 #include "health/problems.h"
+#include "members.h"
 #include "spares.h"
 #include "move.h"
 
@@ -47,6 +50,8 @@ run_scheduled (void)
   complain_collect (false);
   if (errors == NULL) {
     report_no_etcd (&cluster, json_string_value (why));
+    if (cluster.etcd != NULL && cluster.record == NULL)
+      catch_up_run (&cluster);
     return EXIT_UNREACHABLE;
   }
   object_foreach (key, text, errors)
@@ -54,8 +59,10 @@ run_scheduled (void)
                   cluster_host_name (&cluster, cluster.me),
                   "this host cannot follow the cluster's record: %s",
                   json_string_value (text));
+  etcd_move_continue (&cluster, problems);
+  members_watch (&cluster, problems);
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
-  if (!task_is_locked (PAIR_NAME))
+  if (cluster.record != NULL && !task_is_locked (PAIR_NAME))
     replace_lost_copies (&cluster, problems);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
@@ -130,6 +137,8 @@ answer (const json_t *request)
     return follow (json_object_get (request, "record"));
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return NULL;
+  if (text_is (request, "step", "files"))
+    return catch_up_answer (&cluster, request);
   if (text_is (request, "step", "remains"))
     return list_remains (&cluster);
   if (text_is (request, "step", "scan"))

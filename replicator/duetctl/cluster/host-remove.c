@@ -17,6 +17,8 @@ struct removal {
   const char *items[HOSTS_MAX];
   char *text; /* the next pair.conf */
   bool gives_up, needs_moves;
+  bool has_running_host; /* among those that leave */
+  bool drops_copies;     /* outdated ones, for which no other host has room */
 };
 
 static bool
@@ -53,6 +55,21 @@ add_name (struct removal *removal, const char *name)
   return true;
 }
 
+/* An interrupted removal may have left its hosts in pair.conf. */
+static bool
+add_retired_names (struct removal *removal)
+{
+  const struct record *record = record_stored ();
+
+  volume_foreach_other (node, removal->pair)
+    for (size_t i = 0; i < record->retired_count; i++)
+      if (names_is_host (record->retired[i].name, node->name) &&
+          record_find_name (node->name) == NULL &&
+          !is_leaving (removal, node->name) && !add_name (removal, node->name))
+        return false;
+  return true;
+}
+
 static int
 load (struct change *change)
 {
@@ -80,7 +97,7 @@ load (struct change *change)
 
 /* A host that runs must have no clients, and must not be given up. */
 static bool
-check_host (const struct removal *removal, const char *name)
+check_host (struct removal *removal, const char *name)
 {
   const struct conf_node *node = volume_find_node (removal->pair, name);
 
@@ -90,6 +107,7 @@ check_host (const struct removal *removal, const char *name)
   json_auto_t *used = remote_ask_quietly (
     volume_via (removal->pair), node, WORDS ("host", "--second", "--unused"));
 
+  removal->has_running_host |= used != NULL;
   if (used != NULL && removal->gives_up)
     return fail_with (
       false,
@@ -188,6 +206,65 @@ mark_hosts (struct cluster *cluster, void *removal)
 }
 
 static bool
+has_leaving_copy (const struct removal *removal, const struct cluster *cluster,
+                  const struct place_volume *volume)
+{
+  return count_leaving (removal, cluster->record,
+                        cluster_entry (cluster, volume->key)) > 0;
+}
+
+/* Are the leaving hosts dead, and does a host that stays serve each of their
+ * volumes alone?  Then their copies have no write of their own.
+ */
+static bool
+has_only_outdated_copies (const struct removal *removal,
+                          struct cluster *cluster)
+{
+  const struct place_view *view = view_build (cluster);
+
+  for (size_t i = 0; i < view->count; i++) {
+    const struct place_volume *volume = &view->volumes[i];
+
+    if (has_leaving_copy (removal, cluster, volume) &&
+        (volume->source == NO_HOST ||
+         is_leaving (removal, view_name (cluster, volume->source))))
+      return false;
+  }
+  return !removal->has_running_host;
+}
+
+static bool
+show_dropped_copies (struct removal *removal, struct cluster *cluster)
+{
+  const struct place_view *view = view_build (cluster);
+
+  for (size_t i = 0; i < view->count; i++) {
+    const struct place_volume *volume = &view->volumes[i];
+
+    if (has_leaving_copy (removal, cluster, volume))
+      printf ("  continue %s with its current copy on %s.  It has ONE COPY "
+              "until a host has room\n",
+              text_at (cluster_entry (cluster, volume->key), "name"),
+              view_name (cluster, volume->source));
+  }
+  removal->drops_copies = true;
+  return true;
+}
+
+/* A leaving host may have returned while the user read the plan. */
+static bool
+check_dropped_copies (const struct removal *removal)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (!cluster_open (&cluster) || !calls_sync_all (&cluster, ""))
+    return false;
+  if (!has_only_outdated_copies (removal, &cluster))
+    return fail_with (false, "a host that leaves has returned meanwhile.");
+  return true;
+}
+
+static bool
 show_moves (struct removal *removal)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
@@ -195,6 +272,7 @@ show_moves (struct removal *removal)
   if (!cluster_open (&cluster) || !calls_sync_all (&cluster, "") ||
       !mark_hosts (&cluster, removal))
     return false;
+  bool can_drop = has_only_outdated_copies (removal, &cluster);
   struct place_view *view = view_build (&cluster);
 
   for (int i = 0; i < view->host_count; i++) {
@@ -205,12 +283,19 @@ show_moves (struct removal *removal)
 
     if (stuck == NULL)
       continue;
+    if (can_drop)
+      return show_dropped_copies (removal, &cluster);
     complain_about (text_at (cluster_entry (&cluster, stuck->key), "name"));
     if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
       complain (
         "no host but %s is known to have a current copy.  Start its hosts, "
         "and wait for the resync.  If that is impossible, see --force.",
         view_name (&cluster, i));
+    else if (removal->has_running_host)
+      complain ("make room, or first run: duetctl host add root@HOST");
+    else
+      complain ("a host that leaves may have the only current copy of a "
+                "volume.  Start that host.  If it is lost, add --force.");
     complain_about (NULL);
     return false;
   }
@@ -249,7 +334,7 @@ preview (struct change *change)
   json_auto_t *record = vote_find_record (&removal->apply);
   bool good = record != NULL;
 
-  removal->needs_moves = false;
+  removal->needs_moves = removal->has_running_host = false;
   object_foreach (key, entry, json_object_get (record, "volumes"))
     removal->needs_moves |= !removal->gives_up &&
       count_leaving (removal, record, entry) > 0;
@@ -259,10 +344,19 @@ preview (struct change *change)
     CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
     good = cluster_open (&cluster);
+    if (!good && !removal->has_running_host)
+      complain ("if the hosts that leave are lost permanently, add --force.");
   }
+  if (good && removal->needs_moves && is_true (record, "frozen"))
+    good = fail_with (
+      false,
+      "no copy can move, because an earlier change of hosts is "
+      "not complete.  Start all hosts, and repeat that "
+      "command.  If the hosts that leave are lost, add --force.");
   if (good && !change->only_checks && removal->needs_moves)
-    good = fail_with (false,
-                      "a host that leaves has got a new copy meanwhile.");
+    good = removal->drops_copies
+      ? check_dropped_copies (removal)
+      : fail_with (false, "a host that leaves has got a new copy meanwhile.");
   return good && (!change->only_checks || show_plan (removal, record))
     ? EXIT_OK
     : EXIT_REFUSED;
@@ -310,7 +404,8 @@ work (struct change *change, size_t machine)
   struct removal *removal = change->context;
 
   (void) machine;
-  return vote_apply (&removal->apply, removal->text, removal->gives_up);
+  return vote_apply (&removal->apply, removal->text,
+                     removal->gives_up || removal->drops_copies);
 }
 
 static int
@@ -343,7 +438,7 @@ remove_hosts (struct removal *removal)
 
   if (status != EXIT_OK)
     return fail_with (status, "nothing was changed.");
-  status = removal->gives_up || empty_hosts (removal)
+  status = removal->gives_up || removal->drops_copies || empty_hosts (removal)
     ? run_change (removal, false)
     : EXIT_REFUSED;
   if (status != EXIT_OK)
@@ -374,6 +469,8 @@ run_host_remove (const struct command_line *line)
   list_foreach (name, given)
     if (!add_name (&removal, json_string_value (name)))
       return EXIT_REFUSED;
+  if (!add_retired_names (&removal))
+    return EXIT_REFUSED;
   setlinebuf (stdout);
   status = remove_hosts (&removal);
   free (removal.text);

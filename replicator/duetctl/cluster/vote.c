@@ -2,15 +2,17 @@
 /*
  * vote.c: gives the cluster an etcd that fits its hosts.
  *
- * The members of an instance never change.  A removed host has its key, so the
- * cluster moves to a new instance, as a pair moves to a new witness.  The same
- * move repairs an etcd that has lost members, or even its quorum.
+ * members.c replaces single members.  But a removed host has the key of the
+ * instance, so the cluster then moves to a new one, as a pair moves to a new
+ * witness.  The same move repairs an etcd that has lost its quorum.
  */
 #include "cluster.h"
-#include "conf/uri.h"
 #include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
 #include "duetctl/witness/instance.h"
+#include "etcd-move.h"
 #include "health/problems.h"
+#include "members.h"
 
 enum {
   /* After this step of the revision, each host refuses the previous etcd. */
@@ -23,19 +25,9 @@ enum {
 static char *
 urls_of (const struct volume_conf *pair, const struct conf_node *node)
 {
-  json_auto_t *urls = list_split (conf_value (pair, "etcd"));
-  json_auto_t *addresses = list_split (node->address);
-  char host[URI_HOST], *text = NULL;
+  CLEANUP_FREE char *urls = instance_get_urls (pair);
 
-  list_foreach (url, urls)
-    list_foreach (address, addresses)
-      if (strstr (
-            json_string_value (url),
-            files_text ("/%s:",
-                        uri_format_host (json_string_value (address), host))))
-        format_append (&text, text != NULL ? ",%s" : "%s",
-                       json_string_value (url));
-  return text;
+  return instance_select_urls (urls, node);
 }
 
 bool
@@ -47,40 +39,43 @@ vote_is_member (const struct cluster *cluster, const char *host)
   return urls != NULL;
 }
 
-/* Counts the members.  Those on ASKED, or all if it is NULL, must answer. */
-static size_t
-count_members (const struct volume_conf *pair, const struct conf_node *asked)
-{
-  size_t count = 0;
-
-  complain_silence (true);
-  for (int i = 0; i < pair->node_count; i++) {
-    CLEANUP_FREE char *urls = urls_of (pair, &pair->nodes[i]);
-    CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
-
-    count += urls != NULL &&
-      ((asked != NULL && asked != &pair->nodes[i]) ||
-       (cluster_connect (&member, conf_files_read_pair (), urls) &&
-        cluster_read (&member)));
-  }
-  complain_silence (false);
-  return count;
-}
-
 void
 vote_check (const struct cluster *cluster, json_t *problems)
 {
-  const struct conf_node *own = calls_node (cluster, cluster->me);
+  size_t members = 0;
 
+  object_foreach (id, host, cluster_hosts (cluster))
+    members += vote_is_member (cluster, id);
   if (cluster->pair->node_count < INSTANCE_MEMBERS)
     problems_add (problems, PROBLEM_ETCD, "cluster",
                   "with fewer than three hosts, no volume survives the loss of "
                   "one.  Run: duetctl host add root@HOST");
-  else if (own != NULL && count_members (cluster->pair, own) < INSTANCE_MEMBERS)
-    problems_add (
-      problems, PROBLEM_ETCD, own->name,
-      "a member of etcd does not answer: see journalctl -u "
-      "'duet-witness-*' there.  To repair it, run: duetctl host add");
+  else if (members < INSTANCE_MEMBERS)
+    problems_add (problems, PROBLEM_ETCD, "cluster",
+                  "etcd has fewer than three members, so the next failure can "
+                  "stop all failovers.  Start all hosts, and run: duetctl host "
+                  "add");
+}
+
+/* Can the hosts of APPLY keep the present etcd? */
+static bool
+can_keep_etcd (const struct apply *apply)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (apply->change->plan.needs_witness || apply->has_new_addresses)
+    return false;
+  waiting_set_step ("testing the members of etcd");
+  complain_silence (true);
+  bool is_open = cluster_open (&cluster);
+
+  complain_silence (false);
+  if (!is_open || is_true (cluster.record, "frozen"))
+    return false;
+  /* An etcd with an alarm answers reads, and refuses writes. */
+  etcd_read (cluster.etcd, CLUSTER_PREFIX, &(struct etcd_value){ .size = 0 });
+  return etcd_write_refusal (cluster.etcd)[0] == '\0' &&
+    members_can_serve (&cluster, apply->pair);
 }
 
 /* --------------------------------------------------------------- the record */
@@ -161,6 +156,7 @@ newest_record (const struct apply *apply)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
+  waiting_set_step ("reading the cluster's record from etcd and the hosts");
   complain_silence (true);
   json_auto_t *newest = cluster_open (&cluster) ? json_incref (cluster.record)
                                                 : NULL;
@@ -206,17 +202,36 @@ check_connected (const struct apply *apply, const json_t *entry)
                text_at (entry, "name"), text_at (entry, "name"));
 }
 
+static bool
+check_all_connected (const struct apply *apply, const json_t *record)
+{
+  if (apply->task != NULL || apply->has_new_addresses ||
+      is_true (record, "frozen"))
+    return true;
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    if (!check_connected (apply, entry))
+      return false;
+  return true;
+}
+
+/* Does the command neither add nor remove a host? */
+static bool
+only_repairs (const struct apply *apply)
+{
+  return apply->change->request.joining == 0 &&
+    !apply->change->plan.needs_witness;
+}
+
 json_t *
 vote_find_record (struct apply *apply)
 {
   json_auto_t *record = cluster_exists () ? newest_record (apply)
                                           : record_of_pair (apply);
 
-  object_foreach (key, entry, json_object_get (record, "volumes"))
-    if (apply->task == NULL && !apply->has_new_addresses &&
-        !is_true (record, "frozen") && !check_connected (apply, entry))
-      return NULL;
-  return json_incref (record);
+  /* Unconnected nodes may be what the command repairs. */
+  if (record != NULL && only_repairs (apply) && can_keep_etcd (apply))
+    return json_incref (record);
+  return check_all_connected (apply, record) ? json_incref (record) : NULL;
 }
 
 /* Gives RECORD the hosts of APPLY, and drops the copies on all others. */
@@ -265,6 +280,7 @@ ask_all (const struct apply *apply, json_t *request)
   json_auto_t *shared = request;
 
   apply_foreach (host, apply) {
+    waiting_set_step ("waiting for %s to follow the record", host->node->name);
     json_auto_t *answer = calls_ask (apply->pair, host->node,
                                      json_incref (shared));
 
@@ -276,18 +292,22 @@ ask_all (const struct apply *apply, json_t *request)
 
 /* Ends all changes in the previous etcd, and returns the record for the next.
  * Each host follows it first, because no VOLUME.conf may name a removed host.
+ * Sets *IS_INTACT if that etcd works, and has lost no data.
  */
 static json_t *
-close_record (const struct apply *apply, bool gives_up)
+close_record (const struct apply *apply, bool gives_up, bool *is_intact)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
+  waiting_set_step ("closing the record in the previous etcd");
   complain_silence (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
     cluster_update (&cluster, freeze, NULL);
   complain_silence (false);
   json_auto_t *record = newest_record (apply);
 
+  *is_intact = cluster.record != NULL &&
+    number_at (cluster.record, "revision") == number_at (record, "revision");
   json_object_set_new (record, "frozen", json_true ());
   if (record == NULL || !keep_hosts (apply, record, gives_up) ||
       !ask_all (apply,
@@ -303,15 +323,22 @@ static int
 move_to_new_etcd (struct apply *apply, json_t *pair_record, bool gives_up)
 {
   CLEANUP_CLUSTER struct cluster next = { .pair = NULL };
-  struct instance instance = { .path = "" };
+  struct instance instance = { .path = "" }, previous;
+  bool has_previous = pair_record == NULL &&
+    instance_read (conf_value (apply->pair, "etcd-ca"), &previous);
   json_auto_t *record = NULL;
   int status = EXIT_REFUSED;
+  bool is_intact = false;
 
   if (instance_install_on_hosts (apply, &instance) &&
       instance_use (apply, &instance))
     record = pair_record != NULL ? json_incref (pair_record)
-                                 : close_record (apply, gives_up);
-  json_object_set_new (record, "hosts", list_hosts (apply));
+                                 : close_record (apply, gives_up, &is_intact);
+  if (record != NULL) {
+    json_object_set_new (record, "hosts", list_hosts (apply));
+    etcd_move_begin (record, has_previous ? previous.id : NULL, instance.id,
+                     is_intact);
+  }
   if (record != NULL &&
       cluster_connect (
         &next, edit_parse (text_at (apply->files, apply->pair->path)), NULL) &&
@@ -322,25 +349,42 @@ move_to_new_etcd (struct apply *apply, json_t *pair_record, bool gives_up)
   return status;
 }
 
-static bool
-is_good_enough (const struct apply *apply)
+/* A new host may find none of the members that pair.conf lists. */
+static int
+keep_etcd (struct apply *apply)
 {
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  size_t members;
+  const char *path = instance_urls_path (conf_value (apply->pair, "etcd-ca"));
 
-  complain_silence (true);
-  bool is_open = !apply->change->plan.needs_witness && cluster_open (&cluster);
+  if (files_exists (path))
+    json_object_set_new (apply->files, path, conf_files_text (path));
+  return apply_execute (apply);
+}
 
-  complain_silence (false);
-  if (!is_open || is_true (cluster.record, "frozen"))
-    return false;
-  members = count_members (apply->pair, NULL);
-  return members == INSTANCE_MEMBERS || members == apply->host_count;
+/* Any host may have to take the place of a member, when apt may not work. */
+static void
+prepare_successors (const struct apply *apply, const struct cluster *cluster)
+{
+  struct instance instance;
+
+  if (!instance_read (conf_value (cluster->pair, "etcd-ca"), &instance))
+    return;
+  for (size_t i = 0; i < apply->host_count; i++) {
+    const struct conf_node *node = apply->hosts[i].node;
+    CLEANUP_FREE char *urls = urls_of (cluster->pair, node);
+
+    waiting_set_step ("installing the package of etcd on %s", node->name);
+    if (urls == NULL &&
+        !instance_prepare_host (&instance, &apply->change->targets[i]))
+      printf ("WARNING: %s cannot replace a lost member of etcd.  Install the "
+              "package etcd-server there.\n",
+              node->name);
+  }
 }
 
 static bool
 set_hosts (struct cluster *cluster, void *apply)
 {
+  etcd_move_end (cluster->record);
   return json_object_set_new (cluster->record, "hosts", list_hosts (apply)) ==
     0;
 }
@@ -358,14 +402,24 @@ vote_apply (struct apply *apply, const char *text, bool gives_up)
       !ask_all (apply, json_pack ("{s:s}", "step", "join")))
     return EXIT_REFUSED;
   apply->changes_witness = true;
-  status = is_good_enough (apply)
-    ? apply_execute (apply)
-    : move_to_new_etcd (apply, pair_record, gives_up);
+  bool keeps_etcd = can_keep_etcd (apply);
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+
+  /* vote_find_record may have expected to keep this etcd. */
+  if (!keeps_etcd && only_repairs (apply) &&
+      !check_all_connected (apply, stored))
+    return EXIT_REFUSED;
+  status = keeps_etcd ? keep_etcd (apply)
+                      : move_to_new_etcd (apply, pair_record, gives_up);
   if (status != EXIT_OK)
     return status;
-  if (!cluster_open (&cluster) ||
-      !cluster_update (&cluster, set_hosts, apply) ||
-      !calls_sync_all (&cluster, ""))
+  if (!cluster_open (&cluster) || !cluster_update (&cluster, set_hosts, apply))
+    return EXIT_REFUSED;
+  if (keeps_etcd && !members_repair (&cluster))
+    return EXIT_REFUSED;
+  prepare_successors (apply, &cluster);
+  waiting_set_step ("waiting for the reports of the hosts");
+  if (!calls_sync_all (&cluster, ""))
     return EXIT_REFUSED;
   object_foreach (id, host, cluster_hosts (&cluster))
     if (!has_key (cluster.reports, id))

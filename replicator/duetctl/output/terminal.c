@@ -6,6 +6,10 @@
 #include <unistd.h>
 
 #include "output.h"
+#include "waiting.h"
+
+static void (*question_hook) (void *);
+static void *question_argument;
 
 void
 terminal_show_json (const json_t *answer)
@@ -15,13 +19,28 @@ terminal_show_json (const json_t *answer)
   printf ("\n");
 }
 
+void
+terminal_before_question (void (*prepare) (void *), void *argument)
+{
+  question_hook = prepare;
+  question_argument = argument;
+}
+
+static void
+ask (const char *question, const char *answers)
+{
+  if (question_hook != NULL)
+    question_hook (question_argument);
+  printf ("%s  %s ", question, answers);
+  fflush (stdout);
+}
+
 bool
 terminal_confirm (const char *question)
 {
   char line[16];
 
-  printf ("%s  Type yes: ", question);
-  fflush (stdout);
+  ask (question, "Type yes:");
   return fgets (line, sizeof line, stdin) != NULL &&
     strcmp (line, "yes\n") == 0;
 }
@@ -31,8 +50,7 @@ terminal_agree (const char *question)
 {
   char line[16];
 
-  printf ("%s  [y/N] ", question);
-  fflush (stdout);
+  ask (question, "[y/N]");
   if (fgets (line, sizeof line, stdin) == NULL)
     return false;
   line[strcspn (line, "\r\n")] = '\0';

@@ -6,6 +6,7 @@
 #include "base/fileio.h"
 #include "conf/uri.h"
 #include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
 #include "instance.h"
 
 enum {
@@ -65,23 +66,35 @@ instance_read (const char *path, struct instance *instance)
 }
 
 bool
+instance_read_id (const char *id, struct instance *instance)
+{
+  return instance_read (path_of (id), instance);
+}
+
+static bool
+has_member_here (const char *id)
+{
+  return files_exists (
+    files_text ("/var/lib/duet-witness/%s/member-of-cluster", id));
+}
+
+bool
 instance_delete_file (const char *id)
 {
-  const char *path = path_of (id);
+  const char *path = path_of (id), *urls = instance_urls_path (path);
   json_auto_t *removed = NULL;
 
-  if (has_id (id) &&
-      files_exists (
-        files_text ("/var/lib/duet-witness/%s/member-of-cluster", id)) &&
+  if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
+    return fail_with (false, "%s: %s", path, strerror (EINVAL));
+  if (has_member_here (id) &&
       (removed = remote_script (&(struct remote_target){ .via = NULL }, script,
                                 WORDS ("remove", id), COMMAND_MS)) == NULL)
     return false;
-  if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
-    errno = EINVAL;
-  else if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == 0)
-    return true;
-  complain ("%s: %s", path, strerror (errno));
-  return false;
+  if (files_exists (urls) && !files_save (urls, NULL))
+    return false;
+  if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
+    return fail_with (false, "%s: %s", path, strerror (errno));
+  return true;
 }
 
 /* -------------------------------------------------------------------- ssh */
@@ -168,23 +181,21 @@ append_urls (char **text, const char *start, const struct conf_node *node,
                      uri_format_host (json_string_value (address), host), port);
 }
 
+/* ACTION is "join" for the first members, and "add" for later ones. */
 static bool
-start_member (const struct apply *apply, size_t i, const char *const words[3],
-              unsigned port)
+start_member (const struct remote_target *target, const struct conf_node *node,
+              const char *const words[4], unsigned port)
 {
-  const char *id = words[0], *members = words[1], *credentials = words[2];
-  CLEANUP_FREE char *urls = NULL, *peer_urls = NULL;
+  const char *action = words[0], *id = words[1];
+  const char *members = words[2], *credentials = words[3];
+  CLEANUP_FREE char *urls = instance_format_urls (node, port);
+  CLEANUP_FREE char *peer_urls = instance_format_urls (node, port + 1);
   CLEANUP_FREE char *text = format_text ("credentials=%.*s\n%s",
                                          (int) strcspn (credentials, "\n"),
                                          credentials, script);
-
-  append_urls (&urls, "", apply->hosts[i].node, port);
-  append_urls (&peer_urls, "", apply->hosts[i].node, port + 1);
-  json_auto_t *output = remote_script (&apply->change->targets[i], text,
-                                       WORDS ("join", id,
-                                              apply->hosts[i].node->name,
-                                              urls + 1, peer_urls + 1, members),
-                                       COMMAND_MS);
+  json_auto_t *output = remote_script (
+    target, text, WORDS (action, id, node->name, urls, peer_urls, members),
+    COMMAND_MS);
 
   return output != NULL;
 }
@@ -204,6 +215,7 @@ instance_install_on_hosts (struct apply *apply, struct instance *instance)
     const struct conf_node *node = apply->hosts[i].node;
 
     printf ("Installing etcd on %s\n", node->name);
+    waiting_set_step ("installing etcd on %s", node->name);
     json_auto_t *port = remote_script (
       &targets[i], script, WORDS ("prepare", instance->id), INSTALL_MS);
 
@@ -220,7 +232,8 @@ instance_install_on_hosts (struct apply *apply, struct instance *instance)
 
   for (size_t i = 0; i < count; i++)
     if (keys == NULL ||
-        !start_member (apply, i, WORDS (instance->id, members + 1, keys),
+        !start_member (&targets[i], apply->hosts[i].node,
+                       WORDS ("join", instance->id, members + 1, keys),
                        ports[i]))
       return false;
   snprintf (instance->url, INSTANCE_TEXT, "%s", urls + 1);
@@ -348,6 +361,127 @@ instance_remove_unused (struct apply *apply, bool only_incomplete)
   return done;
 }
 
+/* ------------------------------------------------ the members of a cluster */
+
+char *
+instance_get_urls (const struct volume_conf *pair)
+{
+  const char *ca = conf_value (pair, "etcd-ca");
+  const char *urls = conf_value (pair, "etcd");
+  json_auto_t *file = ca != NULL ? conf_files_text (instance_urls_path (ca))
+                                 : NULL;
+
+  if (file != NULL)
+    urls = json_string_value (file);
+  if (urls == NULL)
+    urls = "";
+  return format_text ("%.*s", (int) strcspn (urls, "\n"), urls);
+}
+
+bool
+instance_has_same_urls (const char *a, const char *b)
+{
+  json_auto_t *first = list_split (a), *second = list_split (b);
+
+  list_foreach (url, first)
+    if (!list_has_text (second, json_string_value (url)))
+      return false;
+  return json_array_size (first) == json_array_size (second);
+}
+
+bool
+instance_store_urls (const struct volume_conf *pair, const char *urls)
+{
+  CLEANUP_FREE char *present = instance_get_urls (pair);
+  const char *ca = conf_value (pair, "etcd-ca");
+
+  return ca == NULL || instance_has_same_urls (present, urls) ||
+    conf_files_write (instance_urls_path (ca), files_text ("%s\n", urls));
+}
+
+char *
+instance_select_urls (const char *urls, const struct conf_node *node)
+{
+  json_auto_t *all = list_split (urls != NULL ? urls : "");
+  json_auto_t *addresses = list_split (node->address);
+  char host[URI_HOST], *text = NULL;
+
+  list_foreach (url, all)
+    list_foreach (address, addresses)
+      if (strstr (
+            json_string_value (url),
+            files_text ("/%s:",
+                        uri_format_host (json_string_value (address), host))))
+        format_append (&text, text != NULL ? ",%s" : "%s",
+                       json_string_value (url));
+  return text;
+}
+
+char *
+instance_format_urls (const struct conf_node *node, unsigned port)
+{
+  CLEANUP_FREE char *text = NULL;
+
+  append_urls (&text, "", node, port);
+  return format_text ("%s", text + 1);
+}
+
+bool
+instance_is_here (const struct instance *instance)
+{
+  return has_member_here (instance->id);
+}
+
+bool
+instance_prepare_host (const struct instance *instance,
+                       const struct remote_target *host)
+{
+  json_auto_t *output = remote_script (
+    host, script, WORDS ("prepare", instance->id), INSTALL_MS);
+
+  return output != NULL;
+}
+
+json_t *
+instance_certify (const struct instance *instance,
+                  const struct remote_target *host, const char *addresses)
+{
+  json_auto_t *output = remote_script (
+    host, script, WORDS ("extend", instance->id, addresses), COMMAND_MS);
+
+  return json_string_length (output) > 0 ? json_incref (output) : NULL;
+}
+
+/* Nodes of earlier releases know only the first port of each host. */
+unsigned
+instance_clear_host (const struct instance *instance,
+                     const struct remote_target *host,
+                     const struct conf_node *node)
+{
+  CLEANUP_FREE char *first = instance_select_urls (instance->url, node);
+  json_auto_t *port = remote_script (
+    host, script,
+    WORDS ("clear", instance->id,
+           first != NULL ? strrchr (first, ':') + 1 : NULL),
+    COMMAND_MS);
+
+  return port != NULL ? (unsigned) strtoul (json_string_value (port), NULL, 10)
+                      : 0;
+}
+
+bool
+instance_add_member (const struct instance *instance,
+                     const struct remote_target *host,
+                     const struct conf_node *node, unsigned port,
+                     const char *peers, const char *credentials)
+{
+  CLEANUP_FREE char *members = format_text ("%s", peers);
+
+  append_urls (&members, files_text ("%s=", node->name), node, port + 1);
+  return start_member (host, node,
+                       WORDS ("add", instance->id, members, credentials), port);
+}
+
 /* -------------------------------------------------------------- pair.conf */
 
 static bool
@@ -377,6 +511,7 @@ instance_use (struct apply *apply, const struct instance *instance)
   if (conf_is_cluster (pair))
     format_append (&text, CLUSTER_LINE);
   apply->changes_witness = true;
+  waiting_set_step ("testing etcd from each host");
   return step_run_all (
            apply, json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) &&
     apply_use_pair (apply, text);

@@ -8,11 +8,15 @@
  * complete, the file has only its first line.  So each instance can be found
  * and removed after an interruption.
  *
+ * The members of a cluster's instance can change.  If they have, the file
+ * witness-ID.pem.members lists their URLs (arbiter/etcd.h).
+ *
  * A pair never returns to an earlier instance, because its keys are outdated.
  */
 #ifndef DUET_DUETCTL_INSTANCE_H
 #define DUET_DUETCTL_INSTANCE_H
 
+#include "arbiter/etcd.h"
 #include "duetctl/apply/apply.h"
 
 enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512, INSTANCE_MEMBERS = 3 };
@@ -28,6 +32,7 @@ struct instance {
 
 /* Returns false if PATH is NULL, or is not the file of an instance. */
 bool instance_read (const char *path, struct instance *instance);
+bool instance_read_id (const char *id, struct instance *instance);
 /* Installs a new instance, and stores its file on both hosts.  Returns false
  * after printing an error.  If instance->path is set, the caller finally calls
  * instance_undo, also after a success.
@@ -58,6 +63,47 @@ bool instance_remove_unused (struct apply *apply, bool only_incomplete);
  * printing an error.
  */
 bool instance_delete_file (const char *id);
+
+/* ------------------------------------------------ the members of a cluster */
+
+/* These lists of URLs have commas.  The caller frees each result. */
+
+#define instance_urls_path(ca) files_text ("%s" ETCD_MEMBERS_ENDING, ca)
+/* Returns the URLs of the present members of the etcd in PAIR. */
+char *instance_get_urls (const struct volume_conf *pair);
+/* Makes URLS that list on this host.  Returns false after printing an error. */
+bool instance_store_urls (const struct volume_conf *pair, const char *urls);
+/* Returns those of URLS that lead to NODE, or NULL.  URLS may be NULL. */
+char *instance_select_urls (const char *urls, const struct conf_node *node);
+/* Returns the URLs of a member on NODE. */
+char *instance_format_urls (const struct conf_node *node, unsigned port);
+/* Ignores the order. */
+bool instance_has_same_urls (const char *a, const char *b);
+
+/* Does this host have the files of a member? */
+bool instance_is_here (const struct instance *instance);
+/* Installs the programs for a member on HOST. */
+bool instance_prepare_host (const struct instance *instance,
+                            const struct remote_target *host);
+/* Lets the member on HOST sign the credentials for a member at ADDRESSES.
+ * Returns NULL if it cannot.
+ */
+json_t *instance_certify (const struct instance *instance,
+                          const struct remote_target *host,
+                          const char *addresses);
+/* Deletes the files of a former member on HOST, which is NODE.  Returns the
+ * first of two free ports for the next member, or 0 after an error.
+ */
+unsigned instance_clear_host (const struct instance *instance,
+                              const struct remote_target *host,
+                              const struct conf_node *node);
+/* Starts the member that etcd expects there.  PEERS has NAME=URL for each
+ * other member.
+ */
+bool instance_add_member (const struct instance *instance,
+                          const struct remote_target *host,
+                          const struct conf_node *node, unsigned port,
+                          const char *peers, const char *credentials);
 
 /* Gives the pair a new instance on the same machine, because a retired host has
  * the key of the present one.  Returns the exit status.  This is in witness.c.

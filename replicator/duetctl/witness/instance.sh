@@ -14,6 +14,12 @@
 #   certify ID ADDRESSES    prints the credentials of the client and the members
 #   join ID NAME URLS PEER-URLS MEMBERS   starts a member with $credentials
 #
+# A further member gets "prepare", and these steps:
+#
+#   extend ID ADDRESSES     on a member: prints its credentials, if possible
+#   clear ID [PORT]         deletes a former member; prints two ports' first
+#   add ID NAME URLS PEER-URLS MEMBERS    like join
+#
 # An instance has its own unit, port, data and certificate authority.  If the
 # script succeeds, all its changes are durable.
 set -euo pipefail
@@ -78,7 +84,7 @@ certify ()
 
 # Works in the current folder.  etcd's HTTP gateway is a client of etcd itself,
 # so the server's certificate needs clientAuth too.
-make_certificates ()
+prepare_signing ()
 {
   local address kind names=
   for address in ${1//,/ }; do
@@ -111,6 +117,11 @@ keyUsage = critical, digitalSignature
 extendedKeyUsage = clientAuth
 END
   touch index
+}
+
+make_certificates ()
+{
+  prepare_signing "$1"
   certify authority -selfsign
   certify server -cert authority.pem
   certify client -cert authority.pem
@@ -122,10 +133,10 @@ is_taken ()
     grep -qs ":$1 " /etc/systemd/system/duet-witness-*.service
 }
 
-# free_port [1]: with the argument, the next port is free too.
+# free_port [1 [FIRST]]: with the argument, the next port is free too.
 free_port ()
 {
-  local port=2390
+  local port=${2:-2390}
   while is_taken $port || is_taken $((port + ${1:-0})); do
     port=$((port + 1))
   done
@@ -247,15 +258,42 @@ prepare_instance ()
   free_port 1
 }
 
-certify_instance ()
+enter_scratch ()
 {
   scratch=$(mktemp -d -p /run)
   trap 'rm -r "$scratch"' EXIT
   cd "$scratch"
-  make_certificates "$1"
-  tar -c authority.pem server.pem server.key | base64 -w 0
+}
+
+# Each member has the authority's key, so that it can certify a successor.
+print_credentials ()
+{
+  tar -c authority.{pem,key} server.{pem,key} | base64 -w 0
   echo
+}
+
+certify_instance ()
+{
+  enter_scratch
+  make_certificates "$1"
+  print_credentials
   cat client.key client.pem authority.pem
+}
+
+extend_instance ()
+{
+  [ -e "$folder/authority.key" ] || return 0
+  enter_scratch
+  cp "$folder"/authority.{pem,key} .
+  prepare_signing "$1"
+  certify server -cert authority.pem
+  print_credentials
+}
+
+clear_instance ()
+{
+  remove_instance
+  free_port 1 "$@"
 }
 
 # A member is not ready before it has a quorum, so the boot does not wait for
@@ -268,15 +306,31 @@ join_instance ()
     --listen-peer-urls="https://0.0.0.0:${3##*:}" --peer-client-cert-auth
     --experimental-peer-skip-client-san-verification
     --peer-trusted-ca-file=authority.pem --peer-cert-file=server.pem
-    --peer-key-file=server.key --auto-compaction-retention=2m)
+    --peer-key-file=server.key --auto-compaction-retention=2m "${@:5}")
   install -d -m 755 "${folder%/*}"
   mkdir "$folder"
   touch "$folder/member-of-cluster"
   base64 -d <<< "${credentials:?}" | tar -x -m -C "$folder"
   chown -R etcd: "$folder"
+  chown root: "$folder/authority.key"
   write_unit "$2" "${options[*]}" $'Type=exec\nOOMScoreAdjust=-900'
   systemctl daemon-reload
   start_unit
+}
+
+# The option is only for the first start.  With it, a member that has lost its
+# data could join again, and would have forgotten its votes.
+add_instance ()
+{
+  local option=--initial-cluster-state=existing end=$((SECONDS + 30))
+  join_instance "$@" $option
+  until [ -d "$folder/data/member/wal" ]; do
+    ((SECONDS < end)) ||
+      fail "etcd does not join: $(journalctl -q -n 3 -u "$unit")"
+    sleep 0.2
+  done
+  sed -i "s/ $option//" "$unit_file"
+  systemctl daemon-reload
 }
 
 start_instance ()

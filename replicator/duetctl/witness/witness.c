@@ -174,6 +174,30 @@ witness_renew (const char *peer_via)
                     current.destination);
 }
 
+static int
+show_cluster (const struct volume_conf *pair)
+{
+  CLEANUP_FREE char *urls = instance_get_urls (pair);
+  struct instance current;
+
+  printf ("A cluster needs no witness.  Its etcd runs on");
+  for (int i = 0; i < pair->node_count; i++) {
+    CLEANUP_FREE char *own = instance_select_urls (urls, &pair->nodes[i]);
+
+    if (own != NULL)
+      printf (" %s", pair->nodes[i].name);
+  }
+  if (read_current (pair, &current))
+    printf (", as duet-witness-%s.service", current.id);
+  printf (".\n");
+  if (!health_check_host (pair))
+    return fail_with (EXIT_UNREACHABLE,
+                      "start the hosts that are down.  If all hosts run, "
+                      "repair etcd: duetctl host add");
+  printf ("etcd answers at %s.\n", urls);
+  return EXIT_OK;
+}
+
 int
 run_witness_show (const struct command_line *line)
 {
@@ -184,6 +208,8 @@ run_witness_show (const struct command_line *line)
   (void) line;
   if (pair == NULL)
     return EXIT_REFUSED;
+  if (conf_is_cluster (pair))
+    return show_cluster (pair);
   if (read_current (pair, &current))
     printf ("The witness is duet-witness-%s.service on %s.\n", current.id,
             current.destination);
@@ -195,8 +221,7 @@ run_witness_show (const struct command_line *line)
     printf ("etcd answers at %s.\n", conf_value (pair, "etcd"));
   else
     status = EXIT_UNREACHABLE;
-  if (status != EXIT_OK && !conf_is_cluster (pair) &&
-      read_current (pair, &current))
+  if (status != EXIT_OK && read_current (pair, &current))
     complain ("to repair the witness, run: duetctl witness replace %s",
               current.destination);
   return status;

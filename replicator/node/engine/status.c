@@ -21,7 +21,7 @@ enum { RECENT_MS = 60000 }; /* how long the status reports a refusal */
 
 /* A node takes over by itself, unless etcd is down or blocks its copy. */
 static const char *
-how_to_serve_with_etcd (const struct core_view *view)
+how_to_serve_with_etcd (const struct core_view *view, bool is_cluster)
 {
   switch (view->reason) {
   case REASON_ETCD_PEER_AHEAD:
@@ -30,9 +30,12 @@ how_to_serve_with_etcd (const struct core_view *view)
   case REASON_ETCD_UNKNOWN_GENERATION:
     return reason_text (REASON_SERVE_RECOVER);
   case REASON_REPLACED:
-  case REASON_UNFLUSHED_LOST: return reason_text (REASON_SERVE_REMOVE_WITNESS);
+  case REASON_UNFLUSHED_LOST:
+    return reason_text (is_cluster ? REASON_SERVE_CLUSTER_GIVE_UP
+                                   : REASON_SERVE_REMOVE_WITNESS);
   case REASON_ETCD_ALONE_UNREACHED:
-    return reason_text (REASON_SERVE_NO_WITNESS);
+    return reason_text (is_cluster ? REASON_SERVE_CLUSTER_NO_QUORUM
+                                   : REASON_SERVE_NO_WITNESS);
   default: return "";
   }
 }
@@ -50,7 +53,7 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
       view->reason == REASON_FAILED_EARLIER)
     return record->history_count > 0 ? reason_text (REASON_SERVE_FORCE) : "";
   if (engine->arbiter != NULL)
-    return how_to_serve_with_etcd (view);
+    return how_to_serve_with_etcd (view, engine->config.core.shares_etcd);
   if (view->reason == REASON_DISCARDED_WAITS)
     return reason_text (REASON_SERVE_FORCE);
   if (!alone || view->linked || view->refused || view->peer_paused ||
@@ -66,11 +69,35 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
   return reason_text (REASON_SERVE_PROXY);
 }
 
+/* A cluster has no witness, and its etcd is repaired in another way. */
+static const char *
+describe_damage (const struct engine *engine)
+{
+  if (!engine->config.core.shares_etcd)
+    return reason_text (engine->arbiter_damage);
+  return reason_text (engine->arbiter_damage == REASON_ETCD_LOST_DATA
+                        ? REASON_ETCD_CLUSTER_LOST_DATA
+                        : REASON_ETCD_CLUSTER_KEY_MOVES);
+}
+
+/* Returns the core's reason, unless its advice would be refused here. */
+static enum reason
+choose_reason (const struct engine *engine, const struct core_view *view)
+{
+  if (view->reason == REASON_NO_WHOLE_HERE && engine->arbiter != NULL &&
+      view->record.data == DATA_CURRENT && !view->record.doubt.given_up)
+    return REASON_NO_WHOLE_OUTDATED;
+  if (view->reason == REASON_ETCD_FOREIGN_KEY &&
+      engine->config.core.shares_etcd)
+    return REASON_ETCD_CLUSTER_KEY_MOVES;
+  return view->reason;
+}
+
 void
 engine_reason_locked (const struct engine *engine, const struct core_view *view,
                       char text[ENGINE_REASON])
 {
-  const char *reason = reason_text (view->reason);
+  const char *reason = reason_text (choose_reason (engine, view));
   const struct snapshot_label *snapshot = engine_snapshot_by_id_locked (
     engine, engine->snapshots.rollback);
   char here[VALUES_TEXT], there[VALUES_TEXT];
@@ -344,7 +371,7 @@ warn_of_arbiter_locked (const struct engine *engine,
   status->arbiter_writable = status->view.arbiter_reached &&
     engine->arbiter_refusal[0] == '\0';
   if (engine->arbiter_damage != REASON_NONE)
-    warn (status, PROBLEM_ETCD, "%s", reason_text (engine->arbiter_damage));
+    warn (status, PROBLEM_ETCD, "%s", describe_damage (engine));
   if (engine->arbiter_refusal[0] != '\0')
     warn (status, PROBLEM_ETCD, ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
 }

@@ -161,6 +161,14 @@ REASON (SERVE_NO_WITNESS,
         "; start one of them, or see \"If the witness and a host are down\" "
         "in docs/failover.md")
 
+REASON (SERVE_CLUSTER_GIVE_UP,
+        "; in a cluster, promote is refused: if the peer's host is lost, run "
+        "duetctl host remove HOST --force")
+
+REASON (SERVE_CLUSTER_NO_QUORUM,
+        "; start the other hosts, or see \"etcd has no quorum\" in "
+        "docs/recovery.md")
+
 /* A disk was replaced while no client was connected. **Lost:** writes that only
  * the old disk had.
  */
@@ -340,6 +348,14 @@ ADVICE (NO_WHOLE_HERE,
         "this one",
         "run duetctl promote --force on this node; see \"No whole copy\" in "
         "docs/recovery.md")
+
+/* With etcd, `promote --force` refuses a complete copy. **Lost:** all writes
+ * since the peer continued alone.
+ */
+ADVICE (NO_WHOLE_OUTDATED,
+        "the peer's copy is not whole, and this copy is outdated",
+        "to give up the newer writes, stop the peer, restart this node, and "
+        "run duetctl witness recover here")
 
 ADVICE (NO_WHOLE_THERE,
         "no copy is known to be whole, and the peer's copy is the better one",
@@ -662,6 +678,15 @@ ADVICE (
   ETCD_LOST_DATA, "etcd has lost data, so a failover may be impossible",
   "run duetctl witness replace; with an etcd of your own, restart both nodes")
 
+ADVICE (ETCD_CLUSTER_LOST_DATA,
+        "the cluster's etcd has lost data, so a failover may be impossible",
+        "run duetctl host add")
+
+/* The hosts finish an interrupted move by themselves. */
+ADVICE (ETCD_CLUSTER_KEY_MOVES,
+        "the volume's key is moving to another etcd, or is damaged",
+        "if this persists, see duetctl list, and run duetctl host add")
+
 /* If `duetctl witness` was interrupted, run it again instead. Otherwise, first
  * find the program that has changed the key.
  */
@@ -848,7 +873,7 @@ REASON (GROWING, "the volume is being resized")
 ADVICE (ETCD_DECIDES,
         "with arbiter=etcd, the volume's key in etcd decides which copy is "
         "used",
-        "see docs/failover.md")
+        "duetctl status on this host says what to do; see docs/failover.md")
 
 ADVICE (STORE_FAILED_FORCE, "this node's store has failed",
         "repair its disk and restart this node; see \"A disk has failed\" in "

@@ -35,6 +35,25 @@ done
   on_machine alpha grep 'gamma reports' mails || fail "$(on_all cat mails)"
 on_all rm /etc/duet/monitor.rc
 
+echo 'A member of etcd loses its data, and is replaced without a restart'
+node=$(on_machine gamma systemctl show -P MainPID duet@data)
+on_machine gamma sh -c 'systemctl stop "duet-witness-*"
+  rm -r /var/lib/duet-witness/*/data'
+on_machine beta sh -c '{ until [ -e answer ]; do sleep 0.2; done; echo y; } |
+  duetctl host add' > "$dir/question" 2>&1 &
+question=$!
+wait_for 60 "grep -q 'Continue?' '$dir/question'" ||
+  fail "$(cat "$dir/question")"
+# While the question waits, no lock holds back the rebuilds.
+on_all flock -w 60 /run/duetctl-pair.lock true
+on_machine beta touch answer
+wait $question || fail "$(cat "$dir/question")"
+grep 'Promoting the member of etcd on gamma' "$dir/question"
+[ "$(on_machine gamma systemctl show -P MainPID duet@data)" = "$node" ] ||
+  fail 'a node has restarted'
+succeeds gamma witness
+said 'runs on alpha beta gamma'
+
 echo 'Two members of etcd lose their data'
 for name in alpha beta; do
   on_machine $name sh -c 'systemctl stop "duet-witness-*"
@@ -50,6 +69,8 @@ stop_writer
 echo 'Two hosts are lost'
 cut_power alpha beta
 refused_at 1 'no quorum' gamma host remove alpha beta --yes
+said 'add --force'
+await gamma data '.reason | test("etcd has no quorum")'
 as_documented cluster gamma 'duetctl host remove alpha beta --force'
 said 'FORGET lost'
 verify "$(uri gamma data)"

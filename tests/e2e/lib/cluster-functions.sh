@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# cluster-functions.sh: up to four hosts with duet, for a cluster.  Sourced
+# cluster-functions.sh: up to five hosts with duet, for a cluster.  Sourced
 # after functions.sh.
 
 . tests/e2e/lib/witness-functions.sh
@@ -38,6 +38,13 @@ is_on ()
   wait_for 120 "[ \$(hosts_of ${2%,*} $1) = $2 ]" ||
     fail "$1 is not on $2: $(on_machine "${2%,*}" duetctl list)"
   succeeds "${2%,*}" wait insync "$1" --snapshots --timeout=120
+}
+
+# members_of HOST: prints the hosts with etcd, as HOST knows them.
+members_of ()
+{
+  on_machine "$1" duetctl host --json |
+    jq -rs '[.[][] | select(.etcd).host] | join(",") | sub("^$"; "none")'
 }
 
 # files_of HOST: prints the names in its pool.

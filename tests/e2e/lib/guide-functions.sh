@@ -59,7 +59,7 @@ blocks_of ()
 hosts_dir=$dir/hosts
 # shellcheck disable=SC2034 # make_host wants it
 address=([alpha]=192.0.2.1 [beta]=192.0.2.2 [gamma]=192.0.2.3
-  [delta]=192.0.2.4)
+  [delta]=192.0.2.4 [epsilon]=192.0.2.5)
 boot_host=$PWD/tests/proxmox/boot-host.sh
 declare -A init=()         # machine -> its first process
 

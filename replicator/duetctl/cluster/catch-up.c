@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * catch-up.c: fetches pair.conf and the keys from a host whose etcd works.
+ *
+ * This host may have been restored from a backup, or a command may have ended
+ * before it reached this host.  A removed host gets nothing, because the record
+ * does not name it.  Each step can be repeated, and pair.conf is stored last.
+ */
+#include "catch-up.h"
+#include "duetctl/run/reach.h"
+#include "duetctl/witness/instance.h"
+#include "etcd-move.h"
+
+static json_t *
+describe_etcd (const struct volume_conf *pair)
+{
+  CLEANUP_FREE char *urls = instance_get_urls (pair);
+
+  return json_pack ("{s:s?, s:s}", "ca", conf_value (pair, "etcd-ca"), "urls",
+                    urls);
+}
+
+json_t *
+catch_up_answer (struct cluster *cluster, const json_t *request)
+{
+  json_auto_t *etcd = describe_etcd (cluster->pair);
+  bool is_working;
+
+  if (json_equal (etcd, json_object_get (request, "etcd")))
+    return json_object ();
+  complain_silence (true);
+  is_working = cluster_read (cluster) && !is_true (cluster->record, "frozen");
+  complain_silence (false);
+  if (!is_working || record_has_retired (id_at (request, "host")) ||
+      !has_key (cluster_hosts (cluster), text_at (request, "host")))
+    return json_object ();
+  return json_pack ("{s:O, s:O, s:o, s:o}", "etcd", etcd, "record",
+                    cluster->record, "hosts", record_json (record_stored ()),
+                    "files", shared_files_read (cluster->pair));
+}
+
+/* No VOLUME.conf may name a host that the new pair.conf lacks.  A node with
+ * other hosts stops first, because it may be unable to restart until then.
+ */
+static bool
+follow_record (struct cluster *cluster, json_t *record)
+{
+  object_foreach (key, entry, json_object_get (record, "volumes")) {
+    const char *name = text_at (entry, "name");
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+    if (conf != NULL && !conf_is_elsewhere (conf) &&
+        conf->serial != number_at (entry, "serial") &&
+        !units_run_job ("stop", "duet", name))
+      return false;
+  }
+  /* The next run repeats what has failed for a volume. */
+  cluster->record = json_incref (record);
+  json_decref (sync_volumes (cluster));
+  json_decrefp (&cluster->record);
+  return true;
+}
+
+static bool
+store_files (const json_t *answer)
+{
+  const json_t *etcd = json_object_get (answer, "etcd");
+
+  if (!conf_files_write (instance_urls_path (text_at (etcd, "ca")),
+                         files_text ("%s\n", text_at (etcd, "urls"))))
+    return false;
+  object_foreach (path, text, json_object_get (answer, "files"))
+    if (!json_is_string (text) ||
+        !conf_files_write (path, json_string_value (text)))
+      return false;
+  return true;
+}
+
+/* The move is over for the other hosts, so the previous etcd is of no use. */
+static void
+leave_previous_etcd (const struct cluster *cluster, const json_t *record)
+{
+  struct instance previous;
+  bool is_done = true;
+
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    if (has_key (entry_hosts (entry), cluster->me))
+      is_done &= etcd_move_restart (text_at (entry, "name"));
+  if (is_done &&
+      instance_read (conf_value (cluster->pair, "etcd-ca"), &previous))
+    instance_delete_file (previous.id);
+}
+
+static void
+adopt (struct cluster *cluster, const char *source, const json_t *answer)
+{
+  json_t *record = json_object_get (answer, "record");
+  CLEANUP_CLOSE int pair_lock = lock_try_pair ();
+
+  /* A running command has the lock, and stores the files itself. */
+  if (pair_lock == -1)
+    return;
+  CLEANUP_CLOSE int lock = sync_lock ();
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  json_auto_t *before = describe_etcd (cluster->pair);
+  json_auto_t *now = pair != NULL ? describe_etcd (pair) : NULL;
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+
+  if (lock == -1 || !json_equal (before, now) ||
+      number_at (record, "revision") < number_at (stored, "revision"))
+    return;
+  /* A removed host must lose its login here before the new keys arrive. */
+  if (!change_adopt_record (json_object_get (answer, "hosts")))
+    return;
+  complain ("this host has missed a change of the cluster.  It takes %s and "
+            "the keys from %s.",
+            cluster->pair->path, source);
+  if (!follow_record (cluster, record) || !store_files (answer))
+    return;
+  CLEANUP_CONF struct volume_conf *next = conf_files_read_pair ();
+
+  if (next != NULL && !etcd_move_awaits (record, next, cluster->me))
+    leave_previous_etcd (cluster, record);
+}
+
+void
+catch_up_run (struct cluster *cluster)
+{
+  json_auto_t *request = json_pack ("{s:s, s:s, s:o}", "step", "files", "host",
+                                    cluster->me, "etcd",
+                                    describe_etcd (cluster->pair));
+
+  volume_foreach_other (node, cluster->pair) {
+    json_auto_t *answer = reach_has_ssh (node)
+      ? remote_send (volume_via (cluster->pair), node,
+                     WORDS ("host", "--second"), request)
+      : NULL;
+    const json_t *etcd = json_object_get (answer, "etcd");
+
+    if (!has_key (answer, "files") ||
+        id_at (json_object_get (answer, "hosts"), "id") != record_stored ()->id)
+      continue;
+    /* All members that this host knew may have been replaced. */
+    if (json_equal (json_object_get (etcd, "ca"),
+                    json_object_get (json_object_get (request, "etcd"), "ca")))
+      instance_store_urls (cluster->pair, text_at (etcd, "urls"));
+    else
+      adopt (cluster, node->name, answer);
+    return;
+  }
+}

@@ -1,0 +1,656 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * members.c: changes the members of etcd through its member API.
+ *
+ * A lost member is removed.  Its successor joins as a learner, and is promoted
+ * when it has the data.  No progress is recorded: each step follows from etcd's
+ * list of members, so any host can continue.  A key with a lease lets one host
+ * act at a time.
+ */
+#include "arbiter/arbiter.h"
+#include "base/clock.h"
+#include "conf/uri.h"
+#include "duetctl/decide/etcd-plan.h"
+#include "duetctl/host/task.h"
+#include "duetctl/output/waiting.h"
+#include "duetctl/run/reach.h"
+#include "duetctl/witness/instance.h"
+#include "health/problems.h"
+#include "members.h"
+
+#define LOCK_KEY   CLUSTER_PREFIX "members-lock"
+/* Since when each member is silent, and the hosts that have failed. */
+#define STATE_FILE "/run/duet-members.json"
+
+enum {
+  LOCK_S = 120,
+  RETRY_MS = 500,
+  CHANGE_MS = 30000,  /* etcd refuses a change while its members reconnect */
+  FAILED_MS = 300000, /* a host that has failed gets no member for so long */
+  STEPS_MAX = 3 * HOSTS_MAX,
+};
+
+struct members {
+  struct cluster *cluster;
+  struct instance instance;
+  bool is_commanded;
+  json_t *list;  /* from etcd */
+  json_t *state; /* see STATE_FILE */
+  struct etcd_view view;
+  json_t *credentials; /* for the next member */
+  int prepared;        /* the host that they are for */
+};
+
+#define CLEANUP_MEMBERS __attribute__ ((cleanup (close_members)))
+
+#define node_of(members, host) \
+  calls_node ((members)->cluster, view_host ((members)->cluster, host))
+#define member_at(members, i) json_array_get ((members)->list, (size_t) (i))
+
+static void
+close_members (struct members *members)
+{
+  json_decref (members->list);
+  json_decref (members->state);
+  json_decref (members->credentials);
+}
+
+/* Returns false if duet has not installed the etcd of this cluster. */
+static bool
+open_members (struct members *members, struct cluster *cluster,
+              bool is_commanded)
+{
+  json_t *state = is_commanded ? NULL : files_load (STATE_FILE);
+
+  *members = (struct members){ .cluster = cluster,
+                               .is_commanded = is_commanded,
+                               .state = state != NULL ? state : json_object (),
+                               .prepared = NO_HOST };
+  return instance_read (conf_value (cluster->pair, "etcd-ca"),
+                        &members->instance);
+}
+
+static struct remote_target
+target_of (const struct members *members, int host)
+{
+  const struct cluster *cluster = members->cluster;
+
+  if (host == view_index (cluster, cluster->me))
+    return (struct remote_target){ .via = NULL };
+  return (struct remote_target){ .via = volume_via (cluster->pair),
+                                 .node = node_of (members, host) };
+}
+
+/* ----------------------------------------------------------------- the view */
+
+/* A member that has never started has only the URLs for its peers.  Its port
+ * for clients is the one before.
+ */
+static void
+append_client_urls (char **text, const json_t *member)
+{
+  list_foreach (one, json_object_get (member, "peerURLs")) {
+    const char *url = json_is_string (one) ? json_string_value (one) : "";
+    const char *colon = strrchr (url, ':');
+
+    if (colon != NULL)
+      format_append (text, "%s%.*s:%lu", *text != NULL ? "," : "",
+                     (int) (colon - url), url,
+                     strtoul (colon + 1, NULL, 10) - 1);
+  }
+}
+
+static int
+find_host (const struct members *members, const json_t *member)
+{
+  const char *name = text_at (member, "name");
+  CLEANUP_FREE char *urls = NULL;
+
+  append_client_urls (&urls, member);
+  for (int i = 0; i < members->view.host_count; i++) {
+    const struct conf_node *node = node_of (members, i);
+    CLEANUP_FREE char *own = node != NULL ? instance_select_urls (urls, node)
+                                          : NULL;
+
+    if (name[0] != '\0' ? names_is_host (name, view_name (members->cluster, i))
+                        : own != NULL)
+      return i;
+  }
+  return NO_HOST;
+}
+
+static bool
+answers (const json_t *member)
+{
+  CLEANUP_CLUSTER struct cluster one = { .pair = NULL };
+  CLEANUP_FREE char *urls = NULL;
+  bool good;
+
+  append_client_urls (&urls, member);
+  complain_silence (true);
+  good = urls != NULL &&
+    cluster_connect (&one, conf_files_read_pair (), urls) &&
+    cluster_read (&one);
+  complain_silence (false);
+  return good;
+}
+
+static uint64_t
+rebuild_after_ms (const struct volume_conf *pair)
+{
+  const char *value = conf_value (pair, "rebuild-after");
+  uint64_t ms = options_default (&file_table, "rebuild-after");
+
+  if (value != NULL)
+    values_time (value, 1000, &ms);
+  return ms;
+}
+
+static struct etcd_host
+describe_host (const struct members *members, int host)
+{
+  const struct cluster *cluster = members->cluster;
+  const char *id = view_host (cluster, host);
+  const struct conf_node *node = node_of (members, host);
+  CLEANUP_FREE char *listed = node != NULL
+    ? instance_select_urls (conf_value (cluster->pair, "etcd"), node)
+    : NULL;
+
+  return (struct etcd_host){
+    .is_up = node != NULL &&
+      (members->is_commanded || has_key (cluster->reports, id)),
+    .is_leaving = is_true (json_object_get (cluster_hosts (cluster), id),
+                           "leaving"),
+    .has_failed = clock_ms () <
+      number_at (json_object_get (members->state, "failed"), id),
+    .is_listed = listed != NULL,
+  };
+}
+
+/* Unless it ASKS_ALL, asks only the members that this host may find lost. */
+static void
+describe_members (struct members *members, bool asks_all)
+{
+  const json_t *before = json_object_get (members->state, "silent");
+  struct etcd_view *view = &members->view;
+  json_t *silent = json_object ();
+
+  list_foreach (one, members->list) {
+    struct etcd_member *member = &view->members[view->member_count++];
+    const char *id = text_at (one, "ID");
+    int host = find_host (members, one);
+    bool is_asked = asks_all || host == NO_HOST || host == view->me ||
+      !view->hosts[host].is_up;
+
+    member->host = host;
+    member->is_learner = is_true (one, "isLearner");
+    member->is_silent = is_asked && !member->is_learner && !answers (one);
+    if (!member->is_silent)
+      continue;
+    set_number (silent, id,
+                has_key (before, id) ? number_at (before, id) : clock_ms ());
+    member->silent_ms = clock_ms () - number_at (silent, id);
+  }
+  json_object_set_new (members->state, "silent", silent);
+}
+
+/* The list comes from the member that has just answered a linearizable read. */
+static bool
+survey (struct members *members, bool asks_all)
+{
+  struct cluster *cluster = members->cluster;
+  json_auto_t *answer = etcd_ask_members (cluster->etcd, "list",
+                                          json_object ());
+  json_t *list = json_object_get (answer, "members");
+  size_t hosts = json_object_size (cluster_hosts (cluster));
+
+  if (json_array_size (list) == 0 || json_array_size (list) > ETCD_MEMBERS_MAX)
+    return false;
+  json_decref (members->list);
+  members->list = json_incref (list);
+  members->view = (struct etcd_view){
+    .host_count = hosts < HOSTS_MAX ? (int) hosts : HOSTS_MAX,
+    .me = view_index (cluster, cluster->me),
+    .after_ms = rebuild_after_ms (cluster->pair),
+    .is_commanded = members->is_commanded,
+  };
+  for (int i = 0; i < members->view.host_count; i++)
+    members->view.hosts[i] = describe_host (members, i);
+  describe_members (members, asks_all);
+  return true;
+}
+
+static bool
+survey_again (struct members *members)
+{
+  if (!cluster_read (members->cluster))
+    return false;
+  if (!survey (members, true))
+    return fail_with (false, "etcd does not list its members: %s.",
+                      etcd_last_reason (members->cluster->etcd));
+  return true;
+}
+
+static bool
+has_member (const struct members *members, int host)
+{
+  for (int i = 0; i < members->view.member_count; i++)
+    if (members->view.members[i].host == host)
+      return true;
+  return false;
+}
+
+static bool
+store_voters (const struct members *members)
+{
+  CLEANUP_FREE char *urls = NULL;
+
+  list_foreach (member, members->list)
+    if (!is_true (member, "isLearner"))
+      append_client_urls (&urls, member);
+  return urls == NULL || instance_store_urls (members->cluster->pair, urls);
+}
+
+/* ----------------------------------------------------------------- the lock */
+
+/* Returns the lease, or NULL if another host has the lock. */
+static json_t *
+take_lock (const struct cluster *cluster)
+{
+  json_auto_t *lease = etcd_ask (cluster->etcd, "/v3/lease/grant",
+                                 json_pack ("{s:i}", "TTL", LOCK_S));
+  const char *id = string_at (lease, "ID");
+  json_auto_t *answer = NULL;
+
+  if (id == NULL)
+    return NULL;
+  answer = etcd_ask (
+    cluster->etcd, "/v3/kv/txn",
+    json_pack ("{s:[{s:o, s:s, s:s, s:s}], s:[{s:{s:o, s:o, s:s}}]}", "compare",
+               "key", etcd_encode (LOCK_KEY), "target", "CREATE", "result",
+               "EQUAL", "create_revision", "0", "success", "request_put", "key",
+               etcd_encode (LOCK_KEY), "value", etcd_encode (cluster->me),
+               "lease", id));
+  if (is_true (answer, "succeeded"))
+    return json_string (id);
+  /* A transaction that was sent twice may have taken the lock. */
+  json_decref (etcd_ask (cluster->etcd, "/v3/lease/revoke",
+                         json_pack ("{s:s}", "ID", id)));
+  return NULL;
+}
+
+static json_t *
+await_lock (const struct members *members)
+{
+  uint64_t until_ms = clock_ms () + (LOCK_S + 10) * 1000;
+  json_t *lease;
+
+  waiting_set_step ("waiting for a host that changes the members of etcd");
+  while ((lease = take_lock (members->cluster)) == NULL &&
+         members->is_commanded && clock_ms () < until_ms)
+    run_sleep_ms (RETRY_MS);
+  return lease;
+}
+
+static void
+release_lock (const struct cluster *cluster, json_t *lease)
+{
+  json_decref (etcd_ask (cluster->etcd, "/v3/lease/revoke",
+                         json_pack ("{s:O}", "ID", lease)));
+}
+
+/* ---------------------------------------------------------------- the steps */
+
+/* The timer's messages go to the journal. */
+static void
+announce (const struct members *members, const char *what, int host)
+{
+  const char *name = host != NO_HOST ? view_name (members->cluster, host)
+                                     : "an unknown host";
+
+  waiting_set_step ("changing the member of etcd on %s", name);
+  fprintf (members->is_commanded ? stdout : stderr, "%s on %s\n", what, name);
+}
+
+static void
+note_failure (struct members *members, int host)
+{
+  if (host != NO_HOST)
+    set_number (child_at (members->state, "failed", json_object ()),
+                view_host (members->cluster, host), clock_ms () + FAILED_MS);
+}
+
+/* Returns the credentials for a member at ADDRESSES, from a working member. */
+static json_t *
+get_credentials (const struct members *members, const char *addresses)
+{
+  for (int i = 0; i < members->view.member_count; i++) {
+    const struct etcd_member *member = &members->view.members[i];
+
+    if (member->host == NO_HOST || member->is_silent ||
+        node_of (members, member->host) == NULL)
+      continue;
+    struct remote_target target = target_of (members, member->host);
+    json_t *credentials = instance_certify (&members->instance, &target,
+                                            addresses);
+
+    if (credentials != NULL)
+      return credentials;
+  }
+  return NULL;
+}
+
+/* This comes before the removal of a member, and may download a package. */
+static bool
+prepare_host (struct members *members, int host)
+{
+  const struct conf_node *node = node_of (members, host);
+  struct remote_target target = target_of (members, host);
+
+  waiting_set_step ("preparing %s for etcd", node->name);
+  if ((target.node != NULL && !reach_has_ssh (node)) ||
+      !instance_prepare_host (&members->instance, &target))
+    return fail_with (false, "etcd cannot be installed on %s.", node->name);
+  json_decref (members->credentials);
+  members->credentials = get_credentials (members, node->address);
+  if (members->credentials == NULL)
+    return fail_with (false,
+                      "no member can sign a certificate for %s.  An etcd that "
+                      "an earlier release has installed never can.",
+                      node->name);
+  members->prepared = host;
+  return true;
+}
+
+/* Does etcd have the member with this ID, or at these URLS, in that role? */
+static bool
+shows_result (struct members *members, const char *action,
+              const json_t *request)
+{
+  json_auto_t *answer = etcd_ask_members (members->cluster->etcd, "list",
+                                          json_object ());
+  const json_t *list = json_object_get (answer, "members");
+  const json_t *found = list_find (list, "ID", text_at (request, "ID"));
+  const json_t *url = json_array_get (json_object_get (request, "peerURLs"), 0);
+
+  list_foreach (member, list)
+    if (url != NULL &&
+        list_has_text (json_object_get (member, "peerURLs"),
+                       json_string_value (url)))
+      return true;
+  if (strcmp (action, "remove") == 0)
+    return list != NULL && found == NULL;
+  return found != NULL && !is_true (found, "isLearner");
+}
+
+/* A request may have succeeded without an answer.  Frees REQUEST. */
+static bool
+change_member (struct members *members, const char *action, json_t *request)
+{
+  struct etcd *etcd = members->cluster->etcd;
+  uint64_t until_ms = clock_ms () + CHANGE_MS;
+  json_auto_t *sent = request;
+
+  for (;; run_sleep_ms (RETRY_MS)) {
+    json_auto_t *answer = etcd_ask_members (etcd, action, json_incref (sent));
+    const char *why = files_text ("%s", etcd_last_reason (etcd));
+
+    if (answer != NULL || shows_result (members, action, sent))
+      return true;
+    if (clock_ms () > until_ms)
+      return fail_with (false, "etcd refuses to %s a member (%s).", action,
+                        why);
+  }
+}
+
+static bool
+change_by_id (struct members *members, const char *action, int member)
+{
+  return change_member (
+    members, action,
+    json_pack ("{s:s}", "ID", text_at (member_at (members, member), "ID")));
+}
+
+static bool
+remove_member (struct members *members, int member)
+{
+  int host = members->view.members[member].host;
+
+  announce (members, "Removing the member of etcd", host);
+  if (!members->is_commanded)
+    note_failure (members, host);
+  return change_by_id (members, "remove", member);
+}
+
+static bool
+add_learner (struct members *members, int host)
+{
+  const struct conf_node *node = node_of (members, host);
+  struct remote_target target = target_of (members, host);
+  CLEANUP_FREE char *peers = NULL, *urls = NULL;
+  unsigned port;
+
+  announce (members, "Adding a member of etcd", host);
+  port = instance_clear_host (&members->instance, &target, node);
+  if (port == 0)
+    return fail_with (false, "etcd cannot be installed on %s.", node->name);
+  urls = instance_format_urls (node, port + 1);
+  if (!change_member (members, "add",
+                      json_pack ("{s:o, s:b}", "peerURLs", list_split (urls),
+                                 "isLearner", true)))
+    return false;
+  list_foreach (member, members->list)
+    list_foreach (url, json_object_get (member, "peerURLs"))
+      format_append (&peers, "%s%s=%s", peers != NULL ? "," : "",
+                     text_at (member, "name"), json_string_value (url));
+  if (!instance_add_member (&members->instance, &target, node, port, peers,
+                            json_string_value (members->credentials)))
+    return fail_with (false, "the new member of etcd does not start on %s.",
+                      node->name);
+  return true;
+}
+
+/* etcd refuses the promotion until the learner has the data. */
+static bool
+promote_learner (struct members *members, int member)
+{
+  int host = members->view.members[member].host;
+
+  announce (members, "Promoting the member of etcd", host);
+  if (change_by_id (members, "promote", member))
+    return true;
+  note_failure (members, host);
+  change_by_id (members, "remove", member);
+  return fail_with (false,
+                    "the new member on %s has not received etcd's data.  Allow "
+                    "the TCP ports 2390 to 2419, and see journalctl -u "
+                    "'duet-witness-*' there.",
+                    view_name (members->cluster, host));
+}
+
+/* The caller has the lock.  Another host may have acted before that. */
+static bool
+take_step (struct members *members)
+{
+  struct etcd_step step;
+
+  if (!survey_again (members))
+    return false;
+  step = etcd_plan_members (&members->view);
+  if (step.host != NO_HOST && step.host != members->prepared)
+    return true;
+  switch (step.action) {
+  case ETCD_PLAN_REMOVE: return remove_member (members, step.member);
+  case ETCD_PLAN_PROMOTE: return promote_learner (members, step.member);
+  case ETCD_PLAN_ADD:
+    if (add_learner (members, step.host))
+      return true;
+    note_failure (members, step.host);
+    return false;
+  default: return true;
+  }
+}
+
+/* Starts from a survey, and ends with one.  After a failure, another host gets
+ * its turn.  Returns false if a step has failed.
+ */
+static bool
+take_steps (struct members *members)
+{
+  bool good = true;
+
+  for (int i = 0; i < STEPS_MAX; i++) {
+    struct etcd_step step = etcd_plan_members (&members->view);
+    json_auto_t *lease = NULL;
+
+    if (step.action == ETCD_PLAN_KEEP)
+      break;
+    if (step.host != NO_HOST && step.host != members->prepared &&
+        !prepare_host (members, step.host)) {
+      note_failure (members, step.host);
+      members->view.hosts[step.host].has_failed = true;
+      good = false;
+      continue;
+    }
+    if ((lease = await_lock (members)) == NULL)
+      break;
+    bool is_done = take_step (members);
+
+    release_lock (members->cluster, lease);
+    good &= is_done;
+    if (!survey_again (members) || !store_voters (members))
+      return false;
+    if (!is_done && step.action == ETCD_PLAN_REMOVE)
+      break;
+  }
+  return good;
+}
+
+static bool
+is_complete (const struct etcd_view *view)
+{
+  int working = 0;
+
+  for (int i = 0; i < view->member_count; i++)
+    working += !view->members[i].is_learner && !view->members[i].is_silent;
+  return working == view->member_count &&
+    (working >= ETCD_VOTERS || working == view->host_count);
+}
+
+/* ---------------------------------------------------------------- the timer */
+
+/* This host's member may have been replaced while the host was away. */
+static void
+delete_former_member (struct members *members)
+{
+  struct remote_target here = { .via = NULL };
+  json_auto_t *lease = NULL;
+
+  if (has_member (members, members->view.me) ||
+      !instance_is_here (&members->instance) ||
+      (lease = take_lock (members->cluster)) == NULL)
+    return;
+  if (survey_again (members) && !has_member (members, members->view.me))
+    instance_clear_host (&members->instance, &here,
+                         node_of (members, members->view.me));
+  release_lock (members->cluster, lease);
+}
+
+static void
+replace_lost_member (struct members *members)
+{
+  complain_collect (true);
+  bool good = take_steps (members);
+  json_auto_t *why = complain_take ();
+
+  complain_collect (false);
+  if (!good)
+    json_object_set (members->state, "failure", why);
+}
+
+void
+members_watch (struct cluster *cluster, json_t *problems)
+{
+  CLEANUP_MEMBERS struct members members = { .list = NULL };
+
+  if (cluster->record == NULL || !open_members (&members, cluster, false))
+    return;
+  json_auto_t *before = json_deep_copy (members.state);
+
+  if (!survey (&members, false))
+    return;
+  store_voters (&members);
+  /* A command changes the members itself, or installs another etcd. */
+  if (!task_is_locked (PAIR_NAME) && !is_true (cluster->record, "frozen")) {
+    replace_lost_member (&members);
+    if (cluster->record != NULL)
+      delete_former_member (&members);
+  }
+  if (is_complete (&members.view))
+    json_object_del (members.state, "failure");
+  if (has_key (members.state, "failure"))
+    problems_add (problems, PROBLEM_ETCD, "cluster",
+                  "a lost member of etcd is not replaced, because %s  If its "
+                  "host is lost, remove it with duetctl host remove.  "
+                  "Otherwise, run: duetctl host add",
+                  text_at (members.state, "failure"));
+  if (!json_equal (before, members.state))
+    files_save (STATE_FILE, members.state);
+}
+
+/* ------------------------------------------------------------- the commands */
+
+/* Does member I have the addresses that its host has in NEXT? */
+static bool
+fits (const struct members *members, int i, const struct volume_conf *next)
+{
+  int host = members->view.members[i].host;
+  const struct conf_node *node = host != NO_HOST
+    ? volume_find_node (next, view_name (members->cluster, host))
+    : NULL;
+  CLEANUP_FREE char *urls = NULL, *wanted = NULL;
+
+  append_client_urls (&urls, member_at (members, i));
+  if (node == NULL || urls == NULL)
+    return false;
+  wanted = instance_format_urls (
+    node, (unsigned) strtoul (strrchr (urls, ':') + 1, NULL, 10));
+  return instance_has_same_urls (urls, wanted);
+}
+
+bool
+members_can_serve (struct cluster *cluster, const struct volume_conf *next)
+{
+  CLEANUP_MEMBERS struct members members = { .list = NULL };
+  json_auto_t *credentials = NULL;
+
+  if (!open_members (&members, cluster, true) || !survey (&members, true))
+    return false;
+  for (int i = 0; i < members.view.member_count; i++)
+    if (!fits (&members, i, next))
+      return false;
+  if (is_complete (&members.view) &&
+      members.view.member_count == next->node_count)
+    return true;
+  /* This etcd gets another member now, or when one is lost. */
+  credentials = get_credentials (&members, next->nodes[0].address);
+  return credentials != NULL;
+}
+
+bool
+members_repair (struct cluster *cluster)
+{
+  CLEANUP_MEMBERS struct members members = { .list = NULL };
+
+  if (!open_members (&members, cluster, true))
+    return true;
+  if (!survey_again (&members))
+    return false;
+  take_steps (&members);
+  if (cluster->record != NULL && is_complete (&members.view))
+    return true;
+  return fail_with (false,
+                    "etcd lacks a working member.  See journalctl -u "
+                    "'duet-witness-*' on its hosts, and make room on their "
+                    "system disks.");
+}
