@@ -282,7 +282,8 @@ WRAP (bool, create_import, struct creation *creation)
 
   disk_resize (data, BLOCKS * BLOCK);
   disk_write_block (data, 0, IMPORTED_WRITE);
-  return world_begin_call () == FAULT_NONE;
+  return world_begin_call () == FAULT_NONE ||
+    fail_with (false, "the image cannot be read.");
 }
 
 WRAP (void, image_close, struct image *image UNUSED)
