@@ -319,7 +319,7 @@ read_arguments (struct command_line *line, int count, char **words)
   allowed = most;
   if (line->socket != NULL && with_volume &&
       (command->scope == SCOPE_NODE || command->scope == SCOPE_FUTURE_NODE ||
-       command->scope == SCOPE_PRIMARY))
+       command->scope == SCOPE_CURRENT || command->scope == SCOPE_PRIMARY))
     allowed--; /* -s names the node already */
   if (count > allowed && is_group (command))
     return help_refuse_command (files_text ("%s %s", command->name, words[0]),

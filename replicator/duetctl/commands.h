@@ -101,6 +101,7 @@ enum command_group {
 enum command_scope {
   SCOPE_NODE,           /* a control socket, given by -s or VOLUME */
   SCOPE_FUTURE_NODE,    /* like SCOPE_NODE, but the node need not run yet */
+  SCOPE_CURRENT,        /* like SCOPE_NODE, but see find_node_current */
   SCOPE_PRIMARY,        /* the control socket of the primary */
   SCOPE_PRIMARY_VOLUME, /* like SCOPE_PRIMARY, but allows both -s and VOLUME */
   SCOPE_VOLUMES,        /* access to the configuration; -s is refused */

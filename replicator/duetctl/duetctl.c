@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/cluster.h"
 #include "cluster/shutdown.h"
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
 #include "host/files.h"
+#include "host/location.h"
 #include "record/record.h"
 #include "run/tunnel.h"
 #include "version.h"
@@ -22,21 +24,26 @@
 static int
 forward_to_primary (const struct command_line *line)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
-  const struct conf_node *peer = volume_other_node (conf);
-  json_auto_t *node = volume_ask_status (line->volume, conf);
-  int status;
+  CLEANUP_LOCATION struct location location = location_find (line->volume);
+  json_auto_t *node = ask_status_quietly (line->socket);
+  int copy = location_copy_of (&location, node), status;
 
-  if (peer == NULL || is_true (node, "serving") || !peer_is (node, "serving"))
+  if (copy == -1 || location.count < CONF_NODES || is_true (node, "serving") ||
+      !peer_is (node, "serving"))
     return -1;
+  const struct conf_node *peer = location.hosts[1 - copy];
+
   node = present_confirm (line->socket, node, &status);
   if (node == NULL)
     return status;
   if (!peer_is (node, "serving"))
     return -1;
   /* A tunnel lets the command follow the role even if the peer is older. */
-  if (conf->key != 0 && line->command->scope == SCOPE_PRIMARY) {
-    CLEANUP_FREE char *tunnel = find_node_on (line->volume, conf, peer);
+  if (location.is_in_cluster &&
+      (line->command->scope == SCOPE_PRIMARY ||
+       !location_is_local (&location, copy))) {
+    CLEANUP_FREE char *tunnel = find_node_on (line->volume, location.conf,
+                                              peer);
     struct command_line there = *line;
 
     there.socket = tunnel;
@@ -62,18 +69,12 @@ forward_to_primary (const struct command_line *line)
 static bool
 check_own_copy (const struct command_line *line)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
   const char *to = line->options[OPTION_TO];
   bool means_this = line->command->run == run_discard ||
     line->command->run == run_promote ||
     (to != NULL && (strcmp (to, "this") == 0 || strcmp (to, "peer") == 0));
 
-  return !means_this || !conf_is_elsewhere (conf) ||
-    fail_with (
-      false,
-      "%s has no copy on this host.  Run the command on the host whose "
-      "copy you mean: duetctl list.",
-      line->volume);
+  return !means_this || volume_check_copy (line->volume);
 }
 
 static int
@@ -81,9 +82,23 @@ run_at_socket (const struct command_line *line)
 {
   int status = line->command->run (line);
 
-  if (status == EXIT_REFUSED && line->command->scope != SCOPE_NODE)
+  if (status == EXIT_REFUSED && line->command->scope != SCOPE_NODE &&
+      line->command->scope != SCOPE_CURRENT)
     ask_report_primary (line->socket);
   return status;
+}
+
+/* A command that another host has sent, or that may not use other hosts, means
+ * the node of this host.
+ */
+static char *
+choose_socket (const struct command_line *line, char volume[CONF_VOLUME])
+{
+  if (line->command->scope == SCOPE_FUTURE_NODE)
+    return find_future_node (line->volume, volume);
+  if (line->command->scope == SCOPE_NODE || line->peer_via == NULL)
+    return find_node (line->volume, volume);
+  return find_node_current (line->volume, volume);
 }
 
 /* Runs the command on the node that -s or the VOLUME argument selects.  If
@@ -105,8 +120,7 @@ run_at_node (struct command_line *line)
     complain (RECORD_RETIRED);
   if (line->volume != NULL && !check_own_copy (line))
     return EXIT_USAGE;
-  found = scope == SCOPE_FUTURE_NODE ? find_future_node (line->volume, volume)
-                                     : find_node (line->volume, volume);
+  found = choose_socket (line, volume);
   if (found == NULL)
     return EXIT_USAGE;
   line->socket = found;
@@ -150,6 +164,27 @@ run_for_caller (struct command_line *line)
   return status == ASK_NOT_PRIMARY ? REMOTE_NOT_PRIMARY : status;
 }
 
+/* While a host of a cluster was away, a name may have passed to another volume.
+ * These commands would then destroy or export the data of the wrong one.
+ * Returns the exit status.
+ */
+static int
+confirm_names (const struct command_line *line)
+{
+  int (*run) (const struct command_line *) = line->command->run;
+  const char *list = run == run_group_delete ? line->options[OPTION_VOLUMES]
+                                             : line->volume;
+
+  if (list == NULL ||
+      (run != run_rollback && run != run_rollback_stop && run != run_resize &&
+       run != run_snapshot_delete && run != run_group_delete &&
+       run != run_backup))
+    return EXIT_OK;
+  json_auto_t *names = list_split (list);
+
+  return use_confirm_names (names);
+}
+
 static int
 show_help_on (int count, char **words)
 {
@@ -170,6 +205,8 @@ run_command (struct command_line *line, int count, char **words)
   if (is_given (line, OPTION_HELP))
     return show_help_on (count, words);
   status = command_line_read_command (line, count, words);
+  if (status == EXIT_OK)
+    status = confirm_names (line);
   if (status != EXIT_OK)
     return status;
   if (line->command->scope == SCOPE_ANY)

@@ -18,9 +18,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/free-space.h"
+#include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
-#include "duetctl/host/thin-status.h"
 #include "duetctl/pair/pair.h"
 #include "exportname.h"
 #include "restore.h"
@@ -414,15 +413,19 @@ rollback_finish (const char *volume)
   CLEANUP_CLOSE int lock = task_lock (volume, true);
   int status = EXIT_OK;
   json_auto_t *task = task_read (volume, TASK_ROLLBACK);
+  CLEANUP_LOCATION struct location location = location_find (volume);
   CLEANUP_FREE char *socket = NULL;
   char name[CONF_VOLUME];
 
   if (lock == -1)
     return EXIT_REFUSED;
-  if (task != NULL && is_volume (volume) &&
-      (socket = find_future_node (volume, name)) != NULL)
+  if (task != NULL && is_volume (volume))
+    socket = (location.is_here ? find_future_node : find_node) (volume, name);
+  if (socket != NULL)
     status = resume (
       &(struct rollback_request){ .socket = socket, .volume = volume }, task);
+  else if (task != NULL && location.is_in_cluster)
+    status = EXIT_UNREACHABLE;
   if (status == EXIT_OK)
     task_end (volume, TASK_ROLLBACK);
   return status;
@@ -478,30 +481,52 @@ has_room (const char *host, uint64_t free_bytes, uint64_t bytes)
   return free_bytes >= bytes;
 }
 
-/* A host whose free space is unknown passes. */
-static bool
-check_room (const struct rollback_request *request, const char *volumes,
-            const char *via)
+/* Returns what the VOLUMES need on the disk that has the COPY of LOCATION.
+ * VOLUMES has the bytes for each name.
+ */
+static uint64_t
+bytes_on (const struct location *location, int copy, json_t *volumes)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->volume);
-  const struct conf_node *peer = volume_other_node (conf);
-  CLEANUP_FREE char *file = volume_file (request->volume, conf);
-  json_auto_t *sockets = snapshot_group_sockets (volumes);
-  json_auto_t *node = via != NULL && peer != NULL
-    ? remote_ask (via, peer, WORDS ("status", request->volume, "--json"))
-    : NULL;
-  json_t *there = json_object_get (node, "space");
-  struct free_space here;
   uint64_t bytes = MIB;
+
+  object_foreach (name, needed, volumes) {
+    CLEANUP_LOCATION struct location other = location_find (name);
+
+    if (location_copy_on (&other, location->hosts[copy]->name) != -1 &&
+        strcmp (pools_of_volume (other.conf),
+                pools_of_volume (location->conf)) == 0)
+      bytes += number_at (volumes, name);
+  }
+  return bytes;
+}
+
+/* Checks the hosts that have a copy.  NODE is the status from request->socket.
+ * A host whose free space is unknown passes.
+ */
+static bool
+check_room (const struct rollback_request *request, const json_t *node,
+            const char *volumes, const char *via)
+{
+  CLEANUP_LOCATION struct location location = location_find (request->volume);
+  json_auto_t *sockets = snapshot_group_sockets (volumes);
+  json_auto_t *needed = json_object ();
   bool fits = sockets != NULL;
 
   object_foreach (volume, socket, sockets)
-    bytes += needed_bytes (json_string_value (socket), request->options.name);
-  thin_status_renew ();
-  if (free_space_of_path (file, &here))
-    fits &= has_room ("this host", here.free_bytes, bytes);
-  if (json_is_object (there))
-    fits &= has_room (peer->name, number_at (there, "free_bytes"), bytes);
+    set_number (
+      needed, volume,
+      needed_bytes (json_string_value (socket), request->options.name));
+  for (int i = 0; i < location.count; i++) {
+    bool is_written = i == location_copy_of (&location, node) ||
+      peer_is (node, "connected");
+    uint64_t free_bytes;
+
+    if (is_written && location_read_room (&location, i, via, &free_bytes))
+      fits &= has_room (location_is_local (&location, i)
+                          ? "this host"
+                          : location.hosts[i]->name,
+                        free_bytes, bytes_on (&location, i, needed));
+  }
   return fits;
 }
 
@@ -542,7 +567,5 @@ rollback_check (const struct rollback_request *request, const char *volumes,
               volume, WIRE_SNAPSHOTS_MAX);
     return EXIT_REFUSED;
   }
-  return check_room (request, volumes, connected ? peer_via : NULL)
-    ? EXIT_OK
-    : EXIT_REFUSED;
+  return check_room (request, node, volumes, peer_via) ? EXIT_OK : EXIT_REFUSED;
 }

@@ -3,6 +3,7 @@
  * snapshot-commands.c: the arguments and the output of "duetctl snapshot".
  */
 #include "duetctl/commands.h"
+#include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
 #include "snapshot.h"
 
@@ -226,6 +227,23 @@ run_rollback (const struct command_line *line)
   return EXIT_USAGE;
 }
 
+/* In a cluster, each host can run a rollback. */
+static bool
+check_other_hosts (const char *volume)
+{
+  CLEANUP_LOCATION struct location location = location_find (volume);
+  const struct volume_conf *hosts = location.is_in_cluster ? location.conf->pair
+                                                           : NULL;
+
+  volume_foreach_other (node, hosts)
+    if (task_is_locked_on (volume_via (hosts), node, volume))
+      return fail_with (false,
+                        "%s: another command changes this volume on %s.  End "
+                        "that command first.",
+                        volume, node->name);
+  return true;
+}
+
 int
 run_rollback_stop (const struct command_line *line)
 {
@@ -234,7 +252,7 @@ run_rollback_stop (const struct command_line *line)
    */
   bool locks = line->volume != NULL && geteuid () == 0;
   CLEANUP_CLOSE int lock = locks ? task_lock (line->volume, false) : -1;
-  int status = !locks || lock != -1
+  int status = !locks || (lock != -1 && check_other_hosts (line->volume))
     ? ask_to (line->socket, snapshot_request ("rollback", ""))
     : EXIT_REFUSED;
 

@@ -2,9 +2,9 @@
 /*
  * snapshot-group.c: creates a snapshot of several volumes at one instant.
  *
- * The command has a connection to this machine's node of each volume.  A node
- * that is not the primary forwards the steps to its peer.  Each step begins
- * when the previous one has succeeded on all volumes:
+ * The command has a connection to one node of each volume.  A node that is not
+ * the primary forwards the steps to its peer.  Each step begins when the
+ * previous one has succeeded on all volumes:
  *
  *   prepare   the node checks the name, and prepares its files
  *   reserve   the volume finishes other commands, and begins no new ones
@@ -66,7 +66,7 @@ snapshot_group_sockets (const char *names)
     CLEANUP_FREE char *socket = NULL;
 
     if (list[i][0] != '\0')
-      socket = find_node (list[i], name);
+      socket = find_node_current (list[i], name);
     else
       complain ("--volumes: a name is missing.  Separate the names with single "
                 "commas,\nsuch as --volumes=data,log.");

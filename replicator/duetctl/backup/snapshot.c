@@ -3,6 +3,7 @@
  * snapshot.c: finds, compares, opens and deletes the snapshots of one volume.
  */
 #include "snapshot.h"
+#include "duetctl/host/location.h"
 #include "exportname.h"
 
 json_t *
@@ -129,15 +130,21 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
     json_array_size (found) > 0 && !is_there ? "lost its" : "no", name, advice);
 }
 
-/* Returns true if the command has succeeded on the other host. */
+/* Returns true if the command has succeeded at the peer of the node on PATH. */
 static bool
-delete_there (const char *via, const char *volume, const char *what,
-              const char *name)
+delete_there (const char *path, const char *via, const char *volume,
+              const char *what, const char *name)
 {
   const char *const words[] = { "snapshot", what, "--", name, volume, NULL };
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  const struct conf_node *peer = volume_other_node (conf);
+  CLEANUP_LOCATION struct location location = location_find (volume);
+  json_auto_t *status = ask_status_quietly (path);
+  int copy = location_copy_of (&location, status);
+  const struct conf_node *peer = copy != -1 ? location.hosts[1 - copy] : NULL;
 
+  if (peer != NULL && location_is_local (&location, 1 - copy))
+    return run_quietly (WORDS ("/proc/self/exe", "snapshot", what,
+                               "--peer-via=none", "--", name, volume)) ==
+      EXIT_OK;
   if (peer != NULL && remote_reach (via, peer) == PEER_READY)
     return remote_run_quietly (via, peer, words) == EXIT_OK;
   if (peer != NULL)
@@ -164,7 +171,7 @@ snapshot_delete (const char *path, const char *volume, json_t *request,
     id = text_at (json_array_get (found, json_array_size (found) - 1), "id");
   }
   if (*status == EXIT_OK && peer_via != NULL && !units_is_connected (volume) &&
-      delete_there (peer_via, volume, text_at (request, "do"), id) &&
+      delete_there (path, peer_via, volume, text_at (request, "do"), id) &&
       answer == NULL)
     answer = json_object ();
   json_object_set_new (answer, "name", text_json (name));

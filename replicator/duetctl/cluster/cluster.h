@@ -45,8 +45,6 @@ struct cluster {
 
 /* ------------------------------------------------------------------ store.c */
 
-#define CLUSTER_COPY files_text ("%s/cluster.json", conf_folder ())
-
 /* Does this host's pair.conf describe a cluster? */
 bool cluster_exists (void);
 /* Takes PAIR, and prepares the connection to its etcd, or only to URLS. */
@@ -297,6 +295,8 @@ struct takeover_request;
  * another volume.  Returns an exit status.
  */
 int use_confirm_name (const char *name);
+/* The same before a command, for those of NAMES that belong to a cluster. */
+int use_confirm_names (const json_t *names);
 /* What takeover_run is for a pair. */
 int use_volume (const struct takeover_request *request, const char *name,
                 json_t **result);

@@ -7,6 +7,7 @@
 #include "catch-up.h"
 #include "cluster.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/location.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
@@ -119,6 +120,15 @@ list_remains (struct cluster *cluster)
 }
 
 static json_t *
+describe_data (const char *volume)
+{
+  CLEANUP_LOCATION struct location location = location_find (volume);
+
+  return json_pack ("{s:b}", "empty",
+                    location.is_here && location_is_empty (&location, 0));
+}
+
+static json_t *
 answer (const json_t *request)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
@@ -133,6 +143,8 @@ answer (const json_t *request)
   if (text_is (request, "step", "record"))
     return (result = files_load (CLUSTER_COPY)) != NULL ? result
                                                         : json_object ();
+  if (text_is (request, "step", "empty"))
+    return describe_data (text_at (request, "volume"));
   if (text_is (request, "step", "follow"))
     return follow (json_object_get (request, "record"));
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))

@@ -44,7 +44,7 @@ read_status (const char *name, bool doubts_peer)
   if (!doubts_peer || !format_status_is (status, "insync"))
     return json_incref (status);
 
-  CLEANUP_FREE char *path = find_node (name, (char[CONF_VOLUME]){ "" });
+  CLEANUP_FREE char *path = find_node_current (name, (char[CONF_VOLUME]){ "" });
   return path != NULL ? present_status (path, &(int){ 0 }) : NULL;
 }
 
@@ -75,9 +75,12 @@ prepare (const struct takeover_request *request, const char *name)
   struct export_description holder;
 
   if (request->snapshot != NULL) {
-    CLEANUP_FREE char *socket = volume_control (name, conf);
+    CLEANUP_FREE char *socket = find_node_current (name,
+                                                   (char[CONF_VOLUME]){ "" });
 
-    return snapshot_check_readable (socket, name, request->snapshot);
+    return socket != NULL
+      ? snapshot_check_readable (socket, name, request->snapshot)
+      : EXIT_UNREACHABLE;
   }
   if (request->dry_run)
     return EXIT_OK;
@@ -96,6 +99,27 @@ use_confirm_name (const char *name)
     return EXIT_NO_VOLUME;
   return known_names_await (name, clock_ms () + SERVE_MS) ? EXIT_OK
                                                           : EXIT_REFUSED;
+}
+
+int
+use_confirm_names (const json_t *names)
+{
+  /* Only root can read the keys for etcd. */
+  bool must_read = geteuid () == 0;
+
+  list_foreach (one, names) {
+    const char *name = json_string_value (one);
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+    if (conf == NULL || conf->key == 0)
+      continue;
+    if (must_read)
+      catch_up ();
+    must_read = false;
+    if (!known_names_await (name, clock_ms ()))
+      return EXIT_REFUSED;
+  }
+  return EXIT_OK;
 }
 
 int

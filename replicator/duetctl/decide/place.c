@@ -31,6 +31,10 @@ room_for (const struct place_view *view, const struct place_volume *volume,
         (one->target == host ||
          (place_has_copy (one, host) && !one->is_in_sync)))
       promised += size_of (one) - one->bytes[host];
+  view_foreach (one, view)
+    if (one != volume && one->pool == volume->pool &&
+        place_has_copy (one, host))
+      promised += one->incoming_bytes;
   return left > promised ? left - promised : 0;
 }
 
@@ -45,7 +49,7 @@ fits (const struct place_view *view, const struct place_volume *volume,
   /* As in a pair, a new and empty volume needs no reserve. */
   if (needed > 0)
     needed += total / 100 * PLACE_RESERVE_PERCENT;
-  return room_for (view, volume, host, freed) > needed;
+  return room_for (view, volume, host, freed) > needed + volume->incoming_bytes;
 }
 
 bool
@@ -90,29 +94,80 @@ has_sibling (const struct place_view *view, const struct place_volume *volume,
   return false;
 }
 
+/* Among the hosts with the highest rank, the one with the most room is best. */
+static unsigned
+rank_of (const struct place_view *view, const struct place_volume *volume,
+         int host)
+{
+  enum { NEAR = 1, WANTED = 2, CAN_GROW = 4 };
+  uint64_t total = view->hosts[host].total_bytes[volume->pool];
+  uint64_t room = room_for (view, volume, host, 0);
+  unsigned rank = room >= volume->full_bytes ? CAN_GROW : 0;
+
+  if (!fits (view, volume, host, 0) ||
+      room - volume->incoming_bytes <= total / 100 * PLACE_RESERVE_PERCENT)
+    return rank;
+  return rank + (volume->is_wanted[host] ? WANTED : 0) +
+    (has_sibling (view, volume, host) ? NEAR : 0);
+}
+
 int
 place_choose (const struct place_view *view, const struct place_volume *volume)
 {
   uint64_t best_room = 0;
-  bool best_is_near = false;
+  unsigned best_rank = 0;
   int best = NO_HOST;
 
   for (int i = 0; i < view->host_count; i++) {
     if (place_check (view, volume, i) != PLACE_OK)
       continue;
     uint64_t room = room_for (view, volume, i, 0);
-    bool is_near = has_sibling (view, volume, i) && fits (view, volume, i, 0) &&
-      room >
-        view->hosts[i].total_bytes[volume->pool] / 100 * PLACE_RESERVE_PERCENT;
+    unsigned rank = rank_of (view, volume, i);
 
     if (best == NO_HOST ||
-        (is_near != best_is_near ? is_near : room > best_room)) {
+        (rank != best_rank ? rank > best_rank : room > best_room)) {
       best = i;
       best_room = room;
-      best_is_near = is_near;
+      best_rank = rank;
     }
   }
   return best;
+}
+
+/* The largest volume is first, because the small ones can fill the gaps. */
+static const struct place_volume *
+pack_volumes (struct place_view *view, size_t first)
+{
+  for (;;) {
+    struct place_volume *next = NULL;
+
+    for (size_t i = first; i < view->count; i++)
+      if (view->volumes[i].hosts[0] == NO_HOST &&
+          (next == NULL ||
+           view->volumes[i].incoming_bytes > next->incoming_bytes))
+        next = &view->volumes[i];
+    if (next == NULL)
+      return NULL;
+    next->hosts[0] = place_choose (view, next);
+    next->hosts[1] = place_choose (view, next);
+    if (next->hosts[1] == NO_HOST)
+      return next;
+  }
+}
+
+const struct place_volume *
+place_new_volumes (struct place_view *view, size_t first)
+{
+  if (pack_volumes (view, first) == NULL)
+    return NULL;
+  /* The volumes may fit if the disks of a guest need not share their hosts. */
+  for (size_t i = first; i < view->count; i++) {
+    struct place_volume *one = &view->volumes[i];
+
+    one->hosts[0] = one->hosts[1] = NO_HOST;
+    one->guest = one->base = 0;
+  }
+  return pack_volumes (view, first);
 }
 
 bool

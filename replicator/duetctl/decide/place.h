@@ -35,6 +35,9 @@ struct place_volume {
   uint64_t bytes[HOSTS_MAX]; /* that each host stores, with the snapshots */
   /* Of superseded copies that may give their room to a rebuild. */
   uint64_t spare_bytes[HOSTS_MAX];
+  uint64_t incoming_bytes;    /* a mirror is about to add them to each copy */
+  uint64_t full_bytes;        /* a new volume can grow to this size; else 0 */
+  bool is_wanted[HOSTS_MAX];  /* the host that creates it */
   bool is_blocked[HOSTS_MAX]; /* other data has its name there */
   bool is_in_use, is_in_sync, is_paused;
   bool has_two_members; /* like is_in_sync, but a copy may lack snapshots */
@@ -74,6 +77,11 @@ bool place_needs_eviction (const struct place_view *view,
 /* Returns the best of these hosts, or NO_HOST. */
 int place_choose (const struct place_view *view,
                   const struct place_volume *volume);
+/* Gives two hosts to each volume of VIEW from the index FIRST on.  Returns NULL,
+ * or a volume that does not fit.
+ */
+const struct place_volume *place_new_volumes (struct place_view *view,
+                                              size_t first);
 /* Should HOST rebuild the second copy of VOLUME?  AFTER_MS 0 means never. */
 bool place_is_lost (const struct place_volume *volume, int host,
                     uint64_t after_ms);

@@ -24,6 +24,9 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 #define SOCKET_UNIT(name) files_text ("duetproxy@%s.socket", name)
 #define ATTACH_UNIT(name) files_text ("duet-attach@%s.service", name)
 
+/* In a cluster: the last record that this host has followed. */
+#define CLUSTER_COPY files_text ("%s/cluster.json", conf_folder ())
+
 bool files_exists (const char *path);
 /* Is PATH below DATA_FOLDER? */
 bool files_is_in_pool (const char *path);

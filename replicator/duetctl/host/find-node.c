@@ -9,8 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "duetctl/run/tunnel.h"
-#include "host.h"
+#include "location.h"
 #include "running-nodes.h"
 
 enum { NODES_MAX = 64 /* limit on the volumes listed in an error message */ };
@@ -74,6 +73,9 @@ report_no_node (const char *volume)
       "%s: its nodes are %s%s%s, and this is %s: run the command on a node.",
       volume, conf->nodes[0].name, two ? " and " : "",
       two ? conf->nodes[1].name : "", host);
+  if (is_node && two && conf->key != 0)
+    complain ("To reach its other node, run the command on %s.",
+              volume_other_node (conf)->name);
 }
 
 /* Explains why no node could be chosen by default: either none is running on
@@ -101,76 +103,39 @@ report_volume_needed (const char *const *names, size_t count)
   }
 }
 
-static char *
-reach_node (const char *volume, const struct volume_conf *conf,
-            const struct conf_node *node)
-{
-  CLEANUP_FREE char *path = volume_control (volume, conf);
-  char host[CONF_HOST];
-
-  conf_this_node (conf, host);
-  return names_is_host (host, node->name)
-    ? format_text ("%s", path)
-    : tunnel_open (volume_via (conf), node, path);
-}
-
 char *
 find_node_on (const char *volume, const struct volume_conf *conf,
               const struct conf_node *node)
 {
-  char *path = conf != NULL ? reach_node (volume, conf, node) : NULL;
+  char *path = conf != NULL ? location_reach (volume, conf, node) : NULL;
 
   if (path == NULL)
     complain ("%s: its node on %s cannot be reached.", volume, node->name);
   return path;
 }
 
-/* Returns the socket and the *STATUS of the best node in a cluster, or NULL.  A
- * node on this host is good enough if it is in sync.
- */
-static char *
-find_best (const char *volume, const struct volume_conf *conf, json_t **status)
-{
-  int me = conf_this_node (conf, (char[CONF_HOST]){ "" });
-  char *best = NULL;
-
-  for (int i = 0; i < conf->node_count && !format_is_in_charge (*status) &&
-       !(me != -1 && format_status_is (*status, "insync"));
-       i++) {
-    CLEANUP_FREE char *path = reach_node (volume, conf,
-                                          &conf->nodes[me == 1 ? 1 - i : i]);
-    json_auto_t *answer = path != NULL ? ask_status_quietly (path) : NULL;
-
-    if (answer != NULL && (best == NULL || format_is_in_charge (answer))) {
-      free (best);
-      json_decref (*status);
-      best = format_text ("%s", path);
-      *status = json_incref (answer);
-    }
-  }
-  return best;
-}
-
 json_t *
 find_node_status (const char *volume)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  json_t *status = NULL;
+  CLEANUP_LOCATION struct location location = location_find (volume);
+  json_t *status;
 
-  if (conf == NULL || conf->key == 0)
-    return volume_ask_status (volume, conf);
-  free (find_best (volume, conf, &status));
+  free (location_choose (&location, &status));
   return status;
 }
 
+/* With PREFERS_OWN, a node of this host is taken in any state. */
 static char *
-find_named_node (const char *volume, char name[CONF_VOLUME])
+find_named_node (const char *volume, char name[CONF_VOLUME], bool prefers_own)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  CLEANUP_LOCATION struct location location = location_find (volume);
   json_auto_t *status = NULL;
-  char *found = conf_is_elsewhere (conf) ? find_best (volume, conf, &status)
-                                         : socket_of (volume);
+  char *found = NULL;
 
+  if (location.is_in_cluster && !(location.is_here && prefers_own))
+    found = location_choose (&location, &status);
+  if (found == NULL && !conf_is_elsewhere (location.conf))
+    found = socket_of (volume);
   if (found != NULL)
     snprintf (name, CONF_VOLUME, "%s", volume);
   else
@@ -220,7 +185,7 @@ find_only_node (char name[CONF_VOLUME])
   if (count != 1)
     report_volume_needed (names, count);
   else if (check_only_node (names[0]))
-    found = find_named_node (names[0], name);
+    found = find_named_node (names[0], name, true);
   running_nodes_free (&nodes);
   return found;
 }
@@ -230,7 +195,16 @@ find_node (const char *volume, char name[CONF_VOLUME])
 {
   if (!volumes_check_access ())
     return NULL;
-  return volume != NULL ? find_named_node (volume, name)
+  return volume != NULL ? find_named_node (volume, name, true)
+                        : find_only_node (name);
+}
+
+char *
+find_node_current (const char *volume, char name[CONF_VOLUME])
+{
+  if (!volumes_check_access ())
+    return NULL;
+  return volume != NULL ? find_named_node (volume, name, false)
                         : find_only_node (name);
 }
 
@@ -243,7 +217,7 @@ find_future_node (const char *volume, char name[CONF_VOLUME])
   char host[CONF_HOST];
 
   if (conf == NULL || volume_is_pair_conf (wanted, conf) ||
-      conf_this_node (conf, host) == -1)
+      (conf->key == 0 && conf_this_node (conf, host) == -1))
     return find_node (volume, name);
   snprintf (name, CONF_VOLUME, "%s", wanted);
   return volume_control (wanted, conf);

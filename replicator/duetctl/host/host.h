@@ -22,6 +22,10 @@ char *volume_only_name (void);
 bool is_volume (const char *name);
 /* Like is_volume, but returns false after printing an error. */
 bool volume_check_exists (const char *name);
+/* For a command that means this host's copy.  If a cluster's volume has none
+ * here, names its hosts in an error, and returns false.
+ */
+bool volume_check_copy (const char *name);
 /* Can this user read the folder of the volumes?  Returns false after printing
  * an error.
  */
@@ -174,6 +178,10 @@ int nbd_device_detach (const char *volume, bool force);
  * the result.  Returns NULL after printing an error.
  */
 char *find_node (const char *volume, char name[CONF_VOLUME]);
+/* Like find_node, for a request that concerns the whole volume.  In a cluster,
+ * a node of this host that is stopped or out of sync is passed over.
+ */
+char *find_node_current (const char *volume, char name[CONF_VOLUME]);
 /* Like find_node, for the NODE of a cluster's volume, which may be on another
  * host.  If this host has no copy, find_node chooses one of these itself.
  */
@@ -184,7 +192,8 @@ char *find_node_on (const char *volume, const struct volume_conf *conf,
  */
 json_t *find_node_status (const char *volume);
 /* Like find_node, but also returns the socket of a node that is configured on
- * this machine and does not run yet.
+ * this machine and does not run yet.  If a cluster's volume has no copy here,
+ * that socket does not exist: use find_node_status.
  */
 char *find_future_node (const char *volume, char name[CONF_VOLUME]);
 

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "task.h"
+#include "duetctl/run/reach.h"
 #include "files.h"
 
 enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
@@ -107,11 +108,7 @@ task_has_port (unsigned port)
   return false;
 }
 
-static const char *
-lock_path (const char *volume)
-{
-  return files_text ("/run/duetctl-%s.lock", volume);
-}
+#define lock_path(volume) files_text ("/run/duetctl-%s.lock", volume)
 
 int
 task_lock (const char *volume, bool first)
@@ -145,6 +142,20 @@ task_is_locked (const char *volume)
   CLEANUP_CLOSE int fd = open (lock_path (volume), O_RDONLY | O_CLOEXEC);
 
   return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
+}
+
+bool
+task_is_locked_on (const char *via, const struct conf_node *node,
+                   const char *volume)
+{
+  struct remote_target target = { .via = via, .node = node, .is_quiet = true };
+  json_auto_t *output = reach_has_ssh (node)
+    ? remote_script (&target,
+                     "[ ! -e \"$1\" ] || flock -ns \"$1\" true || echo locked",
+                     WORDS (lock_path (volume)), SECOND_MS)
+    : NULL;
+
+  return json_string_length (output) > 0;
 }
 
 /* ----------------------------------------------------------- duetctl finish */

@@ -66,6 +66,9 @@ json_t *task_list (enum task_kind kind);
  */
 int task_lock (const char *volume, bool first);
 bool task_is_locked (const char *volume);
+/* The same on the host NODE.  A host that does not answer holds no lock. */
+bool task_is_locked_on (const char *via, const struct conf_node *node,
+                        const char *volume);
 
 /* "duetctl finish" calls this first. */
 void task_begin_finishing (void);

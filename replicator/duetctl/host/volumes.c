@@ -99,6 +99,19 @@ volume_check_exists (const char *name)
   return false;
 }
 
+bool
+volume_check_copy (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+  if (!conf_is_elsewhere (conf))
+    return true;
+  return fail_with (
+    false, "%s has no copy on this host.  Run the command on %s%s%s.", name,
+    conf->nodes[0].name, conf->node_count > 1 ? " or " : "",
+    conf->node_count > 1 ? conf->nodes[1].name : "");
+}
+
 char *
 volume_only_name (void)
 {

@@ -108,7 +108,7 @@ bool mirror_plan (struct plan *plan, struct nbd_handle *nbd,
                   enum plan_kind kind, uint64_t begin, uint64_t end);
 /* Returns the first planned range from AT on.  At the end, its length is 0. */
 struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
-/* Reads the id of VOLUME from its metadata.  Returns "" if that fails. */
+/* Reads the id of VOLUME, also if no node runs.  Returns "" if that fails. */
 #define mirror_id_of(volume) mirror_read_id (volume, (char[ID_TEXT]){ "" })
 const char *mirror_read_id (const char *volume, char id[ID_TEXT]);
 /* Finds the ordinary volume with this ID, without a message.  Tries NAME first,

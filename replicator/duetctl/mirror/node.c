@@ -3,6 +3,7 @@
  * node.c: requests to the node of a volume, which is given by its name.
  */
 #include "duetctl/backup/snapshot.h"
+#include "duetctl/host/location.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 #include "mirror.h"
@@ -18,10 +19,14 @@ mirror_this_node (const char *volume)
 const char *
 mirror_read_id (const char *volume, char id[ID_TEXT])
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  CLEANUP_FREE char *file = volume_file (volume, conf);
+  CLEANUP_LOCATION struct location location = location_find (volume);
+  CLEANUP_FREE char *file = volume_file (volume, location.conf);
 
-  return conf != NULL && existing_volume_id (conf, file, id) ? id : "";
+  if (location.is_in_cluster)
+    return location_read_id (&location, id) ? id : "";
+  return location.conf != NULL && existing_volume_id (location.conf, file, id)
+    ? id
+    : "";
 }
 
 bool
@@ -63,10 +68,14 @@ mirror_connect (const char *volume, const char *export)
 {
   struct nbd_reader_backup_options nodes = { .name = NULL };
   struct nbd_handle *nbd = NULL;
-  int me = mirror_this_node (volume);
+  CLEANUP_LOCATION struct location location = location_find (volume);
+  json_auto_t *status = location.is_in_cluster ? find_node_status (volume)
+                                               : NULL;
+  int copy = location_copy_of (&location, status);
 
-  if (me != -1 && nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK)
-    nbd = snapshot_open_at (nodes.from[me], "", export);
+  if (copy != -1 && nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK)
+    nbd = snapshot_open_at (nodes.from[location_index (&location, copy)], "",
+                            export);
   nbd_reader_free_nodes (&nodes);
   return nbd;
 }
@@ -113,16 +122,29 @@ mirror_next_extent (const struct plan *plan, uint64_t at)
   return (struct extent){ next.offset + done, next.length - done, next.zero };
 }
 
+/* Like ask_volume, but also if the copy on this host is not current. */
+static json_t *
+ask_current (const char *volume, json_t *request)
+{
+  CLEANUP_FREE char *path = find_node_current (volume,
+                                               (char[CONF_VOLUME]){ "" });
+
+  if (path != NULL)
+    return ask_and_check (path, request, &(int){ 0 });
+  json_decref (request);
+  return NULL;
+}
+
 json_t *
 mirror_status (const char *volume)
 {
-  return ask_volume (volume, json_pack ("{s:s}", "command", "status"));
+  return ask_current (volume, json_pack ("{s:s}", "command", "status"));
 }
 
 json_t *
 mirror_snapshots (const char *volume)
 {
-  json_auto_t *answer = ask_volume (
+  json_auto_t *answer = ask_current (
     volume, json_pack ("{s:s}", "command", "snapshots"));
 
   return json_incref (json_object_get (answer, "snapshots"));
@@ -132,7 +154,7 @@ bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
   WATCHDOG (volume);
-  json_auto_t *answer = ask_volume (volume, snapshot_request (what, name));
+  json_auto_t *answer = ask_current (volume, snapshot_request (what, name));
 
   return answer != NULL;
 }
@@ -141,7 +163,7 @@ bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
   WATCHDOG (volume);
-  json_auto_t *answer = ask_volume (
+  json_auto_t *answer = ask_current (
     volume,
     json_pack ("{s:s, s:s, s:s, s:o}", "command", "snapshot", "do", "rollback",
                "name", name, "size", number_json (size)));
@@ -155,7 +177,8 @@ mirror_changed_bytes (const char *volume, const char *snapshot, uint64_t end)
   uint64_t bytes = 0;
 
   complain_silence (true);
-  CLEANUP_FREE char *socket = find_node (volume, (char[CONF_VOLUME]){ "" });
+  CLEANUP_FREE char *socket = find_node_current (volume,
+                                                 (char[CONF_VOLUME]){ "" });
   json_auto_t *changes = socket != NULL
     ? snapshot_ask_changes (socket, snapshot, NULL, &(int){ 0 })
     : NULL;

@@ -11,12 +11,12 @@
  * part of the result, and that snapshot undoes the command.  The volumes of a
  * group begin and end their rollbacks together, and become copies together.
  */
-#include <errno.h>
-#include <fcntl.h>
 #include <sys/param.h>
 
 #include "duetctl/commands.h"
+#include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
+#include "room.h"
 #include "round.h"
 #include "source.h"
 
@@ -205,7 +205,8 @@ send_volumes (struct mirror *mirror, struct line *line)
  *   last             its list of the changes since the last return
  *   rollback         the snapshot of its old content
  *   resumes          an interrupted command has created that snapshot
- *   pool, used_bytes, changed_bytes   for the check of the free space
+ *   used_bytes, changed_bytes   for the estimate of needed_bytes
+ *   pool, needed_bytes, hosts   see room.h
  */
 #define via_of(mirror) text_at ((mirror)->catalog, "via")
 
@@ -246,15 +247,14 @@ describe_found (const struct mirror *mirror, json_t *entry, const char *found,
                                             number_json (time))) == 0;
 }
 
-/* The used bytes in a node's status are some seconds old. */
+/* A copy that is being rebuilt may be empty although the volume has data. */
 static bool
 is_empty (const char *name)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  CLEANUP_FREE char *file = volume_file (name, conf);
-  CLEANUP_CLOSE int fd = open (file, O_RDONLY | O_CLOEXEC);
+  CLEANUP_LOCATION struct location location = location_find (name);
+  json_auto_t *status = find_node_status (name);
 
-  return fd != -1 && lseek (fd, 0, SEEK_DATA) == -1 && errno == ENXIO;
+  return location_is_empty (&location, location_copy_of (&location, status));
 }
 
 /* Adds an entry for VOLUME, which the mirror has listed.  The pair's volume is
@@ -320,42 +320,13 @@ needed_bytes (struct line *line, const json_t *entry)
     : bytes;
 }
 
-/* A host whose free space is unknown passes. */
 static bool
-check_pools (const struct mirror *mirror, struct line *line)
+check_room (const struct mirror *mirror, struct line *line)
 {
-  json_auto_t *pools = is_volume (PAIR_NAME)
-    ? run_for_json (WORDS ("/proc/self/exe", "pool", "list", "--json",
-                           files_text ("--peer-via=%s", via_of (mirror))))
-    : NULL;
-  bool fits = true;
-
-  catalog_foreach (mirror, entry) {
-    const char *name = text_at (entry, "copy"),
-               *wanted = text_at (entry, "pool");
-    json_t *pool = list_find (pools, "pool", wanted);
-
-    /* The default pool may be too small, or may lack the encryption. */
-    if (pool == NULL && pools != NULL && !has_key (entry, "found"))
-      fits = fail_with (
-        false,
-        "%s was in the pool %s, which the pair lacks.  Add "
-        "that pool, or first run on the pair: duetctl create %s 1M",
-        name, wanted, name);
-    else if (pool != NULL)
-      set_number (pool, "needed",
-                  number_at (pool, "needed") + needed_bytes (line, entry));
-  }
-  list_foreach (pool, pools)
-    list_foreach (host, json_object_get (pool, "hosts"))
-      if (number_at (pool, "needed") > number_at (host, "free_bytes") &&
-          json_is_boolean (json_object_get (host, "mounted")))
-        fits = fail_with (false,
-                          "the volumes need %s in the pool %s, and %s has room "
-                          "for %s.  Mount the pool, or make room in it.",
-                          SIZE_AT (pool, "needed"), text_at (pool, "pool"),
-                          text_at (host, "host"), SIZE_AT (host, "free_bytes"));
-  return fits && !line_is_lost (line);
+  catalog_foreach (mirror, entry)
+    set_number (entry, "needed_bytes", needed_bytes (line, entry));
+  return !line_is_lost (line) &&
+    room_check (catalog_entries (mirror), via_of (mirror));
 }
 
 /* -------------------------------------------------------- the pair: jobs */
@@ -369,7 +340,8 @@ provide_volume (json_t *entry, uint64_t size, const char *via)
 
   if (found == NULL)
     return set_number (entry, "old_size", size) == 0 &&
-      settings_create (name, size, json_object_get (entry, "settings"), via);
+      settings_create (name, size, json_object_get (entry, "settings"),
+                       string_at (entry, "hosts"), via);
   if (strcmp (found, name) == 0)
     return true;
   printf ("%s: its name on the pair was %s\n", name, found);
@@ -377,7 +349,9 @@ provide_volume (json_t *entry, uint64_t size, const char *via)
                          files_text ("--peer-via=%s", via));
 }
 
-/* Lets the node of this host serve, and checks that the volume has no client.
+/* Checks that the volume has no client, and lets the node of this host serve.
+ * In a cluster, the node of another host serves instead if this host has no
+ * current copy.
  */
 static bool
 take_over (const char *name, const char *via)
@@ -481,7 +455,7 @@ prepare_jobs (struct round *round)
   json_auto_t *survey = line_receive_handshake (round->line) != ROUND_MODES
     ? line_call (round->line, json_pack ("{s:s}", "do", "survey"))
     : NULL;
-  bool is_possible = survey != NULL;
+  bool is_possible = survey != NULL && room_refresh ();
 
   list_foreach (volume, json_object_get (survey, "volumes"))
     is_possible &= add_arrival (round->mirror, volume, &now);
@@ -490,7 +464,7 @@ prepare_jobs (struct round *round)
     job->time = now;
     is_possible = is_possible && round_take_snapshots (round, job);
   }
-  return is_possible && check_pools (round->mirror, round->line);
+  return is_possible && check_room (round->mirror, round->line);
 }
 
 static bool

@@ -6,6 +6,7 @@
  */
 #include <xxhash.h>
 
+#include "duetctl/host/location.h"
 #include "format/little-endian.h"
 #include "format/zeros.h"
 #include "source.h"
@@ -26,8 +27,10 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
 {
   WATCHDOG (volume);
   struct sending *sending = calloc (1, sizeof *sending);
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
-  int me = mirror_this_node (volume);
+  CLEANUP_LOCATION struct location location = location_find (volume);
+  const struct volume_conf *conf = location.conf;
+  int copy = location_copy_of (&location, status);
+  int asked = copy != -1 ? location_index (&location, copy) : -1;
 
   if (sending == NULL)
     abort ();
@@ -39,9 +42,9 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
   nbd_reader_find_nodes (&sending->nodes, NULL, volume);
   /* Each attempt to reach a host without power would take seconds. */
-  if (!peer_is (status, "connected") && me != -1 &&
+  if (!peer_is (status, "connected") && asked != -1 &&
       sending->nodes.from_count == CONF_NODES)
-    sending->nodes.from[1 - me] = sending->nodes.from[me];
+    sending->nodes.from[1 - asked] = sending->nodes.from[asked];
   sending->source.nodes = &sending->nodes;
   snapshot_source_name (&sending->source, snapshot, NULL);
   if (snapshot_source_open (&sending->source)) {

@@ -6,7 +6,9 @@
  */
 #include "conf/inherit.h"
 #include "duetctl/apply/apply.h"
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/host/task.h"
+#include "duetctl/volume/create.h"
 #include "source.h"
 
 /* "duetctl create" chooses these again. */
@@ -27,6 +29,23 @@ settings_of (const struct volume_conf *conf, bool all)
        line < conf->lines + conf->count; line++)
     if (line->path == conf->path && !list_has_text (skipped, line->key))
       json_object_set_new (lines, line->key, text_json (line->value));
+  return lines;
+}
+
+/* Returns those of the mirror's SETTINGS that the pair accepts. */
+static json_t *
+restorable (const json_t *settings)
+{
+  json_auto_t *keys = list_split (RESTORED);
+  json_t *lines = json_object ();
+
+  list_foreach (key, keys) {
+    const char *value = text_at (settings, json_string_value (key));
+
+    if (value[0] != '\0' && strlen (value) < VALUES_TEXT &&
+        strchr (value, '\n') == NULL)
+      json_object_set_new (lines, json_string_value (key), text_json (value));
+  }
   return lines;
 }
 
@@ -60,15 +79,9 @@ restore (const char *name, json_t *settings, const char *via)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   const struct conf_node *peer = volume_other_node (conf);
   json_auto_t *old = conf != NULL ? settings_of (conf, true) : NULL;
-  json_auto_t *new = json_copy (old), *keys = list_split (RESTORED);
+  json_auto_t *new = json_copy (old), *restored = restorable (settings);
 
-  list_foreach (key, keys) {
-    const char *value = text_at (settings, json_string_value (key));
-
-    if (value[0] != '\0' && strlen (value) < VALUES_TEXT &&
-        strchr (value, '\n') == NULL)
-      json_object_set_new (new, json_string_value (key), text_json (value));
-  }
+  json_object_update (new, restored);
   return conf == NULL || json_equal (old, new) ||
     task_exists (name, TASK_CREATE) || configure (name, new, peer, via) ||
     configure (name, old, peer, via);
@@ -82,17 +95,57 @@ settings_pool (const json_t *settings)
   return conf_is_volume (pool) ? pool : POOL_DEFAULT;
 }
 
+/* A host cannot remove a volume whose VOLUME.conf is invalid. */
+static bool
+is_valid (const struct volume_request *request)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  CLEANUP_FREE char *path = conf_path (request->name);
+
+  if (pair == NULL || path == NULL)
+    return false;
+  CLEANUP_FREE char *text = new_conf_text (
+    &(struct creation){ .request = request, .pair = pair });
+  CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
+    path, text, NULL, (char[CONF_ERROR]){ "" });
+
+  return conf != NULL;
+}
+
+/* The record gets the SETTINGS with the volume, so that all hosts have them. */
+static bool
+create_in_cluster (struct volume_request *request, const json_t *settings)
+{
+  json_auto_t *lines = restorable (settings);
+
+  request->settings = lines;
+  bool is_created = json_object_size (lines) > 0 && is_valid (request) &&
+    cluster_change_volume (request) == EXIT_OK;
+
+  /* If the nodes refuse the settings, the volume gets the defaults. */
+  request->settings = NULL;
+  return is_created || cluster_change_volume (request) == EXIT_OK;
+}
+
 bool
 settings_create (const char *name, uint64_t size, json_t *settings,
-                 const char *via)
+                 const char *hosts, const char *via)
 {
   const char *pool = settings_pool (settings);
+  struct volume_request request = {
+    .name = name,
+    .size = values_size_text (size, (char[VALUES_TEXT]){ "" }),
+    .pool = strcmp (pool, POOL_DEFAULT) != 0 ? pool : NULL,
+    .hosts = hosts,
+    .peer_via = via,
+    .number = -1,
+  };
 
+  if (hosts != NULL)
+    return create_in_cluster (&request, settings);
   return mirror_duetctl (
-           "create", name, values_size_text (size, (char[VALUES_TEXT]){ "" }),
-           files_text ("--peer-via=%s", via),
-           strcmp (pool, POOL_DEFAULT) != 0 ? files_text ("--pool=%s", pool)
-                                            : NULL) &&
+           "create", name, request.size, files_text ("--peer-via=%s", via),
+           request.pool != NULL ? files_text ("--pool=%s", pool) : NULL) &&
     restore (name, settings, via);
 }
 

@@ -39,9 +39,11 @@ json_t *source_list_pair (struct mirror *mirror);
 json_t *settings_of (const struct volume_conf *conf, bool all);
 /* Returns the pool that these SETTINGS name. */
 const char *settings_pool (const json_t *settings);
-/* Creates a volume on the pair, with the pool and the SETTINGS that it had. */
+/* Creates a volume on the pair, with the pool and the SETTINGS that it had.  In
+ * a cluster, HOSTS get its copies.  Otherwise, HOSTS is NULL.
+ */
 bool settings_create (const char *name, uint64_t size, json_t *settings,
-                      const char *via);
+                      const char *hosts, const char *via);
 /* Prints each of these SETTINGS that the volume does not have. */
 void settings_show_missing (const char *name, json_t *settings);
 
@@ -97,7 +99,7 @@ struct sending {
   struct progress progress;
 };
 
-/* STATUS is that of the volume's node on this host. */
+/* STATUS is from mirror_status. */
 struct sending *sending_open (const char *volume, const char *snapshot,
                               const json_t *status);
 /* Frees *AT, unless it is NULL, and removes it from its list. */

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "duetctl/commands.h"
+#include "duetctl/host/location.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
 
@@ -93,13 +94,16 @@ take_one (const struct target *target)
 {
   struct command_line line = *target->line;
   const struct volume_conf *conf = target->volume->conf;
-  json_auto_t *node = volume_ask_status (target->volume->name, conf);
+  CLEANUP_LOCATION struct location location = location_find (
+    target->volume->name);
+  json_auto_t *node = NULL;
+  CLEANUP_FREE char *socket = location_choose (&location, &node);
   int status = EXIT_OK;
 
   if (!take_is_exclusive (conf, node))
     return skip (target, "it does not have clients=one");
   if (needs_no_take (conf, node))
-    node = present_confirm (target->socket, node, &status);
+    node = present_confirm (socket, node, &status);
   if (status != EXIT_OK)
     return status;
   if (needs_no_take (conf, node))

@@ -9,8 +9,31 @@
 #include "base/suggest.h"
 #include "core.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/files.h"
 
 enum { WAIT_POLL_MS = 100 };
+
+/* Does duetctl choose a node of another host, because this one has no copy? */
+static bool
+is_elsewhere (const struct command_line *line)
+{
+  CLEANUP_CONF struct volume_conf *conf = line->volume != NULL
+    ? volume_read_conf (line->volume)
+    : NULL;
+
+  return conf_is_elsewhere (conf);
+}
+
+/* Prints the beginning of a line with the new state of NODE. */
+static void
+show_state (const struct command_line *line, const json_t *node)
+{
+  printf ("%s is %s now",
+          is_elsewhere (line)
+            ? files_text ("the node on %s", format_get_text (node, "node_name"))
+            : "this node",
+          format_get_text (node, "state"));
+}
 
 int
 run_status (const struct command_line *line)
@@ -42,10 +65,11 @@ run_switchover (const struct command_line *line)
   answer = ask_check_answer (
     switchover_ask (line->socket, to, is_given (line, OPTION_END_PLAIN)),
     &status);
-  if (commands_needs_text (line, answer))
-    printf ("this node is %s now; it took %s\n",
-            format_get_text (json_object_get (answer, "status"), "state"),
+  if (commands_needs_text (line, answer)) {
+    show_state (line, json_object_get (answer, "status"));
+    printf ("; it took %s\n",
             format_duration (number_at (answer, "took_us"), took));
+  }
   return status;
 }
 
@@ -72,8 +96,8 @@ send_command (const struct command_line *line, json_t *request)
   const json_t *node = json_object_get (answer, "status");
 
   if (commands_needs_text (line, answer)) {
-    printf ("this node is %s now: %s\n", format_get_text (node, "state"),
-            format_get_text (node, "reason"));
+    show_state (line, node);
+    printf (": %s\n", format_get_text (node, "reason"));
     show_doubt (json_object_get (answer, "in_doubt"));
   }
   return status;
@@ -281,7 +305,9 @@ run_wait (const struct command_line *line)
   if (!node_commands_is_wait_condition (line->words[0]))
     return refuse_state (line->words[0]);
   for (;;) {
-    json_auto_t *status = ask_status_quietly (line->socket);
+    json_auto_t *status = is_elsewhere (line)
+      ? find_node_status (line->volume)
+      : ask_status_quietly (line->socket);
     bool reached = status != NULL &&
       format_status_is (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));

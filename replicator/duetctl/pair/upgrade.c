@@ -214,13 +214,9 @@ run_restart (const struct command_line *line)
 
   if (line->volume != NULL) {
     char name[CONF_VOLUME];
-    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
 
-    if (conf_is_elsewhere (conf))
-      return fail_with (
-        EXIT_USAGE, "%s has no copy on this host.  Run the command on %s%s%s.",
-        line->volume, conf->nodes[0].name, conf->node_count > 1 ? " or " : "",
-        conf->node_count > 1 ? conf->nodes[1].name : "");
+    if (!volume_check_copy (line->volume))
+      return EXIT_USAGE;
 
     CLEANUP_FREE char *path = find_node (line->volume, name);
     if (path == NULL)

@@ -30,6 +30,7 @@ new_conf_text (const struct creation *creation)
 {
   static const char *const ports[] = { "link-port", "nbd-port" };
   const struct volume_conf *pair = creation->pair;
+  json_t *settings = creation->request->settings;
   char *text = NULL;
 
   /* A file with a node= line inherits nothing, so it needs all settings. */
@@ -44,7 +45,9 @@ new_conf_text (const struct creation *creation)
   for (size_t i = 0; i < 2; i++)
     format_append (&text, "%s=%u\n", ports[i],
                    ports_of_number (pair, ports[i], creation->number));
-  if (conf_find (pair, "clients") == NULL)
+  object_foreach (key, value, settings)
+    append_value (&text, key, json_string_value (value));
+  if (conf_find (pair, "clients") == NULL && !has_key (settings, "clients"))
     append_value (&text, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */
   if (creation->wrapped)
@@ -56,6 +59,7 @@ new_conf_text (const struct creation *creation)
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
         strcmp (line->key, ports[1]) == 0 || inherit_is_for_arbiter (line) ||
+        has_key (settings, line->key) ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
     if (port != 0 && colon != NULL &&

@@ -25,6 +25,7 @@ struct volume_request {
   const char *format;   /* format of the image; NULL: unknown */
   const char *pool;     /* for create; NULL: the default pool */
   const char *hosts;    /* for create in a cluster; NULL: it chooses */
+  json_t *settings;     /* the same: further lines by key, or NULL */
   const char *peer_via; /* ssh-like command to reach the peer, or NULL */
   /* Offset added to the ports in pair.conf; -1: choose a free offset. */
   long number;

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * room.c: plans where the volumes of a return go, before any of them is
+ * written.  Only the hosts that get a copy need room for it.
+ */
+#include "room.h"
+#include "duetctl/cluster/cluster.h"
+#include "duetctl/host/location.h"
+
+bool
+room_refresh (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (!cluster_exists ())
+    return true;
+  if (!cluster_open (&cluster))
+    return false;
+  /* The failure of an unrelated volume is shown, and stops no return. */
+  calls_sync_all (&cluster, "");
+  return cluster.record != NULL;
+}
+
+/* ---------------------------------------------------------------- a cluster */
+
+/* A new volume is appended to the view, which must have room for it. */
+static void
+add_to_view (struct cluster *cluster, const json_t *entry)
+{
+  struct place_view *view = &cluster->view;
+  struct place_volume *volume = NULL;
+  char key[ID_TEXT];
+
+  if (view_find_volume (cluster, text_at (entry, "found"), key))
+    for (size_t i = 0; i < view->count; i++)
+      if (view->volumes[i].key != NULL &&
+          strcmp (view->volumes[i].key, key) == 0)
+        volume = &view->volumes[i];
+  if (volume == NULL && has_key (entry, "found"))
+    return;
+  if (volume == NULL) {
+    volume = &view->volumes[view->count++];
+    *volume = view_new_volume (cluster, text_at (entry, "copy"),
+                               text_at (entry, "pool"));
+  }
+  volume->incoming_bytes = number_at (entry, "needed_bytes");
+}
+
+static bool
+choose_hosts (json_t *entries)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (!cluster_open (&cluster))
+    return false;
+  struct place_view *view = view_build (&cluster);
+  size_t next = view->count;
+
+  view->volumes = reallocarray (
+    view->volumes, next + json_array_size (entries) + 1, sizeof *view->volumes);
+  if (view->volumes == NULL)
+    abort ();
+  list_foreach (entry, entries)
+    add_to_view (&cluster, entry);
+  const struct place_volume *left = place_new_volumes (view, next);
+
+  list_foreach (entry, entries) {
+    const struct place_volume *volume = &view->volumes[next];
+
+    if (has_key (entry, "found"))
+      continue;
+    next++;
+    if (volume == left) {
+      complain ("%s needs %s on two hosts of the pool %s, beside the other "
+                "volumes.  Make room, or start or add a host.",
+                text_at (entry, "copy"), SIZE_AT (entry, "needed_bytes"),
+                text_at (entry, "pool"));
+      view_choose (&cluster, volume, NO_HOST);
+    }
+    else if (left == NULL)
+      json_object_set_new (
+        entry, "hosts",
+        json_sprintf ("%s,%s", view_name (&cluster, volume->hosts[0]),
+                      view_name (&cluster, volume->hosts[1])));
+  }
+  return left == NULL;
+}
+
+/* ---------------------------------------------------------------- each host */
+
+static bool
+gets_copy (const json_t *entry, const char *host)
+{
+  if (has_key (entry, "found")) {
+    CLEANUP_LOCATION struct location location = location_find (
+      text_at (entry, "found"));
+
+    return location_copy_on (&location, host) != -1;
+  }
+  json_auto_t *hosts = list_split (text_at (entry, "hosts"));
+
+  list_foreach (one, hosts)
+    if (names_is_host (json_string_value (one), host))
+      return true;
+  return !has_key (entry, "hosts");
+}
+
+/* HOST is from "duetctl pool list".  If its free space is unknown, it passes.
+ */
+static bool
+check_host (const json_t *entries, const char *pool, const json_t *host)
+{
+  uint64_t bytes = 0;
+
+  list_foreach (entry, entries)
+    if (text_is (entry, "pool", pool) &&
+        gets_copy (entry, text_at (host, "host")))
+      bytes += number_at (entry, "needed_bytes");
+  if (bytes <= number_at (host, "free_bytes") ||
+      !json_is_boolean (json_object_get (host, "mounted")))
+    return true;
+  return fail_with (false,
+                    "the volumes need %s in the pool %s, and %s has room "
+                    "for %s.  Mount the pool, or make room in it.",
+                    SIZE_OF (bytes), pool, text_at (host, "host"),
+                    SIZE_AT (host, "free_bytes"));
+}
+
+/* The default pool may be too small, or may lack the encryption. */
+static bool
+check_pool_exists (const json_t *pools, const json_t *entry)
+{
+  const char *name = text_at (entry, "copy"), *pool = text_at (entry, "pool");
+
+  if (has_key (entry, "found") || list_find (pools, "pool", pool) != NULL)
+    return true;
+  return fail_with (false,
+                    "%s was in the pool %s, which the pair lacks.  Add "
+                    "that pool, or first run on the pair: duetctl create %s 1M",
+                    name, pool, name);
+}
+
+bool
+room_check (json_t *entries, const char *via)
+{
+  json_auto_t *pools = is_volume (PAIR_NAME)
+    ? run_for_json (WORDS ("/proc/self/exe", "pool", "list", "--json",
+                           files_text ("--peer-via=%s", via)))
+    : NULL;
+  bool fits = true;
+
+  list_foreach (entry, entries)
+    fits &= pools == NULL || check_pool_exists (pools, entry);
+  if (cluster_exists () && (!fits || !choose_hosts (entries)))
+    return false;
+  list_foreach (pool, pools)
+    list_foreach (host, json_object_get (pool, "hosts"))
+      fits &= check_host (entries, text_at (pool, "pool"), host);
+  return fits;
+}
