@@ -308,13 +308,14 @@ read_arguments (struct command_line *line, int count, char **words)
   count_arguments (arguments, &least, &most);
   if (strstr (arguments, "SIZE") != NULL)
     join_size (&count, words);
-  if (strstr (arguments, "...") != NULL && count > 1) {
+  if (strstr (arguments, "...") != NULL && count > most) {
+    const char *between = strstr (arguments, "FOLDER...") != NULL ? " " : ",";
     static char *list;
 
-    for (int i = 0; i < count; i++)
-      format_append (&list, i > 0 ? ",%s" : "%s", words[i]);
-    words[0] = list;
-    count = 1;
+    for (int i = most - 1; i < count; i++)
+      format_append (&list, "%s%s", i >= most ? between : "", words[i]);
+    words[most - 1] = list;
+    count = most;
   }
   allowed = most;
   if (line->socket != NULL && with_volume &&

@@ -54,7 +54,7 @@ const struct duetctl_command duetctl_commands[] = {
     SCOPE_VOLUMES, "peer-via json", run_pool_list },
   { "pool list", "", "show the pools and their free space", GROUP_NONE,
     SCOPE_VOLUMES, "peer-via json", run_pool_list },
-  { "pool add", "NAME FOLDER [FOLDER]",
+  { "pool add", "NAME FOLDER...",
     "add a pool; FOLDER is a mount point, or HOST:FOLDER", GROUP_NONE,
     SCOPE_VOLUMES, "peer-via second", run_pool_add },
   { "pool remove", "NAME", "remove a pool that has no volumes", GROUP_NONE,

@@ -40,6 +40,7 @@ struct cluster {
 /* Does the present sync leave out the volume KEY? */
 #define cluster_skips(cluster, key) \
   ((cluster)->changed != NULL && !has_key ((cluster)->changed, key))
+enum { FIRST_SERIAL = 1 }; /* of a new volume */
 /* The change of hosts that has begun, or NULL. */
 #define entry_next(entry) json_object_get (entry, "next")
 

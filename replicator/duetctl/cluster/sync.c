@@ -294,10 +294,19 @@ confirm_only_copy (const struct own *own)
   return answer != NULL;
 }
 
+/* Was ENTRY created with one host, whose node has yet to report its id? */
+static bool
+begins_alone (const json_t *entry)
+{
+  return json_object_size (entry_hosts (entry)) == 1 &&
+    number_at (entry, "serial") == FIRST_SERIAL && !has_key (entry, "id");
+}
+
 static bool
 start_units (const struct own *own)
 {
-  bool is_single = json_object_size (entry_hosts (own->entry)) == 1;
+  bool is_single = json_object_size (entry_hosts (own->entry)) == 1 &&
+    !begins_alone (own->entry);
 
   if (own->local.is_host &&
       !copy_files_rename (copy_spare_path (own->cluster->pair, own->entry,
@@ -518,6 +527,7 @@ complete_volumes (struct cluster *cluster)
 
   object_foreach (key, entry, cluster_volumes (cluster)) {
     const char *name = text_at (entry, "name");
+    const char *complete = begins_alone (entry) ? "solo" : "insync";
     json_auto_t *status = NULL;
 
     if (!is_true (entry, "filling") || entry_next (entry) != NULL ||
@@ -525,12 +535,13 @@ complete_volumes (struct cluster *cluster)
         cluster_skips (cluster, key))
       continue;
     while (
-      !format_status_is (status = volume_ask_status (name, NULL), "insync") &&
+      !format_status_is (status = volume_ask_status (name, NULL), complete) &&
       !has_key (entry, "id") && clock_ms () < until_ms) {
       json_decref (status);
       run_sleep_ms (POLL_MS);
     }
-    if (format_status_is (status, "insync") &&
+    if (format_status_is (status, complete) &&
+        string_at (status, "volume") != NULL &&
         strcmp (json_object_iter_key (json_object_iter (entry_hosts (entry))),
                 cluster->me) == 0 &&
         delete_snapshots (name))

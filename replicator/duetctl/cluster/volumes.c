@@ -13,7 +13,7 @@
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 
-enum { FIRST_SERIAL = 1, SERVE_MS = 60000, POLL_MS = 50 };
+enum { SERVE_MS = 60000, POLL_MS = 50 };
 
 struct work {
   const struct volume_request *request;
@@ -251,23 +251,71 @@ choose_number (struct cluster *cluster, struct creation *creation)
                     NUMBER_MAX + 1);
 }
 
+/* The report of a host outlasts it by some seconds.  If HOST does not answer,
+ * it counts as away from now on.
+ */
+static bool
+confirm_host (struct cluster *cluster, int host)
+{
+  const char *id = view_host (cluster, host);
+
+  if (strcmp (id, cluster->me) != 0 &&
+      !reach_has_ssh (calls_node (cluster, id)))
+    cluster->view.hosts[host].is_up = false;
+  return cluster->view.hosts[host].is_up;
+}
+
 /* WANTED is the name of a host, or NULL.  Returns like view_choose. */
 static int
 choose_host (struct cluster *cluster, struct place_volume *volume,
              const char *wanted)
 {
-  int me = view_index (cluster, cluster->me), host = NO_HOST, chosen;
+  int host = NO_HOST, chosen;
 
   if (wanted != NULL && (host = view_find_host (cluster, wanted)) == NO_HOST)
     return NO_HOST;
-  if (wanted == NULL && place_check (&cluster->view, volume, me) == PLACE_OK)
-    return me;
-  /* The report of a host outlasts it by some seconds. */
   while ((chosen = view_choose (cluster, volume, host)) != NO_HOST &&
-         chosen != me &&
-         !reach_has_ssh (calls_node (cluster, view_host (cluster, chosen))))
-    cluster->view.hosts[chosen].is_up = false;
+         !confirm_host (cluster, chosen))
+    ;
   return chosen;
+}
+
+/* Could a host that is away take a copy in POOL?  Without its report, only the
+ * line of the pool is known.
+ */
+static bool
+has_absent_host (const struct cluster *cluster, const char *pool)
+{
+  object_foreach (id, host, cluster_hosts (cluster)) {
+    const json_t *report = json_object_get (cluster->reports, id);
+    const json_t *state = json_object_get (json_object_get (report, "pools"),
+                                           pool);
+
+    if (cluster->view.hosts[view_index (cluster, id)].is_up ||
+        is_true (host, "leaving"))
+      continue;
+    if (report != NULL ? is_true (state, "mounted")
+                       : strcmp (pool, POOL_DEFAULT) == 0 ||
+            pools_mount_point_on (cluster->pair, pool, text_at (host, "name"),
+                                  (char[POOL_PATH]){ "" }))
+      return true;
+  }
+  return false;
+}
+
+/* As in a pair, a volume begins with one copy if the host for the other one is
+ * away.  A rebuild adds the second copy as soon as a host can take it.
+ */
+static bool
+must_begin_alone (struct cluster *cluster, const struct place_volume *volume,
+                  const char *pool)
+{
+  int host;
+
+  while ((host = place_choose (&cluster->view, volume)) != NO_HOST)
+    if (confirm_host (cluster, host))
+      return false;
+  return has_absent_host (cluster, pool);
 }
 
 /* With --keep, the hosts that have the old data get the volume. */
@@ -311,10 +359,20 @@ choose_hosts (struct cluster *cluster, const struct work *work)
   /* This host has stored the image already. */
   volume.bytes[me] = work->bytes;
   cluster->view.hosts[me].free_bytes[volume.pool] += work->bytes;
+  volume.is_wanted[me] = true;
+  values_size (request->size, &volume.full_bytes);
+  if (names == NULL)
+    return NULL;
   for (size_t i = 0; i < CONF_NODES; i++) {
-    if (names != NULL)
-      volume.hosts[i] = choose_host (
-        cluster, &volume, json_string_value (json_array_get (names, i)));
+    const char *wanted = json_string_value (json_array_get (names, i));
+
+    if (i == 0 && wanted == NULL && request->from != NULL &&
+        place_check (&cluster->view, &volume, me) == PLACE_OK)
+      wanted = view_name (cluster, me);
+    if (i == 1 && wanted == NULL &&
+        must_begin_alone (cluster, &volume, work->creation.pool))
+      break;
+    volume.hosts[i] = choose_host (cluster, &volume, wanted);
     if (volume.hosts[i] == NO_HOST)
       return NULL;
     set_number (hosts, view_host (cluster, volume.hosts[i]),
@@ -389,6 +447,19 @@ start_volume (struct cluster *cluster, const struct work *work)
   return true;
 }
 
+static void
+show_creation (const char *name, const struct cluster *cluster, json_t *hosts)
+{
+  printf ("%s: created on", name);
+  object_foreach (host, since, hosts)
+    printf (" %s", cluster_host_name (cluster, host));
+  printf ("\n");
+  if (json_object_size (hosts) == 1)
+    printf ("%s: it has one copy, because a host is away.  It gets the second "
+            "one when a host can take it.\n",
+            name);
+}
+
 static int
 create_in_cluster (struct cluster *cluster, struct work *work)
 {
@@ -411,11 +482,8 @@ create_in_cluster (struct cluster *cluster, struct work *work)
   if (!is_added)
     return EXIT_REFUSED;
   if (start_volume (cluster, work)) {
-    printf ("%s: created on", request->name);
-    object_foreach (host, since,
-                    entry_hosts (cluster_entry (cluster, work->key)))
-      printf (" %s", cluster_host_name (cluster, host));
-    printf ("\n");
+    show_creation (request->name, cluster,
+                   entry_hosts (cluster_entry (cluster, work->key)));
     return EXIT_OK;
   }
   int status = run_timed_out () ? EXIT_TIMEOUT : EXIT_REFUSED;

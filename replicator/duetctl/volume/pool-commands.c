@@ -10,6 +10,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
 #include "duetctl/status/status.h"
+#include "pool-hosts.h"
 #include "volumes.h"
 #include "duetctl/cluster/cluster.h"
 
@@ -157,45 +158,65 @@ change_both (const struct command_line *line, const struct volume_conf *pair,
   return EXIT_OK;
 }
 
-/* Checks that TEXT is a valid pair.conf, and that the pool NAME in it is
+/* Checks that TEXT is a valid successor of PAIR, and that the pool in it is
  * mounted.  Returns false after printing an error.
  */
 static bool
-check_new_pool (const char *text, const char *name)
+check_new_pool (const struct command_line *line, const struct volume_conf *pair,
+                const char *text)
 {
-  CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
+  const char *name = line->words[0];
+  CLEANUP_CONF struct volume_conf *next = edit_parse (text);
 
-  if (pair != NULL && pools_find (pair, name) == NULL)
+  if (next == NULL)
+    return false;
+  if (pools_find (next, name) == NULL)
     return fail_with (false, "the pool's name is not one word.");
-  return pair != NULL && pool_check_mounted (pair, name);
+  if (!conf_is_cluster (pair))
+    return pool_check_mounted (next, name);
+  if (!pool_hosts_check_unused (pair, next, name))
+    return false;
+  return is_given (line, OPTION_SECOND) ||
+    pool_hosts_check_mounted (next, name, line->words[1]);
+}
+
+/* Returns the folders for the next line of a cluster's pool, which has the line
+ * OLD.  Returns NULL if the command cannot change that line.
+ */
+static char *
+change_folders (const struct command_line *line, const struct conf_line *old)
+{
+  /* The first host sends the whole line. */
+  return is_given (line, OPTION_SECOND)
+    ? format_text ("%s", line->words[1])
+    : pool_hosts_merge (pools_folders (old), line->words[1]);
 }
 
 static int
 add_pool (const void *argument)
 {
   const struct command_line *line = argument;
-  const char *name = line->words[0], *second = line->words[2];
-  const char *words[] = { "pool",         "add",  "--second", name,
-                          line->words[1], second, NULL };
+  const char *name = line->words[0];
   CLEANUP_CLOSE int lock = -1;
   CLEANUP_CONF struct volume_conf *pair = read_locked (line, &lock);
-  const struct conf_line *old;
-  CLEANUP_FREE char *text = NULL;
-  CLEANUP_FREE char *value = format_text ("%s %s%s%s", name, line->words[1],
-                                          second != NULL ? " " : "",
-                                          second != NULL ? second : "");
 
   if (pair == NULL)
     return EXIT_REFUSED;
-  old = pools_find (pair, name);
-  text = new_text (
-    pair, NULL, old != NULL && strcmp (old->value, value) == 0 ? NULL : value);
-  /* In a cluster, only the host of the command must have the pool. */
-  if (text != NULL &&
-      ((conf_is_cluster (pair) && is_given (line, OPTION_SECOND)) ||
-       check_new_pool (text, name)))
-    return change_both (line, pair, words, text);
-  return EXIT_REFUSED;
+  const struct conf_line *old = pools_find (pair, name);
+  CLEANUP_FREE char *changed = old != NULL && conf_is_cluster (pair)
+    ? change_folders (line, old)
+    : NULL;
+  const char *folders = changed != NULL ? changed : line->words[1];
+  bool is_same = old != NULL && strcmp (pools_folders (old), folders) == 0;
+  CLEANUP_FREE char *value = format_text ("%s %s", name, folders);
+  CLEANUP_FREE char *text = is_same
+    ? new_text (pair, NULL, NULL)
+    : new_text (pair, changed != NULL ? old : NULL, value);
+
+  if (text == NULL || !check_new_pool (line, pair, text))
+    return EXIT_REFUSED;
+  return change_both (line, pair,
+                      WORDS ("pool", "add", "--second", name, folders), text);
 }
 
 /* Checks that no volume of this host is in POOL.  Returns false after printing

@@ -15,8 +15,6 @@
 /* The lock of the pair itself can be held for hours. */
 #define LOCK PAIR_NAME ".pools"
 
-enum { WORDS = 7 }; /* pool add --second NAME FOLDER FOLDER, and NULL */
-
 /* Runs WORDS on each other host, until one fails.  Sets *LAST to that host. */
 static int
 run_on_others (const struct volume_conf *pair, const char *via,
@@ -37,12 +35,13 @@ match_peer (const struct volume_conf *pair, const json_t *task)
 {
   const char *pool = format_get_text (task, "pool");
   const struct conf_line *line = pools_find (pair, pool);
-  const char *words[WORDS] = { "pool", line != NULL ? "add" : "remove",
-                               "--second" };
-  char *value = files_text ("%s", line != NULL ? line->value : pool), *rest;
+  const char *words[] = { "pool",
+                          line != NULL ? "add" : "remove",
+                          "--second",
+                          pool,
+                          line != NULL ? pools_folders (line) : NULL,
+                          NULL };
 
-  for (size_t i = 3; i < WORDS - 1; i++)
-    words[i] = strtok_r (i == 3 ? value : NULL, " \t", &rest);
   return run_on_others (pair, format_get_text (task, "peer_via"), words,
                         &(const char *){ "" });
 }

@@ -6,7 +6,7 @@
  *   create.h           create
  *   image.h            the disk image for create --from
  *   delete.h           delete
- *   pool-commands.c    pool, with pool-task.c
+ *   pool-commands.c    pool, with pool-hosts.c and pool-task.c
  *   rename.c           rename
  *   attach.c           attach, detach
  *   loop.c             the same with --loop

@@ -54,6 +54,12 @@ next_word (const char *word)
   return word + strspn (word, blanks);
 }
 
+const char *
+pools_folders (const struct conf_line *line)
+{
+  return next_word (line->value);
+}
+
 /* Copies the folder that LINE gives for HOST to PATH, without a final slash.  A
  * folder without a host applies to all other hosts.  Returns false if there is
  * no folder, or if it is too long.
@@ -78,6 +84,15 @@ find_folder (const struct conf_line *line, const char *host,
     length--;
   snprintf (path, POOL_PATH, "%.*s", (int) length, found);
   return length + sizeof subfolder <= POOL_PATH;
+}
+
+bool
+pools_mount_point_on (const struct volume_conf *conf, const char *name,
+                      const char *host, char path[POOL_PATH])
+{
+  const struct conf_line *line = pools_find (conf, name);
+
+  return line != NULL && find_folder (line, host, path);
 }
 
 bool

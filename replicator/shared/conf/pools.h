@@ -23,6 +23,8 @@ bool pools_get_name (const struct conf_line *line, char name[POOL_NAME]);
 /* Returns the line that defines the pool NAME, or NULL if there is none. */
 const struct conf_line *pools_find (const struct volume_conf *conf,
                                     const char *name);
+/* Returns the words of the pool= LINE after the name. */
+const char *pools_folders (const struct conf_line *line);
 /* Returns the name of a volume's pool.  CONF may be NULL. */
 const char *pools_of_volume (const struct volume_conf *conf);
 
@@ -31,6 +33,9 @@ const char *pools_of_volume (const struct volume_conf *conf);
  */
 bool pools_mount_point (const struct volume_conf *conf, const char *name,
                         char path[POOL_PATH]);
+/* The same on HOST.  Also returns false if the pool's line omits that host. */
+bool pools_mount_point_on (const struct volume_conf *conf, const char *name,
+                           const char *host, char path[POOL_PATH]);
 /* Writes the folder with the pool's volumes on this machine to PATH, and
  * returns PATH.  CONF may be NULL.
  */

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-hosts.c: the checks of "duetctl pool add" in a cluster, where a pool may
+ * exist on some hosts only.
+ */
+#include "pool-hosts.h"
+#include "duetctl/host/files.h"
+#include "duetctl/host/pool.h"
+
+enum { QUERY_MS = 30000 };
+
+/* Returns the word of each host in FOLDERS.  The key of a plain folder is "".
+ */
+static json_t *
+words_by_host (const char *folders)
+{
+  json_t *words = json_object ();
+  char *rest = strdupa (folders), *word;
+
+  while ((word = strsep (&rest, " \t")) != NULL) {
+    int length = word[0] == '/' ? 0 : (int) strcspn (word, ":");
+
+    if (word[0] != '\0')
+      json_object_set_new_nocheck (words, files_text ("%.*s", length, word),
+                                   text_json (word));
+  }
+  return words;
+}
+
+char *
+pool_hosts_merge (const char *folders, const char *added)
+{
+  json_auto_t *words = words_by_host (folders), *more = words_by_host (added);
+  char *text = NULL;
+
+  if (has_key (more, "") && !text_is (words, "", text_at (more, "")))
+    return NULL;
+  json_object_update (words, more);
+  object_foreach (host, word, words)
+    format_append (&text, text != NULL ? " %s" : "%s",
+                   json_string_value (word));
+  return text;
+}
+
+static bool
+is_mounted_on (const struct volume_conf *pair, const struct conf_node *node,
+               const char *pool)
+{
+  struct remote_target target = { .via = volume_via (pair), .node = node };
+  char path[POOL_PATH], host[CONF_HOST];
+
+  if (!pools_mount_point_on (pair, pool, node->name, path))
+    return false;
+  if (node - pair->nodes == conf_this_node (pair, host))
+    return pools_is_mount_point (path);
+  json_auto_t *output = remote_script (
+    &target, "[ -L \"$1\" ] || ! mountpoint -q \"$1\" || echo mounted",
+    WORDS (path), QUERY_MS);
+
+  return json_string_length (output) > 0;
+}
+
+/* WORD is HOST:FOLDER.  The line of a pool needs the whole name of a host. */
+static bool
+check_named_host (const struct volume_conf *pair, const char *pool,
+                  const char *host, const char *word)
+{
+  const struct conf_node *node = volume_find_node (pair, host);
+
+  if (node == NULL || strcasecmp (node->name, host) != 0 ||
+      strchr (word, ':') == NULL)
+    return fail_with (false,
+                      "%s: give a mount point, or HOST:FOLDER with a name "
+                      "from duetctl host.",
+                      word);
+  if (is_mounted_on (pair, node, pool))
+    return true;
+  return fail_with (
+    false, "pool %s: no file system is mounted at %s on %s.  Mount it.", pool,
+    strchr (word, ':') + 1, host);
+}
+
+bool
+pool_hosts_check_mounted (const struct volume_conf *pair, const char *pool,
+                          const char *added)
+{
+  json_auto_t *words = words_by_host (added);
+  const char *found = NULL;
+
+  object_foreach (host, word, words)
+    if (host[0] != '\0' &&
+        !check_named_host (pair, pool, host, json_string_value (word)))
+      return false;
+  for (int i = 0; i < pair->node_count; i++) {
+    if (!is_mounted_on (pair, &pair->nodes[i], pool))
+      continue;
+    if (found != NULL)
+      return true;
+    found = pair->nodes[i].name;
+  }
+  return fail_with (false,
+                    "pool %s: it is mounted on %s%s, so it could not store two "
+                    "copies of a volume.  Mount it on at least two hosts.",
+                    pool, found != NULL ? "only " : "no host",
+                    found != NULL ? found : "");
+}
+
+/* The pool may not be mounted, so its files alone are no proof. */
+static bool
+has_copy_in (const char *pool)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (!volumes_list (&volumes))
+    return true;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (!conf_is_elsewhere (volumes.list[i].conf) &&
+        strcmp (pools_of_volume (volumes.list[i].conf), pool) == 0)
+      return true;
+  return false;
+}
+
+bool
+pool_hosts_check_unused (const struct volume_conf *pair,
+                         const struct volume_conf *next, const char *pool)
+{
+  char old[POOL_PATH], new[POOL_PATH] = "", host[CONF_HOST];
+
+  if (!pools_mount_point (pair, pool, old) ||
+      (pools_mount_point (next, pool, new) && strcmp (old, new) == 0))
+    return true;
+  json_auto_t *files = files_glob (
+    files_text ("%s/*", pools_data_folder (pair, pool, new)));
+
+  if (json_array_size (files) == 0 && !has_copy_in (pool))
+    return true;
+  conf_this_node (pair, host);
+  return fail_with (false,
+                    "pool %s: its folder on %s cannot change, because %s has "
+                    "copies.  Move or delete them first.",
+                    pool, host, old);
+}
