@@ -115,8 +115,8 @@ struct command_line;
 struct duetctl_command {
   const char *name; /* one or two words */
   /* The arguments as --help shows them.  Optional ones are in brackets, and the
-   * last one can be [VOLUME].  The words for HOST... are joined with commas, and
-   * those for FOLDER... with blanks.
+   * last one can be [VOLUME].  The words for HOST... are joined with commas,
+   * and those for FOLDER... with blanks.
    */
   const char *arguments;
   const char *summary;

@@ -77,8 +77,8 @@ bool place_needs_eviction (const struct place_view *view,
 /* Returns the best of these hosts, or NO_HOST. */
 int place_choose (const struct place_view *view,
                   const struct place_volume *volume);
-/* Gives two hosts to each volume of VIEW from the index FIRST on.  Returns NULL,
- * or a volume that does not fit.
+/* Gives two hosts to each volume of VIEW from the index FIRST on.  Returns
+ * NULL, or a volume that does not fit.
  */
 const struct place_volume *place_new_volumes (struct place_view *view,
                                               size_t first);

@@ -173,9 +173,9 @@ ask_quietly (const char *path, json_t *request)
 {
   json_t *answer;
 
-  complain_silence (true);
+  bool was_silent = complain_silence (true);
   answer = ask (path, request);
-  complain_silence (false);
+  complain_silence (was_silent);
   return answer;
 }
 
@@ -260,16 +260,4 @@ ask_report_primary (const char *path)
     complain ("the node that serves is %s, at %s: run the command there.",
               format_node_name (status, format_get_text (peer, "node")),
               format_get_text (peer, "address"));
-}
-
-json_t *
-ask_volume (const char *volume, json_t *request)
-{
-  CLEANUP_FREE char *path = find_node (volume, (char[CONF_VOLUME]){ "" });
-  int status;
-
-  if (path != NULL)
-    return ask_and_check (path, request, &status);
-  json_decref (request);
-  return NULL;
 }

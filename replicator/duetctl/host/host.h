@@ -229,14 +229,18 @@ int ask_to (const char *path, json_t *request);
 /* Like ask_and_check and ask_quietly, for the node's status. */
 json_t *ask_for_status (const char *path, int *status);
 json_t *ask_status_quietly (const char *path);
-/* Like ask_and_check, for the node of VOLUME on this machine. */
-json_t *ask_volume (const char *volume, json_t *request);
 /* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
 json_t *ask_check_answer (json_t *answer, int *status);
 /* Returns the node's status, even if the node is slow.  Use this to follow a
  * command that the node has begun.  Sets *STATUS to the exit status.
  */
 json_t *ask_progress (const char *path, int *status);
+
+/* ------------------------------------------------------------- ask-volume.c */
+
+/* Like ask_and_check, for the node from find_node or find_node_current. */
+json_t *ask_volume (const char *volume, json_t *request);
+json_t *ask_volume_current (const char *volume, json_t *request);
 
 /* ---------------------------------------------------------------- present.c */
 

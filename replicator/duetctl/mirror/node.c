@@ -122,29 +122,16 @@ mirror_next_extent (const struct plan *plan, uint64_t at)
   return (struct extent){ next.offset + done, next.length - done, next.zero };
 }
 
-/* Like ask_volume, but also if the copy on this host is not current. */
-static json_t *
-ask_current (const char *volume, json_t *request)
-{
-  CLEANUP_FREE char *path = find_node_current (volume,
-                                               (char[CONF_VOLUME]){ "" });
-
-  if (path != NULL)
-    return ask_and_check (path, request, &(int){ 0 });
-  json_decref (request);
-  return NULL;
-}
-
 json_t *
 mirror_status (const char *volume)
 {
-  return ask_current (volume, json_pack ("{s:s}", "command", "status"));
+  return ask_volume_current (volume, json_pack ("{s:s}", "command", "status"));
 }
 
 json_t *
 mirror_snapshots (const char *volume)
 {
-  json_auto_t *answer = ask_current (
+  json_auto_t *answer = ask_volume_current (
     volume, json_pack ("{s:s}", "command", "snapshots"));
 
   return json_incref (json_object_get (answer, "snapshots"));
@@ -154,7 +141,8 @@ bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
   WATCHDOG (volume);
-  json_auto_t *answer = ask_current (volume, snapshot_request (what, name));
+  json_auto_t *answer = ask_volume_current (volume,
+                                            snapshot_request (what, name));
 
   return answer != NULL;
 }
@@ -163,7 +151,7 @@ bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
   WATCHDOG (volume);
-  json_auto_t *answer = ask_current (
+  json_auto_t *answer = ask_volume_current (
     volume,
     json_pack ("{s:s, s:s, s:s, s:o}", "command", "snapshot", "do", "rollback",
                "name", name, "size", number_json (size)));

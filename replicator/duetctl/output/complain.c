@@ -25,10 +25,13 @@ complain_about (const char *volume)
   subject = volume;
 }
 
-void
+bool
 complain_silence (bool on)
 {
+  bool before = silent;
+
   silent = on;
+  return before;
 }
 
 void

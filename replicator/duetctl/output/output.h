@@ -42,7 +42,7 @@ void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 /* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
 void complain_about (const char *volume);
 /* While ON is true, no message is printed. */
-void complain_silence (bool on);
+bool complain_silence (bool on); /* returns the previous setting */
 /* While ON is true, messages are collected instead of printed.  complain_take
  * returns those since its last call, as a JSON string of one line.
  */

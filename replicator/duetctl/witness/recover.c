@@ -178,6 +178,8 @@ run_witness_recover (const struct command_line *line)
 
   if (only != NULL && !volume_check_exists (only))
     return EXIT_NO_VOLUME;
+  if (only != NULL && !volume_check_copy (only))
+    return EXIT_USAGE;
   if (!volumes_list (&volumes))
     return EXIT_REFUSED;
   for (size_t i = 0; i < volumes.count; i++) {
@@ -185,7 +187,7 @@ run_witness_recover (const struct command_line *line)
     const char *one = volumes.list[i].name;
 
     if (conf_find (conf, "etcd") != NULL && strcmp (one, PAIR_NAME) != 0 &&
-        (only == NULL || strcmp (only, one) == 0))
+        !conf_is_elsewhere (conf) && (only == NULL || strcmp (only, one) == 0))
       done = select_volume (one, conf, blocked) && done;
   }
   if (json_array_size (blocked) == 0)

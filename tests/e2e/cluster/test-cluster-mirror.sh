@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The mirror of a cluster gets volumes that the sending host does not store.  A
-# moved copy keeps its lists of changes.
+# moved copy keeps its lists of changes.  The volumes return while a host is
+# down, also those that the receiving host does not store.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -11,6 +12,8 @@ succeeds alpha create vm-1-disk-0 16M --to=alpha,beta
 succeeds alpha create vm-1-disk-1 16M --to=beta,gamma
 does alpha vm-1-disk-0 'write -P 1 0 4M'
 does alpha vm-1-disk-1 'write -P 2 0 4M'
+succeeds alpha create lost 4M --to=alpha,beta
+echo resync-rate=7M >> "$(root_of alpha)/etc/duet/lost.conf"
 succeeds gamma mirror add offsite --to=delta
 succeeds gamma mirror sync offsite
 does alpha vm-1-disk-0 'write -P 3 0 64k'
@@ -28,3 +31,25 @@ does delta vm-1-disk-0 'read -P 3 0 64k'
 does delta vm-1-disk-0 'read -P 1 1M 3M'
 does delta vm-1-disk-1 'read -P 4 0 64k'
 does delta vm-1-disk-1 'read -P 2 1M 3M'
+
+echo 'The return'
+succeeds delta create vm-1-disk-2 4M
+for name in vm-1-disk-{0,1,2} lost; do
+  does delta $name 'write -P 5 0 64k'
+done
+succeeds alpha delete lost --data --yes
+succeeds alpha rename vm-1-disk-1 renamed
+succeeds beta create vm-1-disk-2 4M
+does beta vm-1-disk-2 'write -P 6 0 64k'
+refused_at 1 'vm-1-disk-2: on the pair, another volume' \
+  alpha mirror return offsite --from=delta --yes
+succeeds beta delete vm-1-disk-2 --data --yes
+succeeds alpha mirror return offsite --from=delta --yes
+said 'its name on the pair was renamed'
+for name in vm-1-disk-{0,1,2} lost; do
+  does alpha $name 'read -P 5 0 64k'
+done
+does alpha vm-1-disk-1 'read -P 2 1M 3M'
+is_on lost alpha,beta
+grep -qx resync-rate=7M "$(root_of beta)/etc/duet/lost.conf" ||
+  fail 'a setting was not restored'

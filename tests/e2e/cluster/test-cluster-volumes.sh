@@ -81,16 +81,31 @@ on_machine alpha qemu-io -c 'read -P 1 0 8M' /root/first.qcow2
 
 echo 'A pool on some hosts'
 mount_pool alpha /srv/fast 64
-mount_pool beta /srv/fast 64
-succeeds alpha pool add fast /srv/fast
+refused_at 1 'mounted on only alpha' gamma pool add fast /srv/fast
+refused_at 1 'mounted at /srv/b on beta' gamma pool add fast /srv/fast \
+  beta:/srv/b
+refused_at 1 'omega:/srv/b: give' gamma pool add fast /srv/fast omega:/srv/b
+mount_pool beta /srv/b 64
+succeeds gamma pool add fast alpha:/srv/fast beta:/srv/b /srv/c
 succeeds gamma create quick 32M --pool=fast
 is_on quick alpha,beta
 does gamma quick 'write 0 16M'
 refused_at 1 'gamma lacks the pool' gamma move quick
+mount_pool beta /srv/other 64
+refused_at 1 'folder on beta cannot change' beta pool add fast beta:/srv/other
 mount_pool gamma /srv/fast 17
+as_documented pools alpha 'duetctl pool add slow gamma:/mnt/slow' \
+  's,slow g.*,fast gamma:/srv/fast,'
 refused_at 1 'gamma has too little room' gamma move quick
+# The host that creates a volume has no room for it to grow.
+succeeds gamma create roomy 32M --pool=fast
+is_on roomy alpha,beta
+succeeds gamma delete roomy --data --yes
 succeeds gamma delete quick --data --yes
 succeeds gamma pool remove fast
+mount_pool alpha /srv/slow 16
+mount_pool gamma /srv/slow 16
+succeeds beta pool add slow /srv/slow
 
 echo 'Kept data'
 succeeds alpha delete clone --yes
@@ -114,7 +129,15 @@ succeeds alpha rename vm-7-disk-1 vm-7-disk-0
 succeeds alpha rename other vm-7-disk-1
 succeeds alpha delete clone --data --yes
 succeeds alpha create clone 8M
+# Only one host of this pool is up.
+succeeds beta create single 8M --pool=slow
+said 'it has one copy'
+does beta single 'write -P 8 0 1M'
 give_power gamma
+mount_pool gamma /srv/slow 16
+is_on single alpha,gamma
+succeeds gamma switchover single --to=this
+does gamma single 'read -P 8 0 1M'
 is_on vm-7-disk-1 beta,gamma
 all_is_well alpha beta gamma
 does gamma vm-7-disk-1 'read -P 7 0 1M'
@@ -122,7 +145,7 @@ does gamma clone 'read -P 0 0 8M'
 
 echo 'The end'
 refused_at 1 'still has volumes' alpha teardown --yes
-for name in data clone vm-7-disk-{0,1}; do
+for name in data clone single vm-7-disk-{0,1}; do
   succeeds beta delete "$name" --data --yes
 done
 succeeds alpha teardown --yes
