@@ -29,6 +29,8 @@ name_to_id (struct engine *engine, const char *name, char *error,
     errno = EINVAL;
     return 0;
   }
+  /* A write may have deleted a temporary snapshot since the last poll. */
+  engine_poll_snapshots (engine, false);
   pthread_mutex_lock (&engine->lock);
   found = engine_find_snapshot_locked (engine, name, error, error_size);
   if (found != NULL)
