@@ -10,11 +10,11 @@
 SIZE=16M
 round=mirror.offsite.2026-03-01T12:00:05Z
 
-# leave_free NODE MIB: other data takes the rest of its disk.
+# leave_free NODE MIB: other data takes the rest of its disk, but not the room
+# that the node frees meanwhile.
 leave_free ()
 {
-  fill_disk "$1"
-  truncate -s "-$2M" "$dir/$1/junk"
+  fallocate -l "$(($(free_kib "$1") - ($2 << 10)))K" "$dir/$1/junk"
 }
 
 both_have ()
