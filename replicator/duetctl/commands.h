@@ -40,6 +40,7 @@ enum option_id {
   OPTION_YES,
   OPTION_REPAIR,
   OPTION_STOP,
+  OPTION_WAIT,
   OPTION_RATE,
   OPTION_SINCE,
   OPTION_FROM,
@@ -254,6 +255,7 @@ int run_setup (const struct command_line *line);
 int run_host (const struct command_line *line);
 int run_host_add (const struct command_line *line);
 int run_host_remove (const struct command_line *line);
+int run_host_maintenance (const struct command_line *line);
 int run_move (const struct command_line *line);
 int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);

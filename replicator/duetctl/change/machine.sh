@@ -198,6 +198,7 @@ forget ()
   [ ! -e $logins ] || revoke
   cd "$folder" 2> /dev/null || return 0
   [ ! -e cluster.json ] || forget_cluster
+  rm -f maintenance.json
   for file in pair.{psk,nbd.psk} witness-*.pem; do
     grep -qsF --exclude=pair.conf "/$file" ./*.conf /dev/null || rm -f "$file"
   done

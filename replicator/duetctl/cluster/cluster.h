@@ -316,6 +316,10 @@ int vote_apply (struct apply *apply, const char *text, bool gives_up);
  */
 json_t *vote_find_record (struct apply *apply);
 bool vote_is_member (const struct cluster *cluster, const char *host);
+/* Do enough members of etcd answer on hosts other than HOST? */
+bool vote_has_quorum_without (const struct cluster *cluster, const char *host);
+/* Does this host's member of etcd answer, if there is one? */
+bool vote_is_back (const struct cluster *cluster);
 /* Adds to PROBLEMS if etcd would not survive the loss of a host. */
 void vote_check (const struct cluster *cluster, json_t *problems);
 

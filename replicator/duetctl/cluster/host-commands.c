@@ -8,6 +8,7 @@
 #include "cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
@@ -228,6 +229,7 @@ run_host (const struct command_line *line)
     printf ("%-16s  %-7s  %6" PRIu64 "  %s\n", text_at (host, "host"),
             text_at (host, "state"), number_at (host, "copies"),
             is_true (host, "etcd") ? "member" : "-");
+  maintenance_print (maintenance_of (cluster.record));
   return EXIT_OK;
 }
 

@@ -10,6 +10,7 @@
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
 #include "conf/uri.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/decide/etcd-plan.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
@@ -161,6 +162,8 @@ describe_host (const struct members *members, int host)
       (members->is_commanded || has_key (cluster->reports, id)),
     .is_leaving = is_true (json_object_get (cluster_hosts (cluster), id),
                            "leaving"),
+    .is_held = maintenance_has_host (maintenance_of (cluster->record),
+                                     cluster_host_name (cluster, id)),
     .has_failed = clock_ms () <
       number_at (json_object_get (members->state, "failed"), id),
     .is_listed = listed != NULL,

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "cluster.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
 #include "health/cluster-view.h"
@@ -177,6 +178,7 @@ report_send (struct cluster *cluster)
     problems_of_monitor ());
   char pool[POOL_NAME];
 
+  json_object_set_new (report, "knows_maintenance", json_true ());
   if (has_full_system_disk ())
     json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();
@@ -255,7 +257,11 @@ list_problems (const struct cluster *cluster)
     const json_t *report = json_object_get (cluster->reports, id);
     const char *name = text_at (host, "name");
 
-    if (report == NULL)
+    if (report == NULL &&
+        maintenance_has_host (maintenance_of (cluster->record), name))
+      problems_add (problems, PROBLEM_DOWN, name,
+                    "this host is down for its maintenance");
+    else if (report == NULL)
       problems_add (problems, PROBLEM_DOWN, name,
                     "this host does not report.  Start it, and check "
                     "duet-cluster.timer there.  If it is lost, run: duetctl "
@@ -288,6 +294,10 @@ report_hosts (const struct cluster *cluster)
       json_pack ("{s:s, s:s, s:s, s:i}", "host", text_at (host, "name"), "id",
                  id, "state", has_key (cluster->reports, id) ? state : "away",
                  "copies", copies));
+    if (maintenance_has_host (maintenance_of (cluster->record),
+                              text_at (host, "name")))
+      json_object_set (json_array_get (list, json_array_size (list) - 1),
+                       "maintenance", maintenance_of (cluster->record));
   }
   return list;
 }

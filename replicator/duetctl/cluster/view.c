@@ -4,6 +4,7 @@
  * its refusals.
  */
 #include "cluster.h"
+#include "duetctl/host/maintenance.h"
 
 enum { START_MS = 30000 }; /* for a new node to connect */
 
@@ -131,6 +132,8 @@ describe_volume (const struct cluster *cluster, const char *key)
 
     if (index != NO_HOST && count < CONF_NODES) {
       volume.hosts[count++] = index;
+      volume.is_paused |= cluster->view.hosts[index].is_in_maintenance &&
+        !text_is (view_copy (cluster, key, host), "state", "solo");
       add_copy (&volume, index, view_copy (cluster, key, host));
     }
   }
@@ -171,6 +174,8 @@ view_build (struct cluster *cluster)
 
     host->is_up = report != NULL;
     host->is_leaving = is_true (value, "leaving");
+    host->is_in_maintenance = maintenance_has_host (
+      maintenance_of (cluster->record), text_at (value, "name"));
     object_foreach (name, pool, json_object_get (report, "pools")) {
       unsigned index = pool_index (cluster, name);
 
@@ -205,6 +210,7 @@ explain_refusal (const struct cluster *cluster,
     [PLACE_HAS_COPY] = "has one already",
     [PLACE_AWAY] = "is away",
     [PLACE_LEAVING] = "is being removed",
+    [PLACE_MAINTENANCE] = "is in maintenance",
     [PLACE_NO_POOL] = "lacks the pool",
     [PLACE_READ_ONLY] = "cannot write to the pool",
     [PLACE_BLOCKED] = "has the data of a deleted volume of this name",

@@ -39,6 +39,44 @@ vote_is_member (const struct cluster *cluster, const char *host)
   return urls != NULL;
 }
 
+/* Is NODE a member that answers? */
+static bool
+is_working (const struct volume_conf *pair, const struct conf_node *node)
+{
+  CLEANUP_FREE char *urls = urls_of (pair, node);
+  CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
+
+  complain_silence (true);
+  bool good = urls != NULL &&
+    cluster_connect (&member, conf_files_read_pair (), urls) &&
+    cluster_read (&member);
+
+  complain_silence (false);
+  return good;
+}
+
+bool
+vote_has_quorum_without (const struct cluster *cluster, const char *host)
+{
+  size_t members = 0, working = 0;
+
+  object_foreach (id, value, cluster_hosts (cluster)) {
+    if (!vote_is_member (cluster, id))
+      continue;
+    members++;
+    working += strcmp (id, host) != 0 &&
+      is_working (cluster->pair, calls_node (cluster, id));
+  }
+  return working > members / 2;
+}
+
+bool
+vote_is_back (const struct cluster *cluster)
+{
+  return !vote_is_member (cluster, cluster->me) ||
+    is_working (cluster->pair, calls_node (cluster, cluster->me));
+}
+
 void
 vote_check (const struct cluster *cluster, json_t *problems)
 {

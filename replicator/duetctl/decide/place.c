@@ -72,6 +72,8 @@ place_check (const struct place_view *view, const struct place_volume *volume,
     return PLACE_AWAY;
   if (view->hosts[host].is_leaving)
     return PLACE_LEAVING;
+  if (view->hosts[host].is_in_maintenance)
+    return PLACE_MAINTENANCE;
   if (view->hosts[host].total_bytes[volume->pool] == 0)
     return PLACE_NO_POOL;
   if (view->hosts[host].is_read_only[volume->pool])

@@ -18,7 +18,7 @@ enum {
 /* ------------------------------------------------------------- the cluster */
 
 struct place_host {
-  bool is_up, is_leaving;
+  bool is_up, is_leaving, is_in_maintenance;
   bool is_read_only[PLACE_POOLS];
   /* The total is 0 if the host lacks the pool. */
   uint64_t free_bytes[PLACE_POOLS], total_bytes[PLACE_POOLS];
@@ -58,6 +58,7 @@ enum place_refusal {
   PLACE_HAS_COPY,
   PLACE_AWAY,
   PLACE_LEAVING,
+  PLACE_MAINTENANCE,
   PLACE_NO_POOL,
   PLACE_READ_ONLY,
   PLACE_BLOCKED,

@@ -56,11 +56,19 @@ hold_ms (const json_t *alert, int64_t delay_ms)
   return ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS;
 }
 
+#define name_of(problem) \
+  files_text ("%s: %s", text_at (problem, "kind"), text_at (problem, "subject"))
+
+bool
+alerts_have_listed (const json_t *alerts, const json_t *problem)
+{
+  return is_true (json_object_get (alerts, name_of (problem)), "listed");
+}
+
 static void
 on_found (json_t *alerts, json_t *problem, int64_t now_ms)
 {
-  const char *key = files_text ("%s: %s", text_at (problem, "kind"),
-                                text_at (problem, "subject"));
+  const char *key = name_of (problem);
   json_t *alert = json_object_get (alerts, key);
 
   if (!json_is_object (alert)) {

@@ -14,6 +14,7 @@
 #include "base/fileio.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/pair/service.h"
 #include "monitor.h"
 #include "health/cluster-view.h"
 
@@ -87,9 +88,9 @@ report (const struct settings *settings, json_t *state, int64_t now_ms,
 }
 
 static json_t *
-find_problems (const struct settings *settings, json_t *alerts)
+find_problems (const struct settings *settings, json_t *alerts, json_t **list)
 {
-  json_auto_t *previous = alerts_problems (alerts), *list = NULL;
+  json_auto_t *previous = alerts_problems (alerts);
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   char error[CONF_ERROR];
 
@@ -98,7 +99,7 @@ find_problems (const struct settings *settings, json_t *alerts)
     problems_add (previous, PROBLEM_CONF, conf_folder (), "%s", error);
     return json_incref (previous);
   }
-  return problems_of_host (settings, &volumes, &list, previous);
+  return problems_of_host (settings, &volumes, list, previous);
 }
 
 static void
@@ -118,13 +119,15 @@ check_host (const struct settings *settings)
   int64_t now_ms = (int64_t) clock_ms ();
   json_auto_t *state = load_state (now_ms);
   json_t *alerts = json_object_get (state, "alerts");
-  json_auto_t *problems = find_problems (settings, alerts);
+  json_auto_t *list = NULL;
+  json_auto_t *problems = find_problems (settings, alerts, &list);
   json_auto_t *result = json_pack ("{s:O, s:I}", "problems", problems,
                                    "clock_ms", (json_int_t) now_ms);
   json_auto_t *cluster = cluster_view_load ();
   int status;
 
   show_problems (problems);
+  expected_remove (problems, list, alerts);
   files_publish (PROBLEMS_FILE, result);
   cluster_view_merge (problems, json_object_get (cluster, "monitor"), NULL);
   alerts_update (alerts, problems, now_ms, settings->delay_ms);
@@ -157,6 +160,9 @@ run_monitor (const struct command_line *line)
   if (lock != -1 && flock (lock, LOCK_EX) == 0) {
     /* The administrator can mount a file system there at any time. */
     pool_guard_default_if_mounted ();
+    complain_silence (true);
+    service_review ();
+    complain_silence (false);
     return check_host (&settings);
   }
   complain (RUNTIME_FOLDER ": %s.  Run the command as root.", strerror (errno));

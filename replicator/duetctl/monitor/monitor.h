@@ -6,6 +6,7 @@
  *   monitor.c   the command, and the files that it keeps between runs
  *   settings.c  reads /etc/duet/monitor.rc
  *   problems.c  finds the current problems
+ *   expected.c  leaves out those that a maintenance explains
  *   alerts.c    decides when a mail is due
  *   mail.c      writes a mail, and passes it to sendmail
  */
@@ -57,6 +58,8 @@ void alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
 bool alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms);
 /* Returns a new list with the problems of the last update. */
 json_t *alerts_problems (json_t *alerts);
+/* Has a mail listed PROBLEM as open? */
+bool alerts_have_listed (const json_t *alerts, const json_t *problem);
 /* Does the next mail list ALERT as a problem, or as resolved? */
 bool alert_is_open (const json_t *alert);
 bool alert_is_resolved (const json_t *alert);
@@ -64,6 +67,11 @@ bool alert_is_resolved (const json_t *alert);
 void alerts_record_mail (json_t *alerts, bool sent);
 /* Call this for alerts of an earlier boot, whose times are meaningless. */
 void alerts_reset_times (json_t *alerts, int64_t now_ms);
+
+/* Removes the PROBLEMS that the maintenance of a host explains, unless a mail
+ * has listed them already.  LIST is the result of problems_of_host, or NULL.
+ */
+void expected_remove (json_t *problems, const json_t *list, json_t *alerts);
 
 /* Send a mail, and log the result.  Return true if sendmail has accepted it. */
 bool mail_send_alerts (const struct settings *settings, json_t *alerts);

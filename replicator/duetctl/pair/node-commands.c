@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/suggest.h"
 #include "core.h"
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/files.h"
 
@@ -179,8 +180,14 @@ run_discard (const struct command_line *line)
 int
 run_request (const struct command_line *line)
 {
-  return send_command (line,
-                       json_pack ("{s:s}", "command", line->command->name));
+  const char *name = line->command->name;
+  int status = send_command (line, json_pack ("{s:s}", "command", name));
+
+  if (status == EXIT_OK && strcmp (name, "pause") == 0 && cluster_exists ())
+    complain ("warning: the pause ends if this node stops, and a rebuild can "
+              "then begin.  Before you stop a host, run: duetctl host "
+              "maintenance");
+  return status;
 }
 
 static void

@@ -8,6 +8,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
 #include "duetctl/volume/volumes.h"
@@ -256,6 +257,7 @@ list_volumes (const char *peer_via, bool json)
   resyncs_show (list);
   mirror_show_ages ();
   report_show_spares ();
+  maintenance_show ();
   show_problems (list, problems);
   show_exposure_warning (&volumes);
   return EXIT_OK;

@@ -40,10 +40,15 @@ describe_host (const struct overview_sources *sources,
 
   if (list_has_text (sources->silent, node->name)) {
     state = "away";
-    problems_add (problems, PROBLEM_DOWN, name,
-                  "this host does not answer.  Start it, or check its network. "
-                  " If it is lost, run: duetctl host remove %s",
-                  name);
+    if (has_key (saved, "maintenance"))
+      problems_add (problems, PROBLEM_DOWN, name,
+                    "this host is down for its maintenance");
+    else
+      problems_add (
+        problems, PROBLEM_DOWN, name,
+        "this host does not answer.  Start it, or check its network. "
+        " If it is lost, run: duetctl host remove %s",
+        name);
   }
   return json_pack ("{s:s, s:o, s:s, s:O?, s:o}", "host", name, "addresses",
                     list_split (node->address), "state", state, "copies",

@@ -119,6 +119,14 @@ is_recovered_on ()
     fail "$release: not recovered on $1: $(tail -n 30 "$dir/says")"
 }
 
+# in_maintenance NAME...: the HA manager has these hosts in maintenance mode.
+in_maintenance ()
+{
+  jq -n '{node_status: ({alpha: "online", beta: "online", gamma: "online"} +
+    ($ARGS.positional | map({(.): "maintenance"}) | add))}' --args "$@" \
+    > "$pve/ha/manager_status"
+}
+
 # logged COUNT PATTERN: so many lines of the cluster's log match, for each
 # release so far.  The real module also writes them to the journal.
 logged ()
@@ -218,6 +226,17 @@ for release in 9 8; do
   ! timer_runs alpha || fail 'a storage for all hosts is accepted'
   logged 1 'pvesm set far --nodes'
   sed -i '/^duet: far/d' "$pve/storage.cfg"
+
+  # duet follows the maintenance mode.  A refusal is reported.
+  in_maintenance beta
+  timer_runs beta
+  on_machine alpha duetctl list | grep 'beta is in maintenance'
+  in_maintenance alpha beta
+  ! timer_runs alpha || fail 'both hosts are in maintenance'
+  logged 1 'maintenance mode of alpha: beta is in maintenance'
+  in_maintenance
+  timer_runs beta
+  ! on_machine alpha duetctl list | grep maintenance || fail 'it has not ended'
 
   # Success is checked.
   guest vm 101 'scsi0: duet:vm-101-disk-0'

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * downtime.c: the rules for a host in maintenance.
+ */
+#include "downtime.h"
+
+bool
+downtime_is_active (struct downtime time, uint64_t now_s)
+{
+  return now_s + DOWNTIME_SKEW_S >= time.since_s && now_s < time.until_s;
+}
+
+struct downtime
+downtime_renew (struct downtime present, uint64_t wanted_s, uint64_t now_s)
+{
+  struct downtime next = {
+    .since_s = now_s,
+    .until_s = now_s + (wanted_s != 0 ? wanted_s : DOWNTIME_DEFAULT_S),
+  };
+
+  if (wanted_s == 0 && downtime_is_active (present, now_s) &&
+      present.until_s > next.until_s)
+    return present;
+  return next;
+}
+
+enum downtime_obstacle
+downtime_check (const struct downtime_copy *copy)
+{
+  if (!copy->is_in_sync && copy->serves)
+    return DOWNTIME_ONLY_COPY;
+  if (!copy->is_in_sync && !copy->peer_serves)
+    return DOWNTIME_NOT_SERVED;
+  if (copy->is_moving)
+    return DOWNTIME_MOVING;
+  /* Without etcd, the peer cannot continue alone. */
+  if (copy->is_in_sync && !copy->has_arbiter)
+    return DOWNTIME_NO_ARBITER;
+  return DOWNTIME_FREE;
+}
+
+bool
+downtime_explains (const struct downtime_copy *copy, bool is_here)
+{
+  if (is_here)
+    return !copy->runs || copy->peer_serves;
+  return copy->serves || copy->is_candidate;
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * downtime.h: decides whether a host can go into maintenance, and which
+ * problems are expected meanwhile.  These functions are pure.
+ */
+#ifndef DUET_DUETCTL_DOWNTIME_H
+#define DUET_DUETCTL_DOWNTIME_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+  DOWNTIME_DEFAULT_S = 2 * 3600,
+  DOWNTIME_MAX_S = 7 * 24 * 3600,
+  DOWNTIME_SKEW_S = 3600, /* between the clocks of two hosts */
+};
+
+/* Unix times, from the clock of the host that is in maintenance. */
+struct downtime {
+  uint64_t since_s, until_s;
+};
+
+/* A host whose clock is far behind ignores the maintenance.  It would otherwise
+ * hold back rebuilds for much longer than the stated time.
+ */
+bool downtime_is_active (struct downtime time, uint64_t now_s);
+/* Returns the time after a request for WANTED_S.  0 asks for the default, which
+ * never shortens PRESENT.
+ */
+struct downtime downtime_renew (struct downtime present, uint64_t wanted_s,
+                                uint64_t now_s);
+
+/* What this host knows about a volume that has a copy here. */
+struct downtime_copy {
+  bool runs, serves, peer_serves;
+  bool is_in_sync;
+  bool is_candidate; /* it was in sync, and serves alone when a client comes */
+  bool is_moving;    /* the volume changes one of its hosts */
+  bool has_arbiter;  /* it needs no etcd, or its etcd works */
+};
+
+enum downtime_obstacle {
+  DOWNTIME_FREE,
+  DOWNTIME_ONLY_COPY,
+  DOWNTIME_NOT_SERVED,
+  DOWNTIME_MOVING,
+  DOWNTIME_NO_ARBITER,
+};
+
+/* Why would the volume of COPY not continue without this host? */
+enum downtime_obstacle downtime_check (const struct downtime_copy *copy);
+/* Does the maintenance of this host, or else of the peer's, explain why the
+ * volume lacks a node?  A second failure is never explained.
+ */
+bool downtime_explains (const struct downtime_copy *copy, bool is_here);
+
+#endif /* DUET_DUETCTL_DOWNTIME_H */

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * maintenance.c: reads which host is in maintenance.
+ */
+#include "maintenance.h"
+
+#include <time.h>
+
+json_t *
+maintenance_load (void)
+{
+  json_auto_t *record = files_load (
+    files_text ("%s/cluster.json", conf_folder ()));
+
+  return record != NULL ? json_incref (maintenance_of (record))
+                        : files_load (MAINTENANCE_FILE);
+}
+
+bool
+maintenance_is_active (const json_t *state)
+{
+  return state != NULL &&
+    downtime_is_active (maintenance_time (state), (uint64_t) time (NULL));
+}
+
+bool
+maintenance_has_host (const json_t *state, const char *name)
+{
+  return maintenance_is_active (state) &&
+    names_is_host (text_at (state, "host"), name);
+}
+
+void
+maintenance_print (const json_t *state)
+{
+  if (maintenance_is_active (state))
+    printf ("%s is in maintenance until %s.\n", text_at (state, "host"),
+            maintenance_end (state));
+}
+
+void
+maintenance_show (void)
+{
+  json_auto_t *state = maintenance_load ();
+
+  maintenance_print (state);
+}

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * service.c: stores which host is in maintenance: in a cluster with one
+ * transaction, and in a pair on this host first and then on the other one.
+ */
+#include "service.h"
+
+#include <sys/file.h>
+#include <time.h>
+
+#include "health/problems.h"
+
+/* This file is missing once the host in maintenance has restarted. */
+#define SAME_BOOT_FILE "/run/duet-maintenance"
+#define LOCK_FILE      "/run/duet-maintenance.lock"
+
+int
+service_open (struct service *service)
+{
+  struct cluster *cluster = &service->cluster;
+  char host[CONF_HOST];
+
+  if (!cluster_exists ()) {
+    cluster->pair = conf_files_read_pair ();
+    if (cluster->pair == NULL)
+      return EXIT_REFUSED;
+    service->state = maintenance_load ();
+  }
+  else if (cluster_open (cluster))
+    service->state = json_incref (maintenance_of (cluster->record));
+  else
+    return cluster->etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
+  int me = conf_this_node (cluster->pair, host);
+
+  if (me == -1)
+    return fail_with (EXIT_REFUSED, "%s has no line node=%s.",
+                      cluster->pair->path, host);
+  service->me = &cluster->pair->nodes[me];
+  return EXIT_OK;
+}
+
+void
+service_close (struct service *service)
+{
+  cluster_close (&service->cluster);
+  json_decrefp (&service->state);
+}
+
+/* ---------------------------------------------------------------- the state */
+
+/* A change has the "host" that it concerns, and its next "state" or none.  Sets
+ * *NEXT to what follows PRESENT.  A host that was removed blocks no other one.
+ */
+static bool
+apply_change (const struct volume_conf *pair, json_t *present,
+              const json_t *change, json_t **next)
+{
+  const char *host = text_at (present, "host");
+
+  *next = json_object_get (change, "state");
+  if (names_is_host (host, text_at (change, "host")))
+    return true;
+  if (*next == NULL)
+    *next = present;
+  else if (maintenance_is_active (present) &&
+           volume_find_node (pair, host) != NULL)
+    return fail_with (false,
+                      "%s is in maintenance until %s, so nothing was changed.  "
+                      "To wait for its end: duetctl host maintenance --wait",
+                      host, maintenance_end (present));
+  return true;
+}
+
+static bool
+edit_record (struct cluster *cluster, void *change)
+{
+  json_t *next;
+
+  if (!apply_change (cluster->pair, maintenance_of (cluster->record), change,
+                     &next))
+    return false;
+  if (next != NULL)
+    json_object_set (cluster->record, "maintenance", next);
+  else
+    json_object_del (cluster->record, "maintenance");
+  return true;
+}
+
+static bool
+edit_file (const struct volume_conf *pair, const json_t *change)
+{
+  FILE *lock = files_lock (LOCK_FILE, LOCK_EX);
+  json_auto_t *present = files_load (MAINTENANCE_FILE);
+  json_t *next;
+
+  if (lock == NULL)
+    return false;
+  bool good = apply_change (pair, present, change, &next);
+
+  if (good)
+    good = files_save (MAINTENANCE_FILE, next);
+  fclose (lock);
+  return good;
+}
+
+bool
+service_follow (const char *change)
+{
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  json_auto_t *parsed = json_loads (change != NULL ? change : "", 0, NULL);
+
+  if (!has_key (parsed, "host"))
+    return fail_with (false, "--second is only for calls between the hosts.");
+  return pair != NULL && edit_file (pair, parsed);
+}
+
+static void
+warn_older (const char *host)
+{
+  complain ("warning: %s has duet 0.6 or older, which ignores a maintenance.  "
+            "It sends mails and begins rebuilds as usual.",
+            host);
+}
+
+static bool
+send_to_peer (const struct volume_conf *pair, const json_t *change)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  const char *via = conf_value (pair, "peer-via");
+  CLEANUP_FREE char *text = json_dumps (change, JSON_COMPACT);
+
+  if (peer == NULL || via == NULL || strcmp (via, "none") == 0)
+    return fail_with (false,
+                      "a maintenance needs an ssh login on the other host.  "
+                      "Without one, run: duetctl switchover --all");
+  if (remote_reach (via, peer) != PEER_READY)
+    return fail_with (false, "%s does not answer.  Start it, and try again.",
+                      peer->name);
+  int status = remote_run_quietly (
+    via, peer, WORDS ("host", "maintenance", "--second", text));
+
+  if (status == EXIT_USAGE && has_key (change, "state"))
+    warn_older (peer->name);
+  if (status == EXIT_OK || status == EXIT_USAGE)
+    return true;
+  return fail_with (false,
+                    "%s has not stored the change.  It may be in maintenance "
+                    "itself: see duetctl list there.",
+                    peer->name);
+}
+
+static bool
+store_in_cluster (struct cluster *cluster, json_t *change)
+{
+  if (!cluster_update (cluster, edit_record, change))
+    return false;
+  /* The list and the mail read this host's copy of the record. */
+  json_decref (sync_host (cluster));
+  object_foreach (id, report, cluster->reports)
+    if (has_key (change, "state") && !is_true (report, "knows_maintenance"))
+      warn_older (cluster_host_name (cluster, id));
+  return true;
+}
+
+bool
+service_begin (struct service *service, uint64_t wanted_s)
+{
+  const struct volume_conf *pair = service->cluster.pair;
+  const char *me = service->me->name;
+  json_t *own = maintenance_has_host (service->state, me) ? service->state
+                                                          : NULL;
+  struct downtime next = downtime_renew (maintenance_time (own), wanted_s,
+                                         (uint64_t) time (NULL));
+  json_auto_t *undo = json_pack ("{s:s, s:O*}", "host", me, "state", own);
+  json_auto_t *change = json_pack (
+    "{s:s, s:{s:s, s:o, s:o}}", "host", me, "state", "host", me, "since",
+    number_json (next.since_s), "until", number_json (next.until_s));
+
+  if (!files_save_text (SAME_BOOT_FILE, "", 0600))
+    return false;
+  if (conf_is_cluster (pair)) {
+    if (!store_in_cluster (&service->cluster, change))
+      return false;
+  }
+  else if (!edit_file (pair, change))
+    return false;
+  else if (!send_to_peer (pair, change)) {
+    edit_file (pair, undo);
+    return false;
+  }
+  json_decref (service->state);
+  service->state = json_incref (json_object_get (change, "state"));
+  return true;
+}
+
+bool
+service_end (struct service *service)
+{
+  const struct volume_conf *pair = service->cluster.pair;
+  const char *host = text_at (service->state, "host");
+  json_auto_t *change = json_pack ("{s:s}", "host", host);
+
+  if (conf_is_cluster (pair))
+    return store_in_cluster (&service->cluster, change);
+  /* The host in maintenance keeps its file until the other one has none, so
+   * that it tries again.  If it is off now, it ends its own when it is back.
+   */
+  if (names_is_host (host, service->me->name))
+    return send_to_peer (pair, change) && edit_file (pair, change);
+  complain_silence (true);
+  send_to_peer (pair, change);
+  complain_silence (false);
+  return edit_file (pair, change);
+}
+
+/* ------------------------------------------------------------------ the end */
+
+struct downtime_copy
+service_describe (const json_t *status)
+{
+  json_auto_t *problems = problems_of_status (status);
+
+  return (struct downtime_copy){
+    .runs = string_at (status, "state") != NULL,
+    .serves = format_is_in_charge (status),
+    .peer_serves = peer_is (status, "connected") &&
+      format_is_in_charge (json_object_get (status, "peer")),
+    .is_in_sync = format_status_is (status, "insync"),
+    .is_candidate = format_status_is (status, "candidate"),
+    .has_arbiter = problems_find (problems, PROBLEM_ETCD, NULL) == NULL,
+  };
+}
+
+/* A node whose unit the administrator has disabled will not come back. */
+static bool
+are_copies_in_sync (void)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (!volumes_list (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+
+    if (volume_other_node (volume->conf) == NULL)
+      continue;
+    json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+
+    if (!format_status_is (status, "insync") &&
+        (status != NULL || units_is_enabled (NODE_UNIT (volume->name))))
+      return false;
+  }
+  return true;
+}
+
+void
+service_review (void)
+{
+  CLEANUP_SERVICE struct service service = { .me = NULL };
+  json_auto_t *stored = maintenance_load ();
+
+  if (stored == NULL || service_open (&service) != EXIT_OK)
+    return;
+  if (!names_is_host (text_at (service.state, "host"), service.me->name))
+    return;
+  if (maintenance_is_active (service.state) && files_exists (SAME_BOOT_FILE))
+    return;
+  if (conf_is_cluster (service.cluster.pair) &&
+      !vote_is_back (&service.cluster))
+    return;
+  if (are_copies_in_sync ())
+    service_end (&service);
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * service.h: begins and ends the maintenance of a host (host/maintenance.h).
+ * A function that returns false has printed an error.
+ */
+#ifndef DUET_DUETCTL_SERVICE_H
+#define DUET_DUETCTL_SERVICE_H
+
+#include "duetctl/cluster/cluster.h"
+#include "duetctl/host/maintenance.h"
+
+struct service {
+  struct cluster cluster; /* for a pair, only its pair.conf is set */
+  const struct conf_node *me;
+  json_t *state; /* may be over; NULL: no host is in maintenance */
+};
+
+#define CLEANUP_SERVICE __attribute__ ((cleanup (service_close)))
+
+/* Reads pair.conf and the state.  Returns the exit status. */
+int service_open (struct service *service);
+void service_close (struct service *service);
+/* Puts this host into maintenance for WANTED_S; see downtime_renew. */
+bool service_begin (struct service *service, uint64_t wanted_s);
+/* Ends the maintenance in service->state, and no other one. */
+bool service_end (struct service *service);
+/* For the other host of a pair.  CHANGE is the text of its request. */
+bool service_follow (const char *change);
+
+/* Describes the copy of a node of this host.  STATUS is NULL if the node does
+ * not answer.
+ */
+struct downtime_copy service_describe (const json_t *status);
+/* Ends the maintenance of this host if it has restarted or its time is over,
+ * and if all its copies are in sync.
+ */
+void service_review (void);
+
+#endif /* DUET_DUETCTL_SERVICE_H */

@@ -1,0 +1,125 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A host of a pair, and then of a cluster, is shut down for maintenance while a
+# guest writes.  Nothing is rebuilt, and only a second failure causes a mail.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+# mails_of HOST...: their monitors run without a delay.  Prints the subjects.
+mails_of ()
+{
+  local name
+  for name in "$@" "$@"; do
+    on_machine "$name" sh -ec 'cd /root
+      printf "%s\n" "#!/bin/sh" "cat >> /root/mails" > sendmail
+      chmod +x sendmail
+      printf "%s\n" delay=0 full=100 sendmail=/root/sendmail \
+        > /etc/duet/monitor.rc
+      duetctl monitor
+      rm /etc/duet/monitor.rc
+      duetctl host --scheduled' >&2
+  done
+  for name; do
+    grep -hs ^Subject: "$(root_of "$name")/root/mails" || true
+  done
+}
+
+no_mail_from ()
+{
+  [ -z "$(mails_of "$@")" ] || fail "$(cat "$(root_of "$1")/root/mails")"
+}
+
+# nobody_is_in_maintenance HOST...
+nobody_is_in_maintenance ()
+{
+  local name
+  for name; do
+    succeeds "$name" list
+    ! grep maintenance "$dir/says" || fail "$name: $(cat "$dir/says")"
+  done
+}
+
+# comes_back HOST: a script on alpha waits for it.
+comes_back ()
+{
+  refused_at 4 "$1 is not back" alpha host maintenance --wait --timeout=1
+  give_power "$1"
+  on_machine "$1" systemctl stop duet-monitor.timer
+  as_documented cluster alpha 'duetctl host maintenance --wait'
+  succeeds "$1" wait insync data --timeout=0
+}
+
+start_blank_hosts alpha beta gamma
+succeeds alpha setup root@beta --yes
+for name in alpha beta; do
+  on_machine $name systemctl stop duet-monitor.timer
+done
+succeeds alpha create data 64M
+succeeds alpha create vm-100-disk-0 8M
+start_paced_writer "$(uri alpha data)"
+await alpha data '.state == "primary" and .healthy'
+
+echo 'A pair: refusals'
+succeeds alpha pause data
+refused_at 1 'data: this host has its only current copy' alpha host maintenance
+refused_at 1 'delta: .* no such host' alpha host maintenance delta
+refused_at 2 'a week' alpha host maintenance --timeout=8d
+nobody_is_in_maintenance alpha beta
+succeeds alpha resume data
+succeeds alpha wait insync data --timeout=120
+
+echo 'A pair: a maintenance is begun from the other host, and stopped'
+on_machine alpha systemd-run --unit=guest qemu-io -f raw -c 'write -f 0 4k' \
+  -c 'sleep 900000' 'nbd+unix:///?socket=/run/duetproxy/vm-100-disk-0.sock'
+wait_for 30 'on_machine alpha grep " 03 .*/vm-100-disk-0.sock" /proc/net/unix'
+await alpha vm-100-disk-0 '.state == "primary" and .healthy'
+succeeds beta host maintenance alpha
+said 'data: beta serves it now'
+said '^  vm-100-disk-0 (guest 100)$'
+on_machine alpha systemctl stop guest
+await beta data '.state == "primary"'
+refused_at 1 'alpha is in maintenance' beta host maintenance
+succeeds beta host maintenance --stop
+nobody_is_in_maintenance alpha beta
+
+echo 'A pair: beta restarts'
+succeeds beta host maintenance
+said 'No guest uses'
+shut_down beta
+await alpha data '.state == "solo"'
+await alpha vm-100-disk-0 '.state == "solo" or .state == "candidate"'
+no_mail_from alpha
+comes_back beta
+nobody_is_in_maintenance alpha beta
+
+echo 'A cluster: beta restarts'
+succeeds alpha host add root@gamma --yes
+for name in alpha beta gamma; do
+  on_machine $name systemctl stop duet-monitor.timer
+done
+set_in_pair alpha rebuild-after=15s
+all_is_well alpha beta gamma
+as_documented cluster alpha 'duetctl host maintenance beta'
+refused_at 1 'beta is in maintenance' gamma create other 8M --to=gamma,beta
+shut_down beta
+refused_at 1 'no quorum without' gamma host maintenance
+lists alpha 'beta: this host is down for its maintenance'
+wait_for 120 "jq -e '[.copies[].alone_ms] | min > 15000' \
+  $(root_of alpha)/run/duet-report.json || ! sleep 1"
+no_mail_from alpha gamma
+[ "$(hosts_of alpha data)" = alpha,beta ] || fail 'a copy was rebuilt'
+
+echo 'A second failure is reported'
+on_machine alpha systemctl stop duet@vm-100-disk-0
+mails_of alpha gamma | grep 'node down' || fail 'there is no mail'
+on_machine alpha systemctl start duet@vm-100-disk-0
+comes_back beta
+nobody_is_in_maintenance beta
+
+echo 'After the stated time, a copy is rebuilt'
+succeeds beta host maintenance --timeout=5
+on_machine beta systemctl stop duet@data
+refused_at 4 'beta is not back' gamma host maintenance --wait
+is_on data alpha,gamma
+wait_written 100
+stop_writer
