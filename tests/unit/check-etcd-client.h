@@ -114,6 +114,8 @@ server_run (struct server *server)
     prctl (PR_SET_PDEATHSIG, SIGKILL);
     if (freopen (log, "ae", stdout) == NULL || dup2 (1, 2) == -1)
       _exit (126);
+    /* With the default cost, a busy machine checks a password too slowly. */
+    setenv ("ETCD_BCRYPT_COST", "4", 1);
     execlp ("etcd", "etcd", "--data-dir", server->folder, "--log-level", "warn",
             "--listen-client-urls", server->url, "--advertise-client-urls",
             server->url, "--listen-peer-urls", server->peer_url,
