@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * place.h: decides where the copies of a cluster go, and what a host does with
- * its own.  These functions are pure; tests/unit/check-place.c simulates them.
+ * its own.  These functions are pure; tests/cluster-sim/ runs them.
  */
 #ifndef DUET_DUETCTL_PLACE_H
 #define DUET_DUETCTL_PLACE_H

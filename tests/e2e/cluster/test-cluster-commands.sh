@@ -310,6 +310,8 @@ try_hosts ()
     is_refused "$result" . pool remove extra
   fi
   works_if_healthy apply --yes || true
+  works_if_healthy host maintenance beta || true
+  works host maintenance --stop
   if [ -n "${LONG:-}" ]; then
     works_if_healthy host add --yes || true
   else
