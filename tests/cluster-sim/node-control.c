@@ -78,21 +78,32 @@ describe (const struct node *node)
 /* ---------------------------------------------------------------- snapshots */
 
 static json_t *
+describe_snapshot (const struct node *node, const struct model_snapshot *one,
+                   bool is_here)
+{
+  const char *state = one->is_released ? "released" : "kept";
+
+  return json_pack ("{s:o, s:s, s:s, s:b, s:s?}", "id", id_json (one->id),
+                    "name", one->name, "state", state, "here", is_here, "peer",
+                    has_peer_snapshot (node, one->id) ? state : NULL);
+}
+
+/* A node also lists the snapshots that only its peer has. */
+static json_t *
 list_snapshots (const struct node *node)
 {
-  const struct model_snapshots *snapshots = node_snapshots (node);
+  struct model_snapshots *own = node_snapshots (node);
+  struct model_snapshots *other = node->state == NODE_IN_SYNC
+    ? node_snapshots (node->peer)
+    : NULL;
   json_t *list = json_array ();
 
-  for (unsigned i = 0; i < snapshots->count; i++) {
-    const struct model_snapshot *one = &snapshots->list[i];
-    const char *state = one->is_released ? "released" : "kept";
-
-    json_array_append_new (
-      list,
-      json_pack ("{s:o, s:s, s:s, s:b, s:s?}", "id", id_json (one->id), "name",
-                 one->name, "state", state, "here", true, "peer",
-                 has_peer_snapshot (node, one->id) ? state : NULL));
-  }
+  for (unsigned i = 0; i < own->count; i++)
+    json_array_append_new (list, describe_snapshot (node, &own->list[i], true));
+  for (unsigned i = 0; other != NULL && i < other->count; i++)
+    if (node_snapshot_find (own, other->list[i].id) == NULL)
+      json_array_append_new (list,
+                             describe_snapshot (node, &other->list[i], false));
   return json_pack ("{s:o}", "snapshots", list);
 }
 
@@ -117,6 +128,8 @@ change_snapshot (struct node *node, const json_t *request)
   if (text_is (request, "do", "create"))
     return found == NULL &&
       node_snapshot_create (node, name, splitmix_next (&world.random) | 1);
+  if (found == NULL && node->state == NODE_IN_SYNC)
+    found = find_named (node->peer, name);
   if (found != NULL && text_is (request, "do", "release"))
     found->is_released = true;
   else if (found != NULL)
