@@ -13,6 +13,17 @@ calls_node (const struct cluster *cluster, const char *host)
   return volume_find_node (cluster->pair, cluster_host_name (cluster, host));
 }
 
+bool
+calls_confirm_host (struct cluster *cluster, int host)
+{
+  const char *id = view_host (cluster, host);
+  bool *is_up = &cluster->view.hosts[host].is_up;
+
+  if (*is_up && strcmp (id, cluster->me) != 0)
+    *is_up = reach_has_ssh (calls_node (cluster, id));
+  return *is_up;
+}
+
 json_t *
 calls_ask (const struct volume_conf *pair, const struct conf_node *node,
            json_t *request)

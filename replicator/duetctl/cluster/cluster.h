@@ -137,6 +137,10 @@ json_t *etcd_check_writes (const struct cluster *cluster);
 
 const struct conf_node *calls_node (const struct cluster *cluster,
                                     const char *host);
+/* The report of a host outlasts it by some seconds.  If HOST does not answer,
+ * it counts as away in cluster->view.  Returns true if it is up.
+ */
+bool calls_confirm_host (struct cluster *cluster, int host);
 /* Sends REQUEST to "duetctl host --second" on NODE, and frees REQUEST. */
 json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
                    json_t *request);

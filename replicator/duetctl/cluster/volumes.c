@@ -9,7 +9,6 @@
 #include "cluster.h"
 #include "duetctl/change/change.h"
 #include "duetctl/host/pool.h"
-#include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 
@@ -251,20 +250,6 @@ choose_number (struct cluster *cluster, struct creation *creation)
                     NUMBER_MAX + 1);
 }
 
-/* The report of a host outlasts it by some seconds.  If HOST does not answer,
- * it counts as away from now on.
- */
-static bool
-confirm_host (struct cluster *cluster, int host)
-{
-  const char *id = view_host (cluster, host);
-
-  if (strcmp (id, cluster->me) != 0 &&
-      !reach_has_ssh (calls_node (cluster, id)))
-    cluster->view.hosts[host].is_up = false;
-  return cluster->view.hosts[host].is_up;
-}
-
 /* WANTED is the name of a host, or NULL.  Returns like view_choose. */
 static int
 choose_host (struct cluster *cluster, struct place_volume *volume,
@@ -275,7 +260,7 @@ choose_host (struct cluster *cluster, struct place_volume *volume,
   if (wanted != NULL && (host = view_find_host (cluster, wanted)) == NO_HOST)
     return NO_HOST;
   while ((chosen = view_choose (cluster, volume, host)) != NO_HOST &&
-         !confirm_host (cluster, chosen))
+         !calls_confirm_host (cluster, chosen))
     ;
   return chosen;
 }
@@ -313,7 +298,7 @@ must_begin_alone (struct cluster *cluster, const struct place_volume *volume,
   int host;
 
   while ((host = place_choose (&cluster->view, volume)) != NO_HOST)
-    if (confirm_host (cluster, host))
+    if (calls_confirm_host (cluster, host))
       return false;
   return has_absent_host (cluster, pool);
 }

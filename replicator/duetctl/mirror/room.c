@@ -60,6 +60,8 @@ choose_hosts (json_t *entries)
     view->volumes, next + json_array_size (entries) + 1, sizeof *view->volumes);
   if (view->volumes == NULL)
     abort ();
+  for (int host = 0; host < view->host_count; host++)
+    calls_confirm_host (&cluster, host);
   list_foreach (entry, entries)
     add_to_view (&cluster, entry);
   const struct place_volume *left = place_new_volumes (view, next);

@@ -28,7 +28,7 @@ request_review (const struct service *service)
   complain_silence (false);
 }
 
-/* ---------------------------------------------------------------- the checks */
+/* --------------------------------------------------------------- the checks */
 
 static bool
 has_copy_here (const struct volume *volume)
