@@ -51,6 +51,8 @@ wait $question || fail "$(cat "$dir/question")"
 grep 'Promoting the member of etcd on gamma' "$dir/question"
 [ "$(on_machine gamma systemctl show -P MainPID duet@data)" = "$node" ] ||
   fail 'a node has restarted'
+# A host learns the members from its timer.
+on_machine gamma duetctl host --scheduled
 succeeds gamma witness
 said 'runs on alpha beta gamma'
 
