@@ -108,6 +108,19 @@ START_TEST (an_ended_solo_generation_shows_a_restore)
 }
 END_TEST
 
+START_TEST (a_forgotten_generation_of_a_resigned_peer_shows_a_restore)
+{
+  struct gen_record a = member (NODE_A), b = member (NODE_B);
+
+  a.possibly_outdated = b.outdated = true;
+  ck_assert_int_eq (decide (&a, 0, &b), FRESHNESS_BY_HISTORY);
+  advance (&b, GEN_SWITCH, 0, 0);
+  ck_assert_int_eq (decide (&a, 0, &b), FRESHNESS_KEEP_PEERS);
+  b.doubt.given_up = true;
+  ck_assert_int_eq (decide (&a, 0, &b), FRESHNESS_BY_HISTORY);
+}
+END_TEST
+
 START_TEST (a_changed_copy_loses_whatever_its_counter)
 {
   struct gen_record a = member (NODE_A), b = member (NODE_B);
@@ -141,6 +154,8 @@ main (void)
   tcase_add_test (tcase, only_a_complete_copy_is_protected);
   tcase_add_test (tcase, a_command_decides);
   tcase_add_test (tcase, an_ended_solo_generation_shows_a_restore);
+  tcase_add_test (tcase,
+                  a_forgotten_generation_of_a_resigned_peer_shows_a_restore);
   tcase_add_test (tcase, a_changed_copy_loses_whatever_its_counter);
   tcase_add_test (tcase, a_changed_copy_is_not_given_up_for_a_restored_one);
   suite_add_tcase (suite, tcase);

@@ -9,6 +9,7 @@
  *
  *   - if its write counter is lower than the peer remembers;
  *   - if it is solo in a generation that has ended in the peer's history;
+ *   - if it has forgotten the generation in which its peer has resigned;
  *   - or if another program may have changed its data.
  *
  * A doubtful copy replaces a complete one only after a command.  If no client
@@ -41,12 +42,23 @@ has_forgotten_join (const struct gen_record *copy,
   return !copy->both && gen_joined_since (other, gen_current (copy));
 }
 
+/* This also shows the restore of a node that reports no counter. */
+static bool
+has_forgotten_resignation (const struct gen_record *copy,
+                           const struct gen_record *other)
+{
+  return other->outdated && other->both && !copy->outdated &&
+    gen_knows (other, gen_current (copy)) &&
+    !gen_knows (copy, gen_current (other));
+}
+
 bool
 freshness_is_doubtful (const struct freshness_copy *copy,
                        const struct freshness_copy *other)
 {
   return copy->record->doubt.changed || is_behind (copy, other) ||
-    has_forgotten_join (copy->record, other->record);
+    has_forgotten_join (copy->record, other->record) ||
+    has_forgotten_resignation (copy->record, other->record);
 }
 
 /* Has no client written to COPY in a generation that OTHER has missed? */
