@@ -142,6 +142,16 @@ restore_change (struct sim *sim, int node, uint32_t cell, bool certain)
   gen_distrust (&disk->record, certain);
 }
 
+/* The original of a clone that has missed only switchovers adopts them before
+ * its data is compared.  It is then an old copy of the newest generation.
+ */
+static bool
+is_adopted_original (const struct sim *sim, const struct node *node)
+{
+  return sim->clone.missed.epoch != 0 && sim->clone.node == node->index &&
+    gen_knows (core_record (node->core), sim->clone.missed);
+}
+
 /* Called when NODE creates a generation or accepts a client.  Records whether a
  * restored copy serves without its peer.
  */
@@ -151,7 +161,8 @@ restore_serves (struct sim *sim, const struct node *node)
   struct core_view view;
 
   core_view (node->core, &view);
-  if (!node->old || view.linked || sim->old_served)
+  if (view.linked || sim->old_served ||
+      (!node->old && !is_adopted_original (sim, node)))
     return;
   sim_trace (sim, "%c goes on alone with an old copy", 'A' + node->index);
   sim->old_served = sim->may_split = true;
@@ -162,6 +173,7 @@ void
 restore_over (struct sim *sim)
 {
   sim->nodes[0].old = sim->nodes[1].old = false;
+  sim->clone.missed.epoch = 0;
 }
 
 /* Occasionally takes an image of a node's disk while clients write. */
@@ -376,6 +388,8 @@ end_clone (struct sim *sim, const struct sim_event *event)
   restore_image (sim, node, &clone->first);
   node->old = false; /* the original finds out when the peer refuses it */
   node->replaced = clone->linked;
+  if (!gen_knows (&clone->first.record, gen_current (&other->disk.record)))
+    clone->missed = gen_current (&other->disk.record);
   if (was_alive)
     node_start (sim, node);
   if (!other->alive || !clone->linked || sim_chance (sim, 3))

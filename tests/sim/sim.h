@@ -147,6 +147,8 @@ struct clone {
   bool linked; /* it has been: the node was turned away */
   int node;
   struct image first; /* the node's disks meanwhile */
+  /* The peer's generation, which the original has missed.  0 after a resync. */
+  struct gen_id missed;
 };
 
 /* An old or changed copy starts before the good one (sim-blackout.c). */
