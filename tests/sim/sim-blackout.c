@@ -73,12 +73,19 @@ change_data (struct sim *sim, struct node *node)
 static void
 restore_machine (struct sim *sim, struct node *node)
 {
+  const struct node *good = good_node (sim);
+
   sim_trace (sim, "%c: its machine is restored", 'A' + node->index);
   restore_put (sim, node->index);
   for (uint32_t i = 0; i < SIM_REGIONS; i++)
     sim->blackout.differs |= sim->differing[i] > 0;
   /* The image does not show whether its solo writes have reached the peer. */
   sim->blackout.may_diverge |= !node->disk.record.both;
+  /* With durability=flush, a restarted node may report no write counter.  If
+   * its generation has left the peer's history, nothing shows the restore.
+   */
+  sim->blackout.may_diverge |= flush_mode (sim) &&
+    !gen_knows (&good->disk.record, gen_current (&node->disk.record));
 }
 
 static void

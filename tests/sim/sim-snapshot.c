@@ -439,9 +439,13 @@ snapshot_granted (struct sim *sim, const struct node *node)
   struct gen_id there = gen_current (&peer->disk.record);
   struct core_view view;
 
-  /* A solo node may not know that its peer has started another generation. */
+  /* A solo node may not know that its peer has started another generation.  A
+   * peer that has written there can win even with a lower epoch.
+   */
+  bool has_missed_writes = !gen_holds (record, there) &&
+    gen_written_alone (&peer->disk.record);
   bool is_authoritative = record->both ||
-    (record->answered &&
+    (record->answered && !has_missed_writes &&
      (there.epoch < gen.epoch || gen_id_equal (there, gen)));
 
   /* Both nodes are members, and were linked all the time. */
