@@ -10,6 +10,7 @@ import os
 import random
 import struct
 import sys
+import time
 
 SECTOR = 512
 HEAD = 16
@@ -58,6 +59,11 @@ def cut(path):
                 f.seek(begin)
                 f.write(old[begin - offset : stop - offset])
                 lost += 1
+    if lost > 0:
+        # After a real power cut, the last write is older than the boot.  A node
+        # takes a later one for a change by another program.
+        before_boot = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - 10
+        os.utime(path, (before_boot, before_boot))
     os.remove(undo)
     return lost
 
