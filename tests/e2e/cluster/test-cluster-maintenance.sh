@@ -117,9 +117,12 @@ comes_back beta
 nobody_is_in_maintenance beta
 
 echo 'After the stated time, a copy is rebuilt'
+# After the rebuild, beta would count as back.  So that comes after the wait.
+on_machine alpha systemctl stop duet-cluster.timer duet-cluster.service
 succeeds beta host maintenance --timeout=5
 on_machine beta systemctl stop duet@data
 refused_at 4 'beta is not back' gamma host maintenance --wait
+on_machine alpha systemctl start duet-cluster.timer
 is_on data alpha,gamma
 wait_written 100
 stop_writer
