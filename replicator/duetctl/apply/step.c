@@ -7,16 +7,6 @@
 #include "apply.h"
 #include "duetctl/witness/instance.h"
 
-static bool
-store_files (const json_t *request)
-{
-  object_foreach (path, text, json_object_get (request, "files"))
-    if (!json_is_string (text) ||
-        !conf_files_write (path, json_string_value (text)))
-      return false;
-  return true;
-}
-
 /* Checks that no other volume has the ports of the new file PATH with TEXT.
  * After an interrupted rename, the volume is here under its other name.
  */
@@ -74,7 +64,7 @@ carry_out (const char *step, const json_t *request)
   const char *name = format_get_text (request, "volume");
 
   if (strcmp (step, "files") == 0)
-    return store_files (request);
+    return conf_files_write_all (json_object_get (request, "files"));
   if (strcmp (step, "conf") == 0)
     return store_conf (name, format_get_text (request, "text"));
   if (strcmp (step, "start") == 0)

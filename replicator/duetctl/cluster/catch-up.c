@@ -69,11 +69,7 @@ store_files (const json_t *answer)
   if (!conf_files_write (instance_urls_path (text_at (etcd, "ca")),
                          files_text ("%s\n", text_at (etcd, "urls"))))
     return false;
-  object_foreach (path, text, json_object_get (answer, "files"))
-    if (!json_is_string (text) ||
-        !conf_files_write (path, json_string_value (text)))
-      return false;
-  return true;
+  return conf_files_write_all (json_object_get (answer, "files"));
 }
 
 /* The move is over for the other hosts, so the previous etcd is of no use. */

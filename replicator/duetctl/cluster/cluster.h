@@ -58,6 +58,10 @@ bool cluster_read (struct cluster *cluster);
 #define cluster_open(cluster)                                  \
   (cluster_connect (cluster, conf_files_read_pair (), NULL) && \
    cluster_read (cluster))
+/* Does the member of etcd at URLS send the record?  URLS may be NULL.  Prints
+ * no error.
+ */
+bool cluster_answers_at (const char *urls);
 void cluster_close (struct cluster *cluster);
 /* Calls EDIT on the newest record, which already has its next revision, and
  * stores the result.  EDIT may be called again if another host was faster.
@@ -257,6 +261,8 @@ bool replace_begin (struct cluster *cluster, struct replacement *change);
 bool replace_commit (struct cluster *cluster, struct replacement *change);
 /* Both steps for a copy that starts empty. */
 bool replace_rebuild (struct cluster *cluster, struct replacement *change);
+/* Returns rebuild-after= of pair.conf, or its default. */
+uint64_t replace_after_ms (const struct cluster *cluster);
 /* Begins the rebuilds that are due on this host, or adds to PROBLEMS why not.
  */
 void replace_lost_copies (struct cluster *cluster, json_t *problems);

@@ -123,28 +123,10 @@ find_host (const struct members *members, const json_t *member)
 static bool
 answers (const json_t *member)
 {
-  CLEANUP_CLUSTER struct cluster one = { .pair = NULL };
   CLEANUP_FREE char *urls = NULL;
-  bool good;
 
   append_client_urls (&urls, member);
-  complain_silence (true);
-  good = urls != NULL &&
-    cluster_connect (&one, conf_files_read_pair (), urls) &&
-    cluster_read (&one);
-  complain_silence (false);
-  return good;
-}
-
-static uint64_t
-rebuild_after_ms (const struct volume_conf *pair)
-{
-  const char *value = conf_value (pair, "rebuild-after");
-  uint64_t ms = options_default (&file_table, "rebuild-after");
-
-  if (value != NULL)
-    values_time (value, 1000, &ms);
-  return ms;
+  return cluster_answers_at (urls);
 }
 
 static struct etcd_host
@@ -214,7 +196,7 @@ survey (struct members *members, bool asks_all)
   members->view = (struct etcd_view){
     .host_count = hosts < HOSTS_MAX ? (int) hosts : HOSTS_MAX,
     .me = view_index (cluster, cluster->me),
-    .after_ms = rebuild_after_ms (cluster->pair),
+    .after_ms = replace_after_ms (cluster),
     .is_commanded = members->is_commanded,
   };
   for (int i = 0; i < members->view.host_count; i++)

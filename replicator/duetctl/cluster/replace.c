@@ -207,8 +207,8 @@ replace_rebuild (struct cluster *cluster, struct replacement *change)
 
 /* ---------------------------------------------------------------- by itself */
 
-static uint64_t
-rebuild_after_ms (const struct cluster *cluster)
+uint64_t
+replace_after_ms (const struct cluster *cluster)
 {
   const char *value = conf_value (cluster->pair, "rebuild-after");
   uint64_t ms = options_default (&file_table, "rebuild-after");
@@ -251,7 +251,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
     struct place_volume *volume = &view->volumes[i];
     bool is_ready;
 
-    if (!place_is_lost (volume, me, rebuild_after_ms (cluster)))
+    if (!place_is_lost (volume, me, replace_after_ms (cluster)))
       continue;
     bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
     json_auto_t *why = complain_take ();
@@ -276,7 +276,7 @@ rebuild_next (struct cluster *cluster, json_t *problems)
 
   find_obstacles (cluster, view, problems);
   /* The report of a host outlasts it by some seconds. */
-  while ((volume = place_next_rebuild (view, me, rebuild_after_ms (cluster),
+  while ((volume = place_next_rebuild (view, me, replace_after_ms (cluster),
                                        &change.to)) != NULL &&
          !reach_has_ssh (calls_node (cluster, view_host (cluster, change.to))))
     view->hosts[change.to].is_up = false;

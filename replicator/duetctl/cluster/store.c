@@ -147,6 +147,20 @@ cluster_read (struct cluster *cluster)
   return cluster->record != NULL;
 }
 
+bool
+cluster_answers_at (const char *urls)
+{
+  CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
+
+  complain_silence (true);
+  bool good = urls != NULL &&
+    cluster_connect (&member, conf_files_read_pair (), urls) &&
+    cluster_read (&member);
+
+  complain_silence (false);
+  return good;
+}
+
 static json_t *
 swap (const struct cluster *cluster, const char *revision, const json_t *record)
 {

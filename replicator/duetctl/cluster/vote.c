@@ -44,15 +44,8 @@ static bool
 is_working (const struct volume_conf *pair, const struct conf_node *node)
 {
   CLEANUP_FREE char *urls = urls_of (pair, node);
-  CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
 
-  complain_silence (true);
-  bool good = urls != NULL &&
-    cluster_connect (&member, conf_files_read_pair (), urls) &&
-    cluster_read (&member);
-
-  complain_silence (false);
-  return good;
+  return cluster_answers_at (urls);
 }
 
 bool
