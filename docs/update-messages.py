@@ -34,7 +34,8 @@ BLOCK = re.compile(
     r'(?:[|*].*\n|\n)*(?P<end><!-- end -->\n)')
 HEAD = '| message | explanation |\n|---|---|\n'
 # The functions that report a message, and the index of its argument.
-REPORTERS = {'complain': 0, 'fail_with': 1, 'problems_add': 3}
+REPORTERS = {'complain': 0, 'fail_with': 1, 'problems_add': 3,
+             'complain_advise': 1, 'fail_advising': 2, 'problems_advise': 4}
 CALL = re.compile(rf'\b({"|".join(REPORTERS)}) \(')
 TOKEN = re.compile(rf"{LITERAL}|'(?:[^'\\]|\\.)'|[(),]")
 CONVERSION = re.compile(r'(?:%[-.*\d]*[lz]*[a-z])+')

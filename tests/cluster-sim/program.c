@@ -15,6 +15,7 @@ struct complaints {
   bool silent, collects;
   const char *subject;
   char collected[COMPLAIN_TEXT];
+  json_t *collected_advice;
 };
 
 int
@@ -38,6 +39,7 @@ program_save (struct process *process)
   saved->silent = silent;
   saved->collects = collects;
   saved->subject = subject;
+  saved->collected_advice = collected_advice;
   strcpy (saved->collected, collected);
 }
 
@@ -52,5 +54,6 @@ program_restore (const struct process *process)
   silent = saved->silent;
   collects = saved->collects;
   subject = saved->subject;
+  collected_advice = saved->collected_advice;
   strcpy (collected, saved->collected);
 }

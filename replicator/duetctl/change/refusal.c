@@ -44,8 +44,7 @@ static const char *const texts[REFUSALS] = {
     "$H is not the machine that is recorded under this name.  Check its "
     "address.  See \"Replace a host\" in docs/cluster.md.",
   [REFUSAL_NOT_LEAVING] =
-    "$R is a recorded host, but pair.conf lacks it.  Undo that edit, or repeat "
-    "duetctl host add for it, or run: duetctl host remove $R",
+    "$R is a recorded host, but pair.conf lacks it.  If you have deleted its line, undo that.",
   [REFUSAL_NOT_EMPTY] =
     "$H has volumes or configuration of duet.  Delete the volumes there, and "
     "run there: duetctl teardown --peer-via=none",
@@ -78,6 +77,33 @@ name_of (const struct change *change, size_t i)
     : change->facts.machines[i].name;
 }
 
+/* A lost host must be named together with the hosts that already leave. */
+static json_t *
+advise_removal (const struct change *change, enum advice_id first,
+                const char *host)
+{
+  CLEANUP_FREE char *names = NULL;
+
+  for (size_t i = 0; i < change->request.leaving.count; i++)
+    format_append (&names, "%s ", change->request.leaving.items[i]);
+  format_append (&names, "%s", host);
+  return ADVISE ({ first, host }, { ADVICE_REMOVE_LOST, names });
+}
+
+/* Returns NULL if the text of the refusal says all. */
+static json_t *
+advise (const struct change *change, const char *host)
+{
+  if (!change->request.is_cluster)
+    return NULL;
+  if (change->plan.refusal == REFUSAL_AWAY && record_find_name (host) != NULL)
+    return advise_removal (change, ADVICE_START_HOST, host);
+  if (change->plan.refusal == REFUSAL_NOT_LEAVING)
+    return advise_removal (change, ADVICE_CONTINUE_ADDITION,
+                           change->plan.volume);
+  return NULL;
+}
+
 int
 refusal_report (const struct change *change)
 {
@@ -99,7 +125,7 @@ refusal_report (const struct change *change)
                                                     : "both");
     else
       format_append (&text, "%c", *at);
-  complain ("%s", text);
+  complain_advise (advise (change, host), "%s", text);
   return plan->refusal == REFUSAL_AWAY && target->node != NULL
     ? EXIT_UNREACHABLE
     : EXIT_REFUSED;

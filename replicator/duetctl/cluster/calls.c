@@ -32,8 +32,8 @@ calls_ask (const struct volume_conf *pair, const struct conf_node *node,
   char host[CONF_HOST];
 
   if (node == NULL)
-    return fail_with (NULL, "%s lacks a host.  Run: duetctl host add",
-                      pair->path);
+    return fail_advising (NULL, ADVISE ({ ADVICE_REPAIR, "" }),
+                          "%s lacks a host.", pair->path);
   if (node - pair->nodes == conf_this_node (pair, host)) {
     CLEANUP_FREE char *input = json_dumps (sent, JSON_COMPACT);
 

@@ -25,6 +25,7 @@ struct cluster {
   json_t *revision;       /* of the record's key in etcd */
   struct place_view view; /* see view_build */
   json_t *changed;        /* see sync_changes */
+  json_t *advice;         /* for the errors of sync_volumes, by volume */
 };
 
 #define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))
@@ -68,6 +69,8 @@ void cluster_close (struct cluster *cluster);
  */
 bool cluster_update (struct cluster *cluster,
                      bool (*edit) (struct cluster *, void *), void *argument);
+/* Returns the advice for a record that is frozen. */
+json_t *cluster_advise_unfinished (const struct cluster *cluster);
 /* Stores the first RECORD in a new etcd. */
 bool cluster_seed (struct cluster *cluster, const json_t *record);
 /* Stores this host's REPORT, which expires unless it is renewed. */
@@ -111,8 +114,8 @@ int view_choose (const struct cluster *cluster,
 bool report_send (struct cluster *cluster);
 /* Saves what the scheduled run has found, for the next reports. */
 void report_problems (const struct cluster *cluster, json_t *problems);
-/* Saves that the record could not be read, and WHY. */
-void report_failure (const char *why);
+/* Saves that the record could not be read, with the PROBLEMS that say why. */
+void report_failure (json_t *problems);
 /* Saves what the list, the page and the mail show of the other hosts. */
 void report_publish (const struct cluster *cluster);
 /* The same with new reports, if this is a cluster.  Prints no error. */
@@ -134,8 +137,8 @@ void report_show_spares (void);
  */
 void etcd_check_members (const struct cluster *cluster, bool is_writable,
                          json_t *problems);
-/* Returns a message if etcd answers reads but refuses writes, or NULL. */
-json_t *etcd_check_writes (const struct cluster *cluster);
+/* Adds to PROBLEMS if etcd answers reads but refuses writes. */
+void etcd_check_writes (const struct cluster *cluster, json_t *problems);
 
 /* ------------------------------------------------------------------ calls.c */
 

@@ -102,20 +102,19 @@ check_member (const struct cluster *cluster, const json_t *member,
                     here, closed->address, closed->port);
       continue;
     }
-    problems_add (problems, PROBLEM_ETCD, name,
-                  "%s cannot reach this member of etcd at %s, port %u, so the "
-                  "next failure can stop all failovers.  Check that it runs, "
-                  "and allow TCP ports 2390 to 2419.  To repair it, run: "
-                  "duetctl host add",
-                  here, closed->address, closed->port);
+    problems_advise (
+      problems, PROBLEM_ETCD, name,
+      ADVISE ({ ADVICE_OPEN_PORTS, name }, { ADVICE_REPAIR, "" }),
+      "%s cannot reach this member of etcd at %s, port %u, so the next failure can stop all failovers",
+      here, closed->address, closed->port);
     return "unreachable";
   }
   /* If no member has sent the record, further reads would only take long. */
   if (cluster->record != NULL && has_quorum (lists[0]))
     return "up";
-  problems_add (problems, PROBLEM_ETCD, name,
-                "this member of etcd does not answer: see journalctl -u "
-                "'duet-witness-*' there.  To repair it, run: duetctl host add");
+  problems_advise (
+    problems, PROBLEM_ETCD, name, ADVISE ({ ADVICE_REPAIR, "" }),
+    "this member of etcd does not answer: see journalctl -u 'duet-witness-*' there");
   return "no quorum";
 }
 
@@ -158,16 +157,17 @@ etcd_check_members (const struct cluster *cluster, bool is_writable,
   files_publish (OVERVIEW_ETCD_FILE, result);
 }
 
-json_t *
-etcd_check_writes (const struct cluster *cluster)
+void
+etcd_check_writes (const struct cluster *cluster, json_t *problems)
 {
   struct etcd_value value;
 
   if (etcd_read (cluster->etcd, TEST_KEY, &value) != ETCD_DONE ||
       etcd_write_refusal (cluster->etcd)[0] == '\0')
-    return NULL;
-  return json_sprintf ("etcd refuses writes, so no node can take over (%s).  "
-                       "Make room on the system disks of its hosts, and run: "
-                       "duetctl host add",
-                       etcd_write_refusal (cluster->etcd));
+    return;
+  problems_advise (
+    problems, PROBLEM_ETCD, "cluster",
+    ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }, { ADVICE_REPAIR, "" }),
+    "etcd refuses writes, so no node can take over (%s)",
+    etcd_write_refusal (cluster->etcd));
 }

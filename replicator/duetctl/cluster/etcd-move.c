@@ -230,12 +230,13 @@ move_volume (struct work *work, const json_t *entry, const char *peer)
   if ((steps & ETCD_PLAN_WAIT) == 0)
     return;
   work->has_keys = true;
-  problems_add (work->problems, PROBLEM_UNFINISHED, name,
-                "it cannot fail over, because its move to the new etcd was "
-                "interrupted.  Start %s, and run: duetctl host add.  If that "
-                "host is lost, run: duetctl host remove %s --force",
-                cluster_host_name (cluster, peer),
-                cluster_host_name (cluster, peer));
+  const char *host = cluster_host_name (cluster, peer);
+
+  problems_advise (
+    work->problems, PROBLEM_UNFINISHED, name,
+    ADVISE ({ ADVICE_START_HOST, host }, { ADVICE_REPAIR, "" },
+            { ADVICE_GIVE_UP, host }),
+    "it cannot fail over, because its move to the new etcd was interrupted");
 }
 
 static void

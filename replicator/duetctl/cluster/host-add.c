@@ -130,14 +130,15 @@ load (struct change *change)
   if (setup->host_count < (conf_is_cluster (setup->pair) ? 2 : 3))
     return fail_with (EXIT_USAGE,
                       "name a new host: duetctl host add root@HOST");
-  for (size_t i = 1; i < setup->members; i++)
-    if (remote_reach (change->targets[i].via, change->targets[i].node) !=
-        PEER_READY)
-      return fail_with (EXIT_UNREACHABLE,
-                        "%s cannot be reached.  Start it.  If it is lost, "
-                        "first run: duetctl host remove %s",
-                        change->targets[i].node->name,
-                        change->targets[i].node->name);
+  for (size_t i = 1; i < setup->members; i++) {
+    const struct conf_node *node = change->targets[i].node;
+
+    if (remote_reach (change->targets[i].via, node) != PEER_READY)
+      return fail_advising (EXIT_UNREACHABLE,
+                            ADVISE ({ ADVICE_START_HOST, node->name },
+                                    { ADVICE_REMOVE_LOST, node->name }),
+                            "%s cannot be reached.", node->name);
+  }
   return survey_hosts (addition) ? EXIT_OK : EXIT_REFUSED;
 }
 
@@ -364,7 +365,8 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
   if (status == EXIT_OK)
     show_result (setup);
   else if (setup->change.has_begun)
-    complain ("the command is not complete.  Fix the cause, and run it again.");
+    complain_advise (ADVISE ({ ADVICE_REPEAT, "" }),
+                     "the command is not complete.");
   setup_clear (setup);
   remote_find_keys_by_name (false);
   free (addition.networks);

@@ -23,13 +23,17 @@
 
 /* This host could not read the record, or not report.  WHY has the errors. */
 static void
-report_no_etcd (const struct cluster *cluster, const char *why)
+report_no_etcd (const struct cluster *cluster, const json_t *why)
 {
-  json_auto_t *refusal = cluster->record != NULL ? etcd_check_writes (cluster)
-                                                 : NULL;
-  json_auto_t *unused = json_array ();
+  json_auto_t *problems = json_array (), *unused = json_array ();
 
-  report_failure (refusal != NULL ? json_string_value (refusal) : why);
+  if (cluster->record != NULL)
+    etcd_check_writes (cluster, problems);
+  problems_advise (problems, PROBLEM_ETCD, "cluster", problems_get_advice (why),
+                   "%s",
+                   text_is (why, "text", "") ? "etcd has stopped answering"
+                                             : text_at (why, "text"));
+  report_failure (problems);
   if (cluster->pair != NULL && cluster->record == NULL)
     calls_confirm_names (cluster);
   if (cluster->etcd != NULL)
@@ -47,20 +51,21 @@ run_scheduled (void)
   complain_collect (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
     errors = sync_host (&cluster);
-  json_auto_t *why = complain_take ();
+  json_auto_t *why = complain_take_problem ();
 
   complain_collect (false);
   if (errors == NULL) {
-    report_no_etcd (&cluster, json_string_value (why));
+    report_no_etcd (&cluster, why);
     if (cluster.etcd != NULL && cluster.record == NULL)
       catch_up_run (&cluster);
     return EXIT_UNREACHABLE;
   }
   object_foreach (key, text, errors)
-    problems_add (problems, PROBLEM_UNFINISHED,
-                  cluster_host_name (&cluster, cluster.me),
-                  "this host cannot follow the cluster's record: %s",
-                  json_string_value (text));
+    problems_advise (problems, PROBLEM_UNFINISHED,
+                     cluster_host_name (&cluster, cluster.me),
+                     json_incref (json_object_get (cluster.advice, key)),
+                     "this host cannot follow the cluster's record: %s",
+                     json_string_value (text));
   etcd_move_continue (&cluster, problems);
   members_watch (&cluster, problems);
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */

@@ -15,7 +15,8 @@ struct removal {
   struct volume_conf *pair; /* as it is stored */
   json_t *names;            /* in the spelling of the record */
   const char *items[HOSTS_MAX];
-  char *text; /* the next pair.conf */
+  char *words; /* the names, for a command line */
+  char *text;  /* the next pair.conf */
   bool gives_up, needs_moves;
   bool has_running_host; /* among those that leave */
   bool drops_copies;     /* outdated ones, for which no other host has room */
@@ -50,6 +51,7 @@ add_name (struct removal *removal, const char *name)
     return fail_with (false, "%s: the cluster has no such host: duetctl host.",
                       name);
   json_array_append_new (removal->names, json_string (host->name));
+  format_append (&removal->words, count > 0 ? " %s" : "%s", host->name);
   removal->items[count] = json_string_value (
     json_array_get (removal->names, count));
   return true;
@@ -109,14 +111,12 @@ check_host (struct removal *removal, const char *name)
 
   removal->has_running_host |= used != NULL;
   if (used != NULL && removal->gives_up)
-    return fail_with (
-      false,
-      "%s runs, and --force is for lost hosts.  Omit the option, "
-      "or switch that host off.",
-      name);
+    return fail_advising (false,
+                          ADVISE ({ ADVICE_REMOVE_RUNNING, removal->words }),
+                          "%s runs, and --force is for lost hosts.", name);
   return json_array_size (used) == 0 ||
-    fail_with (false, "%s uses %s.  Move its guests to other hosts first.",
-               name, json_string_value (json_array_get (used, 0)));
+    fail_advising (false, ADVISE ({ ADVICE_MOVE_GUESTS, name }), "%s uses %s.",
+                   name, json_string_value (json_array_get (used, 0)));
 }
 
 static size_t
@@ -287,15 +287,17 @@ show_moves (struct removal *removal)
       return show_dropped_copies (removal, &cluster);
     complain_about (text_at (cluster_entry (&cluster, stuck->key), "name"));
     if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
-      complain (
-        "no host but %s is known to have a current copy.  Start its hosts, "
-        "and wait for the resync.  If that is impossible, see --force.",
+      complain_advise (
+        ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
+        "no host but %s is known to have a current copy.  If a resync runs, wait for it.",
         view_name (&cluster, i));
     else if (removal->has_running_host)
-      complain ("make room, or first run: duetctl host add root@HOST");
+      complain_advise (ADVISE ({ ADVICE_ADD_HOST, "" }),
+                       "the hosts that stay cannot take all copies.");
     else
-      complain ("a host that leaves may have the only current copy of a "
-                "volume.  Start that host.  If it is lost, add --force.");
+      complain_advise (
+        ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
+        "a host that leaves may have the only current copy of a volume.");
     complain_about (NULL);
     return false;
   }
@@ -345,14 +347,15 @@ preview (struct change *change)
 
     good = cluster_open (&cluster);
     if (!good && !removal->has_running_host)
-      complain ("if the hosts that leave are lost permanently, add --force.");
+      complain_advise (ADVISE ({ ADVICE_GIVE_UP, removal->words }),
+                       "no copy can move without etcd.");
   }
   if (good && removal->needs_moves && is_true (record, "frozen"))
-    good = fail_with (
+    good = fail_advising (
       false,
-      "no copy can move, because an earlier change of hosts is "
-      "not complete.  Start all hosts, and repeat that "
-      "command.  If the hosts that leave are lost, add --force.");
+      ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_CONTINUE_CHANGE, "" },
+              { ADVICE_GIVE_UP, removal->words }),
+      "no copy can move, because an earlier change of hosts is not complete.");
   if (good && !change->only_checks && removal->needs_moves)
     good = removal->drops_copies
       ? check_dropped_copies (removal)
@@ -442,8 +445,8 @@ remove_hosts (struct removal *removal)
     ? run_change (removal, false)
     : EXIT_REFUSED;
   if (status != EXIT_OK)
-    return fail_with (
-      status, "the command is not complete.  Fix the cause, and run it again.");
+    return fail_advising (status, ADVISE ({ ADVICE_REPEAT, "" }),
+                          "the command is not complete.");
   list_foreach (name, removal->names)
     printf ("%s is removed.  To clear it, run there: duetctl teardown "
             "--peer-via=none\n",
@@ -451,16 +454,24 @@ remove_hosts (struct removal *removal)
   return EXIT_OK;
 }
 
+static void
+clear_removal (struct removal *removal)
+{
+  free (removal->words);
+  free (removal->text);
+}
+
 int
 run_host_remove (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   json_auto_t *given = list_split (line->words[0]), *names = json_array ();
-  struct removal removal = { .apply.line = line,
-                             .pair = pair,
-                             .names = names,
-                             .gives_up = is_given (line, OPTION_FORCE) };
-  int status;
+  __attribute__ ((cleanup (clear_removal))) struct removal removal = {
+    .apply.line = line,
+    .pair = pair,
+    .names = names,
+    .gives_up = is_given (line, OPTION_FORCE)
+  };
 
   if (!conf_is_cluster (pair))
     return fail_with (EXIT_REFUSED,
@@ -472,7 +483,5 @@ run_host_remove (const struct command_line *line)
   if (!add_retired_names (&removal))
     return EXIT_REFUSED;
   setlinebuf (stdout);
-  status = remove_hosts (&removal);
-  free (removal.text);
-  return status;
+  return remove_hosts (&removal);
 }

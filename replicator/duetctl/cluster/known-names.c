@@ -59,12 +59,10 @@ known_names_await (const char *name, uint64_t until_ms)
 {
   if (is_confirmed (name))
     return true;
-  complain (
-    "%s: this host does not know yet whether the name still means this "
-    "volume.  Start another host of the cluster, and see duetctl list.  "
-    "If no volume was renamed or deleted while this host was away, you "
-    "can run: touch %s",
-    name, TRUST_FILE);
+  complain_advise (
+    ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_TRUST_NAMES, TRUST_FILE }),
+    "%s: this host does not know yet whether the name still means this volume.  See duetctl list.",
+    name);
   for (; !is_confirmed (name); run_sleep_ms (POLL_MS))
     if (clock_ms () > until_ms)
       return false;

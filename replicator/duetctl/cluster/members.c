@@ -574,11 +574,11 @@ members_watch (struct cluster *cluster, json_t *problems)
   if (is_complete (&members.view))
     json_object_del (members.state, "failure");
   if (has_key (members.state, "failure"))
-    problems_add (problems, PROBLEM_ETCD, "cluster",
-                  "a lost member of etcd is not replaced, because %s  If its "
-                  "host is lost, remove it with duetctl host remove.  "
-                  "Otherwise, run: duetctl host add",
-                  text_at (members.state, "failure"));
+    problems_advise (
+      problems, PROBLEM_ETCD, "cluster",
+      ADVISE ({ ADVICE_REPAIR, "" }, { ADVICE_REMOVE_ANY_LOST, "" }),
+      "a lost member of etcd is not replaced, because %s",
+      text_at (members.state, "failure"));
   if (!json_equal (before, members.state))
     files_save (STATE_FILE, members.state);
 }
@@ -634,8 +634,7 @@ members_repair (struct cluster *cluster)
   take_steps (&members);
   if (cluster->record != NULL && is_complete (&members.view))
     return true;
-  return fail_with (false,
-                    "etcd lacks a working member.  See journalctl -u "
-                    "'duet-witness-*' on its hosts, and make room on their "
-                    "system disks.");
+  return fail_advising (
+    false, ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
+    "etcd lacks a working member.  See journalctl -u 'duet-witness-*' on its hosts.");
 }

@@ -90,8 +90,8 @@ move_keeper_repair (const struct cluster *cluster, const char *key,
 
   if (verify_copies (format_is_in_charge (own) ? own_control : keeper_control))
     return true;
-  return fail_with (false,
-                    "%s: the copy on %s may have blocks that cannot be read.  "
-                    "To repair them, run: duetctl verify %s",
-                    name, keeper->name, name);
+  return fail_advising (
+    false, ADVISE ({ ADVICE_VERIFY, name }),
+    "%s: the copy on %s may have blocks that cannot be read.", name,
+    keeper->name);
 }

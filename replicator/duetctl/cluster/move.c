@@ -329,10 +329,9 @@ check_keeper (const struct move *move)
                       "there, or delete that snapshot.",
                       move->name, move->keeper->name, missing);
   if (move_check_keeper_is_damaged (&state))
-    return fail_with (false,
-                      "%s: the copy on %s has blocks that cannot be read.  To "
-                      "repair them, run: duetctl verify %s",
-                      move->name, move->keeper->name, move->name);
+    return fail_advising (false, ADVISE ({ ADVICE_VERIFY, move->name }),
+                          "%s: the copy on %s has blocks that cannot be read.",
+                          move->name, move->keeper->name);
   return true;
 }
 
@@ -532,10 +531,9 @@ forward (const struct move *move, int host)
 static bool
 fail_incomplete (const struct move *move)
 {
-  return fail_with (false,
-                    "%s: the move is not complete.  Check duetctl list, fix "
-                    "the cause, and run the command again.",
-                    move->name);
+  return fail_advising (false, ADVISE ({ ADVICE_REPEAT, "" }),
+                        "%s: the move is not complete.  Check duetctl list.",
+                        move->name);
 }
 
 /* Returns the volume as the hosts report it now, if it can move. */

@@ -39,9 +39,9 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
 
   *is_done = offset == INT64_MAX;
   if (!good)
-    return fail_with (false,
-                      "A superseded copy may have these blocks, and no other "
-                      "host has room.  Make room on a host.");
+    return fail_advising (
+      false, ADVISE ({ ADVICE_FREE_POOL, "" }),
+      "A superseded copy may have these blocks, and no other host has room.");
   return files_save (SCAN_FILE (key), next);
 }
 
@@ -254,13 +254,14 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
     if (!place_is_lost (volume, me, replace_after_ms (cluster)))
       continue;
     bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
-    json_auto_t *why = complain_take ();
+    json_auto_t *why = complain_take_problem ();
 
     if (!good)
-      problems_add (problems, PROBLEM_UNFINISHED,
-                    text_at (cluster_entry (cluster, volume->key), "name"),
-                    "its second copy is not rebuilt, because %s",
-                    json_string_value (why));
+      problems_advise (problems, PROBLEM_UNFINISHED,
+                       text_at (cluster_entry (cluster, volume->key), "name"),
+                       problems_get_advice (why),
+                       "its second copy is not rebuilt, because %s",
+                       text_at (why, "text"));
     volume->is_paused = !is_ready;
   }
   complain_collect (false);

@@ -234,14 +234,14 @@ add_kept_spares (const struct cluster *cluster, json_t *problems)
 
   list_foreach (spare, spares)
     if (has_key (spare, "advice"))
-      problems_add (
+      problems_advise (
         problems, PROBLEM_SUPERSEDED,
         files_text ("%s:%s", text_at (spare, "host"), text_at (spare, "file")),
-        "this superseded copy%s%s stays, because %s.  %s  Afterwards, "
-        "delete it: rm -r %s*",
+        ADVISE ({ ADVICE_DELETE_FILES, text_at (spare, "file") }),
+        "this superseded copy%s%s stays, because %s.  %s",
         string_at (spare, "name") != NULL ? " of " : "",
         text_at (spare, "name"), text_at (spare, "reason"),
-        text_at (spare, "advice"), text_at (spare, "file"));
+        text_at (spare, "advice"));
 }
 
 static json_t *
@@ -250,9 +250,9 @@ list_problems (const struct cluster *cluster)
   json_t *problems = json_array ();
 
   if (is_true (cluster->record, "frozen"))
-    problems_add (problems, PROBLEM_UNFINISHED, "cluster",
-                  "a change of hosts is not complete.  Repeat that duetctl "
-                  "host command");
+    problems_advise (problems, PROBLEM_UNFINISHED, "cluster",
+                     cluster_advise_unfinished (cluster),
+                     "a change of hosts is not complete");
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
     const char *name = text_at (host, "name");
@@ -262,16 +262,16 @@ list_problems (const struct cluster *cluster)
       problems_add (problems, PROBLEM_DOWN, name,
                     "this host is down for its maintenance");
     else if (report == NULL)
-      problems_add (problems, PROBLEM_DOWN, name,
-                    "this host does not report.  Start it, and check "
-                    "duet-cluster.timer there.  If it is lost, run: duetctl "
-                    "host remove %s",
-                    name);
+      problems_advise (problems, PROBLEM_DOWN, name,
+                       ADVISE ({ ADVICE_START_HOST, name },
+                               { ADVICE_CHECK_TIMER, name },
+                               { ADVICE_REMOVE_LOST, name }),
+                       "this host does not report");
     else if (is_true (host, "leaving"))
-      problems_add (problems, PROBLEM_UNFINISHED, name,
-                    "this host is being removed.  To continue: duetctl host "
-                    "remove %s.  To keep it: duetctl host add",
-                    name);
+      problems_advise (
+        problems, PROBLEM_UNFINISHED, name,
+        ADVISE ({ ADVICE_CONTINUE_REMOVAL, name }, { ADVICE_KEEP_HOST, name }),
+        "this host is being removed");
     cluster_view_merge (problems, json_object_get (report, "problems"), NULL);
   }
   add_kept_spares (cluster, problems);
@@ -415,13 +415,11 @@ report_publish (const struct cluster *cluster)
 }
 
 void
-report_failure (const char *why)
+report_failure (json_t *problems)
 {
-  json_auto_t *view = json_pack ("{s:o, s:[]}", "clock_ms",
-                                 number_json (clock_ms ()), "problems");
+  json_auto_t *view = json_pack (
+    "{s:o, s:O}", "clock_ms", number_json (clock_ms ()), "problems", problems);
 
-  problems_add (json_object_get (view, "problems"), PROBLEM_ETCD, "cluster",
-                "%s", why[0] != '\0' ? why : "etcd has stopped answering");
   save_view (view);
 }
 

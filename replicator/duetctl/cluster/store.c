@@ -9,9 +9,7 @@
 #define FOLDER     CLUSTER_PREFIX "state/"
 #define FOLDER_END CLUSTER_PREFIX "state0"
 #define RECORD_KEY FOLDER "record"
-#define UNFINISHED                                                         \
-  "a change of the cluster's hosts is not complete.  If it does not run, " \
-  "repeat that duetctl host command."
+#define UNFINISHED "a change of the cluster's hosts is not complete."
 
 enum {
   PATIENCE_MS = 400,
@@ -68,6 +66,7 @@ cluster_close (struct cluster *cluster)
   json_decref (cluster->record);
   json_decref (cluster->reports);
   json_decref (cluster->revision);
+  json_decref (cluster->advice);
   free (cluster->view.volumes);
   *cluster = (struct cluster){ .pair = NULL };
 }
@@ -82,9 +81,11 @@ call (const struct cluster *cluster, const char *path, json_t *request)
     answer = etcd_ask (cluster->etcd, path, json_incref (request));
   json_decref (request);
   if (answer == NULL)
-    complain ("the cluster's etcd has no quorum, or cannot be reached (%s).  "
-              "Start the other hosts.  If they are lost, see docs/cluster.md.",
-              etcd_last_reason (cluster->etcd));
+    complain_advise (
+      ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" },
+              { ADVICE_REMOVE_ANY_LOST, "" }),
+      "the cluster's etcd has no quorum, or cannot be reached (%s).",
+      etcd_last_reason (cluster->etcd));
   return answer;
 }
 
@@ -96,17 +97,32 @@ encode (const json_t *value)
   return etcd_encode (text);
 }
 
+/* A removal retires its hosts before it freezes the record. */
+json_t *
+cluster_advise_unfinished (const struct cluster *cluster)
+{
+  CLEANUP_FREE char *retired = NULL;
+
+  volume_foreach_other (node, cluster->pair)
+    if (record_find_name (node->name) == NULL)
+      format_append (&retired, retired != NULL ? " %s" : "%s", node->name);
+  if (retired != NULL)
+    return ADVISE ({ ADVICE_CONTINUE_REMOVAL, retired });
+  return ADVISE ({ ADVICE_CONTINUE_CHANGE, "" });
+}
+
 /* STORED is this host's copy from before the read. */
 static bool
 check_record (const struct cluster *cluster, const json_t *stored)
 {
   uint64_t revision = number_at (cluster->record, "revision");
+  bool is_old = revision == 0 || revision < number_at (stored, "revision");
 
-  if (revision == 0 || revision < number_at (stored, "revision"))
-    complain (is_true (stored, "frozen")
-                ? UNFINISHED
-                : "etcd has lost the cluster's record, or has an old one.  To "
-                  "repair it, run: duetctl host add");
+  if (is_old && is_true (stored, "frozen"))
+    complain_advise (cluster_advise_unfinished (cluster), UNFINISHED);
+  else if (is_old)
+    complain_advise (ADVISE ({ ADVICE_REPAIR, "" }),
+                     "etcd has lost the cluster's record, or has an old one.");
   else if (number_at (cluster->record, "format") != 1)
     complain ("the cluster's record needs a newer duet.  Upgrade this host.");
   else if (!has_key (cluster_hosts (cluster), cluster->me))
@@ -184,8 +200,9 @@ edit_copy (struct cluster *cluster, const char *change,
   json_array_insert_new (changes, 0, json_string (change));
   json_array_remove (changes, LAST_CHANGES);
   cluster->record = next;
-  if (is_true (present, "frozen") ? fail_with (true, UNFINISHED)
-                                  : !edit (cluster, argument))
+  if (is_true (present, "frozen")
+        ? fail_advising (true, cluster_advise_unfinished (cluster), UNFINISHED)
+        : !edit (cluster, argument))
     json_decrefp (&next);
   cluster->record = present;
   return next;
@@ -221,9 +238,9 @@ cluster_update (struct cluster *cluster,
     i += answer == NULL ? CONFLICTS / 3 : 0;
     run_sleep_ms (arc4random_uniform (50));
   }
-  return fail_with (false,
-                    "etcd has not confirmed the change.  Check duetctl list, "
-                    "and run the command again.");
+  return fail_advising (
+    false, ADVISE ({ ADVICE_REPEAT, "" }),
+    "etcd has not confirmed the change.  Check duetctl list.");
 }
 
 bool

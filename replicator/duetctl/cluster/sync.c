@@ -26,6 +26,16 @@ sync_lock (void)
   return task_lock (".cluster", true);
 }
 
+/* Stores the collected messages as the error of the volume KEY. */
+static void
+note_error (const struct cluster *cluster, json_t *errors, const char *key)
+{
+  json_auto_t *problem = complain_take_problem ();
+
+  json_object_set (errors, key, json_object_get (problem, "text"));
+  json_object_set (cluster->advice, key, json_object_get (problem, "advice"));
+}
+
 /* -------------------------------------------------------------- VOLUME.conf */
 
 json_t *
@@ -172,7 +182,7 @@ finish_rename (const char *name, const char *new_name)
 }
 
 static void
-finish_renames (json_t *errors)
+finish_renames (const struct cluster *cluster, json_t *errors)
 {
   json_auto_t *names = task_list (TASK_RENAME);
 
@@ -184,8 +194,7 @@ finish_renames (json_t *errors)
       is_volume (name) ? name : new_name);
 
     if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
-      json_object_set_new (errors, id_text (conf->key, (char[ID_TEXT]){ "" }),
-                           complain_take ());
+      note_error (cluster, errors, id_text (conf->key, (char[ID_TEXT]){ "" }));
   }
 }
 
@@ -221,7 +230,7 @@ follow_names (const struct cluster *cluster, json_t *errors)
       continue;
     any = true;
     if (!follow_name (cluster, volume, key))
-      json_object_set_new (errors, key, complain_take ());
+      note_error (cluster, errors, key);
   }
   return any;
 }
@@ -271,10 +280,9 @@ check_place (const struct own *own)
   if (!copy_files_exist (own->file) || local->since == 0 ||
       (!local->has_conf && has_own_files (own)))
     return true;
-  return fail_with (false,
-                    "%s is left from a deleted volume of this name.  Delete it "
-                    "with its metadata, or move it away.",
-                    own->file);
+  return fail_advising (false, ADVISE ({ ADVICE_MOVE_FILES, own->file }),
+                        "%s is left from a deleted volume of this name.",
+                        own->file);
 }
 
 /* "duetctl host remove --force" has given up the peer of this node. */
@@ -443,13 +451,15 @@ follow_record (struct cluster *cluster, json_t *errors)
   if (!json_equal (stored, record) &&
       (!volume_text_follow (cluster, stored) ||
        !files_save (CLUSTER_COPY, record))) {
-    object_foreach (key, entry, cluster_volumes (cluster))
-      json_object_set_new (
-        errors, key,
-        json_sprintf ("%s cannot be saved.  Make room there.", CLUSTER_COPY));
+    object_foreach (key, entry, cluster_volumes (cluster)) {
+      json_decref (complain_take ());
+      complain_advise (ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
+                       "%s cannot be saved.", CLUSTER_COPY);
+      note_error (cluster, errors, key);
+    }
     return true;
   }
-  finish_renames (errors);
+  finish_renames (cluster, errors);
   if (follow_names (cluster, errors))
     follow_names (cluster, errors);
   end_orphaned_tasks ();
@@ -458,7 +468,7 @@ follow_record (struct cluster *cluster, json_t *errors)
       continue;
     json_decref (complain_take ());
     if (!has_key (errors, key) && !follow_volume (cluster, key))
-      json_object_set_new (errors, key, complain_take ());
+      note_error (cluster, errors, key);
     if (cluster->record != record)
       return false;
   }
@@ -470,6 +480,8 @@ sync_volumes (struct cluster *cluster)
 {
   json_t *errors = json_object ();
 
+  json_decref (cluster->advice);
+  cluster->advice = json_object ();
   complain_collect (true);
   while (cluster->record != NULL && !follow_record (cluster, errors))
     ;

@@ -240,7 +240,6 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
       format_append (&reasons, "%s %s %s", reasons != NULL ? "," : "",
                      view_name (cluster, i),
                      explain_refusal (cluster, volume, i));
-  return fail_with (
-    NO_HOST, "there is no place for the copy:%s.  See: duetctl pool list",
-    reasons);
+  return fail_advising (NO_HOST, ADVISE ({ ADVICE_FREE_POOL, "" }),
+                        "there is no place for the copy:%s.", reasons);
 }

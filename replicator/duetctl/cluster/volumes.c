@@ -478,9 +478,11 @@ create_in_cluster (struct cluster *cluster, struct work *work)
   if (change_everywhere (cluster, work, remove_entry))
     complain ("%s: the incomplete volume is deleted.", request->name);
   else
-    complain ("%s: the incomplete volume may still exist.  When etcd answers, "
-              "run: duetctl delete %s%s",
-              request->name, request->name, work->erases ? " --data" : "");
+    complain_advise (ADVISE ({ ADVICE_DELETE_VOLUME,
+                               files_text ("%s%s", request->name,
+                                           work->erases ? " --data" : "") }),
+                     "%s: the incomplete volume may still exist.",
+                     request->name);
   return status;
 }
 

@@ -78,14 +78,14 @@ vote_check (const struct cluster *cluster, json_t *problems)
   object_foreach (id, host, cluster_hosts (cluster))
     members += vote_is_member (cluster, id);
   if (cluster->pair->node_count < INSTANCE_MEMBERS)
-    problems_add (problems, PROBLEM_ETCD, "cluster",
-                  "with fewer than three hosts, no volume survives the loss of "
-                  "one.  Run: duetctl host add root@HOST");
+    problems_advise (
+      problems, PROBLEM_ETCD, "cluster", ADVISE ({ ADVICE_ADD_HOST, "" }),
+      "with fewer than three hosts, no volume survives the loss of one");
   else if (members < INSTANCE_MEMBERS)
-    problems_add (problems, PROBLEM_ETCD, "cluster",
-                  "etcd has fewer than three members, so the next failure can "
-                  "stop all failovers.  Start all hosts, and run: duetctl host "
-                  "add");
+    problems_advise (
+      problems, PROBLEM_ETCD, "cluster",
+      ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" }),
+      "etcd has fewer than three members, so the next failure can stop all failovers");
 }
 
 /* Can the hosts of APPLY keep the present etcd? */
@@ -270,6 +270,7 @@ static bool
 keep_hosts (const struct apply *apply, json_t *record, bool gives_up)
 {
   json_auto_t *volumes = json_copy (json_object_get (record, "volumes"));
+  json_auto_t *before = json_incref (json_object_get (record, "hosts"));
   uint64_t revision = number_at (record, "revision") + REVISION_STEP;
 
   set_number (record, "revision", revision);
@@ -282,10 +283,11 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up)
       if (has_key (json_object_get (record, "hosts"), host))
         continue;
       if (!gives_up)
-        return fail_with (false,
-                          "%s has a copy on a removed host.  Repeat that "
-                          "command: duetctl host remove --force",
-                          text_at (entry, "name"));
+        return fail_advising (
+          false,
+          ADVISE ({ ADVICE_GIVE_UP,
+                    text_at (json_object_get (before, host), "name") }),
+          "%s has a copy on a removed host.", text_at (entry, "name"));
       json_object_del (entry_hosts (entry), host);
       set_number (entry, "serial", revision);
     }

@@ -12,12 +12,13 @@
 #include "base/json-values.h"
 #include "output.h"
 
-enum { COMPLAIN_TEXT = 600 };
+enum { COMPLAIN_TEXT = 600, ADVISED_TEXT = 2000 };
 
 static bool silent;
 static const char *subject;
 static bool collects;
 static char collected[COMPLAIN_TEXT];
+static json_t *collected_advice;
 
 void
 complain_about (const char *volume)
@@ -38,6 +39,7 @@ void
 complain_collect (bool on)
 {
   collects = on;
+  json_decrefp (&collected_advice);
   collected[0] = '\0';
 }
 
@@ -50,7 +52,16 @@ complain_take (void)
     *at = ' ';
   text = text_json (textfile_trim (collected));
   collected[0] = '\0';
+  json_decrefp (&collected_advice);
   return text;
+}
+
+json_t *
+complain_take_problem (void)
+{
+  json_t *advice = json_incref (collected_advice);
+
+  return json_pack ("{s:o, s:o*}", "text", complain_take (), "advice", advice);
 }
 
 void
@@ -81,6 +92,32 @@ complain (const char *format, ...)
   vfprintf (stderr, format, arguments);
   va_end (arguments);
   fprintf (stderr, "\n");
+}
+
+void
+complain_advise (json_t *advice, const char *format, ...)
+{
+  json_auto_t *steps = advice;
+  char text[ADVISED_TEXT];
+  va_list arguments;
+
+  if (silent)
+    return;
+  va_start (arguments, format);
+  vsnprintf (text, sizeof text, format, arguments);
+  va_end (arguments);
+  if (!collects) {
+    advice_append (text, sizeof text, steps);
+    complain ("%s", text);
+    return;
+  }
+  complain ("%s", text);
+  if (collected_advice == NULL)
+    collected_advice = json_array ();
+  list_foreach (step, steps)
+    if (list_find (collected_advice, "text", text_at (step, "text")) == NULL)
+      json_array_append (collected_advice, step);
+  advice_append (collected, sizeof collected, collected_advice);
 }
 
 /* If PATH exists but is not a socket, prints an error and returns true. */

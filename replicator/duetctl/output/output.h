@@ -12,6 +12,7 @@
 #include "base/json-values.h"
 #include "duetctl/cleanup.h"
 #include "format/reasons.h"
+#include "health/advice.h"
 
 /* Exit status; see duetctl(1). */
 enum {
@@ -38,6 +39,10 @@ void format_append (char **text, const char *format, ...)
 void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 /* Prints a message, and has the value RESULT, for a return statement. */
 #define fail_with(result, ...) (complain (__VA_ARGS__), result)
+/* The same for a message that ends with ADVICE, which is freed. */
+void complain_advise (json_t *advice, const char *format, ...)
+  __attribute__ ((format (printf, 2, 3)));
+#define fail_advising(result, ...) (complain_advise (__VA_ARGS__), result)
 
 /* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
 void complain_about (const char *volume);
@@ -48,6 +53,8 @@ bool complain_silence (bool on); /* returns the previous setting */
  */
 void complain_collect (bool on);
 json_t *complain_take (void);
+/* The same as an object: "text", and "advice" if the messages had any. */
+json_t *complain_take_problem (void);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 

@@ -220,9 +220,10 @@ cluster_view_merge (json_t *problems, const json_t *more, const char *host)
       ? json_sprintf ("%s:%s", host, subject)
       : NULL;
 
-    problems_add (problems, text_at (one, "kind"),
-                  place != NULL ? json_string_value (place) : subject, "%s%s%s",
-                  host != NULL ? host : "", host != NULL ? " reports: " : "",
-                  text_at (one, "text"));
+    problems_advise (problems, text_at (one, "kind"),
+                     place != NULL ? json_string_value (place) : subject,
+                     problems_get_advice (one), "%s%s%s",
+                     host != NULL ? host : "", host != NULL ? " reports: " : "",
+                     text_at (one, "text"));
   }
 }

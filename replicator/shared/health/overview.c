@@ -44,11 +44,10 @@ describe_host (const struct overview_sources *sources,
       problems_add (problems, PROBLEM_DOWN, name,
                     "this host is down for its maintenance");
     else
-      problems_add (
+      problems_advise (
         problems, PROBLEM_DOWN, name,
-        "this host does not answer.  Start it, or check its network. "
-        " If it is lost, run: duetctl host remove %s",
-        name);
+        ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name }),
+        "this host does not answer.  Check its network");
   }
   return json_pack ("{s:s, s:o, s:s, s:O?, s:o}", "host", name, "addresses",
                     list_split (node->address), "state", state, "copies",
@@ -118,8 +117,9 @@ add_monitor_problems (json_t *problems, const json_t *found)
     if (!text_is (one, "kind", PROBLEM_DOWN) &&
         !text_is (one, "kind", PROBLEM_DEGRADED) &&
         !text_is (one, "kind", PROBLEM_ETCD))
-      problems_add (problems, text_at (one, "kind"), text_at (one, "subject"),
-                    "%s", text_at (one, "text"));
+      problems_advise (problems, text_at (one, "kind"),
+                       text_at (one, "subject"), problems_get_advice (one),
+                       "%s", text_at (one, "text"));
 }
 
 /* ---------------------------------------------------------------- the whole */

@@ -45,9 +45,10 @@ problems_find (const json_t *problems, const char *kind, const char *subject)
 }
 
 void
-problems_add (json_t *problems, const char *kind, const char *subject,
-              const char *format, ...)
+problems_advise (json_t *problems, const char *kind, const char *subject,
+                 json_t *advice, const char *format, ...)
 {
+  json_auto_t *steps = advice;
   char line[TEXT_MAX], text[TEXT_MAX];
   va_list arguments;
 
@@ -57,10 +58,11 @@ problems_add (json_t *problems, const char *kind, const char *subject,
   va_start (arguments, format);
   vsnprintf (text, sizeof text, format, arguments);
   va_end (arguments);
+  advice_append (text, sizeof text, steps);
   json_array_append_new (problems,
-                         json_pack ("{s:s, s:s, s:s}", "kind", kind, "subject",
-                                    make_line (line), "text",
-                                    make_line (text)));
+                         json_pack ("{s:s, s:s, s:s, s:O*}", "kind", kind,
+                                    "subject", make_line (line), "text",
+                                    make_line (text), "advice", steps));
 }
 
 json_t *

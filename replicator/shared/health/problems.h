@@ -8,6 +8,7 @@
  *   kind     one of the names in problem-kinds.h
  *   subject  "VOLUME at MIRROR", or a path; "": the volume that has the list
  *   text     what is wrong, and what to do
+ *   advice   in a cluster, what to do as data (advice.h); can be missing
  *
  * Subject and text are one line of UTF-8 each.
  */
@@ -16,13 +17,21 @@
 
 #include <jansson.h>
 
+#include "advice.h"
 #include "base/problem-kinds.h"
 #include "format/reasons.h"
 
-/* Adds a problem, unless PROBLEMS has one of this KIND and SUBJECT. */
-void problems_add (json_t *problems, const char *kind, const char *subject,
-                   const char *format, ...)
-  __attribute__ ((format (printf, 4, 5)));
+/* Adds a problem, unless PROBLEMS has one of this KIND and SUBJECT.  Its text
+ * ends with ADVICE, which may be NULL, and is freed.
+ */
+void problems_advise (json_t *problems, const char *kind, const char *subject,
+                      json_t *advice, const char *format, ...)
+  __attribute__ ((format (printf, 5, 6)));
+#define problems_add(problems, kind, subject, ...) \
+  problems_advise (problems, kind, subject, NULL, __VA_ARGS__)
+/* Returns a new reference to the advice of PROBLEM, or NULL. */
+#define problems_get_advice(problem) \
+  json_incref (json_object_get (problem, "advice"))
 /* Returns the first problem of KIND, or NULL.  A SUBJECT of NULL matches all.
  */
 const json_t *problems_find (const json_t *problems, const char *kind,

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * advice.h: what the administrator of a cluster can do about a problem or a
+ * refusal.  The message is made from this data, so a test that follows the data
+ * tests the message.
+ *
+ * Advice is an array of steps, with the least drastic one first.  Their keys:
+ *
+ *   id       a name from advice.c
+ *   about    the hosts, the volume or the path; can be ""
+ *   command  if the step has one; the user replaces words in capital letters
+ *   text     the sentence, with the condition and the command
+ */
+#ifndef DUET_ADVICE_H
+#define DUET_ADVICE_H
+
+#include <jansson.h>
+
+enum advice_id {
+  ADVICE_START_HOST,
+  ADVICE_START_HOSTS,
+  ADVICE_CHECK_TIMER,
+  ADVICE_REMOVE_LOST,
+  ADVICE_REMOVE_ANY_LOST,
+  ADVICE_GIVE_UP,
+  ADVICE_REMOVE_RUNNING,
+  ADVICE_CONTINUE_REMOVAL,
+  ADVICE_CONTINUE_CHANGE,
+  ADVICE_CONTINUE_ADDITION,
+  ADVICE_KEEP_HOST,
+  ADVICE_ADD_HOST,
+  ADVICE_REPAIR,
+  ADVICE_OPEN_PORTS,
+  ADVICE_FREE_SYSTEM_DISK,
+  ADVICE_FREE_POOL,
+  ADVICE_MOVE_GUESTS,
+  ADVICE_VERIFY,
+  ADVICE_DELETE_VOLUME,
+  ADVICE_DELETE_FILES,
+  ADVICE_MOVE_FILES,
+  ADVICE_TRUST_NAMES,
+  ADVICE_REPEAT,
+  ADVICE_COUNT
+};
+
+struct advice_step {
+  enum advice_id id;
+  const char *about;
+};
+
+/* Returns new advice: ADVISE ({ ADVICE_START_HOST, name }, ...). */
+#define ADVISE(...)                                            \
+  advice_new ((struct advice_step[]){ __VA_ARGS__ },           \
+              sizeof ((struct advice_step[]){ __VA_ARGS__ }) / \
+                sizeof (struct advice_step))
+json_t *advice_new (const struct advice_step *steps, size_t count);
+
+/* Appends each sentence of ADVICE that TEXT does not have yet.  If SIZE is too
+ * small, the present text is cut, because half a command could do harm.
+ */
+void advice_append (char *text, size_t size, const json_t *advice);
+
+#endif /* DUET_ADVICE_H */

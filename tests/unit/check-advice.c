@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-advice.c: a message has the commands of its advice, and keeps them on
+ * its way from a refusal to the list of another host.
+ */
+#include "check-suite.h"
+#include "duetctl/output/output.h"
+#include "health/cluster-view.h"
+#include "health/problems.h"
+
+#define LOST_BETA \
+  ADVISE ({ ADVICE_START_HOST, "beta" }, { ADVICE_REMOVE_LOST, "beta" })
+#define LOST_TEXT ".  Start beta.  If it is lost, run: duetctl host remove beta"
+
+START_TEST (each_step_shows_its_command)
+{
+  json_auto_t *advice = ADVISE ({ (enum advice_id) _i, "beta" });
+  const json_t *step = json_array_get (advice, 0);
+
+  ck_assert_str_ne (text_at (step, "id"), "");
+  ck_assert_ptr_null (strchr (text_at (step, "text"), '$'));
+  ck_assert_ptr_nonnull (
+    strstr (text_at (step, "text"), text_at (step, "command")));
+}
+END_TEST
+
+START_TEST (a_refusal_becomes_the_problem_of_another_host)
+{
+  json_auto_t *own = json_array (), *other = json_array (), *given = LOST_BETA;
+
+  complain_collect (true);
+  complain_advise (json_incref (given), "%s is away.", "beta");
+  json_auto_t *why = complain_take_problem ();
+  json_auto_t *next = complain_take_problem ();
+
+  problems_advise (own, PROBLEM_DOWN, "vm", problems_get_advice (why),
+                   "it waits, because %s", text_at (why, "text"));
+  cluster_view_merge (other, own, "alpha");
+  const json_t *problem = json_array_get (other, 0);
+
+  ck_assert_str_eq (text_at (problem, "text"),
+                    "alpha reports: it waits, because beta is away" LOST_TEXT);
+  ck_assert (json_equal (json_object_get (problem, "advice"), given));
+  ck_assert (!has_key (next, "advice"));
+}
+END_TEST
+
+START_TEST (a_long_cause_never_cuts_a_command)
+{
+  json_auto_t *advice = LOST_BETA;
+  char text[100];
+
+  for (int length = 1; length < 120; length++) {
+    json_auto_t *whole = json_sprintf ("%0*d%s", length, 0,
+                                       _i ? LOST_TEXT : "");
+
+    snprintf (text, sizeof text, "%s", json_string_value (whole));
+    advice_append (text, sizeof text, advice);
+    ck_assert_str_eq (text + strspn (text, "0"), LOST_TEXT);
+  }
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("advice");
+  TCase *tcase = tcase_create ("advice");
+
+  tcase_add_loop_test (tcase, each_step_shows_its_command, 0, ADVICE_COUNT);
+  tcase_add_test (tcase, a_refusal_becomes_the_problem_of_another_host);
+  tcase_add_loop_test (tcase, a_long_cause_never_cuts_a_command, 0, 2);
+  suite_add_tcase (suite, tcase);
+
+  return run_suite (suite);
+}
