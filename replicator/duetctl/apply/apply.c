@@ -5,7 +5,8 @@
 #include "apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
-#include "duetctl/witness/instance.h"
+#include "duetctl/witness/witness.h"
+#include "instance.h"
 
 enum { PORTS_S = 5 };
 

@@ -17,7 +17,7 @@
 #include "apply.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
-#include "duetctl/witness/instance.h"
+#include "instance.h"
 
 /* Returns false after printing an error. */
 static bool

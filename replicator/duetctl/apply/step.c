@@ -5,7 +5,7 @@
  * --second".
  */
 #include "apply.h"
-#include "duetctl/witness/instance.h"
+#include "instance.h"
 
 /* Checks that no other volume has the ports of the new file PATH with TEXT.
  * After an interrupted rename, the volume is here under its other name.

@@ -20,7 +20,6 @@
 #include "base/clock.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
-#include "duetctl/pair/pair.h"
 #include "exportname.h"
 #include "restore.h"
 #include "snapshot.h"

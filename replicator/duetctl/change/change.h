@@ -13,6 +13,21 @@
  * volumes, it also holds the gate.  The commands for volumes share the gate of
  * their own host, so they can run beside each other, and beside a long resync.
  * In a cluster, the lock holds back rebuilds, so it is released for a question.
+ *
+ * A process that needs several locks takes them in this order:
+ *
+ *   1. duet-proxmox's lock, or a mirror's (mirror_lock, NAME.return)
+ *   2. the pair's lock; lock_others avoids a deadlock between hosts
+ *   3. the gate
+ *   4. the pools (pool_task_lock), or this host's part of a cluster (sync_lock)
+ *   5. the name of a volume (task_lock); a rename takes the lower name first
+ *   6. a lock around one file or script: the records of takeover.c, the
+ *      maintenance, the cluster's view, a pool's guard, and each *.sh
+ *
+ * The lease for etcd's members comes after the gate, and before the scripts.
+ * No process waits for the key of a volume (copy_files_lock).  The second host
+ * of a command waits only briefly for 4 and 5, because the first host holds its
+ * own lock meanwhile.  sync_lock is an exception to that limit.
  */
 #ifndef DUET_DUETCTL_CHANGE_H
 #define DUET_DUETCTL_CHANGE_H

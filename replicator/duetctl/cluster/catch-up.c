@@ -8,7 +8,7 @@
  */
 #include "catch-up.h"
 #include "duetctl/run/reach.h"
-#include "duetctl/witness/instance.h"
+#include "duetctl/apply/instance.h"
 #include "etcd-move.h"
 
 static json_t *

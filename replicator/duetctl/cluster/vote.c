@@ -9,7 +9,7 @@
 #include "cluster.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
-#include "duetctl/witness/instance.h"
+#include "duetctl/apply/instance.h"
 #include "etcd-move.h"
 #include "health/problems.h"
 #include "members.h"

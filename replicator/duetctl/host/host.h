@@ -244,6 +244,19 @@ json_t *ask_progress (const char *path, int *status);
 json_t *ask_volume (const char *volume, json_t *request);
 json_t *ask_volume_current (const char *volume, json_t *request);
 
+/* ------------------------------------------------------------- switchover.c */
+
+/* Translates the value of --to=, which may be a host name, to "this", "peer" or
+ * "other".  NODE is the node's status.  Returns NULL after printing an error.
+ */
+const char *switchover_target (const char *to, const json_t *node);
+/* Like ask, for a switchover. */
+json_t *switchover_ask (const char *path, const char *to, bool end_plain);
+/* Makes the node on PATH serve, for a resize or a rollback.  Returns the exit
+ * status.
+ */
+int switchover_here (const char *path, const json_t *node);
+
 /* ---------------------------------------------------------------- present.c */
 
 /* Like ask_for_status, but if the peer is connected, it has sent a frame during

@@ -8,15 +8,6 @@
 
 #include "duetctl/host/host.h"
 
-/* Translates the value of --to=, which may be a host name, to "this", "peer" or
- * "other".  NODE is the node's status.  Returns NULL after printing an error.
- */
-const char *switchover_target (const char *to, const json_t *node);
-/* Like ask, for a switchover. */
-json_t *switchover_ask (const char *path, const char *to, bool end_plain);
-/* Makes the node on PATH serve, for a resize or a rollback. */
-int switchover_here (const char *path, const json_t *node);
-
 struct export_description;
 
 /* Asks this host's proxy to take or release VOLUME.  REQUEST is a special name

@@ -9,7 +9,8 @@
 #include <arpa/inet.h>
 
 #include "duetctl/commands.h"
-#include "duetctl/witness/instance.h"
+#include "duetctl/apply/instance.h"
+#include "duetctl/witness/witness.h"
 #include "setup.h"
 
 static const uint64_t MIB = 1 << 20;

@@ -4,7 +4,7 @@
  * volumes apart.
  */
 #include "duetctl/commands.h"
-#include "duetctl/witness/instance.h"
+#include "duetctl/apply/instance.h"
 
 struct teardown {
   const struct command_line *line;

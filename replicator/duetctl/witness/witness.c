@@ -7,7 +7,8 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "health.h"
-#include "instance.h"
+#include "duetctl/apply/instance.h"
+#include "witness.h"
 
 static const char risk[] = "If a host loses its network, it continues to "
                            "write, and a takeover loses these writes.";

@@ -17,7 +17,7 @@
 #define DUET_DUETCTL_INSTANCE_H
 
 #include "arbiter/etcd.h"
-#include "duetctl/apply/apply.h"
+#include "apply.h"
 
 enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512, INSTANCE_MEMBERS = 3 };
 
@@ -104,10 +104,5 @@ bool instance_add_member (const struct instance *instance,
                           const struct remote_target *host,
                           const struct conf_node *node, unsigned port,
                           const char *peers, const char *credentials);
-
-/* Gives the pair a new instance on the same machine, because a retired host has
- * the key of the present one.  Returns the exit status.  This is in witness.c.
- */
-int witness_renew (const char *peer_via);
 
 #endif /* DUET_DUETCTL_INSTANCE_H */

@@ -3,7 +3,7 @@
  * switchover.c: moves the primary role, and waits for the result.
  */
 #include "base/clock.h"
-#include "pair.h"
+#include "host.h"
 
 enum {
   RESULT_POLL_MS = 100,
