@@ -141,6 +141,9 @@ complain_lines < <(tests/tools/layers.py $PURE $DUETCTL 2>&1)
 complain_lines < <(
   grep -rnE '(\{|^) *"ssh",' replicator/duetctl --include='*.c' |
     sed 's,$,: only run/remote.c builds a command line of ssh,')
+complain_lines < <(
+  grep -rlzP '"command",\s*"promote"' replicator/duetctl --exclude=ask.c |
+    sed 's/$/: only ask_promote promotes by force/')
 
 mapfile -t named < <(
   printf '%s\n' "${c_files[@]}" | grep -vxF -f tests/lint-exempt.txt |

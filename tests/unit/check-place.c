@@ -151,6 +151,34 @@ START_TEST (a_copy_that_has_left_its_host_is_set_aside)
 }
 END_TEST
 
+START_TEST (the_files_of_a_returned_disk_are_set_aside)
+{
+  struct place_local local = { .serial = 9,
+                               .has_conf = true,
+                               .conf_serial = 9 };
+
+  ck_assert_uint_eq (place_steps (&local), 0);
+  local.has_stray_files = true;
+  ck_assert_uint_eq (place_steps (&local), PLACE_SET_ASIDE);
+  local.owns_next = true;
+  ck_assert_uint_eq (place_steps (&local), PLACE_CANCEL);
+}
+END_TEST
+
+START_TEST (only_the_user_gives_up_a_copy)
+{
+  ck_assert_int_eq (place_after_removal (2, 0, true), PLACE_UNTOUCHED);
+  ck_assert_int_eq (place_after_removal (2, 1, false), PLACE_MUST_MOVE);
+  ck_assert_int_eq (place_after_removal (2, 2, false), PLACE_MUST_MOVE);
+  ck_assert_int_eq (place_after_removal (2, 1, true), PLACE_LOSES_COPY);
+  ck_assert_int_eq (place_after_removal (2, 2, true), PLACE_FORGOTTEN);
+  ck_assert_int_eq (place_after_removal (1, 1, true), PLACE_FORGOTTEN);
+  ck_assert (place_needs_promotion (false, true));
+  ck_assert (!place_needs_promotion (false, false));
+  ck_assert (!place_needs_promotion (true, true));
+}
+END_TEST
+
 int
 main (void)
 {
@@ -163,6 +191,8 @@ main (void)
   tcase_add_test (plans, a_spare_gives_its_room_only_to_a_rebuild);
   tcase_add_test (plans, etcd_must_confirm_the_members);
   tcase_add_test (plans, a_copy_that_has_left_its_host_is_set_aside);
+  tcase_add_test (plans, the_files_of_a_returned_disk_are_set_aside);
+  tcase_add_test (plans, only_the_user_gives_up_a_copy);
   suite_add_tcase (suite, plans);
 
   return run_suite (suite);

@@ -41,15 +41,6 @@ store_conf (const char *name, const char *text)
 }
 
 static bool
-promote_node (const char *name)
-{
-  json_auto_t *answer = ask_volume (
-    name, json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
-
-  return answer != NULL;
-}
-
-static bool
 check_etcd (const char *text)
 {
   CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
@@ -74,7 +65,7 @@ carry_out (const char *step, const json_t *request)
   if (strcmp (step, "reload") == 0)
     return units_reload_proxy (name);
   if (strcmp (step, "promote") == 0)
-    return promote_node (name);
+    return ask_volume_promote (name);
   if (strcmp (step, "etcd") == 0)
     return check_etcd (format_get_text (request, "pair"));
   if (strcmp (step, "forget") == 0)

@@ -176,12 +176,14 @@ show_losses (const struct removal *removal, const json_t *record)
 
   ask_for_remains (removal, spares, incomplete);
   object_foreach (key, entry, json_object_get (record, "volumes")) {
-    size_t lost = count_leaving (removal, record, entry);
+    enum place_fate fate = place_after_removal (
+      json_object_size (entry_hosts (entry)),
+      count_leaving (removal, record, entry), true);
     const char *name = text_at (entry, "name");
 
-    if (lost == 0)
+    if (fate == PLACE_UNTOUCHED)
       continue;
-    if (lost == json_object_size (entry_hosts (entry)))
+    if (fate == PLACE_FORGOTTEN)
       printf ("  FORGET %s, which has no other current copy\n", name);
     else if (list_has_text (incomplete, key))
       printf ("  leave %s WITHOUT SERVICE, because its remaining copy is "

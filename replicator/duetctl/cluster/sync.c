@@ -289,17 +289,14 @@ check_place (const struct own *own)
 static bool
 confirm_only_copy (const struct own *own)
 {
-  json_auto_t *status = volume_ask_status (own->name, NULL), *answer = NULL;
+  json_auto_t *status = volume_ask_status (own->name, NULL);
   struct gen_record meta;
+  bool is_complete = existing_read_metadata (NULL, own->file, &meta) &&
+    meta.data == DATA_CURRENT;
 
-  /* Only the user may choose a copy that is incomplete. */
-  if (is_true (status, "serving") ||
-      !existing_read_metadata (NULL, own->file, &meta) ||
-      meta.data != DATA_CURRENT)
+  if (!place_needs_promotion (is_true (status, "serving"), is_complete))
     return true;
-  answer = ask_volume (
-    own->name, json_pack ("{s:s, s:b}", "command", "promote", "force", true));
-  return answer != NULL;
+  return ask_volume_promote (own->name);
 }
 
 /* Was ENTRY created with one host, whose node has yet to report its id? */
@@ -348,11 +345,8 @@ carry_out (const struct own *own, unsigned steps)
     return false;
   if ((steps & PLACE_STOP) != 0 && !units_stop_node (own->name))
     return false;
-  /* A disk that has failed, or is missing, must not keep the proxy from the new
-   * hosts.  If the files return, they are recognized by their id.
-   */
-  if ((steps & PLACE_SET_ASIDE) != 0 ||
-      (own->local.has_conf && !own->local.is_node && has_own_files (own)))
+  /* After a failure, a later run finds the files as stray ones. */
+  if ((steps & PLACE_SET_ASIDE) != 0)
     set_aside (own);
   if ((steps & PLACE_CONFIGURE) != 0 &&
       (!check_place (own) ||
@@ -387,6 +381,8 @@ describe (const struct own *own, const struct volume_conf *conf)
     .since = number_at (entry_hosts (own->entry), me),
     .has_conf = conf != NULL,
     .is_node = conf != NULL && !conf_is_elsewhere (conf),
+    .has_stray_files = conf != NULL && conf_is_elsewhere (conf) &&
+      has_own_files (own),
     .conf_serial = conf != NULL ? conf->serial : 0,
     .next_serial = number_at (next, "serial"),
     .owns_next = is_owner,

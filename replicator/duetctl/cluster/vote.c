@@ -277,21 +277,26 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up)
   json_object_set_new (record, "hosts", list_hosts (apply));
   object_foreach (key, entry, volumes) {
     json_auto_t *hosts = json_copy (entry_hosts (entry));
+    const char *removed = "";
+    size_t leaving = 0;
 
     json_object_del (entry, "next");
-    object_foreach (host, since, hosts) {
-      if (has_key (json_object_get (record, "hosts"), host))
-        continue;
-      if (!gives_up)
-        return fail_advising (
-          false,
-          ADVISE ({ ADVICE_GIVE_UP,
-                    text_at (json_object_get (before, host), "name") }),
-          "%s has a copy on a removed host.", text_at (entry, "name"));
-      json_object_del (entry_hosts (entry), host);
+    object_foreach (host, since, hosts)
+      if (!has_key (json_object_get (record, "hosts"), host)) {
+        removed = text_at (json_object_get (before, host), "name");
+        json_object_del (entry_hosts (entry), host);
+        leaving++;
+      }
+    enum place_fate fate = place_after_removal (json_object_size (hosts),
+                                                leaving, gives_up);
+
+    if (fate == PLACE_MUST_MOVE)
+      return fail_advising (false, ADVISE ({ ADVICE_GIVE_UP, removed }),
+                            "%s has a copy on a removed host.",
+                            text_at (entry, "name"));
+    if (fate == PLACE_LOSES_COPY)
       set_number (entry, "serial", revision);
-    }
-    if (json_object_size (entry_hosts (entry)) == 0)
+    if (fate == PLACE_FORGOTTEN)
       json_object_del (json_object_get (record, "volumes"), key);
   }
   return true;

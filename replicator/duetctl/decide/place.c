@@ -218,8 +218,8 @@ place_empty (struct place_view *view, int host)
 
 /* ---------------------------------------------------------------- one host */
 
-unsigned
-place_steps (const struct place_local *local)
+static unsigned
+follow_placement (const struct place_local *local)
 {
   /* A late transaction must fail once the node has its former peer again. */
   if (local->owns_next ||
@@ -235,6 +235,35 @@ place_steps (const struct place_local *local)
   if (!local->is_host || local->conf_serial < local->since)
     return PLACE_STOP | PLACE_SET_ASIDE | PLACE_CONFIGURE;
   return PLACE_STOP | PLACE_CONFIGURE;
+}
+
+/* A disk that has failed, or is missing, must not keep the proxy from the new
+ * hosts.  If its files return later, they are set aside then.
+ */
+unsigned
+place_steps (const struct place_local *local)
+{
+  unsigned steps = follow_placement (local);
+
+  return steps != PLACE_CANCEL && local->has_stray_files
+    ? steps | PLACE_SET_ASIDE
+    : steps;
+}
+
+bool
+place_needs_promotion (bool is_serving, bool is_complete)
+{
+  return !is_serving && is_complete;
+}
+
+enum place_fate
+place_after_removal (size_t copies, size_t leaving, bool gives_up)
+{
+  if (leaving == 0)
+    return PLACE_UNTOUCHED;
+  if (!gives_up)
+    return PLACE_MUST_MOVE;
+  return leaving < copies ? PLACE_LOSES_COPY : PLACE_FORGOTTEN;
 }
 
 bool

@@ -103,6 +103,7 @@ struct place_local {
   uint64_t serial;
   uint64_t since; /* the serial at which this host got its present copy */
   bool has_conf, is_node;
+  bool has_stray_files; /* of this volume, although VOLUME.conf has no node */
   uint64_t conf_serial;
   uint64_t next_serial; /* of a change that has begun, or 0 */
   bool owns_next;       /* this host has begun it */
@@ -118,6 +119,22 @@ enum place_step {
 };
 
 unsigned place_steps (const struct place_local *local);
+/* A forced removal has left this node as the only host of its volume.  Must it
+ * be promoted by force?  Only the user may choose a copy that is incomplete.
+ */
+bool place_needs_promotion (bool is_serving, bool is_complete);
+
+/* What the removal of hosts means for a volume. */
+enum place_fate {
+  PLACE_UNTOUCHED,
+  PLACE_MUST_MOVE, /* before the hosts can leave */
+  PLACE_LOSES_COPY,
+  PLACE_FORGOTTEN,
+};
+
+/* LEAVING of its COPIES are on these hosts, which the user perhaps GIVES_UP. */
+enum place_fate place_after_removal (size_t copies, size_t leaving,
+                                     bool gives_up);
 
 /* What a node and the volume's key in etcd say about the newest generation. */
 struct place_generation {

@@ -28,3 +28,13 @@ ask_volume_current (const char *volume, json_t *request)
   return ask_found (find_node_current (volume, (char[CONF_VOLUME]){ "" }),
                     request);
 }
+
+bool
+ask_volume_promote (const char *volume)
+{
+  CLEANUP_FREE char *path = find_node (volume, (char[CONF_VOLUME]){ "" });
+  json_auto_t *answer = path != NULL ? ask_promote (path, false, &(int){ 0 })
+                                     : NULL;
+
+  return answer != NULL;
+}

@@ -231,6 +231,17 @@ ask_to (const char *path, json_t *request)
 }
 
 json_t *
+ask_promote (const char *path, bool any_copy, int *status)
+{
+  /* Nodes of older releases refuse the key "any_copy". */
+  return ask_and_check (path,
+                        json_pack ("{s:s, s:b, s:o*}", "command", "promote",
+                                   "force", true, "any_copy",
+                                   any_copy ? json_true () : NULL),
+                        status);
+}
+
+json_t *
 ask_for_status (const char *path, int *status)
 {
   return ask_and_check (path, json_pack ("{s:s}", "command", "status"), status);

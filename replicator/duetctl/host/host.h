@@ -228,6 +228,11 @@ bool ask_allows_role_change (void);
 json_t *ask_and_check (const char *path, json_t *request, int *status);
 /* Like ask_and_check, but returns only the exit status. */
 int ask_to (const char *path, json_t *request);
+/* Like ask_and_check.  This is the only function that promotes by force, which
+ * can lose the peer's writes.  The user must have given up the peer's copy, or
+ * the peer must be fenced.  ANY_COPY is as for engine_promote.
+ */
+json_t *ask_promote (const char *path, bool any_copy, int *status);
 /* Like ask_and_check and ask_quietly, for the node's status. */
 json_t *ask_for_status (const char *path, int *status);
 json_t *ask_status_quietly (const char *path);
@@ -243,6 +248,8 @@ json_t *ask_progress (const char *path, int *status);
 /* Like ask_and_check, for the node from find_node or find_node_current. */
 json_t *ask_volume (const char *volume, json_t *request);
 json_t *ask_volume_current (const char *volume, json_t *request);
+/* Calls ask_promote for the node from find_node. */
+bool ask_volume_promote (const char *volume);
 
 /* ------------------------------------------------------------- switchover.c */
 

@@ -88,12 +88,9 @@ show_doubt (const json_t *ranges)
             list_number_at (range, 0));
 }
 
-/* Sends REQUEST and prints the new state of the node. */
-static int
-send_command (const struct command_line *line, json_t *request)
+static void
+show_answer (const struct command_line *line, const json_t *answer)
 {
-  int status;
-  json_auto_t *answer = ask_and_check (line->socket, request, &status);
   const json_t *node = json_object_get (answer, "status");
 
   if (commands_needs_text (line, answer)) {
@@ -101,6 +98,16 @@ send_command (const struct command_line *line, json_t *request)
     printf (": %s\n", format_get_text (node, "reason"));
     show_doubt (json_object_get (answer, "in_doubt"));
   }
+}
+
+/* Sends REQUEST and prints the new state of the node. */
+static int
+send_command (const struct command_line *line, json_t *request)
+{
+  int status;
+  json_auto_t *answer = ask_and_check (line->socket, request, &status);
+
+  show_answer (line, answer);
   return status;
 }
 
@@ -133,11 +140,12 @@ run_promote (const struct command_line *line)
               "If both nodes are healthy, use duetctl switchover.");
     return EXIT_USAGE;
   }
-  /* Nodes of older releases refuse the key "any_copy". */
-  return send_command (
-    line,
-    json_pack ("{s:s, s:b, s:o*}", "command", "promote", "force", 1, "any_copy",
-               is_given (line, OPTION_YES) ? json_true () : NULL));
+  int status;
+  json_auto_t *answer = ask_promote (line->socket, is_given (line, OPTION_YES),
+                                     &status);
+
+  show_answer (line, answer);
+  return status;
 }
 
 static void

@@ -444,8 +444,10 @@ check_unused_there (const struct takeover *takeover)
 static int
 promote (const struct takeover *takeover)
 {
-  return ask_to (takeover->socket,
-                 json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
+  int status;
+
+  json_decref (ask_promote (takeover->socket, false, &status));
+  return status;
 }
 
 /* Makes this host the holder, or lets its node serve alone. */

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "duetctl/decide/leftover.h"
 #include "image.h"
 #include "volumes.h"
 #include "base/json-values.h"
@@ -61,16 +62,6 @@ void new_conf_report_volume_exists (const struct creation *creation);
  * volume.  Returns false after printing an error.
  */
 bool existing_check_free (const struct creation *creation);
-
-/* How far a volume has been used, in order of how much would be lost by
- * deleting it.
- */
-enum existing_data_use {
-  USE_NONE,      /* no data was ever written */
-  USE_CONNECTED, /* the nodes connected, but no client used the volume */
-  USE_IMPORTED,  /* an image was imported; no client has changed it */
-  USE_SERVED,
-};
 
 /* Returns how the volume with the data FILE was used.  CONF may be NULL. */
 enum existing_data_use existing_data_use (const struct volume_conf *conf,

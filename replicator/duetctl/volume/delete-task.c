@@ -47,22 +47,26 @@ delete_make_task (const struct volume_request *request,
   json_auto_t *before = task_read (request->name, TASK_DELETE);
   json_auto_t *begun = task_read (request->name, TASK_CREATE);
   CLEANUP_FREE char *file = find_file (request->name, conf, begun);
-  /* A copy that is only blank may have a peer with the last copy. */
-  bool is_unfinished = begun != NULL && !is_true (begun, "keep") &&
-    conf != NULL && file != NULL &&
-    delete_loses_nothing (request->name, conf, file);
-  bool disposable = is_unfinished && before == NULL;
-  const json_t *earlier = conf == NULL || is_unfinished ? before : NULL;
+  struct leftover found = {
+    .is_valid = conf != NULL,
+    .is_begun = begun != NULL,
+    .keeps = is_true (begun, "keep"),
+    .use = begun != NULL && file != NULL ? existing_data_use (conf, file)
+                                         : USE_SERVED,
+  };
+  struct leftover_erasure earlier = { is_true (before, "data"),
+                                      is_true (before, "unused") };
+  struct leftover_erasure erasure = leftover_choose_erasure (
+    &found, before != NULL ? &earlier : NULL);
   /* A failed creation leaves a task for the other node only. */
   bool is_here = before == NULL || string_at (before, "file") != NULL ||
     begun != NULL || is_volume (request->name);
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", is_here,
-    "data", request->data || disposable || is_true (earlier, "data"), "unused",
-    !request->data && (disposable || is_true (earlier, "unused")), "file",
-    is_here ? file : NULL, "peer_via", request->peer_via, "peer",
-    peer != NULL ? peer->name : NULL, "address",
-    peer != NULL ? peer->address : NULL, "ports", "ids");
+    "data", request->data || erasure.erases, "unused",
+    !request->data && erasure.only_unused, "file", is_here ? file : NULL,
+    "peer_via", request->peer_via, "peer", peer != NULL ? peer->name : NULL,
+    "address", peer != NULL ? peer->address : NULL, "ports", "ids");
 
   if (conf == NULL && string_at (before, "file") != NULL)
     json_object_set (task, "file", json_object_get (before, "file"));

@@ -136,15 +136,16 @@ delete_data (const char *name, const char *file)
   return delete_copy (NULL, file) && delete_default_proxy_state (name);
 }
 
-bool
-delete_loses_nothing (const char *name, const struct volume_conf *conf,
-                      const char *file)
+static bool
+loses_nothing (const char *name, const struct volume_conf *conf,
+               const char *file)
 {
   json_auto_t *begun = task_read (name, TASK_CREATE);
-  bool fresh = begun != NULL && !is_true (begun, "keep");
-  enum existing_data_use use = existing_data_use (conf, file);
+  struct leftover found = { .is_begun = begun != NULL,
+                            .keeps = is_true (begun, "keep"),
+                            .use = existing_data_use (conf, file) };
 
-  return use == USE_NONE || (use < USE_SERVED && fresh);
+  return leftover_is_disposable (&found);
 }
 
 int
@@ -152,7 +153,7 @@ delete_here (const char *name, const char *file, bool with_data)
 {
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  bool data = with_data || delete_loses_nothing (name, conf, file);
+  bool data = with_data || loses_nothing (name, conf, file);
 
   if (!pool_check_mounted (conf, pools_of_volume (conf)) || !units_stop (name))
     return EXIT_REFUSED;

@@ -23,15 +23,9 @@ bool delete_proxy_state (const char *path);
 bool delete_copy (const struct volume_conf *conf, const char *file);
 /* The same, and the state of the proxy of the volume NAME. */
 bool delete_data (const char *name, const char *file);
-/* Can the data in FILE be deleted without loss?  This is true if no client has
- * changed the data, for example because "duetctl create" was interrupted before
- * the volume could be used.
- */
-bool delete_loses_nothing (const char *name, const struct volume_conf *conf,
-                           const char *file);
 /* Removes the volume's units and configuration from this node, along with any
  * task file that an unfinished create has left.  Also deletes the data if
- * WITH_DATA or delete_loses_nothing is true.  Returns the exit status.
+ * WITH_DATA or leftover_is_disposable is true.  Returns the exit status.
  */
 int delete_here (const char *name, const char *file, bool with_data);
 

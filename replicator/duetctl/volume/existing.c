@@ -191,29 +191,24 @@ existing_is_unfinished (const struct creation *creation,
                         const struct existing *found)
 {
   const struct volume_request *request = creation->request;
-  enum existing_data_use disposable = found->begun ? USE_IMPORTED
-    : request->second                              ? USE_CONNECTED
-                                                   : USE_NONE;
+  struct leftover facts = {
+    .exists = found->exists,
+    .is_valid = found->conf != NULL,
+    .is_begun = found->begun,
+    .keeps = request->keep || found->keep,
+    .is_recorded = is_in_record (request->name),
+    .use = found->use,
+  };
 
-  if (!found->exists)
-    return found->begun;
-  if (found->conf == NULL)
-    return false;
-  if (request->keep || found->keep)
-    return found->begun ||
-      (request->second && !is_serving (request->name, found->conf) &&
-       found->conf->link_port ==
-         ports_of_number (creation->pair, "link-port", creation->number));
-  /* The copy of a complete volume is blank after its disk was replaced. */
-  if (!found->begun && !request->second && is_in_record (request->name))
-    return false;
-  /* If a command of the other node arrives late, it must not delete a volume
-   * that works.
-   */
-  if (found->use == USE_CONNECTED && !found->begun &&
-      units_is_connected (request->name))
-    return false;
-  return found->use <= disposable;
+  /* A node can be slow to answer, so it is asked only if that matters. */
+  if (facts.is_valid && !facts.is_begun && request->second) {
+    facts.is_serving = facts.keeps && is_serving (request->name, found->conf);
+    facts.is_connected = facts.use == USE_CONNECTED &&
+      units_is_connected (request->name);
+    facts.has_same_port = found->conf->link_port ==
+      ports_of_number (creation->pair, "link-port", creation->number);
+  }
+  return leftover_is_unfinished (&facts, request->second);
 }
 
 bool
