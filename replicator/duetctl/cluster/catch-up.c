@@ -6,6 +6,8 @@
  * before it reached this host.  A removed host gets nothing, because the record
  * does not name it.  Each step can be repeated, and pair.conf is stored last.
  */
+#include <sys/stat.h>
+
 #include "catch-up.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/apply/instance.h"
@@ -18,6 +20,17 @@ describe_etcd (const struct volume_conf *pair)
 
   return json_pack ("{s:s?, s:s}", "ca", conf_value (pair, "etcd-ca"), "urls",
                     urls);
+}
+
+static uint64_t
+get_age_s (const char *path)
+{
+  time_t now = time (NULL);
+  struct stat file;
+
+  if (stat (path, &file) == -1 || file.st_mtime > now)
+    return 0;
+  return (uint64_t) (now - file.st_mtime);
 }
 
 json_t *
@@ -34,9 +47,10 @@ catch_up_answer (struct cluster *cluster, const json_t *request)
   if (!is_working || record_has_retired (id_at (request, "host")) ||
       !has_key (cluster_hosts (cluster), text_at (request, "host")))
     return json_object ();
-  return json_pack ("{s:O, s:O, s:o, s:o}", "etcd", etcd, "record",
+  return json_pack ("{s:O, s:O, s:o, s:o, s:o}", "etcd", etcd, "record",
                     cluster->record, "hosts", record_json (record_stored ()),
-                    "files", shared_files_read (cluster->pair));
+                    "files", shared_files_read (cluster->pair), "age_s",
+                    number_json (get_age_s (cluster->pair->path)));
 }
 
 /* No VOLUME.conf may name a host that the new pair.conf lacks.  A node with
@@ -119,12 +133,17 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
     leave_previous_etcd (cluster, record);
 }
 
+/* A command stores pair.conf on all hosts at once.  So a file with an edit that
+ * is not applied is newer than the others, and this host takes the oldest one.
+ */
 void
 catch_up_run (struct cluster *cluster)
 {
   json_auto_t *request = json_pack ("{s:s, s:s, s:o}", "step", "files", "host",
                                     cluster->me, "etcd",
                                     describe_etcd (cluster->pair));
+  json_auto_t *oldest = NULL;
+  const char *source = NULL;
 
   volume_foreach_other (node, cluster->pair) {
     json_auto_t *answer = reach_has_ssh (node)
@@ -137,11 +156,19 @@ catch_up_run (struct cluster *cluster)
         id_at (json_object_get (answer, "hosts"), "id") != record_stored ()->id)
       continue;
     /* All members that this host knew may have been replaced. */
-    if (json_equal (json_object_get (etcd, "ca"),
-                    json_object_get (json_object_get (request, "etcd"), "ca")))
+    if (json_equal (
+          json_object_get (etcd, "ca"),
+          json_object_get (json_object_get (request, "etcd"), "ca"))) {
       instance_store_urls (cluster->pair, text_at (etcd, "urls"));
-    else
-      adopt (cluster, node->name, answer);
-    return;
+      return;
+    }
+    if (oldest == NULL ||
+        number_at (answer, "age_s") > number_at (oldest, "age_s")) {
+      json_decref (oldest);
+      oldest = json_incref (answer);
+      source = node->name;
+    }
   }
+  if (oldest != NULL)
+    adopt (cluster, source, oldest);
 }

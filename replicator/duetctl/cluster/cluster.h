@@ -26,6 +26,7 @@ struct cluster {
   struct place_view view; /* see view_build */
   json_t *changed;        /* see sync_changes */
   json_t *advice;         /* for the errors of sync_volumes, by volume */
+  json_t *members;        /* of etcd, if members.c has listed them */
 };
 
 #define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))

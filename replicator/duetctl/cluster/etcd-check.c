@@ -13,7 +13,7 @@
 #include "net/probe.h"
 #include "net/time-limits.h"
 
-enum { PORTS_MAX = 64, READS = 2 };
+enum { PORTS_MAX = 64 };
 
 #define TEST_KEY CLUSTER_PREFIX "test"
 
@@ -57,26 +57,14 @@ find_port (const struct ports *ports, const json_t *urls, bool is_open)
   return NULL;
 }
 
-/* A member answers such a read only if it is a part of a quorum. */
 static bool
-has_quorum (const json_t *urls)
+answers (const json_t *urls)
 {
-  CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
   CLEANUP_FREE char *list = NULL;
 
   list_foreach (url, urls)
     format_append (&list, url_i > 0 ? ",%s" : "%s", json_string_value (url));
-  if (!cluster_connect (&member, conf_files_read_pair (), list))
-    return false;
-  for (int i = 0; i < READS; i++) {
-    json_auto_t *answer = etcd_ask (
-      member.etcd, "/v3/kv/range",
-      json_pack ("{s:o}", "key", etcd_encode (TEST_KEY)));
-
-    if (answer != NULL)
-      return true;
-  }
-  return false;
+  return cluster_answers_at (list);
 }
 
 /* Returns the state of MEMBER, as in overview.h. */
@@ -110,7 +98,7 @@ check_member (const struct cluster *cluster, const json_t *member,
     return "unreachable";
   }
   /* If no member has sent the record, further reads would only take long. */
-  if (cluster->record != NULL && has_quorum (lists[0]))
+  if (cluster->record != NULL && answers (lists[0]))
     return "up";
   problems_advise (
     problems, PROBLEM_ETCD, name, ADVISE ({ ADVICE_REPAIR, "" }),
@@ -122,8 +110,9 @@ check_member (const struct cluster *cluster, const json_t *member,
 static json_t *
 list_voters (const struct cluster *cluster)
 {
-  json_auto_t *answer = etcd_ask_members (cluster->etcd, "list",
-                                          json_object ());
+  json_auto_t *answer = cluster->members != NULL
+    ? json_pack ("{s:O}", "members", cluster->members)
+    : etcd_ask_members (cluster->etcd, "list", json_object ());
   json_t *voters = json_array ();
 
   list_foreach (member, json_object_get (answer, "members"))

@@ -68,15 +68,17 @@ run_scheduled (void)
                      json_string_value (text));
   etcd_move_continue (&cluster, problems);
   members_watch (&cluster, problems);
-  /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
-  if (cluster.record != NULL && !task_is_locked (PAIR_NAME))
-    replace_lost_copies (&cluster, problems);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
   vote_check (&cluster, problems);
   /* A running change of hosts starts and stops members. */
   if (!task_is_locked (PAIR_NAME))
     etcd_check_members (&cluster, true, problems);
+  /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
+  if (!task_is_locked (PAIR_NAME))
+    replace_lost_copies (&cluster, problems);
+  if (cluster.record == NULL)
+    return EXIT_UNREACHABLE;
   report_problems (&cluster, problems);
   report_publish (&cluster);
   return EXIT_OK;

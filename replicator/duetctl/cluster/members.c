@@ -193,6 +193,8 @@ survey (struct members *members, bool asks_all)
     return false;
   json_decref (members->list);
   members->list = json_incref (list);
+  json_decref (cluster->members);
+  cluster->members = json_incref (list);
   members->view = (struct etcd_view){
     .host_count = hosts < HOSTS_MAX ? (int) hosts : HOSTS_MAX,
     .me = view_index (cluster, cluster->me),

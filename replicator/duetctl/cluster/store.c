@@ -67,6 +67,7 @@ cluster_close (struct cluster *cluster)
   json_decref (cluster->reports);
   json_decref (cluster->revision);
   json_decref (cluster->advice);
+  json_decref (cluster->members);
   free (cluster->view.volumes);
   *cluster = (struct cluster){ .pair = NULL };
 }
@@ -133,13 +134,14 @@ check_record (const struct cluster *cluster, const json_t *stored)
   return false;
 }
 
-bool
-cluster_read (struct cluster *cluster)
+/* Reads the keys from FIRST on.  The record is the last one. */
+static bool
+read_from (struct cluster *cluster, const char *first)
 {
   json_auto_t *stored = files_load (CLUSTER_COPY);
   json_auto_t *answer = call (cluster, "/v3/kv/range",
                               json_pack ("{s:o, s:o}", "key",
-                                         etcd_encode (FOLDER), "range_end",
+                                         etcd_encode (first), "range_end",
                                          etcd_encode (FOLDER_END)));
 
   /* No caller may act on an edit that was not stored. */
@@ -164,6 +166,12 @@ cluster_read (struct cluster *cluster)
 }
 
 bool
+cluster_read (struct cluster *cluster)
+{
+  return read_from (cluster, FOLDER);
+}
+
+bool
 cluster_answers_at (const char *urls)
 {
   CLEANUP_CLUSTER struct cluster member = { .pair = NULL };
@@ -171,7 +179,7 @@ cluster_answers_at (const char *urls)
   complain_silence (true);
   bool good = urls != NULL &&
     cluster_connect (&member, conf_files_read_pair (), urls) &&
-    cluster_read (&member);
+    read_from (&member, RECORD_KEY);
 
   complain_silence (false);
   return good;

@@ -258,9 +258,12 @@ vote_find_record (struct apply *apply)
 {
   json_auto_t *record = cluster_exists () ? newest_record (apply)
                                           : record_of_pair (apply);
+  bool was_silent = complain_silence (true);
+  bool is_connected = check_all_connected (apply, record);
 
+  complain_silence (was_silent);
   /* Unconnected nodes may be what the command repairs. */
-  if (record != NULL && only_repairs (apply) && can_keep_etcd (apply))
+  if (is_connected || (only_repairs (apply) && can_keep_etcd (apply)))
     return json_incref (record);
   return check_all_connected (apply, record) ? json_incref (record) : NULL;
 }
