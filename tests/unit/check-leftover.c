@@ -14,7 +14,7 @@ static const struct {
   /* "delete" erases it HERE or on BOTH hosts.  "create" replaces it on the
    * FIRST or SECOND host.
    */
-  unsigned allowed;
+  int allowed;
 } cases[] = {
   { { .use = USE_SERVED }, 0 },
   { { .is_begun = true, .use = USE_IMPORTED }, HERE | FIRST | SECOND },
@@ -44,11 +44,11 @@ START_TEST (only_unused_data_is_erased)
   const struct leftover *found = &cases[_i].found;
   struct leftover_erasure erasure = leftover_choose_erasure (found, NULL);
 
-  ck_assert_uint_eq (HERE * leftover_is_disposable (found) +
-                       BOTH * erasure.erases +
-                       FIRST * leftover_is_unfinished (found, false) +
-                       SECOND * leftover_is_unfinished (found, true),
-                     cases[_i].allowed);
+  ck_assert_int_eq (HERE * leftover_is_disposable (found) +
+                      BOTH * erasure.erases +
+                      FIRST * leftover_is_unfinished (found, false) +
+                      SECOND * leftover_is_unfinished (found, true),
+                    cases[_i].allowed);
   ck_assert (erasure.only_unused == erasure.erases);
 }
 END_TEST
