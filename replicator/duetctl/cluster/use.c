@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/backup/snapshot.h"
-#include "duetctl/duetctl.h"
 #include "duetctl/status/clients.h"
+#include "duetctl/volume/take.h"
 #include "exportname.h"
 #include "health/problems.h"
 

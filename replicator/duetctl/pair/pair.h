@@ -6,29 +6,7 @@
 #ifndef DUET_DUETCTL_PAIR_H
 #define DUET_DUETCTL_PAIR_H
 
-#include "duetctl/host/host.h"
-
-struct export_description;
-
-/* Asks this host's proxy to take or release VOLUME.  REQUEST is a special name
- * of exportname.h.  Sets HOLDER to the host that may write now.
- */
-int take_ask (const char *volume, const char *request,
-              struct export_description *holder);
-/* NODE is the status of this host's node, or NULL. */
-bool take_is_exclusive (const struct volume_conf *conf, const json_t *node);
-bool take_is_held_here (const struct volume_conf *conf, const json_t *node);
-/* Does an application that starts here have to take VOLUME? */
-bool take_is_needed (const char *volume);
-/* Releases VOLUME, if this host is the holder and reaches a node that serves.
- */
-void take_release_if_held (const char *volume);
-/* Has this host's proxy a client that does not disconnect within LEAVE_MS? */
-bool take_has_client (const char *volume, uint64_t leave_ms);
-/* Is OTHER_HOST "fenced", and does no program here use VOLUME?  The other host
- * may still be the holder, and the node counts it as a client for a minute.
- */
-bool take_is_abandoned (const char *volume, const char *other_host);
+#include "duetctl/volume/take.h"
 
 /* Returns the records (takeover.c) in the file PREFIX + HOST by volume name, or
  * NULL if the file cannot be read.
@@ -37,17 +15,6 @@ json_t *records_read (const char *prefix, const char *host);
 /* Stores RECORD, or deletes the volume's record if RECORD is "". */
 int records_set (const char *prefix, const char *host, const char *volume,
                  const char *record);
-
-enum other_host { OTHER_ONLINE, OTHER_OFFLINE, OTHER_FENCED };
-enum need { NEED_DATA, NEED_COPY, NEED_PRIMARY };
-
-/* The options of "duetctl take --other-host".  Each text may be NULL. */
-struct takeover_request {
-  enum other_host other;
-  enum need need;
-  const char *snapshot, *records, *own_record, *other_record, *peer_via;
-  bool no_quorum, writing, if_needed, if_unused, dry_run;
-};
 
 /* Makes VOLUME usable on this host.  Sets *RESULT to what --json prints, unless
  * RESULT is NULL.

@@ -7,7 +7,7 @@
 #include "duetctl/host/nbd-reader.h"
 #include "duetctl/status/clients.h"
 #include "exportname.h"
-#include "pair.h"
+#include "take.h"
 
 enum { POLL_MS = 50 };
 
