@@ -737,13 +737,12 @@ sub warn_of_problems($storeid, @volumes) {
     } grep { !has_plugin($_) } sort @{ PVE::Cluster::get_nodelist() });
 }
 
-# A new disk goes to this host, if it has the pool, and to the emptiest one.
-sub cluster_space($here, @others) {
+# A new disk goes to hosts that have room for it.  So the largest one that fits
+# goes to the two emptiest hosts, on whichever host it is created.
+sub cluster_space(@hosts) {
     my @best = sort { $b->{free_bytes} <=> $a->{free_bytes} }
-        grep { $_->{total_bytes} } @others;
-    unshift @best, $here if $here->{total_bytes};
-    my ($fuller) = sort { $a->{free_bytes} <=> $b->{free_bytes} }
-        splice(@best, 0, 2);
+        grep { $_->{total_bytes} } @hosts;
+    my $fuller = $best[1] // $best[0] // {};
     my ($free, $total) =
         map { int($_ // 0) } @$fuller{qw(free_bytes total_bytes)};
 
