@@ -142,7 +142,7 @@ show_clients (const struct volumes *volumes, const char *host)
   for (size_t i = 0; i < volumes->count; i++) {
     const char *name = volumes->list[i].name;
 
-    if (clients_count_here (name) == 0)
+    if (!clients_exist_here (name))
       continue;
     if (count++ == 0)
       printf ("These volumes are still in use on %s.  Migrate or stop their "

@@ -7,8 +7,14 @@
  * knows, for example while no node serves.  So the node and the proxy of each
  * host are examined.
  */
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
 #include "base/clock.h"
 #include "clients.h"
+#include "duetctl/host/files.h"
 #include "duetctl/run/reach.h"
 
 enum {
@@ -38,6 +44,50 @@ clients_count_here (const char *volume)
   if (sockets != NULL)
     fclose (sockets);
   return count;
+}
+
+/* Is the descriptor at PATH in /proc a connection that the pidfd PROCESS has
+ * accepted at SOCKET?  The close of another kind of file could block.
+ */
+static bool
+is_connection (int process, const char *path, const char *socket)
+{
+  struct sockaddr_un own = { 0 }, other;
+  char target[sizeof "socket:"] = "";
+
+  if (readlink (path, target, sizeof target - 1) == -1 ||
+      strcmp (target, "socket:") != 0)
+    return false;
+  CLEANUP_CLOSE int fd = (int) syscall (
+    SYS_pidfd_getfd, process, strtol (strrchr (path, '/') + 1, NULL, 10), 0);
+
+  if (getsockname (fd, (struct sockaddr *) &own, &(socklen_t){ sizeof own }))
+    return false;
+  if (own.sun_family != AF_UNIX ||
+      strncmp (own.sun_path, socket, sizeof own.sun_path) != 0)
+    return false;
+  return getpeername (fd, (struct sockaddr *) &other,
+                      &(socklen_t){ sizeof other }) == 0;
+}
+
+/* The kernel lists a connection only in the namespace of its client. */
+bool
+clients_exist_here (const char *volume)
+{
+  if (clients_count_here (volume) > 0)
+    return true;
+  long proxy = units_main_pid ("duetproxy", volume);
+
+  if (proxy == 0)
+    return false;
+  CLEANUP_CLOSE int process = (int) syscall (SYS_pidfd_open, proxy, 0);
+  json_auto_t *paths = files_glob (files_text ("/proc/%ld/fd/*", proxy));
+
+  list_foreach (path, paths)
+    if (is_connection (process, json_string_value (path),
+                       files_text (PROXY_SOCKET, volume)))
+      return true;
+  return false;
 }
 
 /* Describes a host.  Takes over PROXY, the number of its proxy's connections.

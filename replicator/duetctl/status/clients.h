@@ -16,8 +16,12 @@ struct client_query {
   bool is_fenced; /* a host that does not answer has no client */
 };
 
-/* Returns the number of connections to the volume's proxy on this host. */
+/* Returns the number of connections to the volume's proxy on this host, from
+ * this network namespace.
+ */
 json_int_t clients_count_here (const char *volume);
+/* Has that proxy a client in any network namespace?  Needs root and systemd. */
+bool clients_exist_here (const char *volume);
 /* Returns an array with an object for each host, this host first. */
 json_t *clients_find (const struct client_query *query);
 /* Prints the clients of each host. */

@@ -76,6 +76,8 @@ await alpha vm-100-disk-0 '.state == "primary" and .healthy'
 succeeds beta host maintenance alpha
 said 'data: beta serves it now'
 said '^  vm-100-disk-0 (guest 100)$'
+# The writer is in another network namespace.
+said '^  data$'
 on_machine alpha systemctl stop guest
 await beta data '.state == "primary"'
 refused_at 1 'alpha is in maintenance' beta host maintenance
