@@ -260,6 +260,8 @@ main (int argc, char **argv)
     return start_main (argc, argv);
   if (argc > 1 && strcmp (argv[1], TUNNEL_RELAY) == 0)
     return remote_check_caller () ? tunnel_relay (argv[2]) : EXIT_UNREACHABLE;
+  if (argc == 2 && strcmp (argv[1], SHUTDOWN_FIRST_STEP) == 0)
+    return shutdown_await_hosts ();
   if (argc == 2 && strcmp (argv[1], SHUTDOWN_STEP) == 0)
     return shutdown_await_peers ();
   if (!command_line_read_options (&line, argc, argv))

@@ -19,7 +19,7 @@ PACKAGING := replicator/packaging
 SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
-  duet-cluster.service duet-status.service
+  duet-cluster.service duet-status.service duet-shutdown.service
 TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer
 WITNESS_DROP_IN := duet-witness-.service.d/duet.conf
 EXAMPLES := $(wildcard docs/examples/*)

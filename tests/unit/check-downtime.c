@@ -88,6 +88,30 @@ START_TEST (only_a_stated_time_shortens_it)
 }
 END_TEST
 
+static const struct {
+  struct downtime_hosts hosts;
+  uint64_t waited_ms;
+  bool is_in_maintenance;
+  enum downtime_step step;
+} shutdowns[] = {
+  { { .running = 2 }, DOWNTIME_JOIN_MS - 1, false, DOWNTIME_WAIT },
+  { { .running = 2 }, DOWNTIME_JOIN_MS, false, DOWNTIME_NODES_FIRST },
+  { { .running = 2 }, 0, true, DOWNTIME_NODES_FIRST },
+  { { .running = 1, .stopping_guests = 1 }, UINT64_MAX, true, DOWNTIME_WAIT },
+  { { .stopping_guests = 1 }, UINT64_MAX, false, DOWNTIME_WAIT },
+  { { .running = 0 }, 0, false, DOWNTIME_ETCD_FIRST },
+  { { .running = 0 }, UINT64_MAX, true, DOWNTIME_ETCD_FIRST },
+};
+
+START_TEST (etcd_stops_first_only_after_the_last_guest)
+{
+  ck_assert_int_eq (downtime_next_step (shutdowns[_i].hosts,
+                                        shutdowns[_i].is_in_maintenance,
+                                        shutdowns[_i].waited_ms),
+                    shutdowns[_i].step);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -98,6 +122,8 @@ main (void)
                        sizeof copies / sizeof copies[0]);
   tcase_add_test (tcase, a_wrong_clock_does_not_extend_it_much);
   tcase_add_test (tcase, only_a_stated_time_shortens_it);
+  tcase_add_loop_test (tcase, etcd_stops_first_only_after_the_last_guest, 0,
+                       sizeof shutdowns / sizeof shutdowns[0]);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -13,6 +13,7 @@
 #include "duetctl/host/thin-status.h"
 #include "health/cluster-view.h"
 #include "health/problems.h"
+#include "shutdown.h"
 #include "spares.h"
 
 /* The previous report.  After a boot, the wait for a rebuild begins again. */
@@ -179,6 +180,8 @@ report_send (struct cluster *cluster)
   char pool[POOL_NAME];
 
   json_object_set_new (report, "knows_maintenance", json_true ());
+  if (files_exists (SHUTDOWN_FILE))
+    json_object_set_new (report, "shutdown", files_load (SHUTDOWN_FILE));
   if (has_full_system_disk ())
     json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();

@@ -1,23 +1,196 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * shutdown.c: delays the end of this host's etcd until the peers of its nodes
- * serve alone.  This may be the last moment with a quorum, and a peer that has
- * missed it cannot answer the last writes of its guests.
+ * shutdown.c: orders the end of this host's nodes and etcd with the other
+ * hosts.  decide/downtime.h chooses between two ways:
+ *
+ * If another host continues, the nodes stop first.  etcd stays until their
+ * peers serve alone, because this may be the last moment with a quorum.
+ *
+ * If all hosts shut down, etcd stops first, after the last guest.  No node can
+ * then begin to serve alone.  So both copies stay current, and either one is
+ * enough for the next boot.
  */
 #include "base/clock.h"
 #include "cluster.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/run/reach.h"
+#include "net/probe.h"
+#include "net/time-limits.h"
 #include "shutdown.h"
 
-enum { PEERS_MS = 20000, POLL_MS = 100 };
+enum {
+  HOSTS_POLL_MS = 1000,
+  PEERS_POLL_MS = 100,
+  REPORT_MS = 10000,
+  SYSTEMCTL_MS = 30000,
+  OTHERS_MS = 20000, /* for a step of other hosts that is due at once */
+};
 
-/* Does the peer of this host's stopped node still run, and need etcd? */
+/* Returns NULL unless HOST has reported that it shuts down. */
+static const json_t *
+shutdown_of (const struct cluster *cluster, const char *host)
+{
+  return json_object_get (json_object_get (cluster->reports, host), "shutdown");
+}
+
+/* --------------------------------------------------------- before the nodes */
+
+/* systemd stops each proxy after the guests. */
+static bool
+have_guests_stopped (void)
+{
+  CLEANUP_FREE char *jobs = run_capture (
+    WORDS ("systemctl", "list-jobs", "--full", "duetproxy@*.service"), "",
+    false, SYSTEMCTL_MS);
+
+  return jobs != NULL && strstr (jobs, "duetproxy@") == NULL;
+}
+
+static bool
+report_shutdown (struct cluster *cluster, bool guests_stopped)
+{
+  json_auto_t *state = json_pack ("{s:b}", "guests_stopped", guests_stopped);
+  CLEANUP_CLOSE int lock = sync_lock ();
+
+  if (lock == -1)
+    return false;
+  if (!files_save (SHUTDOWN_FILE, state))
+    return false;
+  return report_send (cluster);
+}
+
+/* Returns false if etcd has stopped.  That is expected, so it prints no error.
+ * One failed read can also mean that the leader has left.
+ */
+static bool
+read_again (struct cluster *cluster)
+{
+  bool good = false;
+
+  complain_silence (true);
+  for (int i = 0; i < 2 && !good; i++) {
+    run_sleep_ms (HOSTS_POLL_MS);
+    good = cluster_read (cluster);
+  }
+  complain_silence (false);
+  return good;
+}
+
+/* sshd stops early in a shutdown, so a closed port counts too. */
+static bool
+is_on (const struct conf_node *node)
+{
+  if (node == NULL)
+    return false;
+  struct probe ssh = { .address = reach_address (node),
+                       .port = reach_ssh_port (record_find_name (node->name)) };
+
+  probe_all (&ssh, 1, LIMIT_PROBE_SSH_MS);
+  return ssh.answer != PROBE_SILENT;
+}
+
+/* A host without a report can still have guests, if its duet is older, or if it
+ * has stopped waiting.
+ */
+static struct downtime_hosts
+count_hosts (const struct cluster *cluster)
+{
+  struct downtime_hosts hosts = { .running = 0 };
+
+  object_foreach (id, value, cluster_hosts (cluster)) {
+    const json_t *state = shutdown_of (cluster, id);
+
+    if (state != NULL)
+      hosts.stopping_guests += !is_true (state, "guests_stopped");
+    else if (has_key (cluster->reports, id) || is_on (calls_node (cluster, id)))
+      hosts.running++;
+  }
+  return hosts;
+}
+
+static int
+stop_etcd_first (struct cluster *cluster)
+{
+  printf ("All hosts shut down, and their guests have stopped.  etcd stops "
+          "first, so that all copies stay current.\n");
+  /* A host that misses the last report needs longer to notice etcd's end. */
+  run_sleep_ms (2 * HOSTS_POLL_MS);
+  /* The unit's own stop job waits for the nodes, and prevents a restart. */
+  if (run_limited (WORDS ("systemctl", "kill", "--kill-who=main",
+                          "duet-witness-*.service"),
+                   RUN_ERRORS, SYSTEMCTL_MS) != 0)
+    complain ("warning: the etcd of this host was not stopped.");
+  uint64_t until_ms = clock_ms () + OTHERS_MS;
+
+  while (read_again (cluster))
+    if (clock_ms () >= until_ms)
+      return fail_with (EXIT_TIMEOUT,
+                        "etcd still runs on other hosts, so the copies of this "
+                        "host may become outdated.  At the next boot, start "
+                        "all hosts.");
+  return EXIT_OK;
+}
+
+int
+shutdown_await_hosts (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  uint64_t began_ms = clock_ms (), report_ms = 0;
+  bool guests_stopped = false;
+
+  setlinebuf (stdout);
+  if (!cluster_exists ())
+    return EXIT_OK;
+  if (!cluster_open (&cluster))
+    return EXIT_UNREACHABLE;
+  bool is_planned = maintenance_has_host (
+    maintenance_of (cluster.record), cluster_host_name (&cluster, cluster.me));
+
+  printf ("Waiting for the guests of all hosts that shut down.\n");
+  do {
+    if (!guests_stopped && have_guests_stopped ()) {
+      guests_stopped = true;
+      report_ms = 0;
+    }
+    if (clock_ms () >= report_ms) {
+      if (!report_shutdown (&cluster, guests_stopped))
+        return EXIT_UNREACHABLE;
+      report_ms = clock_ms () + REPORT_MS;
+    }
+    switch (downtime_next_step (count_hosts (&cluster), is_planned,
+                                clock_ms () - began_ms)) {
+    case DOWNTIME_WAIT: break;
+    case DOWNTIME_NODES_FIRST: return EXIT_OK;
+    case DOWNTIME_ETCD_FIRST: return stop_etcd_first (&cluster);
+    }
+  } while (read_again (&cluster));
+  return EXIT_OK;
+}
+
+/* -------------------------------------------------------------- before etcd */
+
+static bool
+is_leaving (const struct cluster *cluster, const char *host)
+{
+  return strcmp (host, cluster->me) == 0 ||
+    is_true (shutdown_of (cluster, host), "guests_stopped");
+}
+
+/* Does a node of the volume ENTRY lose its peer, and still need etcd? */
 static bool
 is_peer_waiting (struct cluster *cluster, const json_t *entry)
 {
   struct place_generation key = { .members = 0 };
+  const struct conf_node *peer = NULL;
+  int leaving = 0;
 
-  if (!has_key (entry_hosts (entry), cluster->me))
+  object_foreach (host, serial, entry_hosts (entry)) {
+    if (is_leaving (cluster, host))
+      leaving++;
+    else
+      peer = calls_node (cluster, host);
+  }
+  if (leaving == 0 || peer == NULL)
     return false;
   cluster_read_generation (cluster, text_at (entry, "id"), &key);
   if (key.members != CONF_NODES)
@@ -25,15 +198,14 @@ is_peer_waiting (struct cluster *cluster, const json_t *entry)
 
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
     text_at (entry, "name"));
-  const struct conf_node *peer = volume_other_node (conf);
-  return peer != NULL && reach_is_open (reach_address (peer), conf->nbd_port);
+  return conf != NULL && reach_is_open (reach_address (peer), conf->nbd_port);
 }
 
 int
 shutdown_await_peers (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  uint64_t until_ms = clock_ms () + PEERS_MS;
+  uint64_t until_ms = clock_ms () + OTHERS_MS;
 
   if (!cluster_exists ())
     return EXIT_OK;
@@ -41,12 +213,12 @@ shutdown_await_peers (void)
     return EXIT_UNREACHABLE;
   object_foreach (key, entry, cluster_volumes (&cluster)) {
     while (clock_ms () < until_ms && is_peer_waiting (&cluster, entry))
-      run_sleep_ms (POLL_MS);
+      run_sleep_ms (PEERS_POLL_MS);
     if (clock_ms () >= until_ms)
       return fail_with (EXIT_TIMEOUT,
                         "%s: its other host does not serve alone after %d s.  "
                         "etcd stops nevertheless.",
-                        text_at (entry, "name"), PEERS_MS / 1000);
+                        text_at (entry, "name"), OTHERS_MS / 1000);
   }
   return EXIT_OK;
 }

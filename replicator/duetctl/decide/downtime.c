@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * downtime.c: the rules for a host in maintenance.
+ * downtime.c: the rules for a host in maintenance, and for a shutdown.
  */
 #include "downtime.h"
 
@@ -45,4 +45,17 @@ downtime_explains (const struct downtime_copy *copy, bool is_here)
   if (is_here)
     return !copy->runs || copy->peer_serves;
   return copy->serves || copy->is_candidate;
+}
+
+enum downtime_step
+downtime_next_step (struct downtime_hosts hosts, bool is_in_maintenance,
+                    uint64_t waited_ms)
+{
+  if (hosts.stopping_guests > 0)
+    return DOWNTIME_WAIT;
+  if (hosts.running == 0)
+    return DOWNTIME_ETCD_FIRST;
+  if (is_in_maintenance || waited_ms >= DOWNTIME_JOIN_MS)
+    return DOWNTIME_NODES_FIRST;
+  return DOWNTIME_WAIT;
 }

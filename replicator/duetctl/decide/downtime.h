@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * downtime.h: decides whether a host can go into maintenance, and which
- * problems are expected meanwhile.  These functions are pure.
+ * downtime.h: decides whether a host can go into maintenance, which problems
+ * are expected meanwhile, and how a host shuts down.  These functions are pure.
  */
 #ifndef DUET_DUETCTL_DOWNTIME_H
 #define DUET_DUETCTL_DOWNTIME_H
@@ -13,6 +13,8 @@ enum {
   DOWNTIME_DEFAULT_S = 2 * 3600,
   DOWNTIME_MAX_S = 7 * 24 * 3600,
   DOWNTIME_SKEW_S = 3600, /* between the clocks of two hosts */
+  /* A UPS does not signal all hosts at the same moment. */
+  DOWNTIME_JOIN_MS = 20000,
 };
 
 /* Unix times, from the clock of the host that is in maintenance. */
@@ -53,5 +55,18 @@ enum downtime_obstacle downtime_check (const struct downtime_copy *copy);
  * volume lacks a node?  A second failure is never explained.
  */
 bool downtime_explains (const struct downtime_copy *copy, bool is_here);
+
+/* The hosts of a cluster, including this one, while this one shuts down. */
+struct downtime_hosts {
+  unsigned running;         /* are on, and are not known to shut down */
+  unsigned stopping_guests; /* shut down, and still have guests */
+};
+
+enum downtime_step { DOWNTIME_WAIT, DOWNTIME_NODES_FIRST, DOWNTIME_ETCD_FIRST };
+
+/* What does this host stop, WAITED_MS after its shutdown has begun? */
+enum downtime_step downtime_next_step (struct downtime_hosts hosts,
+                                       bool is_in_maintenance,
+                                       uint64_t waited_ms);
 
 #endif /* DUET_DUETCTL_DOWNTIME_H */

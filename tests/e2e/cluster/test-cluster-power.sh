@@ -7,6 +7,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 . tests/e2e/lib/hardened-functions.sh
+. tests/e2e/lib/shutdown-functions.sh
 require_command tc
 
 start_blank_hosts alpha beta gamma
@@ -70,31 +71,17 @@ give_power alpha
 is_on data alpha,beta
 
 echo 'All hosts shut down'
-# The guest's last write waits for the file "go", and its result is in "done".
-cat > "$(root_of beta)/etc/systemd/system/libvirt-guests.service" << 'END'
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-TimeoutStopSec=infinity
-ExecStart=qemu-nbd --fork -t -f raw -k /run/guest \
-  nbd:unix:/run/duetproxy/data.sock
-ExecStop=sh -c 'until [ -e /run/go ]; do sleep 0.1; done; \
-  timeout 60 qemu-io -f raw -c "write -P 3 0 1M" -c flush nbd:unix:/run/guest; \
-  echo $$? > /run/done; while [ -e /run/go ]; do sleep 0.1; done'
-END
-succeeds beta attach --proxy data
-on_machine beta sh -c 'systemctl daemon-reload; systemctl start libvirt-guests
-  qemu-io -f raw -c "write -P 2 0 1M" nbd:unix:/run/guest'
+start_slow_guest beta data
+# The primary follows the guest, and a second switchover must wait for that.
+await beta data '.state == "primary" and .healthy'
 succeeds alpha switchover data --to=alpha
-on_machine beta systemctl --no-block poweroff
+limit_shutdown 3s alpha gamma
+begin_shutdown beta
 shut_down gamma
 shut_down alpha
-touch "$(root_of beta)/run/go"
-wait_for 30 "[ -s $(root_of beta)/run/done ]"
-[ "$(cat "$(root_of beta)/run/done")" = 0 ] || fail 'the last write has failed'
-rm "$(root_of beta)/run/go"
-wait_for 60 "! is_alive ${pid[beta]}" || fail 'beta does not shut down'
-wait_nbdkit beta || true
+guest_writes beta 3
+end_slow_guest beta
+await_off beta
 
 echo 'One host does not return'
 give_power beta
