@@ -209,10 +209,14 @@ show_host (FILE *out, const json_t *host)
 static void
 show_hosts (FILE *out, const json_t *hosts)
 {
-  const char *holder = string_at (json_array_get (hosts, 0), "holder");
+  const char *holder = NULL;
 
-  list_foreach (host, hosts)
+  /* Only the hosts with a node know the holder. */
+  list_foreach (host, hosts) {
     show_host (out, host);
+    if (holder == NULL)
+      holder = string_at (host, "holder");
+  }
   if (holder != NULL)
     fprintf (out, "  The holder is %s.\n", holder);
 }
