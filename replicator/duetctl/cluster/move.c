@@ -239,16 +239,20 @@ pause_link (struct move *move)
                     move->keeper->name);
 }
 
-/* With the new serial, the node cannot connect if it starts again.  Sets
- * *RANGES to what is not sent yet, unless RANGES is NULL.
+/* Writes the next serial to VOLUME.conf, and then stops the node.  If the host
+ * reboots now, its old node cannot connect to the peer.  Sets *RANGES to what
+ * is not sent yet, unless RANGES is NULL.
  */
 static bool
 stop_node (struct move *move, json_t **ranges)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
-  const json_t *entry = lock != -1 && cluster_read (move->cluster)
-    ? cluster_entry (move->cluster, move->change.key)
-    : NULL;
+
+  if (lock == -1)
+    return false;
+  if (!cluster_read (move->cluster))
+    return false;
+  const json_t *entry = cluster_entry (move->cluster, move->change.key);
 
   if (number_at (entry_next (entry), "serial") != move->change.serial)
     return fail_with (false, "%s: its move was cancelled.", move->name);

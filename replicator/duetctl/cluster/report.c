@@ -16,7 +16,9 @@
 #include "shutdown.h"
 #include "spares.h"
 
-/* The previous report.  After a boot, the wait for a rebuild begins again. */
+/* The previous report.  It is in /run, so the wait for a rebuild begins again
+ * after a boot.
+ */
 #define LAST_REPORT   "/run/duet-report.json"
 #define LAST_PROBLEMS "/run/duet-report-problems.json"
 

@@ -333,7 +333,9 @@ retire (const struct facts *facts, struct record_host host,
   plan->retiring++;
 }
 
-/* A pair without a record may have had another host than the blank machine I.
+/* A pair of 0.5 has no host list.  If the blank machine I joins it, this infers
+ * the replaced host from pair.conf, the nodes and root's logins, and retires
+ * that host.
  */
 static void
 retire_unrecorded (const struct facts *facts, size_t i, struct decision *plan)

@@ -75,9 +75,9 @@ reload_in_background (void)
                RUN_SILENT, SETSID_MS);
 }
 
-/* A reload of systemd takes longer than the start of a node, and the start does
- * not need it.  So it happens once, after this command.  With --no-reload
- * instead of --root, systemd 257 would warn about each unit until then.
+/* Enables the units with --root, which skips the slow reload of systemd.  A
+ * node starts without the reload, so that happens once, after this command.
+ * --no-reload would skip it too, but systemd 257 then warns about each unit.
  */
 static bool
 enable_instances (const char *node, const char *socket)

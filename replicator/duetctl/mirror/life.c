@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * life.c: the table, and the keys "deleted", "promoted" and "step" that store a
- * phase.  If a volume with the key "deleted" is promoted, it keeps that key.
- * So an undo takes it back to LIFE_DELETED.
+ * life.c: the transitions between the phases of a mirrored volume.  The catalog
+ * stores a phase in the keys "deleted", "promoted" and "step".  If a volume
+ * with the key "deleted" is promoted, it keeps that key.  So an undo takes it
+ * back to LIFE_DELETED.
  */
 #include "life.h"
 

@@ -58,7 +58,9 @@ enum { OWN_NAME = 64, OWN_ID = 8 };
 #define own_return_name(mirror, id, time)                      \
   files_text ("mirror.%s.%.*s.%s", (mirror)->name, OWN_ID, id, \
               mirror_time_text (time))
-/* Returns the time of the last one of VOLUME, or 0.  Sets its NAME. */
+/* Returns the time of this mirror's newest snapshot of VOLUME, or 0.  Sets its
+ * NAME.
+ */
 uint64_t own_newest (const struct mirror *mirror, const char *volume,
                      char name[OWN_NAME]);
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and

@@ -473,7 +473,9 @@ setup_read_options (struct setup *setup, const struct command_line *line)
   return false;
 }
 
-/* The port in a destination would lose against that in peer-via=. */
+/* ssh prefers -p to the port of an ssh:// URL.  So if the user gives a URL, the
+ * "ssh -p PORT" that an earlier setup has stored is ignored.
+ */
 static const char *
 choose_via (const struct command_line *line)
 {

@@ -28,7 +28,9 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
 
-/* Until VOLUME.conf is written, only the create task BEGUN has the pool. */
+/* An interrupted create may have no VOLUME.conf yet.  Its task BEGUN then names
+ * the pool.
+ */
 static char *
 find_file (const char *name, const struct volume_conf *conf,
            const json_t *begun)
