@@ -148,6 +148,10 @@ descends (const struct record *newer, const struct record *older)
 {
   bool differs = newer->host_count != older->host_count;
 
+  /* A record from before a removal has all hosts of the one after it. */
+  for (size_t i = 0; i < newer->host_count; i++)
+    if (retires (older, newer->hosts[i].id))
+      return false;
   for (size_t i = 0; i < older->host_count; i++) {
     uint64_t id = older->hosts[i].id;
 
@@ -199,6 +203,10 @@ standing_is_behind (const struct machine *judge, const struct machine *machine)
 {
   const struct record *record = &judge->record;
 
+  /* An interrupted command has replaced only the first key of MACHINE. */
+  if (standing_shares_secret (record, judge, SECRET_LINK) &&
+      !standing_shares_secret (record, machine, SECRET_LINK))
+    return false;
   return standing_has_retired_keys (record, machine) &&
     has_newer_key (judge, machine) && index_in (record, judge->id) != -1;
 }
