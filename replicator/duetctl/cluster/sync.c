@@ -130,6 +130,29 @@ drop_waiting_clients (const char *name)
      units_run_job ("stop", "duetproxy", name));
 }
 
+static bool
+refuse_leftover (const char *file)
+{
+  return fail_advising (false, ADVISE ({ ADVICE_MOVE_FILES, file }),
+                        "%s is left from a deleted volume of this name.", file);
+}
+
+/* If VOLUME has its data and metadata, files of the new NAME are not its own. */
+static bool
+check_new_name (const struct volume *volume, const char *name)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  CLEANUP_FREE char *next = volume_file (name, volume->conf);
+
+  if (file == NULL || next == NULL || strcmp (file, next) == 0 ||
+      is_volume (name) || conf_is_elsewhere (volume->conf))
+    return true;
+  if (files_exists (file) && files_exists (files_text ("%s.duet", file)) &&
+      copy_files_exist (next))
+    return refuse_leftover (next);
+  return true;
+}
+
 /* Two volumes may have swapped their names while this host was away.  Then the
  * first one takes its key as a name, until the next pass.
  */
@@ -147,6 +170,8 @@ follow_name (const struct cluster *cluster, const struct volume *volume,
 
   if (cluster_entry (cluster, key) == NULL)
     return remove_volume (cluster, volume, key);
+  if (!check_new_name (volume, request.new_name))
+    return false;
   /* If the rename is undone, start_units must check the former name. */
   json_auto_t *task = json_object ();
 
@@ -280,9 +305,7 @@ check_place (const struct own *own)
   if (!copy_files_exist (own->file) || local->since == 0 ||
       (!local->has_conf && has_own_files (own)))
     return true;
-  return fail_advising (false, ADVISE ({ ADVICE_MOVE_FILES, own->file }),
-                        "%s is left from a deleted volume of this name.",
-                        own->file);
+  return refuse_leftover (own->file);
 }
 
 /* "duetctl host remove --force" has given up the peer of this node. */
@@ -307,6 +330,17 @@ begins_alone (const json_t *entry)
     number_at (entry, "serial") == FIRST_SERIAL && !has_key (entry, "id");
 }
 
+/* The record gets the id of a new volume only when its copies are in sync.  But
+ * guests use the volume before that.
+ */
+static bool
+has_last_copy (const struct own *own)
+{
+  if (has_key (own->entry, "id"))
+    return has_own_files (own);
+  return existing_volume_id (NULL, own->file, (char[ID_TEXT]){ "" });
+}
+
 static bool
 start_units (const struct own *own)
 {
@@ -320,7 +354,7 @@ start_units (const struct own *own)
                           own->file))
     return false;
   /* A blank node without a peer would begin an empty volume. */
-  if (own->local.is_host && is_single && !has_own_files (own))
+  if (own->local.is_host && is_single && !has_last_copy (own))
     return fail_with (false,
                       "%s: its last copy is missing on this host, or was never "
                       "complete.  If duetctl list shows a superseded copy, "
