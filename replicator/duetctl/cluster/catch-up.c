@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * catch-up.c: fetches pair.conf and the keys from a host whose etcd works.
+ * catch-up.c: fetches pair.conf and the keys from a host with a newer etcd.
  *
  * This host may have been restored from a backup, or a command may have ended
  * before it reached this host.  A removed host gets nothing, because the record
@@ -33,18 +33,33 @@ get_age_s (const char *path)
   return (uint64_t) (now - file.st_mtime);
 }
 
+/* The new etcd may need the member of the asking host for its quorum.  So
+ * without etcd, this host offers its copy of the record, if that has moved to
+ * this etcd after the revision in the REQUEST.
+ */
+static bool
+find_record (struct cluster *cluster, const json_t *request)
+{
+  complain_silence (true);
+  bool is_read = cluster_read (cluster);
+
+  complain_silence (false);
+  if (is_read || !has_key (request, "revision"))
+    return is_read;
+  cluster->record = files_load (CLUSTER_COPY);
+  return etcd_move_is_after (cluster->record, cluster->pair,
+                             number_at (request, "revision"));
+}
+
 json_t *
 catch_up_answer (struct cluster *cluster, const json_t *request)
 {
   json_auto_t *etcd = describe_etcd (cluster->pair);
-  bool is_working;
 
   if (json_equal (etcd, json_object_get (request, "etcd")))
     return json_object ();
-  complain_silence (true);
-  is_working = cluster_read (cluster) && !is_true (cluster->record, "frozen");
-  complain_silence (false);
-  if (!is_working || record_has_retired (id_at (request, "host")) ||
+  if (!find_record (cluster, request) || is_true (cluster->record, "frozen") ||
+      record_has_retired (id_at (request, "host")) ||
       !has_key (cluster_hosts (cluster), text_at (request, "host")))
     return json_object ();
   return json_pack ("{s:O, s:O, s:o, s:o, s:o}", "etcd", etcd, "record",
@@ -139,9 +154,11 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
 void
 catch_up_run (struct cluster *cluster)
 {
-  json_auto_t *request = json_pack ("{s:s, s:s, s:o}", "step", "files", "host",
-                                    cluster->me, "etcd",
-                                    describe_etcd (cluster->pair));
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+  json_auto_t *request = json_pack (
+    "{s:s, s:o, s:s, s:o}", "step", "files", "revision",
+    number_json (number_at (stored, "revision")), "host", cluster->me, "etcd",
+    describe_etcd (cluster->pair));
   json_auto_t *oldest = NULL;
   const char *source = NULL;
 

@@ -67,6 +67,14 @@ is_for_this_etcd (const json_t *record, const struct volume_conf *pair)
 }
 
 bool
+etcd_move_is_after (const json_t *record, const struct volume_conf *pair,
+                    uint64_t revision)
+{
+  return number_at (move_of (record), "revision") > revision &&
+    is_for_this_etcd (record, pair);
+}
+
+bool
 etcd_move_awaits (const json_t *record, const struct volume_conf *pair,
                   const char *host)
 {

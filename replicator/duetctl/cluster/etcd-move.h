@@ -15,6 +15,9 @@ void etcd_move_begin (json_t *record, const char *from, const char *to,
                       bool has_keys);
 /* Notes in RECORD that all nodes and keys have moved. */
 void etcd_move_end (json_t *record);
+/* Has RECORD moved to the etcd of PAIR after its REVISION? */
+bool etcd_move_is_after (const json_t *record, const struct volume_conf *pair,
+                         uint64_t revision);
 /* Has HOST yet to do its part of a move to the etcd of PAIR? */
 bool etcd_move_awaits (const json_t *record, const struct volume_conf *pair,
                        const char *host);
