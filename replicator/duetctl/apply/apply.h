@@ -49,7 +49,12 @@ struct apply {
   bool has_fresh_keys;  /* they replace those of a retired host */
   /* The cluster's nodes and etcd may be unable to connect at the old ones. */
   bool has_new_addresses;
-  json_t *task; /* that of an earlier command, or NULL */
+  /* The cluster's etcd has no quorum, or is closed.  Until there is a new one,
+   * nobody can repair a volume whose nodes are not connected.
+   */
+  bool has_lost_etcd;
+  bool has_stored_files; /* on all hosts */
+  json_t *task;          /* that of an earlier command, or NULL */
   char *new_key_name;
 };
 

@@ -60,6 +60,7 @@ converge_all (struct apply *apply, json_t *names)
         apply,
         json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
     return false;
+  apply->has_stored_files = true;
   do {
     change_open_gate (apply->change);
     if (!converge_volumes (apply, next))

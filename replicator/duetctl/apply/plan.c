@@ -81,7 +81,7 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
               "it its own key files first.",
               name, here);
   else if (survey_changes_arbiter (volume) && !is_connected && !is_continued &&
-           !apply->has_new_addresses)
+           !apply->has_new_addresses && !apply->has_lost_etcd)
     complain ("%s: the arbiter can change only while the nodes are connected.  "
               "Undo that change in pair.conf until they are.",
               name);

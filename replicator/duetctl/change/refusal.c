@@ -98,6 +98,9 @@ advise (const struct change *change, const char *host)
     return NULL;
   if (change->plan.refusal == REFUSAL_AWAY && record_find_name (host) != NULL)
     return advise_removal (change, ADVICE_START_HOST, host);
+  if (change->plan.refusal == REFUSAL_NOT_JOINING &&
+      change->plan.standings[change->plan.machine] == STANDING_RETURNED)
+    return ADVISE ({ ADVICE_CONTINUE_REMOVAL, host });
   if (change->plan.refusal == REFUSAL_NOT_LEAVING)
     return advise_removal (change, ADVICE_CONTINUE_ADDITION,
                            change->plan.volume);

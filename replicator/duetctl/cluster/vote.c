@@ -183,7 +183,7 @@ record_of_pair (struct apply *apply)
 /* If etcd does not answer, the copies have all that these hosts have acted on.
  */
 static json_t *
-newest_record (const struct apply *apply)
+newest_record (struct apply *apply)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
@@ -204,6 +204,7 @@ newest_record (const struct apply *apply)
       newest = json_incref (copy);
     }
   }
+  apply->has_lost_etcd = cluster.record == NULL || is_true (newest, "frozen");
   return newest != NULL
     ? json_incref (newest)
     : fail_with (NULL, "neither etcd nor a host has the cluster's record.");
@@ -236,8 +237,7 @@ check_connected (const struct apply *apply, const json_t *entry)
 static bool
 check_all_connected (const struct apply *apply, const json_t *record)
 {
-  if (apply->task != NULL || apply->has_new_addresses ||
-      is_true (record, "frozen"))
+  if (apply->task != NULL || apply->has_new_addresses || apply->has_lost_etcd)
     return true;
   object_foreach (key, entry, json_object_get (record, "volumes"))
     if (!check_connected (apply, entry))
@@ -336,7 +336,7 @@ ask_all (const struct apply *apply, json_t *request)
  * Sets *IS_INTACT if that etcd works, and has lost no data.
  */
 static json_t *
-close_record (const struct apply *apply, bool gives_up, bool *is_intact)
+close_record (struct apply *apply, bool gives_up, bool *is_intact)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
@@ -425,9 +425,15 @@ prepare_successors (const struct apply *apply, const struct cluster *cluster)
 static bool
 set_hosts (struct cluster *cluster, void *apply)
 {
-  etcd_move_end (cluster->record);
   return json_object_set_new (cluster->record, "hosts", list_hosts (apply)) ==
     0;
+}
+
+static bool
+end_change (struct cluster *cluster, void *apply)
+{
+  etcd_move_end (cluster->record);
+  return set_hosts (cluster, apply);
 }
 
 int
@@ -452,9 +458,13 @@ vote_apply (struct apply *apply, const char *text, bool gives_up)
     return EXIT_REFUSED;
   status = keeps_etcd ? keep_etcd (apply)
                       : move_to_new_etcd (apply, pair_record, gives_up);
-  if (status != EXIT_OK)
+  /* A broken volume must not keep the others from a host or a member. */
+  if (status != EXIT_OK &&
+      (!keeps_etcd || !apply->has_stored_files || apply->peer_is_lost))
     return status;
-  if (!cluster_open (&cluster) || !cluster_update (&cluster, set_hosts, apply))
+  if (!cluster_open (&cluster) ||
+      !cluster_update (&cluster, status == EXIT_OK ? end_change : set_hosts,
+                       apply))
     return EXIT_REFUSED;
   if (keeps_etcd && !members_repair (&cluster))
     return EXIT_REFUSED;
