@@ -194,10 +194,14 @@ sim-coverage: deps
 	@$(MAKE) sim-coverage-built
 
 ## make cluster-sim    duetctl's commands and timer in a simulated cluster
-##   SEEDS=20000 SEED=1  number of runs, ten in a second; first seed
-.PHONY: cluster-sim cluster-sim-coverage
+##   SEEDS=20000 SEED=1  number of runs, 20 in a second; first seed
+.PHONY: cluster-sim cluster-sim-mutants cluster-sim-coverage
 cluster-sim: deps
 	@$(MAKE) cluster-sim-built
+
+## make cluster-sim-mutants  does it catch planted bugs?  MUTANTS=NAME...
+cluster-sim-mutants: deps
+	@$(MAKE) cluster-sim-mutants-built
 
 ## make cluster-sim-coverage  the share of duetctl/cluster that it runs
 ##   COVERAGE_SEEDS=5000, GCOV=

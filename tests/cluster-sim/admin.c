@@ -3,52 +3,16 @@
  * admin.c: one run.  The administrator starts random commands while faults
  * strike.  Then the faults end, and the administrator does what duet advises.
  */
+#include "admin.h"
 #include "base/clock.h"
 #include "duetctl/cluster/shutdown.h"
 #include "duetctl/pair/pair.h"
-#include "health/cluster-view.h"
-#include "world.h"
-
-enum {
-  COMMANDS_MAX = 128,
-  COMMAND_MS = 1200 * SECOND, /* a command that takes longer hangs */
-  RECOVERY_MS = 400 * SECOND,
-  ROUND_MS = 5 * SECOND,
-};
 
 static const char *const names[] = { "data", "logs", "base-1-disk-0",
                                      "vm-2-disk-0.base-1-disk-0",
                                      "vm-2-disk-1" };
 
-static struct process *commands[COMMANDS_MAX];
-static size_t command_count;
-
 #define any_name() names[pick (sizeof names / sizeof names[0])]
-#define any_host() (&world.hosts[pick (world.host_count)])
-
-static struct host *
-any_running_host (void)
-{
-  for (;; process_sleep (100)) {
-    struct host *host = any_host ();
-
-    if (host->is_on)
-      return host;
-  }
-}
-
-/* Returns NULL if the record has no volume. */
-static struct model_volume *
-any_volume (void)
-{
-  struct model_volume *chosen = NULL;
-  unsigned count = 0;
-
-  model_volume_foreach (volume)
-    if (volume->is_recorded && pick (++count) == 0)
-      chosen = volume;
-  return chosen;
-}
 
 static const char *
 any_used_name (void)
@@ -58,132 +22,107 @@ any_used_name (void)
   return volume != NULL && pick (10) != 0 ? volume->name : any_name ();
 }
 
-/* Returns NULL if no node serves the chosen volume. */
-static struct node *
-any_node (void)
-{
-  const struct model_volume *volume = any_volume ();
-  struct node *server = volume != NULL && volume->is_created
-    ? node_find_server (volume->key)
-    : NULL;
-
-  return server != NULL && server->peer != NULL && pick (2) ? server->peer
-                                                            : server;
-}
-
-/* Faults are most interesting on a host with a copy. */
-static struct host *
-any_busy_host (void)
-{
-  const struct node *node = pick (3) != 0 ? any_node () : NULL;
-
-  return node != NULL ? node->host : any_host ();
-}
-
 /* ----------------------------------------------------------------- commands */
 
-/* The question stays open for a while. */
-WRAP (bool, terminal_confirm, const char *question UNUSED)
-{
-  process_sleep (pick (40 * SECOND));
-  return pick (4) != 0;
-}
-
-static int
-run_job (struct process *process)
-{
-  struct job *job = process->job;
-  int status = program_duetctl (process);
-
-  trace ("EXIT %d: %s %s", status, job->verb, job->name);
-  rules_check_status (job, status);
-  if (status == EXIT_OK && job->volume != NULL)
-    job->volume->is_created = true;
-  return status;
-}
-
-/* WORDS are "duetctl", the command, the volume, and more. */
-static struct process *
-start_command (struct host *host, const char *const *words)
-{
-  struct process *process = process_start (host, run_job, words);
-  struct job *job = process->job = world_allocate (sizeof *job);
-  CLEANUP_FREE char *line = NULL;
-
-  job->verb = strdup (words[1]);
-  job->name = strdup (words[2]);
-  for (size_t i = 0; words[i] != NULL; i++) {
-    job->erases |= strcmp (words[i], "--data") == 0;
-    job->keeps |= strcmp (words[i], "--keep") == 0;
-    format_append (&line, " %s", words[i]);
-  }
-  trace ("COMMAND %s/%d:%s", host->name, process->pid, line);
-  require (command_count < COMMANDS_MAX, "there are too many commands");
-  return commands[command_count++] = process;
-}
-
-#define command(host, ...) start_command (host, WORDS ("duetctl", __VA_ARGS__))
-
-static int
-await_command (struct process *process)
-{
-  if (!process->is_done)
-    process_await (process, COMMAND_MS);
-  require (process->is_done, "recovery: %s %s hangs", process->job->verb,
-           process->job->name);
-  return process->status;
-}
-
-static void
-expect_success (struct process *process)
-{
-  const struct job *job = process->job;
-
-  require (await_command (process) == EXIT_OK,
-           "status: %s %s fails in a healthy cluster: %s", job->verb, job->name,
-           job->output.bytes);
-}
+#define maybe(option, odds) (pick (odds) != 0 ? (option) : "")
 
 static void
 create_volume_somewhere (void)
 {
-  const char *to = files_text ("--to=%s,%s", any_host ()->name,
-                               any_host ()->name);
-  const char *options[] = { NULL, NULL, "--from=/root/image", "--keep", to };
+  const char *first = any_host ()->name;
+  const char *to = files_text ("--to=%s,%s", first, any_host ()->name);
+  const char *options[] = { "", "", "--from=/root/image", "--keep", to };
+  const char *name = any_name (), *option = options[pick (5)];
 
-  command (any_running_host (), "create", any_name (), "1M", options[pick (5)]);
+  command (any_running_host (), "create %s 1M %s", name, option);
 }
 
 static void
 delete_volume_somewhere (void)
 {
-  const char *options[] = { "--data", "--data", "--if-unused" };
+  const char *name = any_used_name (), *yes = maybe ("--yes", 3);
+  const char *option = pick (3) != 0 ? "--data" : "--if-unused";
 
-  command (any_running_host (), "delete", any_used_name (), options[pick (3)],
-           pick (3) != 0 ? "--yes" : NULL);
+  command (any_running_host (), "delete %s %s %s", name, option, yes);
 }
 
 static void
 rename_volume_somewhere (void)
 {
-  command (any_running_host (), "rename", any_used_name (), any_name ());
+  const char *name = any_used_name (), *next = any_name ();
+
+  command (any_running_host (), "rename %s %s", name, next);
 }
 
 static void
 move_volume (void)
 {
-  const char *from = files_text ("--from=%s", any_busy_host ()->name);
-  const char *to = files_text ("--to=%s", any_host ()->name);
+  const char *name = any_used_name ();
+  const char *from = maybe (files_text ("--from=%s", any_busy_host ()->name),
+                            4);
+  const char *to = pick (4) == 0 ? files_text ("--to=%s", any_host ()->name)
+                                 : "";
 
-  command (any_running_host (), "move", any_used_name (),
-           pick (4) != 0 ? from : NULL, pick (4) == 0 ? to : NULL);
+  command (any_running_host (), "move %s %s %s", name, from, to);
 }
 
 static void
-list_hosts (void)
+show_lists (void)
 {
-  process_start (any_running_host (), program_duetctl,
-                 WORDS ("duetctl", "host"));
+  struct host *host = any_running_host ();
+
+  process_start (host, program_duetctl, WORDS ("duetctl", "host"));
+  process_start (host, program_duetctl,
+                 WORDS ("duetctl", "list", pick (2) ? "--json" : NULL));
+  process_start (host, program_duetctl, WORDS ("duetctl", "pool", "list"));
+}
+
+static void
+add_host (void)
+{
+  const char *yes = maybe ("--yes", 4);
+  const char *new = pick (2) ? files_text ("root@%s", admin_spare_host ()->name)
+                             : "";
+
+  command (any_running_host (), "host add %s %s", new, yes);
+}
+
+/* At most two hosts are lost or removed, so that one stays. */
+static bool
+may_leave (struct host *host)
+{
+  int count = 0;
+
+  host_foreach (one)
+    count += one != host && (one->is_lost || one->is_unwanted);
+  return count < 2;
+}
+
+static void
+remove_host (void)
+{
+  struct host *host = any_busy_host ();
+  const char *yes = maybe ("--yes", 4);
+
+  if (!may_leave (host))
+    return;
+  host->is_unwanted = true;
+  command (any_running_host (), "host remove %s %s", host->name, yes);
+}
+
+static void
+begin_maintenance (void)
+{
+  struct host *host = any_busy_host ();
+  struct process *process = command (
+    any_running_host (), "host maintenance %s --timeout=120", host->name);
+
+  if (command_await (process) != EXIT_OK)
+    return;
+  const char *option = pick (2) ? "--wait" : "--stop";
+
+  world_cut_power (host, pick (60 * SECOND));
+  command (any_running_host (), "host maintenance %s", option);
 }
 
 /* Like the start of a proxy, with or without a hook of Proxmox VE before it. */
@@ -269,7 +208,8 @@ begin_trouble (void)
     [POOL_TIGHT] = "TIGHT POOL",
     [POOL_FULL] = "FULL POOL",
     [POOL_READ_ONLY] = "READ-ONLY POOL",
-    [SYSTEM_DISK_FULL] = "FULL SYSTEM DISK"
+    [SYSTEM_DISK_FULL] = "FULL SYSTEM DISK",
+    [PORTS_CLOSED] = "CLOSED PORTS",
   };
   struct host *host = any_busy_host ();
   enum trouble kind = HOST_ISOLATED + pick (TROUBLES - HOST_ISOLATED);
@@ -277,9 +217,8 @@ begin_trouble (void)
 
   trace ("%s: %s for %" PRIu64 " s", texts[kind], host->name, ms / SECOND);
   host->trouble_ends_ms[kind] = world.now_ms + ms;
-  for (int i = 0; i < NODES_MAX && kind == POOL_READ_ONLY; i++)
-    if (host->nodes[i] != NULL)
-      node_stop (host->nodes[i]);
+  if (kind == POOL_READ_ONLY)
+    world_stop_nodes (host);
 }
 
 /* A rebuild is due while few hosts have room for it. */
@@ -303,27 +242,25 @@ disturb_etcd (void)
 
   trace ("ETCD %s for %" PRIu64 " s", is_down ? "DOWN" : "FULL", ms / SECOND);
   *(is_down ? &world.etcd_down_until_ms
-            : &world.etcd_full_until_ms) = world.now_ms + ms;
+            : &world.etcd->full_until_ms) = world.now_ms + ms;
 }
 
-/* Two hosts remain, and two members of etcd. */
 static void
 lose_host (void)
 {
   struct host *host = any_busy_host ();
-  int lost = 0, lost_members = host < world.hosts + 3;
 
-  host_foreach (one) {
-    lost += one->is_lost;
-    lost_members += one->is_lost && one < world.hosts + 3;
-  }
-  if (lost >= 2 || world.host_count - lost <= 2 || lost_members > 1)
-    return;
-  trace ("LOST: %s", host->name);
-  world_cut_power (host, 0);
-  host->is_lost = true;
-  host->disk->count = 0;
-  rules_note_damage ();
+  if (may_leave (host))
+    world_lose_host (host);
+}
+
+static void
+lose_member (void)
+{
+  const struct host *host = any_host ();
+
+  trace ("LOST DATA of etcd on %s", host->name);
+  quorum_lose_data (host);
 }
 
 /* The first call saves an image of a host, and the second one restores it. */
@@ -338,13 +275,9 @@ restore_host (void)
     host->backup = disk_copy_durable (host->disk);
   }
   else if (!world.has_restored && !host->is_lost) {
-    trace ("RESTORE of %s", host->name);
     if (pick (2))
       cut_power ();
-    world_cut_power (host, pick (5 * SECOND));
-    host->disk = host->backup;
-    world.has_restored = true;
-    rules_note_damage ();
+    world_restore_host (host);
   }
 }
 
@@ -403,7 +336,10 @@ static const struct action {
   { create_volume_somewhere, 6, false },
   { delete_volume_somewhere, 4, false },
   { rename_volume_somewhere, 8, false },
-  { list_hosts, 1, false },
+  { show_lists, 1, false },
+  { add_host, 3, false },
+  { remove_host, 4, false },
+  { begin_maintenance, 2, false },
   { take_snapshot, 5, false },
   { reboot_with_guests, 2, false },
   { switch_over, 2, true },
@@ -412,6 +348,7 @@ static const struct action {
   { crowd_pools, 3, true },
   { disturb_etcd, 2, true },
   { lose_host, 2, true },
+  { lose_member, 2, true },
   { restore_host, 8, true },
   { damage_block, 5, true },
   { lose_snapshots, 4, true },
@@ -441,7 +378,7 @@ act_at_random (bool only_faults)
 static uint64_t
 record_revision (void)
 {
-  return number_at (etcd_model_record (), "revision");
+  return number_at (world.record, "revision");
 }
 
 /* Waits for up to MS.  Faults often strike just after a transaction. */
@@ -461,99 +398,6 @@ pass_time (uint64_t ms)
   }
 }
 
-/* ----------------------------------------------------------------- recovery */
-
-static void
-undo_edits (struct host *host)
-{
-  disk_foreach (file, host->disk) {
-    uint8_t *line = ends_with (file->path, ".conf")
-      ? memmem (file->inode->bytes, file->inode->size, BAD_SETTING,
-                strlen (BAD_SETTING))
-      : NULL;
-
-    if (line != NULL)
-      *line = '#';
-  }
-}
-
-/* After such a fault, systemd or the administrator starts the failed nodes. */
-static void
-end_faults (void)
-{
-  trace ("THE FAULTS END");
-  world.fault_odds = 0;
-  world.etcd_down_until_ms = world.etcd_full_until_ms = 0;
-  host_foreach (host) {
-    memset (host->trouble_ends_ms, 0, sizeof host->trouble_ends_ms);
-    undo_edits (host);
-  }
-  for (size_t i = 0; i < command_count; i++)
-    await_command (commands[i]);
-  host_foreach (host)
-    if (host->is_on)
-      process_start (host, systemctl_start_nodes, NULL);
-}
-
-/* The administrator has saved these files, or does not need them. */
-static void
-delete_by_hand (struct host *host, const char *start)
-{
-  trace ("ADVICE on %s: rm -r %s*", host->name, start);
-  rules_check_unused (host, start);
-  disk_remove_all (host->disk, start);
-  rules_note_damage ();
-}
-
-/* Deletes the file whose path ends where TEXT has ADVICE, if it has that. */
-static void
-delete_named (struct host *host, const char *text, const char *advice)
-{
-  const char *end = strstr (text, advice);
-
-  if (end == NULL)
-    return;
-  const char *start = memrchr (text, ' ', (size_t) (end - text));
-
-  delete_by_hand (host,
-                  files_text ("%.*s", (int) (end - start - 1), start + 1));
-}
-
-/* Deletes the files of HOST for which "duetctl list" advises that. */
-static void
-follow_advice (struct host *host)
-{
-  json_auto_t *view = disk_load (host->disk, CLUSTER_VIEW_FILE);
-
-  list_foreach (problem, json_object_get (view, "problems")) {
-    const char *text = text_at (problem, "text");
-
-    if (!starts_with (text_at (problem, "subject"), host->name))
-      continue;
-    if (strstr (text, "delete it: rm -r ") != NULL)
-      delete_named (host, strstr (text, "rm -r "), "*");
-    delete_named (host, text, " is left from a deleted volume");
-    delete_named (host, text, " already exists: remove it");
-  }
-}
-
-static void
-await_health (void)
-{
-  uint64_t until_ms = world.now_ms + RECOVERY_MS;
-
-  for (;; process_sleep (ROUND_MS)) {
-    CLEANUP_FREE char *problem = health_find_problem ();
-
-    if (problem == NULL)
-      return;
-    require (world.now_ms < until_ms, "recovery: %s", problem);
-    host_foreach (host)
-      if (host->is_on)
-        follow_advice (host);
-  }
-}
-
 /* ------------------------------------------------------------------ the run */
 
 /* A host with a full system disk must not disturb the other ones. */
@@ -565,11 +409,11 @@ begin_cluster (void)
   if (full != NULL)
     full->trouble_ends_ms[SYSTEM_DISK_FULL] = world.now_ms + 30 * SECOND;
   process_sleep (3 * SECOND);
-  for (unsigned i = 0, count = 1 + pick (3); i < count; i++) {
+  for (unsigned i = 0, count = 1 + pick (2 + pick (2)); i < count; i++) {
     while ((host = any_host ()) == full)
       ;
-    expect_success (command (host, "create", names[i], "1M",
-                             pick (2) ? "--from=/root/image" : NULL));
+    command_expect_success (command (host, "create %s 1M %s", names[i],
+                                     maybe ("--from=/root/image", 2)));
   }
 }
 
@@ -581,29 +425,67 @@ use_healthy_cluster (void)
 
   if (volume == NULL || !health_has_current_copy (volume))
     return;
-  expect_success (
-    command (any_running_host (), "rename", volume->name, "last"));
-  expect_success (
-    command (any_running_host (), "delete", "last", "--data", "--yes"));
-  await_health ();
+  command_expect_success (
+    command (any_running_host (), "rename %s last", volume->name));
+  command_expect_success (
+    command (any_running_host (), "delete last --data --yes"));
+  recovery_follow_advice ();
   host_foreach (host)
-    require (disk_find (host->disk, DATA_FOLDER "/last.img") == NULL,
+    require (!is_recorded_host (host) ||
+               disk_find (host->disk, DATA_FOLDER "/last.img") == NULL,
              "status: %s keeps the data of a deleted volume", host->name);
 }
 
+struct host *
+admin_spare_host (void)
+{
+  struct host *host = &world.hosts[world.host_count - 1];
+
+  if (!is_recorded_host (host) && host->followed == 0 && !host->is_lost)
+    return host;
+  host = world_add_host ();
+  process_sleep (SECOND);
+  return host;
+}
+
 int
-admin_run (struct process *process UNUSED)
+admin_set_up (struct process *process UNUSED)
+{
+  CLEANUP_FREE char *others = NULL;
+
+  process_sleep (SECOND);
+  for (int i = 2; i < world.host_count; i++)
+    format_append (&others, " root@%s", world.hosts[i].name);
+  command_expect_success (command (world.hosts, "host add%s --yes", others));
+  command_await_all ();
+  host_foreach (host)
+    world_cut_power (host, 0);
+  return EXIT_OK;
+}
+
+static void
+act_among_faults (void)
 {
   static const unsigned odds[] = { 0, 200, 60, 20 };
 
-  begin_cluster ();
   world.fault_odds = odds[pick (4)];
   for (unsigned count = 4 + pick (12); count > 0; count--) {
     act_at_random (false);
     pass_time (pick (pick (2) ? 2 * SECOND : 25 * SECOND));
   }
-  end_faults ();
-  await_health ();
-  use_healthy_cluster ();
-  world_end (EXIT_SUCCESS);
+  recovery_end_faults ();
+}
+
+int
+admin_run (struct process *process UNUSED)
+{
+  begin_cluster ();
+  if (pick (3) == 0 || drills_wanted[0] != '\0')
+    drills_run_one ();
+  else
+    act_among_faults ();
+  recovery_follow_advice ();
+  if (pick (3) == 0)
+    use_healthy_cluster ();
+  return EXIT_OK;
 }

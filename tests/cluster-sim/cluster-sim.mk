@@ -5,16 +5,19 @@
 CLUSTER_SIM_SRC := $(sort $(wildcard tests/cluster-sim/*.c))
 SOURCES += $(CLUSTER_SIM_SRC)
 CLUSTER_SRC := $(call sources_in,duetctl/cluster)
+CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c
 CLUSTER_SIM := $(BUILD)/cluster-sim
 CLUSTER_SIM_OBJ := $(call obj,$(CLUSTER_SIM_SRC)) $(BUILD)/obj/version.o
 CLUSTER_SIM_LIBS = -Wl,--start-group $(BUILD)/libduetctl.a $(BUILD)/libduet.a \
-  -Wl,--end-group @$(CLUSTER_SIM).wraps $(LIBS_CORE)
+  -Wl,--end-group @$(CLUSTER_SIM).wraps -Wl,-T,tests/cluster-sim/statics.ld \
+  $(LIBS_CORE)
 
 # The linker replaces each function for which the simulator has a WRAP.
 $(CLUSTER_SIM).wraps: $(CLUSTER_SIM_OBJ)
 	$(Q)nm --defined-only $^ | sed -n 's/.* T __wrap_/-Wl,--wrap=/p' > $@
 
-$(CLUSTER_SIM): $(CLUSTER_SIM).wraps $(BUILD)/libduetctl.a $(BUILD)/libduet.a
+$(CLUSTER_SIM): $(CLUSTER_SIM).wraps $(BUILD)/libduetctl.a $(BUILD)/libduet.a \
+  tests/cluster-sim/statics.ld
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -Wl,-z,now -o $@ \
 	  $(CLUSTER_SIM_OBJ) $(CLUSTER_SIM_LIBS)
@@ -22,6 +25,13 @@ $(CLUSTER_SIM): $(CLUSTER_SIM).wraps $(BUILD)/libduetctl.a $(BUILD)/libduet.a
 .PHONY: cluster-sim-built
 cluster-sim-built: $(CLUSTER_SIM)
 	$(CLUSTER_SIM) --seeds $(SEEDS) --seed $(or $(SEED),1) $(SIM_FLAGS)
+
+cluster_mutants = $(shell awk '$$1 == "mutant" { name = $$2 } \
+  $$1 == "modes" && $$2 == "cluster" { print name }' tests/sim/mutants.txt)
+
+.PHONY: cluster-sim-mutants-built
+cluster-sim-mutants-built: $(CLUSTER_SIM)
+	@$(mutants_env) tests/sim/sim-mutants.sh $(or $(MUTANTS),$(cluster_mutants))
 
 .PHONY: cluster-sim-coverage-built
 cluster-sim-coverage-built: $(CLUSTER_SIM)

@@ -19,7 +19,7 @@ done
 {
   $COMPILE -r -o "$work/all.part" "$work"/*.o $OBJECTS \
     "@$BUILD/cluster-sim.wraps" -Wl,--start-group "$BUILD/libduetctl.a" \
-    "$BUILD/libduet.a" -Wl,--end-group
+    "$BUILD/libduet.a" -Wl,--end-group -Wl,-T,tests/cluster-sim/statics.ld
   $COMPILE --coverage -Wl,-u,__gcov_dump -o "$work/sim" "$work/all.part" $LIBS
 }
 "$work/sim" --seeds "$SEEDS"

@@ -52,6 +52,15 @@ release (struct descriptor *descriptor)
   *descriptor = (struct descriptor){ .owner = NULL };
 }
 
+const char *
+descriptor_find_lock (const struct process *owner)
+{
+  for (int i = 0; i < used; i++)
+    if (descriptors[i].owner == owner && descriptors[i].lock != 0)
+      return descriptors[i].path;
+  return NULL;
+}
+
 void
 descriptor_close_all (const struct process *owner)
 {
@@ -242,7 +251,7 @@ WRAP (int, fileno, FILE *stream)
 
 /* ------------------------------------------------------------------ sockets */
 
-/* remote_start_node connects the first end to a process. */
+/* run_start connects the first end to a process. */
 WRAP (int, socketpair, int domain UNUSED, int type UNUSED, int protocol UNUSED,
       int ends[2])
 {
@@ -272,22 +281,33 @@ WRAP (int, shutdown, int fd, int how UNUSED)
   return 0;
 }
 
-/* A node has answered already.  Other callers wait for the end of a socket. */
+/* The socket of a node has no INPUT, because the node has answered already. */
+static bool
+is_ready (const struct pipe *input, short events)
+{
+  return input == NULL || input->is_closed ||
+    ((events & POLLIN) != 0 && input->consumed < input->size);
+}
+
 WRAP (int, poll, struct pollfd *polled, nfds_t count, int wait_ms)
 {
+  uint64_t until_ms = world.now_ms + (uint64_t) wait_ms;
   int ready = 0;
 
   for (nfds_t i = 0; i < count; i++) {
-    const struct pipe *input = polled[i].fd != -1
-      ? descriptor_at (polled[i].fd)->input
-      : NULL;
+    polled[i].revents = 0;
+    if (polled[i].fd == -1)
+      continue;
+    const struct pipe *input = descriptor_at (polled[i].fd)->input;
 
-    if (input != NULL && !input->is_closed)
-      process_await (input, (uint64_t) wait_ms);
-    polled[i].revents = polled[i].fd != -1 ? polled[i].events : 0;
-    ready += polled[i].fd != -1;
+    while (!is_ready (input, polled[i].events) && world.now_ms < until_ms)
+      process_await (input, until_ms - world.now_ms);
+    if (is_ready (input, polled[i].events)) {
+      polled[i].revents = polled[i].events;
+      ready++;
+    }
   }
   if (ready == 0)
-    process_sleep ((uint64_t) wait_ms);
+    process_sleep (until_ms - world.now_ms);
   return ready;
 }

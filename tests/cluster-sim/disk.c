@@ -2,12 +2,18 @@
 /*
  * disk.c: the files of one host, as a list of paths.
  */
+#include <xxhash.h>
+
 #include "world.h"
+
+#define hash_of(path) XXH3_64bits (path, strlen (path))
 
 bool
 starts_with (const char *text, const char *start)
 {
-  return strncmp (text, start, strlen (start)) == 0;
+  while (*start != '\0' && *start == *text++)
+    start++;
+  return *start == '\0';
 }
 
 bool
@@ -21,8 +27,10 @@ ends_with (const char *text, const char *end)
 struct inode *
 disk_find (const struct disk *disk, const char *path)
 {
+  uint64_t hash = hash_of (path);
+
   for (size_t i = 0; i < disk->count; i++)
-    if (strcmp (disk->files[i].path, path) == 0)
+    if (disk->files[i].hash == hash)
       return disk->files[i].inode;
   return NULL;
 }
@@ -43,7 +51,8 @@ disk_create (struct disk *disk, const char *path)
   require (disk->count < FILES_MAX, "a host has too many files: %s", path);
   inode = world_allocate (sizeof *inode);
   inode->changed_ms = world.now_ms;
-  disk->files[disk->count++] = (struct file){ strdup (path), inode };
+  disk->files[disk->count++] = (struct file){ strdup (path), hash_of (path),
+                                              strlen (path), inode };
   return inode;
 }
 
@@ -56,6 +65,7 @@ disk_resize (struct inode *inode, size_t size)
     abort ();
   if (size > inode->size)
     memset (bytes + inode->size, 0, size - inode->size);
+  bytes[size] = '\0';
   inode->bytes = bytes;
   inode->size = size;
 }
@@ -80,8 +90,10 @@ remove_file (struct disk *disk, struct file *file)
 void
 disk_remove (struct disk *disk, const char *path)
 {
+  uint64_t hash = hash_of (path);
+
   for (size_t i = disk->count; i-- > 0;)
-    if (strcmp (disk->files[i].path, path) == 0)
+    if (disk->files[i].hash == hash)
       remove_file (disk, &disk->files[i]);
 }
 
@@ -105,7 +117,17 @@ disk_rename (struct disk *disk, const char *from, const char *to)
       CLEANUP_FREE char *old = file->path;
 
       file->path = format_text ("%s%s", to, old + length);
+      file->hash = hash_of (file->path);
+      file->length = strlen (file->path);
     }
+}
+
+const char *
+disk_text (const struct disk *disk, const char *path)
+{
+  const struct inode *inode = disk_find (disk, path);
+
+  return inode != NULL && inode->size > 0 ? (const char *) inode->bytes : "";
 }
 
 json_t *

@@ -1,243 +1,384 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd.c: replaces the client of etcd.  The first three hosts are its members.
- * Keys and values stay plain text, because base64 would only cost time.
+ * etcd.c: the keys of an instance of etcd, and its client.  Keys and values
+ * stay plain text, because base64 would only cost time.
  */
-#include "arbiter/arbiter.h"
-#include "net/time-limits.h"
 #include "world.h"
 
-enum { MEMBERS = 3, LATE_MAX = 32 };
+#define RECORD_KEY CLUSTER_PREFIX "state/record"
+#define key_foreach(one, etcd)               \
+  for (struct model_key *one = (etcd)->keys; \
+       one < (etcd)->keys + (etcd)->key_count; one++)
 
-/* The record is first, and then the report of each host. */
-static struct stored {
-  json_t *text, *value;
-  uint64_t revision, expires_ms;
-} stored[1 + HOSTS_MAX];
+enum { LATE_MAX = 32 };
 
-static uint64_t revision;
-static struct generation_key keys[VOLUMES_MAX];
-
-/* Requests that take effect after their caller has given up. */
-static struct late {
+/* A request.  Those in this array take effect after their caller has given up.
+ */
+static struct call {
+  struct model_etcd *etcd;
+  const char *action;
   json_t *request;
-  struct host *host;
   struct job *job;
   uint64_t arrives_ms;
 } late[LATE_MAX];
 
+/* --------------------------------------------------------------------- keys */
+
 static bool
-has_quorum (void)
+exists (const struct model_key *key)
 {
-  int count = 0;
-
-  for (int i = 0; i < MEMBERS; i++)
-    count += world.hosts[i].is_on &&
-      !has_trouble (&world.hosts[i], HOST_ISOLATED);
-  return count > MEMBERS / 2 && world.now_ms >= world.etcd_down_until_ms;
+  return key->expires_ms > world.now_ms;
 }
 
-bool
-etcd_model_answers (const struct host *host)
+static uint64_t
+revision_of (const struct model_key *key)
 {
-  return has_quorum () && !has_trouble (host, HOST_ISOLATED);
+  return exists (key) ? key->revision : 0;
 }
 
-bool
-etcd_model_takes_writes (const struct host *host)
+static struct model_key *
+find_key (struct model_etcd *etcd, const char *name)
 {
-  return etcd_model_answers (host) && world.now_ms >= world.etcd_full_until_ms;
-}
-
-struct generation_key *
-etcd_model_key (uint64_t volume)
-{
-  struct generation_key *key = keys;
-
-  while (key->volume != volume && key->volume != 0)
-    key++;
-  require (key < keys + VOLUMES_MAX - 1, "etcd has too many keys");
-  key->volume = volume;
-  return key;
-}
-
-const json_t *
-etcd_model_record (void)
-{
-  return stored[0].value;
+  key_foreach (key, etcd) if (is_word (key->name, name)) return key;
+  require (etcd->key_count < KEYS_MAX, "etcd has too many keys");
+  etcd->keys[etcd->key_count].name = strdup (name);
+  return &etcd->keys[etcd->key_count++];
 }
 
 static void
-store (struct stored *slot, json_t *text, uint64_t expires_ms)
+export_value (const struct model_key *key, struct etcd_value *value)
 {
-  json_decref (slot->text);
-  json_decref (slot->value);
-  *slot = (struct stored){ json_incref (text),
-                           json_loads (json_string_value (text), 0, NULL),
-                           ++revision, expires_ms };
+  value->revision = revision_of (key);
+  value->size = exists (key) ? json_string_length (key->text) : 0;
+  if (value->size > 0)
+    memcpy (value->bytes, json_string_value (key->text), value->size);
+}
+
+static void
+store (struct model_etcd *etcd, struct model_key *key, json_t *text)
+{
+  json_decref (key->text);
+  *key = (struct model_key){ .name = key->name,
+                             .text = json_incref (text),
+                             .revision = ++etcd->revision,
+                             .expires_ms = UINT64_MAX };
+}
+
+/* ---------------------------------------------------------------- for nodes */
+
+bool
+etcd_model_answers (const struct etcd *client)
+{
+  const struct member *member = quorum_reach (client);
+
+  return member != NULL && quorum_is_connected (member) &&
+    quorum_exists (client->instance);
+}
+
+bool
+etcd_model_takes_writes (const struct etcd *client)
+{
+  return etcd_model_answers (client) &&
+    world.now_ms >= client->instance->full_until_ms;
+}
+
+struct model_key *
+etcd_model_key (struct model_etcd *etcd, uint64_t volume)
+{
+  return find_key (etcd, files_text (CLUSTER_PREFIX "%016" PRIx64, volume));
 }
 
 void
-etcd_model_seed (json_t *record)
+etcd_model_publish (struct model_etcd *etcd, const struct gen_record *record)
 {
-  CLEANUP_FREE char *text = json_dumps (record, JSON_COMPACT);
+  struct arbiter_value value = core_arbiter_value_of (record);
+  struct model_key *key = etcd_model_key (etcd, record->volume);
+  struct etcd_value bytes;
 
-  store (&stored[0], json_string (text), UINT64_MAX);
+  if (!arbiter_format (&value, &bytes))
+    abort ();
+  json_auto_t *text = json_stringn ((const char *) bytes.bytes, bytes.size);
+
+  store (etcd, key, text);
+  key->gen = value.gen;
 }
 
 /* ----------------------------------------------------------------- requests */
 
 static json_t *
-read_range (void)
+read_range (const struct call *call)
 {
   json_t *pairs = json_array ();
+  const char *start = text_at (call->request, "key");
 
-  for (size_t i = 0; i < 1 + HOSTS_MAX; i++)
-    if (stored[i].expires_ms > world.now_ms)
-      json_array_append_new (
-        pairs,
-        json_pack ("{s:O, s:o}", "value", stored[i].value, "mod_revision",
-                   json_sprintf ("%" PRIu64, stored[i].revision)));
+  key_foreach (key,
+               call->etcd) if (exists (key) && starts_with (key->name, start))
+    json_array_append_new (
+      pairs,
+      json_pack ("{s:O, s:o}", "value", key->text, "mod_revision",
+                 json_sprintf ("%" PRIu64, key->revision)));
   return json_pack ("{s:o}", "kvs", pairs);
 }
 
+/* The id of a lease is the time at which it expires, and a serial number. */
+enum { LEASE_NUMBERS = 1000 };
+
 static json_t *
-swap_record (struct job *job, const json_t *request)
+grant_lease (const struct call *call)
 {
-  const json_t *test = json_array_get (json_object_get (request, "compare"), 0);
-  const json_t *put = json_object_get (
-    json_array_get (json_object_get (request, "success"), 0), "request_put");
+  uint64_t ends_ms = world.now_ms + number_at (call->request, "TTL") * SECOND;
 
-  if (strtoull (text_at (test, "mod_revision"), NULL, 10) != stored[0].revision)
-    return json_object ();
-  json_auto_t *before = json_incref (stored[0].value);
-
-  store (&stored[0], json_object_get (put, "value"), UINT64_MAX);
-  rules_check_record (job, before, stored[0].value);
-  return json_pack ("{s:b}", "succeeded", true);
+  return json_pack (
+    "{s:o}", "ID",
+    id_json (ends_ms * LEASE_NUMBERS + ++call->etcd->revision % LEASE_NUMBERS));
 }
 
-/* The id of a lease is the time at which it expires. */
 static json_t *
-carry_out (const struct host *host, struct job *job, const json_t *request)
+put (const struct call *call, const json_t *request)
 {
-  if (has_key (request, "range_end"))
-    return read_range ();
-  if (world.now_ms < world.etcd_full_until_ms)
+  struct model_key *key = find_key (call->etcd, text_at (request, "key"));
+  uint64_t lease = id_at (request, "lease");
+  bool is_first = !exists (key);
+
+  if (lease != 0 && lease / LEASE_NUMBERS <= world.now_ms)
     return NULL;
-  if (has_key (request, "compare"))
-    return swap_record (job, request);
-  if (has_key (request, "TTL"))
-    return json_pack (
-      "{s:o}", "ID",
-      id_json (world.now_ms + number_at (request, "TTL") * SECOND));
-  require (has_key (request, "lease"), "etcd gets an unknown request");
-  if (id_at (request, "lease") <= world.now_ms)
-    return NULL;
-  store (&stored[1 + host - world.hosts], json_object_get (request, "value"),
-         id_at (request, "lease"));
+  store (call->etcd, key, json_object_get (request, "value"));
+  key->lease = lease;
+  if (lease != 0)
+    key->expires_ms = lease / LEASE_NUMBERS;
+  if (is_word (key->name, RECORD_KEY))
+    rules_check_record (call->job, call->etcd, etcd_decode_json (key->text),
+                        is_first);
+  return json_pack ("{s:b, s:o}", "succeeded", true, "revision",
+                    number_json (key->revision));
+}
+
+/* A test of create_revision is always for 0, as is a missing mod_revision. */
+static json_t *
+transact (const struct call *call)
+{
+  const json_t *test = json_array_get (
+    json_object_get (call->request, "compare"), 0);
+  const json_t *step = json_array_get (
+    json_object_get (call->request, "success"), 0);
+
+  if (strtoull (text_at (test, "mod_revision"), NULL, 10) !=
+      revision_of (find_key (call->etcd, text_at (test, "key"))))
+    return json_object ();
+  return put (call, json_object_get (step, "request_put"));
+}
+
+static json_t *
+swap_value (const struct call *call)
+{
+  struct model_key *key = find_key (call->etcd, text_at (call->request, "key"));
+  struct arbiter_value value;
+  struct etcd_value bytes;
+
+  if (number_at (call->request, "revision") != revision_of (key))
+    return json_object ();
+  trace ("KEY %s in %s: %.24s", key->name, call->etcd->id,
+         text_at (call->request, "value"));
+  json_t *answer = put (call, call->request);
+
+  export_value (key, &bytes);
+  if (arbiter_parse (&bytes, &value))
+    key->gen = value.gen;
+  return answer;
+}
+
+/* Deletes one key, or the keys of a lease. */
+static json_t *
+delete_keys (const struct call *call)
+{
+  key_foreach (key, call->etcd) if (text_is (call->request, "key", key->name) ||
+                                    (key->lease != 0 &&
+                                     key->lease == id_at (call->request, "ID")))
+  {
+    trace ("KEY %s in %s is deleted", key->name, call->etcd->id);
+    key->expires_ms = 0;
+  }
   return json_object ();
+}
+
+static json_t *
+carry_out (const struct call *call)
+{
+  const char *action = call->action;
+
+  if (is_word (action, "range"))
+    return read_range (call);
+  if (is_word (action, "revoke") || is_word (action, "deleterange"))
+    return delete_keys (call);
+  if (is_word (action, "add") || is_word (action, "remove") ||
+      is_word (action, "promote"))
+    return quorum_change (call->etcd, action, call->request) ? json_object ()
+                                                             : NULL;
+  if (world.now_ms < call->etcd->full_until_ms)
+    return NULL;
+  if (is_word (action, "txn"))
+    return transact (call);
+  if (is_word (action, "swap"))
+    return swap_value (call);
+  if (is_word (action, "grant"))
+    return grant_lease (call);
+  require (is_word (action, "put"), "etcd's %s is not modelled", action);
+  return put (call, call->request);
 }
 
 void
 etcd_model_tick (void)
 {
-  for (struct late *one = late; one < late + LATE_MAX; one++)
+  for (struct call *one = late; one < late + LATE_MAX; one++)
     if (one->request != NULL && one->arrives_ms <= world.now_ms) {
-      if (has_quorum ())
-        json_decref (carry_out (one->host, one->job, one->request));
+      if (quorum_exists (one->etcd))
+        json_decref (carry_out (one));
       json_decrefp (&one->request);
     }
 }
 
 static void
-delay (json_t *request)
+delay (const struct call *call)
 {
-  struct late *slot = &late[pick (LATE_MAX)];
+  struct call *slot = &late[pick (LATE_MAX)];
 
   json_decref (slot->request);
-  *slot = (struct late){ json_incref (request), running->host, running->job,
-                         world.now_ms + pick (30 * SECOND) };
+  *slot = *call;
+  json_incref (slot->request);
+  slot->arrives_ms = world.now_ms + pick (30 * SECOND);
 }
 
 /* Returns NULL, as a call does at its time limit. */
 static json_t *
-time_out (void)
+time_out (const struct etcd *client)
 {
-  running->host->has_missed_etcd = true;
-  process_sleep (LIMIT_ETCD_CALL_MS);
+  running->host->has_missed_etcd |= client->list != NULL;
+  process_sleep (client->limit_ms);
   return NULL;
 }
 
 /* --------------------------------------------------------------- the client */
 
-WRAP (json_t *, etcd_ask, struct etcd *etcd UNUSED, const char *path UNUSED,
+WRAP (json_t *, etcd_ask, struct etcd *client, const char *path,
       json_t *request)
 {
   json_auto_t *sent = request, *answer = NULL;
+  struct call call = { client->instance, basename (path), sent, running->job,
+                       0 };
 
   running->has_changed |= has_key (request, "compare");
   enum fault fault = world_begin_call ();
 
-  if (fault == FAULT_FAILS || !etcd_model_answers (running->host))
-    return time_out ();
+  if (fault == FAULT_FAILS || !etcd_model_answers (client))
+    return time_out (client);
   if (fault == FAULT_DELAYED)
-    delay (sent);
+    delay (&call);
   else
-    answer = carry_out (running->host, running->job, sent);
+    answer = carry_out (&call);
   /* A lost answer often comes from a loss of the leader. */
   if (fault != FAULT_NONE && pick (4) == 0)
     world.etcd_down_until_ms = world.now_ms + pick (20 * SECOND);
   world_end_call ();
-  return fault == FAULT_NONE ? json_incref (answer) : time_out ();
+  return fault == FAULT_NONE ? json_incref (answer) : time_out (client);
 }
 
-WRAP (enum etcd_outcome, etcd_read, struct etcd *etcd UNUSED, const char *name,
-      struct etcd_value *text)
+/* A member lists the members also without a quorum. */
+WRAP (json_t *, etcd_ask_members, struct etcd *client, const char *action,
+      json_t *request)
 {
-  if (world_begin_call () != FAULT_NONE ||
-      !etcd_model_answers (running->host)) {
-    time_out ();
+  if (!is_word (action, "list"))
+    return etcd_ask (client, action, request);
+  json_decref (request);
+  if (world_begin_call () != FAULT_NONE || quorum_reach (client) == NULL)
+    return time_out (client);
+  return quorum_list (client->instance);
+}
+
+WRAP (enum etcd_outcome, etcd_read, struct etcd *client, const char *name,
+      struct etcd_value *value)
+{
+  if (world_begin_call () != FAULT_NONE || !etcd_model_answers (client)) {
+    time_out (client);
     return ETCD_UNREACHABLE;
   }
-  const struct generation_key *key = etcd_model_key (
-    strtoull (name + strlen (CLUSTER_PREFIX), NULL, 16));
-  struct arbiter_value value = {
-    .volume = key->volume,
-    .gen = key->gen,
-    .kind = GEN_SOLO,
-    .maker = key->members[0],
-    .members = { key->members[0], key->members[1] },
-  };
-
-  text->size = text->revision = 0;
-  if (key->members[0] != 0 && !arbiter_format (&value, text))
-    abort ();
+  export_value (find_key (client->instance, name), value);
+  client->has_seen_refusal = !etcd_model_takes_writes (client);
   world_end_call ();
   return ETCD_DONE;
 }
 
-WRAP (struct etcd *, etcd_new, const struct etcd_config *config UNUSED,
-      char *error UNUSED, size_t error_size UNUSED)
+WRAP (enum etcd_outcome, etcd_swap, struct etcd *client, const char *name,
+      const struct etcd_value *wanted, struct etcd_value *present)
 {
-  return (struct etcd *) stored;
+  json_auto_t *answer = etcd_ask (
+    client, "swap",
+    json_pack ("{s:s, s:s%, s:o}", "key", name, "value", wanted->bytes,
+               wanted->size, "revision", number_json (wanted->revision)));
+
+  if (answer == NULL)
+    return ETCD_UNKNOWN;
+  if (!is_true (answer, "succeeded")) {
+    export_value (find_key (client->instance, name), present);
+    return ETCD_CONFLICT;
+  }
+  *present = *wanted;
+  present->revision = number_at (answer, "revision");
+  return ETCD_DONE;
 }
 
-WRAP (void, etcd_free, struct etcd *etcd UNUSED)
+WRAP (bool, etcd_delete, struct etcd *client, const char *name)
 {
+  json_auto_t *answer = etcd_ask (client, "deleterange",
+                                  json_pack ("{s:s}", "key", name));
+
+  return answer != NULL;
 }
 
-WRAP (const char *, etcd_last_reason, const struct etcd *etcd UNUSED)
+/* The name of the file with the keys has the id of the instance. */
+WRAP (struct etcd *, etcd_new, const struct etcd_config *config, char *error,
+      size_t error_size)
 {
-  return "a fault of the simulator";
+  if (config->ca == NULL ||
+      disk_find (running->host->disk, config->ca) == NULL) {
+    snprintf (error, error_size, "the file of etcd-ca= is missing");
+    return NULL;
+  }
+  struct etcd *client = world_allocate (sizeof *client);
+
+  client->host = running->host;
+  client->instance = quorum_find (config->ca);
+  client->urls = strdup (config->urls);
+  client->limit_ms = config->total_ms;
+  if (!config->is_fixed)
+    client->list = format_text ("%s" ETCD_MEMBERS_ENDING, config->ca);
+  return client;
+}
+
+WRAP (void, etcd_free, struct etcd *client)
+{
+  if (client == NULL)
+    return;
+  free (client->urls);
+  free (client->list);
+  free (client);
+}
+
+WRAP (const char *, etcd_last_reason, const struct etcd *client UNUSED)
+{
+  return "no answer";
+}
+
+WRAP (const char *, etcd_write_refusal, const struct etcd *client)
+{
+  return client->has_seen_refusal ? "no space" : "";
 }
 
 WRAP (json_t *, etcd_encode, const char *text)
 {
-  return json_string (text);
+  return json_string_nocheck (text);
 }
 
 WRAP (json_t *, etcd_decode_json, const json_t *value)
 {
-  return json_deep_copy (value);
+  return json_loads (json_string_value (value), 0, NULL);
 }

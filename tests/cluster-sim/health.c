@@ -4,15 +4,8 @@
  */
 #include "world.h"
 
-static const json_t *
-entry_of (const struct model_volume *volume)
-{
-  return json_object_get (json_object_get (etcd_model_record (), "volumes"),
-                          id_text (volume->key, (char[ID_TEXT]){ "" }));
-}
-
 static bool
-has_member (struct host *host, const struct generation_key *key)
+has_member (struct host *host, const struct model_volume *volume)
 {
   struct gen_record record;
 
@@ -20,8 +13,9 @@ has_member (struct host *host, const struct generation_key *key)
     if (ends_with (file->path, ".duet") &&
         node_read_record (file->inode, &record) &&
         record.data == DATA_CURRENT &&
-        gen_id_equal (gen_current (&record), key->gen) &&
-        (record.node == key->members[0] || record.node == key->members[1]))
+        gen_id_equal (gen_current (&record), volume->gen) &&
+        (record.node == volume->members[0] ||
+         record.node == volume->members[1]))
       return true;
   return false;
 }
@@ -39,19 +33,19 @@ health_has_current_copy (const struct model_volume *volume)
     if (node != NULL && node_has_diverged (node))
       return false;
     has_lost_host |= host->is_lost;
-    has_copy |= has_member (host, etcd_model_key (id_at (entry, "id")));
+    has_copy |= has_member (host, volume);
   }
   /* The nodes of a new volume may have yet to meet. */
   return has_copy ||
-    (!has_key (entry, "id") && !has_lost_host && !world.has_restored &&
-     !volume->creator->keeps);
+    (volume->gen.epoch == 0 && number_at (entry, "serial") == FIRST_SERIAL &&
+     !has_lost_host && !world.has_restored && !volume->creator->keeps);
 }
 
 static char *
 check_nodes (const struct model_volume *volume)
 {
   const json_t *entry = entry_of (volume);
-  const struct node *server = node_find_server (volume->key);
+  struct node *server = node_find_server (volume->key);
 
   if (server == NULL || server->state != NODE_IN_SYNC)
     return format_text ("%s does not have two copies in sync", volume->name);
@@ -59,6 +53,10 @@ check_nodes (const struct model_volume *volume)
       !has_key (entry_hosts (entry), server->peer->host->id) ||
       server->serial != number_at (entry, "serial"))
     return format_text ("%s runs on other hosts than recorded", volume->name);
+  if (server->etcd->instance != world.etcd ||
+      server->peer->etcd->instance != world.etcd ||
+      !node_is_confirmed (server) || !node_is_confirmed (server->peer))
+    return format_text ("%s could not fail over", volume->name);
   if (entry_next (entry) != NULL || is_true (entry, "filling"))
     return format_text ("%s has an unfinished change", volume->name);
   for (unsigned i = 0; i < node_snapshots (server)->count; i++)
@@ -119,9 +117,50 @@ is_left_over (const char *path)
   if (ends_with (path, ".conf"))
     return !is_recorded_conf (path);
   return (ends_with (path, ".placing") || ends_with (path, ".renaming") ||
-          ends_with (path, "." COPY_NEW) ||
+          ends_with (path, ".applying") || ends_with (path, "." COPY_NEW) ||
           ends_with (path, "." COPY_SUPERSEDED)) &&
     !is_of_stuck_volume (path);
+}
+
+static char *
+check_membership (const struct host *host)
+{
+  const json_t *entry = json_object_get (
+    json_object_get (world.record, "hosts"), host->id);
+
+  if (host->is_lost || is_true (entry, "leaving"))
+    return format_text ("%s is not removed", host->name);
+  if (quorum_find (disk_text (host->disk, PAIR_FILE)) != world.etcd)
+    return format_text ("%s uses a previous etcd", host->name);
+  host_foreach (other) {
+    bool has_login = disk_find (host->disk, login_of (other->name)) != NULL;
+    bool has_link_key = is_word (disk_text (host->disk, LINK_KEY_FILE),
+                                 disk_text (other->disk, LINK_KEY_FILE));
+
+    if (other != host && is_recorded_host (other) && !other->is_lost &&
+        (!has_login || !has_link_key))
+      return format_text ("%s has no access to %s", other->name, host->name);
+    if (!is_recorded_host (other) && other->followed != 0 &&
+        (has_login || has_link_key))
+      return format_text ("the removed %s has access to %s", other->name,
+                          host->name);
+  }
+  return NULL;
+}
+
+char *
+health_check_etcd (void)
+{
+  if (world.etcd->member_count != 3 || world.etcd->full_until_ms > world.now_ms)
+    return strdup ("etcd lacks a member, or refuses writes");
+  member_foreach (member, world.etcd) if (
+    member->is_learner || !quorum_is_connected (member) ||
+    has_trouble (
+      member->host,
+      PORTS_CLOSED)) return format_text ("etcd's member at %s does not work",
+                                         member->address);
+  return is_true (world.record, "frozen") ? strdup ("the record is frozen")
+                                          : NULL;
 }
 
 static char *
@@ -142,14 +181,17 @@ check_host (struct host *host)
 char *
 health_find_problem (void)
 {
-  char *problem = NULL;
+  char *problem = health_check_etcd ();
 
+  host_foreach (host)
+    if (problem == NULL && is_recorded_host (host))
+      problem = check_membership (host);
   model_volume_foreach (volume)
     if (problem == NULL && volume->is_recorded &&
         health_has_current_copy (volume))
       problem = check_nodes (volume);
   host_foreach (host)
-    if (problem == NULL && !host->is_lost)
+    if (problem == NULL && is_recorded_host (host))
       problem = check_host (host);
   return problem;
 }

@@ -5,6 +5,7 @@
  */
 #include <fcntl.h>
 #include <netdb.h>
+#include <pthread.h>
 #include <pwd.h>
 #include <sys/fsuid.h>
 #include <sys/param.h>
@@ -32,7 +33,10 @@ WRAP (time_t, time, time_t *unused UNUSED)
 /* Longer sleeps are allowed, and make the loops that poll cheaper. */
 WRAP (void, run_sleep_ms, uint64_t ms)
 {
-  process_sleep (MAX (ms, 50 + pick (500)));
+  uint64_t least_ms = 50 + pick (500) + MIN (50 * running->sleeps, 2 * SECOND);
+
+  running->sleeps++;
+  process_sleep (MAX (ms, least_ms));
 }
 
 WRAP (uint32_t, arc4random, void)
@@ -45,16 +49,38 @@ WRAP (uint32_t, arc4random_uniform, uint32_t count)
   return pick (count);
 }
 
+WRAP (void, arc4random_buf, void *bytes, size_t size)
+{
+  for (size_t i = 0; i < size; i++)
+    ((uint8_t *) bytes)[i] = (uint8_t) pick (256);
+}
+
 WRAP (int, gethostname, char *name, size_t size)
 {
   snprintf (name, size, "%s", running->host->name);
   return 0;
 }
 
-/* The variables of the user must not change a run. */
-WRAP (char *, getenv, const char *name UNUSED)
+WRAP (pid_t, getpid, void)
 {
-  return NULL;
+  return running->pid;
+}
+
+/* duetctl binds a socket to test whether this host has an address.  No code may
+ * reach the real network.
+ */
+WRAP (int, getaddrinfo, const char *host, const char *service,
+      const struct addrinfo *hints UNUSED, struct addrinfo **found)
+{
+  static struct addrinfo own;
+
+  *found = &own;
+  return service == NULL && is_word (host, running->host->address) ? 0
+                                                                   : EAI_FAIL;
+}
+
+WRAP (void, freeaddrinfo, struct addrinfo *found UNUSED)
+{
 }
 
 /* ---------------------------------------------------------- without effect */
@@ -71,6 +97,8 @@ WRAP (char *, getenv, const char *name UNUSED)
   }
 
 SUCCEEDS (atexit, void (*function) (void) UNUSED)
+SUCCEEDS (bind, int fd UNUSED, __CONST_SOCKADDR_ARG address UNUSED,
+          socklen_t size UNUSED)
 SUCCEEDS (chmod, const char *path UNUSED, mode_t mode UNUSED)
 SUCCEEDS (fchmod, int fd UNUSED, mode_t mode UNUSED)
 SUCCEEDS (fchown, int fd UNUSED, uid_t user UNUSED, gid_t group UNUSED)
@@ -83,11 +111,14 @@ SUCCEEDS (setfsgid, gid_t group UNUSED)
 SUCCEEDS (setfsuid, uid_t user UNUSED)
 SUCCEEDS (setsockopt, int fd UNUSED, int level UNUSED, int name UNUSED,
           const void *value UNUSED, socklen_t size UNUSED)
+/* The threads only send heartbeats, or print the present step. */
+SUCCEEDS (pthread_create, pthread_t *thread UNUSED,
+          const pthread_attr_t *attributes UNUSED, void *(*run) (void *) UNUSED,
+          void *argument UNUSED)
+SUCCEEDS (pthread_detach, pthread_t thread UNUSED)
 
 /* No code may reach the real network, or start a real process. */
 FAILS (socket, int domain UNUSED, int type UNUSED, int protocol UNUSED)
-FAILS (getaddrinfo, const char *host UNUSED, const char *service UNUSED,
-       const struct addrinfo *hints UNUSED, struct addrinfo **found UNUSED)
 FAILS (fork, void)
 FAILS (dup, int fd UNUSED)
 FAILS (dup2, int fd UNUSED, int other UNUSED)
@@ -105,20 +136,7 @@ WRAP (int, nbd_device_detach, const char *volume UNUSED, bool force UNUSED)
   return EXIT_NO_VOLUME;
 }
 
-/* etcd is one service here, so its members need no checks or care.  These
- * functions ignore their arguments, and return nothing or NULL.
- */
-#define OMITS(name)           \
-  void *__wrap_##name (void); \
-  void *__wrap_##name (void)  \
-  {                           \
-    return NULL;              \
-  }
-
-OMITS (vote_check)
-OMITS (members_watch)
-OMITS (etcd_move_continue)
-OMITS (catch_up_run)
-OMITS (etcd_check_members)
-OMITS (etcd_check_writes)
-OMITS (overview_find_silent)
+WRAP (uid_t, geteuid, void)
+{
+  return 0;
+}

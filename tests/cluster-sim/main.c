@@ -4,10 +4,9 @@
  * with fresh memory and static variables.
  */
 #include <getopt.h>
-#include <malloc.h>
 #include <sys/wait.h>
 
-#include "world.h"
+#include "admin.h"
 
 enum {
   DEFAULT_SEEDS = 50,
@@ -17,18 +16,38 @@ enum {
 __typeof__ (fork) __real_fork;
 __typeof__ (waitpid) __real_waitpid;
 
+/* All seeds with the same number of hosts share the setup of their cluster. */
+static void
+prepare_world (uint64_t seed)
+{
+  static struct world clusters[HOSTS_MAX + 1];
+  uint64_t random = splitmix_hash (seed);
+  int count = 3 + (int) (random / 16 % (random % 16 == 0 ? HOSTS_MAX - 2 : 2));
+
+  world.seed = seed;
+  if (clusters[count].host_count == 0) {
+    world_create ();
+    while (world.host_count < count)
+      world_add_host ();
+    process_schedule (admin_set_up);
+    clusters[count] = world;
+  }
+  world = clusters[count];
+  world.seed = world.pool_seed = seed;
+  world.random = random;
+}
+
 static bool
 run_seed (uint64_t seed)
 {
+  prepare_world (seed);
   pid_t child = __real_fork ();
   int status;
 
   if (child == 0) {
     alarm (LIMIT_S);
-    world.seed = seed;
-    world_create ();
-    process_start (NULL, admin_run, NULL);
-    process_schedule ();
+    process_schedule (admin_run);
+    world_end (EXIT_SUCCESS);
   }
   if (child == -1 || __real_waitpid (child, &status, 0) == -1) {
     perror ("cluster-sim");
@@ -46,6 +65,7 @@ main (int argc, char **argv)
   static const struct option options[] = {
     { "seed", required_argument, NULL, 's' },
     { "seeds", required_argument, NULL, 'n' },
+    { "drill", required_argument, NULL, 'd' },
     { "keep-going", no_argument, NULL, 'k' },
     { "trace", no_argument, NULL, 't' },
     { NULL, 0, NULL, 0 },
@@ -61,19 +81,17 @@ main (int argc, char **argv)
       has_seed = true;
       break;
     case 'n': count = strtoull (optarg, NULL, 10); break;
+    case 'd': drills_wanted = optarg; break;
     case 'k': keeps_going = true; break;
     case 't': world.is_traced = true; break;
     default:
       fprintf (stderr,
                "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
-               "[--keep-going] [--trace]\n");
+               "[--drill NAME] [--keep-going] [--trace]\n");
       return EXIT_USAGE;
     }
   if (count == 0)
     count = has_seed ? 1 : DEFAULT_SEEDS;
-  /* duetctl reads each configuration into a large buffer. */
-  mallopt (M_MMAP_THRESHOLD, 16 << 20);
-  mallopt (M_TRIM_THRESHOLD, 64 << 20);
   for (; done < count && (failed == 0 || keeps_going); done++)
     failed += !run_seed (first + done);
   printf ("%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed\n", done,

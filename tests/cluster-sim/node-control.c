@@ -55,11 +55,15 @@ describe (const struct node *node)
 {
   const struct node *peer = node->peer;
   struct gen_id gen = gen_current (&node->record);
+  bool has_etcd = node->peer_host == NULL || etcd_model_answers (node->etcd);
+  json_t *space = node->snapshots_fill_pool
+    ? json_pack ("{s:i, s:i}", "free_bytes", BLOCK, "total_bytes", POOL_BYTES)
+    : NULL;
   bool resyncs = peer != NULL && node->state != NODE_IN_SYNC;
 
   return json_pack (
     "{s:s, s:s, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
-    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}}",
+    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*}",
     "state", state_of (node), "reason", state_of (node), "serving",
     node_serves (node), "healthy",
     node->state == NODE_IN_SYNC || node->state == NODE_SOLO, "unconfirmed",
@@ -72,7 +76,9 @@ describe (const struct node *node)
     number_json (world.now_ms), "resync", resyncs ? json_object () : NULL,
     "verify", node->verify, "snapshots", "one_copy",
     count_missing (node) + (peer != NULL ? count_missing (peer) : 0),
-    "unreadable", "ranges", list_ranges (node->unreadable_blocks));
+    "unreadable", "ranges", list_ranges (node->unreadable_blocks), "arbiter",
+    "reached", has_etcd, "reason", has_etcd ? NULL : "no answer", "space",
+    space);
 }
 
 /* ---------------------------------------------------------------- snapshots */
@@ -83,9 +89,11 @@ describe_snapshot (const struct node *node, const struct model_snapshot *one,
 {
   const char *state = one->is_released ? "released" : "kept";
 
-  return json_pack ("{s:o, s:s, s:s, s:b, s:s?}", "id", id_json (one->id),
+  return json_pack ("{s:o, s:s, s:s, s:b, s:s?, s:i}", "id", id_json (one->id),
                     "name", one->name, "state", state, "here", is_here, "peer",
-                    has_peer_snapshot (node, one->id) ? state : NULL);
+                    has_peer_snapshot (node, one->id) ? state : NULL,
+                    "disk_bytes",
+                    node->snapshots_fill_pool ? POOL_BYTES / 2 : 0);
 }
 
 /* A node also lists the snapshots that only its peer has. */
@@ -143,16 +151,16 @@ list_changes (const struct node *node, const json_t *request)
   const struct model_snapshot *from = find_named (node,
                                                   text_at (request, "from"));
   const struct model_snapshot *to = find_named (node, text_at (request, "to"));
-  unsigned blocks = 0;
+  unsigned blocks = 0, count = BLOCKS - (unsigned) node->volume->is_shrunk;
 
   if (from == NULL || (to == NULL && has_key (request, "to")))
     return refusal ("there is no such snapshot");
-  for (unsigned block = 0; block < BLOCKS; block++)
+  for (unsigned block = 0; block < count; block++)
     if (from->writes[block] !=
         (to != NULL ? to->writes[block] : disk_read_block (node->data, block)))
       blocks |= 1u << block;
   return json_pack ("{s:o, s:i}", "ranges", list_ranges (blocks), "size_bytes",
-                    BLOCKS * BLOCK);
+                    (int) count * BLOCK);
 }
 
 WRAP (int, snapshots_summarize, const char *beside,
@@ -208,7 +216,7 @@ carry_out (struct node *node, const json_t *request)
   if (strcmp (command, "pause") == 0)
     return node_pause (node);
   if (strcmp (command, "promote") == 0)
-    return node->peer_host == NULL;
+    return node_promote (node);
   require (strcmp (command, "resume") == 0, "%s is not modelled", command);
   node->is_paused = false;
   return true;

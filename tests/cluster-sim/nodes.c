@@ -12,7 +12,6 @@
   for (struct node **one##_slot = (host)->nodes, *one;       \
        one##_slot < (host)->nodes + NODES_MAX; one##_slot++) \
     if ((one = *one##_slot) != NULL)
-#define key_of(node) etcd_model_key ((node)->record.volume)
 
 enum { ALL_BLOCKS = (1 << BLOCKS) - 1, DEAD_MS = 3 * SECOND };
 
@@ -96,7 +95,8 @@ node_find_server (uint64_t key)
 {
   host_foreach (host)
     nodes_foreach (node, host)
-      if (node->key == key && node_serves (node))
+      if (node->key == key && node_serves (node) &&
+          gen_id_equal (gen_current (&node->record), node->volume->gen))
         return node;
   return NULL;
 }
@@ -115,6 +115,13 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
       (is_new ? has_trouble (host, POOL_FULL)
               : disk_find (host->disk, file) == NULL))
     return false;
+  struct etcd *etcd = etcd_new (
+    &(struct etcd_config){ .urls = conf_value (conf, "etcd"),
+                           .ca = conf_value (conf, "etcd-ca") },
+    NULL, 0);
+
+  if (etcd == NULL && peer != NULL)
+    return false;
   while (slot < NODES_MAX - 1 && host->nodes[slot] != NULL)
     slot++;
   struct node *node = host->nodes[slot] = world_allocate (sizeof *node);
@@ -123,6 +130,10 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
   node->peer_host = peer != NULL ? world_find_host (peer->name) : NULL;
   snprintf (node->name, sizeof node->name, "%s", name);
   files_format (node->file, "%s", file);
+  node->peer_address = strdup (peer != NULL ? peer->address : "");
+  node->link_keys = strdup (disk_text (host->disk, LINK_KEY_FILE));
+  node->etcd = etcd;
+  node->volume = rules_volume (conf->key);
   node->key = conf->key;
   node->serial = conf->serial;
   node->pid = pid;
@@ -136,6 +147,10 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
     create_files (node);
   else
     load (node);
+  /* A volume that is created with --keep continues an earlier generation. */
+  if (node->volume->hosts[0] == NULL &&
+      gen_current (&node->record).epoch > node->volume->gen.epoch)
+    node->volume->gen = gen_current (&node->record);
   disk_create (host->disk, files_text ("/run/duet/%s/control", name));
   trace ("node %s starts: serial %" PRIu64 ", peer %s, %s", name, node->serial,
          peer != NULL ? peer->name : "none", gen_data_name (node->record.data));
@@ -179,13 +194,63 @@ node_stop (struct node *node)
 
 /* -------------------------------------------------------------- generations */
 
-static bool
-is_member (const struct node *node)
+/* What the key in etcd says, compared with the generation of a node. */
+enum key_state {
+  KEY_UNREAD,
+  KEY_ABSENT,
+  KEY_FOREIGN,
+  KEY_OLDER,
+  KEY_MINE,
+  KEY_AHEAD
+};
+
+static enum key_state
+classify_key (struct node *node)
 {
-  return node->record.data == DATA_CURRENT &&
-    gen_id_equal (gen_current (&node->record), key_of (node)->gen) &&
-    (key_of (node)->members[0] == node->record.node ||
-     key_of (node)->members[1] == node->record.node);
+  if (node->etcd_key == NULL)
+    node->etcd_key = etcd_model_key (node->etcd->instance, node->record.volume);
+  const struct model_key *key = node->etcd_key;
+
+  if (key->expires_ms == 0)
+    return KEY_ABSENT;
+  if (key->gen.epoch == 0)
+    return KEY_FOREIGN;
+  if (gen_id_equal (key->gen, gen_current (&node->record)))
+    return KEY_MINE;
+  return gen_holds (&node->record, key->gen) ? KEY_OLDER : KEY_AHEAD;
+}
+
+static enum key_state
+read_key (struct node *node)
+{
+  return etcd_model_answers (node->etcd) ? classify_key (node) : KEY_UNREAD;
+}
+
+bool
+node_is_confirmed (struct node *node)
+{
+  return read_key (node) == KEY_MINE;
+}
+
+/* Only a node with a link may replace a missing or older key. */
+static bool
+may_replace_key (struct node *node)
+{
+  enum key_state state = classify_key (node);
+  bool is_behind = state == KEY_ABSENT || state == KEY_OLDER;
+
+  return (state == KEY_MINE || (is_behind && node->peer != NULL)) &&
+    etcd_model_takes_writes (node->etcd);
+}
+
+static void
+publish_generation (struct node *node)
+{
+  enum key_state state = classify_key (node);
+
+  if ((state == KEY_OLDER || (state == KEY_ABSENT && node->record.both)) &&
+      etcd_model_takes_writes (node->etcd))
+    etcd_model_publish (node->etcd->instance, &node->record);
 }
 
 /* SECOND is NULL if the primary is the only member. */
@@ -193,7 +258,12 @@ static void
 begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
 {
   struct gen_record *record = &primary->record;
+  struct model_volume *volume = primary->volume;
 
+  require (kind == GEN_FORCE || volume->gen.epoch == 0 || world.has_restored ||
+             gen_id_equal (gen_current (record), volume->gen),
+           "data: the outdated copy of %s on %s takes over", primary->name,
+           primary->host->name);
   trace ("%s: generation %s on %s %s", primary->name, gen_kind_name (kind),
          primary->host->name, second != NULL ? second->host->name : "");
   gen_advance (record, kind, new_id (), 0, 0);
@@ -201,16 +271,17 @@ begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
   record->has_data = false;
   record->primary = record->node;
   record->both = second != NULL;
-  *key_of (primary) = (struct generation_key){
-    record->volume, gen_current (record), { record->node }, { primary->host }
-  };
+  volume->gen = gen_current (record);
+  volume->members[0] = record->node;
+  volume->members[1] = second != NULL ? second->record.node : 0;
+  volume->hosts[0] = primary->host;
+  volume->hosts[1] = second != NULL ? second->host : NULL;
   primary->state = second != NULL ? NODE_IN_SYNC : NODE_SOLO;
   if (second != NULL) {
     uint64_t node = second->record.node;
 
-    record->peer = key_of (primary)->members[1] = node;
+    record->peer = node;
     record->doubt = (struct gen_doubt){ .unwritten = 0 };
-    key_of (primary)->hosts[1] = second->host;
     second->record = *record;
     second->record.node = node;
     second->record.peer = record->node;
@@ -222,19 +293,30 @@ begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
     save (second);
   }
   save (primary);
+  if (primary->peer_host != NULL && etcd_model_takes_writes (primary->etcd))
+    etcd_model_publish (primary->etcd->instance, record);
 }
 
 static void
 continue_alone (struct node *node)
 {
-  if (!is_member (node) || !etcd_model_answers (node->host))
+  if (node->record.data != DATA_CURRENT)
     return;
-  if (key_of (node)->members[1] == 0)
-    node->state = NODE_SOLO;
-  else if (etcd_model_takes_writes (node->host)) {
+  if (!node->record.both)
+    node->state = read_key (node) == KEY_AHEAD ? NODE_WAITING : NODE_SOLO;
+  else if (may_replace_key (node)) {
     node->record.doubt.unwritten = !node->has_met_peer;
     begin_generation (node, NULL, GEN_SOLO);
   }
+}
+
+bool
+node_promote (struct node *node)
+{
+  if (node->peer_host != NULL || node->record.data != DATA_CURRENT)
+    return false;
+  begin_generation (node, NULL, GEN_FORCE);
+  return true;
 }
 
 bool
@@ -242,7 +324,7 @@ node_pause (struct node *node)
 {
   struct node *peer = node->peer;
 
-  if (node->state != NODE_IN_SYNC || !etcd_model_takes_writes (node->host))
+  if (node->state != NODE_IN_SYNC || !may_replace_key (node))
     return false;
   node->is_paused = true;
   disconnect (node);
@@ -253,8 +335,7 @@ node_pause (struct node *node)
 bool
 node_switch_over (struct node *to)
 {
-  if (to == NULL || to->state != NODE_IN_SYNC ||
-      !etcd_model_takes_writes (to->host))
+  if (to == NULL || to->state != NODE_IN_SYNC || !may_replace_key (to))
     return false;
   if (!node_serves (to)) {
     json_decrefp (&to->peer->verify);
@@ -448,7 +529,8 @@ finish_verify (struct node *node)
     copy_block (node, node->peer, block);
   save (node);
   save (node->peer);
-  node->verify = json_pack ("{s:i}", "different_blocks", 0);
+  node->verify = json_pack ("{s:i}", "different_blocks",
+                            node->volume->copies_differ);
 }
 
 /* ----------------------------------------------------------------- the link */
@@ -462,6 +544,15 @@ is_restored (const struct node *node, const struct node *peer)
     peer->count.peer > node->count.own;
 }
 
+/* A node sends the first key of its file, and accepts all of them. */
+static bool
+accepts (const struct node *node, const struct node *peer)
+{
+  return is_word (node->peer_address, peer->host->address) &&
+    memmem (node->link_keys, strlen (node->link_keys), peer->link_keys,
+            strcspn (peer->link_keys, "\n")) != NULL;
+}
+
 static struct node *
 find_peer (const struct node *node)
 {
@@ -469,7 +560,8 @@ find_peer (const struct node *node)
     return NULL;
   nodes_foreach (peer, node->peer_host)
     if (peer->key == node->key && peer->serial == node->serial &&
-        peer->peer_host == node->host && !peer->is_paused && !node->is_paused)
+        accepts (node, peer) && accepts (peer, node) && !peer->is_paused &&
+        !node->is_paused)
       return peer;
   return NULL;
 }
@@ -496,14 +588,26 @@ shake_hands (struct node *node, struct node *peer)
   if (node->record.data == DATA_BLANK && peer->record.data == DATA_BLANK &&
       !peer->record.has_data)
     begin_volume (node, peer);
-  if (!is_member (node) || peer->record.has_data || node_has_diverged (node) ||
+  if (node->record.data != DATA_CURRENT || peer->record.has_data ||
+      node_has_diverged (node) ||
       (peer->record.volume != 0 && peer->record.volume != node->record.volume))
     return false;
+  bool is_current = peer->record.data == DATA_CURRENT;
+  bool is_equal = is_current &&
+    gen_id_equal (gen_current (&node->record), gen_current (&peer->record));
+  enum key_state state = read_key (node);
+
+  if (state == KEY_AHEAD ||
+      (state != KEY_MINE && is_current &&
+       !gen_holds (&node->record, gen_current (&peer->record))))
+    return false;
   if (is_restored (node, peer)) {
+    if (!may_replace_key (node) || !etcd_model_takes_writes (peer->etcd))
+      return false;
     begin_generation (peer, NULL, GEN_FORCE);
     begin_resync (peer, node);
   }
-  else if (is_member (peer) && !is_restored (peer, node))
+  else if (is_equal && !is_restored (peer, node))
     node->state = peer->state = NODE_IN_SYNC;
   else {
     continue_alone (node);
@@ -520,31 +624,40 @@ act_without_link (struct node *node)
   if (node->peer_host == NULL) {
     if (node->record.data == DATA_BLANK)
       begin_volume (node, NULL);
-    node->state = NODE_SOLO;
+    if (node->record.data == DATA_CURRENT && !node->record.both)
+      node->state = NODE_SOLO;
   }
-  else if (peer != NULL && etcd_model_takes_writes (node->host) &&
-           shake_hands (node, peer)) {
+  else if (peer != NULL && shake_hands (node, peer)) {
     node->peer = peer;
     peer->peer = node;
     node->has_met_peer = peer->has_met_peer = true;
   }
-  else if (world.now_ms >= node->acts_ms && node->state != NODE_SOLO)
+  else if (world.now_ms >= node->acts_ms &&
+           (node->state != NODE_SOLO || classify_key (node) == KEY_AHEAD))
     continue_alone (node);
 }
 
 static void
 act (struct node *node)
 {
-  if (node->peer != NULL && !world_connects (node->host, node->peer->host))
+  if (node->peer != NULL &&
+      (!world_connects (node->host, node->peer->host) ||
+       !is_word (node->peer_address, node->peer->host->address)))
     disconnect (node);
+  /* An outdated copy is no source. */
+  if (node->state == NODE_TARGET && read_key (node->peer) == KEY_AHEAD)
+    disconnect (node);
+  if (node->peer_host != NULL && node_serves (node))
+    publish_generation (node);
   if (node->peer == NULL)
     act_without_link (node);
+  else if (node->state == NODE_WAITING)
+    continue_alone (node);
   else if (node->state == NODE_TARGET && world.now_ms >= node->acts_ms &&
-           !has_trouble (node->host, POOL_FULL) &&
-           etcd_model_takes_writes (node->host))
+           !has_trouble (node->host, POOL_FULL) && may_replace_key (node->peer))
     finish_resync (node->peer, node);
   else if (node->state == NODE_IN_SYNC) {
-    rules_volume (node->key)->in_sync_ms = world.now_ms;
+    node->volume->in_sync_ms = world.now_ms;
     if (world.now_ms >= node->fetches_ms)
       fetch_snapshots (node);
     if (is_true (node->verify, "active") &&

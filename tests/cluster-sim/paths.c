@@ -178,19 +178,20 @@ WRAP (int, mkdir, const char *path, mode_t mode)
 /* -------------------------------------------------- renaming and deleting */
 
 static bool
-is_in_folder (const char *path, const char *folder)
+is_in_folder (const struct file *file, const char *folder)
 {
   size_t length = strlen (folder);
 
-  return strncmp (path, folder, length) == 0 && path[length] == '/' &&
-    strchr (path + length + 1, '/') == NULL;
+  return file->length > length && file->path[length] == '/' &&
+    starts_with (file->path, folder) &&
+    strchr (file->path + length + 1, '/') == NULL;
 }
 
 static bool
 has_files (const char *folder)
 {
   disk_foreach (file, own_disk ())
-    if (is_in_folder (file->path, folder))
+    if (is_in_folder (file, folder))
       return true;
   return false;
 }
@@ -210,6 +211,7 @@ WRAP (int, rename, const char *from, const char *to)
   rules_check_unused (running->host, old);
   rules_check_unused (running->host, new);
   disk_rename (own_disk (), old, new);
+  rules_note_change (new);
   if (is_in_pool (new))
     rules_check_removed (new);
   return 0;
@@ -279,7 +281,8 @@ WRAP (int, statvfs, const char *path, struct statvfs *status)
   fsblkcnt_t blocks = POOL_BYTES / BLOCK, left = blocks / 2;
 
   /* The hosts differ, so that each has its own rank for a new copy. */
-  left += splitmix_hash (world.seed + (uint64_t) running->host->name[1]) % 1000;
+  left += splitmix_hash (world.pool_seed + (uint64_t) running->host->name[1]) %
+    1000;
   if (is_in_pool (path) && has_trouble (running->host, POOL_TIGHT))
     left = blocks * PLACE_RESERVE_PERCENT / 100 + 3;
   *status = (struct statvfs){ .f_frsize = BLOCK, .f_blocks = blocks };
@@ -314,11 +317,12 @@ WRAP (DIR *, opendir, const char *path)
   if (fd == -1)
     return NULL;
   struct listing *listing = world_allocate (sizeof *listing);
+  const char *folder = descriptor_at (fd)->path;
 
   listing->fd = fd;
   listing->names = json_array ();
   disk_foreach (file, own_disk ())
-    if (is_in_folder (file->path, descriptor_at (fd)->path))
+    if (is_in_folder (file, folder))
       json_array_append_new (listing->names,
                              json_string (strrchr (file->path, '/') + 1));
   return (DIR *) listing;
@@ -354,11 +358,17 @@ static void
 add_matches (const char *pattern, glob_t *found)
 {
   const char *brace = strchr (pattern, '{');
-  size_t fixed = strcspn (pattern, "*?[");
+  const char *ending = pattern + strlen (pattern);
+
+  while (ending > pattern && strchr ("*?]", ending[-1]) == NULL)
+    ending--;
+  size_t fixed = strlen (ending);
 
   if (brace == NULL) {
     disk_foreach (file, own_disk ())
-      if (strncmp (pattern, file->path, fixed) == 0 &&
+      if (file->length >= fixed &&
+          (fixed == 0 || file->path[file->length - fixed] == *ending) &&
+          is_word (file->path + file->length - fixed, ending) &&
           fnmatch (pattern, file->path, FNM_PATHNAME) == 0)
         found->gl_pathv[found->gl_pathc++] = file->path;
     return;

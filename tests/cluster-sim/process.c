@@ -3,11 +3,17 @@
  * process.c: each process of a host is a coroutine.  It runs until it sleeps,
  * and the clock then jumps to the next event.
  */
+/* The checked longjmp refuses a change of the stack. */
+#undef _FORTIFY_SOURCE
+
+#include <setjmp.h>
+#include <stdio_ext.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+#include <ucontext.h>
 
+#include "admin.h"
 #include "net/time-limits.h"
-#include "world.h"
 
 enum {
   PROCESSES_MAX = 256, /* at a time */
@@ -15,14 +21,27 @@ enum {
   TICK_MS = 100,
 };
 
+/* The next process reuses all this.  Unlike swapcontext, a jump needs no system
+ * call.
+ */
+struct coroutine {
+  jmp_buf entry, place;
+  FILE *streams[3];
+  char statics[];
+};
+
+/* See statics.ld. */
+extern char statics_start[], statics_end[];
+#define STATICS_BYTES ((size_t) (statics_end - statics_start))
+
 struct process *running;
 
 static struct process *alive[PROCESSES_MAX], **by_pid;
 static size_t alive_count;
 static pid_t last_pid;
-static void *free_stacks[PROCESSES_MAX];
+static struct coroutine *free_coroutines[PROCESSES_MAX];
 static size_t free_count;
-static ucontext_t scheduler;
+static jmp_buf scheduler;
 static uint64_t tick_ms;
 
 /* -------------------------------------------------------------------- pipes */
@@ -57,6 +76,15 @@ pipe_read (struct pipe *pipe, void *bytes, size_t size)
   return (ssize_t) size;
 }
 
+char *
+pipe_take (struct pipe *pipe)
+{
+  char *text = pipe->bytes != NULL ? pipe->bytes : strdup ("");
+
+  *pipe = (struct pipe){ .is_closed = pipe->is_closed };
+  return text;
+}
+
 void
 pipe_close (struct pipe *pipe)
 {
@@ -66,40 +94,43 @@ pipe_close (struct pipe *pipe)
 
 /* --------------------------------------------------------- standard streams */
 
+/* Only the commands of the administrator have no parent. */
 static ssize_t
-read_input (void *cookie, char *bytes, size_t size)
+read_input (void *cookie UNUSED, char *bytes, size_t size)
 {
-  return pipe_read (((struct process *) cookie)->input, bytes, size);
+  if (running->parent_host == NULL)
+    command_answer_question ();
+  return pipe_read (running->input, bytes, size);
 }
 
 static ssize_t
-write_output (void *cookie, const char *bytes, size_t size)
+write_output (void *cookie UNUSED, const char *bytes, size_t size)
 {
-  pipe_write (((struct process *) cookie)->output, bytes, size);
+  if (running->parent_host == NULL)
+    trace ("| %.*s", (int) size - (bytes[size - 1] == '\n'), bytes);
+  pipe_write (running->output, bytes, size);
   return (ssize_t) size;
 }
 
 static ssize_t
-write_errors (void *cookie, const char *bytes, size_t size)
+write_errors (void *cookie UNUSED, const char *bytes, size_t size)
 {
-  const struct process *process = cookie;
-
   trace ("%.*s", (int) size - (bytes[size - 1] == '\n'), bytes);
-  if (process->job != NULL)
-    pipe_write (&process->job->output, bytes, size);
+  if (running->job != NULL)
+    pipe_write (&running->job->output, bytes, size);
   return (ssize_t) size;
 }
 
 static void
-open_streams (struct process *process)
+open_streams (FILE *streams[3])
 {
-  process->streams[0] = fopencookie (
-    process, "r", (cookie_io_functions_t){ .read = read_input });
-  process->streams[1] = fopencookie (
-    process, "w", (cookie_io_functions_t){ .write = write_output });
-  process->streams[2] = fopencookie (
-    process, "w", (cookie_io_functions_t){ .write = write_errors });
-  setlinebuf (process->streams[2]);
+  streams[0] = fopencookie (NULL, "r",
+                            (cookie_io_functions_t){ .read = read_input });
+  streams[1] = fopencookie (NULL, "w",
+                            (cookie_io_functions_t){ .write = write_output });
+  streams[2] = fopencookie (NULL, "w",
+                            (cookie_io_functions_t){ .write = write_errors });
+  setlinebuf (streams[2]);
 }
 
 /* ---------------------------------------------------------------- processes */
@@ -107,36 +138,52 @@ open_streams (struct process *process)
 static void
 enter (void)
 {
-  struct process *process = running;
-
-  process->status = process->run (process);
-  for (int i = 0; i < 3; i++)
-    fclose (process->streams[i]);
-  process_kill (process);
-}
-
-static void *
-take_stack (void)
-{
-  void *stack = free_count > 0
-    ? free_stacks[--free_count]
-    : mmap (NULL, STACK_BYTES, PROT_READ | PROT_WRITE,
-            MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
-
-  if (stack == MAP_FAILED)
-    abort ();
-  return stack;
+  if (_setjmp (running->coroutine->entry) == 0)
+    _longjmp (scheduler, 1);
+  running->status = running->run (running);
+  fflush (stdout);
+  fflush (stderr);
+  process_kill (running);
 }
 
 static void
-prepare_context (struct process *process)
+create_coroutine (void)
 {
-  getcontext (&process->context);
-  process->stack = take_stack ();
-  process->context.uc_stack.ss_sp = process->stack;
-  process->context.uc_stack.ss_size = STACK_BYTES;
-  makecontext (&process->context, enter, 0);
-  open_streams (process);
+  ucontext_t context;
+
+  running->coroutine = world_allocate (sizeof (struct coroutine) +
+                                       STATICS_BYTES);
+  open_streams (running->coroutine->streams);
+  getcontext (&context);
+  context.uc_link = NULL;
+  context.uc_stack.ss_size = STACK_BYTES;
+  context.uc_stack.ss_sp = mmap (NULL, STACK_BYTES, PROT_READ | PROT_WRITE,
+                                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1,
+                                 0);
+  if (context.uc_stack.ss_sp == MAP_FAILED)
+    abort ();
+  makecontext (&context, enter, 0);
+  if (_setjmp (scheduler) == 0)
+    setcontext (&context);
+}
+
+/* Gives the running process a coroutine that is about to begin. */
+static void
+prepare_coroutine (void)
+{
+  if (free_count > 0)
+    running->coroutine = free_coroutines[--free_count];
+  else
+    create_coroutine ();
+  struct coroutine *own = running->coroutine;
+
+  memcpy (own->place, own->entry, sizeof own->place);
+  memset (own->statics, 0, STATICS_BYTES);
+  for (int i = 0; i < 3; i++) {
+    __fpurge (own->streams[i]);
+    clearerr (own->streams[i]);
+  }
+  setvbuf (own->streams[1], NULL, _IOFBF, 0);
 }
 
 static char **
@@ -163,6 +210,7 @@ process_start (struct host *host, int (*run) (struct process *),
   process->pid = ++last_pid;
   process->host = host;
   process->job = running != NULL ? running->job : NULL;
+  process->parent_host = running != NULL ? running->host : NULL;
   process->run = run;
   process->words = copy_words (words);
   process->input = world_allocate (sizeof *process->input);
@@ -177,6 +225,15 @@ process_start (struct host *host, int (*run) (struct process *),
   by_pid = grown;
   by_pid[last_pid] = alive[alive_count++] = process;
   return process;
+}
+
+void
+process_give_input (struct process *process, const char *text)
+{
+  if (text == NULL)
+    return;
+  pipe_write (process->input, text, strlen (text));
+  pipe_close (process->input);
 }
 
 struct process *
@@ -196,8 +253,9 @@ end_process (struct process *process)
   pipe_close (process->input);
   pipe_close (process->output);
   process_wake (process);
-  if (process->stack != NULL)
-    free_stacks[free_count++] = process->stack;
+  free (pipe_take (process->input));
+  if (process->coroutine != NULL)
+    free_coroutines[free_count++] = process->coroutine;
   for (size_t i = 0; i < alive_count; i++)
     if (alive[i] == process)
       alive[i] = alive[--alive_count];
@@ -208,7 +266,7 @@ process_kill (struct process *process)
 {
   end_process (process);
   if (process == running)
-    setcontext (&scheduler);
+    _longjmp (scheduler, 1);
 }
 
 void
@@ -218,7 +276,7 @@ process_kill_all (const struct host *host)
     if (alive[i]->host == host)
       end_process (alive[i]);
   if (running != NULL && running->is_done)
-    setcontext (&scheduler);
+    _longjmp (scheduler, 1);
 }
 
 /* --------------------------------------------------------------------- time */
@@ -244,8 +302,8 @@ process_await (const void *event, uint64_t ms)
   /* Most calls are so short that nothing else happens meanwhile. */
   if (running->wakes_ms < tick_ms && find_next () == running)
     world.now_ms = running->wakes_ms;
-  else
-    swapcontext (&running->context, &scheduler);
+  else if (_setjmp (running->coroutine->place) == 0)
+    _longjmp (scheduler, 1);
   running->awaited = NULL;
   errno = error;
 }
@@ -277,15 +335,16 @@ resume (struct process *process)
 {
   FILE *own[] = { stdin, stdout, stderr };
 
-  if (process->stack == NULL)
-    prepare_context (process);
   running = process;
-  stdin = process->streams[0];
-  stdout = process->streams[1];
-  stderr = process->streams[2];
-  program_restore (process);
-  swapcontext (&scheduler, &process->context);
-  program_save (running);
+  if (running->coroutine == NULL)
+    prepare_coroutine ();
+  stdin = running->coroutine->streams[0];
+  stdout = running->coroutine->streams[1];
+  stderr = running->coroutine->streams[2];
+  memcpy (statics_start, running->coroutine->statics, STATICS_BYTES);
+  if (_setjmp (scheduler) == 0)
+    _longjmp (running->coroutine->place, 1);
+  memcpy (running->coroutine->statics, statics_start, STATICS_BYTES);
   stdin = own[0];
   stdout = own[1];
   stderr = own[2];
@@ -293,9 +352,12 @@ resume (struct process *process)
 }
 
 void
-process_schedule (void)
+process_schedule (int (*run) (struct process *))
 {
-  for (tick_ms = world.now_ms;;) {
+  last_pid = 0;
+  const struct process *first = process_start (NULL, run, NULL);
+
+  for (tick_ms = world.now_ms; !first->is_done;) {
     struct process *next = find_next ();
 
     world.now_ms = MIN (next->wakes_ms, tick_ms);

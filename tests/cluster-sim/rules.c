@@ -164,6 +164,7 @@ note_removed (struct job *job, struct model_volume *volume, bool is_erased)
                !ends_with (clone->name, files_text (".%s", volume->name)),
              "record: the template of %s is deleted", clone->name);
   job->removed++;
+  volume->revision = number_at (world.record, "revision");
   volume->is_recorded = false;
   volume->renamed_ms = world.now_ms;
   if (is_erased)
@@ -171,20 +172,20 @@ note_removed (struct job *job, struct model_volume *volume, bool is_erased)
 }
 
 static void
-check_hosts (const json_t *entry)
+check_hosts (const struct model_volume *volume, const json_t *entry)
 {
-  const struct generation_key *key = etcd_model_key (id_at (entry, "id"));
-
   for (int i = 0; i < 2; i++)
-    require (key->hosts[i] == NULL ||
-               has_key (entry_hosts (entry), key->hosts[i]->id),
+    require (volume->hosts[i] == NULL ||
+               has_key (entry_hosts (entry), volume->hosts[i]->id),
              "record: the current copy of %s on %s is superseded",
-             text_at (entry, "name"), key->hosts[i]->name);
+             text_at (entry, "name"), volume->hosts[i]->name);
 }
 
 static void
 trace_entry (const char *key, const json_t *entry)
 {
+  if (!world.is_traced)
+    return;
   json_auto_t *shown = json_deep_copy (entry);
 
   json_object_del (shown, "text");
@@ -208,16 +209,18 @@ check_entry (struct job *job, const char *key, const json_t *before,
     job->renamed++;
     volume->renamed_ms = world.now_ms;
   }
+  volume->revision = number_at (world.record, "revision");
+  volume->is_moving = entry_next (after) != NULL;
   snprintf (volume->name, sizeof volume->name, "%s", name);
   if (before == NULL || json_equal (entry_hosts (before), entry_hosts (after)))
     return;
-  check_hosts (after);
+  check_hosts (volume, after);
   if (job != NULL)
     job->moved++;
 }
 
-void
-rules_check_record (struct job *job, const json_t *before, const json_t *after)
+static void
+check_transaction (struct job *job, const json_t *before, const json_t *after)
 {
   json_t *old = json_object_get (before, "volumes");
   json_t *new = json_object_get (after, "volumes");
@@ -233,6 +236,82 @@ rules_check_record (struct job *job, const json_t *before, const json_t *after)
       trace_entry (key, entry);
       check_entry (job, key, json_object_get (old, key), entry);
     }
+}
+
+/* Has a host of RECORD stored this REVISION? */
+static bool
+was_followed (const json_t *record, uint64_t revision)
+{
+  object_foreach (id, value, json_object_get (record, "hosts"))
+    if (world_find_host (id)->followed >= revision)
+      return true;
+  return false;
+}
+
+/* The first record of an etcd may lack the changes that no host has followed,
+ * and the copies on lost hosts.
+ */
+static void
+adopt_volume (const struct job *job, struct model_volume *volume)
+{
+  const json_t *entry = entry_of (volume);
+  bool is_same = volume->is_recorded ? text_is (entry, "name", volume->name)
+                                     : entry == NULL;
+  bool has_current = volume->hosts[0] == NULL;
+
+  trace_entry (volume->name, entry);
+  for (int i = 0; i < 2; i++)
+    has_current |= volume->hosts[i] != NULL &&
+      has_key (entry_hosts (entry), volume->hosts[i]->id);
+  if (!world.has_restored && !world.has_forced &&
+      was_followed (world.record, volume->revision)) {
+    require (is_same, "record: a new etcd undoes a change of %s", volume->name);
+    require (entry == NULL || has_current,
+             "record: host %s gives up the current copy of %s", job->name,
+             volume->name);
+  }
+  if (!is_same)
+    volume->renamed_ms = world.now_ms;
+  if (entry != NULL)
+    snprintf (volume->name, sizeof volume->name, "%s", text_at (entry, "name"));
+  volume->is_recorded = entry != NULL;
+  volume->is_moving = false;
+}
+
+void
+rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
+                    bool is_first)
+{
+  json_auto_t *before = json_incref (world.record), *after = record;
+
+  /* The hosts refuse the record of a previous etcd. */
+  if (etcd != world.etcd && !is_first)
+    return;
+  json_decref (world.record);
+  world.record = json_incref (after);
+  world.etcd = etcd;
+  if (!is_first) {
+    check_transaction (job, before, after);
+    return;
+  }
+  trace ("NEW ETCD %s", etcd->id);
+  model_volume_foreach (volume)
+    adopt_volume (job, volume);
+}
+
+void
+rules_note_change (const char *path)
+{
+  if (running->job != NULL && running->job->changed == NULL &&
+      (starts_with (path, "/etc/duet/pair.") ||
+       starts_with (path, MEMBER_FOLDERS) || starts_with (path, LOGINS)))
+    running->job->changed = strdup (path);
+  if (!is_word (path, "/etc/duet/cluster.json"))
+    return;
+  json_auto_t *record = disk_load (running->host->disk, path);
+
+  if (!is_true (record, "frozen"))
+    running->host->followed = number_at (record, "revision");
 }
 
 /* ----------------------------------------------------------------- commands */
@@ -253,13 +332,34 @@ has_had_effect (const struct job *job)
   return job->removed + job->renamed > 0;
 }
 
-void
-rules_check_status (const struct job *job, int status)
+static void
+check_host_status (const struct job *job, int status)
+{
+  bool adds = is_word (job->name, "add");
+
+  if (status != EXIT_OK) {
+    require (job->changed == NULL ||
+               !has_said (job, "duetctl: nothing was changed"),
+             "status: %s %s is refused, but has changed %s", job->verb,
+             job->name, job->changed);
+    return;
+  }
+  if (!adds && !is_word (job->name, "remove"))
+    return;
+  for (char **word = job->words + 3; *word != NULL && **word != '-'; word++)
+    require (is_recorded_host (world_find_host (strchr (*word, 'h'))) == adds,
+             "status: host %s %s succeeds without an effect", job->name, *word);
+}
+
+static void
+check_volume_status (const struct job *job, int status)
 {
   bool is_unknown = has_said (job, "may still take effect") ||
     has_said (job, "has not confirmed the change") ||
     has_said (job, "may still exist") ||
     has_said (job, "ssh: the connection is lost");
+  /* Another command may have deleted an incomplete volume first. */
+  bool is_deleted = job->volume != NULL && !job->volume->is_recorded;
   /* A move has several steps.  Its message names those that are done. */
   bool is_partial = strcmp (job->verb, "move") == 0 &&
     !has_said (job, "nothing was changed");
@@ -267,12 +367,20 @@ rules_check_status (const struct job *job, int status)
   if (status == EXIT_OK)
     require (has_had_effect (job), "status: %s %s succeeds without an effect",
              job->verb, job->name);
-  else {
-    require (job->output.size > 0, "status: %s %s fails without a message",
-             job->verb, job->name);
-    require (!has_had_effect (job) || is_unknown || is_partial,
+  else
+    require (!has_had_effect (job) || is_deleted || is_unknown || is_partial,
              "status: %s %s fails, but has taken effect", job->verb, job->name);
-  }
+}
+
+void
+rules_check_status (const struct job *job, int status)
+{
+  require (status == EXIT_OK || job->output.size > 0,
+           "status: %s %s fails without a message", job->verb, job->name);
+  if (job->changes_hosts)
+    check_host_status (job, status);
+  else
+    check_volume_status (job, status);
 }
 
 /* Without etcd, a host relies on the newest record that it can find. */
@@ -281,7 +389,8 @@ rules_check_name (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
 
-  if (conf == NULL || running->host->has_missed_etcd)
+  if (conf == NULL || running->host->has_missed_etcd ||
+      !is_recorded_host (running->host))
     return;
   const struct model_volume *volume = rules_volume (conf->key);
 

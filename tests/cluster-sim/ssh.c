@@ -1,173 +1,131 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * ssh.c: replaces the functions that start duetctl on this or another host.
+ * ssh.c: the program ssh, its tunnels, and the tests of ports.
  */
-#include <signal.h>
-#include <sys/wait.h>
+#include <wordexp.h>
 
 #include "duetctl/run/reach.h"
 #include "duetctl/run/tunnel.h"
+#include "net/probe.h"
 #include "world.h"
 
-enum { WORDS_LIMIT = 16, PROBE_MS = 2 * SECOND };
+enum { WORDS_LIMIT = 48, CONNECT_MS = 3 * SECOND };
+
+/* Removes one level of the quotes of a shell from the word at *TEXT, in place.
+ * Returns the word, and advances *TEXT.
+ */
+static char *
+take_word (char **text)
+{
+  char *word = *text, *end = word, *at = word, quote = '\0';
+
+  for (; *at != '\0' && (*at != ' ' || quote != '\0'); at++)
+    if (*at == quote)
+      quote = '\0';
+    else if (quote == '\0' && (*at == '\'' || *at == '"'))
+      quote = *at;
+    else
+      *end++ = quote == '\0' && *at == '\\' ? *++at : *at;
+  *text = at + strspn (at, " ");
+  *end = '\0';
+  return word;
+}
+
+/* The real function could read the files and variables of this machine. */
+WRAP (int, wordexp, const char *text, wordexp_t *result, int flags UNUSED)
+{
+  char *rest = strdup (text);
+
+  *result = (wordexp_t){ .we_wordv = world_allocate (WORDS_LIMIT *
+                                                     sizeof rest) };
+  while (*rest != '\0') {
+    require (result->we_wordc + 1 < WORDS_LIMIT, "too many words: %s", text);
+    result->we_wordv[result->we_wordc++] = take_word (&rest);
+  }
+  return 0;
+}
+
+WRAP (void, wordfree, wordexp_t *words)
+{
+  if (words->we_wordv != NULL)
+    free (words->we_wordv[0]);
+  free (words->we_wordv);
+}
+
+const char *const *
+ssh_skip_options (const char *const *words)
+{
+  while (!is_word (*words++, "--"))
+    ;
+  return words;
+}
 
 static bool
-is_reachable (const struct conf_node *node)
+may_log_in (const struct host *from, const struct host *to)
 {
-  if (node != NULL &&
-      world_connects (running->host, world_find_host (node->name)))
-    return true;
-  process_sleep (PROBE_MS);
-  return false;
+  return to != NULL && world_connects (from, to) &&
+    disk_find (to->disk, login_of (from->name)) != NULL;
 }
 
-WRAP (bool, reach_has_ssh, const struct conf_node *node)
+struct process *
+ssh_start (const char *const *words, const char *input)
 {
-  return is_reachable (node);
-}
-
-WRAP (const char *, reach_address, const struct conf_node *node)
-{
-  return node->name;
-}
-
-/* Only for the NBD port of a node. */
-WRAP (bool, reach_is_open, const char *address, unsigned port UNUSED)
-{
-  return world_connects (running->host, world_find_host (address));
-}
-
-WRAP (char *, tunnel_open, const char *via UNUSED, const struct conf_node *node,
-      const char *path)
-{
-  return is_reachable (node)
-    ? format_text ("/run/tunnel/%s%s", node->name, path)
-    : NULL;
-}
-
-WRAP (const char *, remote_default_via, void)
-{
-  return "ssh";
-}
-
-WRAP (bool, remote_check_caller, void)
-{
-  return true;
-}
-
-/* ----------------------------------------------------------------- commands */
-
-/* Returns NULL if the caller gets no answer.  The command may still run. */
-static struct process *
-start (struct host *host, const char *const *words, const char *input)
-{
-  const char *all[WORDS_LIMIT] = { "duetctl" };
+  struct host *host = running->host;
   enum fault fault = world_begin_call ();
 
-  for (size_t i = 0; words[i] != NULL; i++)
-    all[i + 1] = words[i];
-  if (fault == FAULT_FAILS || !world_connects (running->host, host))
-    return NULL;
-  struct process *process = process_start (host, program_duetctl, all);
+  /* A test of a login runs ssh on another host. */
+  while (is_word (words[0], "ssh")) {
+    words = ssh_skip_options (words);
+    const char *user_end = strchr (*words, '@');
+    struct host *next = world_find_host (user_end != NULL ? user_end + 1
+                                                          : *words);
 
-  trace ("starts %s/%d: %s %s", host->name, process->pid, words[0],
-         input != NULL ? input : words[1]);
-  if (input != NULL) {
-    pipe_write (process->input, input, strlen (input));
-    pipe_close (process->input);
+    if (fault == FAULT_FAILS || !may_log_in (host, next)) {
+      trace ("ssh to %s fails", *words);
+      process_sleep (CONNECT_MS);
+      return NULL;
+    }
+    host = next;
+    words++;
   }
+  struct process *process = process_start (host, program_run, words);
+
+  for (char **word = process->words; *word != NULL; word++)
+    take_word (&(char *){ *word });
+  if (input != NULL && input[0] == '{')
+    trace ("starts %s/%d: %.100s", host->name, process->pid, input);
+  process_give_input (process, input);
   if (fault == FAULT_DELAYED)
     process->wakes_ms += pick (30 * SECOND);
   return fault == FAULT_NONE ? process : NULL;
 }
 
-static int
-finish (struct process *process)
+WRAP (char *, tunnel_open, const char *via UNUSED, const struct conf_node *node,
+      const char *path)
 {
-  if (process == NULL)
-    return PEER_LOST;
-  int status = process_join (process);
-
-  world_end_call ();
-  return world_connects (running->host, process->host) ? status : PEER_LOST;
-}
-
-WRAP (struct run_capture, remote_send_start, const char *via UNUSED,
-      const struct conf_node *node, const char *const *words, const char *input)
-{
-  const struct process *process = start (world_find_host (node->name), words,
-                                         input);
-
-  return (struct run_capture){ .child = process != NULL ? process->pid : -1 };
-}
-
-WRAP (struct run_capture, run_capture_start, const char *const *words,
-      const char *input, bool is_quiet UNUSED, uint64_t limit_ms UNUSED)
-{
-  require (strcmp (words[0], "duetctl") == 0, "%s is not modelled", words[0]);
-  const struct process *process = start (running->host, words + 1, input);
-
-  return (struct run_capture){ .child = process != NULL ? process->pid : -1 };
-}
-
-WRAP (json_t *, remote_send_end, struct run_capture call)
-{
-  struct process *process = process_find (call.child);
-
-  if (finish (process) != EXIT_OK || process->output->size == 0)
+  if (!reach_has_ssh (node) ||
+      !may_log_in (running->host, world_find_host (reach_address (node))))
     return NULL;
-  return json_loads (strpbrk (process->output->bytes, "{["), 0, NULL);
+  return format_text ("/run/tunnel/%s%s", node->name, path);
 }
 
-WRAP (json_t *, remote_send, const char *via, const struct conf_node *node,
-      const char *const *words, const json_t *input)
+/* The ports of ssh and of the nodes are open while their host is on. */
+WRAP (void, probe_all, struct probe *probes, size_t count, unsigned limit_ms)
 {
-  CLEANUP_FREE char *text = json_dumps (input, JSON_COMPACT);
+  bool waits = false;
 
-  return remote_send_end (remote_send_start (via, node, words, text));
-}
+  for (struct probe *probe = probes; probe < probes + count; probe++) {
+    const struct host *host = world_find_host (probe->address);
 
-WRAP (json_t *, remote_ask_quietly, const char *via,
-      const struct conf_node *node, const char *const *words)
-{
-  return remote_send_end (remote_send_start (via, node, words, ""));
-}
-
-WRAP (int, remote_forward, const char *via UNUSED, const struct conf_node *node,
-      const char *const *words)
-{
-  int status = finish (start (world_find_host (node->name), words, ""));
-
-  if (status == PEER_LOST)
-    fprintf (stderr, "ssh: the connection is lost\n");
-  return status;
-}
-
-WRAP (pid_t, remote_start_node, const char *via UNUSED,
-      const struct conf_node *node, const char *const *words, int socket)
-{
-  const struct descriptor *own = descriptor_at (
-    (int) descriptor_at (socket)->offset);
-  struct process *process = start (world_find_host (node->name), words, NULL);
-
-  if (process == NULL) {
-    pipe_close (own->input);
-    pipe_close (own->output);
-    return -1;
+    if (host == NULL || !world_connects (running->host, host))
+      probe->answer = PROBE_SILENT;
+    else if (probe->port >= ETCD_FIRST_PORT && probe->port <= ETCD_LAST_PORT &&
+             !quorum_has_open_port (host, probe->port))
+      probe->answer = PROBE_CLOSED;
+    else
+      probe->answer = PROBE_OPEN;
+    waits |= probe->answer == PROBE_SILENT;
   }
-  process->input = own->output;
-  process->output = own->input;
-  return process->pid;
-}
-
-/* These two end ssh.  The remote command then reads the end of its input. */
-
-WRAP (int, kill, pid_t pid UNUSED, int signal UNUSED)
-{
-  return 0;
-}
-
-WRAP (pid_t, waitpid, pid_t pid, int *status UNUSED, int options UNUSED)
-{
-  return pid;
+  if (waits)
+    process_sleep (limit_ms);
 }

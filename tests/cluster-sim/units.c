@@ -4,7 +4,6 @@
  * backup of the host includes that state.
  */
 #include "conf/server-command.h"
-#include "duetctl/host/task.h"
 #include "world.h"
 
 #define LINKS             "/etc/systemd/system/multi-user.target.wants/"
@@ -41,11 +40,15 @@ start_node (const char *name, bool *is_bad)
   *is_bad = false;
   if (node_find (running->host, name) != NULL)
     return true;
-  if (conf == NULL || conf_is_elsewhere (conf))
+  if (conf == NULL || conf_is_elsewhere (conf) || record_retires_this_host ())
     return false;
   struct command *command = server_command_new (conf, name, false);
 
-  require (command->error == NULL, "%s", command->error);
+  if (command->error != NULL) {
+    trace ("node %s does not start: %s", name, command->error);
+    server_command_free (command);
+    return false;
+  }
   restart_use_applied (name, command);
   for (size_t i = 0; i < command->count; i++) {
     *is_bad |= strcmp (command->words[i], BAD_SETTING) == 0;
@@ -75,9 +78,36 @@ control_node (const char *verb, const char *name)
     return true;
   bool runs = start_node (name, &is_bad);
 
-  require (node == NULL || !is_bad,
+  require (node == NULL || !is_bad ||
+             (running->job != NULL && running->job->changes_hosts),
            "a node is restarted with an edit that was never applied");
   return runs;
+}
+
+/* duet-finish.service, with its conditions and restarts. */
+static int
+run_finisher (struct process *process)
+{
+  for (;; process_sleep (20 * SECOND)) {
+    json_auto_t *tasks = files_glob (
+      "/etc/duet/*.{deleting,renaming,applying,installing}");
+
+    if (json_array_size (tasks) == 0 ||
+        process_join (process_start (process->host, program_duetctl,
+                                     WORDS ("duetctl", "finish"))) == EXIT_OK)
+      return EXIT_OK;
+  }
+}
+
+static void
+start_finisher (void)
+{
+  struct host *host = running->host;
+
+  if (host->finisher != NULL && !host->finisher->is_done)
+    return;
+  host->finisher = process_start (host, run_finisher, NULL);
+  host->finisher->job = NULL;
 }
 
 static bool
@@ -95,6 +125,8 @@ control_unit (const char *verb, const char *unit)
   }
   else if (strcmp (verb, "disable") == 0)
     disk_remove (disk, link_of (unit));
+  else if (is_word (unit, "duet-finish.service"))
+    start_finisher ();
   else if (parse_node_unit (unit, name))
     return control_node (verb, name);
   else if (strcmp (verb, "is-active") == 0)
@@ -109,7 +141,6 @@ control_unit (const char *verb, const char *unit)
 int
 systemctl (const char *const *words)
 {
-  require (strcmp (words[0], "systemctl") == 0, "%s is not modelled", words[0]);
   bool is_query = starts_with (words[1], "is-"), good = true;
   enum fault fault = is_query ? FAULT_NONE : world_begin_call ();
 
@@ -125,24 +156,10 @@ systemctl (const char *const *words)
   return !good || fault != FAULT_NONE;
 }
 
-/* duet-finish.service.  In a cluster, only a rename leaves a task for it. */
-static int
-finish_renames (struct process *process UNUSED)
-{
-  for (;; process_sleep (20 * SECOND)) {
-    json_auto_t *names = task_list (TASK_RENAME);
-
-    if (json_array_size (names) == 0)
-      return EXIT_OK;
-    list_foreach (name, names)
-      rename_finish (json_string_value (name));
-  }
-}
-
 int
 systemctl_boot (struct process *process)
 {
-  process_start (process->host, finish_renames, NULL);
+  start_finisher ();
   return systemctl_start_nodes (process);
 }
 
@@ -159,28 +176,6 @@ systemctl_start_nodes (struct process *process)
   return EXIT_OK;
 }
 
-/* ----------------------------------------------- the functions of run/run.h */
-
-WRAP (int, run_program, const char *const *words)
-{
-  return systemctl (words);
-}
-
-WRAP (int, run_quietly, const char *const *words)
-{
-  return systemctl (words);
-}
-
-/* Only for the start of duet-finish.service. */
-WRAP (int, run_limited, const char *const *words, enum run_output output UNUSED,
-      uint64_t limit_ms UNUSED)
-{
-  require (strcmp (words[3], "duet-finish.service") == 0, "%s is not modelled",
-           words[3]);
-  process_start (running->host, finish_renames, NULL)->job = NULL;
-  return 0;
-}
-
 /* Only for "systemctl show -P MainPID UNIT". */
 WRAP (json_t *, run_for_json, const char *const *words)
 {
@@ -190,11 +185,4 @@ WRAP (json_t *, run_for_json, const char *const *words)
     : NULL;
 
   return json_integer (node != NULL ? node->pid : 0);
-}
-
-/* Only for "systemctl show -P LoadState UNIT". */
-WRAP (char *, run_capture, const char *const *words UNUSED,
-      const char *input UNUSED, bool is_quiet UNUSED, uint64_t limit_ms UNUSED)
-{
-  return strdup ("loaded\n");
 }

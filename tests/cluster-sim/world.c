@@ -6,7 +6,7 @@
 
 #include "world.h"
 
-#define KEY_FILE "duet:00112233445566778899aabbccddeeff\n"
+#define FIRST_KEY "duet:00112233445566778899aabbccddeeff\n"
 
 enum { TIMER_MS = 10 * SECOND };
 
@@ -41,6 +41,8 @@ violation (const char *format, ...)
   va_start (arguments, format);
   vsnprintf (text, sizeof text, format, arguments);
   va_end (arguments);
+  for (char *at = text; (at = strchr (at, '\n')) != NULL;)
+    *at = ' ';
   dprintf (STDOUT_FILENO, "FAILED seed %" PRIu64 ": %s\n", world.seed, text);
   world_end (EXIT_FAILURE);
 }
@@ -65,51 +67,50 @@ world_allocate (size_t size)
 
 /* -------------------------------------------------------------------- hosts */
 
-static void
-install (struct host *host, const char *pair)
+struct host *
+world_add_host (void)
 {
+  require (world.host_count < ALL_HOSTS, "there are too many hosts");
+  struct host *host = &world.hosts[world.host_count++];
+  unsigned char number = (unsigned char) world.host_count;
+
+  snprintf (host->name, sizeof host->name, "h%u", number);
+  snprintf (host->address, sizeof host->address, "192.0.2.%u", number);
   host->disk = world_allocate (sizeof *host->disk);
-  disk_store (host->disk, "/etc/duet/pair.conf", pair, strlen (pair));
-  disk_store (host->disk, "/etc/duet/host.id", host->id, strlen (host->id));
-  disk_store (host->disk, "/etc/duet/pair.psk", KEY_FILE, strlen (KEY_FILE));
+  disk_create (host->disk, "/etc/duet")->is_folder = true;
   disk_create (host->disk, DATA_FOLDER)->is_folder = true;
   disk_create (host->disk, "/run")->is_folder = true;
+  return host;
 }
 
 void
 world_create (void)
 {
-  json_t *hosts = json_object ();
-  CLEANUP_FREE char *pair = format_text (
-    "peer-via=ssh\narbiter=etcd\netcd=http://127.0.0.1:1\n"
-    "etcd-prefix=" CLUSTER_PREFIX "\nrebuild-after=20s\n"
-    "tls-psk=/etc/duet/pair.psk\n");
+  static const char pair[] =
+    "node=h1 192.0.2.1\nnode=h2 192.0.2.2\npeer-via=ssh\nrebuild-after=20s\n"
+    "tls-psk=" LINK_KEY_FILE "\nnbd-tls-psk=" NBD_KEY_FILE "\n";
 
-  world.random = splitmix_hash (world.seed);
-  world.now_ms = UINT64_C (1800000000) * SECOND;
-  world.host_count = 3 + (int) pick (pick (8) == 0 ? HOSTS_MAX - 2 : 2);
-  host_foreach (host) {
-    unsigned char number = (unsigned char) (host - world.hosts + 1);
+  world = (struct world){ .seed = world.seed,
+                          .is_traced = world.is_traced,
+                          .now_ms = UINT64_C (1800000000) * SECOND };
+  for (int i = 0; i < 2; i++) {
+    struct disk *disk = world_add_host ()->disk;
 
-    snprintf (host->name, sizeof host->name, "h%u", number);
-    id_text (number, host->id);
-    json_object_set_new (hosts, host->id,
-                         json_pack ("{s:s}", "name", host->name));
-    format_append (&pair, "node=%s 127.0.0.%u\n", host->name, number);
+    disk_store (disk, PAIR_FILE, pair, strlen (pair));
+    disk_store (disk, LINK_KEY_FILE, FIRST_KEY, strlen (FIRST_KEY));
+    disk_store (disk, NBD_KEY_FILE, FIRST_KEY, strlen (FIRST_KEY));
+    disk_create (disk, login_of (i == 0 ? "h2" : "h1"));
   }
-  host_foreach (host)
-    install (host, pair);
-  etcd_model_seed (json_pack ("{s:i, s:i, s:o, s:{}}", "format", 1, "revision",
-                              1, "hosts", hosts, "volumes"));
 }
 
 struct host *
 world_find_host (const char *name)
 {
   host_foreach (host)
-    if (strcmp (host->name, name) == 0 || strcmp (host->id, name) == 0)
+    if (is_word (host->name, name) || is_word (host->id, name) ||
+        is_word (host->address, name))
       return host;
-  violation ("there is no host \"%s\"", name);
+  return NULL;
 }
 
 bool
@@ -121,16 +122,45 @@ world_connects (const struct host *a, const struct host *b)
 }
 
 void
-world_cut_power (struct host *host, uint64_t for_ms)
+world_stop_nodes (struct host *host)
 {
-  trace ("POWER CUT of %s for %" PRIu64 " s", host->name, for_ms / SECOND);
   for (int i = 0; i < NODES_MAX; i++)
     if (host->nodes[i] != NULL)
       node_stop (host->nodes[i]);
+}
+
+void
+world_cut_power (struct host *host, uint64_t for_ms)
+{
+  trace ("POWER CUT of %s for %" PRIu64 " s", host->name, for_ms / SECOND);
+  world_stop_nodes (host);
   host->is_on = false;
   host->trouble_ends_ms[HOST_OFF] = world.now_ms + for_ms;
   host->disk = disk_copy_durable (host->disk);
   process_kill_all (host);
+}
+
+/* Its key stays, so that health.c can tell whether the others still use it. */
+void
+world_lose_host (struct host *host)
+{
+  trace ("LOST: %s", host->name);
+  world_cut_power (host, 0);
+  host->is_lost = true;
+  disk_remove_all (host->disk, DATA_FOLDER "/");
+  rules_note_damage ();
+}
+
+/* The other members of etcd refuse one with old data. */
+void
+world_restore_host (struct host *host)
+{
+  trace ("RESTORE of %s", host->name);
+  world_cut_power (host, pick (5 * SECOND));
+  host->disk = host->backup;
+  quorum_lose_data (host);
+  world.has_restored = true;
+  rules_note_damage ();
 }
 
 /* ------------------------------------------------------------------- faults */
@@ -141,6 +171,9 @@ has_fault (unsigned rarity)
 {
   if (running->job == NULL && !running->has_changed)
     rarity *= 8;
+  /* A change of hosts makes hundreds of calls, and must reach its last steps. */
+  else if (running->job != NULL && running->job->changes_hosts)
+    rarity *= running->job->changed != NULL ? 6 : 30;
   return world.fault_odds != 0 && pick (world.fault_odds * rarity) == 0;
 }
 
@@ -193,6 +226,8 @@ world_end_call (void)
 static int
 run_timer (struct process *process)
 {
+  if (!systemctl_is_enabled (process->host, TIMER_UNIT))
+    return EXIT_OK;
   int status = program_duetctl (process);
 
   if (status == EXIT_OK)
@@ -222,24 +257,18 @@ tick_host (struct host *host)
                                  WORDS ("duetctl", "host", "--scheduled"));
 }
 
-/* Guests are most active while their volume has a change of hosts. */
-static void
-tick_guest (struct model_volume *volume)
+unsigned
+world_write (struct model_volume *volume)
 {
   static uint64_t last_write = IMPORTED_WRITE;
-  const json_t *entry = json_object_get (
-    json_object_get (etcd_model_record (), "volumes"),
-    id_text (volume->key, (char[ID_TEXT]){ "" }));
-
-  if (pick (entry_next (entry) != NULL ? 2 : 150) != 0)
-    return;
   struct node *server = node_find_server (volume->key);
-  unsigned block = pick (BLOCKS);
+  unsigned block = pick (BLOCKS - volume->is_shrunk);
 
   if (server != NULL) {
     volume->writes[block] = ++last_write;
     node_write (server, block, last_write);
   }
+  return block;
 }
 
 void
@@ -249,7 +278,9 @@ world_tick (void)
   host_foreach (host)
     tick_host (host);
   nodes_tick ();
+  /* Guests are most active while their volume has a change of hosts. */
   model_volume_foreach (volume)
-    if (volume->is_recorded && volume->is_created)
-      tick_guest (volume);
+    if (volume->is_recorded && volume->is_created &&
+        pick (volume->is_moving ? 2 : 150) == 0)
+      world_write (volume);
 }

@@ -5,8 +5,7 @@
 #ifndef DUET_CLUSTER_SIM_WORLD_H
 #define DUET_CLUSTER_SIM_WORLD_H
 
-#include <ucontext.h>
-
+#include "arbiter/arbiter.h"
 #include "duetctl/cluster/cluster.h"
 #include "format/meta.h"
 #include "splitmix.h"
@@ -22,6 +21,17 @@
 /* A modelled node does not start with this setting. */
 #define BAD_SETTING "resync-rate=12345"
 
+#define PAIR_FILE      "/etc/duet/pair.conf"
+#define LINK_KEY_FILE  "/etc/duet/pair.psk"
+#define NBD_KEY_FILE   "/etc/duet/pair.nbd.psk"
+#define MEMBER_FOLDERS "/var/lib/duet-witness/"
+#define TIMER_UNIT     "duet-cluster.timer"
+/* A host accepts the ssh key of each host that has a file here. */
+#define LOGINS         "/root/logins/"
+#define login_of(name) files_text (LOGINS "%s", name)
+
+#define is_word(text, word) (strcmp (text, word) == 0)
+
 enum {
   SECOND = 1000, /* all times are in ms */
   BLOCK = 4096,
@@ -29,6 +39,12 @@ enum {
   FILES_MAX = 256,
   NODES_MAX = 16, /* on one host */
   VOLUMES_MAX = 64,
+  ALL_HOSTS = 2 * HOSTS_MAX, /* with the removed ones */
+  ADDRESS_TEXT = 24,
+  ETCDS_MAX = 32,
+  KEYS_MAX = 48,
+  ETCD_FIRST_PORT = 2390,
+  ETCD_LAST_PORT = 2419,
   MODEL_SNAPSHOTS = 24,
   POOL_BYTES = 64 << 20,
   IMPORTED_WRITE = 1, /* the first block of each imported image */
@@ -47,6 +63,7 @@ struct inode {
 
 struct file {
   char *path;
+  uint64_t hash, length; /* of the path */
   struct inode *inode;
 };
 
@@ -70,6 +87,8 @@ void disk_remove (struct disk *disk, const char *path);
 /* Removes all files whose paths begin with START. */
 void disk_remove_all (struct disk *disk, const char *start);
 void disk_rename (struct disk *disk, const char *from, const char *to);
+/* Returns "" if the file is missing. */
+const char *disk_text (const struct disk *disk, const char *path);
 /* Returns NULL if the file is missing. */
 json_t *disk_load (const struct disk *disk, const char *path);
 /* Returns what a power cut would leave of DISK. */
@@ -81,6 +100,67 @@ void disk_write_block (struct inode *data, unsigned block, uint64_t write);
 bool starts_with (const char *text, const char *start);
 bool ends_with (const char *text, const char *end);
 
+/* --------------------------------------------------------- etcd.c, quorum.c */
+
+struct member {
+  char id[ID_TEXT], address[ADDRESS_TEXT], url[2 * ADDRESS_TEXT];
+  unsigned port;     /* for clients; the next one is for peers */
+  struct host *host; /* NULL: it has never started */
+  bool is_learner, has_data;
+};
+
+struct model_key {
+  char *name;
+  json_t *text;
+  uint64_t revision, lease, expires_ms;
+  struct gen_id gen; /* in the text; 0 if a node does not understand that */
+};
+
+struct model_etcd {
+  char id[ID_TEXT];
+  struct member members[HOSTS_MAX];
+  struct model_key *keys;
+  size_t member_count, key_count;
+  uint64_t revision, full_until_ms;
+};
+
+/* A client. */
+struct etcd {
+  struct host *host;
+  struct model_etcd *instance;
+  char *urls, *list; /* the file "list" replaces the URLs; it may be NULL */
+  uint64_t limit_ms;
+  bool has_seen_refusal;
+};
+
+#define member_foreach(one, etcd)            \
+  for (struct member *one = (etcd)->members; \
+       one < (etcd)->members + (etcd)->member_count; one++)
+
+bool etcd_model_answers (const struct etcd *client);
+bool etcd_model_takes_writes (const struct etcd *client);
+struct model_key *etcd_model_key (struct model_etcd *etcd, uint64_t volume);
+/* Writes the present generation of RECORD to the key of its volume. */
+void etcd_model_publish (struct model_etcd *etcd,
+                         const struct gen_record *record);
+void etcd_model_tick (void);
+
+/* Returns the instance whose id is a part of TEXT, or NULL. */
+struct model_etcd *quorum_find (const char *text);
+bool quorum_exists (struct model_etcd *etcd);
+bool quorum_is_connected (const struct member *member);
+/* Returns a member that accepts a connection of CLIENT, or NULL. */
+const struct member *quorum_reach (const struct etcd *client);
+/* Can the running process connect to a member at this PORT of HOST? */
+bool quorum_has_open_port (const struct host *host, unsigned port);
+/* The members on HOST never start again. */
+void quorum_lose_data (const struct host *host);
+json_t *quorum_list (struct model_etcd *etcd);
+/* Returns false if etcd refuses this ACTION of the member API. */
+bool quorum_change (struct model_etcd *etcd, const char *action,
+                    const json_t *request);
+bool quorum_run_script (char **words);
+
 /* ------------------------------------------------------------------ world.c */
 
 enum trouble {
@@ -90,28 +170,36 @@ enum trouble {
   POOL_FULL,
   POOL_READ_ONLY,
   SYSTEM_DISK_FULL,
+  PORTS_CLOSED, /* those of etcd, for the clients on other hosts */
   TROUBLES
 };
 
 struct host {
-  char name[8], id[ID_TEXT];
+  char name[8], id[ID_TEXT], address[ADDRESS_TEXT];
   struct disk *disk, *backup;
   struct node *nodes[NODES_MAX];
   uint64_t trouble_ends_ms[TROUBLES];
   bool is_on, is_lost;
+  bool is_unwanted;     /* the administrator has tried to remove it */
   bool has_missed_etcd; /* a call has failed since the boot */
   uint64_t booted_ms, timer_ms;
-  struct process *timer;
+  uint64_t followed; /* the revision of its copy of the record */
+  struct process *timer, *finisher;
 };
 
 extern struct world {
-  uint64_t seed, random, now_ms;
+  uint64_t seed, pool_seed, random, now_ms;
   bool is_traced;
-  struct host hosts[HOSTS_MAX];
+  struct host hosts[ALL_HOSTS];
   int host_count;
   unsigned fault_odds; /* one in so many calls has a fault; 0: none */
-  uint64_t etcd_down_until_ms, etcd_full_until_ms;
-  bool has_restored;
+  struct model_etcd etcds[ETCDS_MAX];
+  size_t etcd_count;
+  uint64_t etcd_down_until_ms;
+  /* The newest record, and the instance that has it. */
+  json_t *record;
+  struct model_etcd *etcd;
+  bool has_restored, has_forced;
 } world;
 
 #define pick(count) \
@@ -119,6 +207,8 @@ extern struct world {
 #define host_foreach(one)                                                    \
   for (struct host *one = world.hosts; one < world.hosts + world.host_count; \
        one++)
+#define is_recorded_host(host) \
+  has_key (json_object_get (world.record, "hosts"), (host)->id)
 #define has_trouble(host, kind) ((host)->trouble_ends_ms[kind] > world.now_ms)
 
 void trace (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
@@ -131,13 +221,25 @@ _Noreturn void world_end (int status);
 /* Like calloc, for memory that lasts until then. */
 void *world_allocate (size_t size);
 
+/* Begins with a pair that has no volumes. */
 void world_create (void);
+/* Starts a machine on which duet is installed, but not set up. */
+struct host *world_add_host (void);
+void world_stop_nodes (struct host *host);
+struct model_volume;
+
+/* A guest writes a block if the volume is served.  Returns that block. */
+unsigned world_write (struct model_volume *volume);
 /* Lets the nodes, the guests and the timers act. */
 void world_tick (void);
+/* NAME may also be an id or an address.  Returns NULL if no host has it. */
 struct host *world_find_host (const char *name);
 bool world_connects (const struct host *a, const struct host *b);
 /* Does not return if the calling process runs on HOST. */
 void world_cut_power (struct host *host, uint64_t for_ms);
+void world_lose_host (struct host *host);
+/* Replaces its disk by host->backup. */
+void world_restore_host (struct host *host);
 
 enum fault { FAULT_NONE, FAULT_FAILS, FAULT_NO_ANSWER, FAULT_DELAYED };
 
@@ -159,9 +261,12 @@ struct pipe {
 
 /* A command of the administrator, with all processes that it has started. */
 struct job {
-  const char *verb, *name;
-  bool erases, keeps;
-  struct pipe output;
+  const char *line, *verb, *name;
+  char **words;
+  bool erases, keeps, changes_hosts;
+  struct pipe output;  /* its errors */
+  json_t *advice;      /* all steps that it has printed, and perhaps others */
+  const char *changed; /* a file that describes the hosts, or NULL */
   /* What its transactions have done. */
   unsigned added, removed, renamed, moved;
   struct model_volume *volume;
@@ -169,19 +274,18 @@ struct job {
 
 struct process {
   pid_t pid;
-  struct host *host;
+  struct host *host, *parent_host;
   struct job *job; /* NULL: a timer or a unit */
   int (*run) (struct process *);
-  char **words;
+  char **words, **variables; /* the variables end where the words begin */
   struct pipe *input, *output;
   uint64_t began_ms, wakes_ms;
+  unsigned sleeps; /* so far */
   const void *awaited;
   bool is_done;
   bool has_changed; /* a unit or the record; faults are then more frequent */
   int status;       /* PEER_LOST if it was killed */
-  FILE *streams[3];
-  void *stack, *complaints;
-  ucontext_t context;
+  struct coroutine *coroutine; /* while it runs */
 };
 
 /* The process that runs now, or NULL. */
@@ -199,21 +303,33 @@ void process_wake (const void *event);
 int process_join (struct process *process);
 void process_kill (struct process *process);
 void process_kill_all (const struct host *host);
-/* Runs all processes until world_end. */
-_Noreturn void process_schedule (void);
+/* Lets the standard input end after TEXT, unless that is NULL. */
+void process_give_input (struct process *process, const char *text);
+/* Starts RUN without a host, and runs all processes until it has returned. */
+void process_schedule (int (*run) (struct process *));
 
 void pipe_write (struct pipe *pipe, const void *bytes, size_t size);
 /* Waits like read.  Returns -1 with EAGAIN if the writer stays silent. */
 ssize_t pipe_read (struct pipe *pipe, void *bytes, size_t size);
+/* Returns all that was written.  The caller frees it. */
+char *pipe_take (struct pipe *pipe);
 void pipe_close (struct pipe *pipe);
 
-/* ---------------------------------------------------------------- program.c */
+/* ---------------------------------------------- program.c, ssh.c, scripts.c */
 
 /* The main function of duetctl, with process->words. */
 int program_duetctl (struct process *process);
-/* Exchange the static variables of duetctl at each switch of processes. */
-void program_save (struct process *process);
-void program_restore (const struct process *process);
+/* The same for any program, and for bash. */
+int program_run (struct process *process);
+int scripts_run (struct process *process);
+/* Replaces a file durably.  It may crash, or fail with a message. */
+bool scripts_store (const char *path, const char *text);
+/* Returns the remote process, or NULL if the caller gets no answer.  The
+ * command may then still run.
+ */
+struct process *ssh_start (const char *const *words, const char *input);
+/* Returns the destination in a command line of ssh, and the words after it. */
+const char *const *ssh_skip_options (const char *const *words);
 
 /* ------------------------------------------------------------ descriptors.c */
 
@@ -231,25 +347,9 @@ struct descriptor {
 
 int descriptor_open (void);
 struct descriptor *descriptor_at (int fd);
+/* Returns a file that OWNER has locked, or NULL. */
+const char *descriptor_find_lock (const struct process *owner);
 void descriptor_close_all (const struct process *owner);
-
-/* ------------------------------------------------------------------- etcd.c */
-
-/* The key of a volume, which its nodes change. */
-struct generation_key {
-  uint64_t volume;
-  struct gen_id gen;
-  uint64_t members[2];
-  struct host *hosts[2];
-};
-
-void etcd_model_seed (json_t *record);
-const json_t *etcd_model_record (void);
-bool etcd_model_answers (const struct host *host);
-bool etcd_model_takes_writes (const struct host *host);
-/* A key that does not exist has no members. */
-struct generation_key *etcd_model_key (uint64_t volume);
-void etcd_model_tick (void);
 
 /* ------------------------------------------------ nodes.c, node-control.c */
 
@@ -271,6 +371,10 @@ struct node {
   char name[CONF_VOLUME], file[PATH_MAX];
   uint64_t key, serial;
   pid_t pid;
+  char *peer_address, *link_keys;
+  struct etcd *etcd;
+  struct model_key *etcd_key; /* NULL: not looked up yet */
+  struct model_volume *volume;
   struct inode *data, *meta, *index;
   /* In the metadata. */
   struct gen_record record;
@@ -279,7 +383,7 @@ struct node {
   /* In memory. */
   enum node_state state;
   struct node *peer; /* NULL: not connected */
-  bool is_paused, has_met_peer, needs_full_resync;
+  bool is_paused, has_met_peer, needs_full_resync, snapshots_fill_pool;
   uint64_t acts_ms, fetches_ms;
   json_t *verify;
   uint64_t verify_ends_ms;
@@ -300,6 +404,7 @@ bool node_start (const char *name, const struct volume_conf *conf, pid_t pid);
 void node_stop (struct node *node);
 bool node_read_record (const struct inode *meta, struct gen_record *record);
 /* These functions return false if the node refuses. */
+bool node_promote (struct node *node);
 bool node_pause (struct node *node);
 bool node_switch_over (struct node *to);
 bool node_snapshot_create (struct node *node, const char *name, uint64_t id);
@@ -309,6 +414,8 @@ struct model_snapshot *node_snapshot_find (struct model_snapshots *snapshots,
 void node_write (struct node *server, unsigned block, uint64_t write);
 /* Has one copy writes that the other lacks, and the other way round? */
 bool node_has_diverged (const struct node *node);
+/* Does its etcd answer, and name its generation? */
+bool node_is_confirmed (struct node *node);
 void nodes_tick (void);
 
 /* ------------------------------------------------------------------ units.c */
@@ -328,9 +435,16 @@ struct model_volume {
   char name[CONF_VOLUME];
   uint64_t writes[BLOCKS];             /* the newest ones; 0: nothing to keep */
   uint64_t snapshots[MODEL_SNAPSHOTS]; /* ids; 0: unused */
+  /* The newest generation, with the nodes and the hosts of its members. */
+  struct gen_id gen;
+  uint64_t members[2];
+  struct host *hosts[2];
   const struct job *creator;
-  bool is_recorded, is_created;
+  bool is_recorded, is_created, is_moving;
+  /* For drills: it has lost its last block; a verify finds a difference. */
+  bool is_shrunk, copies_differ;
   uint64_t renamed_ms, in_sync_ms;
+  uint64_t revision; /* of the record with its last change */
 };
 
 extern struct model_volumes {
@@ -342,13 +456,20 @@ extern struct model_volumes {
   for (struct model_volume *volume = model_volumes.list; \
        volume < model_volumes.list + model_volumes.count; volume++)
 
+#define entry_of(volume)                                      \
+  json_object_get (json_object_get (world.record, "volumes"), \
+                   id_text ((volume)->key, (char[ID_TEXT]){ "" }))
+
 struct model_volume *rules_volume (uint64_t key);
 /* Call this after the simulator itself has destroyed data. */
 void rules_note_damage (void);
 void rules_check_removed (const char *path);
 void rules_check_unused (const struct host *host, const char *path);
-void rules_check_record (struct job *job, const json_t *before,
-                         const json_t *after);
+/* Call this after the running process has replaced the file PATH. */
+void rules_note_change (const char *path);
+/* Takes the RECORD that ETCD has just stored. */
+void rules_check_record (struct job *job, struct model_etcd *etcd,
+                         json_t *record, bool is_first);
 void rules_check_status (const struct job *job, int status);
 void rules_check_name (const char *name);
 void rules_check_reported (const struct process *timer);
@@ -359,12 +480,8 @@ void rules_check_reported (const struct process *timer);
  * may call this.
  */
 char *health_find_problem (void);
+char *health_check_etcd (void);
 /* Has a host that is not lost a copy that could serve without --force? */
 bool health_has_current_copy (const struct model_volume *volume);
-
-/* ------------------------------------------------------------------ admin.c */
-
-/* The whole run, for process_start. */
-int admin_run (struct process *process);
 
 #endif /* DUET_CLUSTER_SIM_WORLD_H */

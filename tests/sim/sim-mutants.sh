@@ -161,13 +161,15 @@ hunt ()
 # Like hunt, in the simulator of a cluster.
 hunt_in_cluster ()
 {
-  local name=$1 seeds line
+  local name=$1 seeds line drill
   seeds=$(field "$name" seeds)
-  line=$("$work/$name/sim" --seeds "${seeds:-$seeds_default}" |
+  drill=--drill=$(field "$name" drill)
+  line=$("$work/$name/sim" "$drill" --seeds "${seeds:-$seeds_default}" |
            sed -n 's/^FAILED seed //p') || true
   if [ -z "$line" ]; then
     echo "- ${seeds:-$seeds_default} SURVIVED"
-  elif "$build/cluster-sim" --seed "${line%%:*}" > "$work/$name/plain.log"; then
+  elif "$build/cluster-sim" "$drill" --seed "${line%%:*}" \
+      > "$work/$name/plain.log"; then
     echo "cluster ${line%%:*} ${line#*: }"
   else
     echo "cluster - FAILS WITHOUT IT: $line"

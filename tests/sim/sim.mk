@@ -46,11 +46,11 @@ sim-built: $(BUILD)/sim
 # Planted bugs that the simulator must catch; MUTANTS: only these.
 MUTANTS ?=
 # A mutated source is compiled in another folder, but needs the same headers.
-own_folders = $(addprefix -I,$(sort $(dir $(PURE) $(CLUSTER_SRC))))
+own_folders = $(addprefix -I,$(sort $(dir $(PURE) $(CLUSTER_MUTABLE))))
 mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   STORY_OBJECTS='$(call checkobj,$(STORY_SRC) $(WORLD_SRC))' \
   SOURCES='$(PURE)' CLUSTER_OBJECTS='$(CLUSTER_SIM_OBJ)' \
-  CLUSTER_SOURCES='$(CLUSTER_SRC) $(filter replicator/duetctl/%,$(PURE))' \
+  CLUSTER_SOURCES='$(CLUSTER_MUTABLE) $(filter replicator/duetctl/%,$(PURE))' \
   CLUSTER_LIBS='$(CLUSTER_SIM_LIBS)' \
   LIBS='$(BUILD)/libduet-check.a $(LIBS_CORE) $(LIBS_CHECK)' \
   COMPILE='$(CC) $(CPPFLAGS_ALL) $(own_folders) -DDUET_CHECK=1 \

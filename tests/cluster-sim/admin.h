@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * admin.h: the administrator, who is a process without a host.
+ */
+#ifndef DUET_CLUSTER_SIM_ADMIN_H
+#define DUET_CLUSTER_SIM_ADMIN_H
+
+#include "world.h"
+
+/* ------------------------------------------------------------------ admin.c */
+
+/* For process_schedule: makes all hosts a cluster, and switches them off. */
+int admin_set_up (struct process *process);
+/* For process_schedule: the run of one seed. */
+int admin_run (struct process *process);
+/* Returns a machine that has never been a host of the cluster. */
+struct host *admin_spare_host (void);
+
+/* ---------------------------------------------------------------- command.c */
+
+/* These choose among the hosts of the record.  Never call two of them in one
+ * expression, because the compiler would choose their order.
+ */
+struct host *any_host (void);
+struct host *any_running_host (void);
+/* Prefers a running host other than EXCEPT. */
+struct host *any_other_host (const struct host *except);
+/* Prefers a host with a copy. */
+struct host *any_busy_host (void);
+/* Returns NULL if the record has no volume. */
+struct model_volume *any_volume (void);
+/* Returns NULL if no node serves the chosen volume. */
+struct node *any_node (void);
+
+struct process *command_start (struct host *host, const char *line);
+#define command(host, ...) \
+  command_start (host, files_text ("duetctl " __VA_ARGS__))
+/* Returns the exit status. */
+int command_await (struct process *process);
+void command_await_all (void);
+void command_expect_success (struct process *process);
+/* The running command gets its answer after a while. */
+void command_answer_question (void);
+
+/* ----------------------------------------------------------------- drills.c */
+
+/* The name of the drill that each seed runs, or "". */
+extern const char *drills_wanted;
+
+void drills_run_one (void);
+
+/* --------------------------------------------------------------- recovery.c */
+
+void recovery_end_faults (void);
+/* Returns the problem that is left after at most MS, or NULL. */
+char *recovery_wait (char *(*find_problem) (void), uint64_t ms);
+/* Returns when the cluster is healthy. */
+void recovery_follow_advice (void);
+
+#endif /* DUET_CLUSTER_SIM_ADMIN_H */

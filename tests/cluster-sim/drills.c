@@ -1,0 +1,456 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * drills.c: one misfortune strikes a healthy cluster, at a random time and
+ * place.  No call fails meanwhile, so a drill can demand more than a run with
+ * random faults: that a command succeeds, or that none is needed.
+ */
+#include "admin.h"
+
+enum {
+  REBUILD_MS = 60 * SECOND,
+  PATIENCE_MS = 200 * SECOND,
+  FOREVER_MS = 100000 * SECOND,
+};
+
+const char *drills_wanted = "";
+
+/* Each drill gets a node that is in sync. */
+typedef void drill (struct node *node);
+
+static void
+expect_without_command (char *(*find_problem) (void) )
+{
+  CLEANUP_FREE char *problem = recovery_wait (find_problem, PATIENCE_MS);
+
+  require (problem == NULL, "unattended: %s", problem);
+}
+
+static struct host *
+any_member_host (void)
+{
+  return world.etcd->members[pick (world.etcd->member_count)].host;
+}
+
+/* ------------------------------------------------------------------- copies */
+
+/* The host of NODE returns after its copy was rebuilt elsewhere. */
+static void
+supersede (struct node *node)
+{
+  world_cut_power (node->host, REBUILD_MS);
+  process_sleep (REBUILD_MS);
+}
+
+static void
+supersede_last_snapshot (struct node *node)
+{
+  node->volume->snapshots[0] = splitmix_next (&world.random) | 1;
+  node_snapshot_create (node, "daily", node->volume->snapshots[0]);
+  node_snapshots (node->peer)->count = 0;
+  supersede (node);
+}
+
+static void
+supersede_last_good_block (struct node *node)
+{
+  node->peer->data->bad_blocks |= 1u << world_write (node->volume);
+  supersede (node);
+}
+
+/* The peer is restored from a backup, and serves old data. */
+static void
+supersede_newest_write (struct node *node)
+{
+  struct host *other = node->peer->host;
+
+  other->backup = disk_copy_durable (other->disk);
+  world_write (node->volume);
+  world_cut_power (other, 0);
+  other->disk = other->backup;
+  world.has_restored = true;
+  supersede (node);
+}
+
+/* The superseded copy is then the only complete one. */
+static void
+lose_source_of_rebuild (struct node *node)
+{
+  struct host *source = node->peer->host;
+
+  world_write (node->volume);
+  world_cut_power (node->host, FOREVER_MS);
+  for (uint64_t until_ms = world.now_ms + PATIENCE_MS;
+       has_key (entry_hosts (entry_of (node->volume)), node->host->id);
+       process_sleep (20))
+    require (world.now_ms < until_ms, "unattended: %s is not rebuilt",
+             node->name);
+  world_lose_host (source);
+  recovery_end_faults ();
+  process_sleep (30 * SECOND);
+  struct process *removal = command (node->host, "host remove %s --force --yes",
+                                     source->name);
+
+  command_await (removal);
+  CLEANUP_FREE char *plan = pipe_take (removal->output);
+
+  /* The rebuild of another volume may cause a refusal without a plan. */
+  require (plan[0] == '\0' || strstr (plan, "." COPY_SUPERSEDED) != NULL,
+           "report: a forced removal does not name the superseded copy");
+}
+
+static struct process *
+start_move (const struct node *node)
+{
+  return command (any_running_host (), "move %s --from=%s", node->name,
+                  node->host->name);
+}
+
+/* Waits until the first round of MOVE has sent the last block of NODE. */
+static void
+await_first_round (const struct process *move, const struct node *node)
+{
+  for (; !move->is_done; process_sleep (1))
+    host_foreach (host)
+      disk_foreach (file, host->disk)
+        if (ends_with (file->path, "." COPY_NEW) &&
+            disk_read_block (file->inode, BLOCKS - 1) != 0)
+          return;
+  violation ("status: the move of %s sends nothing", node->name);
+}
+
+/* A rollback to a smaller size zeroes the end of the file. */
+static void
+roll_back_during_move (struct node *node)
+{
+  while (world_write (node->volume) != BLOCKS - 1)
+    ;
+  struct process *move = start_move (node);
+
+  await_first_round (move, node);
+  node->volume->is_shrunk = true;
+  node->volume->writes[BLOCKS - 1] = 0;
+  disk_write_block (node->data, BLOCKS - 1, 0);
+  disk_write_block (node->peer->data, BLOCKS - 1, 0);
+  command_expect_success (move);
+}
+
+/* The new copy gets a wrong block, which only a comparison can show. */
+static void
+move_onto_faulty_disk (struct node *node)
+{
+  bool has_old_copy = false;
+
+  world_write (node->volume);
+  node->volume->copies_differ = true;
+  require (command_await (start_move (node)) != EXIT_OK,
+           "status: a move succeeds, but the copies differ");
+  process_sleep (REBUILD_MS);
+  disk_foreach (file, node->host->disk)
+    has_old_copy |= ends_with (file->path, "." COPY_SUPERSEDED);
+  require (has_old_copy,
+           "data: the old copy is deleted, but the others differ");
+  node->volume->copies_differ = false;
+}
+
+/* Behind an older snapshot, those of a move keep their content. */
+static void
+move_from_tight_pool (struct node *node)
+{
+  node_snapshot_create (node, "daily", splitmix_next (&world.random) | 1);
+  node->snapshots_fill_pool = true;
+  command_expect_success (start_move (node));
+  require (node->volume->members[0] != node->record.node &&
+             node->volume->members[1] != node->record.node,
+           "room: a move goes on with snapshots that fill the pool");
+}
+
+static void
+move_with_bad_block (struct node *node)
+{
+  struct inode *data = pick (2) ? node->data : node->peer->data;
+
+  data->bad_blocks |= 1u << world_write (node->volume);
+  command_expect_success (start_move (node));
+}
+
+static void
+create_beside_read_only_pool (struct node *node UNUSED)
+{
+  struct host *host = any_host ();
+
+  host->trouble_ends_ms[POOL_READ_ONLY] = world.now_ms + FOREVER_MS;
+  process_sleep (15 * SECOND);
+  command_expect_success (command (any_running_host (), "create new 1M"));
+  recovery_end_faults ();
+}
+
+/* The rule for the record forbids this deletion. */
+static void
+delete_template_after_return (struct node *node)
+{
+  struct host *host = node->host;
+
+  command_expect_success (command (host, "create base-7-disk-0 1M"));
+  world_cut_power (host, FOREVER_MS);
+  command_expect_success (
+    command (any_running_host (), "create vm-8-disk-0.base-7-disk-0 1M"));
+  host->trouble_ends_ms[HOST_OFF] = 0;
+  process_sleep (200);
+  command_await (command (host, "delete base-7-disk-0 --data --yes"));
+}
+
+/* --------------------------------------------------------------------- etcd */
+
+static void
+lose_member (struct node *node UNUSED)
+{
+  if (pick (2))
+    world_lose_host (any_member_host ());
+  else
+    quorum_lose_data (any_member_host ());
+  if (world.host_count > 3)
+    expect_without_command (health_check_etcd);
+}
+
+static void
+lose_quorum (struct node *node UNUSED)
+{
+  bool loses_hosts = pick (2);
+  const struct host *survivor = any_member_host ();
+
+  member_foreach (member,
+                  world.etcd) if (member->host != survivor && loses_hosts)
+    world_lose_host (member->host);
+  else if (member->host != survivor) quorum_lose_data (member->host);
+}
+
+/* These two last until the administrator follows an advice. */
+static void
+close_ports (struct node *node UNUSED)
+{
+  any_member_host ()->trouble_ends_ms[PORTS_CLOSED] = world.now_ms + FOREVER_MS;
+}
+
+static void
+fill_etcd (struct node *node UNUSED)
+{
+  world.etcd->full_until_ms = world.now_ms + FOREVER_MS;
+}
+
+/* -------------------------------------------------------------------- hosts */
+
+static void
+service_host (struct node *node)
+{
+  enum { AWAY_MS = 100 * SECOND };
+  struct host *host = node->host;
+  struct model_etcd before = *world.etcd;
+
+  command_expect_success (
+    command (any_running_host (), "host maintenance %s", host->name));
+  world_cut_power (host, AWAY_MS);
+  process_sleep (AWAY_MS);
+  command_expect_success (
+    command (any_running_host (), "host maintenance --wait"));
+  require (has_key (entry_hosts (entry_of (node->volume)), host->id),
+           "maintenance: %s has lost its copy", host->name);
+  for (size_t i = 0; i < before.member_count; i++)
+    require (is_word (before.members[i].id, world.etcd->members[i].id),
+             "maintenance: %s has lost its member of etcd", host->name);
+}
+
+static void
+remove_dead_host_without_room (struct node *node)
+{
+  host_foreach (host)
+    host->trouble_ends_ms[POOL_TIGHT] = world.now_ms + FOREVER_MS;
+  for (int i = 0; i < 4 * BLOCKS; i++)
+    world_write (node->volume);
+  world_lose_host (node->host);
+  process_sleep (REBUILD_MS);
+  command_expect_success (
+    command (any_running_host (), "host remove %s --yes", node->host->name));
+  recovery_end_faults ();
+}
+
+static char *
+find_host_with_previous_etcd (void)
+{
+  host_foreach (host)
+    if (!host->is_lost && is_recorded_host (host) &&
+        quorum_find (disk_text (host->disk, PAIR_FILE)) != world.etcd)
+      return format_text ("%s uses a previous etcd", host->name);
+  return NULL;
+}
+
+static char *
+find_volume_without_service (void)
+{
+  model_volume_foreach (volume)
+    for (int i = 0; i < 2; i++)
+      if (volume->hosts[i] != NULL && volume->hosts[i]->is_on &&
+          node_find_server (volume->key) == NULL)
+        return format_text ("%s is not served", volume->name);
+  return NULL;
+}
+
+static struct process *
+start_removal (struct host *host)
+{
+  host->is_unwanted = true;
+  return command (any_other_host (host), "host remove %s --yes", host->name);
+}
+
+static void
+restore_to_before_removal (struct node *node UNUSED)
+{
+  struct host *removed = any_host (), *host = any_other_host (removed);
+
+  host->backup = disk_copy_durable (host->disk);
+  command_expect_success (start_removal (removed));
+  world_restore_host (host);
+  if (world.host_count > 3)
+    expect_without_command (find_host_with_previous_etcd);
+}
+
+/* All hosts have the new pair.conf, but their nodes use the previous etcd.  The
+ * host of the command stays off for long.
+ */
+static void
+black_out_during_removal (struct node *node UNUSED)
+{
+  struct model_etcd *previous = world.etcd;
+  struct process *removal = start_removal (any_host ());
+
+  while (!removal->is_done && world.etcd == previous)
+    process_sleep (10);
+  for (char *problem;
+       !removal->is_done && (problem = find_host_with_previous_etcd ()) != NULL;
+       free (problem))
+    process_sleep (10);
+  process_sleep (pick (300));
+  host_foreach (host)
+    world_cut_power (host, host == removal->host ? FOREVER_MS : 0);
+  process_sleep (SECOND);
+  if (quorum_exists (previous) && quorum_exists (world.etcd))
+    expect_without_command (find_volume_without_service);
+  if (pick (2))
+    world_lose_host (removal->host);
+  recovery_end_faults ();
+}
+
+/* A host fails after any step of a change. */
+static void
+interrupt_change (struct node *node)
+{
+  const char *spare = admin_spare_host ()->name;
+  struct process *change = pick (3) != 0
+    ? start_removal (any_host ())
+    : command (node->host, "host add root@%s --yes", spare);
+
+  while (!change->is_done && change->job->changed == NULL)
+    process_sleep (10);
+  process_sleep (pick (2 * SECOND));
+  struct host *host = pick (2) ? change->host : any_host ();
+
+  if (pick (2))
+    world_lose_host (host);
+  else
+    world_cut_power (host, pick (REBUILD_MS));
+  recovery_end_faults ();
+}
+
+/* Changes the address of HOST, and its line in the pair.conf of EDITOR. */
+static void
+renumber (struct host *host, struct host *editor)
+{
+  const char *text = disk_text (editor->disk, PAIR_FILE);
+  const char *line = strstr (text, files_text ("node=%s ", host->name));
+
+  snprintf (host->address, ADDRESS_TEXT, "198.51.100.%s", host->name + 1);
+  text = files_text ("%.*snode=%s %s%s", (int) (line - text), text, host->name,
+                     host->address, strchr (line, '\n'));
+  disk_store (editor->disk, PAIR_FILE, text, strlen (text));
+}
+
+static void
+change_addresses (struct node *node)
+{
+  struct host *editor = any_host ();
+  bool changes_all = pick (2);
+
+  host_foreach (host)
+    if (changes_all || host == node->host)
+      renumber (host, editor);
+  process_sleep (pick (REBUILD_MS));
+  if (pick (2)) {
+    struct process *first = command (editor, "apply --yes");
+
+    process_await (first, pick (REBUILD_MS));
+    process_kill (first);
+  }
+  command_expect_success (command (editor, "apply --yes"));
+}
+
+static void
+change_keys (struct node *node)
+{
+  struct process *change = command (any_running_host (),
+                                    "apply --new-keys --yes");
+
+  if (pick (2)) {
+    command_expect_success (change);
+    return;
+  }
+  process_sleep (pick (10 * SECOND));
+  world_cut_power (node->host, pick (REBUILD_MS));
+  command_await (change);
+}
+
+#define DRILL(name) \
+  {                 \
+#name, name     \
+  }
+
+void
+drills_run_one (void)
+{
+  static const struct {
+    const char *name;
+    drill *run;
+  } drills[] = {
+    DRILL (supersede_last_snapshot),
+    DRILL (supersede_last_good_block),
+    DRILL (supersede_newest_write),
+    DRILL (lose_source_of_rebuild),
+    DRILL (move_with_bad_block),
+    DRILL (move_onto_faulty_disk),
+    DRILL (move_from_tight_pool),
+    DRILL (roll_back_during_move),
+    DRILL (create_beside_read_only_pool),
+    DRILL (delete_template_after_return),
+    DRILL (lose_member),
+    DRILL (lose_quorum),
+    DRILL (close_ports),
+    DRILL (fill_etcd),
+    DRILL (service_host),
+    DRILL (remove_dead_host_without_room),
+    DRILL (restore_to_before_removal),
+    DRILL (black_out_during_removal),
+    DRILL (interrupt_change),
+    DRILL (change_addresses),
+    DRILL (change_keys),
+  };
+  const unsigned count = sizeof drills / sizeof drills[0];
+  unsigned chosen = pick (count);
+
+  for (unsigned i = 0; !starts_with (drills[chosen].name, drills_wanted); i++) {
+    require (i < count, "there is no drill %s", drills_wanted);
+    chosen = i;
+  }
+  recovery_end_faults ();
+  expect_without_command (health_find_problem);
+  process_sleep (12 * SECOND);
+  trace ("DRILL %s", drills[chosen].name);
+  drills[chosen].run (any_node ());
+}

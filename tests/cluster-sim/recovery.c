@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * recovery.c: the faults end, and the administrator does what duet advises.
+ * The administrator knows which hosts are lost, and nothing else.
+ */
+#include "admin.h"
+#include "health/cluster-view.h"
+
+enum {
+  POLL_MS = 2 * SECOND,
+  ROUND_MS = 24 * SECOND, /* between two looks at the list */
+  ROUNDS = 16,
+  REFUSALS = 4, /* so many refusals are followed in a round */
+};
+
+static const struct job *last_refusal;
+
+static void
+undo_edits (struct host *host)
+{
+  disk_foreach (file, host->disk) {
+    uint8_t *line = ends_with (file->path, ".conf")
+      ? memmem (file->inode->bytes, file->inode->size, BAD_SETTING,
+                strlen (BAD_SETTING))
+      : NULL;
+
+    if (line != NULL)
+      *line = '#';
+  }
+}
+
+/* After such a fault, systemd or the administrator starts the failed nodes. */
+void
+recovery_end_faults (void)
+{
+  trace ("THE FAULTS END");
+  world.fault_odds = 0;
+  world.etcd_down_until_ms = 0;
+  for (size_t i = 0; i < world.etcd_count; i++)
+    world.etcds[i].full_until_ms = 0;
+  host_foreach (host) {
+    memset (host->trouble_ends_ms, 0, sizeof host->trouble_ends_ms);
+    undo_edits (host);
+  }
+  command_await_all ();
+  host_foreach (host)
+    if (host->is_on)
+      process_start (host, systemctl_start_nodes, NULL);
+}
+
+/* The administrator has saved these files, or does not need them. */
+static void
+delete_by_hand (struct host *host, const char *start)
+{
+  trace ("ADVICE on %s: rm -r %s*", host->name, start);
+  rules_check_unused (host, start);
+  disk_remove_all (host->disk, start);
+  rules_note_damage ();
+}
+
+/* ------------------------------------------------------------------- advice */
+
+/* NAMES are separated by blanks. */
+static bool
+names_host (const char *names, const struct host *host)
+{
+  return strstr (files_text (" %s ", names), files_text (" %s ", host->name)) !=
+    NULL;
+}
+
+/* Is the condition in the text of STEP true? */
+static bool
+applies (const json_t *step)
+{
+  int lost = 0, wanted = 0;
+
+  host_foreach (host)
+    if (names_host (text_at (step, "about"), host)) {
+      lost += host->is_lost;
+      wanted += !host->is_lost && !host->is_unwanted && is_recorded_host (host);
+    }
+  if (text_is (step, "id", "remove-lost"))
+    return lost > 0;
+  if (text_is (step, "id", "give-up"))
+    return wanted == 0;
+  return !text_is (step, "id", "continue-addition") || lost == 0;
+}
+
+/* Returns the command that removes the lost hosts of HOST, or NULL. */
+static char *
+format_removal (const struct host *host)
+{
+  CLEANUP_FREE char *names = NULL;
+
+  host_foreach (one)
+    if (one->is_lost &&
+        strstr (disk_text (host->disk, PAIR_FILE),
+                files_text ("node=%s ", one->name)) != NULL)
+      format_append (&names, " %s", one->name);
+  return names != NULL ? format_text ("duetctl host remove%s --yes", names)
+                       : NULL;
+}
+
+/* Returns the command line for a STEP that HOST has printed, or NULL. */
+static char *
+format_command (const struct host *host, const json_t *step)
+{
+  const char *line = text_at (step, "command");
+
+  if (!starts_with (line, "duetctl ") || text_is (step, "id", "verify") ||
+      !applies (step))
+    return NULL;
+  if (text_is (step, "id", "remove-any-lost"))
+    return format_removal (host);
+  if (text_is (step, "id", "add-host"))
+    return format_text ("duetctl host add root@%s --yes",
+                        admin_spare_host ()->name);
+  return format_text (starts_with (line, "duetctl move") ? "%s" : "%s --yes",
+                      line);
+}
+
+/* Returns any command of ADVICE that is not among those that were TRIED. */
+static char *
+choose_command (const struct host *host, const json_t *advice,
+                const json_t *tried)
+{
+  size_t count = json_array_size (advice), first = count > 0 ? pick (count) : 0;
+
+  for (size_t i = 0; i < count; i++) {
+    char *line = format_command (host,
+                                 json_array_get (advice, (first + i) % count));
+
+    if (line != NULL && !list_has_text (tried, line))
+      return line;
+    free (line);
+  }
+  return NULL;
+}
+
+/* Runs a command of ADVICE.  If that is refused, follows the refusal. */
+static void
+run_advised (struct host *host, json_t *advice)
+{
+  json_auto_t *tried = json_array ();
+
+  for (int i = 0; i <= REFUSALS; i++) {
+    CLEANUP_FREE char *line = choose_command (host, advice, tried);
+
+    if (line == NULL)
+      return;
+    struct process *process = command_start (host, line);
+    const struct job *job = process->job;
+
+    if (command_await (process) == EXIT_OK)
+      return;
+    last_refusal = job;
+    json_array_append_new (tried, json_string (line));
+    json_array_clear (advice);
+    list_foreach (step, job->advice)
+      if (strstr (job->output.bytes, text_at (step, "text")) != NULL)
+        json_array_append (advice, step);
+  }
+}
+
+/* Does the STEP for a PROBLEM, if it needs no command of duet. */
+static void
+act_by_hand (const json_t *problem, const json_t *step)
+{
+  const char *subject = text_at (problem, "subject");
+  struct host *host = world_find_host (
+    files_text ("%.*s", (int) strcspn (subject, ":"), subject));
+
+  if (host == NULL || !host->is_on)
+    return;
+  if (text_is (step, "id", "delete-files") ||
+      text_is (step, "id", "move-files"))
+    delete_by_hand (host, text_at (step, "about"));
+  if (text_is (step, "id", "open-ports"))
+    host->trouble_ends_ms[PORTS_CLOSED] = 0;
+}
+
+/* Follows the problems that "duetctl list" shows on HOST. */
+static void
+follow_problems (struct host *host)
+{
+  json_auto_t *view = disk_load (host->disk, CLUSTER_VIEW_FILE);
+  json_auto_t *advice = json_array ();
+
+  list_foreach (problem, json_object_get (view, "problems")) {
+    trace ("PROBLEM on %s: %s: %s", host->name, text_at (problem, "subject"),
+           text_at (problem, "text"));
+    list_foreach (step, json_object_get (problem, "advice")) {
+      act_by_hand (problem, step);
+      json_array_append (advice, step);
+    }
+  }
+  run_advised (host, advice);
+}
+
+/* Such a volume needs a decision that no advice can make.  Until then, it holds
+ * back each change of the hosts.
+ */
+static void
+delete_volumes_without_current_copy (struct host *host)
+{
+  model_volume_foreach (volume)
+    if (volume->is_recorded && !health_has_current_copy (volume))
+      command_await (command (host, "delete %s --data --yes", volume->name));
+}
+
+char *
+recovery_wait (char *(*find_problem) (void), uint64_t ms)
+{
+  for (uint64_t until_ms = world.now_ms + ms;; process_sleep (POLL_MS)) {
+    char *problem = find_problem ();
+
+    if (problem == NULL || world.now_ms >= until_ms)
+      return problem;
+    free (problem);
+  }
+}
+
+void
+recovery_follow_advice (void)
+{
+  struct host *host = any_running_host ();
+
+  for (int round = 0;; round++) {
+    CLEANUP_FREE char *problem = recovery_wait (health_find_problem, ROUND_MS);
+
+    if (problem == NULL)
+      return;
+    require (round < ROUNDS, "recovery: %s; the last refusal: %s", problem,
+             last_refusal != NULL ? last_refusal->output.bytes : "none");
+    do
+      host = &world.hosts[(host - world.hosts + 1) % world.host_count];
+    while (!host->is_on || !is_recorded_host (host));
+    if (last_refusal != NULL &&
+        strstr (last_refusal->output.bytes, "Repair that first") != NULL)
+      delete_volumes_without_current_copy (host);
+    follow_problems (host);
+  }
+}
