@@ -8,7 +8,7 @@
 
 #include "cluster.h"
 
-/* For the timer, if it cannot read the record. */
+/* For the timer, if it cannot read the record, or has dropped a frozen one. */
 void catch_up_run (struct cluster *cluster);
 /* Answers the REQUEST of such a host. */
 json_t *catch_up_answer (struct cluster *cluster, const json_t *request);

@@ -81,6 +81,11 @@ run_scheduled (void)
     return EXIT_UNREACHABLE;
   report_problems (&cluster, problems);
   report_publish (&cluster);
+  /* The other hosts may have left this etcd, although it still answers. */
+  if (is_true (cluster.record, "frozen") && !task_is_locked (PAIR_NAME)) {
+    json_decrefp (&cluster.record);
+    catch_up_run (&cluster);
+  }
   return EXIT_OK;
 }
 
