@@ -63,7 +63,7 @@ describe (const struct node *node)
 
   return json_pack (
     "{s:s, s:s, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
-    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*}",
+    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*, s:O*}",
     "state", state_of (node), "reason", state_of (node), "serving",
     node_serves (node), "healthy",
     node->state == NODE_IN_SYNC || node->state == NODE_SOLO, "unconfirmed",
@@ -78,7 +78,7 @@ describe (const struct node *node)
     count_missing (node) + (peer != NULL ? count_missing (peer) : 0),
     "unreadable", "ranges", list_ranges (node->unreadable_blocks), "arbiter",
     "reached", has_etcd, "reason", has_etcd ? NULL : "no answer", "space",
-    space);
+    space, "compared", node->verify);
 }
 
 /* ---------------------------------------------------------------- snapshots */

@@ -18,6 +18,7 @@
 # BUILD and JOBS as for run.sh; SEEDS: for each mode that a mutant names,
 # unless its own line says more.
 set -euo pipefail
+export LC_ALL=C # bash is much slower at patterns in UTF-8
 cd "$(dirname "$0")/../.."
 
 list=tests/sim/mutants.txt
