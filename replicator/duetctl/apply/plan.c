@@ -74,9 +74,7 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
      (conf_is_cluster (apply->pair) && is_true (other, "runs") &&
       !survey_changes_arbiter (other)));
 
-  if (string_at (volume, "refused") != NULL)
-    complain ("%s on %s: %s", name, here, string_at (volume, "refused"));
-  else if (loses_key (apply, volume))
+  if (loses_key (apply, volume))
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
               name, here);
@@ -120,6 +118,10 @@ plan_check (const struct apply *apply)
     object_foreach (name, entry, volumes_of (host)) {
       struct apply_volume volume = survey_find_nodes (apply, name);
 
+      /* In a cluster, this may be a host without a copy. */
+      if (string_at (entry, "refused") != NULL)
+        return fail_with (false, "%s on %s: %s", name, host->node->name,
+                          string_at (entry, "refused"));
       if (!check_node (apply, &volume, host == volume.hosts[1]))
         return false;
     }

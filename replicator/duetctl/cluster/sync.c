@@ -137,7 +137,7 @@ refuse_leftover (const char *file)
                         "%s is left from a deleted volume of this name.", file);
 }
 
-/* If VOLUME has its data and metadata, files of the new NAME are not its own. */
+/* If VOLUME has its data and metadata, the files of NAME are not its own. */
 static bool
 check_new_name (const struct volume *volume, const char *name)
 {
