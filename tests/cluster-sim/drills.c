@@ -218,10 +218,11 @@ lose_quorum (struct node *node UNUSED)
   bool loses_hosts = pick (2);
   const struct host *survivor = any_member_host ();
 
-  member_foreach (member,
-                  world.etcd) if (member->host != survivor && loses_hosts)
-    world_lose_host (member->host);
-  else if (member->host != survivor) quorum_lose_data (member->host);
+  member_foreach (member, world.etcd)
+    if (member->host != survivor && loses_hosts)
+      world_lose_host (member->host);
+    else if (member->host != survivor)
+      quorum_lose_data (member->host);
 }
 
 /* These two last until the administrator follows an advice. */
@@ -238,6 +239,12 @@ fill_etcd (struct node *node UNUSED)
 }
 
 /* -------------------------------------------------------------------- hosts */
+
+static void
+leave_question_open (struct node *node)
+{
+  command_await (command (node->host, "host add"));
+}
 
 static void
 service_host (struct node *node)
@@ -309,6 +316,14 @@ restore_to_before_removal (struct node *node UNUSED)
   host->backup = disk_copy_durable (host->disk);
   command_expect_success (start_removal (removed));
   world_restore_host (host);
+  if (pick (2)) {
+    process_sleep (5 * SECOND);
+    struct process *repair = command (any_other_host (host), "host add --yes");
+
+    command_await (repair);
+    require (list_find (repair->job->advice, "about", removed->name) == NULL,
+             "record: a restore brings the removed %s back", removed->name);
+  }
   if (world.host_count > 3)
     expect_without_command (find_host_with_previous_etcd);
 }
@@ -433,6 +448,7 @@ drills_run_one (void)
     DRILL (lose_quorum),
     DRILL (close_ports),
     DRILL (fill_etcd),
+    DRILL (leave_question_open),
     DRILL (service_host),
     DRILL (remove_dead_host_without_room),
     DRILL (restore_to_before_removal),

@@ -39,7 +39,9 @@ revision_of (const struct model_key *key)
 static struct model_key *
 find_key (struct model_etcd *etcd, const char *name)
 {
-  key_foreach (key, etcd) if (is_word (key->name, name)) return key;
+  key_foreach (key, etcd)
+    if (is_word (key->name, name))
+      return key;
   require (etcd->key_count < KEYS_MAX, "etcd has too many keys");
   etcd->keys[etcd->key_count].name = strdup (name);
   return &etcd->keys[etcd->key_count++];
@@ -111,12 +113,12 @@ read_range (const struct call *call)
   json_t *pairs = json_array ();
   const char *start = text_at (call->request, "key");
 
-  key_foreach (key,
-               call->etcd) if (exists (key) && starts_with (key->name, start))
-    json_array_append_new (
-      pairs,
-      json_pack ("{s:O, s:o}", "value", key->text, "mod_revision",
-                 json_sprintf ("%" PRIu64, key->revision)));
+  key_foreach (key, call->etcd)
+    if (exists (key) && starts_with (key->name, start))
+      json_array_append_new (
+        pairs,
+        json_pack ("{s:O, s:o}", "value", key->text, "mod_revision",
+                   json_sprintf ("%" PRIu64, key->revision)));
   return json_pack ("{s:o}", "kvs", pairs);
 }
 
@@ -191,13 +193,12 @@ swap_value (const struct call *call)
 static json_t *
 delete_keys (const struct call *call)
 {
-  key_foreach (key, call->etcd) if (text_is (call->request, "key", key->name) ||
-                                    (key->lease != 0 &&
-                                     key->lease == id_at (call->request, "ID")))
-  {
-    trace ("KEY %s in %s is deleted", key->name, call->etcd->id);
-    key->expires_ms = 0;
-  }
+  key_foreach (key, call->etcd)
+    if (text_is (call->request, "key", key->name) ||
+        (key->lease != 0 && key->lease == id_at (call->request, "ID"))) {
+      trace ("KEY %s in %s is deleted", key->name, call->etcd->id);
+      key->expires_ms = 0;
+    }
   return json_object ();
 }
 

@@ -153,12 +153,10 @@ health_check_etcd (void)
 {
   if (world.etcd->member_count != 3 || world.etcd->full_until_ms > world.now_ms)
     return strdup ("etcd lacks a member, or refuses writes");
-  member_foreach (member, world.etcd) if (
-    member->is_learner || !quorum_is_connected (member) ||
-    has_trouble (
-      member->host,
-      PORTS_CLOSED)) return format_text ("etcd's member at %s does not work",
-                                         member->address);
+  member_foreach (member, world.etcd)
+    if (member->is_learner || !quorum_is_connected (member) ||
+        has_trouble (member->host, PORTS_CLOSED))
+      return format_text ("etcd's member at %s does not work", member->address);
   return is_true (world.record, "frozen") ? strdup ("the record is frozen")
                                           : NULL;
 }

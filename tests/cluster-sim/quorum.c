@@ -16,8 +16,9 @@
 struct model_etcd *
 quorum_find (const char *text)
 {
-  instance_foreach (etcd) if (text != NULL &&
-                              strstr (text, etcd->id) != NULL) return etcd;
+  instance_foreach (etcd)
+    if (text != NULL && strstr (text, etcd->id) != NULL)
+      return etcd;
   return NULL;
 }
 
@@ -40,8 +41,9 @@ has_majority (struct model_etcd *etcd, const struct member *except)
 {
   int balance = 0;
 
-  member_foreach (member, etcd) if (!member->is_learner && member != except)
-    balance += quorum_is_connected (member) ? 1 : -1;
+  member_foreach (member, etcd)
+    if (!member->is_learner && member != except)
+      balance += quorum_is_connected (member) ? 1 : -1;
   return balance > 0;
 }
 
@@ -67,35 +69,37 @@ quorum_reach (const struct etcd *client)
     ? disk_text (client->host->disk, client->list)
     : "";
 
-  member_foreach (
-    member,
-    client->instance) if (!member->is_learner &&
-                          accepts (member, client->host) &&
-                          strstr (listed[0] != '\0' ? listed : client->urls,
-                                  member->url) != NULL) return member;
+  member_foreach (member, client->instance)
+    if (!member->is_learner && accepts (member, client->host) &&
+        strstr (listed[0] != '\0' ? listed : client->urls, member->url) != NULL)
+      return member;
   return NULL;
 }
 
 bool
 quorum_has_open_port (const struct host *host, unsigned port)
 {
-  instance_foreach (etcd) member_foreach (
-    member, etcd) if (member->host == host && port - member->port < 2 &&
-                      accepts (member, running->host)) return true;
+  instance_foreach (etcd)
+    member_foreach (member, etcd)
+      if (member->host == host && port - member->port < 2 &&
+          accepts (member, running->host))
+        return true;
   return false;
 }
 
 static void
 stop_member (struct model_etcd *etcd, const struct host *host)
 {
-  member_foreach (member, etcd) if (member->host == host)
-    member->has_data = false;
+  member_foreach (member, etcd)
+    if (member->host == host)
+      member->has_data = false;
 }
 
 void
 quorum_lose_data (const struct host *host)
 {
-  instance_foreach (etcd) stop_member (etcd, host);
+  instance_foreach (etcd)
+    stop_member (etcd, host);
 }
 
 /* ----------------------------------------------------------- the member API */
@@ -118,8 +122,9 @@ find_member (struct model_etcd *etcd, const char *peer_url)
 {
   struct member wanted = parse_member (peer_url);
 
-  member_foreach (member,
-                  etcd) if (is_word (member->url, wanted.url)) return member;
+  member_foreach (member, etcd)
+    if (is_word (member->url, wanted.url))
+      return member;
   return NULL;
 }
 
@@ -139,8 +144,7 @@ quorum_list (struct model_etcd *etcd)
 {
   json_t *list = json_array ();
 
-  member_foreach (member, etcd)
-  {
+  member_foreach (member, etcd) {
     json_t *one = json_pack (
       "{s:s, s:b, s:[o]}", "ID", member->id, "isLearner", member->is_learner,
       "peerURLs",
@@ -162,8 +166,9 @@ add_member (struct model_etcd *etcd, const json_t *request)
   const char *url = json_string_value (
     json_array_get (json_object_get (request, "peerURLs"), 0));
 
-  member_foreach (member, etcd) if (member->is_learner ||
-                                    !quorum_is_connected (member)) return false;
+  member_foreach (member, etcd)
+    if (member->is_learner || !quorum_is_connected (member))
+      return false;
   if (find_member (etcd, url) != NULL)
     return false;
   trace ("MEMBER: add %s", url);
@@ -177,8 +182,7 @@ quorum_change (struct model_etcd *etcd, const char *action,
 {
   if (is_word (action, "add"))
     return add_member (etcd, request);
-  member_foreach (member, etcd)
-  {
+  member_foreach (member, etcd) {
     if (!text_is (request, "ID", member->id))
       continue;
     if (is_word (action, "remove") && has_majority (etcd, member)) {
