@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * shortcuts.c: parses and formats texts faster, which would take most of the time.
+ * shortcuts.c: faster ways to parse and format texts, which is most of a run.
  * Nothing here changes the course of a run.
  */
 #include <stdarg.h>
@@ -22,7 +22,7 @@ __typeof__ (conf_read) __real_conf_read;
 __typeof__ (conf_parse) __real_conf_parse;
 __typeof__ (conf_parse_in_pair) __real_conf_parse_in_pair;
 
-/* Returns the place for the file PATH with TEXT.  It has NULL if that is new. */
+/* Returns the place for the file PATH with TEXT.  A new place has NULL. */
 static struct volume_conf **
 find_conf (const char *path, const char *text, const char *pair_text)
 {

@@ -171,7 +171,7 @@ has_fault (unsigned rarity)
 {
   if (running->job == NULL && !running->has_changed)
     rarity *= 8;
-  /* A change of hosts makes hundreds of calls, and must reach its last steps. */
+  /* A change of hosts makes many calls, and must reach its last steps. */
   else if (running->job != NULL && running->job->changes_hosts)
     rarity *= running->job->changed != NULL ? 6 : 30;
   return world.fault_odds != 0 && pick (world.fault_odds * rarity) == 0;

@@ -44,7 +44,8 @@ static const char *const texts[REFUSALS] = {
     "$H is not the machine that is recorded under this name.  Check its "
     "address.  See \"Replace a host\" in docs/cluster.md.",
   [REFUSAL_NOT_LEAVING] =
-    "$R is a recorded host, but pair.conf lacks it.  If you have deleted its line, undo that.",
+    "$R is a recorded host, but pair.conf lacks it.  If you have deleted its "
+    "line, undo that.",
   [REFUSAL_NOT_EMPTY] =
     "$H has volumes or configuration of duet.  Delete the volumes there, and "
     "run there: duetctl teardown --peer-via=none",

@@ -85,7 +85,8 @@ vote_check (const struct cluster *cluster, json_t *problems)
     problems_advise (
       problems, PROBLEM_ETCD, "cluster",
       ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" }),
-      "etcd has fewer than three members, so the next failure can stop all failovers");
+      "etcd has fewer than three members, so the next failure can stop all "
+      "failovers");
 }
 
 /* Can the hosts of APPLY keep the present etcd? */
