@@ -276,10 +276,13 @@ change_pools (const struct command_line *line, int (*run) (const void *))
     return run (line);
   if (!cluster_exists ())
     return change_volumes (&work);
-  /* Each host reports the new pool, before a volume can go there. */
-  int status = cluster_open (&cluster) ? change_volumes (&work)
-                                       : EXIT_UNREACHABLE;
+  if (!cluster_open (&cluster))
+    return EXIT_UNREACHABLE;
+  if (work.via != NULL && !pool_hosts_check_up (cluster.pair, work.via))
+    return EXIT_REFUSED;
+  int status = change_volumes (&work);
 
+  /* Each host reports the new pool, before a volume can go there. */
   cluster_close (&cluster);
   if (status == EXIT_OK && cluster_open (&cluster))
     calls_sync_all (&cluster, "");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool-hosts.c: the checks of "duetctl pool add" in a cluster, where a pool may
- * exist on some hosts only.
+ * pool-hosts.c: the checks before a change of a cluster's pool, which may exist
+ * on some hosts only.
  */
 #include "pool-hosts.h"
 #include "duetctl/host/files.h"
@@ -40,6 +40,23 @@ pool_hosts_merge (const char *folders, const char *added)
     format_append (&text, text != NULL ? " %s" : "%s",
                    json_string_value (word));
   return text;
+}
+
+bool
+pool_hosts_check_up (const struct volume_conf *pair, const char *via)
+{
+  volume_foreach_other (node, pair) {
+    struct remote_target target = { .via = via, .node = node };
+    json_auto_t *output = remote_script (&target, "echo \"$1\"", WORDS ("up"),
+                                         QUERY_MS);
+
+    if (json_string_length (output) == 0)
+      return fail_with (false,
+                        "%s cannot be reached, so nothing was changed.  Run "
+                        "the command again when all hosts are up.",
+                        node->name);
+  }
+  return true;
 }
 
 static bool

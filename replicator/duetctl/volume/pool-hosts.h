@@ -24,5 +24,7 @@ bool pool_hosts_check_mounted (const struct volume_conf *pair, const char *pool,
  */
 bool pool_hosts_check_unused (const struct volume_conf *pair,
                               const struct volume_conf *next, const char *pool);
+/* Checks that each other host answers. */
+bool pool_hosts_check_up (const struct volume_conf *pair, const char *via);
 
 #endif /* DUET_DUETCTL_POOL_HOSTS_H */

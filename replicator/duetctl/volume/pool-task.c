@@ -108,9 +108,12 @@ change_peer (const struct volume_conf *pair, const char *pool,
       ? run_on_others (pair, peer_via, words, &host)
       : EXIT_REFUSED;
   /* In a cluster, the task undoes the change on the hosts before that one. */
-  if (status != EXIT_OK && status != PEER_LOST &&
-      pair->node_count == CONF_NODES)
-    task_end (PAIR_NAME, TASK_POOL);
+  if (status != EXIT_OK && status != PEER_LOST) {
+    if (pair->node_count == CONF_NODES)
+      task_end (PAIR_NAME, TASK_POOL);
+    else
+      resume ();
+  }
   if (status != EXIT_OK)
     complain ("pool %s: the command has failed on %s.  Nothing was changed on "
               "this host.",
