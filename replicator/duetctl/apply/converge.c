@@ -347,6 +347,31 @@ resync_needs_change (const struct work *work)
   return false;
 }
 
+/* Does a cluster fill a new copy, while both nodes match pair.conf?  That can
+ * take hours.  A command that waited would hold back all further rebuilds, and
+ * the repair of etcd.
+ */
+static bool
+is_only_rebuilding (const struct work *work)
+{
+  bool has_new_copy = false;
+
+  if (!conf_is_cluster (work->apply->pair) ||
+      is_true (work->apply->confirmed, work->name))
+    return false;
+  for (int node = 0; node < CONF_NODES; node++) {
+    const json_t *volume = work->volume.entries[node];
+    const json_t *status = status_of (work, node);
+
+    if (!is_true (volume, "runs") || survey_needs_restart (volume) ||
+        !is_resyncing (status))
+      return false;
+    if (number_at (json_object_get (status, "generation"), "epoch") == 0)
+      has_new_copy = true;
+  }
+  return has_new_copy;
+}
+
 static enum converge_result
 converge (struct work *work)
 {
@@ -377,7 +402,11 @@ converge (struct work *work)
   if (!new_etcd_any_is_pending (&work->volume) &&
       !new_etcd_release (work->apply, &work->volume))
     return CONVERGE_FAILED;
-  if (converge_stops_both (work->apply, &work->volume)) {
+  if (is_only_rebuilding (work)) {
+    printf ("%s: its rebuild continues\n", work->name);
+    done = reload_proxies (work);
+  }
+  else if (converge_stops_both (work->apply, &work->volume)) {
     /* Let a resync finish first: its source has the only current copy. */
     if (is_true (peer, "connected") && !resync_needs_change (work) &&
         !wait_in_sync (work))
