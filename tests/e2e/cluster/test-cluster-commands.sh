@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Each command of duetctl runs on the host of the primary, on the host of the
 # backup, and on a host without a copy.  The outcome is the same everywhere, or
-# the command names the host to use.  A refusal changes nothing.  Without
-# LONG=yes, only the host without a copy runs the commands that take long.
+# the command names the host to use.  A refusal changes nothing.
+#
+# With LONG=yes, all that is repeated while a host is down, and during a
+# rebuild.  Without it, only the host without a copy runs the slow commands.
 #
 # The test fails if a form of a command in --help is missing from it.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -44,10 +46,13 @@ wrong ()
 # Prints what a refused command must not change.
 fingerprint ()
 {
-  local name socket
+  local name socket root
   socket=$(root_of alpha)/run/duet/data/control
   for name in "${up[@]}"; do
-    cat "$(root_of "$name")"/etc/duet/*.conf
+    root=$(root_of "$name")
+    cat "$root"/etc/duet/*.conf
+    # Task files, and the mirrors.
+    echo "$root"/etc/duet/*ing "$root"/var/lib/duet-mirror/*/settings.json
   done
   { "$DUETCTL" -s "$socket" status --json
     "$DUETCTL" -s "$socket" snapshot list --json
@@ -63,6 +68,7 @@ run ()
   before=$(fingerprint)
   on_machine "$at" timeout 200 duetctl "$@" > "$dir/says" 2>&1 || result=$?
   echo "$state $at: $*: $result"
+  [ "$result" = 0 ] || sed 's/^/    /' "$dir/says"
   [[ $result = 0 || -n ${is_partial:-} ]] || [ "$(fingerprint)" = "$before" ] ||
     wrong 'it has failed, but has changed something'
 }
@@ -101,6 +107,17 @@ works_if_healthy ()
   [ "$state" != healthy ] || first_status["$*"]=0
   expect_status "${first_status["$*"]:=$result}"
   [ "$result" = 0 ]
+}
+
+# needs_all_hosts ARGUMENT...: if a host is down, the refusal names it.
+needs_all_hosts ()
+{
+  if [ "$state" = down ]; then
+    never_works "$@"
+    shows '^duetctl: .*beta'
+  else
+    works "$@"
+  fi
 }
 
 # never_works ARGUMENT...: the status of the refusal may depend on the state.
@@ -162,7 +179,7 @@ try_queries ()
   works witness
   works finish
   works dump-meta /root/sample.duet
-  works_if_healthy monitor || true
+  works monitor
 }
 
 try_snapshots ()
@@ -178,6 +195,7 @@ try_snapshots ()
   shows '^0 65536$'
   works backup one /root/one.qcow2 data
   on_machine "$at" qemu-io -c 'read -P 1 0 64k' /root/one.qcow2
+  on_machine "$at" rm /root/one.qcow2
   works attach --loop data one
   works detach --loop data one
   works detach --snapshots data
@@ -246,10 +264,7 @@ try_nodes ()
   [ "$state" != healthy ] || expect_status 0
   expect_status "${first_status[resize]:=$result}"
   works_if_healthy verify data || true
-  # This command also verifies the mirror, which can succeed without the peer.
-  [ "$state" = healthy ] || is_partial=yes
   acts_on_own_copies verify --all
-  is_partial=
   try_verify_stop
   works_if_healthy resync --full data --yes || true
   restore_roles
@@ -304,16 +319,13 @@ try_volumes ()
 
 try_hosts ()
 {
-  if works_if_healthy pool add extra /srv/extra; then
-    works pool remove extra
-  else
-    is_refused "$result" . pool remove extra
-  fi
-  works_if_healthy apply --yes || true
-  works_if_healthy host maintenance beta || true
+  needs_all_hosts pool add extra /srv/extra
+  needs_all_hosts pool remove extra
+  needs_all_hosts apply --yes
+  needs_all_hosts host maintenance beta
   works host maintenance --stop
   if [ -n "${LONG:-}" ]; then
-    works_if_healthy host add --yes || true
+    needs_all_hosts host add --yes
   else
     never_works host add delta
   fi
@@ -329,11 +341,15 @@ try_hosts ()
 try_mirror ()
 {
   local pattern=$((size % 200 + 10)) name
-  works_if_healthy mirror add offsite --to=delta || true
+  # "add" and "remove" take effect on the hosts that are up.
+  is_partial=yes needs_all_hosts mirror add offsite --to=delta
   works mirror sync offsite
   works mirror
   works mirror list
   works mirror verify offsite
+  # This command also verifies the mirror, which succeeds without the peer.
+  is_partial=yes acts_on_own_copies verify --all
+  shows "all its data equals"
   for name in states hold promote; do
     is_refused 1 'Run the command at the mirror' mirror $name offsite
   done
@@ -341,9 +357,7 @@ try_mirror ()
   does delta data "write -P $pattern 1M 64k"
   works mirror return offsite --from=delta --yes
   does alpha data "read -P $pattern 1M 64k"
-  if works_if_healthy mirror remove offsite --yes; then
-    succeeds alpha mirror add offsite --to=delta
-  fi
+  is_partial=yes needs_all_hosts mirror remove offsite --yes
   restore_roles
 }
 
@@ -367,12 +381,60 @@ try_all ()
 
 # ---------------------------------------------------------------- the states
 
+# Each further volume would make the commands slower.
+remove_extras ()
+{
+  local name
+  for name in taken former small; do
+    succeeds alpha delete $name --data --yes
+  done
+  on_machine beta rm /srv/extra/filler
+  on_machine gamma rm /srv/extra/filler
+  succeeds alpha pool remove extra
+}
+
+try_with_host_down ()
+{
+  does alpha data 'write -P 5 2M 30M'
+  cut_power beta
+  await alpha data '.state == "solo"'
+  try_all down alpha gamma
+}
+
+# gamma gets the new copy, and beta returns as the host without one.  At this
+# rate, the rebuild would need two hours.
+try_during_rebuild ()
+{
+  echo resync-rate=4k >> "$(root_of alpha)/etc/duet/data.conf"
+  on_machine alpha systemctl restart duet@data
+  await alpha data '.state == "solo"'
+  on_machine alpha systemd-run --unit=rebuild duetctl move data --from=beta
+  await gamma data '.state == "syncing"'
+  on_machine alpha systemctl stop rebuild
+  give_power beta
+  wait_for 60 '[ "$(hosts_of beta data)" = alpha,gamma ]'
+  try_all rebuild alpha gamma beta
+  finish_rebuild
+}
+
+finish_rebuild ()
+{
+  await gamma data '.state == "syncing"'
+  sed -i /^resync-rate=/d "$(root_of alpha)/etc/duet/data.conf"
+  on_machine alpha systemctl restart duet@data
+  is_on data alpha,gamma
+  succeeds beta verify data
+  does beta data 'read -P 5 2M 30M'
+}
+
 start_blank_hosts alpha beta gamma delta
 for name in alpha beta gamma delta; do
   # The test starts each round of the mirror itself.
   unit=$(root_of $name)/etc/systemd/system/duet-mirror@.service.d
   mkdir "$unit"
   printf '%s\n' '[Unit]' ConditionPathExists=/root/scheduled > "$unit/test.conf"
+  printf '%s\n' '#!/bin/sh' 'cat >> /root/mails' |
+    install /dev/stdin "$(root_of $name)/usr/sbin/sendmail"
   sync_disks $name
 done
 mount_pool alpha /srv/extra 16
@@ -384,7 +446,8 @@ for name in alpha beta gamma; do
     >> "$(root_of $name)/etc/duet/pair.conf"
 done
 size=32
-succeeds alpha create data ${size}M --to=alpha,beta
+# beta is first, so that a search for a node begins at the host that fails.
+succeeds alpha create data ${size}M --to=beta,alpha
 for name in alpha beta gamma; do
   cp "$(root_of alpha)/var/lib/duet/data.img.duet" \
     "$(root_of $name)/root/sample.duet"
@@ -423,4 +486,13 @@ on_machine beta fallocate -l 6M /srv/extra/filler
 wait_for 30 '! duetctl_at gamma snapshot rollback --dry-run old small'
 shows 'beta has room for'
 
+echo 'The last host refuses the change of a pool'
+mount_pool beta /srv/other 16
+is_refused 1 'folder on beta cannot change' pool add extra beta:/srv/other
+
+if [ -n "${LONG:-}" ]; then
+  remove_extras
+  try_with_host_down
+  try_during_rebuild
+fi
 [ ! -s "$dir/wrong" ] || fail "$(cat "$dir/wrong")"
