@@ -193,18 +193,23 @@ fill (struct move *move)
   return true;
 }
 
-/* A node refuses these requests while it waits for etcd. */
+/* A node refuses these requests while it waits for etcd.  A busy primary
+ * ignores its backup's pause.  That attempt ends only after twice dead=, which
+ * can be longer than SWITCH_MS.
+ */
 static bool
 ask_until_accepted (const struct move *move, bool pauses)
 {
-  for (uint64_t until_ms = clock_ms () + SWITCH_MS; clock_ms () < until_ms;
-       run_sleep_ms (POLL_MS)) {
+  uint64_t until_ms = clock_ms () + SWITCH_MS;
+
+  for (int tries = 0; tries < ATTEMPTS || clock_ms () < until_ms; tries++) {
     json_auto_t *answer = pauses
       ? ask_quietly (move->control, json_pack ("{s:s}", "command", "pause"))
       : switchover_ask (move->control, "peer", false);
 
     if (answer != NULL && !has_key (answer, "error"))
       return true;
+    run_sleep_ms (POLL_MS);
   }
   return false;
 }
