@@ -198,7 +198,7 @@ def delete_volume(world):
     name = "spare-%d" % len(world.promises)
     guest = Guest([name], MIB, world.sites.alpha, world.random.random())
     with world.calm():
-        world.sites.create(name, MIB)
+        world.create(name, MIB)
         world.deleted.append(guest)
         guest.write_each_disk()
         world.run_round()
@@ -213,21 +213,21 @@ def second_pair(world):
     gamma, name = world.sites.gamma, world.volumes()[0]
     with world.calm():
         catch_up(world)
-        delta = world.sites.boot_delta()
-        duetctl(delta, "create %s 1M" % name)
-        machine, side = world.random.choice([(delta, "--to=gamma"),
-                                             (gamma, "--from=192.0.2.4")])
+        zeta = world.sites.boot_zeta()
+        duetctl(zeta, "create %s 1M" % name)
+        machine, side = world.random.choice([(zeta, "--to=gamma"),
+                                             (gamma, "--from=192.0.2.6")])
         done = duetctl(machine, "mirror add offsite " + side, check=False)
         assert done.returncode != 0 and "another pair" in done.stdout, \
             "a second pair is not refused: " + done.stdout
-        duetctl(delta, "mirror remove offsite")
+        duetctl(zeta, "mirror remove offsite")
         duetctl(machine, "mirror add second " + side)
         world.retry(machine, "mirror sync second")
         assert ask(gamma, "mirror states second"), "no state of the second pair"
-        duetctl(delta, "mirror remove second")
+        duetctl(zeta, "mirror remove second")
         duetctl(gamma, "mirror remove second --data --yes")
-        duetctl(delta, "delete %s --data --yes" % name)
-        world.sites.cut_power(delta)
+        duetctl(zeta, "delete %s --data --yes" % name)
+        world.sites.cut_power(zeta)
         catch_up(world)
 
 

@@ -158,17 +158,18 @@ class Sequence:
 
     def repair(self):
         """Another program changes a data file while its node is stopped."""
-        name, beta = self.random.choice(list(self.home)), self.world.sites.beta
-        beta.run("systemctl stop duet@" + name)
+        name = self.random.choice(list(self.home))
+        changed, other = self.world.sites.hosts_of(name)
+        other.run("systemctl stop duet@" + name)
         self.write(self.alpha, self.home, name)
-        self.alpha.run("systemctl stop duet@" + name)
+        changed.run("systemctl stop duet@" + name)
         data, offset = self.change(self.home, name)
-        with open("%s/disk/%s.img" % (self.alpha.folder, name), "r+b") as file:
+        with open("%s/disk/%s.img" % (changed.folder, name), "r+b") as file:
             os.pwrite(file.fileno(), data, offset)
             os.fsync(file.fileno())
-        self.alpha.run("systemctl start duet@" + name)
+        changed.run("systemctl start duet@" + name)
         assert read(self.alpha, name) == self.home[name], "the repair is lost"
-        beta.run("systemctl start duet@" + name)
+        other.run("systemctl start duet@" + name)
         self.wait_until_quiet()
 
     # --------------------------------------------------------------- guests
@@ -197,7 +198,10 @@ class Sequence:
             self.write(self.gamma, self.far, name)
 
     def create(self, machine, content, name):
-        duetctl(machine, "create %s 1M --peer-via=ssh" % name)
+        if machine is self.gamma:
+            duetctl(machine, "create %s 1M --peer-via=ssh" % name)
+        else:
+            self.world.create(name, MIB)
         content[name] = bytes(MIB)
         self.write(machine, content, name)
 
@@ -224,6 +228,9 @@ class Sequence:
         name = next(self.new_names)
         self.create(self.gamma, self.far, name)
         self.added.add(name)
+
+    def move(self) -> None:
+        self.world.move(self.random.choice(list(self.home)))
 
     def lose_disk(self):
         self.delete(self.random.choice(list(self.home)))
@@ -278,7 +285,7 @@ class Sequence:
         is_lost = self.random.random() < 0.2
         if is_lost:
             self.world.log("        the pair is lost")
-            sites.cut_power(*sites.pair)
+            sites.cut_power(*sites.source)
         if is_lost or not self.interrupt(self.gamma, command, 4) or \
                 not self.names_at(self.gamma):
             duetctl(self.gamma, command)
@@ -288,7 +295,7 @@ class Sequence:
         self.newest = [dict(self.far)]
         self.write_at_mirror()
         if is_lost:
-            for machine in sites.pair:
+            for machine in sites.source:
                 machine.power_on()
             self.world.wait_insync()
             self.wait_until_quiet()
@@ -375,6 +382,7 @@ class Sequence:
             return self.random.choice([self.send_back, self.write_at_mirror,
                                        self.send_back_while_in_use])
         actions = [self.write_at_home, self.sync, self.cut_power, self.repair]
+        actions += [self.move] * self.world.sites.is_cluster * 3
         if not (self.added or self.is_renamed):
             actions += [self.reinstall_mirror] * (self.random.random() < 0.5)
         if not self.far:

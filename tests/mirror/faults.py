@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Steps: faults, power cuts, and changes of the pair's volumes."""
+"""Steps: faults, power cuts, and changes of the source's volumes."""
 import contextlib
 import glob
 import json
 import subprocess
+from typing import Iterator
 
 from sites import MIB, PATIENCE, erase_disk, kill, wait_for
-from world import INTERVAL
+from world import INTERVAL, World
+
+from host import Host
 
 SIZE_MAX = 24 * MIB
 
@@ -39,31 +42,40 @@ def cut_mirror_power(world):
     world.sites.gamma.power_on()
 
 
-def cut_host_power(world):
-    """The mirror continues with the other host.  Sometimes, the host returns
-    with a new disk."""
-    lost, other = world.random.sample(world.sites.pair, 2)
+@contextlib.contextmanager
+def host_off(world: World, lost: Host) -> Iterator[None]:
+    """The guests of the host LOST continue on another one."""
     moved = [guest for guest in world.guests if guest.machine is lost]
     for guest in moved:
         guest.has_lost_host = True
+    world.log("    power cut of " + lost.name)
     world.sites.cut_power(lost)
     for guest in moved:
+        other = world.random.choice(world.sites.running_hosts())
         for name in guest.names:
             world.retry(other, "take --fence " + name)
         guest.machine = other
-    if world.random.random() < 0.5:
-        # Only a client makes a node serve alone.
-        for guest in world.guests:
-            guest.write_each_disk()
-        catch_up(world)
-        if world.random.random() < 0.5:
-            world.log("    new disk")
-            erase_disk(lost)
+    yield
     lost.power_on()
     world.heal()
     for guest in moved:
         with guest.stopped():
             guest.has_lost_host = False
+
+
+def cut_host_power(world):
+    """The mirror continues with another host.  Sometimes, the host returns
+    with a new disk."""
+    lost = world.random.choice(world.sites.source)
+    with host_off(world, lost):
+        if world.random.random() < 0.5:
+            # In a pair, only a client makes a node serve alone.
+            for guest in world.guests:
+                guest.write_each_disk()
+            catch_up(world)
+            if world.random.random() < 0.5:
+                world.log("    new disk")
+                erase_disk(lost)
 
 
 def long_outage(world):
@@ -91,7 +103,7 @@ def resize(world):
         with guest.stopped():
             disk.size += MIB
             with guest.change():
-                world.retry(world.primary(name),
+                world.retry(world.host_for(name),
                             "resize %d %s" % (disk.size, name))
 
 
@@ -100,7 +112,7 @@ def roll_back(world):
     guest, index = world.choose_disk()
     name = guest.names[index]
     with guest.stopped():
-        machine = world.primary(name)
+        machine = world.host_for(name)
         if (guest, index) not in world.saved:
             world.saved[guest, index] = guest.disks[index].copy()
             machine.run("duetctl snapshot create saved " + name)
@@ -221,7 +233,7 @@ def cut_in_add(world):
         if cut_in(world, machine, line, machines) and machine not in machines:
             machine.run(line, timeout=PATIENCE)
         world.starters = list(filter(connects, sites.all))
-        assert world.starters in ([sites.gamma], sites.pair), \
+        assert world.starters in ([sites.gamma], sites.source), \
             "these hosts connect: %s" % [one.name for one in world.starters]
         check_timers(world)
         catch_up(world)

@@ -92,7 +92,7 @@ def main():
                 "round_ms": statistics.median(during)}
 
     in_memory = latencies()
-    for machine in sites.pair:
+    for machine in sites.source:
         slow_down_syncs(machine)
     json.dump({"changed_bytes": length, "sent_bytes": sent, "seconds": seconds,
                "line_bytes_per_second": LINE_BITS / 8,

@@ -19,10 +19,11 @@ from sites import PATIENCE
 import administrator
 import disasters
 import faults
+import placement
 from world import World
 
 FILE_SYSTEMS = ["ext4", "xfs"]
-STEPS = faults.STEPS + administrator.STEPS + disasters.STEPS
+STEPS = faults.STEPS + administrator.STEPS + disasters.STEPS + placement.STEPS
 
 
 @contextlib.contextmanager
@@ -42,7 +43,8 @@ def time_limit(world):
 
 
 def play(world, arguments):
-    steps = [one for one in STEPS if one.__name__ in arguments.only]
+    steps = [one for one in STEPS if one.__name__ in arguments.only
+             and (arguments.cluster or one not in placement.STEPS)]
     end = time.monotonic() + arguments.seconds
     plan = [next(one for one in STEPS if one.__name__ == name)
             for name in arguments.plan]
@@ -77,6 +79,8 @@ def main():
     parser.add_argument("--seconds", type=int, default=600)
     parser.add_argument("--steps", type=int, default=sys.maxsize)
     parser.add_argument("--seed", type=int, default=random.randrange(10 ** 6))
+    parser.add_argument("--cluster", action="store_true", help="the source has "
+                        "four hosts, and its copies are moved and rebuilt")
     names = sorted({one.__name__ for one in STEPS})
     parser.add_argument("--only", nargs="+", choices=names, default=names,
                         metavar="STEP", help="only these of: %(choices)s")
@@ -92,7 +96,7 @@ def main():
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print("seed %d, on %s" % (arguments.seed, file_system), flush=True)
     world = World(arguments.seed, file_system,
-                  0.1 if arguments.plan else arguments.pause)
+                  0.1 if arguments.plan else arguments.pause, arguments.cluster)
     try:
         count = play(world, arguments)
     except (Exception, KeyboardInterrupt):

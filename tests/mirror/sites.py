@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Three test hosts: the pair alpha and beta on a switch, and gamma behind a
-line with 20 Mbit/s and a round trip of 30 ms.  Importing this module restarts
-the program in a mount namespace of its own."""
+"""The test hosts: a source on a switch, and gamma behind a line with 20 Mbit/s
+and a round trip of 30 ms.  The source is the pair alpha and beta, or a cluster
+that also has delta and epsilon.  Importing this module restarts the program in
+a mount namespace of its own."""
 import atexit
 import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -27,6 +29,8 @@ LINE_BITS = 20 * 10 ** 6        # per second
 DELAY_MS = 15                   # in each direction
 MIB = 1 << 20
 PATIENCE = 300
+NAMES = ("alpha", "beta", "gamma", "delta", "epsilon", "zeta")
+ADDRESSES = {name: "192.0.2.%d" % i for i, name in enumerate(NAMES, 1)}
 
 
 def wait_for(what, condition, pause=0.2):
@@ -54,6 +58,14 @@ def connect(machine, volume, export=""):
     disk.add_meta_context(nbd.CONTEXT_BASE_ALLOCATION)
     disk.connect_unix(machine.path("/run/duetproxy/%s.sock" % volume))
     return disk
+
+
+def placement(machine: host.Host, volume: str) -> tuple[int, list[str]]:
+    """Returns the serial number and the hosts in the file on MACHINE."""
+    path = "%s/conf/%s.conf" % (machine.folder, volume)
+    with open(path, encoding="utf-8") as file:
+        (names, serial), = re.findall(r"(?m)^placement=(.*)/(\d+)", file.read())
+    return int(serial), names.split(",")
 
 
 def kill(machine, program):
@@ -89,17 +101,18 @@ def set_clock(machine, seconds):
 
 class Sites:
     def __init__(self, *lines, disk_mib=1024, file_system="ext4",
-                 far_cpus=frozenset()):
+                 far_cpus=frozenset(), is_cluster=False):
         """LINES are added to pair.conf.  If FAR_CPUS is given, gamma and the
         line run there, and all else runs on the other processors."""
         folder = self.folder = tempfile.mkdtemp(prefix="duet-sites.")
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         self.switch = "sites%d" % os.getpid()
         self.all = [host.Host(name, folder, disk_mib, file_system)
-                    for name in ("alpha", "beta", "gamma")]
-        self.alpha, self.beta, self.gamma = self.all
-        self.pair = self.all[:2]
-        self.delta = None
+                    for name in NAMES[:5 if is_cluster else 3]]
+        self.alpha, self.beta, self.gamma = self.all[:3]
+        self.source = [one for one in self.all if one is not self.gamma]
+        self.is_cluster = is_cluster
+        self.zeta = None
         cpus = os.sched_getaffinity(0)
         os.sched_setaffinity(0, far_cpus or cpus)
         self.lay_cables(folder)
@@ -109,8 +122,30 @@ class Sites:
         os.remove(self.gamma.folder + "/conf/pair.conf")
         self.gamma.boot()
         os.sched_setaffinity(0, cpus - far_cpus or cpus)
-        for machine in self.pair:
+        for machine in self.source:
             machine.boot()
+        if is_cluster:
+            self.set_up_cluster(lines)
+
+    def set_up_cluster(self, lines: tuple[str, ...]) -> None:
+        for machine in self.source:
+            os.remove(machine.folder + "/conf/pair.conf")
+            machine.sync_disks()
+        duetctl(self.alpha, "setup beta delta epsilon --yes")
+        self.alpha.run("cat >> /etc/duet/pair.conf; sync /etc/duet/pair.conf",
+                       input="".join(line + "\n" for line in lines))
+        duetctl(self.alpha, "apply --yes")
+
+    def running_hosts(self) -> list[host.Host]:
+        return [one for one in self.source if one.process.poll() is None]
+
+    def hosts_of(self, volume: str) -> list[host.Host]:
+        """Returns the hosts of the source that have a copy of VOLUME."""
+        if not self.is_cluster:
+            return self.source
+        # A host that has just returned may still have an older placement.
+        _, names = max(placement(one, volume) for one in self.running_hosts())
+        return [one for one in self.source if one.name in names]
 
     def reinstall_mirror(self):
         """Only the data disk stays.  gamma must be off."""
@@ -121,20 +156,17 @@ class Sites:
             self.gamma.prepare(step)
         os.remove(self.gamma.folder + "/conf/pair.conf")
 
-    def boot_delta(self):
-        """delta stands for another pair.  Its volumes have one node."""
-        if not self.delta:
-            self.delta = host.Host("delta", self.folder, 128)
-            self.delta.prepare("trust")
-            self.delta.prepare("install")
-            host.shell("""sed -i '/beta/d; s/alpha .*/delta 192.0.2.4/' "$3"
-                ip -n "$2" link add eth0 type veth peer name delta netns "$1"
-                ip -n "$1" link set delta master sw up
-                ip -n "$2" addr add 192.0.2.4/24 dev eth0""", self.switch,
-                       self.delta.network,
-                       self.delta.folder + "/conf/pair.conf")
-        self.delta.power_on()
-        return self.delta
+    def boot_zeta(self):
+        """zeta stands for another pair.  Its volumes have one node."""
+        if not self.zeta:
+            self.zeta = host.Host("zeta", self.folder, 128)
+            self.zeta.prepare("trust")
+            self.zeta.prepare("install")
+            host.shell('sed -i "/beta/d; s/alpha .*/zeta $1/" "$2"',
+                       ADDRESSES["zeta"], self.zeta.folder + "/conf/pair.conf")
+            self.plug_in(self.zeta)
+        self.zeta.power_on()
+        return self.zeta
 
     def start(self, *words):
         """Starts a program that exits when its standard input is closed."""
@@ -160,19 +192,22 @@ class Sites:
         host.shell("""ip -n "$1" link add sw type bridge
             ip -n "$1" link set sw up
             ip -n "$1" link set near master sw up
-            tc -n "$1" qdisc add dev near root tbf rate "$5" burst 32k \
+            tc -n "$1" qdisc add dev near root tbf rate "$3" burst 32k \
               latency 100ms
-            ip -n "$1" link set far netns "$4" name eth0
-            ip -n "$2" link add eth0 type veth peer name alpha netns "$1"
-            ip -n "$3" link add eth0 type veth peer name beta netns "$1"
-            ip -n "$1" link set alpha master sw up
-            ip -n "$1" link set beta master sw up""",
-                   self.switch, *(one.network for one in self.all),
-                   str(LINE_BITS))
-        for number, machine in enumerate(self.all, 1):
-            host.shell('ip -n "$1" addr add "$2" dev eth0', machine.network,
-                       "192.0.2.%d/24" % number)
-            machine.set_link("up")
+            ip -n "$1" link set far netns "$2" name eth0""",
+                   self.switch, self.gamma.network, str(LINE_BITS))
+        for machine in self.all:
+            self.plug_in(machine)
+
+    def plug_in(self, machine: host.Host) -> None:
+        if machine is not self.gamma:
+            host.shell("""
+                ip -n "$2" link add eth0 type veth peer name "$3" netns "$1"
+                ip -n "$1" link set "$3" master sw up""",
+                       self.switch, machine.network, machine.name)
+        host.shell('ip -n "$1" addr add "$2/24" dev eth0', machine.network,
+                   ADDRESSES[machine.name])
+        machine.set_link("up")
 
     def set_line(self, is_up):
         """A cut line drops all packets, and tells neither side."""
@@ -185,17 +220,19 @@ class Sites:
         host.cut_power(*machines)
 
     def sent_bytes(self):
-        """Returns what the pair has sent to gamma, with all headers."""
+        """Returns what the source has sent to gamma, with all headers."""
         device, = json.loads(host.shell('ip -n "$1" -s -j link show near',
                                         self.switch))
         return device["stats64"]["tx"]["bytes"]
 
-    def create(self, name, size):
-        self.alpha.run("duetctl create %s %s --peer-via=ssh" % (name, size))
+    def create(self, name, size, options=""):
+        duetctl(self.alpha,
+                "create %s %s --peer-via=ssh %s" % (name, size, options))
 
     def add_command(self, pulls, options):
         """Returns the host and the command line that set up the mirror."""
-        sides = "--from=alpha --from=beta" if pulls else "--to=gamma"
+        sides = "--to=gamma" if not pulls else " ".join(
+            "--from=" + one.name for one in self.source)
         return (self.gamma if pulls else self.alpha,
                 "duetctl mirror add offsite %s %s" % (sides, options))
 
@@ -203,4 +240,4 @@ class Sites:
         """Returns the hosts on which a round can be started."""
         machine, line = self.add_command(pulls, options)
         machine.run(line, timeout=PATIENCE)
-        return [self.gamma] if pulls else self.pair
+        return [self.gamma] if pulls else self.source

@@ -11,6 +11,7 @@ from sites import MIB, PATIENCE, Sites, ask, connect, duetctl, wait_for
 import nbd
 
 from guest import Guest, read_disk
+from host import Host
 from promises import SLACK, Promises, State, time_of
 
 INTERVAL = 60
@@ -18,16 +19,16 @@ DIFFERENT = 5                   # the exit status for damaged data
 
 
 class World:
-    def __init__(self, seed, file_system, pause):
+    def __init__(self, seed, file_system, pause, is_cluster):
         self.random = random.Random(seed)
         self.sites = Sites("dead=8000", "proxy-timeout=8000", disk_mib=768,
-                           file_system=file_system)
+                           file_system=file_system, is_cluster=is_cluster)
         self.pause = pause              # scales all times without a step
         self.guests = []
         for names, size in ((["vm-100-disk-0", "vm-100-disk-1"], 4 * MIB),
                             (["large"], 16 * MIB)):
             for name in names:
-                self.sites.create(name, size)
+                self.create(name, size)
             self.guests.append(Guest(names, size, self.sites.alpha,
                                      self.random.random()))
         for guest in self.guests:
@@ -79,7 +80,7 @@ class World:
 
     def reset(self, machines):
         """Cuts the power of MACHINES, and boots them in any order.  If they
-        include a host of the pair, the guests must be stopped."""
+        include a host of the source, the guests must be stopped."""
         self.log("    power cut of " + " ".join(one.name for one in machines))
         self.sites.cut_power(*machines)
         for machine in self.random.sample(machines, len(machines)):
@@ -87,14 +88,14 @@ class World:
         self.wait_insync()
 
     def wait_insync(self, options=""):
-        for machine in self.sites.pair:
-            for volume in self.volumes():
+        for volume in self.volumes():
+            for machine in self.sites.hosts_of(volume):
                 duetctl(machine, "wait insync %s --timeout=%d %s"
                         % (volume, PATIENCE - 10, options))
 
     def any_sites(self):
         sites = self.sites
-        return self.random.choice([[sites.gamma], sites.pair, sites.all])
+        return self.random.choice([[sites.gamma], sites.source, sites.all])
 
     def volumes(self):
         return [name for guest in self.guests for name in guest.names]
@@ -103,11 +104,33 @@ class World:
         guest = self.random.choice(self.guests)
         return guest, self.random.randrange(len(guest.disks))
 
-    def primary(self, volume):
+    def create(self, name: str, size: int) -> None:
+        """In a cluster, the disks of a guest need not share a host."""
+        options = ""
+        if self.sites.is_cluster:
+            options = "--to=" + ",".join(
+                one.name for one in self.random.sample(self.sites.source, 2))
+        self.sites.create(name, size, options)
+
+    def move(self, volume: str, old: Host | None = None) -> None:
+        """Moves the copy on OLD, or any copy, with a command on any host."""
+        hosts, running = self.sites.hosts_of(volume), self.sites.running_hosts()
+        old = old or self.random.choice(hosts)
+        new = self.random.choice([one for one in running if one not in hosts])
+        command = "move %s --from=%s --to=%s" % (volume, old.name, new.name)
+        self.log("    " + command)
+        duetctl(self.random.choice(running), command)
+        assert set(self.sites.hosts_of(volume)) == {new, *hosts} - {old}, \
+            "%s has not moved" % volume
+
+    def host_for(self, volume):
+        """Returns a host that takes the commands for the primary of VOLUME."""
         def serving():
-            return [one for one in self.sites.pair
+            return [one for one in self.sites.hosts_of(volume)
                     if ask(one, "status " + volume)["serving"]]
         wait_for("a node serves " + volume, serving)
+        if self.sites.is_cluster:
+            return self.random.choice(self.sites.source)
         return serving()[0]
 
     def retry(self, machine, command):
