@@ -164,6 +164,7 @@ check-boot: deps-releases
 check-proxmox: deps-proxmox
 	@$(MAKE) all deb
 	@tests/proxmox/acceptance.py $(DEB)
+	@tests/proxmox/acceptance.py $(DEB) --three
 	@BUILD=$(BUILD) HA_SRC='$(PVE_SRC)/pve-ha-manager' TIMEOUT=600 \
 	  tests/run.sh tests/e2e/proxmox/test-proxmox-ha.sh
 

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""acceptance.py PACKAGES [--only=WORD]: tests duet's packages and its storage
-plugin with the storage code of Proxmox VE, on two hosts.
+"""acceptance.py PACKAGES [--three] [--only=WORD]: tests duet's packages and its
+storage plugin with the storage code of Proxmox VE, on the hosts alpha and beta.
+
+With --three, gamma joins them, and has the largest pool.  So it gets the second
+copies, and alpha and beta use each other's disks without a copy.
 
 PVE_SRC names a folder with clones of the repositories pve-storage, pve-common,
 pve-cluster and pve-guest-common of github.com/proxmox.  PACKAGES is the folder
@@ -143,7 +146,7 @@ def within(seconds: float, function: Callable[[], Any]) -> None:
 # ---------------------------------------------------------------- preparations
 
 
-@check("duet-proxmox setup prepares both hosts, and can be repeated", True)
+@check("duet-proxmox setup prepares all hosts, and can be repeated", True)
 def _() -> None:
     # A new host has no package lists, and no subscription.
     with open(alpha.path("/usr/sbin/apt-get"), "w") as file:
@@ -155,11 +158,11 @@ def _() -> None:
     refused = alpha.run("./duet-proxmox setup --yes --network=10.9.0.0/24",
                         check=False, timeout=400)
     assert "no address in 10.9" in refused.stdout, refused.stdout
-    for at in both:
+    for at in hosts:
         at.run("! dpkg -s duet-tools && [ ! -e /etc/pve/storage.cfg ]")
     for command in "echo y | ./duet-proxmox", "./duet-proxmox --yes":
         alpha.run("%s setup --storage=%s" % (command, STORE), timeout=400)
-    for at in both:
+    for at in hosts:
         config = call(at, "config")["ids"][STORE]
         same(config["type"], "duet")
         assert config["shared"], "guests could not migrate"
@@ -176,6 +179,9 @@ def _() -> None:
     free(alpha, volume("disk-0"))
     same(alpha.run("pvesm alloc %s 100 '' 64M" % STORE).stdout,
          "successfully created '%s'\n" % volume("disk-0"))
+    same([at.name for at in hosts
+          if os.path.exists(at.path("/var/lib/duet/vm-100-disk-0.img"))],
+         ["alpha", peer.name], "the list of hosts with a copy")
 
 
 # ----------------------------------------------------------- the whole storage
@@ -191,15 +197,25 @@ def _() -> None:
 
 @check("the storage is active, with the free space of the smaller host")
 def _() -> None:
-    beta.run("fallocate -l 300M /var/lib/duet/other")
-    for at in beta, alpha:
-        one = call(at, "storage_info")[STORE]
-        assert one["active"], one
-        size = beta.run("df -B1 --output=size /var/lib/duet").stdout.split()[1]
-        same(one["total"], int(size))
-        assert one["avail"] < (DISK_MIB - 300) * MIB, one
-        assert one["avail"] + one["used"] <= one["total"], one
-    beta.run("rm /var/lib/duet/other")
+    def is_shown() -> None:
+        for at in peer, alpha:
+            one = call(at, "storage_info")[STORE]
+            assert one["active"], one
+            assert one["total"] in sizes, one
+            assert one["avail"] <= 700 * MIB, one
+            assert one["avail"] + one["used"] <= one["total"], one
+
+    sizes = []
+    for at in hosts[1:]:
+        shown = at.run("df -B1 --output=size,avail /var/lib/duet").stdout
+        size, room = map(int, shown.split()[2:])
+        sizes.append(size)
+        at.run("fallocate -l %d /var/lib/duet/other" % (room - 600 * MIB))
+    try:
+        within(report_s, is_shown)
+    finally:
+        for at in hosts[1:]:
+            at.run("rm /var/lib/duet/other")
 
 
 @check("disks get Proxmox VE's names, and at least the requested size")
@@ -239,7 +255,7 @@ def _() -> None:
     same(set(listed(alpha, None, [volume("disk-1")])), {volume("disk-1")})
 
 
-@check("six disks are created at once, from both hosts")
+@check("six disks are created at once, from all hosts")
 def _() -> None:
     made: List[str] = []
 
@@ -249,7 +265,7 @@ def _() -> None:
         except Refused as error:
             made.append(str(error))
 
-    threads = [threading.Thread(target=create, args=(both[n % 2],))
+    threads = [threading.Thread(target=create, args=(hosts[n % len(hosts)],))
                for n in range(6)]
     for thread in threads:
         thread.start()
@@ -265,7 +281,8 @@ def _() -> None:
 @check("a disk is used on one host after the other")
 def _() -> None:
     one = volume("disk-0")
-    for pattern, (here, there) in enumerate((both, both[::-1]), 1):
+    for pattern, here in enumerate(hosts, 1):
+        there = hosts[pattern % len(hosts)]
         io(here, one, "write -P %d 1M 5M" % pattern)
         call(here, "activate_volumes", [one])
         for _ in range(2):
@@ -407,7 +424,7 @@ def _() -> None:
 @check("a machine migrates while it runs")
 def _() -> None:
     one = volume("disk-0")
-    for at in both:
+    for at in alpha, beta:
         call(at, "activate_volumes", [one])
     target = "tcp:192.0.2.2:%d" % host.MIGRATION_PORT
     with VM(beta, 100, blockdev(beta, one), incoming=target) as new:
@@ -428,7 +445,7 @@ def _() -> None:
     one = alloc(alpha, 16, vmid=106)
     call(alpha, "activate_volumes", [one])
     with VM(alpha, 106, blockdev(alpha, one)) as machine:
-        for at in both:
+        for at in hosts:
             refuses("in use", at, "vdisk_free", one)
             refuses("in use", at, "rename_volume", one, 107)
         machine.io("write -P 15 0 1M")
@@ -445,7 +462,7 @@ def _() -> None:
     try:
         with VM(alpha, 100, blockdev(alpha, one)) as machine:
             machine.io("write -P 19 0 1M")
-            beta.cut_power()
+            peer.cut_power()
             begin = time.time()
             machine.io("write -P 20 0 1M")
             notes.append("the write took %.1f s" % (time.time() - begin))
@@ -461,9 +478,9 @@ def _() -> None:
             call(alpha, command, *arguments)
             assert time.time() - begin < 60, "%s is slow" % command
     finally:
-        beta.power_on()
-    within(60, lambda: same(set(listed(alpha)), set(listed(beta))))
-    io(beta, one, "read -P 20 0 1M")
+        peer.power_on()
+    within(60, lambda: same(set(listed(alpha)), set(listed(peer))))
+    io(peer, one, "read -P 20 0 1M")
 
 
 @check("a host fails: its machine starts on the other one after fencing")
@@ -491,8 +508,8 @@ def _() -> None:
             machine.io("read -P 23 0 1M")
             alpha.set_link("down")
             machine.io("write -P 24 0 1M")
-            refuses("link to beta is interrupted", alpha, "activate_volumes",
-                    [one])
+            refuses("link to beta is interrupted" if peer is beta else "etcd",
+                    alpha, "activate_volumes", [one])
             alpha.set_link("up")
             machine.io("read -P 24 0 1M")
         call(beta, "deactivate_volumes", [one])
@@ -504,7 +521,7 @@ def _() -> None:
 
 @check("a second storage has the disks and the space of its own pool")
 def _() -> None:
-    for at in both:
+    for at in hosts:
         at.run("mount -t tmpfs -o X-mount.mkdir,size=96M tmpfs /srv/slow")
     refused = alpha.run("pvesm add duet slow", check=False)
     assert "has the pool 'default'" in refused.stdout, refused.stdout
@@ -529,22 +546,22 @@ def _() -> None:
     io(beta, clone, "read -P 1 0 1M")
     free(beta, clone, base, fast)
     alpha.run("duet-proxmox remove --storage=slow --yes")
-    for at in both:
+    for at in hosts:
         at.run("rmdir /srv/slow/duet")
 
 
 @check("deleted disks free their space, and setup can be undone")
 def _() -> None:
     free(alpha, *listed(alpha))
-    for at in both:
+    for at in hosts:
         same(listed(at), {})
         call(at, "storage_info")    # broadcasts this host's free space
-    for at in both:
+    for at in hosts:
         used = call(at, "storage_info")[STORE]["used"]
         # An empty ext4 reserves 16 MiB.
         assert used < 24 * MIB, "%s: %d bytes are used" % (at.name, used)
     alpha.run("duet-proxmox remove --storage=%s --yes" % STORE)
-    for at in both:
+    for at in hosts:
         assert STORE not in call(at, "config")["ids"]
         at.run("! ls /etc/duet/pair.*")
 
@@ -557,10 +574,17 @@ packages = [one for one in sys.argv[1:] if not one.startswith("--")]
 only = [one[7:] for one in sys.argv[1:] if one.startswith("--only=")]
 if not source or len(packages) != 1:
     sys.exit(__doc__)
-log = os.path.abspath(packages[0] + "/../proxmox.log")
+log = os.path.abspath(packages[0] + "/../proxmox%s.log"
+                      % ("-three" if "--three" in sys.argv else ""))
 open(log, "w").close()
-alpha, beta = both = host.pair(source, PLUGIN, [packages[0] + "/duet-proxmox"]
-                               + glob.glob(packages[0] + "/*.deb"), DISK_MIB)
+hosts = host.proxmox_cluster(
+    source, PLUGIN,
+    [packages[0] + "/duet-proxmox"] + glob.glob(packages[0] + "/*.deb"),
+    [DISK_MIB, DISK_MIB] + ([2 * DISK_MIB] if "--three" in sys.argv else []))
+alpha, beta = hosts[:2]
+peer = hosts[-1]                # has the second copies of alpha's disks
+# The hosts of a cluster learn of each other's space from a timer.
+report_s = 0 if peer is beta else 60
 # Proxmox VE 8 opens all disks by their paths.
 has_blockdev = int(alpha.run(
     "perl -MPVE::Storage -e 'print PVE::Storage::APIVER'").stdout) >= 12

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Two test hosts, each with a network namespace, a real systemd and a real
-sshd.  duet_pair() installs duet from the build folder.  pair() makes the hosts
-a Proxmox VE cluster, without its kernel and its cluster file system: they have
-its storage code, and /etc/pve is a plain folder that both share."""
+"""Test hosts, each with a network namespace, a real systemd and a real sshd.
+duet_pair() installs duet from the build folder.  proxmox_cluster() makes the
+hosts a Proxmox VE cluster, without its kernel and its cluster file system: they
+have its storage code, and /etc/pve is a plain folder that all share."""
 import atexit
 import contextlib
 import json
@@ -196,29 +196,37 @@ def create_folder() -> str:
     return folder
 
 
-def create_pair(disk_mib: int, file_system: str = "ext4") -> List[Host]:
-    """Creates and connects the hosts alpha and beta, but does not boot them."""
+def create_hosts(disks_mib: List[int]) -> List[Host]:
+    """Creates alpha, beta and perhaps gamma with these data disks, on one
+    switch.  Does not boot them."""
     folder = create_folder()
-    hosts = [Host(name, folder, disk_mib, file_system) for name in ADDRESSES]
-    shell('ip -n "$1" link add eth0 type veth peer name eth0 netns "$2"',
-          *(host.network for host in hosts))
+    addresses = dict(ADDRESSES, gamma="192.0.2.3")
+    hosts = [Host(name, folder, mib) for name, mib in zip(addresses, disks_mib)]
+    switch = "pve%d-switch" % os.getpid()
+    shell('ip netns add "$1"', switch)
+    atexit.register(shell, 'ip netns del "$1"', switch)
+    shell('ip -n "$1" link add switch up type bridge', switch)
     for host in hosts:
+        shell("""ip -n "$1" link add eth0 type veth peer name "$3" netns "$2"
+            ip -n "$2" link set dev "$3" master switch up""",
+              host.network, switch, host.name)
         # As in a real cluster, each host key is stored below /etc/pve, under
         # the name of the host.
         shell("""ip -n "$1" addr add "$2/24" dev eth0
             ip -n "$1" link set eth0 up
             cd "$3"
             mkdir "pve/nodes/$4"
+            echo "$4 $2" >> pve/members
             read -r kind key _ < "$4/upper/etc/ssh/ssh_host_ed25519_key.pub"
             echo "$4 $kind $key" > "pve/nodes/$4/ssh_known_hosts" """,
-              host.network, ADDRESSES[host.name], folder, host.name)
+              host.network, addresses[host.name], folder, host.name)
     return hosts
 
 
 def duet_pair(*lines: str, disk_mib: int = 1024) -> List[Host]:
     """Boots alpha and beta with duet from $BUILD.  LINES are added to their
     pair.conf.  Root can reach the other host by ssh."""
-    hosts = create_pair(disk_mib)
+    hosts = create_hosts([disk_mib] * 2)
     for host in hosts:
         host.prepare("trust")
         host.prepare("install", *lines)
@@ -226,10 +234,10 @@ def duet_pair(*lines: str, disk_mib: int = 1024) -> List[Host]:
     return hosts
 
 
-def pair(source: str, plugin: str, packages: List[str],
-         disk_mib: int) -> List[Host]:
-    """Boots alpha and beta with Proxmox VE's code from SOURCE."""
-    hosts = create_pair(disk_mib)
+def proxmox_cluster(source: str, plugin: str, packages: List[str],
+                    disks_mib: List[int]) -> List[Host]:
+    """Boots the hosts of create_hosts() with Proxmox VE's code from SOURCE."""
+    hosts = create_hosts(disks_mib)
     for host in hosts:
         install(host, source, plugin, packages)
         host.boot()
