@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "conf/conf.h"
 #include "conf/parameters.h"
 #include "node-parameters.h"
 
@@ -156,7 +157,10 @@ complete (struct node_options *options, char error[OPTION_ERROR])
     snprintf (error, OPTION_ERROR, "%s", wrong);
     return -1;
   }
-  config->core.shares_etcd = config->tls.placement != NULL;
+  /* A volume of a pair that has grown has no placement= until it moves. */
+  config->core.shares_etcd = config->tls.placement != NULL ||
+    (config->arbiter.prefix != NULL &&
+     strcmp (config->arbiter.prefix, CLUSTER_PREFIX) == 0);
   if (config->core.alone) {
     free ((char *) config->listen);
     config->listen = NULL;
