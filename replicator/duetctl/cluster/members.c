@@ -637,6 +637,7 @@ members_repair (struct cluster *cluster)
   if (cluster->record != NULL && is_complete (&members.view))
     return true;
   return fail_advising (
-    false, ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
+    false,
+    ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }, { ADVICE_UPGRADE_ETCD, "" }),
     "etcd lacks a working member.  See journalctl -u 'duet-witness-*' on its hosts.");
 }

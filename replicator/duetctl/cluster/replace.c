@@ -291,9 +291,38 @@ rebuild_next (struct cluster *cluster, json_t *problems)
   return replace_rebuild (cluster, &change);
 }
 
+/* Such a copy never joins again, so a wait for rebuild-after= gains nothing. */
+static void
+report_refused_copies (struct cluster *cluster, json_t *problems)
+{
+  const struct place_view *view = view_build (cluster);
+  int me = view_index (cluster, cluster->me);
+
+  for (size_t i = 0; i < view->count; i++) {
+    const struct place_volume *volume = &view->volumes[i];
+    int peer = place_peer (volume, me);
+
+    if (volume->source != me || peer == NO_HOST || !view->hosts[peer].is_up)
+      continue;
+    const char *name = text_at (cluster_entry (cluster, volume->key), "name");
+    const char *host = view_name (cluster, peer);
+    json_auto_t *status = volume_ask_status (name, NULL);
+
+    if (format_has_reason (status, REASON_OTHER_PEER_HERE) ||
+        format_has_reason (status, REASON_OTHER_PEER_THERE))
+      problems_advise (
+        problems, PROBLEM_UNFINISHED, name,
+        ADVISE ({ ADVICE_REBUILD, files_text ("%s --from=%s", name, host) }),
+        "the copy on %s cannot be resynced, because it is from a time when it had another peer",
+        host);
+  }
+}
+
 void
 replace_lost_copies (struct cluster *cluster, json_t *problems)
 {
   while (rebuild_next (cluster, problems))
     ;
+  if (cluster->record != NULL)
+    report_refused_copies (cluster, problems);
 }

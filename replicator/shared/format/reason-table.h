@@ -553,9 +553,9 @@ ADVICE (OTHER_VOLUME, "the peer belongs to another volume",
 REASON (OWN_ID, "the peer has this node's own id")
 ADVICE (OTHER_PEER_HERE,
         "the peer is not the node that this copy is paired with",
-        "check peer= of both nodes")
+        "check peer= of both nodes, or in a cluster, see duetctl list")
 ADVICE (OTHER_PEER_THERE, "the peer's copy is paired with a different node",
-        "check peer= of both nodes")
+        "check peer= of both nodes, or in a cluster, see duetctl list")
 
 ADVICE (OTHER_SIZE, "the peer's volume has another size",
         "give both nodes the same size=, and delete the files of the node "
