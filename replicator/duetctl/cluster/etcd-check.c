@@ -93,16 +93,17 @@ check_member (const struct cluster *cluster, const json_t *member,
     problems_advise (
       problems, PROBLEM_ETCD, name,
       ADVISE ({ ADVICE_OPEN_PORTS, name }, { ADVICE_REPAIR, "" }),
-      "%s cannot reach this member of etcd at %s, port %u, so the next failure can stop all failovers",
+      "%s cannot reach this member of etcd at %s, port %u, so the next "
+      "failure can stop all failovers",
       here, closed->address, closed->port);
     return "unreachable";
   }
   /* If no member has sent the record, further reads would only take long. */
   if (cluster->record != NULL && answers (lists[0]))
     return "up";
-  problems_advise (
-    problems, PROBLEM_ETCD, name, ADVISE ({ ADVICE_REPAIR, "" }),
-    "this member of etcd does not answer: see journalctl -u 'duet-witness-*' there");
+  problems_advise (problems, PROBLEM_ETCD, name, ADVISE ({ ADVICE_REPAIR, "" }),
+                   "this member of etcd does not answer: see journalctl -u "
+                   "'duet-witness-*' there");
   return "no quorum";
 }
 

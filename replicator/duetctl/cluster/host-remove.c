@@ -291,7 +291,8 @@ show_moves (struct removal *removal)
     if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
       complain_advise (
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
-        "no host but %s is known to have a current copy.  If a resync runs, wait for it.",
+        "no host but %s is known to have a current copy.  If a resync "
+        "runs, wait for it.",
         view_name (&cluster, i));
     else if (removal->has_running_host)
       complain_advise (ADVISE ({ ADVICE_ADD_HOST, "" }),

@@ -61,7 +61,8 @@ known_names_await (const char *name, uint64_t until_ms)
     return true;
   complain_advise (
     ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_TRUST_NAMES, TRUST_FILE }),
-    "%s: this host does not know yet whether the name still means this volume.  See duetctl list.",
+    "%s: this host does not know yet whether the name still means this "
+    "volume.  See duetctl list.",
     name);
   for (; !is_confirmed (name); run_sleep_ms (POLL_MS))
     if (clock_ms () > until_ms)

@@ -639,5 +639,6 @@ members_repair (struct cluster *cluster)
   return fail_advising (
     false,
     ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }, { ADVICE_UPGRADE_ETCD, "" }),
-    "etcd lacks a working member.  See journalctl -u 'duet-witness-*' on its hosts.");
+    "etcd lacks a working member.  See journalctl -u "
+    "'duet-witness-*' on its hosts.");
 }

@@ -313,7 +313,8 @@ report_refused_copies (struct cluster *cluster, json_t *problems)
       problems_advise (
         problems, PROBLEM_UNFINISHED, name,
         ADVISE ({ ADVICE_REBUILD, files_text ("%s --from=%s", name, host) }),
-        "the copy on %s cannot be resynced, because it is from a time when it had another peer",
+        "the copy on %s cannot be resynced, because it is from a time when "
+        "it had another peer",
         host);
   }
 }

@@ -49,14 +49,16 @@ static const struct {
   [ADVICE_FREE_SYSTEM_DISK] = { "free-system-disk",
                                 "Make room on each full system disk", NULL },
   [ADVICE_FREE_POOL] = { "free-pool",
-                         "If a pool is too full (see duetctl pool list), make room there",
+                         "If a pool is too full (see duetctl pool "
+                         "list), make room there",
                          NULL },
   [ADVICE_MOVE_GUESTS] = { "move-guests",
                            "Move the guests of $ to other hosts first", NULL },
   [ADVICE_REBUILD] = { "rebuild", "To replace that copy, run",
                        "duetctl move $" },
   [ADVICE_UPGRADE_ETCD] = { "upgrade-etcd",
-                            "If a host has an older etcd than all members, upgrade its system first",
+                            "If a host has an older etcd than all members, "
+                            "upgrade its system first",
                             NULL },
   [ADVICE_VERIFY] = { "verify", "To repair them, run", "duetctl verify $" },
   [ADVICE_DELETE_VOLUME] = { "delete-volume", "When etcd answers, run",
@@ -68,7 +70,8 @@ static const struct {
                           "Delete it with its metadata, or move it away",
                           NULL },
   [ADVICE_TRUST_NAMES] = { "trust-names",
-                           "If no volume was renamed or deleted while this host was away, you can run",
+                           "If no volume was renamed or deleted while this "
+                           "host was away, you can run",
                            "touch $" },
   [ADVICE_REPEAT] = { "repeat", "Fix the cause, and run the command again",
                       NULL },
