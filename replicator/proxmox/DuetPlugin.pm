@@ -9,6 +9,7 @@ package PVE::Storage::Custom::DuetPlugin;
 
 use v5.36;
 
+use File::Temp;
 use IO::Socket::UNIX;
 use JSON;
 use List::Util qw(any first max min);
@@ -28,6 +29,7 @@ use constant {
     LOCK => 60, # seconds that a task waits for the cluster's lock
     CREATE => 25, # seconds for a new volume; that lock expires after 60
     SSH_COMMAND => 150, # seconds, as in time-limits.h
+    SSH_LOCKED => 25, # the same, under the cluster's lock
     SILENT => 300, # the same; a proxy waits as long as no node serves
     SECTOR => 512,
     ALL_POOLS => '*',
@@ -78,7 +80,10 @@ sub on_add_hook($class, $storeid, $scfg, @) {
     return undef;
 }
 
+# The lock expires, so a task must wait only once for a hung host: see reach.h.
 sub cluster_lock_storage($class, $storeid, $shared, $timeout, @more) {
+    my $folder = is_cluster() && File::Temp->newdir('/run/duet-hung-XXXXXX');
+    local $ENV{DUET_HUNG_HOSTS} = "$folder" if $folder;
     return $class->SUPER::cluster_lock_storage($storeid, $shared,
         $timeout // LOCK, @more);
 }
@@ -257,12 +262,18 @@ sub detach_nbd($volume) {
 
 # Runs shell COMMANDS on the other hosts that are online, and ignores failures.
 sub try_on_peer(@commands) {
+    my $hung = $ENV{DUET_HUNG_HOSTS};
+    my $limit = $hung ? SSH_LOCKED : SSH_COMMAND;
     for my $host (grep { is_online($_) } others()) {
+        my ($note) = $hung ? "$hung/$host" =~ /^(.*)$/ : (); # untainted
+        next if $note && -e $note;
+        my $end = time() + $limit;
         eval {
             run_command([peer_ssh($host), '-oConnectTimeout=5', "root\@$host",
-                join('; ', @commands)], noerr => 1, timeout => SSH_COMMAND,
+                join('; ', @commands)], noerr => 1, timeout => $limit,
                 outfunc => sub {}, errfunc => sub {});
         };
+        PVE::Tools::file_set_contents($note, '') if $note && time() >= $end;
     }
 }
 

@@ -2,13 +2,17 @@
 /*
  * reach.c: finds a path on which a node's host answers.
  */
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "duetctl/output/output.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
 #include "reach.h"
+
+#define HUNG_HOSTS "DUET_HUNG_HOSTS"
 
 enum {
   /* One command may call ssh many times.  It must not wait for a dead path each
@@ -89,11 +93,44 @@ reach_address (const struct conf_node *node)
 }
 
 bool
+reach_is_under_lock (void)
+{
+  return getenv (HUNG_HOSTS) != NULL;
+}
+
+static char *
+hung_path (const char *name)
+{
+  const char *folder = getenv (HUNG_HOSTS);
+
+  return folder != NULL ? format_text ("%s/%s", folder, name) : NULL;
+}
+
+/* If the file cannot be created, the next call only waits again. */
+void
+reach_note_hung (const char *name)
+{
+  CLEANUP_FREE char *path = hung_path (name);
+  int file = path != NULL ? creat (path, 0600) : -1;
+
+  cleanup_close (&file);
+}
+
+bool
+reach_is_hung (const char *name)
+{
+  CLEANUP_FREE char *path = hung_path (name);
+
+  return path != NULL && access (path, F_OK) == 0;
+}
+
+bool
 reach_has_ssh (const struct conf_node *node)
 {
   static json_t *silent_until_ms;
 
-  if (node == NULL || clock_ms () < number_at (silent_until_ms, node->name))
+  if (node == NULL || reach_is_hung (node->name) ||
+      clock_ms () < number_at (silent_until_ms, node->name))
     return false;
   if (reach_is_open (reach_address (node),
                      reach_ssh_port (record_find_name (node->name))))

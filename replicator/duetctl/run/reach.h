@@ -26,4 +26,13 @@ const char *reach_address (const struct conf_node *node);
  */
 bool reach_has_ssh (const struct conf_node *node);
 
+/* A hung host has an open port, so each call to it waits for its time limit.  A
+ * caller that runs several commands under a lock names a folder in the variable
+ * DUET_HUNG_HOSTS.  The commands then wait only once for each host, and leave a
+ * file with its name there.  Afterwards, that host counts as unreachable.
+ */
+bool reach_is_under_lock (void);
+void reach_note_hung (const char *name);
+bool reach_is_hung (const char *name);
+
 #endif /* DUET_DUETCTL_REACH_H */

@@ -11,6 +11,7 @@
 #include <wordexp.h>
 #include <xxhash.h>
 
+#include "base/clock.h"
 #include "conf/volumes.h"
 #include "duetctl/output/output.h"
 #include "reach.h"
@@ -39,6 +40,7 @@ static struct {
   const char *destination; /* of all nodes, or NULL */
   bool skips_id, shares_logins, retries, finds_keys_by_name;
   json_t *answers; /* the results of remote_reach, by address */
+  json_t *running; /* the host and the start of each call, by process id */
 } calls;
 
 const char *
@@ -274,29 +276,49 @@ remote_pin (const char *destination)
 
 /* ---------------------------------------------------------- the other node */
 
+static uint64_t
+command_limit_ms (void)
+{
+  return reach_is_under_lock () ? LIMIT_SSH_LOCKED_MS : LIMIT_SSH_COMMAND_MS;
+}
+
+/* A call that fails at once costs no time, and may succeed the next time. */
+static void
+note_failure (const char *host, uint64_t began_ms)
+{
+  if (clock_ms () - began_ms >= LIMIT_SSH_LOGIN_MS)
+    reach_note_hung (host);
+}
+
 static int
 run_there (const char *peer_via, const struct conf_node *node,
            const char *const *words, enum run_output output, uint64_t limit_ms)
 {
+  if (reach_is_hung (node->name))
+    return PEER_LOST;
   const char *const *command = remote_command (peer_via, node, words);
+  uint64_t began_ms = clock_ms ();
   int status = command != NULL ? run_limited (command, output, limit_ms)
                                : RUN_FAILED;
 
-  return status == RUN_TIMEOUT ? PEER_LOST : status;
+  if (status != RUN_TIMEOUT && status != PEER_LOST)
+    return status;
+  note_failure (node->name, began_ms);
+  return PEER_LOST;
 }
 
 int
 remote_run (const char *peer_via, const struct conf_node *node,
             const char *const *words)
 {
-  return run_there (peer_via, node, words, RUN_ALL, LIMIT_SSH_COMMAND_MS);
+  return run_there (peer_via, node, words, RUN_ALL, command_limit_ms ());
 }
 
 int
 remote_run_quietly (const char *peer_via, const struct conf_node *node,
                     const char *const *words)
 {
-  return run_there (peer_via, node, words, RUN_SILENT, LIMIT_SSH_COMMAND_MS);
+  return run_there (peer_via, node, words, RUN_SILENT, command_limit_ms ());
 }
 
 int
@@ -326,18 +348,35 @@ find_answer (const char *text)
   return answer;
 }
 
+static struct run_capture
+start_there (const char *peer_via, const struct conf_node *node,
+             const char *const *words, const char *input, bool is_quiet)
+{
+  const char *const *command = !reach_is_hung (node->name)
+    ? remote_command (peer_via, node, words)
+    : NULL;
+  json_int_t began_ms = (json_int_t) clock_ms ();
+
+  if (command == NULL)
+    return (struct run_capture){ .child = 0 };
+  struct run_capture call = run_capture_start (
+    command, input, is_quiet,
+    input[0] != '\0' ? command_limit_ms () : LIMIT_SSH_LOGIN_MS);
+  CLEANUP_FREE char *id = format_text ("%d", call.child);
+
+  if (calls.running == NULL)
+    calls.running = json_object ();
+  json_object_set_new (
+    calls.running, id,
+    json_pack ("{s:s, s:I}", "host", node->name, "began_ms", began_ms));
+  return call;
+}
+
 static json_t *
 ask_there (const char *peer_via, const struct conf_node *node,
            const char *const *words, const char *input, bool is_quiet)
 {
-  const char *const *command = remote_command (peer_via, node, words);
-  uint64_t limit_ms = input[0] != '\0' ? LIMIT_SSH_COMMAND_MS
-                                       : LIMIT_SSH_LOGIN_MS;
-  CLEANUP_FREE char *text = command != NULL
-    ? run_capture (command, input, is_quiet, limit_ms)
-    : NULL;
-
-  return find_answer (text);
+  return remote_send_end (start_there (peer_via, node, words, input, is_quiet));
 }
 
 json_t *
@@ -369,18 +408,19 @@ struct run_capture
 remote_send_start (const char *peer_via, const struct conf_node *node,
                    const char *const *words, const char *input)
 {
-  const char *const *command = remote_command (peer_via, node, words);
-
-  return command != NULL
-    ? run_capture_start (command, input, false, LIMIT_SSH_COMMAND_MS)
-    : (struct run_capture){ .child = 0 };
+  return start_there (peer_via, node, words, input, false);
 }
 
 json_t *
 remote_send_end (struct run_capture call)
 {
   CLEANUP_FREE char *text = run_capture_end (call);
+  CLEANUP_FREE char *id = format_text ("%d", call.child);
+  const json_t *running = json_object_get (calls.running, id);
 
+  if (text == NULL && running != NULL)
+    note_failure (text_at (running, "host"), number_at (running, "began_ms"));
+  json_object_del (calls.running, id);
   return find_answer (text);
 }
 

@@ -20,4 +20,5 @@ has DuetPlugin.pm ConnectTimeout= SSH_PLUGIN_CONNECT_S
 has DuetPlugin.pm ServerAliveInterval= SSH_PLUGIN_INTERVAL_S
 has DuetPlugin.pm ServerAliveCountMax= SSH_PLUGIN_PROBES
 has DuetPlugin.pm 'SSH_COMMAND => ' SSH_COMMAND_MS 1000
+has DuetPlugin.pm 'SSH_LOCKED => ' SSH_LOCKED_MS 1000
 has DuetPlugin.pm 'SILENT => ' SILENT_MS 1000
