@@ -9,8 +9,9 @@
 # is up when it has the file /run/host-is-up.  The host's cgroup is named
 # NETWORK too, and the caller removes it.
 #
-# The host's root file system is an overlay on this machine's.  Its changes are
-# stored in FOLDER/upper, on the system disk.  /var/lib/duet is the data disk.
+# The host's root file system is an overlay on this machine's, or on
+# FOLDER/../base if that exists.  Its changes are stored in FOLDER/upper, on the
+# system disk.  /var/lib/duet is the data disk.
 # The journal is in FOLDER/journal, where a power cut does not shorten it.
 set -euo pipefail
 umask 022
@@ -36,8 +37,10 @@ enter_namespaces ()
 
 mount_root ()
 {
+  local base=$here/../base
+  [ -d "$base" ] || base=/
   mount -t overlay overlay "$root" \
-    -o "lowerdir=/,upperdir=$here/upper,workdir=$here/work,xino=on"
+    -o "lowerdir=$base,upperdir=$here/upper,workdir=$here/work,xino=on"
   mount -t proc proc "$root/proc"
   # The host must not change the settings of this machine's kernel.
   mount --bind -o ro "$root/proc/sys" "$root/proc/sys"

@@ -5,6 +5,7 @@ package PVE::IPCC;
 # folder /etc/pve, so that PVE::Cluster works with its real locks.  A host is
 # offline if the HA manager's status file gives it a state other than "online".
 # The file "members" can list other hosts, each with its name and address.
+# With the real HA manager, the file "membership" replaces its status file.
 use strict;
 use warnings;
 
@@ -33,7 +34,8 @@ sub guests {
 }
 
 sub members {
-    my $status = decode_json(content('ha/manager_status') // '{}');
+    my $status = decode_json(
+        content('membership') // content('ha/manager_status') // '{}');
     my %addresses = split(' ',
         content('members') // 'alpha 192.0.2.1 beta 192.0.2.2');
     my (%nodes, $count);
@@ -64,6 +66,7 @@ sub ipcc_send_rec {
     }
     return encode_json(members()) if $request == CFS_IPC_GET_CLUSTER_INFO;
     return encode_json(guests()) if $request == CFS_IPC_GET_GUEST_LIST;
+    return '' if $request == CFS_IPC_GET_RRD_DUMP;
     if ($request == CFS_IPC_GET_CONFIG) {
         my $text = content(unpack('Z*', $data));
         $! = defined($text) ? 0 : ENOENT;

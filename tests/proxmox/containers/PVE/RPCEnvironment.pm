@@ -12,6 +12,7 @@ use base 'PVE::RESTEnvironment';
 sub get { return PVE::RESTEnvironment::get() }
 sub check { return 1 }
 sub check_any { return 1 }
+sub check_full { return 1 }
 sub check_vm_perm { return 1 }
 
 sub init_request($self, @more) {
