@@ -89,7 +89,8 @@ help:
 # ------------------------------------------------------------------ tests
 
 .PHONY: check test tidy check-kernel check-network check-releases check-boot \
-  check-quick check-long check-proxmox check-containers check-trixie
+  check-quick check-long check-proxmox check-containers check-machines \
+  check-trixie
 
 ## make check          deps, all, then unit and end-to-end tests
 ##   SAN=address       the same under ASan, UBSan and LSan
@@ -172,6 +173,12 @@ check-proxmox: deps-proxmox
 check-containers: deps-releases
 	@$(MAKE) all deb
 	@BUILD=$(BUILD) tests/e2e/containers.sh $(DEB)
+
+## make check-machines qm and the HA manager; root; PVE_SRC=their sources
+##   STEPS=migration   only these steps
+check-machines: deps-releases
+	@$(MAKE) all deb
+	@tests/proxmox/machines/run.py $(DEB) $(STEPS)
 
 # -------------------------------------------- simulation and random tests
 
