@@ -182,8 +182,12 @@ report_send (struct cluster *cluster)
   char pool[POOL_NAME];
 
   json_object_set_new (report, "knows_maintenance", json_true ());
-  if (files_exists (SHUTDOWN_FILE))
+  if (files_exists (SHUTDOWN_FILE)) {
     json_object_set_new (report, "shutdown", files_load (SHUTDOWN_FILE));
+    /* The timers have stopped, so they would not withdraw a solved problem. */
+    json_object_del (report, "problems");
+    json_object_del (report, "monitor");
+  }
   if (has_full_system_disk ())
     json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();
