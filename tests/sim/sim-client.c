@@ -728,8 +728,10 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
   if (last_served_differs (&client->last_served, client->saved))
     client->bound = false;
   /* What it was shown may have been given up, with the size. */
-  if (amnesia && sim->model->force)
+  if (amnesia && sim->model->force) {
     client->cells = 0;
+    client->bound = false;
+  }
   last_served_init (&client->last_served, client->saved, 0, true);
   client->tick_us = SIM_NEVER;
   client->ask = ROUTE_ASK_NONE;
