@@ -502,6 +502,7 @@ struct core_event {
     uint64_t offset;
     uint64_t length;
     bool punch; /* ZERO: the space may be freed */
+    bool fua;   /* a write that is also a flush, which includes that write */
   } request;
   struct core_command command;
   const struct wire_frame *frame;

@@ -168,16 +168,18 @@ int engine_changed_extents (struct engine_conn *conn, uint64_t length,
  */
 int engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
                  uint64_t offset);
+/* With FUA, the request and all earlier writes become durable. */
 int engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
-                  uint64_t offset);
+                  uint64_t offset, bool fua);
 /* Both functions make the range read as zeros.  If PUNCH is true, the space may
  * be freed, as by a trim.  If FAST is true and zeroing would be as slow as a
  * write, engine_zero fails with EOPNOTSUPP.  One exception: a large trim may
  * leave data that a snapshot needs, the same on both nodes.
  */
-int engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset);
+int engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset,
+                 bool fua);
 int engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
-                 bool punch, bool fast);
+                 bool punch, bool fast, bool fua);
 int engine_flush (struct engine_conn *conn);
 int engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
                     int (*extent) (void *opaque, uint64_t offset,
@@ -196,7 +198,7 @@ enum engine_kind {
   ENGINE_KINDS,
 };
 
-/* A request for engine_submit.  The fields up to "then_flush" are the arguments
+/* A request for engine_submit.  The fields up to "fua" are the arguments
  * of the function above for its kind.  It cannot read a snapshot.
  */
 struct engine_call {
@@ -207,9 +209,8 @@ struct engine_call {
   void *buffer; /* the data, or the first argument of "extent" */
   /* To end the list early, it fails with ECANCELED. */
   int (*extent) (void *opaque, uint64_t offset, uint64_t length, bool hole);
-  bool punch, fast;
-  bool then_flush; /* the call ends with a flush */
-  int error;       /* the result: 0 or an errno */
+  bool punch, fast, fua;
+  int error; /* the result: 0 or an errno */
   uint64_t began_us;
 };
 

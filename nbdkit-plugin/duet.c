@@ -178,9 +178,7 @@ open_sockets (char *error, size_t error_size)
   }
   if (options.local_socket == NULL)
     return true;
-  local = local_new (options.local_socket, engine,
-                     options.config.core.durability == DURABILITY_FLUSH, error,
-                     error_size);
+  local = local_new (options.local_socket, engine, error, error_size);
   return local != NULL;
 }
 
@@ -407,11 +405,7 @@ static int
 duet_can_fua (void *handle)
 {
   (void) handle;
-  /* With durability=flush, nbdkit turns a write with FUA into a write and a
-   * flush.
-   */
-  return options.config.core.durability == DURABILITY_FLUSH ? NBDKIT_FUA_EMULATE
-                                                            : NBDKIT_FUA_NATIVE;
+  return NBDKIT_FUA_NATIVE;
 }
 
 static int
@@ -471,16 +465,12 @@ duet_pread (void *handle, void *buf, uint32_t count, uint64_t offset,
   return answer (engine_read (conn_of (handle), buf, count, offset));
 }
 
-/* The FUA flag can be ignored here.  With durability=write, every acknowledged
- * write is durable anyway.  With durability=flush, nbdkit emulates FUA by
- * calling flush after the write.
- */
 static int
 duet_pwrite (void *handle, const void *buf, uint32_t count, uint64_t offset,
              uint32_t flags)
 {
-  (void) flags;
-  return answer (engine_write (conn_of (handle), buf, count, offset));
+  return answer (engine_write (conn_of (handle), buf, count, offset,
+                               (flags & NBDKIT_FLAG_FUA) != 0));
 }
 
 static int
@@ -493,16 +483,16 @@ duet_flush (void *handle, uint32_t flags)
 static int
 duet_trim (void *handle, uint32_t count, uint64_t offset, uint32_t flags)
 {
-  (void) flags;
-  return answer (engine_trim (conn_of (handle), count, offset));
+  return answer (engine_trim (conn_of (handle), count, offset,
+                              (flags & NBDKIT_FLAG_FUA) != 0));
 }
 
 static int
 duet_zero (void *handle, uint32_t count, uint64_t offset, uint32_t flags)
 {
-  return answer (engine_zero (conn_of (handle), count, offset,
-                              (flags & NBDKIT_FLAG_MAY_TRIM) != 0,
-                              (flags & NBDKIT_FLAG_FAST_ZERO) != 0));
+  return answer (engine_zero (
+    conn_of (handle), count, offset, (flags & NBDKIT_FLAG_MAY_TRIM) != 0,
+    (flags & NBDKIT_FLAG_FAST_ZERO) != 0, (flags & NBDKIT_FLAG_FUA) != 0));
 }
 
 static int

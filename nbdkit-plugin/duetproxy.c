@@ -547,12 +547,7 @@ duetproxy_can_fast_zero (void *handle)
 static int
 duetproxy_can_fua (void *handle)
 {
-  struct client *client = handle;
-
-  /* With durability=flush, FUA must make all earlier writes durable, too.  So
-   * nbdkit sends a flush after the write.
-   */
-  if (can (handle, UPSTREAM_CAN_FUA) && !client->info.description.cached)
+  if (can (handle, UPSTREAM_CAN_FUA))
     return NBDKIT_FUA_NATIVE;
   return can (handle, UPSTREAM_CAN_FLUSH) ? NBDKIT_FUA_EMULATE
                                           : NBDKIT_FUA_NONE;

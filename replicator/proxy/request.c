@@ -109,7 +109,7 @@ end (struct proxy_request *request, int error)
   }
   request->stage = REQUEST_NEW;
   if (!request->internal) {
-    if (error == 0 && request->call.kind == UPSTREAM_FLUSH)
+    if (error == 0 && upstream_flushes (&request->call))
       error = take_flush_error (proxy);
     count (proxy, request, error);
   }

@@ -10,7 +10,7 @@
  * session is lost right afterwards, the write can still be resent.  No copy is
  * made if the write is too long or memory runs out.  In that case, the node
  * process that acknowledged the write must also complete a flush before the
- * client gets its answer.
+ * client gets its answer.  A write with FUA counts as a flush, and needs no copy.
  *
  * The writes are sent again on the first connection of the live session, while
  * all other requests wait.  The proxy also sends a flush by itself when the
@@ -136,7 +136,7 @@ unflushed_enter (struct proxy *proxy, struct proxy_request *request)
   if (request->may_enter)
     return true;
   if (request->copy == NULL && proxy->needs_flush &&
-      upstream_is_write (call->kind) &&
+      upstream_is_write (call->kind) && !upstream_flushes (call) &&
       (call->kind != UPSTREAM_PWRITE ||
        call->length <= proxy->info.payload_max_bytes))
     request->copy = copy (call, request->payload);
@@ -176,7 +176,7 @@ unflushed_answer (struct proxy *proxy, struct proxy_request *request)
     request->boot = node->boot;
   request->begun = true;
   request->torn |= request->boot != node->boot;
-  if (kind == UPSTREAM_FLUSH) {
+  if (upstream_flushes (&request->sending.call)) {
     if (unflushed_count (proxy->unflushed) > 0)
       drop (proxy, request->flush_up_to);
     return;

@@ -166,6 +166,15 @@ struct upstream_call {
   };
 };
 
+/* Does CALL make all answered writes durable?  Unlike other NBD servers, a node
+ * of any release also does that for FUA.
+ */
+static inline bool
+upstream_flushes (const struct upstream_call *call)
+{
+  return call->kind == UPSTREAM_FLUSH || (call->flags & NBD_CMD_FLAG_FUA) != 0;
+}
+
 /* Adds an extent.  If the list has reached its limit, ignores the extent.
  * Returns -1 if there is no memory.
  */

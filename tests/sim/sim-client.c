@@ -482,7 +482,9 @@ keep (struct client *client, const struct op *op, uint32_t slot,
 {
   struct unflushed_write write = { .data = (void *) (uintptr_t) message->op };
 
-  if (op->kind == OP_FLUSH) {
+  if (op->fua)
+    unflushed_release (client->keeper.unflushed, op->count);
+  if (op_flushes (op)) {
     while (message->error == 0 &&
            unflushed_flushed (client->keeper.unflushed,
                               client->keeper.mark[slot], &write))

@@ -33,8 +33,10 @@ flushed_at (const struct sim *sim, const struct op *write)
 {
   uint32_t first = UINT32_MAX;
 
+  if (write->fua && succeeded (write))
+    return write->answered;
   for (const struct op *op = sim->ops; op < sim->ops + sim->op_count; op++)
-    if (op->kind == OP_FLUSH && succeeded (op) && same_proxy (op, write) &&
+    if (op_flushes (op) && succeeded (op) && same_proxy (op, write) &&
         op->pid == write->pid && !op->aside && op->invoked > write->answered &&
         op->answered < first)
       first = op->answered;

@@ -5,7 +5,8 @@
  *
  *   when a write is answered  all members have it in their page caches
  *   when a flush is answered  what was written when it came is durable on
- *                             all members
+ *                             all members.  The same for a write with FUA,
+ *                             and for its own data
  *   T1, T2                    are not made while anything is not durable, nor
  *                             (with clients=any) after a power cut
  *   what the client sees      as long as it lives nothing answered is lost;
@@ -53,7 +54,7 @@ flush_begins (struct sim *sim, const struct node *node, struct slot *slot)
   int n;
 
   slot->peer_life = sim->nodes[1 - node->index].life;
-  for (n = 0; n < SIM_NODES && op->kind == OP_FLUSH && flush_mode (sim); n++) {
+  for (n = 0; n < SIM_NODES && op_flushes (op) && flush_mode (sim); n++) {
     const struct disk *disk = &sim->nodes[n].disk;
 
     slot->written[n] = sim_alloc (sim, sizeof disk->written);
@@ -107,9 +108,11 @@ check_written (struct sim *sim, const struct node *node,
 {
   const struct op *op = &sim->ops[slot->op];
   uint32_t i;
+  const struct disk *disk = &sim->nodes[n].disk;
+  const uint32_t *content = op->fua ? disk->durable : disk->cache;
 
   for (i = 0; i < op->count; i++)
-    if (sim->nodes[n].disk.cache[op->first + i] != op->values[i])
+    if (content[op->first + i] != op->values[i])
       sim_fail (sim, "flush: %c answers op %u, %c does not have cell %u",
                 'A' + node->index, slot->op + 1, 'A' + n, op->first + i);
 }
@@ -119,7 +122,7 @@ void
 flush_check_answer (struct sim *sim, const struct node *node,
                     const struct slot *slot)
 {
-  bool flush = sim->ops[slot->op].kind == OP_FLUSH;
+  const struct op *op = &sim->ops[slot->op];
   int n;
 
   for (n = 0; n < SIM_NODES; n++) {
@@ -129,9 +132,9 @@ flush_check_answer (struct sim *sim, const struct node *node,
     if (n != node->index &&
         (!core_record (node->core)->both || !flush_peer_same (sim, node, slot)))
       continue;
-    if (flush)
+    if (op_flushes (op))
       check_flushed (sim, node, slot, n);
-    else
+    if (op_writes (op))
       check_written (sim, node, slot, n);
   }
 }

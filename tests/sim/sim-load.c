@@ -170,6 +170,9 @@ new_op (struct sim *sim, struct client *client)
   op->client_life = client->life;
   if (op->kind == OP_READ || op->kind == OP_FLUSH)
     return number;
+  /* Many flushes would hide the faults that need unflushed writes. */
+  op->fua = op->kind == OP_WRITE && sim->options.seed % 3 == 0 &&
+    number % 5 == 0;
   op->values = sim_alloc (sim, op->count * sizeof *op->values);
   if (op->kind != OP_WRITE)
     tag |= TAG_ZERO;

@@ -184,6 +184,7 @@ serve_request (struct sim *sim, struct node *node, struct nbd *nbd,
   event.request.offset = cell_offset (op->first);
   event.request.length = cell_offset (op->first + op->count) -
     cell_offset (op->first);
+  event.request.fua = op->fua;
   event.request.punch = op->kind == OP_ZERO && op->first % 2 == 0;
   node_step (sim, node, &event);
 }

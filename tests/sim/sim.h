@@ -406,6 +406,7 @@ enum op_kind { OP_READ, OP_WRITE, OP_ZERO, OP_TRIM, OP_FLUSH };
 
 struct op {
   enum op_kind kind;
+  bool fua;
   int client;
   uint32_t client_life;
   uint32_t first, count;      /* cells */
@@ -426,6 +427,12 @@ struct op {
   uint64_t *durable[SIM_NODES]; /* cells that were durable there once */
   bool *undone; /* of a failed write: the cells that a disk has lost, or NULL */
 };
+
+static inline bool
+op_flushes (const struct op *op)
+{
+  return op->kind == OP_FLUSH || op->fua;
+}
 
 static inline bool
 op_writes (const struct op *op)

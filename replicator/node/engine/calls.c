@@ -58,10 +58,12 @@ run_call (const struct engine_call *call)
 
   switch (call->kind) {
   case ENGINE_READ: return engine_read (conn, call->buffer, length, offset);
-  case ENGINE_WRITE: return engine_write (conn, call->buffer, length, offset);
-  case ENGINE_TRIM: return engine_trim (conn, length, offset);
+  case ENGINE_WRITE:
+    return engine_write (conn, call->buffer, length, offset, call->fua);
+  case ENGINE_TRIM: return engine_trim (conn, length, offset, call->fua);
   case ENGINE_ZERO:
-    return engine_zero (conn, length, offset, call->punch, call->fast);
+    return engine_zero (conn, length, offset, call->punch, call->fast,
+                        call->fua);
   case ENGINE_EXTENTS:
     return engine_extents (conn, length, offset, call->extent, call->buffer);
   case ENGINE_CACHE: return engine_cache (conn, length, offset);
@@ -78,8 +80,7 @@ engine_run_call (struct engine_call *call)
 
   call->next = NULL;
   call->error = 0;
-  if (run_call (call) == 0 &&
-      (!call->then_flush || engine_flush (call->conn) == 0))
+  if (run_call (call) == 0)
     return;
   int error = errno;
 
@@ -238,7 +239,8 @@ begin_locked (struct engine *engine, struct engine_call *call)
                    : call->kind == ENGINE_WRITE    ? REQ_WRITE
                                                    : REQ_FLUSH,
                  .offset = call->offset,
-                 .length = call->length },
+                 .length = call->length,
+                 .fua = call->fua },
   };
 
   if (call->kind == ENGINE_READ && call->conn->is_proxy)
@@ -252,9 +254,8 @@ begin_locked (struct engine *engine, struct engine_call *call)
 static bool
 may_block (const struct engine_call *call)
 {
-  return call->then_flush ||
-    (call->kind != ENGINE_READ && call->kind != ENGINE_WRITE &&
-     call->kind != ENGINE_FLUSH);
+  return call->kind != ENGINE_READ && call->kind != ENGINE_WRITE &&
+    call->kind != ENGINE_FLUSH;
 }
 
 void

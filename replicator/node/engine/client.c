@@ -220,11 +220,14 @@ engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
 
 int
 engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
-              uint64_t offset)
+              uint64_t offset, bool fua)
 {
   uint64_t began_us = clock_us ();
   struct core_event event = {
-    .request = { .kind = REQ_WRITE, .offset = offset, .length = length },
+    .request = { .kind = REQ_WRITE,
+                 .offset = offset,
+                 .length = length,
+                 .fua = fua },
   };
 
   return engine_count_request (conn->engine, ENGINE_WRITE, began_us, length,
@@ -261,11 +264,12 @@ run_zeroing_step (void *opaque, uint64_t offset, uint64_t length)
   return run_request (zeroing->conn, &event, NULL);
 }
 
-/* Carries out a trim or zero request.  The snapshots may divide it into steps.
+/* Carries out a trim or zero request.  The snapshots may divide it into steps,
+ * so FUA is one flush at the end.
  */
 static int
 run_zeroing (struct engine_conn *conn, const struct core_event *whole,
-             bool fast)
+             bool fast, bool fua)
 {
   struct engine *engine = conn->engine;
   uint64_t offset = whole->request.offset, length = whole->request.length;
@@ -285,11 +289,14 @@ run_zeroing (struct engine_conn *conn, const struct core_event *whole,
   WATCH_REQUEST (engine);
   if (snapshots_discard (engine->snapshots.store, &request) == -1)
     return -1;
+  if (fua && engine->config.core.durability == DURABILITY_FLUSH)
+    return engine_flush (conn);
   return zeroing.has_run ? 0 : check_served (conn);
 }
 
 int
-engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
+engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset,
+             bool fua)
 {
   uint64_t began_us = clock_us ();
   struct core_event event = {
@@ -297,12 +304,12 @@ engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
   };
 
   return engine_count_request (conn->engine, ENGINE_TRIM, began_us, length,
-                               run_zeroing (conn, &event, false));
+                               run_zeroing (conn, &event, false, fua));
 }
 
 int
 engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
-             bool punch, bool fast)
+             bool punch, bool fast, bool fua)
 {
   uint64_t began_us = clock_us ();
   struct core_event event = {
@@ -317,7 +324,7 @@ engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
     return -1;
   }
   return engine_count_request (conn->engine, ENGINE_ZERO, began_us, length,
-                               run_zeroing (conn, &event, fast));
+                               run_zeroing (conn, &event, fast, fua));
 }
 
 int

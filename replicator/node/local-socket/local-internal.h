@@ -54,7 +54,6 @@ struct loop {
 struct local {
   /* The fields up to "mutex" do not change after local_start. */
   struct engine *engine;
-  bool has_cache;
   struct socketfile listener;
   int kick; /* eventfd that wakes the loop */
   struct jobs *handshakes;

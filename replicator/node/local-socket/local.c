@@ -298,7 +298,7 @@ run_first_thread (void *opaque)
 /* -------------------------------------------------------------- life cycle */
 
 struct local *
-local_new (const char *path, struct engine *engine, bool has_cache, char *error,
+local_new (const char *path, struct engine *engine, char *error,
            size_t error_size)
 {
   struct local *local = calloc (1, sizeof *local);
@@ -307,7 +307,6 @@ local_new (const char *path, struct engine *engine, bool has_cache, char *error,
   if (local == NULL)
     return NULL;
   local->engine = engine;
-  local->has_cache = has_cache;
   local->loop.local = local;
   local->listener.fd = local->standby_fd = -1;
   pthread_mutex_init (&local->mutex, NULL);

@@ -11,11 +11,11 @@
 
 struct local;
 
-/* Listens at PATH, but starts no thread.  HAS_CACHE is true if a write is only
- * durable after a flush.  Returns NULL with a message in ERROR if it fails.
+/* Listens at PATH, but starts no thread.  Returns NULL with a message in ERROR
+ * if it fails.
  */
-struct local *local_new (const char *path, struct engine *engine,
-                         bool has_cache, char *error, size_t error_size);
+struct local *local_new (const char *path, struct engine *engine, char *error,
+                         size_t error_size);
 /* Call this after engine_start.  Returns -1 with errno set if it fails. */
 int local_start (struct local *local);
 /* Gives requests in progress a moment to finish, and closes all connections.

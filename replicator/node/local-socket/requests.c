@@ -151,8 +151,7 @@ prepare_call (struct local_client *client, struct local_task *task)
     .extent = add_extent,
     .punch = !(message->flags & NBD_CMD_FLAG_NO_HOLE),
     .fast = message->flags & NBD_CMD_FLAG_FAST_ZERO,
-    .then_flush = (message->flags & NBD_CMD_FLAG_FUA) &&
-      client->local->has_cache &&
+    .fua = (message->flags & NBD_CMD_FLAG_FUA) &&
       (kind == ENGINE_WRITE || kind == ENGINE_TRIM || kind == ENGINE_ZERO),
   };
   if (kind == ENGINE_WRITE) {

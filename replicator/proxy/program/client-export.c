@@ -79,11 +79,7 @@ on_info (struct proxy_wait *wait, int error)
     return;
   }
   describe (client, info, &client->conn.export);
-  /* With durability=flush, FUA must make all earlier writes durable, too.  So
-   * the proxy sends a flush after the write.
-   */
-  client->native_fua = (info->can & UPSTREAM_CAN_FUA) != 0 &&
-    !info->description.cached;
+  client->native_fua = (info->can & UPSTREAM_CAN_FUA) != 0;
   client->knows_export = true;
   client_schedule (client);
 }

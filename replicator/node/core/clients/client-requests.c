@@ -236,7 +236,7 @@ maybe_finish (struct core *core, uint32_t slot)
       disk_failure_begin (core, r->error, REASON_DATA_ERROR);
     return;
   }
-  if (r->kind == REQ_FLUSH && r->error == 0)
+  if (r->flushes && r->error == 0)
     flush_end_request (core, r);
   finish (core, slot, r->aborted ? r->abort_error : r->error);
 }
@@ -299,8 +299,7 @@ start_local (struct core *core, uint32_t slot)
   if (own (core)->local++ == 0 || r->local_ms < core->requests.local_ms)
     own (core)->local_ms = r->local_ms;
   action->slot = slot;
-  action->durable = r->kind == REQ_FLUSH ||
-    (is_write (r) && !core_uses_flush (core));
+  action->durable = r->flushes || (is_write (r) && !core_uses_flush (core));
 }
 
 /* Carries out a READY request, unless it has to wait. */
@@ -316,10 +315,10 @@ carry_out (struct core *core, uint32_t slot, bool hold_writes)
     return;
   }
   r->peer_needed = false;
-  if (r->kind == REQ_FLUSH)
-    flush_begin_request (core, r);
   if (is_write (r) && (hold_writes || !replicate (core, slot)))
     return;
+  if (r->flushes)
+    flush_begin_request (core, r);
   r->redo = false;
   move_to (core, slot, R_RUNNING);
   start_local (core, slot);
@@ -352,6 +351,8 @@ client_requests_on_request (struct core *core, const struct core_event *event)
   *r = (struct request){
     .kind = event->request.kind,
     .punch = event->request.punch || event->request.kind == REQ_TRIM,
+    .flushes = core_uses_flush (core) &&
+      (event->request.kind == REQ_FLUSH || event->request.fua),
     .conn = event->request.conn,
     .offset = event->request.offset,
     .length = event->request.length,
@@ -378,7 +379,7 @@ client_requests_on_local_done (struct core *core,
   r->lost = event->lost;
   r->again = event->again && !is_write (r);
   r->redo |= event->again && is_write (r);
-  if (event->error == 0 && r->kind == REQ_WRITE)
+  if (event->error == 0 && r->kind == REQ_WRITE && !r->flushes)
     resync_speed_client_wrote (core, event->took_us);
   if (event->error != 0 && is_write (r))
     write_counter_write_failed (core);
@@ -439,11 +440,13 @@ client_requests_acked (struct core *core, uint32_t slot, uint64_t seq)
 
   if (r->state != R_RUNNING || r->last_seq != seq)
     return;
+  if (r->flush > core->flush.done)
+    return; /* client_requests_flushed follows */
   r->peer_needed = false;
   maybe_finish (core, slot);
 }
 
-/* Finishes the flush requests that were waiting for the peer's flushes up to
+/* Finishes the requests that were waiting for the peer's flushes up to
  * NUMBER.  Finishing a request can remove others from the list, so the loop
  * restarts after each one.
  */
@@ -456,7 +459,7 @@ client_requests_flushed (struct core *core, uint64_t number)
     struct request *r = &own (core)->list[slot];
 
     slot = r->next;
-    if (r->kind != REQ_FLUSH || !r->peer_needed || r->flush > number)
+    if (r->flush == 0 || !r->peer_needed || r->flush > number)
       continue;
     r->peer_needed = false;
     maybe_finish (core, (uint32_t) (r - core->requests.list));

@@ -42,6 +42,7 @@ struct request {
   enum request_state state;
   enum core_request_kind kind;
   bool punch;
+  bool flushes;     /* with durability=flush: a flush, or a write with FUA */
   bool local_busy;  /* the local I/O (ACT_LOCAL) is in progress */
   bool peer_needed; /* reply waits for the peer's ack */
   bool redo;        /* repeat the request, because the link was lost */
@@ -60,9 +61,9 @@ struct request {
   uint64_t offset;
   uint64_t length;
   uint64_t last_seq; /* sequence number of the last frame sent */
-  /* FLUSH: number of the WIRE_FLUSH that the peer must complete; 0: none. */
+  /* Number of the WIRE_FLUSH that the peer must complete; 0: none. */
   uint64_t flush;
-  struct flush_totals began; /* FLUSH: the writes that it covers */
+  struct flush_totals began; /* the writes that its flush covers */
   /* Links in the list of all requests that are in the same state. */
   uint32_t prev, next;
 };

@@ -7,7 +7,8 @@
  * acknowledged when all writes before it are durable on both.  The primary
  * sends WIRE_FLUSH to make the peer flush its copy.  Flushes are numbered on
  * each link.  If no data was sent since the newest WIRE_FLUSH, a client's flush
- * waits for that one instead of sending another.
+ * waits for that one instead of sending another.  For a write with FUA, the
+ * WIRE_FLUSH follows the data at once, so both share one round trip.
  *
  * The node flushes by itself when too many bytes are unflushed, when the disks
  * would need too long for them (flush-window.h), or when the oldest unflushed
@@ -247,8 +248,7 @@ flush_begin_request (struct core *core, struct request *r)
 void
 flush_end_request (struct core *core, const struct request *r)
 {
-  if (core_uses_flush (core))
-    flushed (core, r->began, r->local_ms, r->flush != 0);
+  flushed (core, r->began, r->local_ms, r->flush != 0);
 }
 
 /* The window counts a write at its start, so that a deep queue cannot overfill
