@@ -40,6 +40,7 @@ enum {
   WIRE_PAYLOAD_MAX = 1024 * 1024,      /* bytes in one frame */
   WIRE_HASH = 16,                      /* bytes of one XXH3-128 */
   WIRE_REGIONS_MAX = 512,              /* regions in one CLEAR */
+  WIRE_PREPARES_MAX = 128,             /* PREPARE frames without an answer */
   WIRE_HELLO = 128 + GEN_HISTORY * 40, /* bytes of a hello's payload */
   WIRE_GREETING = 32,                  /* bytes of a greeting's payload */
   WIRE_SNAPSHOT_LABEL = 96,            /* bytes for each snapshot */
@@ -139,7 +140,11 @@ enum {
   X (WIRE_DIFFERENCE_REQUEST, "difference-request", true)                      \
   X (WIRE_DIFFERENCE, "difference", true)                                      \
   /* with WIRE_CAN_PROGRESS; target: its disk is slow, but makes progress */   \
-  X (WIRE_PROGRESS, "progress", false)
+  X (WIRE_PROGRESS, "progress", false)                                         \
+  /* with WIRE_CAN_PREPARE; primary: save the dirty bits of this range */      \
+  /* backup: this is done for the first arg such frames of the link */         \
+  X (WIRE_PREPARE, "prepare", false)                                           \
+  X (WIRE_PREPARED, "prepared", false)
 #define WIRE_TYPE_ENUM(name, word, payload) name,
 enum wire_type { WIRE_TYPES (WIRE_TYPE_ENUM) WIRE_TYPE_COUNT };
 
@@ -266,13 +271,15 @@ enum wire_ability {
   /* HELLO has enum wire_doubt, and the peer's counter in arg, from bit 32. */
   WIRE_CAN_DOUBT = 16384,
   WIRE_CAN_PROGRESS = 32768, /* progress */
+  WIRE_CAN_PREPARE = 65536,  /* prepare, prepared */
 };
 
-#define WIRE_ABILITIES                                                    \
-  ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES |      \
-               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE |      \
-               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN | \
-               WIRE_CAN_HELLO_COUNT | WIRE_CAN_DOUBT | WIRE_CAN_PROGRESS))
+#define WIRE_ABILITIES                                                     \
+  ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES |       \
+               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE |       \
+               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN |  \
+               WIRE_CAN_HELLO_COUNT | WIRE_CAN_DOUBT | WIRE_CAN_PROGRESS | \
+               WIRE_CAN_PREPARE))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

@@ -573,6 +573,8 @@ node_start (struct sim *sim, struct node *node)
   /* Else every run would have other frames than without snapshots. */
   if (!sim->snapshots || (sim->options.seed % 64 == 2 && node->index == 1))
     config.disabled |= WIRE_CAN_SNAPSHOT;
+  if (sim->options.seed % 13 == 5 && node->index == 0)
+    config.disabled |= WIRE_CAN_PREPARE;
   follow_configure (sim, node, &config);
   assert (!node->alive);
   sim_trace (sim, "%c: starts", 'A' + node->index);

@@ -51,6 +51,7 @@
 #include "core/pair/etcd.h"
 #include "core/pair/handshake.h"
 #include "core/pair/liveness.h"
+#include "core/pair/peer-bits.h"
 #include "core/pair/serve-alone.h"
 #include "core/resync/resync-holes.h"
 #include "core/resync/resync-source.h"
@@ -201,6 +202,7 @@ apply_rules (struct core *core)
     overruled_advance,
     client_accept_advance,
     advance_requests,
+    peer_bits_advance,
     resync_source_advance,
     verify_advance,
     disk_failure_advance_full,

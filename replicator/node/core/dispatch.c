@@ -16,6 +16,7 @@
 #include "core/pair/data-receive.h"
 #include "core/pair/handshake.h"
 #include "core/pair/liveness.h"
+#include "core/pair/peer-bits.h"
 #include "core/resync/resync-holes.h"
 #include "core/resync/resync-source.h"
 #include "core/state/action.h"
@@ -147,6 +148,8 @@ on_decided_frame (struct core *core, const struct core_event *event)
       client_requests_flushed (core, frame->arg);
     break;
   case WIRE_PROGRESS: heartbeat_progress (core); break;
+  case WIRE_PREPARE: peer_bits_on_prepare (core, frame); break;
+  case WIRE_PREPARED: peer_bits_on_prepared (core, frame->arg); break;
   case WIRE_COUNT: write_counter_on_frame (core, frame); break;
   case WIRE_HOLES_REQUEST: resync_holes_on_request (core, frame); break;
   case WIRE_HOLES: resync_holes_on_reply (core, frame, event->payload); break;

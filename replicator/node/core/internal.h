@@ -22,6 +22,7 @@
 #include "core/pair/active-regions.h"
 #include "core/pair/data-receive.h"
 #include "core/pair/data-send.h"
+#include "core/pair/peer-bits.h"
 #include "core/pair/etcd.h"
 #include "core/resync/resync-holes.h"
 #include "core/resync/resync-speed.h"
@@ -95,9 +96,10 @@ struct core {
   struct wire_hello hello;            /* scratch for HELLO and ADOPT */
 
   /* Data frames. */
-  OWNED struct stream stream;   /* data-send.c */
-  OWNED struct unacked unacked; /* data-send.c */
-  OWNED struct target target;   /* data-receive.c */
+  OWNED struct stream stream;       /* data-send.c */
+  OWNED struct unacked unacked;     /* data-send.c */
+  OWNED struct target target;       /* data-receive.c */
+  OWNED struct peer_bits peer_bits; /* peer-bits.c */
 
   /* Resync. */
   OWNED struct resync resync;                 /* resync-progress.c */

@@ -11,6 +11,7 @@
 #include "core/commands/snapshot.h"
 #include "core/pair/data-receive.h"
 #include "core/pair/data-send.h"
+#include "core/pair/peer-bits.h"
 #include "core/resync/resync-source.h"
 #include "core/state/alone.h"
 #include "core/state/disk.h"
@@ -36,6 +37,7 @@ link_events_react (struct core *core)
   link_loss_handled (core);
   data_send_link_lost (core);
   data_receive_link_lost (core);
+  peer_bits_link_lost (core);
   disk_link_lost (core);
   link_pause_link_lost (core);
   write_counter_link_lost (core);

@@ -204,7 +204,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
     event.hello = &hello;
   }
   /* Other frames may refer to all data that was sent before them. */
-  if (!is_data (frame))
+  if (!is_data (frame) && frame->type != WIRE_PREPARE)
     engine_apply_waiting (engine);
   pthread_mutex_lock (&engine->lock);
   note_frame_locked (engine, link, frame, payload);

@@ -10,6 +10,7 @@
 #include "core/pair/active-regions.h"
 #include "core/pair/data-send.h"
 #include "core/pair/disk-failure.h"
+#include "core/pair/peer-bits.h"
 #include "core/resync/resync-speed.h"
 #include "core/resync/resync-writes.h"
 #include "core/state/action.h"
@@ -103,9 +104,10 @@ client_locked (struct core *core, uint32_t slot)
   }
   bitmaps_use (core->bitmaps, r->offset, r->length, core->now_ms);
   r->used = true;
-  move_to (core, slot,
-           active_regions_set (core, r->offset, r->length) ? R_READY
-                                                           : R_MARKING);
+  bool is_durable = active_regions_set (core, r->offset, r->length);
+
+  peer_bits_note_write (core, r->offset, r->length, is_durable);
+  move_to (core, slot, is_durable ? R_READY : R_MARKING);
 }
 
 /* Releases the range lock that TAG (a request or a chunk) holds or is waiting
@@ -267,6 +269,8 @@ replicate (struct core *core, uint32_t slot)
   struct request *r = &own (core)->list[slot];
 
   if (flush_holds_back (core) || disk_leaving_error (core) != 0)
+    return false;
+  if (peer_bits_hold_back (core, r->offset, r->length))
     return false;
   if (!resync_writes_go_to_peer (core))
     bitmaps_dirty (core->bitmaps, r->offset, r->length);

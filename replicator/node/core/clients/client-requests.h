@@ -16,8 +16,8 @@ struct conn;
  *   HELD       waits until this node may serve
  *   LOCKING    waits for its range lock
  *   MARKING    holds its range; a region bit is not durable yet
- *   READY      holds its range; waits for room in the link's window, or
- *              for the node to serve again
+ *   READY      holds its range; waits for room in the link's window, for
+ *              the backup's region bit, or for the node to serve again
  *   RUNNING    waits for the local I/O and the peer's ack; after that,
  *              the reply waits until the node may serve
  *   RECONCILE  touches a block that is not known to be equal on both
