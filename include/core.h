@@ -42,6 +42,8 @@ enum {
    * not been written for this long.
    */
   CORE_REGION_IDLE_MS = 10000,
+  /* The size of a node's working set.  After a crash, it is compared. */
+  CORE_WORKING_SET_BYTES = 1 << 30,
   /* A node's "group" and "burst_writes".  They limit how much more is compared
    * after a crash than without groups (docs/architecture.md, "One write").
    */
@@ -161,6 +163,10 @@ struct core_config {
   struct bitmaps_group group;
   /* A burst begins if more writes than this wait for their bit in a second. */
   uint32_t burst_writes;
+  /* The bits of the most recently written regions stay set, up to this size and
+   * up to BITMAPS_WORKING_SET_MAX regions.
+   */
+  uint64_t working_set_bytes;
   enum core_durability durability;
   enum core_clients clients;
   enum core_primary primary;

@@ -274,7 +274,7 @@ plain_sync (struct core *c)
   resync->done_bytes = resync->total_bytes = resync->started_ms = 0;
   resync->client_bytes = 0;
   memset (&c->speed, 0, sizeof c->speed);
-  c->clearing.next_ms = 0;
+  c->clearing.next_ms = c->clearing.in_sync_ms = 0;
   c->record.compared.whole_s = 0;
   c->record.compared.found_s = 0;
   c->this_link.missing_bytes = c->this_link.missing_max_bytes = 0;

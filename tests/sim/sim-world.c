@@ -283,16 +283,18 @@ enter (struct sim *sim, enum phase phase)
   sim_trace (sim, "-- phase %s", names[phase]);
 }
 
+/* Are both region maps clear, except for a working set? */
 static bool
 maps_clear (const struct sim *sim)
 {
-  size_t i;
-  int n;
+  for (int n = 0; n < SIM_NODES; n++) {
+    uint32_t set = 0;
 
-  for (n = 0; n < SIM_NODES; n++)
-    for (i = 0; i < SIM_REGIONS; i++)
-      if (sim->nodes[n].disk.map[i / 8] >> (i % 8) & 1)
-        return false;
+    for (size_t i = 0; i < SIM_REGIONS; i++)
+      set += sim->nodes[n].disk.map[i / 8] >> (i % 8) & 1;
+    if (set > sim->working_set)
+      return false;
+  }
   return true;
 }
 
@@ -452,6 +454,7 @@ set_up (struct sim *sim, const struct sim_options *options)
   sim->first_cells = sim->cells;
   sim->region_cells = sim_chance (sim, 2) ? 1024 : 2048;
   sim->regions = SIM_CELLS / sim->region_cells;
+  sim->working_set = (uint32_t) (options->seed % 17 / 6);
   sim->heartbeat_ms = 20 + sim_below (sim, 200);
   sim->dead_ms = sim->heartbeat_ms * (2 + sim_below (sim, 4)) + 10;
   sim->resync_rate = sim_chance (sim, 4) ? 2 * 1024 * 1024 : 0;

@@ -671,6 +671,7 @@ struct sim {
 
   uint32_t cells; /* of the volume, at most */
   uint32_t first_cells, region_cells, regions;
+  uint32_t working_set; /* regions */
   uint64_t heartbeat_ms, dead_ms, resync_rate;
   enum core_takeover takeover;
   enum core_overruled overruled;

@@ -116,6 +116,14 @@ do_write (struct sim *sim, const struct step_arguments *arguments)
   issue_range (sim, arguments, OP_WRITE);
 }
 
+/* The request has not reached a node yet. */
+static void
+do_write_fua (struct sim *sim, const struct step_arguments *arguments)
+{
+  do_write (sim, arguments);
+  sim->ops[sim->op_count - 1].fua = true;
+}
+
 static void
 do_flush (struct sim *sim, const struct step_arguments *arguments)
 {
@@ -344,7 +352,7 @@ static void
 do_downgrade (struct sim *sim, const struct step_arguments *arguments)
 {
   sim->nodes[arguments->node].unable = WIRE_CAN_READ | WIRE_CAN_OFFER_RESIGN |
-    WIRE_CAN_DOUBT;
+    WIRE_CAN_DOUBT | WIRE_CAN_PREPARE;
 }
 
 /* The node finds at its start that the file was changed from outside. */
@@ -390,6 +398,12 @@ do_fill_pool (struct sim *sim, const struct step_arguments *arguments)
   struct disk *disk = break_disk (sim, arguments);
 
   disk->fail_space = disk->fail_sync = disk->thin = true;
+}
+
+static void
+do_working_set (struct sim *sim, const struct step_arguments *arguments)
+{
+  sim->working_set = arguments->number[0];
 }
 
 static void
@@ -667,6 +681,7 @@ static const struct step steps[] = {
   { "the nodes have durability=flush", do_durability_flush, true },
   { "the nodes have clients=one", do_clients_one, true },
   { "the nodes have overruled=resync", do_overruled_resync, true },
+  { "the working set has N regions", do_working_set, true },
   { "the volume has N blocks", step_volume, true },
   { "ended sessions stay connected", do_keep_ended_sessions, false },
   { "both nodes start", do_start_both, false },
@@ -715,6 +730,7 @@ static const struct step steps[] = {
   { "CLIENT can reach NODE again", do_client_seen, false },
   { "CLIENT takes the volume after fencing", do_take_fence, false },
   { "CLIENT writes block N", do_write, false },
+  { "CLIENT writes block N with FUA", do_write_fua, false },
   { "CLIENT writes blocks N to N", do_write, false },
   { "CLIENT writes each of blocks N to N", do_write_each, false },
   { "CLIENT zeroes blocks N to N", do_zero, false },

@@ -203,6 +203,7 @@ apply_rules (struct core *core)
     client_accept_advance,
     advance_requests,
     peer_bits_advance,
+    active_regions_advance,
     resync_source_advance,
     verify_advance,
     disk_failure_advance_full,

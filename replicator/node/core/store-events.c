@@ -50,6 +50,9 @@ void
 store_events_on_map (struct core *core, const struct core_event *event)
 {
   disk_map_written (core, event->error);
+  /* A node that stops cannot wait for room, and no longer needs new bits. */
+  if (core->stopping && disk_is_full (event->error))
+    return;
   if (event->error != 0)
     disk_failure_begin (core, event->error, REASON_METADATA_ERROR);
 }

@@ -203,6 +203,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   engine->config.core.group = (struct bitmaps_group){ CORE_GROUP_REGIONS,
                                                       CORE_GROUP_BUSY };
   engine->config.core.burst_writes = CORE_BURST_WRITES;
+  engine->config.core.working_set_bytes = CORE_WORKING_SET_BYTES;
   if (!allocate (engine) || !open_parts (engine, error, error_size)) {
     int failed = errno;
 

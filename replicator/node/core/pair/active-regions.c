@@ -7,7 +7,10 @@
  *
  * The first write to a region waits for a sync of the region map on each node.
  * So where a client writes to many regions, that sync also sets the bits of
- * their neighbours.
+ * their neighbours.  And each node leaves the bits of the most recently written
+ * regions set, like DRBD's activity log.  The bits of this working set protect
+ * nothing once the primary has cleared them.  So a node drops them by itself
+ * when the link ends, and only a crash makes the nodes compare their regions.
  */
 #include "core/clients/flush.h"
 #include "core/internal.h"
@@ -93,7 +96,31 @@ active_regions_switched (struct core *core)
 void
 active_regions_link_lost (struct core *core)
 {
-  own (core)->demoted_ms = 0;
+  const struct bitmaps_group no_groups = { 0 };
+
+  own (core)->demoted_ms = own (core)->in_sync_ms = 0;
+  bitmaps_choose_working_set (core->bitmaps, 0, 0);
+  bitmaps_clear_ahead (core->bitmaps, &no_groups, 0);
+}
+
+void
+active_regions_advance (struct core *core)
+{
+  if (core->clearing.in_sync_ms == 0 && core->peering.relation == REL_SYNC)
+    own (core)->in_sync_ms = core->now_ms;
+}
+
+/* The regions that a resync has written do not belong to the working set. */
+static void
+choose_working_set (struct core *core)
+{
+  uint64_t count = core->config.working_set_bytes / core->record.region_size;
+
+  if (count > BITMAPS_WORKING_SET_MAX)
+    count = BITMAPS_WORKING_SET_MAX;
+  if (core->clearing.in_sync_ms != 0)
+    bitmaps_choose_working_set (core->bitmaps, (uint32_t) count,
+                                core->clearing.in_sync_ms);
 }
 
 /* Clears the dirty bits of the regions that were last written while this node
@@ -128,6 +155,7 @@ active_regions_tick (struct core *core)
   own (core)->next_ms = core->now_ms + TICK_MS;
   own (core)->waited = 0;
   write_counter_tick (core);
+  choose_working_set (core);
   clear_after_demotion (core);
   bitmaps_clear_ahead (core->bitmaps, &group, recent_since_ms (core));
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||

@@ -13,6 +13,7 @@ struct clearing {
    * time as primary are cleared.
    */
   uint64_t demoted_ms;
+  uint64_t in_sync_ms; /* since when the nodes are in sync on this link, or 0 */
   uint32_t waited;   /* writes that waited for a new bit since the last scan */
   uint64_t burst_ms; /* when that number was last above the limit */
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
@@ -21,6 +22,7 @@ struct clearing {
 bool active_regions_set (struct core *core, uint64_t offset, uint64_t length);
 void active_regions_switched (struct core *core);
 void active_regions_link_lost (struct core *core);
+void active_regions_advance (struct core *core);
 void active_regions_tick (struct core *core);
 uint64_t active_regions_deadline (const struct core *core);
 void active_regions_on_clear (struct core *core, const struct wire_frame *frame,

@@ -99,14 +99,16 @@ disk_map_written (struct core *core, int error)
 }
 
 /* Starts the metadata writes that cannot wait.  If bits of the region map were
- * only cleared, saving them is left to the next tick.
+ * only cleared, saving them is left to the next tick, unless the node stops.
  */
 void
 disk_save (struct core *core)
 {
   if (!write_counter_forgets_peer (core))
     record_write (core);
-  if (bitmaps_pages_urgent (core->bitmaps) || write_counter_forgets_peer (core))
+  if (bitmaps_pages_urgent (core->bitmaps) ||
+      write_counter_forgets_peer (core) ||
+      (core->stopping && !core->disk.failed))
     disk_save_map (core);
 }
 

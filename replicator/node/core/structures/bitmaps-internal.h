@@ -31,7 +31,9 @@ struct bitmaps {
   uint8_t *durable;
   uint8_t *taken;
   uint8_t *ahead;
-  bool has_ahead;       /* "ahead" may have set bits */
+  bool has_ahead; /* "ahead" may have set bits */
+  /* Regions written since then are the working set; 0: there is none. */
+  uint64_t working_ms;
   uint64_t set_regions; /* number of bits set in "map" */
   /* Number of bits set in "map" that are neither durable nor being saved. */
   uint64_t urgent_regions;

@@ -88,6 +88,50 @@ clear_region (struct bitmaps *bitmaps, uint64_t region)
   want_page (bitmaps, (uint32_t) (region / PAGE_REGIONS));
 }
 
+static void
+mark_ahead (struct bitmaps *bitmaps, uint64_t region)
+{
+  put_region (bitmaps->ahead, region, true);
+  bitmaps->has_ahead = true;
+}
+
+static bool
+in_working_set (const struct bitmaps *bitmaps, uint64_t region)
+{
+  return bitmaps->working_ms != 0 &&
+    bitmaps->last_use_ms[region] >= bitmaps->working_ms;
+}
+
+/* Called when the bit of REGION no longer protects a write. */
+static void
+release_region (struct bitmaps *bitmaps, uint64_t region)
+{
+  if (in_working_set (bitmaps, region))
+    mark_ahead (bitmaps, region);
+  else
+    clear_region (bitmaps, region);
+}
+
+static bool
+is_word_clear (const uint8_t *bytes)
+{
+  uint64_t word;
+
+  memcpy (&word, bytes, sizeof word);
+  return word == 0;
+}
+
+/* Returns the first region from REGION on that is set in MAP, or the number of
+ * regions.
+ */
+static uint64_t
+next_set (const struct bitmaps *bitmaps, const uint8_t *map, uint64_t region)
+{
+  while (region < bitmaps->regions && !get_region (map, region))
+    region += region % 64 == 0 && is_word_clear (map + region / 8) ? 64 : 1;
+  return region < bitmaps->regions ? region : bitmaps->regions;
+}
+
 /* A region's bit may be cleared only if the region has no in-flight write, no
  * dirty block and no chunk to compare.
  */
@@ -203,12 +247,12 @@ bitmaps_clear_idle (struct bitmaps *bitmaps, uint64_t idle_before_ms,
   while (seen < bitmaps->regions && cleared < count &&
          bitmaps->set_regions > 0) {
     step = 1;
-    if (i % 8 == 0 && bitmaps->map[i / 8] == 0)
-      step = bitmaps->regions - i < 8 ? bitmaps->regions - i : 8;
+    if (!get_region (bitmaps->map, i))
+      step = next_set (bitmaps, bitmaps->map, i) - i;
     else if (bitmaps_region_active (bitmaps, i) &&
              bitmaps->last_use_ms[i] < idle_before_ms &&
              may_clear (bitmaps, i)) {
-      clear_region (bitmaps, i);
+      release_region (bitmaps, i);
       regions[cleared++] = i;
     }
     seen += step;
@@ -225,7 +269,7 @@ bitmaps_clear_region (struct bitmaps *bitmaps, uint64_t region)
 {
   assert (region < bitmaps->regions);
   if (get_region (bitmaps->map, region) && may_clear (bitmaps, region))
-    clear_region (bitmaps, region);
+    release_region (bitmaps, region);
 }
 
 static bool
@@ -234,6 +278,8 @@ is_busy (const struct bitmaps *bitmaps, const struct bitmaps_group *group,
 {
   uint32_t written = 0;
 
+  if (group->regions == 0 || first + group->regions > bitmaps->regions)
+    return false;
   for (uint64_t i = first; i < first + group->regions; ++i)
     written += bitmaps->last_use_ms[i] > since_ms;
   return written >= group->busy;
@@ -246,15 +292,50 @@ bitmaps_set_ahead (struct bitmaps *bitmaps, const struct bitmaps_group *group,
   uint64_t region = offset / bitmaps->region_size;
   uint64_t first = region - region % group->regions;
 
-  if (first + group->regions > bitmaps->regions ||
-      !is_busy (bitmaps, group, first, since_ms))
+  if (!is_busy (bitmaps, group, first, since_ms))
     return;
   for (uint64_t i = first; i < first + group->regions; ++i)
     if (!get_region (bitmaps->map, i)) {
       bitmaps_set_region (bitmaps, i);
-      put_region (bitmaps->ahead, i, true);
-      bitmaps->has_ahead = true;
+      mark_ahead (bitmaps, i);
     }
+}
+
+/* Replaces the smallest value of a min-heap with a larger VALUE. */
+static void
+replace_smallest (uint64_t *heap, uint32_t count, uint64_t value)
+{
+  uint32_t at = 0, child;
+
+  while ((child = 2 * at + 1) < count) {
+    if (child + 1 < count && heap[child + 1] < heap[child])
+      child++;
+    if (heap[child] >= value)
+      break;
+    heap[at] = heap[child];
+    at = child;
+  }
+  heap[at] = value;
+}
+
+void
+bitmaps_choose_working_set (struct bitmaps *bitmaps, uint32_t count,
+                            uint64_t since_ms)
+{
+  /* The newest COUNT + 1 times.  The smallest one is outside of the set. */
+  uint64_t heap[BITMAPS_WORKING_SET_MAX + 1];
+
+  assert (count <= BITMAPS_WORKING_SET_MAX);
+  bitmaps->working_ms = count > 0 ? since_ms + 1 : 0;
+  if (count == 0 || bitmaps->set_regions <= count)
+    return;
+  for (uint32_t i = 0; i <= count; i++)
+    heap[i] = since_ms;
+  for (uint64_t i = next_set (bitmaps, bitmaps->map, 0); i < bitmaps->regions;
+       i = next_set (bitmaps, bitmaps->map, i + 1))
+    if (bitmaps->last_use_ms[i] > heap[0])
+      replace_smallest (heap, count + 1, bitmaps->last_use_ms[i]);
+  bitmaps->working_ms = heap[0] + 1;
 }
 
 void
@@ -264,19 +345,19 @@ bitmaps_clear_ahead (struct bitmaps *bitmaps, const struct bitmaps_group *group,
   if (!bitmaps->has_ahead)
     return;
   bitmaps->has_ahead = false;
-  for (uint64_t i = 0; i < bitmaps->regions; ++i)
-    if (bitmaps->ahead[i / 8] == 0)
-      i |= 7;
-    else if (get_region (bitmaps->ahead, i)) {
-      uint64_t first = i - i % group->regions;
+  for (uint64_t i = next_set (bitmaps, bitmaps->ahead, 0); i < bitmaps->regions;
+       i = next_set (bitmaps, bitmaps->ahead, i + 1)) {
+    uint64_t first = group->regions > 0 ? i - i % group->regions : i;
 
-      if (is_busy (bitmaps, group, first, since_ms)) {
-        bitmaps->has_ahead = true;
-        i = first + group->regions - 1;
-      }
-      else
-        clear_region (bitmaps, i);
+    if (in_working_set (bitmaps, i))
+      bitmaps->has_ahead = true;
+    else if (is_busy (bitmaps, group, first, since_ms)) {
+      bitmaps->has_ahead = true;
+      i = first + group->regions - 1;
     }
+    else
+      clear_region (bitmaps, i);
+  }
 }
 
 bool
@@ -343,6 +424,7 @@ bitmaps_grow_regions (const struct bitmaps *bitmaps, struct bitmaps *room)
   memcpy (room->taken, bitmaps->taken, bytes);
   memcpy (room->ahead, bitmaps->ahead, bytes);
   room->has_ahead = bitmaps->has_ahead;
+  room->working_ms = bitmaps->working_ms;
   for (i = 0; i < bitmaps->regions; ++i) {
     if (bitmaps->users[i] != 0)
       room->users[i] = bitmaps->users[i];
@@ -358,15 +440,6 @@ bitmaps_grow_regions (const struct bitmaps *bitmaps, struct bitmaps *room)
   room->taken_first = bitmaps->taken_first;
   room->taken_last = bitmaps->taken_last;
   room->cursor = bitmaps->cursor;
-}
-
-static bool
-is_word_clear (const uint8_t *bytes)
-{
-  uint64_t word;
-
-  memcpy (&word, bytes, sizeof word);
-  return word == 0;
 }
 
 void

@@ -24,6 +24,8 @@
 
 #include "format/bitmaps-sizes.h"
 
+enum { BITMAPS_WORKING_SET_MAX = 256 }; /* regions */
+
 /* All three bitmaps of a volume. */
 struct bitmaps;
 
@@ -96,7 +98,16 @@ bool bitmaps_durable (const struct bitmaps *bitmaps, uint64_t offset,
 void bitmaps_set_ahead (struct bitmaps *bitmaps,
                         const struct bitmaps_group *group, uint64_t offset,
                         uint64_t since_ms);
-/* Clears the bits that were set ahead and not needed, except in busy groups. */
+/* Makes up to COUNT regions the working set: those with a set bit that were
+ * written last, and after SINCE_MS.  Where bitmaps_clear_idle or
+ * bitmaps_clear_region would clear such a bit, it stays set ahead of the next
+ * write.
+ */
+void bitmaps_choose_working_set (struct bitmaps *bitmaps, uint32_t count,
+                                 uint64_t since_ms);
+/* Clears the bits that are set ahead, except in busy groups and in the working
+ * set.
+ */
 void bitmaps_clear_ahead (struct bitmaps *bitmaps,
                           const struct bitmaps_group *group, uint64_t since_ms);
 /* Is the bit of REGION set, and not only ahead of a write? */
