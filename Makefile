@@ -265,7 +265,7 @@ mirror: deps-check
 ## make bench          tables, plots and results.json in bench/out
 ##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
-##   PARTS="disk limits hosts jobs pauses slow figures growth counts
+##   PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 ##          proxies processor lines idle snapshots snapshot_scale mirror
 ##          volumes cluster drbd"
 ##   OUT=bench/out

@@ -143,8 +143,8 @@ def processor_ns(target: Target) -> int:
     return sum(time.clock_gettime_ns(~pid << 3 | 2) for pid in target.pids)
 
 
-def empty_caches(target: Target) -> None:
-    for path in target.files:
+def empty_caches(files: list[str]) -> None:
+    for path in files:
         with open(path, 'rb') as file:
             os.fdatasync(file.fileno())
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
@@ -161,7 +161,7 @@ def measure_once(job: Job, target: Target, data: int, turn: int) -> Results:
     seconds = client(job, target, data, turn)
     used_ns = processor_ns(target) - before_ns
     # No writeback may disturb the next target.
-    empty_caches(target)
+    empty_caches(target.files)
     return {'per_second': count / seconds, 'cpu_us': used_ns / count / 1e3}
 
 
@@ -174,7 +174,7 @@ def measure(bench: Any, targets: dict[str, Target], data: int) -> Results:
         'data_bytes': data, 'jobs': {},
         'cached_bytes': max(map(cached_bytes, targets['duet'].files))}
     for target in targets.values():
-        empty_caches(target)
+        empty_caches(target.files)
     for key, job in JOBS.items():
         bench.say(f'disk: {job.label}')
         rounds: Results = {name: [] for name in names}

@@ -11,7 +11,6 @@ file plugin with the same flush time.  It takes turns with the volumes.
 import contextlib
 import math
 import os
-import socket
 import statistics
 import subprocess
 import tempfile
@@ -24,10 +23,9 @@ import nbd  # type: ignore
 
 import lines
 from measure import percentile, ratios
-from servers import DEFAULT_THREADS, Failure, Pair, Tools, libc, wait_for
+from servers import DEFAULT_THREADS, Pair, Tools, wait_for
 
 MIB = 1 << 20
-CLONE_NEWUTS = 0x04000000
 CABLE_BITS = 10**9  # per second
 MODES = ('write', 'flush')  # of durability=
 GUEST_EVERY_US = 2000  # between the guest's writes during the resyncs
@@ -69,20 +67,6 @@ class Cable(lines.Namespaces):
                 with self.inside(node):
                     subprocess.run(shaping('cable'), check=True)
 
-    @contextlib.contextmanager
-    def host(self, node: str) -> Iterator[None]:
-        """Processes started in this block have NODE's network and host name."""
-        home = os.open('/proc/thread-self/ns/uts', os.O_RDONLY)
-        try:
-            if libc.unshare(CLONE_NEWUTS) != 0:
-                raise Failure('cannot create a namespace for a host name')
-            socket.sethostname(f'host-{node}')
-            with self.inside(node):
-                yield
-        finally:
-            libc.setns(home, CLONE_NEWUTS)
-            os.close(home)
-
     def sent_bytes(self) -> int:
         """Returns how much a has sent."""
         with self.inside('a'), open('/proc/thread-self/net/dev',
@@ -105,8 +89,8 @@ def write_key(tools: Tools) -> None:
 class Volume(Pair):  # type: ignore[misc]
     """A pair with a node in each namespace, and both keys."""
 
-    def __init__(self, cable: Cable, tools: Tools, name: str, size: int,
-                 mode: str):
+    def __init__(self, cable: lines.Namespaces, tools: Tools, name: str,
+                 size: int, mode: str):
         self.cable, self.key = cable, tools.path('hosts.psk')
         super().__init__(tools, name, size,
                          [f'durability={mode}', f'tls-psk={self.key}',
@@ -225,15 +209,22 @@ def measure_resyncs(bench: Any, cable: Cable, tools: Tools) -> Results:
             'cable_used': sent * 8 / (ended - begun) / CABLE_BITS}
 
 
-def measure(bench: Any, cable: Cable, flush_ms: float) -> Results:
+@contextlib.contextmanager
+def in_memory(bench: Any, flush_ms: float) -> Iterator[Tools]:
+    """Yields tools for servers whose flushes take FLUSH_MS."""
     delay = os.path.join(bench.tools.build, 'tests', 'preload-sync-delay.so')
     with tempfile.TemporaryDirectory(prefix='bench.', dir='/dev/shm') as folder:
         tools = bench.tools.in_folder(folder)
         write_key(tools)
         with mock.patch.dict(os.environ, LD_PRELOAD=delay,
                              SYNC_DELAY_US=str(round(flush_ms * 1000))):
-            return {'jobs': measure_jobs(bench, cable, tools),
-                    'resyncs': measure_resyncs(bench, cable, tools)}
+            yield tools
+
+
+def measure(bench: Any, cable: Cable, flush_ms: float) -> Results:
+    with in_memory(bench, flush_ms) as tools:
+        return {'jobs': measure_jobs(bench, cable, tools),
+                'resyncs': measure_resyncs(bench, cable, tools)}
 
 
 def missing() -> str | None:

@@ -10,7 +10,6 @@ alike.
 """
 
 import contextlib
-import ctypes
 import os
 import shutil
 import socket
@@ -21,8 +20,10 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from servers import Failure, libc
+
 KIB, MIB = 1 << 10, 1 << 20
-CLONE_NEWNET = 0x40000000
+CLONE_NEWNET, CLONE_NEWUTS = 0x40000000, 0x04000000
 ADDRESS = {'a': '10.9.0.1', 'b': '10.9.0.2'}
 PINGS = 20
 # wirefilter's delay for each direction, and the name of the link in the
@@ -63,6 +64,20 @@ class Namespaces:
             yield
         finally:
             enter(self.home)
+
+    @contextlib.contextmanager
+    def host(self, node: str) -> Iterator[None]:
+        """Processes started in this block have NODE's network and host name."""
+        home = os.open('/proc/thread-self/ns/uts', os.O_RDONLY)
+        try:
+            if libc.unshare(CLONE_NEWUTS) != 0:
+                raise Failure('cannot create a namespace for a host name')
+            socket.sethostname(f'host-{node}')
+            with self.inside(node):
+                yield
+        finally:
+            libc.setns(home, CLONE_NEWUTS)
+            os.close(home)
 
     def close(self) -> None:
         for server in self.servers:
@@ -158,7 +173,7 @@ class Line(Namespaces):
 
 def enter(space: int) -> None:
     """Moves this thread to a network namespace.  New children inherit it."""
-    if ctypes.CDLL(None).setns(space, CLONE_NEWNET) != 0:
+    if libc.setns(space, CLONE_NEWNET) != 0:
         raise OSError('cannot enter a network namespace')
 
 
@@ -166,7 +181,7 @@ def has_device(name: str) -> bool:
     return name in (device for _, device in socket.if_nameindex())
 
 
-def back_in_sync(line: Line, pair: Any) -> float:
+def back_in_sync(line: Namespaces, pair: Any) -> float:
     """Starts b.  Returns the seconds from b being ready to both being in sync.
     """
     with line.inside('b'):

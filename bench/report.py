@@ -6,6 +6,7 @@ import os
 import statistics
 
 import cluster
+import commits
 import disk
 import drbd
 import hosts
@@ -322,6 +323,14 @@ def cluster_lines(results: dict) -> list[str]:
     return section('Four hosts', cluster.HEAD, results['cluster']['rows'])
 
 
+def commits_lines(results: dict) -> list[str]:
+    part = results['commits']
+    if why := part.get('skipped'):
+        return ['', f'Occasional commits: skipped: {why}']
+    return [*section('Occasional commits', commits.HEAD, commits.rows(part)),
+            '', commits.summary(part)]
+
+
 def mirror_lines(results: dict) -> list[str]:
     if 'skipped' in results['mirror']:
         return ['', f'Mirror: skipped: {results["mirror"]["skipped"]}']
@@ -427,7 +436,7 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'jobs': jobs_lines, 'pauses': pauses_lines, 'slow': slow_lines,
          'figures': figures_lines, 'growth': growth_lines,
          'counts': counts_lines, 'proxies': proxies_lines,
-         'processor': processor_lines,
+         'processor': processor_lines, 'commits': commits_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
          'volumes': volumes_lines, 'cluster': cluster_lines, 'drbd': drbd_lines}

@@ -6,9 +6,9 @@
 docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
-PARTS="disk limits hosts jobs pauses slow figures growth counts proxies
-processor lines idle snapshots snapshot_scale mirror volumes cluster drbd"
-chooses.
+PARTS="disk limits hosts commits jobs pauses slow figures growth counts
+proxies processor lines idle snapshots snapshot_scale mirror volumes cluster
+drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -25,6 +25,7 @@ import tempfile
 import time
 
 import cluster
+import commits
 import counts
 import disk
 import drbd
@@ -77,6 +78,7 @@ class Scale:
     flush_ms: tuple = (0.1, 2, 10)  # of the disks of the part hosts
     request_ms: tuple = (3, 10)  # of the disks of the part slow
     resyncs: int = 20  # that a returning host needs
+    region_idle_s: int = 15  # longer than CORE_REGION_IDLE_MS
     jobs: tuple = tuple(jobs.job_list())
 
 
@@ -92,12 +94,12 @@ SCALES = {
     'smoke': Scale(8 * MIB, 1, 0.03, 0, 1, 0, 0.1, (50,),
                    (4 * MIB,), 0.1, (64 * MIB,), 1, 50,
                    ('5',), 4 * MIB, 1, 2, flush_ms=(2,), request_ms=(1,),
-                   resyncs=3),
+                   resyncs=3, region_idle_s=0),
 }
 SCALES['manual'] = dataclasses.replace(
     SCALES['full'], jobs=tuple(manual.JOBS), figure_s=3,
     dirty=(100 * MIB, GIB), sizes=(GIB, 1024 * GIB), clients=2)
-PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts,
+PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts, 'commits': commits,
          'jobs': jobs, 'pauses': pauses, 'slow': slow, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,

@@ -44,6 +44,8 @@ wrong=$(jq -r '
       ([.jobs[][][]] | length == 18 and all (sane)) and
       all (.jobs.commit | .local[], .flush[]; .p50 > 2000) and
       (.resyncs | .p50_ms > 0 and .cable_used > 0 and .cable_used < 1))),
+    commits: (.commits | .skipped or (.returns.killed > 0 and
+      all (.first[], .recent[], .idle[]; . > 2))),
     idle: ([.idle.node, .idle.serving, .idle.proxy] | all (.bytes > 0)),
     snapshot_scale: ([.snapshot_scale.runs[].operations[]] | length == 24 and
       all (.in_sync and .seconds > 0 and .peak_bytes > 0 and .disk_ms > 0)),
@@ -87,7 +89,8 @@ for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
-  ([.disk, .limits, .hosts, .mirror] | all (.skipped | not))' \
+  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster] |
+   all (.skipped | not))' \
   "$dir/out/results.json" > /dev/null; then
   mkdir "$dir/hosts"
   jq '{mode, machine, hosts}' "$dir/out/results.json" \
