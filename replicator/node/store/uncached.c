@@ -22,7 +22,7 @@ enum {
    */
   DROP_BYTES = 32 << 20,
   /* Writeback starts after this many bytes, so that a flush has little left. */
-  WRITEBACK_BYTES = 128 << 10,
+  WRITEBACK_BYTES = 512 << 10,
   PAGE_BYTES = 4096,
 };
 
