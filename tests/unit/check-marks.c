@@ -69,6 +69,35 @@ START_TEST (busy_group_is_set_ahead)
 }
 END_TEST
 
+/* The regions are written in a scattered order. */
+START_TEST (working_set_has_the_newest_regions)
+{
+  enum { REGIONS = 1000, STEP = 377, COUNT = BITMAPS_WORKING_SET_MAX };
+  const struct bitmaps_group no_groups = { 0 };
+  struct bitmaps *bitmaps = bitmaps_new (REGIONS * MIB, MIB);
+  uint64_t cleared[REGIONS];
+
+  for (uint64_t ms = 1; ms <= REGIONS; ms++) {
+    bitmaps_note_write (bitmaps, ms * STEP % REGIONS * MIB, 1, ms);
+    bitmaps_set_regions (bitmaps, ms * STEP % REGIONS * MIB, 1);
+  }
+  bitmaps_choose_working_set (bitmaps, COUNT, 0);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, UINT64_MAX, cleared, REGIONS),
+                     REGIONS);
+  for (int count = COUNT; count >= 0; count -= COUNT / 2) {
+    bitmaps_choose_working_set (bitmaps, (uint32_t) count, 0);
+    bitmaps_clear_ahead (bitmaps, &no_groups, 0);
+    for (uint64_t ms = 1; ms <= REGIONS; ms++)
+      ck_assert_int_eq (get_bit (bitmaps_map (bitmaps), ms * STEP % REGIONS),
+                        (int) ms > REGIONS - count);
+    bitmaps_compare_active (bitmaps);
+    ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 0);
+    bitmaps_check (bitmaps);
+  }
+  bitmaps_free (bitmaps);
+}
+END_TEST
+
 START_TEST (sizes)
 {
   struct bitmaps *bitmaps = bitmaps_new (256 * GIB, 4 * MIB);
@@ -565,6 +594,7 @@ main (void)
   tcase_add_test (tcase, loaded_map_is_durable_and_coarse);
   tcase_add_test (tcase, clear_only_what_is_idle_and_clean);
   tcase_add_test (tcase, busy_group_is_set_ahead);
+  tcase_add_test (tcase, working_set_has_the_newest_regions);
   tcase_add_test (tcase, clear_goes_round);
   tcase_add_test (tcase, dirty_outward_clean_inward);
   tcase_add_test (tcase, last_block_in_part);
