@@ -44,6 +44,7 @@ enum {
   CORE_REGION_IDLE_MS = 10000,
   /* The size of a node's working set.  After a crash, it is compared. */
   CORE_WORKING_SET_BYTES = 1 << 30,
+  CORE_EVICT_MS = 60000,
   /* A node's "group" and "burst_writes".  They limit how much more is compared
    * after a crash than without groups (docs/architecture.md, "One write").
    */
@@ -167,6 +168,8 @@ struct core_config {
    * up to BITMAPS_WORKING_SET_MAX regions.
    */
   uint64_t working_set_bytes;
+  /* At this interval, one of them is cleared for a sample of the data. */
+  uint64_t evict_ms;
   enum core_durability durability;
   enum core_clients clients;
   enum core_primary primary;

@@ -88,6 +88,7 @@ enum {
   X (WIRE_SWITCH_GRANT, "switch-grant", false)                                 \
   X (WIRE_SWITCH_DENY, "switch-deny", false)                                   \
   /* source: these regions are equal and durable on both: u64 numbers */       \
+  /* arg = 1: they also leave the working set */                               \
   X (WIRE_CLEAR, "clear", true)                                                \
   /* the sender was primary, and its store has failed (recorded): the peer */  \
   /* takes over; arg = errno */                                                \

@@ -564,6 +564,10 @@ node_start (struct sim *sim, struct node *node)
     /* In some runs, one node or both have groups. */
     .group = { sim->options.seed % 7 > 3u + (unsigned) node->index ? 4 : 0, 2 },
     .burst_writes = (uint32_t) (sim->options.seed % 11),
+    /* Stories flush only once a minute, and random runs are short. */
+    .evict_ms = sim->options.script != NULL
+      ? 300000
+      : sim->options.seed % 19 * 1000 + 2000,
     .working_set_bytes = sim->working_set * cell_offset (sim->region_cells),
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
     .overruled = sim->overruled,

@@ -204,6 +204,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
                                                       CORE_GROUP_BUSY };
   engine->config.core.burst_writes = CORE_BURST_WRITES;
   engine->config.core.working_set_bytes = CORE_WORKING_SET_BYTES;
+  engine->config.core.evict_ms = CORE_EVICT_MS;
   if (!allocate (engine) || !open_parts (engine, error, error_size)) {
     int failed = errno;
 

@@ -103,10 +103,12 @@ active_regions_link_lost (struct core *core)
   bitmaps_clear_ahead (core->bitmaps, &no_groups, 0);
 }
 
+/* A new working set begins with each link, and after each switchover. */
 void
 active_regions_advance (struct core *core)
 {
-  if (core->clearing.in_sync_ms == 0 && core->peering.relation == REL_SYNC)
+  if (core->peering.relation == REL_SYNC &&
+      (core->clearing.in_sync_ms == 0 || core->change.kind == GEN_SWITCH))
     own (core)->in_sync_ms = core->now_ms;
 }
 
@@ -142,6 +144,34 @@ clear_after_demotion (struct core *core)
   clearing->demoted_ms = 0;
 }
 
+/* The store notices a restored data file by samples of recent writes, which it
+ * can take only in regions with a clear bit (store/disk-identity.c).  So both
+ * nodes regularly give up the newest region that has become idle.  Returns true
+ * if a frame was sent.
+ */
+static bool
+evict_for_sample (struct core *core)
+{
+  struct clearing *clearing = own (core);
+  uint64_t until_ms = core->now_ms - core->config.evict_ms;
+
+  if (core->now_ms < clearing->evicted_ms + 2 * core->config.evict_ms)
+    return false;
+  uint64_t region = bitmaps_newest_ahead (core->bitmaps, clearing->evicted_ms,
+                                          until_ms);
+
+  if (region == UINT64_MAX)
+    return false;
+  struct wire_frame *frame = &link_send (core, WIRE_CLEAR)->frame;
+
+  frame->arg = 1;
+  frame->payload_length = sizeof region;
+  clearing->regions[0] = region;
+  clearing->evicted_ms = until_ms;
+  bitmaps_evict (core->bitmaps, region);
+  return true;
+}
+
 void
 active_regions_tick (struct core *core)
 {
@@ -161,6 +191,8 @@ active_regions_tick (struct core *core)
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
       core->now_ms < CORE_REGION_IDLE_MS)
+    return;
+  if (evict_for_sample (core))
     return;
   idle_before = flush_clear_before (core, recent_since_ms (core));
   if (write_counter_covered_ms (core) < idle_before)
@@ -198,7 +230,10 @@ active_regions_on_clear (struct core *core, const struct wire_frame *frame,
 
     for (j = 0; j < 8; j++)
       region |= (uint64_t) payload[i + j] << (8 * j);
-    if (region < bitmaps_regions (core->bitmaps))
-      bitmaps_clear_region (core->bitmaps, region);
+    if (region >= bitmaps_regions (core->bitmaps))
+      continue;
+    bitmaps_clear_region (core->bitmaps, region);
+    if (frame->arg == 1)
+      bitmaps_evict (core->bitmaps, region);
   }
 }

@@ -13,7 +13,9 @@ struct clearing {
    * time as primary are cleared.
    */
   uint64_t demoted_ms;
-  uint64_t in_sync_ms; /* since when the nodes are in sync on this link, or 0 */
+  /* The working set has the writes since this time; 0: there is none. */
+  uint64_t in_sync_ms;
+  uint64_t evicted_ms; /* evict_for_sample has covered the writes until then */
   uint32_t waited;   /* writes that waited for a new bit since the last scan */
   uint64_t burst_ms; /* when that number was last above the limit */
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */

@@ -338,6 +338,29 @@ bitmaps_choose_working_set (struct bitmaps *bitmaps, uint32_t count,
   bitmaps->working_ms = heap[0] + 1;
 }
 
+uint64_t
+bitmaps_newest_ahead (const struct bitmaps *bitmaps, uint64_t after_ms,
+                      uint64_t until_ms)
+{
+  uint64_t newest = UINT64_MAX;
+
+  for (uint64_t i = next_set (bitmaps, bitmaps->ahead, 0); i < bitmaps->regions;
+       i = next_set (bitmaps, bitmaps->ahead, i + 1))
+    if (bitmaps->last_use_ms[i] > after_ms &&
+        bitmaps->last_use_ms[i] <= until_ms) {
+      newest = i;
+      after_ms = bitmaps->last_use_ms[i];
+    }
+  return newest;
+}
+
+void
+bitmaps_evict (struct bitmaps *bitmaps, uint64_t region)
+{
+  if (get_region (bitmaps->ahead, region))
+    clear_region (bitmaps, region);
+}
+
 void
 bitmaps_clear_ahead (struct bitmaps *bitmaps, const struct bitmaps_group *group,
                      uint64_t since_ms)

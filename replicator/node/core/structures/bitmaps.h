@@ -105,6 +105,13 @@ void bitmaps_set_ahead (struct bitmaps *bitmaps,
  */
 void bitmaps_choose_working_set (struct bitmaps *bitmaps, uint32_t count,
                                  uint64_t since_ms);
+/* Looks at the regions that are set ahead, and were last written after AFTER_MS
+ * and until UNTIL_MS.  Returns the one that was written last, or UINT64_MAX.
+ */
+uint64_t bitmaps_newest_ahead (const struct bitmaps *bitmaps, uint64_t after_ms,
+                               uint64_t until_ms);
+/* Clears the bit of REGION if it is only set ahead. */
+void bitmaps_evict (struct bitmaps *bitmaps, uint64_t region);
 /* Clears the bits that are set ahead, except in busy groups and in the working
  * set.
  */
