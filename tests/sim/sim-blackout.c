@@ -138,6 +138,19 @@ weaken (struct sim *sim, struct gen_record *record)
     record->outdated = true;
 }
 
+/* Could etcd have a generation that only the bad node knows?  After a restore,
+ * nothing would show that it was unused, so the pair must wait for a command.
+ */
+static bool
+is_ahead_in_etcd (struct sim *sim)
+{
+  const struct gen_record *bad = &bad_node (sim)->disk.record;
+
+  return sim->model->arbiter == ARBITER_ETCD &&
+    (bad->attempt.kind != GEN_NONE ||
+     !gen_knows (&good_node (sim)->disk.record, gen_current (bad)));
+}
+
 static void
 cut_power (struct sim *sim, const struct sim_event *event)
 {
@@ -145,7 +158,10 @@ cut_power (struct sim *sim, const struct sim_event *event)
   struct node *bad = bad_node (sim), *good = good_node (sim);
   bool restores = restore_fits (sim, bad->index) && !sim_chance (sim, 4);
 
-  (void) event;
+  if (restores && is_ahead_in_etcd (sim)) {
+    sim_after (sim, SIM_MS, *event);
+    return;
+  }
   sim->repairs--;
   sim->old_served = sim->may_split = true;
   blackout->may_diverge = blackout->changes_late = !restores &&

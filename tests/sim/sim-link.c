@@ -447,7 +447,8 @@ dial_failed (struct sim *sim, struct node *node)
   if (!node->replaced || !node->alive)
     return;
   record = core_record (node->core);
-  node->replaced = record->attempt.kind != GEN_NONE ||
+  /* The refusals continue until the node can record one. */
+  node->replaced = record->attempt.kind != GEN_NONE || node->disk.fail_meta ||
     (record->cached && !node->disk.record.cached);
 }
 
