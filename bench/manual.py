@@ -25,7 +25,6 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-import cluster
 import commits
 import disk
 import drbd
@@ -39,8 +38,7 @@ Results = dict[str, Any]
 TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
-         'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
-         'slow', 'cluster')
+         'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits')
 SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -147,23 +145,8 @@ def two_hosts(results: Results) -> str:
 
 def occasional_commits(results: Results) -> str:
     return (table(commits.HEAD, commits.rows(results['commits'])) + '\n'
-            + paragraph(commits.summary(results['commits'])))
-
-
-def slow_disks(results: Results) -> str:
-    return table(['time for a request', 'writes per second',
-                  'longest wait in a second', 'pause in a switchover',
-                  'longest pause'], (
-        [f'{request_ms} ms', number(one['per_second']),
-         *(f'{number(ms / 1000)} s' for ms in (
-             one['calm_ms']['median'], one['pause_ms']['median'],
-             one['pause_ms']['max']))]
-        for request_ms, one in results['slow'].items()))
-
-
-def four_hosts(results: Results) -> str:
-    return table(cluster.HEAD[:2],
-                 (row[:2] for row in results['cluster']['rows']))
+            + paragraph(commits.summary(results['commits'])) + '\n'
+            + machine(results))
 
 
 def requests(results: Results) -> str:
@@ -273,10 +256,10 @@ BLOCKS: dict[str, Callable[[Results], str]] = {
     'requests': requests, 'pauses': pauses, 'mirror': rounds_of_mirror,
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'idle': idle,
-    'commits': occasional_commits, 'slow disks': slow_disks,
-    'cluster': four_hosts}
+    'commits': occasional_commits}
 # The parts that can be measured without the others, and their blocks.
 GROUPS = {('disk', 'limits'): set(BLOCKS_OF_DISK), ('idle',): {'idle'},
+          ('commits',): {'commits'},
           ('hosts', 'drbd'): set(BLOCKS_OF_HOSTS), PARTS: set(BLOCKS)}
 
 

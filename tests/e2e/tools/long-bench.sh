@@ -89,8 +89,7 @@ for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
-  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster] |
-   all (.skipped | not))' \
+  ([.disk, .limits, .hosts, .mirror, .commits] | all (.skipped | not))' \
   "$dir/out/results.json" > /dev/null; then
   mkdir "$dir/hosts"
   jq '{mode, machine, hosts}' "$dir/out/results.json" \
