@@ -10,7 +10,7 @@
  * session is lost right afterwards, the write can still be resent.  No copy is
  * made if the write is too long or memory runs out.  In that case, the node
  * process that acknowledged the write must also complete a flush before the
- * client gets its answer.  A write with FUA counts as a flush, and needs no copy.
+ * client gets its answer.  A write with FUA is a flush, and needs no copy.
  *
  * The writes are sent again on the first connection of the live session, while
  * all other requests wait.  The proxy also sends a flush by itself when the

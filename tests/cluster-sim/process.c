@@ -32,7 +32,8 @@ struct coroutine {
 
 /* See statics.ld. */
 extern char statics_start[], statics_end[];
-#define STATICS_BYTES ((size_t) (statics_end - statics_start))
+#define STATICS_BYTES \
+  ((size_t) ((uintptr_t) statics_end - (uintptr_t) statics_start))
 
 struct process *running;
 
@@ -195,7 +196,7 @@ copy_words (const char *const *words)
     count++;
   char **copy = world_allocate ((count + 1) * sizeof *copy);
 
-  for (size_t i = 0; i < count; i++)
+  for (size_t i = 0; words != NULL && i < count; i++)
     copy[i] = strdup (words[i]);
   return copy;
 }

@@ -42,7 +42,7 @@ has_majority (struct model_etcd *etcd, const struct member *except)
   int balance = 0;
 
   member_foreach (member, etcd)
-    if (!member->is_learner && member != except)
+    if (!member->is_learner && (except == NULL || member != except))
       balance += quorum_is_connected (member) ? 1 : -1;
   return balance > 0;
 }
