@@ -34,6 +34,7 @@
 #include "core/state/heartbeat.h"
 #include "core/state/link.h"
 #include "core/state/record.h"
+#include "core/state/write-counter.h"
 #include "flush.h"
 
 static struct flush *
@@ -137,8 +138,10 @@ flushed (struct core *core, struct flush_totals began, uint64_t began_ms,
   uint64_t bytes = began.bytes;
 
   flush_window_flushed (&f->window, began.cost, began_ms, core->now_ms);
-  if (bytes > f->durable)
+  if (bytes > f->durable) {
     f->durable = bytes;
+    write_counter_wrote (core);
+  }
   /* The flush may have missed a write that ended in the millisecond in which
    * the flush began.  So such a write still counts as unflushed.
    */
@@ -367,6 +370,7 @@ flush_store_done (struct core *core, uint64_t version)
 
   if (f->target_version == version) {
     f->target_version = 0;
+    write_counter_wrote (core);
     link_send (core, WIRE_FLUSHED)->frame.arg = f->begun;
   }
   if (f->running && f->local_version == version) {

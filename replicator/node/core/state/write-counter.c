@@ -137,6 +137,9 @@ write_counter_link_lost (struct core *core)
   counters->hello_remembered = 0;
 }
 
+/* Called after a write, and again after its flush: an image of the disk from
+ * the time between them may not have that write.
+ */
 void
 write_counter_wrote (struct core *core)
 {
