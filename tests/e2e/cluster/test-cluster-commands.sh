@@ -292,6 +292,8 @@ try_clients ()
   is_refused 2 'not an NBD device' attach data /dev/none
   is_refused 1 'not attached' detach data
   works take data
+  works clients data
+  shows "The holder is $at"
   works take --all
   shows 'data: skipped: this host is the holder already'
   works take --if-needed data
