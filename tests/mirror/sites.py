@@ -64,7 +64,8 @@ def placement(machine: host.Host, volume: str) -> tuple[int, list[str]]:
     """Returns the serial number and the hosts in the file on MACHINE."""
     path = "%s/conf/%s.conf" % (machine.folder, volume)
     with open(path, encoding="utf-8") as file:
-        (names, serial), = re.findall(r"(?m)^placement=(.*)/(\d+)", file.read())
+        (names, serial), = re.findall(r"(?m)^placement=(.*)/\w+\.(\d+)$",
+                                      file.read())
     return int(serial), names.split(",")
 
 
