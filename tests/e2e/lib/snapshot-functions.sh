@@ -102,7 +102,8 @@ mount_disk ()
 # folder ends those copies.
 unmount_image ()
 {
-  umount "$2"
+  # A proxy keeps the data file open until it has noticed the end of its node.
+  wait_for 20 "umount '$2'" || fail "$2 is still in use"
   rmdir "$2"
   mkdir "$2"
   wait_for 20 "[ -z \"\$(losetup -j '$1')\" ]" || fail "$1 is still in use"
