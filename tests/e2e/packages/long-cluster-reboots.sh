@@ -1,0 +1,164 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The commands of the manual upgrade three hosts of release 0.6, and restart one
+# after the other.  Three guests write meanwhile.  No guest sees an error, no
+# copy is rebuilt, and no mail is sent.  Each host stays off for longer than the
+# delays of rebuilds and mails.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/setup-functions.sh
+. tests/e2e/lib/cluster-functions.sh
+. tests/e2e/lib/release-functions.sh
+. tests/e2e/lib/repository-functions.sh
+
+all=(alpha beta gamma)
+declare -A next=([alpha]=beta [beta]=gamma [gamma]=alpha)
+# A guest has the name of its volume.
+declare -A host_of=([one]=alpha [two]=beta [three]=gamma) guest_pid=()
+delay_s=30
+
+# runs HOST COMMANDS
+runs ()
+{
+  on_machine "$1" bash -e -c "$2" > "$dir/says" 2>&1 ||
+    fail "$1: $2: $(cat "$dir/says")"
+}
+
+publish_for_hosts ()
+{
+  local name
+  publish PACKAGES="$suite=$1" || fail "$(cat "$dir/says")"
+  for name in "${all[@]}"; do
+    upload "$name"
+  done
+}
+
+guest_progresses ()
+{
+  local count="$BUILD/tests/tool-writer count $dir/$1.state" goal
+  wait_for 30 "$count"
+  goal=$(($($count) + 20))
+  wait_for 60 "[ \$($count) -ge $goal ] || ! is_alive ${guest_pid[$1]}"
+  is_alive "${guest_pid[$1]}" || fail "$1: $(cat "$dir/$1.log")"
+}
+
+# start_guest GUEST HOST: the proxy must see its process id, to tell it from a
+# guest that has lost the volume.
+start_guest ()
+{
+  host_of[$1]=$2
+  nsenter --target "${init[$2]}" --pid \
+    "$BUILD/tests/tool-writer" run "$(uri "$2" "$1")" "$dir/$1.state" \
+    area=$((4 << 20)) max=16384 connections=1 depth=1 rate=30 patience=120 \
+    > "$dir/$1.log" 2>&1 &
+  guest_pid[$1]=$!
+  tracked+=("$!")
+  guest_progresses "$1"
+}
+
+# The guest verifies all its data.  Prints its longest pause.
+stop_guest ()
+{
+  guest_progresses "$1"
+  kill -TERM "$(pgrep -P "${guest_pid[$1]}")"
+  wait "${guest_pid[$1]}" || fail "$1: $(cat "$dir/$1.log")"
+  echo "$1 on ${host_of[$1]}: $(tail -n 1 "$dir/$1.log")"
+}
+
+# collect_mails HOST: its monitor runs often, and has a short delay.
+collect_mails ()
+{
+  runs "$1" "printf '%s\n' '#!/bin/sh' 'cat >> /root/mails' > sendmail
+    chmod +x sendmail
+    printf '%s\n' delay=${delay_s}s full=100 sendmail=/root/sendmail \
+      > /etc/duet/monitor.rc
+    mkdir /etc/systemd/system/duet-monitor.timer.d
+    printf '%s\n' [Timer] OnActiveSec=5s OnUnitInactiveSec=5s \
+      > /etc/systemd/system/duet-monitor.timer.d/often.conf
+    systemctl daemon-reload
+    systemctl restart duet-monitor.timer"
+}
+
+mails ()
+{
+  cat "$hosts_dir"/*/home/mails 2> /dev/null || true
+}
+
+placements ()
+{
+  on_machine "$1" sh -c 'grep ^placement= /etc/duet/*.conf'
+}
+
+nothing_has_happened ()
+{
+  [ -z "$(mails)" ] || fail "$(mails)"
+  placements "$1" | diff "$dir/placements" - || fail 'a copy was rebuilt'
+}
+
+build_older_packages 0.6
+make_packages
+make_machines "${all[@]}"
+publish_for_hosts "$older/deb"
+for name in "${all[@]}"; do
+  runs "$name" "$(upgrading_commands 'Install with apt')"
+done
+succeeds alpha setup root@beta root@gamma --yes
+set_in_pair alpha rebuild-after=${delay_s}s
+for guest in "${!host_of[@]}"; do
+  name=${host_of[$guest]}
+  succeeds "$name" create "$guest" 16M --to="$name,${next[$name]}"
+  start_guest "$guest" "$name"
+done
+all_is_well "${all[@]}"
+placements alpha > "$dir/placements"
+for name in "${all[@]}"; do
+  collect_mails "$name"
+done
+
+echo 'The upgrade'
+publish_for_hosts "$dir/duet/build/deb"
+for name in "${all[@]}"; do
+  runs "$name" "$(upgrading_commands 'Upgrade the hosts')"
+  runs "$name" 'for node in /run/duet/*/; do
+    duetctl status --json "$(basename "$node")" | jq -r .version; done'
+  [ "$(sort -u "$dir/says")" = "$(cat "$dir/duet/version")" ] ||
+    fail "the nodes of $name run $(cat "$dir/says")"
+  all_is_well "${next[$name]}"
+done
+for guest in "${!host_of[@]}"; do
+  stop_guest "$guest"
+  start_guest "$guest" "${host_of[$guest]}"
+done
+nothing_has_happened alpha
+
+for name in "${all[@]}"; do
+  echo "$name restarts"
+  other=${next[$name]}
+  as_documented cluster "$other" 'duetctl host maintenance beta' "s/beta/$name/"
+  for guest in "${!host_of[@]}"; do
+    [ "${host_of[$guest]}" = "$name" ] || continue
+    said "^  $guest\$"
+    stop_guest "$guest"
+    start_guest "$guest" "$other"
+  done
+  shut_down "$name"
+  off_s=$((delay_s + 15))
+  # alpha sends the mails until its last report is 45 seconds old.
+  [ "$name" != alpha ] || off_s=$((off_s + 45))
+  wait_for 120 "jq -e '[.copies[].alone_ms] | max > $off_s * 1000' \
+    $(root_of "$other")/run/duet-report.json || ! sleep 2" ||
+    fail "$(on_machine "$other" duetctl list)"
+  give_power "$name"
+  as_documented cluster "$other" 'duetctl host maintenance --wait'
+  nothing_has_happened "$name"
+done
+all_is_well "${all[@]}"
+for guest in "${!host_of[@]}"; do
+  stop_guest "$guest"
+  cmp "$hosts_dir"/*/disk/"$guest.img"
+done
+nothing_has_happened alpha
+
+echo 'Without a maintenance, these settings cause a mail and a rebuild'
+shut_down beta
+is_on one alpha,gamma
+wait_for 60 '[ -n "$(mails)" ]'
