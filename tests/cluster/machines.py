@@ -93,6 +93,11 @@ class Machine:
         self.run("dpkg -i --no-triggers --force-unsafe-io ./*.deb")
         self.host.sync_disks()
 
+    def replace_etcd(self, program: str) -> None:
+        """The host must be off."""
+        host.shell('install -D "$1" "$2/upper/usr/bin/etcd"', program,
+                   self.host.folder)
+
     def placement(self, volume: str) -> Set[str]:
         """Returns the hosts of VOLUME, as far as this host has followed."""
         conf = disks.read("%s/conf/%s.conf" % (self.host.folder, volume))

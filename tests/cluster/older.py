@@ -103,6 +103,21 @@ def check_versions(scene: Scene) -> None:
                 raise Broken("%s runs an older node of %s" % (machine, volume))
 
 
+def replace_members(scene: Scene) -> None:
+    """The first command installs an etcd that can get new members.  Then two
+    members lose their data, one after the other."""
+    at = scene.machines[0]
+    scene.run(at, "duetctl host add --yes")
+    for machine in scene.machines[1:3]:
+        version = machine.run("etcd --version").splitlines()[0]
+        scene.log("FAULT: %s loses its member (%s)" % (machine, version))
+        machine.run("systemctl stop 'duet-witness-*'; "
+                    "rm -r /var/lib/duet-witness/*/data")
+        output = at.run("duetctl host add --yes")
+        if "Promoting the member of etcd on %s" % machine not in output:
+            raise Broken("the member is not replaced: " + output)
+
+
 def play(scene: Scene, packages: str) -> None:
     first, second, third, fourth = scene.random.sample(scene.machines, 4)
     rebuilt = scene.create("rebuilt", first, second)
@@ -124,5 +139,6 @@ def play(scene: Scene, packages: str) -> None:
         use_commands(scene, machine)
         upgrade(scene, machine, packages)
     check_versions(scene)
+    replace_members(scene)
     checks.check_all(scene)
     scene.count("upgrade")

@@ -22,6 +22,7 @@ sys.path += [HERE + "/../proxmox", HERE + "/../hosts"]
 import checks                                                   # noqa: E402
 import older                                                    # noqa: E402
 import rounds                                                   # noqa: E402
+from machines import NAMES                                      # noqa: E402
 from rules import Broken                                        # noqa: E402
 from scene import Scene                                         # noqa: E402
 
@@ -38,6 +39,10 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--upgrade-from", metavar="FOLDER",
                         help="instead of random rounds, begin with these older "
                         "packages, and upgrade one host after the other")
+    parser.add_argument("--etcd", metavar="PROGRAM",
+                        help="the hosts of --etcd-on get this version of etcd")
+    parser.add_argument("--etcd-on", nargs="+", choices=NAMES, default=NAMES,
+                        metavar="HOST", help="default: all of %(choices)s")
     parser.add_argument("--logs", default="build/cluster", metavar="FOLDER",
                         help="gets journals and status if the test fails")
     return parser.parse_args()
@@ -62,6 +67,9 @@ def main() -> int:
     print("seed %d" % arguments.seed, flush=True)
     scene = Scene(arguments.seed)
     try:
+        for machine in scene.machines:
+            if arguments.etcd and machine.name in arguments.etcd_on:
+                machine.replace_etcd(arguments.etcd)
         if arguments.upgrade_from:
             scene.set_up(arguments.upgrade_from, *older.SETTINGS)
             older.play(scene, arguments.packages)
