@@ -53,6 +53,8 @@ enum {
   CORE_BURST_WRITES = 512,
   /* Timeout for connecting to the peer while a client waits. */
   CORE_ATTEMPT_MS = 50,
+  /* The same before a forced promotion, where a wrong verdict costs data. */
+  CORE_PATIENT_MS = 1000,
   /* Longest time between two attempts to reach the peer. */
   CORE_RECONNECT_MS = 250,
   CORE_PAUSED_MS = 10000, /* reconnect interval of a paused link */

@@ -351,7 +351,7 @@ plain_connections (struct core *c)
   /* Nobody is paused here, so none is held. */
   reconnect->number = reconnect->failed = reconnect->found_newer = 0;
   reconnect->reached &= c->phase != LINK_NONE;
-  reconnect->next_ms = reconnect->delay_ms = 0;
+  reconnect->patient = reconnect->next_ms = reconnect->delay_ms = 0;
   c->heartbeat.ping_token = c->heartbeat.pong_token = 0;
 }
 

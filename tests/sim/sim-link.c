@@ -475,8 +475,15 @@ dial_arrives (struct sim *sim, const struct sim_event *event)
     dial_failed (sim, node);
     return;
   }
-  if (partitioned (sim) || deaf (sim) || peer->pause_until > sim->now_us) {
+  if (partitioned (sim) || deaf (sim)) {
     sim_at (sim, node->dial_deadline, *event);
+    return;
+  }
+  if (peer->pause_until > sim->now_us) { /* its kernel has accepted */
+    uint64_t next_us = sim->now_us + 200 * SIM_MS;
+
+    sim_at (sim, next_us < node->dial_deadline ? next_us : node->dial_deadline,
+            *event);
     return;
   }
   if (peer->replaced) { /* it was turned away before this */

@@ -374,7 +374,7 @@ advance_force (struct core *core)
   }
   if (core->admin.attempt == 0 && core->phase == LINK_NONE && is_quiet (core) &&
       flush_is_synced (core))
-    own (core)->attempt = reconnect_ask (core);
+    own (core)->attempt = reconnect_ask_patiently (core);
   if (is_quiet (core) && may_force (core))
     force (core);
   else if (core->now_ms >= core->admin.deadline_ms)

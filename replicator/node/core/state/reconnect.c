@@ -48,6 +48,8 @@ start (struct core *core)
   reconnect->number++;
   reconnect->running = true;
   reconnect->long_timeout = timeout > shortest;
+  if (reconnect->number == reconnect->patient && timeout < CORE_PATIENT_MS)
+    timeout = CORE_PATIENT_MS;
   action_emit (core, ACT_CONNECT)->version = timeout;
 }
 
@@ -74,6 +76,16 @@ reconnect_ask (struct core *core)
     action_emit (core, ACT_CONNECT)->version = shortest_ms (core);
   }
   return reconnect->wanted;
+}
+
+/* Like reconnect_ask, but a busy peer gets time to answer.  No client cuts this
+ * attempt short.
+ */
+uint64_t
+reconnect_ask_patiently (struct core *core)
+{
+  own (core)->patient = reconnect_next (core);
+  return reconnect_ask (core);
 }
 
 /* Like reconnect_ask, but the last attempt counts if it has failed. */

@@ -15,6 +15,7 @@ struct reconnect {
   uint64_t number; /* number of the newest attempt */
   /* The newest attempt that was requested, and the newest that has failed. */
   uint64_t wanted, failed;
+  uint64_t patient; /* the newest attempt of reconnect_ask_patiently */
   /* The newest attempt that found a peer whose copy may be newer, but did not
    * establish a link.  This node must not go solo after such an attempt.
    */
@@ -28,6 +29,7 @@ struct reconnect {
 };
 
 uint64_t reconnect_ask (struct core *core);
+uint64_t reconnect_ask_patiently (struct core *core);
 uint64_t reconnect_ask_unless_failed (struct core *core);
 uint64_t reconnect_next (const struct core *core);
 
