@@ -97,7 +97,10 @@ ssh_start (const char *const *words, const char *input)
   process_give_input (process, input);
   if (fault == FAULT_DELAYED)
     process->wakes_ms += pick (30 * SECOND);
-  return fault == FAULT_NONE ? process : NULL;
+  if (fault == FAULT_NONE)
+    return process;
+  pipe_close (process->input);
+  return NULL;
 }
 
 WRAP (char *, tunnel_open, const char *via UNUSED, const struct conf_node *node,

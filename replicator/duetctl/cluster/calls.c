@@ -13,6 +13,23 @@ calls_node (const struct cluster *cluster, const char *host)
   return volume_find_node (cluster->pair, cluster_host_name (cluster, host));
 }
 
+/* A host that was restored from a backup may not know the newer hosts. */
+static bool
+check_node (const struct volume_conf *pair, const struct conf_node *node)
+{
+  if (node != NULL)
+    return true;
+  return fail_advising (false, ADVISE ({ ADVICE_REPAIR, "" }),
+                        "%s lacks a host.", pair->path);
+}
+
+bool
+calls_check_host (const struct cluster *cluster, int host)
+{
+  return check_node (cluster->pair,
+                     calls_node (cluster, view_host (cluster, host)));
+}
+
 bool
 calls_confirm_host (struct cluster *cluster, int host)
 {
@@ -31,9 +48,8 @@ calls_ask (const struct volume_conf *pair, const struct conf_node *node,
   json_auto_t *sent = request, *answer = NULL;
   char host[CONF_HOST];
 
-  if (node == NULL)
-    return fail_advising (NULL, ADVISE ({ ADVICE_REPAIR, "" }),
-                          "%s lacks a host.", pair->path);
+  if (!check_node (pair, node))
+    return NULL;
   if (node - pair->nodes == conf_this_node (pair, host)) {
     CLEANUP_FREE char *input = json_dumps (sent, JSON_COMPACT);
 

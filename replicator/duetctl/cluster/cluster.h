@@ -149,6 +149,9 @@ const struct conf_node *calls_node (const struct cluster *cluster,
  * it counts as away in cluster->view.  Returns true if it is up.
  */
 bool calls_confirm_host (struct cluster *cluster, int host);
+
+/* Returns false after printing an error if pair.conf lacks HOST. */
+bool calls_check_host (const struct cluster *cluster, int host);
 /* Sends REQUEST to "duetctl host --second" on NODE, and frees REQUEST. */
 json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
                    json_t *request);

@@ -252,11 +252,10 @@ check_hosts (struct setup *setup, const struct volume_conf *next)
       return false;
     setup->apply.has_new_addresses = addresses_are_gone (setup);
   }
-  if (apply_check (&setup->apply) != EXIT_OK)
-    return false;
+  /* This comes first, because it finds out whether etcd is lost. */
   json_auto_t *record = vote_find_record (&setup->apply);
 
-  if (record == NULL)
+  if (record == NULL || apply_check (&setup->apply) != EXIT_OK)
     return false;
   return setup->mode == SETUP_CONFIRMED ||
     (change_check_ports (&setup->change, next, PORTS_S) &&

@@ -519,7 +519,9 @@ choose_hosts (struct move *move, const struct place_volume *volume,
   move->keeper = calls_node (
     cluster, view_host (cluster, place_peer (volume, change->from)));
   change->to = view_choose (cluster, volume, change->to);
-  return change->to != NO_HOST && move->keeper != NULL;
+  if (change->to == NO_HOST || !calls_check_host (cluster, change->to))
+    return false;
+  return calls_check_host (cluster, place_peer (volume, change->from));
 }
 
 static bool
@@ -530,6 +532,8 @@ forward (const struct move *move, int host)
                                  view_name (cluster, move->change.from));
   const char *to = files_text ("--to=%s", view_name (cluster, move->change.to));
 
+  if (!calls_check_host (cluster, host))
+    return false;
   return remote_forward (volume_via (cluster->pair),
                          calls_node (cluster, view_host (cluster, host)),
                          WORDS ("move", move->name, to,

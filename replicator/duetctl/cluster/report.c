@@ -266,8 +266,12 @@ list_problems (const struct cluster *cluster)
     const json_t *report = json_object_get (cluster->reports, id);
     const char *name = text_at (host, "name");
 
-    if (report == NULL &&
-        maintenance_has_host (maintenance_of (cluster->record), name))
+    if (record_has_retired (strtoull (id, NULL, 16)))
+      problems_advise (problems, PROBLEM_UNFINISHED, name,
+                       ADVISE ({ ADVICE_CONTINUE_REMOVAL, name }),
+                       "this host is being removed");
+    else if (report == NULL &&
+             maintenance_has_host (maintenance_of (cluster->record), name))
       problems_add (problems, PROBLEM_DOWN, name,
                     "this host is down for its maintenance");
     else if (report == NULL)

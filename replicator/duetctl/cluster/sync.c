@@ -446,6 +446,11 @@ follow_volume (struct cluster *cluster, const char *key)
                       "%s.conf is invalid, or is not the cluster's volume: "
                       "duetctl check %s",
                       name, name);
+  if (conf == NULL && task_exists (name, TASK_RENAME))
+    return fail_with (false,
+                      "%s: the rename of the previous volume with this name is "
+                      "not complete.  The next run continues it.",
+                      name);
   own.local = describe (&own, conf);
   steps = place_steps (&own.local);
   if (steps != PLACE_CANCEL)

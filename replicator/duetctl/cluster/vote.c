@@ -298,6 +298,9 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up)
       return fail_advising (false, ADVISE ({ ADVICE_GIVE_UP, removed }),
                             "%s has a copy on a removed host.",
                             text_at (entry, "name"));
+    /* The record may lack a move, whose snapshots sync.c then deletes. */
+    if (fate == PLACE_UNTOUCHED && apply->has_lost_etcd)
+      json_object_set_new (entry, "filling", json_true ());
     if (fate == PLACE_LOSES_COPY)
       set_number (entry, "serial", revision);
     if (fate == PLACE_FORGOTTEN)

@@ -312,6 +312,20 @@ find_standing (const struct facts *facts, size_t i,
     : STANDING_MOVED;
 }
 
+/* A move takes the id of a node to another host of the cluster.  The former
+ * host has that id too, until it has followed the move.
+ */
+static bool
+is_clone (const struct machine *self, const struct machine *other,
+          const struct change_request *request)
+{
+  if (other->token == self->token || (other->id != 0 && other->id == self->id))
+    return true;
+  if (request->is_cluster && index_in (&other->record, other->id) != -1)
+    return false;
+  return compare_copies (self, other).is_clone;
+}
+
 void
 standing_find_all (const struct facts *facts,
                    const struct change_request *request, struct decision *plan)
@@ -327,9 +341,7 @@ standing_find_all (const struct facts *facts,
     if (request->kind == REQUEST_SETUP &&
         strcmp (machines[i].name, machines[0].name) == 0)
       standing_refuse (plan, REFUSAL_SAME_NAME, i, NULL);
-    if (machines[i].token == machines[0].token ||
-        (machines[i].id != 0 && machines[i].id == machines[0].id) ||
-        compare_copies (&machines[0], &machines[i]).is_clone)
+    if (is_clone (&machines[0], &machines[i], request))
       standing_refuse (plan, REFUSAL_CLONE, i, NULL);
     if (machines[i].conf != 0)
       compare_record (facts, i, request, plan);
