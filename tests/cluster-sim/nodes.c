@@ -654,8 +654,11 @@ act (struct node *node)
   else if (node->state == NODE_WAITING)
     continue_alone (node);
   else if (node->state == NODE_TARGET && world.now_ms >= node->acts_ms &&
-           !has_trouble (node->host, POOL_FULL) && may_replace_key (node->peer))
+           !has_trouble (node->host, POOL_FULL) &&
+           may_replace_key (node->peer)) {
     finish_resync (node->peer, node);
+    node->volume->in_sync_ms = world.now_ms;
+  }
   else if (node->state == NODE_IN_SYNC) {
     node->volume->in_sync_ms = world.now_ms;
     if (world.now_ms >= node->fetches_ms)

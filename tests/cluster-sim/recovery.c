@@ -110,6 +110,9 @@ format_command (const struct host *host, const json_t *step)
   if (!starts_with (line, "duetctl ") || text_is (step, "id", "verify") ||
       !applies (step))
     return NULL;
+  if (text_is (step, "id", "repair-elsewhere") &&
+      text_is (step, "about", host->name))
+    return NULL;
   if (text_is (step, "id", "remove-any-lost"))
     return format_removal (host);
   if (text_is (step, "id", "add-host"))

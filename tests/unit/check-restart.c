@@ -42,6 +42,20 @@ START_TEST (only_the_record_changes_the_command)
 }
 END_TEST
 
+START_TEST (a_new_etcd_brings_no_other_edit)
+{
+  json_auto_t *applied = list_split ("n,dead=3,etcd=e,etcd-ca=e,listen=a");
+  json_auto_t *fresh = list_split ("n,dead=9,etcd=f,etcd-ca=f,listen=a");
+  json_auto_t *wanted = list_split ("n,dead=3,listen=a,etcd=f,etcd-ca=f");
+  json_auto_t *moved = list_split ("n,-i,b,etcd=f,listen=b");
+  json_auto_t *here = restart_change_etcd (applied, fresh);
+  json_auto_t *there = restart_change_etcd (applied, moved);
+
+  ck_assert (json_equal (here, wanted));
+  ck_assert (json_equal (there, moved));
+}
+END_TEST
+
 int
 main (void)
 {
@@ -50,6 +64,7 @@ main (void)
 
   tcase_add_loop_test (tcase, only_the_record_changes_the_command, 0,
                        sizeof rows / sizeof rows[0]);
+  tcase_add_test (tcase, a_new_etcd_brings_no_other_edit);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

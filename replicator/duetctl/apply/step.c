@@ -155,9 +155,12 @@ step_run_on_nodes (const char *via, const struct conf_node *peer,
 bool
 step_survey (struct apply *apply, const char *volume)
 {
-  json_auto_t *request = json_pack (
-    "{s:s, s:O, s:s*, s:b}", "step", "survey", "files", apply->files, "volume",
-    volume, "etcd_moves", apply->has_new_addresses || apply->has_lost_etcd);
+  /* Before the change begins, pair.conf still names the lost etcd. */
+  bool etcd_moves = apply->has_new_addresses ||
+    (apply->has_lost_etcd && !apply->change->has_begun);
+  json_auto_t *request = json_pack ("{s:s, s:O, s:s*, s:b}", "step", "survey",
+                                    "files", apply->files, "volume", volume,
+                                    "etcd_moves", etcd_moves);
 
   for (size_t i = 0; i < apply->host_count; i++) {
     struct apply_host *host = &apply->hosts[i];

@@ -356,15 +356,17 @@ describe_proxy (const struct wanted *wanted, const struct volume *volume,
 {
   char error[CONF_ERROR];
 
-  if (!conf_is_elsewhere (volume->conf))
+  /* The file is invalid if the present pair.conf lacks one of its hosts. */
+  if (volume->conf != NULL && !conf_is_elsewhere (volume->conf))
     return false;
-  json_auto_t *text = conf_files_text (volume->conf->path);
+  CLEANUP_FREE char *path = conf_path (volume->name);
+  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
   CLEANUP_CONF struct volume_conf *conf = text != NULL
-    ? conf_parse_in_pair (volume->conf->path, json_string_value (text),
-                          wanted->pair_text, error)
+    ? conf_parse_in_pair (path, json_string_value (text), wanted->pair_text,
+                          error)
     : NULL;
 
-  if (conf == NULL)
+  if (conf == NULL || !conf_is_elsewhere (conf))
     return false;
   struct command *proxy = server_command_new (conf, volume->name, true);
   json_auto_t *changes = differences (

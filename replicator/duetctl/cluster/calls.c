@@ -61,8 +61,8 @@ calls_ask (const struct volume_conf *pair, const struct conf_node *node,
   if (json_is_object (answer))
     return json_incref (answer);
   return fail_with (NULL,
-                    "the step \"%s\" has failed on %s.  That host must run, "
-                    "and have a duet that knows clusters.",
+                    "the step \"%s\" has failed on %s.  Check that it is up, "
+                    "and has the same version of duet.",
                     text_at (sent, "step"), node->name);
 }
 

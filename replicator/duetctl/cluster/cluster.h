@@ -192,12 +192,18 @@ bool restart_check (const char *name, const char *text);
  */
 bool restart_prepare (const char *name, const char *next_name,
                       const char *text);
+/* The same for a restart with the etcd of COMMAND, which is from the files. */
+bool restart_prepare_etcd (const char *name, const struct command *command);
 void restart_end (const char *name);
 /* For duet-start: changes the node's COMMAND after restart_prepare. */
 void restart_use_applied (const char *name, struct command *command);
 /* Returns the APPLIED command line, with the peer and the name of FRESH. */
 json_t *restart_merge (const json_t *applied, const json_t *fresh,
                        bool is_renamed);
+/* Returns the APPLIED command line with the etcd of FRESH.  If the host has new
+ * addresses, returns FRESH.
+ */
+json_t *restart_change_etcd (const json_t *applied, const json_t *fresh);
 /* Returns the VOLUME.conf of NAME for a new peer: without placement=, and
  * without edits that the node does not use.
  */

@@ -118,16 +118,19 @@ restart_node (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
   struct command *command;
-  bool is_valid;
+  bool is_prepared, runs;
 
   if (conf == NULL)
     return false;
   command = server_command_new (conf, name, false);
-  is_valid = command->error == NULL;
-  if (!is_valid)
-    complain ("%s", command->error);
+  is_prepared = command->error != NULL ? fail_with (false, "%s", command->error)
+                                       : restart_prepare_etcd (name, command);
   server_command_free (command);
-  if (!is_valid || !units_run_job ("restart", "duet", name))
+  if (!is_prepared)
+    return false;
+  runs = units_run_job ("restart", "duet", name);
+  restart_end (name);
+  if (!runs)
     return false;
   /* A proxy refuses a reload while no node serves.  It rereads its key anyway.
    */

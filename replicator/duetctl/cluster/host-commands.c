@@ -48,6 +48,9 @@ run_scheduled (void)
 
   if (!cluster_exists () || record_retires_this_host ())
     return EXIT_OK;
+  /* A command may be killed between its task file and the start of the unit. */
+  if (task_exists (PAIR_NAME, TASK_APPLY) && !task_is_locked (PAIR_NAME))
+    task_finish_later ();
   complain_collect (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
     errors = sync_host (&cluster);

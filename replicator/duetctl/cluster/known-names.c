@@ -8,6 +8,7 @@
  */
 #include "base/clock.h"
 #include "cluster.h"
+#include "duetctl/host/task.h"
 
 #define NAMES_FILE "/run/duet-names.json"
 /* The administrator creates it if no other host can be started. */
@@ -50,7 +51,10 @@ is_confirmed (const char *name)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *names = files_load (NAMES_FILE);
 
-  return conf == NULL || conf->key == 0 || id_at (names, name) == conf->key ||
+  /* If a rename is undone, VOLUME.conf returns. */
+  if (conf == NULL)
+    return !task_exists (name, TASK_RENAME);
+  return conf->key == 0 || id_at (names, name) == conf->key ||
     files_exists (TRUST_FILE);
 }
 

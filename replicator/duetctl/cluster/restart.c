@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * restart.c: restarts a node for a new peer or name, with its applied settings.
+ * restart.c: restarts a node for a new peer, name or etcd, with its applied
+ * settings.
  *
  * pair.conf and VOLUME.conf may have edits that were never applied, and with
  * which the node would not start.  The applied settings are the command line of
@@ -30,17 +31,23 @@ begins_with (const char *word, const char *const *starts)
 #define is_for_start(word) \
   begins_with (word, WORDS ("size=", "existing=", "moved="))
 
-/* A node has these settings only if it has a peer. */
 static bool
-is_for_link (const char *word)
+is_for_arbiter (const char *word)
 {
   struct conf_line line = {
     .key = files_text ("%.*s", (int) strcspn (word, "="), word), .value = ""
   };
 
   conf_identify (&line);
+  return inherit_is_for_arbiter (&line);
+}
+
+/* A node has these settings only if it has a peer. */
+static bool
+is_for_link (const char *word)
+{
   return begins_with (word, WORDS ("listen=", "resync-queue=")) ||
-    inherit_is_for_arbiter (&line);
+    is_for_arbiter (word);
 }
 
 /* Returns the first of WORDS that sets the same key as WORD, or NULL. */
@@ -102,13 +109,39 @@ restart_merge (const json_t *applied, const json_t *fresh, bool is_renamed)
   return words;
 }
 
+/* New addresses also change the options of nbdkit. */
+json_t *
+restart_change_etcd (const json_t *applied, const json_t *fresh)
+{
+  const char *address = find_setting (fresh, "listen=");
+
+  if (address == NULL || !list_has_text (applied, address))
+    return json_deep_copy (fresh);
+  json_t *words = json_array ();
+
+  list_foreach (word, applied)
+    if (!is_for_arbiter (json_string_value (word)))
+      json_array_append (words, word);
+  list_foreach (word, fresh)
+    if (is_for_arbiter (json_string_value (word)))
+      json_array_append (words, word);
+  return words;
+}
+
+static json_t *
+list_words (const struct command *command)
+{
+  json_t *words = json_array ();
+
+  for (size_t i = 0; i < command->count; i++)
+    json_array_append_new (words, json_string (command->words[i]));
+  return words;
+}
+
 void
 restart_use_applied (const char *name, struct command *command)
 {
-  json_auto_t *saved = files_load (SAVED (name)), *fresh = json_array ();
-
-  for (size_t i = 0; i < command->count; i++)
-    json_array_append_new (fresh, json_string (command->words[i]));
+  json_auto_t *saved = files_load (SAVED (name)), *fresh = list_words (command);
   json_auto_t *words = restart_merge (json_object_get (saved, "words"), fresh,
                                       is_true (saved, "renamed"));
 
@@ -202,6 +235,18 @@ restart_prepare (const char *name, const char *next_name, const char *text)
                                   strcmp (name, next_name) != 0);
 
   return files_publish (SAVED (next_name), saved);
+}
+
+bool
+restart_prepare_etcd (const char *name, const struct command *command)
+{
+  json_auto_t *applied = read_applied (name), *fresh = list_words (command);
+  json_auto_t *words = restart_change_etcd (applied, fresh);
+  json_auto_t *saved = json_pack ("{s:O}", "words", words);
+
+  if (!check_start (name, NULL, words))
+    return false;
+  return json_equal (words, fresh) || files_publish (SAVED (name), saved);
 }
 
 void

@@ -213,6 +213,7 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
     existing_data_use (NULL, spare->file) == USE_NONE;
   facts->is_expected = is_locked || since == spare->serial ||
     number_at (entry_next (entry), "serial") == spare->serial;
+  facts->is_import = spare->serial == FIRST_SERIAL;
   facts->has_metadata = copy_files_read (spare->file, &spare->contents);
   facts->is_in_record = entry != NULL;
   facts->is_erased = is_erased (cluster, spare->key);
@@ -292,6 +293,9 @@ advise (const struct spare *spare, enum spare_verdict verdict,
 {
   const char *name = text_at (item, "name");
 
+  if (spare->facts.kind == SPARE_INCOMING && !spare->facts.has_metadata)
+    return json_string ("Its move was interrupted, so it has only a part of "
+                        "the data");
   if (verdict == SPARE_OWN_SNAPSHOTS)
     return json_sprintf (
       "Their number is %u.  To save the newest one as a volume, run there: "

@@ -153,6 +153,24 @@ check_new_name (const struct volume *volume, const char *name)
   return true;
 }
 
+/* Gives the files that a move or an import has filled the name of VOLUME.
+ * Otherwise, its rename would start a blank node.
+ */
+static bool
+finish_arrival (const struct cluster *cluster, const struct volume *volume,
+                const char *key)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  uint64_t since = number_at (entry_hosts (entry), cluster->me);
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+
+  if (!task_exists (volume->name, TASK_PLACE) ||
+      conf_is_elsewhere (volume->conf) || volume->conf->serial < since)
+    return true;
+  return copy_files_rename (
+    copy_spare_path (cluster->pair, entry, key, since, COPY_NEW), file);
+}
+
 /* Two volumes may have swapped their names while this host was away.  Then the
  * first one takes its key as a name, until the next pass.
  */
@@ -170,6 +188,8 @@ follow_name (const struct cluster *cluster, const struct volume *volume,
 
   if (cluster_entry (cluster, key) == NULL)
     return remove_volume (cluster, volume, key);
+  if (!finish_arrival (cluster, volume, key))
+    return false;
   if (!check_new_name (volume, request.new_name))
     return false;
   /* If the rename is undone, start_units must check the former name. */

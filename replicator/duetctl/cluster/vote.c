@@ -73,10 +73,19 @@ vote_is_back (const struct cluster *cluster)
 void
 vote_check (const struct cluster *cluster, json_t *problems)
 {
+  const char *me = cluster_host_name (cluster, cluster->me);
   size_t members = 0;
 
-  object_foreach (id, host, cluster_hosts (cluster))
+  object_foreach (id, host, cluster_hosts (cluster)) {
     members += vote_is_member (cluster, id);
+    if (calls_node (cluster, id) == NULL && !task_is_locked (PAIR_NAME))
+      problems_advise (
+        problems, PROBLEM_UNFINISHED,
+        files_text ("%s:%s", me, cluster->pair->path),
+        ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
+        "this file lacks the host %s, as after a restore from a backup",
+        text_at (host, "name"));
+  }
   if (cluster->pair->node_count < INSTANCE_MEMBERS)
     problems_advise (
       problems, PROBLEM_ETCD, "cluster", ADVISE ({ ADVICE_ADD_HOST, "" }),
@@ -271,7 +280,8 @@ vote_find_record (struct apply *apply)
 
 /* Gives RECORD the hosts of APPLY, and drops the copies on all others. */
 static bool
-keep_hosts (const struct apply *apply, json_t *record, bool gives_up)
+keep_hosts (const struct apply *apply, json_t *record, bool gives_up,
+            bool is_intact)
 {
   json_auto_t *volumes = json_copy (json_object_get (record, "volumes"));
   json_auto_t *before = json_incref (json_object_get (record, "hosts"));
@@ -299,7 +309,7 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up)
                             "%s has a copy on a removed host.",
                             text_at (entry, "name"));
     /* The record may lack a move, whose snapshots sync.c then deletes. */
-    if (fate == PLACE_UNTOUCHED && apply->has_lost_etcd)
+    if (fate == PLACE_UNTOUCHED && !is_intact)
       json_object_set_new (entry, "filling", json_true ());
     if (fate == PLACE_LOSES_COPY)
       set_number (entry, "serial", revision);
@@ -354,7 +364,7 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
   *is_intact = cluster.record != NULL &&
     number_at (cluster.record, "revision") == number_at (record, "revision");
   json_object_set_new (record, "frozen", json_true ());
-  if (record == NULL || !keep_hosts (apply, record, gives_up) ||
+  if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact) ||
       !ask_all (apply,
                 json_pack ("{s:s, s:O}", "step", "follow", "record", record)))
     return NULL;

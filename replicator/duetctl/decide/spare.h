@@ -54,6 +54,7 @@ struct spare_facts {
   /* The files. */
   bool is_empty;     /* nothing was ever stored, or the data file is deleted */
   bool is_expected;  /* a process fills it, or the record names its serial */
+  bool is_import;    /* from an image, which still exists */
   bool has_metadata; /* and that and the list of snapshots can be read */
   /* The volume. */
   bool is_in_record;

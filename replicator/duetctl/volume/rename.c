@@ -70,7 +70,8 @@ for_each_file (const struct volume_request *request,
   bool ok = true;
 
   pools_data_folder (conf, pools_of_volume (conf), pool);
-  if (conf_find (conf, "file") == NULL) {
+  /* On a host without a copy, such files are left from a deleted volume. */
+  if (conf_find (conf, "file") == NULL && !conf_is_elsewhere (conf)) {
     if (conf_find (conf, "meta") == NULL)
       ok = action (pool, ".img.duet", request) &&
         action (pool, ".img.snapshots", request);

@@ -43,6 +43,8 @@ static const struct {
   [ADVICE_REPAIR] = { "repair",
                       "If the problem stays while all hosts are up, run",
                       "duetctl host add" },
+  [ADVICE_REPAIR_ELSEWHERE] = { "repair-elsewhere", "On any host but $, run",
+                                "duetctl host add" },
   [ADVICE_OPEN_PORTS] = { "open-ports",
                           "Check that $ runs, and allow TCP ports 2390 to 2419",
                           NULL },
