@@ -78,7 +78,9 @@ control_node (const char *verb, const char *name)
     return true;
   bool runs = start_node (name, &is_bad);
 
-  require (node == NULL || !is_bad ||
+  /* duet-finish continues a command that applies the files. */
+  require (node == NULL || !is_bad || is_word (running->words[1], "apply") ||
+             is_word (running->words[1], "finish") ||
              (running->job != NULL && running->job->changes_hosts),
            "a node is restarted with an edit that was never applied");
   return runs;

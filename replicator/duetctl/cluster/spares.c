@@ -220,8 +220,9 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   facts->is_in_the_way = since > spare->serial &&
     number_at (entry, "evicts") == since;
   facts->has_two_copies = has_two_copies (cluster, spare->key);
-  if (facts->kind == SPARE_SUPERSEDED && facts->has_metadata) {
-    facts->has_own_writes = is_ahead_of (spare, keeper) ||
+  if (facts->has_metadata) {
+    facts->has_own_writes = (facts->kind == SPARE_SUPERSEDED &&
+                             is_ahead_of (spare, keeper)) ||
       files_exists (files_text ("%s" COPY_NEWER, spare->file));
     weigh_answers (cluster, spare);
   }

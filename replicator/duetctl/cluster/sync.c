@@ -366,7 +366,11 @@ start_units (const struct own *own)
 {
   bool is_single = json_object_size (entry_hosts (own->entry)) == 1 &&
     !begins_alone (own->entry);
+  CLEANUP_CONF struct volume_conf *conf = conf_files_read (own->name);
 
+  /* An invalid file does not show whether this host needs a node. */
+  if (conf == NULL)
+    return false;
   if (own->local.is_host &&
       !copy_files_rename (copy_spare_path (own->cluster->pair, own->entry,
                                            own->key, own->local.since,

@@ -83,6 +83,8 @@ decide_incoming (const struct spare_facts *facts)
     return SPARE_DELETE;
   if (!facts->is_in_record)
     return SPARE_VOLUME_GONE;
+  if (facts->has_own_writes)
+    return SPARE_OWN_WRITES;
   return facts->has_two_copies || facts->is_in_the_way ? SPARE_DELETE
                                                        : SPARE_AWAITS_COPIES;
 }

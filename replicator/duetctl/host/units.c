@@ -267,6 +267,14 @@ units_is_connected (const char *name)
   return peer_is (status, "connected");
 }
 
+/* systemctl reports success for a masked unit, but leaves it enabled. */
+static bool
+disable_node (const char *name)
+{
+  return units_set_enabled (WORDS ("--root=/", NODE_UNIT (name)), false) &&
+    (unlink (files_text (NODES_UNIT_LINK ("%s"), name)) != 0 || sync_links ());
+}
+
 bool
 units_stop (const char *name)
 {
@@ -277,7 +285,16 @@ units_stop (const char *name)
 
   /* Without the proxy, programs that use the device would wait forever. */
   nbd_device_detach (name, true);
-  units_set_enabled (units, false);
+  /* This also fails if a unit is not installed.  But an enabled node would
+   * start at the next boot, perhaps with only a part of its files.
+   */
+  if (!units_set_enabled (units, false) &&
+      files_exists (files_text (NODES_UNIT_LINK ("%s"), name)) &&
+      !disable_node (name))
+    return fail_with (false,
+                      "%s: systemd did not disable the node.  Check systemctl "
+                      "status duet@%s, and run the same command again.",
+                      name, name);
   for (size_t i = 0; units[i] != NULL; i++)
     status = run_job ("stop", units[i]);
   if (status != 0 && status != NOT_INSTALLED && units_has_systemd ())
@@ -290,14 +307,6 @@ units_stop (const char *name)
   /* systemd leaves the file of a stopped socket unit. */
   unlink (files_text (PROXY_SOCKET, name));
   return true;
-}
-
-/* systemctl reports success for a masked unit, but leaves it enabled. */
-static bool
-disable_node (const char *name)
-{
-  return units_set_enabled (WORDS ("--root=/", NODE_UNIT (name)), false) &&
-    (unlink (files_text (NODES_UNIT_LINK ("%s"), name)) != 0 || sync_links ());
 }
 
 bool
