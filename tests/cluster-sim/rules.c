@@ -72,6 +72,16 @@ was_damaged (uint64_t content)
   return false;
 }
 
+/* --force has chosen a restored copy, and has said that newer writes are lost.
+ * The files of a cancelled move may still have some of them.
+ */
+static bool
+was_given_up (const char *path)
+{
+  return world.has_forced && world.has_restored &&
+    strstr (path, "." COPY_NEW) != NULL;
+}
+
 /* PATH is what duetctl has deleted, or NULL if the simulator has done that. */
 static void
 check_content (const struct model_volume *volume, unsigned block,
@@ -84,7 +94,7 @@ check_content (const struct model_volume *volume, unsigned block,
                                                world.now_ms + REPORT_AGE_MS };
   if (is_stored (block, *content))
     return;
-  require (path == NULL || was_damaged (*content),
+  require (path == NULL || was_damaged (*content) || was_given_up (path),
            "data: the last copy of a %s of %s is deleted: %s",
            block < BLOCKS ? "write" : "snapshot", volume->name, path);
   *content = 0;

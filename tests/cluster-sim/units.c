@@ -64,6 +64,16 @@ start_node (const char *name, bool *is_bad)
   return runs;
 }
 
+/* duet-finish continues such a command, and has no job. */
+static bool
+applies_files (const struct process *process)
+{
+  for (char **word = process->words; *word != NULL; word++)
+    if (is_word (*word, "apply") || is_word (*word, "finish"))
+      return true;
+  return process->job != NULL && process->job->changes_hosts;
+}
+
 static bool
 control_node (const char *verb, const char *name)
 {
@@ -78,10 +88,7 @@ control_node (const char *verb, const char *name)
     return true;
   bool runs = start_node (name, &is_bad);
 
-  /* duet-finish continues a command that applies the files. */
-  require (node == NULL || !is_bad || is_word (running->words[1], "apply") ||
-             is_word (running->words[1], "finish") ||
-             (running->job != NULL && running->job->changes_hosts),
+  require (node == NULL || !is_bad || applies_files (running),
            "a node is restarted with an edit that was never applied");
   return runs;
 }
