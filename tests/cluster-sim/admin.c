@@ -309,8 +309,8 @@ lose_snapshots (void)
   rules_note_damage ();
 }
 
-static void
-edit_without_apply (void)
+void
+admin_edit_without_apply (void)
 {
   static const char line[] = BAD_SETTING "\n";
   const struct node *node = any_node ();
@@ -352,7 +352,7 @@ static const struct action {
   { restore_host, 8, true },
   { damage_block, 5, true },
   { lose_snapshots, 4, true },
-  { edit_without_apply, 2, true },
+  { admin_edit_without_apply, 2, true },
 };
 
 enum { ACTIONS = sizeof actions / sizeof actions[0] };

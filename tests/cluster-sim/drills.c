@@ -134,6 +134,20 @@ roll_back_during_move (struct node *node)
   command_expect_success (move);
 }
 
+/* Then the files of the move are all that is left of the volume. */
+static void
+lose_both_hosts_during_move (struct node *node)
+{
+  struct host *other = node->peer->host;
+
+  while (world_write (node->volume) != BLOCKS - 1)
+    ;
+  await_first_round (start_move (node), node);
+  world_lose_host (node->host);
+  world_lose_host (other);
+  process_sleep (2 * REBUILD_MS);
+}
+
 /* The new copy gets a wrong block, which only a comparison can show. */
 static void
 move_onto_faulty_disk (struct node *node)
@@ -328,11 +342,31 @@ restore_to_before_removal (struct node *node UNUSED)
     expect_without_command (find_host_with_previous_etcd);
 }
 
-/* All hosts have the new pair.conf, but their nodes use the previous etcd.  The
- * host of the command stays off for long.
- */
+/* The restored host does not know one of the hosts of a new volume. */
 static void
-black_out_during_removal (struct node *node UNUSED)
+restore_to_before_addition (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+
+  if (world.host_count == HOSTS_MAX)
+    return;
+  const char *added = admin_spare_host ()->name;
+
+  host->backup = disk_copy_durable (host->disk);
+  command_expect_success (command (other, "host add root@%s --yes", added));
+  command_expect_success (
+    command (other, "create new 1M --to=%s,%s", other->name, added));
+  world_restore_host (host);
+  process_sleep (20 * SECOND);
+  command_await (
+    command (host, "move %s --from=%s --to=%s", node->name, host->name, added));
+}
+
+/* Returns when all hosts have the new pair.conf.  Their nodes still use the
+ * previous etcd.
+ */
+static struct process *
+remove_until_files_are_stored (void)
 {
   struct model_etcd *previous = world.etcd;
   struct process *removal = start_removal (any_host ());
@@ -343,6 +377,26 @@ black_out_during_removal (struct node *node UNUSED)
        !removal->is_done && (problem = find_host_with_previous_etcd ()) != NULL;
        free (problem))
     process_sleep (10);
+  return removal;
+}
+
+/* The timers restart the nodes for the new etcd, and must ignore the edit. */
+static void
+edit_during_removal (struct node *node UNUSED)
+{
+  world_cut_power (remove_until_files_are_stored ()->host, FOREVER_MS);
+  admin_edit_without_apply ();
+  process_sleep (REBUILD_MS);
+  recovery_end_faults ();
+}
+
+/* The host of the command stays off for long. */
+static void
+black_out_during_removal (struct node *node UNUSED)
+{
+  struct model_etcd *previous = world.etcd;
+  struct process *removal = remove_until_files_are_stored ();
+
   process_sleep (pick (300));
   host_foreach (host)
     world_cut_power (host, host == removal->host ? FOREVER_MS : 0);
@@ -442,6 +496,7 @@ drills_run_one (void)
     DRILL (move_onto_faulty_disk),
     DRILL (move_from_tight_pool),
     DRILL (roll_back_during_move),
+    DRILL (lose_both_hosts_during_move),
     DRILL (create_beside_read_only_pool),
     DRILL (delete_template_after_return),
     DRILL (lose_member),
@@ -452,6 +507,8 @@ drills_run_one (void)
     DRILL (service_host),
     DRILL (remove_dead_host_without_room),
     DRILL (restore_to_before_removal),
+    DRILL (restore_to_before_addition),
+    DRILL (edit_during_removal),
     DRILL (black_out_during_removal),
     DRILL (interrupt_change),
     DRILL (change_addresses),
