@@ -191,8 +191,8 @@ static json_t *
 list_used (void)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_t *names = cluster_exists () && volumes_list (&volumes) ? json_array ()
-                                                               : NULL;
+  bool is_host = cluster_exists () && !record_retires_this_host ();
+  json_t *names = is_host && volumes_list (&volumes) ? json_array () : NULL;
 
   for (size_t i = 0; i < volumes.count; i++)
     if (clients_count_here (volumes.list[i].name) > 0)
