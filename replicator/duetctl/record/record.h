@@ -21,8 +21,8 @@ enum { HOSTS_MAX = 8, RETIRED_MAX = 32, HOST_ADDRESSES = 5 };
   "this host is retired, because another one has taken its place.  Its data " \
   "stays, and is outdated.  See \"A retired host\" in docs/recovery.md."
 
-/* What lets a machine take part in the pair.  A number stands for each secret,
- * and 0 means that the pair has no such secret.
+/* The pair's secrets.  The record has a hash or an id of each one, and 0
+ * means that the pair has no such secret.
  */
 enum secret { SECRET_LINK, SECRET_NBD, SECRET_WITNESS, SECRETS };
 

@@ -6,8 +6,8 @@
 #include "core/state/conns.h"
 #include "core/state/lease.h"
 
-/* Would the core answer a read at once, if no write overlapped it, and record
- * nothing for that answer?
+/* Returns true if a read needs no change of the metadata, and waits only for
+ * writes that overlap it.
  */
 static bool
 is_steady (const struct core *core)
