@@ -497,6 +497,7 @@ begin_resync (struct node *source, struct node *target)
     source->count.peer != target->count.own ||
     !gen_id_equal (last_shared (&source->record),
                    gen_current (&target->record));
+  target->was_incomplete = target->record.data == DATA_SYNCING;
   target->state = NODE_TARGET;
   target->acts_ms = world.now_ms + pick (pick (4) == 0 ? 30 * SECOND : SECOND);
   target->record.data = DATA_SYNCING;
@@ -519,6 +520,9 @@ finish_resync (struct node *source, struct node *target)
                disk_read_block (target->data, block),
              "%s: the copies differ after a resync", source->name);
   }
+  /* A restored source may lack writes that the incomplete copy has had. */
+  if (target->was_incomplete && world.has_restored)
+    rules_note_damage ();
   begin_generation (source, target, GEN_JOIN);
 }
 
@@ -571,6 +575,10 @@ node_has_diverged (const struct node *node)
 {
   const struct node *peer = find_peer (node);
 
+  /* A restore has brought back an imported image without its metadata. */
+  if (peer != NULL && world.has_restored && node->record.data == DATA_BLANK &&
+      node->record.has_data && peer->record.data == DATA_CURRENT)
+    return true;
   return peer != NULL && node->record.doubt.written && is_restored (node, peer);
 }
 

@@ -383,7 +383,8 @@ struct node {
   /* In memory. */
   enum node_state state;
   struct node *peer; /* NULL: not connected */
-  bool is_paused, has_met_peer, needs_full_resync, snapshots_fill_pool;
+  bool is_paused, has_met_peer, needs_full_resync, was_incomplete,
+    snapshots_fill_pool;
   uint64_t acts_ms, fetches_ms;
   json_t *verify;
   uint64_t verify_ends_ms;

@@ -128,8 +128,8 @@ load (struct change *change)
   setup->host_count = change->facts.count;
   change->request.joining = setup->host_count - setup->members;
   if (setup->host_count < (conf_is_cluster (setup->pair) ? 2 : 3))
-    return fail_with (EXIT_USAGE,
-                      "name a new host: duetctl host add root@HOST");
+    return fail_advising (EXIT_USAGE, ADVISE ({ ADVICE_ADD_HOST, "" }),
+                          "name a new host.");
   for (size_t i = 1; i < setup->members; i++) {
     const struct conf_node *node = change->targets[i].node;
 
