@@ -5,6 +5,8 @@ The order of the contestants changes from round to round, so that what the
 machine does meanwhile meets all of them alike.
 """
 
+import os
+
 from servers import Pair, has_mirror
 
 KIB, MIB = 1024, 1024 * 1024
@@ -132,6 +134,8 @@ class Contest:
 
     def measure(self, contestant, options):
         scale = self.bench.scale
+        # Otherwise, its first flush could store what another one has written.
+        os.sync()
         if contestant == 'floor':
             kind = ('flush' if options['rw'] == 'flush'
                     else 'relay' if 'size' in options else 'pair')
