@@ -263,7 +263,7 @@ mirror: deps-check
 .PHONY: bench bench-docs bench-compare docs
 
 ## make bench          tables, plots and results.json in bench/out
-##   BENCH=full        half an hour; quick: minutes; smoke: seconds
+##   BENCH=full        over an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 ##          proxies processor lines idle snapshots snapshot_scale mirror

@@ -10,8 +10,6 @@ name all its folders.  FOLDER contains README.md and docs/.
 The pages have measured figures only between the lines
 "<!-- From bench/manual.py: NAME -->" and "<!-- end -->".  This program replaces
 all these blocks and the plots, so that the figures are from the same machine.
-If only the parts disk and limits, or hosts and drbd, were measured, it replaces
-only their blocks, which name their own machine.
 """
 
 import argparse
@@ -38,7 +36,8 @@ Results = dict[str, Any]
 TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
-         'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits')
+         'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
+         'slow', 'cluster')
 SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -118,8 +117,7 @@ def machine(results: Results) -> str:
 
 def real_disk(results: Results) -> str:
     return (table(disk.HEAD, disk.rows(results['disk'])) + '\n'
-            + paragraph(disk.page_cache(results['disk'])) + '\n'
-            + machine(results))
+            + paragraph(disk.page_cache(results['disk'])))
 
 
 def in_memory(results: Results) -> str:
@@ -140,13 +138,12 @@ def two_hosts(results: Results) -> str:
         f'While {resyncs["count"]} other volumes resync, the median write '
         f'takes {number(resyncs["p50_ms"] / resyncs["normal_p50_ms"])} times '
         f'as long, and {resyncs["cable_used"] * 100:.0f} % of the cable is '
-        f'used (flush time {SSD_MS} ms).') + '\n' + machine(results)
+        f'used (flush time {SSD_MS} ms).')
 
 
 def occasional_commits(results: Results) -> str:
     return (table(commits.HEAD, commits.rows(results['commits'])) + '\n'
-            + paragraph(commits.summary(results['commits'])) + '\n'
-            + machine(results))
+            + paragraph(commits.summary(results['commits'])))
 
 
 def requests(results: Results) -> str:
@@ -169,6 +166,16 @@ def pauses(results: Results) -> str:
         [title, pause['count'], number(pause['median']), number(pause['max'])]
         for kind, title in PAUSES.items()
         if (pause := results['pauses'].get(kind))))
+
+
+def slow_disks(results: Results) -> str:
+    return table(['time for a request', 'writes per second',
+                  'longest wait in a second, ms', 'pause in a switchover, ms',
+                  'longest pause, ms'], (
+        [f'{ms} ms', *map(number, (
+            one['per_second'], one['calm_ms']['median'],
+            one['pause_ms']['median'], one['pause_ms']['max']))]
+        for ms, one in results['slow'].items()))
 
 
 def resync(results: Results) -> str:
@@ -234,6 +241,11 @@ def idle(results: Results) -> str:
                             ('proxy', results['idle']['proxy']))))
 
 
+def four_hosts(results: Results) -> str:
+    return table(['four hosts', 'median'],
+                 (row[:2] for row in results['cluster']['rows']))
+
+
 def versus_drbd(results: Results) -> str:
     return table(*drbd.table(results['drbd']))
 
@@ -248,24 +260,14 @@ def summary_of_disk(results: Results) -> str:
         for job in README_JOBS))
 
 
-BLOCKS_OF_DISK = {'real disk': real_disk, 'in memory': in_memory,
-                  'summary of disk': summary_of_disk}
-BLOCKS_OF_HOSTS = {'two hosts': two_hosts, 'drbd': versus_drbd}
 BLOCKS: dict[str, Callable[[Results], str]] = {
-    **BLOCKS_OF_DISK, **BLOCKS_OF_HOSTS, 'machine': machine,
-    'requests': requests, 'pauses': pauses, 'mirror': rounds_of_mirror,
-    'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
-    'large volumes': large_volumes, 'idle': idle,
-    'commits': occasional_commits}
-# The parts that can be measured without the others, and their blocks.
-GROUPS = {('disk', 'limits'): set(BLOCKS_OF_DISK), ('idle',): {'idle'},
-          ('commits',): {'commits'},
-          ('hosts', 'drbd'): set(BLOCKS_OF_HOSTS), PARTS: set(BLOCKS)}
-
-
-def group_of(results: Results) -> tuple[str, ...]:
-    return next(parts for parts in GROUPS
-                if results.keys() & PARTS <= set(parts))
+    'machine': machine, 'real disk': real_disk, 'in memory': in_memory,
+    'summary of disk': summary_of_disk, 'two hosts': two_hosts,
+    'commits': occasional_commits, 'drbd': versus_drbd, 'requests': requests,
+    'pauses': pauses, 'slow disks': slow_disks, 'resync': resync,
+    'snapshot writes': snapshot_writes, 'backups': backups,
+    'large volumes': large_volumes, 'mirror': rounds_of_mirror, 'idle': idle,
+    'cluster': four_hosts}
 
 
 def load(folders: list[Path]) -> tuple[Results, list[Path]]:
@@ -281,14 +283,12 @@ def load(folders: list[Path]) -> tuple[Results, list[Path]]:
         results.update(more)
         if 'figures' in more:
             plots = [folder / name for name in PLOTS]
-    for part in group_of(results):
+    for part in PARTS:
         if part not in results:
             raise Unusable(f'the part {part} was not measured; run make bench '
                            f'BENCH=manual PARTS={part} with another OUT=')
         if why := results[part].get('skipped'):
             raise Unusable(f'the part {part} was skipped: {why}')
-    if group_of(results) != PARTS:
-        return results, []
     if 'mirror' not in results['jobs']['jobs']['write-32'] or not all(
             plot.exists() for plot in plots):
         raise Unusable("QEMU's mirror or the plots are missing; run make "
@@ -301,8 +301,6 @@ def fill(page: str, results: Results) -> str:
         if match[2] not in BLOCKS:
             raise Unusable(f'a page names the unknown block "{match[2]}"; use '
                            f'one of: {", ".join(BLOCKS)}')
-        if match[2] not in GROUPS[group_of(results)]:
-            return match[0]
         return match[1] + BLOCKS[match[2]](results) + match[3]
 
     return BLOCK.sub(block, page)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """run.py: measure duet beside its contestants, and draw it.
 
-`make bench` calls it.  BENCH=full (half an hour), manual (what
+`make bench` calls it.  BENCH=full (over an hour), manual (what
 docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;

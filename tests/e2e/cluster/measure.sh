@@ -79,12 +79,14 @@ for job in rw={read,write}' 'depth={1,16}; do
       (load $name $job seconds=1 warm=0.3)
     done | jq -s '.[0].per_second / .[1].per_second'
   done > "$dir/ratios"
-  echo "figure|4 KiB, $job: without a copy, relative to a host with one|$(
+  title=${job#rw=}
+  title="4 KiB ${title/ depth=/s, depth }"
+  echo "figure|$title: rate without a copy, relative to a host with one|$(
     median < "$dir/ratios")|"
 done
-measure_moves '500 writes a second in a tenth' every=2000 \
+measure_moves '500 writes a second in a tenth of it' every=2000 \
   area=$((mib / 10 << 20))
-measure_moves '500 writes a second everywhere' every=2000
+measure_moves '500 writes a second all over it' every=2000
 
 all=(alpha beta gamma delta)
 for ((i = 1; i < count; i++)); do

@@ -89,15 +89,8 @@ for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
-  ([.disk, .limits, .hosts, .mirror, .commits] | all (.skipped | not))' \
-  "$dir/out/results.json" > /dev/null; then
-  mkdir "$dir/hosts"
-  jq '{mode, machine, hosts}' "$dir/out/results.json" \
-    > "$dir/hosts/results.json"
-  bench/manual.py --into "$dir/pages" "$dir/hosts" "$dir/more"
-  grep -q '^| block device, one writer' "$dir/pages/docs/performance.md" &&
-    ! grep -q '^| 4 KiB' "$dir/pages/README.md" ||
-    fail 'the parts hosts and drbd do not fill exactly their blocks'
+  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster] |
+  all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -q '^| block device, one writer | 0.25 ' \
     "$dir/pages/docs/performance.md" || fail 'the rate of DRBD is missing'
