@@ -149,7 +149,6 @@ const struct conf_node *calls_node (const struct cluster *cluster,
  * it counts as away in cluster->view.  Returns true if it is up.
  */
 bool calls_confirm_host (struct cluster *cluster, int host);
-
 /* Returns false after printing an error if pair.conf lacks HOST. */
 bool calls_check_host (const struct cluster *cluster, int host);
 /* Sends REQUEST to "duetctl host --second" on NODE, and frees REQUEST. */

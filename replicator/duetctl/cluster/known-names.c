@@ -53,7 +53,7 @@ is_confirmed (const char *name)
 
   /* If a rename is undone, VOLUME.conf returns. */
   if (conf == NULL)
-    return !task_exists (name, TASK_RENAME);
+    return !task_exists (name, TASK_RENAME) || !cluster_exists ();
   return conf->key == 0 || id_at (names, name) == conf->key ||
     files_exists (TRUST_FILE);
 }
