@@ -71,7 +71,8 @@ wait_for 20 "node_status c .reason | grep -q 'whether this node is a clone'" ||
   fail "c: $(node_status c .reason)"
 wait_insync
 lost=$(grep -c 'closed' "$dir/a.log")
-node_status a '.warnings[]' | grep -q 'machine cloned' ||
+# A new link ends the warning, until the clone connects again.
+wait_for 20 "node_status a '.warnings[]' | grep -q 'machine cloned'" ||
   fail "a: $(node_status a .warnings)"
 is_insync a || fail 'the pair has parted again'
 [ "$lost" -lt 8 ] || fail "the link was lost $lost times"

@@ -52,11 +52,11 @@ grep -q 'in at most 3 blocks, 12 KiB' "$dir/says" || fail "$(cat "$dir/says")"
 grep -q 'nothing was changed' "$dir/says" || fail "$(cat "$dir/says")"
 [ "$(node_state a)" = diverged ] || fail "a is $(node_state a)"
 
-# b serves all the time.
+# b serves all the time.  These writes cross the link too, so they are limited.
 nbdsh "$(node_uri b)" '
-end = time.monotonic() + 3
-while time.monotonic() < end:
-    h.pwrite(b"c" * 512, 1 << 20)' &
+for _ in range(2000):
+    h.pwrite(b"c" * 512, 1 << 20)
+    time.sleep(0.001)' &
 client=$!
 tracked+=("$client")
 sent=$(node_status b .link.bytes_sent)
