@@ -357,7 +357,10 @@ restore_to_before_addition (struct node *node)
   command_expect_success (
     command (other, "create new 1M --to=%s,%s", other->name, added));
   world_restore_host (host);
-  process_sleep (20 * SECOND);
+  /* Then no command can repair the restored host before the removal. */
+  if (pick (2))
+    world_lose_host (other);
+  process_sleep (pick (20 * SECOND));
   command_await (
     command (host, "move %s --from=%s --to=%s", node->name, host->name, added));
 }

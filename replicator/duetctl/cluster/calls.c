@@ -17,9 +17,12 @@ calls_node (const struct cluster *cluster, const char *host)
 static bool
 check_node (const struct volume_conf *pair, const struct conf_node *node)
 {
+  char here[CONF_HOST] = "";
+
   if (node != NULL)
     return true;
-  return fail_advising (false, ADVISE ({ ADVICE_REPAIR, "" }),
+  conf_this_node (pair, here);
+  return fail_advising (false, ADVISE ({ ADVICE_REPAIR_ELSEWHERE, here }),
                         "%s lacks a host.", pair->path);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * catch-up.c: fetches pair.conf and the keys from a host with a newer etcd.
+ * catch-up.c: fetches pair.conf and the keys from a host with newer ones.
  *
  * This host may have been restored from a backup, or a command may have ended
  * before it reached this host.  A removed host gets nothing, because the record
@@ -33,6 +33,15 @@ get_age_s (const char *path)
   return (uint64_t) (now - file.st_mtime);
 }
 
+bool
+catch_up_lacks_host (const struct volume_conf *pair, const json_t *record)
+{
+  object_foreach (id, host, json_object_get (record, "hosts"))
+    if (volume_find_node (pair, text_at (host, "name")) == NULL)
+      return true;
+  return false;
+}
+
 /* The new etcd may need the member of the asking host for its quorum.  So
  * without etcd, this host offers its copy of the record, if that has moved to
  * this etcd after the revision in the REQUEST.
@@ -55,8 +64,10 @@ json_t *
 catch_up_answer (struct cluster *cluster, const json_t *request)
 {
   json_auto_t *etcd = describe_etcd (cluster->pair);
+  bool has_more_hosts = number_at (request, "host_count") <
+    (uint64_t) cluster->pair->node_count;
 
-  if (json_equal (etcd, json_object_get (request, "etcd")))
+  if (json_equal (etcd, json_object_get (request, "etcd")) && !has_more_hosts)
     return json_object ();
   if (!find_record (cluster, request) || is_true (cluster->record, "frozen") ||
       record_has_retired (id_at (request, "host")) ||
@@ -116,6 +127,23 @@ leave_previous_etcd (const struct cluster *cluster, const json_t *record)
     instance_delete_file (previous.id);
 }
 
+static bool
+has_same_etcd (const struct cluster *cluster, const json_t *answer)
+{
+  const char *own = conf_value (cluster->pair, "etcd-ca");
+
+  return own != NULL && text_is (json_object_get (answer, "etcd"), "ca", own);
+}
+
+/* If the user has deleted the host's line, this host has the newer file. */
+static bool
+has_missed_addition (const struct cluster *cluster, const json_t *answer)
+{
+  return catch_up_lacks_host (cluster->pair,
+                              json_object_get (answer, "record")) &&
+    get_age_s (cluster->pair->path) > number_at (answer, "age_s");
+}
+
 static void
 adopt (struct cluster *cluster, const char *source, const json_t *answer)
 {
@@ -140,6 +168,10 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",
             cluster->pair->path, source);
+  if (has_same_etcd (cluster, answer)) {
+    store_files (answer);
+    return;
+  }
   if (!follow_record (cluster, record) || !store_files (answer))
     return;
   CLEANUP_CONF struct volume_conf *next = conf_files_read_pair ();
@@ -156,9 +188,9 @@ catch_up_run (struct cluster *cluster)
 {
   json_auto_t *stored = files_load (CLUSTER_COPY);
   json_auto_t *request = json_pack (
-    "{s:s, s:o, s:s, s:o}", "step", "files", "revision",
+    "{s:s, s:o, s:s, s:o, s:i}", "step", "files", "revision",
     number_json (number_at (stored, "revision")), "host", cluster->me, "etcd",
-    describe_etcd (cluster->pair));
+    describe_etcd (cluster->pair), "host_count", cluster->pair->node_count);
   json_auto_t *oldest = NULL;
   const char *source = NULL;
 
@@ -173,9 +205,8 @@ catch_up_run (struct cluster *cluster)
         id_at (json_object_get (answer, "hosts"), "id") != record_stored ()->id)
       continue;
     /* All members that this host knew may have been replaced. */
-    if (json_equal (
-          json_object_get (etcd, "ca"),
-          json_object_get (json_object_get (request, "etcd"), "ca"))) {
+    if (has_same_etcd (cluster, answer) &&
+        !has_missed_addition (cluster, answer)) {
       instance_store_urls (cluster->pair, text_at (etcd, "urls"));
       return;
     }

@@ -8,7 +8,9 @@
 
 #include "cluster.h"
 
-/* For the timer, if it cannot read the record, or has dropped a frozen one. */
+/* Does the cluster's RECORD have a host without a line in PAIR? */
+bool catch_up_lacks_host (const struct volume_conf *pair, const json_t *record);
+/* For the timer.  CLUSTER must have no record. */
 void catch_up_run (struct cluster *cluster);
 /* Answers the REQUEST of such a host. */
 json_t *catch_up_answer (struct cluster *cluster, const json_t *request);

@@ -84,8 +84,11 @@ run_scheduled (void)
     return EXIT_UNREACHABLE;
   report_problems (&cluster, problems);
   report_publish (&cluster);
-  /* The other hosts may have left this etcd, although it still answers. */
-  if (is_true (cluster.record, "frozen") && !task_is_locked (PAIR_NAME)) {
+  /* If the record is frozen, the other hosts may have left this etcd. */
+  bool may_be_behind = is_true (cluster.record, "frozen") ||
+    catch_up_lacks_host (cluster.pair, cluster.record);
+
+  if (may_be_behind && !task_is_locked (PAIR_NAME)) {
     json_decrefp (&cluster.record);
     catch_up_run (&cluster);
   }

@@ -266,14 +266,26 @@ check_dropped_copies (const struct removal *removal)
   return true;
 }
 
+/* The repair of a host that stays may need all hosts, so also the lost one. */
+static bool
+fail_to_move (const struct removal *removal)
+{
+  if (!removal->has_running_host)
+    complain_advise (ADVISE ({ ADVICE_GIVE_UP, removal->words }),
+                     "the copies cannot move until that is fixed.");
+  return false;
+}
+
 static bool
 show_moves (struct removal *removal)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
-  if (!cluster_open (&cluster) || !calls_sync_all (&cluster, "") ||
-      !mark_hosts (&cluster, removal))
+  if (!cluster_open (&cluster))
     return false;
+  if (!calls_sync_all (&cluster, ""))
+    return fail_to_move (removal);
+  mark_hosts (&cluster, removal);
   bool can_drop = has_only_outdated_copies (removal, &cluster);
   struct place_view *view = view_build (&cluster);
 
@@ -390,7 +402,7 @@ empty_hosts (struct removal *removal)
           has_key (entry_hosts (cluster_entry (&cluster, key)), id) &&
           !move_copy (&cluster, text_at (entry, "name"), text_at (host, "name"),
                       NULL))
-        return false;
+        return fail_to_move (removal);
   json_auto_t *spares = spares_of_cluster (&cluster);
 
   list_foreach (spare, spares) {

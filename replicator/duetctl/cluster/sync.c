@@ -153,9 +153,19 @@ check_new_name (const struct volume *volume, const char *name)
   return true;
 }
 
-/* Gives the files that a move or an import has filled the name of VOLUME.
- * Otherwise, its rename would start a blank node.
- */
+/* Renames the files that a move or an import has filled to FILE. */
+static bool
+take_arrived_files (const struct cluster *cluster, const char *key,
+                    const char *file)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  uint64_t since = number_at (entry_hosts (entry), cluster->me);
+
+  return copy_files_rename (
+    copy_spare_path (cluster->pair, entry, key, since, COPY_NEW), file);
+}
+
+/* Without the arrived files, the rename of VOLUME would start a blank node. */
 static bool
 finish_arrival (const struct cluster *cluster, const struct volume *volume,
                 const char *key)
@@ -167,8 +177,7 @@ finish_arrival (const struct cluster *cluster, const struct volume *volume,
   if (!task_exists (volume->name, TASK_PLACE) ||
       conf_is_elsewhere (volume->conf) || volume->conf->serial < since)
     return true;
-  return copy_files_rename (
-    copy_spare_path (cluster->pair, entry, key, since, COPY_NEW), file);
+  return take_arrived_files (cluster, key, file);
 }
 
 /* Two volumes may have swapped their names while this host was away.  Then the
@@ -372,10 +381,7 @@ start_units (const struct own *own)
   if (conf == NULL)
     return false;
   if (own->local.is_host &&
-      !copy_files_rename (copy_spare_path (own->cluster->pair, own->entry,
-                                           own->key, own->local.since,
-                                           COPY_NEW),
-                          own->file))
+      !take_arrived_files (own->cluster, own->key, own->file))
     return false;
   /* A blank node without a peer would begin an empty volume. */
   if (own->local.is_host && is_single && !has_last_copy (own))
