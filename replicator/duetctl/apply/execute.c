@@ -62,11 +62,11 @@ converge_all (struct apply *apply, json_t *names)
     return false;
   apply->has_stored_files = true;
   do {
-    change_open_gate (apply->change);
+    change_allow_volume_commands (apply->change);
     if (!converge_volumes (apply, next))
       return false;
 
-    int status = change_close_gate (apply->change);
+    int status = change_block_volume_commands (apply->change);
 
     apply->peer_is_lost |= status == EXIT_UNREACHABLE;
     if (status != EXIT_OK || !step_survey (apply, NULL))
@@ -94,7 +94,7 @@ carry_out (struct apply *apply)
     printf ("new keys, stage %s\n", stage);
     done = converge_all (apply, names);
   }
-  change_open_gate (apply->change);
+  change_allow_volume_commands (apply->change);
   if (done && apply->changes_witness)
     done = new_etcd_wait_for_keys (apply, names) &&
       instance_remove_unused (apply, false);

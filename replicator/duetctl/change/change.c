@@ -336,7 +336,7 @@ lock_all (struct change *change, struct change_lock *lock)
 }
 
 int
-change_close_gate (struct change *change)
+change_block_volume_commands (struct change *change)
 {
   return lock_all (change, &change->gate);
 }
@@ -370,7 +370,7 @@ static int
 plan_again (struct change *change)
 {
   CLEANUP_FREE char *before = summarize (change), *after = NULL;
-  int status = change_close_gate (change);
+  int status = change_block_volume_commands (change);
 
   if (status == EXIT_OK)
     status = survey_and_plan (change);
@@ -383,7 +383,7 @@ plan_again (struct change *change)
 }
 
 void
-change_open_gate (struct change *change)
+change_allow_volume_commands (struct change *change)
 {
   lock_release (&change->gate);
 }

@@ -85,9 +85,9 @@ void change_add_hosts (struct change *change, const struct volume_conf *pair,
 /* Waits for the running commands for volumes, and blocks new ones.  Returns the
  * exit status.
  */
-int change_close_gate (struct change *change);
+int change_block_volume_commands (struct change *change);
 /* Lets commands for volumes run again. */
-void change_open_gate (struct change *change);
+void change_allow_volume_commands (struct change *change);
 /* Tests the ports of PAIR between all hosts, for at most SECONDS in each
  * direction.  Returns false after printing an error.
  */

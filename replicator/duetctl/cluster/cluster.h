@@ -324,7 +324,7 @@ int use_confirm_names (const json_t *names);
 int use_volume (const struct takeover_request *request, const char *name,
                 json_t **result);
 
-/* ------------------------------------------------------------------- vote.c */
+/* ------------------------------------------------------------- etcd-hosts.c */
 
 struct apply;
 
@@ -332,17 +332,18 @@ struct apply;
  * new etcd if the present one does not fit them.  A copy on any other host is
  * given up if GIVES_UP is true.  Returns the exit status.
  */
-int vote_apply (struct apply *apply, const char *text, bool gives_up);
+int etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up);
 /* Returns the newest record that etcd or a host of APPLY has.  For a pair, it
  * is made from the survey.  Refuses volumes that could not move to a new etcd.
  */
-json_t *vote_find_record (struct apply *apply);
-bool vote_is_member (const struct cluster *cluster, const char *host);
+json_t *etcd_hosts_find_record (struct apply *apply);
+bool etcd_hosts_is_member (const struct cluster *cluster, const char *host);
 /* Do enough members of etcd answer on hosts other than HOST? */
-bool vote_has_quorum_without (const struct cluster *cluster, const char *host);
+bool etcd_hosts_has_quorum_without (const struct cluster *cluster,
+                                    const char *host);
 /* Does this host's member of etcd answer, if there is one? */
-bool vote_is_back (const struct cluster *cluster);
+bool etcd_hosts_is_back (const struct cluster *cluster);
 /* Adds to PROBLEMS if etcd would not survive the loss of a host. */
-void vote_check (const struct cluster *cluster, json_t *problems);
+void etcd_hosts_check (const struct cluster *cluster, json_t *problems);
 
 #endif /* DUET_DUETCTL_CLUSTER_H */

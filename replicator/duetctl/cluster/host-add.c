@@ -253,7 +253,7 @@ check_hosts (struct setup *setup, const struct volume_conf *next)
     setup->apply.has_new_addresses = addresses_are_gone (setup);
   }
   /* This comes first, because it finds out whether etcd is lost. */
-  json_auto_t *record = vote_find_record (&setup->apply);
+  json_auto_t *record = etcd_hosts_find_record (&setup->apply);
 
   if (record == NULL || apply_check (&setup->apply) != EXIT_OK)
     return false;
@@ -313,7 +313,7 @@ work (struct change *change, size_t machine)
   (void) machine;
   if (addition->setup.sets_logins)
     addition->setup.apply.peer_via = "ssh";
-  return vote_apply (&addition->setup.apply, addition->text, false);
+  return etcd_hosts_apply (&addition->setup.apply, addition->text, false);
 }
 
 static void

@@ -73,7 +73,7 @@ run_scheduled (void)
   members_watch (&cluster, problems);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
-  vote_check (&cluster, problems);
+  etcd_hosts_check (&cluster, problems);
   /* A running change of hosts starts and stops members. */
   if (!task_is_locked (PAIR_NAME))
     etcd_check_members (&cluster, true, problems);
@@ -238,7 +238,7 @@ run_host (const struct command_line *line)
       json_object_set_new (host, "state", json_string ("away"));
     json_object_set_new (
       host, "etcd",
-      json_boolean (vote_is_member (&cluster, text_at (host, "id"))));
+      json_boolean (etcd_hosts_is_member (&cluster, text_at (host, "id"))));
   }
   if (!commands_needs_text (line, list))
     return EXIT_OK;

@@ -348,7 +348,7 @@ static int
 preview (struct change *change)
 {
   struct removal *removal = change->context;
-  json_auto_t *record = vote_find_record (&removal->apply);
+  json_auto_t *record = etcd_hosts_find_record (&removal->apply);
   bool good = record != NULL;
 
   removal->needs_moves = removal->has_running_host = false;
@@ -422,8 +422,8 @@ work (struct change *change, size_t machine)
   struct removal *removal = change->context;
 
   (void) machine;
-  return vote_apply (&removal->apply, removal->text,
-                     removal->gives_up || removal->drops_copies);
+  return etcd_hosts_apply (&removal->apply, removal->text,
+                           removal->gives_up || removal->drops_copies);
 }
 
 static int

@@ -99,7 +99,7 @@ check_host (const struct service *service, const struct volumes *volumes)
   bool good = true;
 
   if (conf_is_cluster (cluster->pair) &&
-      !vote_has_quorum_without (cluster, cluster->me))
+      !etcd_hosts_has_quorum_without (cluster, cluster->me))
     good = fail_with (false, "etcd would have no quorum without this host.");
   for (size_t i = 0; i < volumes->count; i++)
     good &= check_volume (service, &volumes->list[i]);

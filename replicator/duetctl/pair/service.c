@@ -266,7 +266,7 @@ service_review (void)
   if (maintenance_is_active (service.state) && files_exists (SAME_BOOT_FILE))
     return;
   if (conf_is_cluster (service.cluster.pair) &&
-      !vote_is_back (&service.cluster))
+      !etcd_hosts_is_back (&service.cluster))
     return;
   if (are_copies_in_sync ())
     service_end (&service);

@@ -824,9 +824,9 @@ void engine_note_refusal (const char *reason);
 /* Makes the newest list of changes void, and logs WHY.  LOCK is not held. */
 void engine_void_changes (struct engine *engine, const char *why);
 /* Makes the lists void that are void at the peer.  LOCK is not held. */
-void engine_adopt_void (struct engine *engine);
+void engine_check_void_lists (struct engine *engine);
 /* Queues a job for that, if there is such a list. */
-void engine_queue_adopt_void_locked (struct engine *engine);
+void engine_schedule_void_check_locked (struct engine *engine);
 
 /* snapshot-read.c */
 struct engine_conn *engine_open_snapshot (struct engine *engine,

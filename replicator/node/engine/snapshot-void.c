@@ -48,7 +48,7 @@ find_void_locked (const struct engine_snapshots *all, uint64_t *ids)
 }
 
 void
-engine_adopt_void (struct engine *engine)
+engine_check_void_lists (struct engine *engine)
 {
   uint64_t ids[SNAPSHOTS_MAX];
   bool was_complete = false;
@@ -64,7 +64,7 @@ engine_adopt_void (struct engine *engine)
 }
 
 void
-engine_queue_adopt_void_locked (struct engine *engine)
+engine_schedule_void_check_locked (struct engine *engine)
 {
   uint64_t ids[SNAPSHOTS_MAX];
 

@@ -125,7 +125,7 @@ engine_receive_snapshots_locked (struct engine *engine,
       peer->list[peer->count++] = info;
   if (engine_listed_snapshot (peer, engine->snapshots.peer_creates) != NULL)
     engine->snapshots.peer_creates = 0;
-  engine_queue_adopt_void_locked (engine);
+  engine_schedule_void_check_locked (engine);
   engine_fetch_locked (engine);
 }
 
@@ -219,7 +219,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
 
   if (now == NULL)
     return;
-  engine_adopt_void (engine);
+  engine_check_void_lists (engine);
   if (snapshots_give_way (engine->snapshots.store))
     engine_log (engine,
                 "the snapshots of a move or a mirror were given up, because "

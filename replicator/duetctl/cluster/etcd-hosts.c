@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * vote.c: gives the cluster an etcd that fits its hosts.
+ * etcd-hosts.c: gives the cluster an etcd that fits its hosts.
  *
  * members.c replaces single members.  But a removed host has the key of the
  * instance, so the cluster then moves to a new one, as a pair moves to a new
@@ -31,7 +31,7 @@ urls_of (const struct volume_conf *pair, const struct conf_node *node)
 }
 
 bool
-vote_is_member (const struct cluster *cluster, const char *host)
+etcd_hosts_is_member (const struct cluster *cluster, const char *host)
 {
   const struct conf_node *node = calls_node (cluster, host);
   CLEANUP_FREE char *urls = node != NULL ? urls_of (cluster->pair, node) : NULL;
@@ -49,12 +49,12 @@ is_working (const struct volume_conf *pair, const struct conf_node *node)
 }
 
 bool
-vote_has_quorum_without (const struct cluster *cluster, const char *host)
+etcd_hosts_has_quorum_without (const struct cluster *cluster, const char *host)
 {
   size_t members = 0, working = 0;
 
   object_foreach (id, value, cluster_hosts (cluster)) {
-    if (!vote_is_member (cluster, id))
+    if (!etcd_hosts_is_member (cluster, id))
       continue;
     members++;
     working += strcmp (id, host) != 0 &&
@@ -64,20 +64,20 @@ vote_has_quorum_without (const struct cluster *cluster, const char *host)
 }
 
 bool
-vote_is_back (const struct cluster *cluster)
+etcd_hosts_is_back (const struct cluster *cluster)
 {
-  return !vote_is_member (cluster, cluster->me) ||
+  return !etcd_hosts_is_member (cluster, cluster->me) ||
     is_working (cluster->pair, calls_node (cluster, cluster->me));
 }
 
 void
-vote_check (const struct cluster *cluster, json_t *problems)
+etcd_hosts_check (const struct cluster *cluster, json_t *problems)
 {
   const char *me = cluster_host_name (cluster, cluster->me);
   size_t members = 0;
 
   object_foreach (id, host, cluster_hosts (cluster)) {
-    members += vote_is_member (cluster, id);
+    members += etcd_hosts_is_member (cluster, id);
     if (calls_node (cluster, id) == NULL && !task_is_locked (PAIR_NAME))
       problems_advise (
         problems, PROBLEM_UNFINISHED,
@@ -264,7 +264,7 @@ only_repairs (const struct apply *apply)
 }
 
 json_t *
-vote_find_record (struct apply *apply)
+etcd_hosts_find_record (struct apply *apply)
 {
   json_auto_t *record = cluster_exists () ? newest_record (apply)
                                           : record_of_pair (apply);
@@ -451,7 +451,7 @@ end_change (struct cluster *cluster, void *apply)
 }
 
 int
-vote_apply (struct apply *apply, const char *text, bool gives_up)
+etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
 {
   json_auto_t *pair_record = cluster_exists () ? NULL : record_of_pair (apply);
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
@@ -466,7 +466,7 @@ vote_apply (struct apply *apply, const char *text, bool gives_up)
   bool keeps_etcd = can_keep_etcd (apply);
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
-  /* vote_find_record may have expected to keep this etcd. */
+  /* etcd_hosts_find_record may have expected to keep this etcd. */
   if (!keeps_etcd && only_repairs (apply) &&
       !check_all_connected (apply, stored))
     return EXIT_REFUSED;
