@@ -300,7 +300,7 @@ lock_and_plan (struct change *change)
       status = survey_retiring (change);
     if (status == EXIT_OK)
       status = lock_others (change, &change->pair_lock);
-  } while (status == EXIT_TAKEN && !change->is_optional);
+  } while (status == LOCK_BUSY && !change->is_optional);
   return status;
 }
 
@@ -331,7 +331,7 @@ lock_all (struct change *change, struct change_lock *lock)
     status = lock_here (change, lock, false);
     if (status == EXIT_OK)
       status = lock_others (change, lock);
-  } while (status == EXIT_TAKEN && !change->is_optional);
+  } while (status == LOCK_BUSY && !change->is_optional);
   return status;
 }
 

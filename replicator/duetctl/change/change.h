@@ -138,12 +138,15 @@ json_t *facts_list_copies (void);
 
 /* ------------------------------------------------------------------- lock.c */
 
+/* Another command has the lock.  An optional change ends with this status. */
+#define LOCK_BUSY EXIT_TAKEN
+
 /* Takes the pair's lock, or its gate, on this host.  Waits unless the change is
  * optional.  Returns the exit status.
  */
 int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
 /* Takes it on the other machines that the plan changes.  If one is busy, waits.
- * If that has cost the lock of this host, returns EXIT_TAKEN without a message,
+ * If that has cost the lock of this host, returns LOCK_BUSY without a message,
  * and the caller begins again.
  */
 int lock_others (struct change *change, struct change_lock *lock);

@@ -102,7 +102,7 @@ read_answer (int fd)
   while (poll (&input, 1, ANSWER_MS) == 1 &&
          read (fd, last + sizeof last - 1, 1) == 1) {
     if (memcmp (last, "duet-lock:", sizeof last - 1) == 0)
-      return last[sizeof last - 1] == 't' ? EXIT_OK : EXIT_TAKEN;
+      return last[sizeof last - 1] == 't' ? EXIT_OK : LOCK_BUSY;
     memmove (last, last + 1, sizeof last - 1);
   }
   return EXIT_UNREACHABLE;
@@ -171,9 +171,9 @@ wait_for (struct change *change, struct change_lock *lock, size_t i)
 {
   const struct machine *machines = change->facts.machines;
   size_t kept = lock != &change->gate && machines[0].token < machines[i].token;
-  int status = EXIT_TAKEN;
+  int status = LOCK_BUSY;
 
-  for (int tries = 1; status == EXIT_TAKEN; tries++) {
+  for (int tries = 1; status == LOCK_BUSY; tries++) {
     while (lock->count > kept)
       release_last (lock);
     if (tries == 5)
@@ -184,7 +184,7 @@ wait_for (struct change *change, struct change_lock *lock, size_t i)
   if (status != EXIT_OK || (kept == 1 && i == 1))
     return status;
   lock_release (lock);
-  return EXIT_TAKEN;
+  return LOCK_BUSY;
 }
 
 int
@@ -197,7 +197,7 @@ lock_others (struct change *change, struct change_lock *lock)
     if (decide_changes (&change->plan, i) &&
         (!change->has_begun || change->facts.machines[i].role == ROLE_HOST))
       status = lock_other (change, lock, i);
-    if (status == EXIT_TAKEN && !change->is_optional)
+    if (status == LOCK_BUSY && !change->is_optional)
       status = wait_for (change, lock, i);
     if (status == EXIT_UNREACHABLE)
       complain ("%s could not be locked.  Check that it runs, and try again.",

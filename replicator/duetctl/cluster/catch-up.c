@@ -12,6 +12,7 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/apply/instance.h"
 #include "etcd-move.h"
+#include "health/problems.h"
 
 static json_t *
 describe_etcd (const struct volume_conf *pair)
@@ -40,6 +41,26 @@ catch_up_lacks_host (const struct volume_conf *pair, const json_t *record)
     if (volume_find_node (pair, text_at (host, "name")) == NULL)
       return true;
   return false;
+}
+
+/* After PAIR is replaced, nothing else shows that it has lacked a host. */
+static bool
+note_missed_logins (const struct volume_conf *pair, const json_t *record)
+{
+  if (pair == NULL || !catch_up_lacks_host (pair, record))
+    return true;
+  return files_save_text (CLUSTER_MISSED_LOGINS, "", 0644);
+}
+
+bool
+catch_up_note_change (const json_t *request)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+
+  if (!is_true (request, "has_logins"))
+    return note_missed_logins (pair, request);
+  return !files_exists (CLUSTER_MISSED_LOGINS) ||
+    files_save (CLUSTER_MISSED_LOGINS, NULL);
 }
 
 /* The new etcd may need the member of the asking host for its quorum.  So
@@ -165,6 +186,8 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
   /* A removed host must lose its login here before the new keys arrive. */
   if (!change_adopt_record (json_object_get (answer, "hosts")))
     return;
+  if (!note_missed_logins (cluster->pair, record))
+    return;
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",
             cluster->pair->path, source);
@@ -178,6 +201,24 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
 
   if (next != NULL && !etcd_move_awaits (record, next, cluster->me))
     leave_previous_etcd (cluster, record);
+}
+
+void
+catch_up_check (const struct cluster *cluster, json_t *problems)
+{
+  const char *me = cluster_host_name (cluster, cluster->me);
+
+  if (catch_up_lacks_host (cluster->pair, cluster->record))
+    problems_advise (
+      problems, PROBLEM_UNFINISHED,
+      files_text ("%s:%s", me, cluster->pair->path),
+      ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
+      "this file lacks a host, as after a restore from a backup");
+  else if (files_exists (CLUSTER_MISSED_LOGINS))
+    problems_advise (
+      problems, PROBLEM_UNFINISHED, files_text ("%s:ssh", me),
+      ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
+      "this host has missed the addition of another one, and may lack its keys for ssh");
 }
 
 /* A command stores pair.conf on all hosts at once.  So a file with an edit that

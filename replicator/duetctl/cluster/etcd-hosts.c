@@ -73,19 +73,10 @@ etcd_hosts_is_back (const struct cluster *cluster)
 void
 etcd_hosts_check (const struct cluster *cluster, json_t *problems)
 {
-  const char *me = cluster_host_name (cluster, cluster->me);
   size_t members = 0;
 
-  object_foreach (id, host, cluster_hosts (cluster)) {
+  object_foreach (id, host, cluster_hosts (cluster))
     members += etcd_hosts_is_member (cluster, id);
-    if (calls_node (cluster, id) == NULL && !task_is_locked (PAIR_NAME))
-      problems_advise (
-        problems, PROBLEM_UNFINISHED,
-        files_text ("%s:%s", me, cluster->pair->path),
-        ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
-        "this file lacks the host %s, as after a restore from a backup",
-        text_at (host, "name"));
-  }
   if (cluster->pair->node_count < INSTANCE_MEMBERS)
     problems_advise (
       problems, PROBLEM_ETCD, "cluster", ADVISE ({ ADVICE_ADD_HOST, "" }),
@@ -345,6 +336,15 @@ ask_all (const struct apply *apply, json_t *request)
   return true;
 }
 
+static bool
+join_all (const struct apply *apply)
+{
+  return ask_all (apply,
+                  json_pack ("{s:s, s:o, s:b}", "step", "join", "hosts",
+                             list_hosts (apply), "has_logins",
+                             apply->change->request.kind == REQUEST_SETUP));
+}
+
 /* Ends all changes in the previous etcd, and returns the record for the next.
  * Each host follows it first, because no VOLUME.conf may name a removed host.
  * Sets *IS_INTACT if that etcd works, and has lost no data.
@@ -459,8 +459,7 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
 
   record_forget ();
   if ((pair_record == NULL && !cluster_exists ()) ||
-      !apply_use_pair (apply, text) ||
-      !ask_all (apply, json_pack ("{s:s}", "step", "join")))
+      !apply_use_pair (apply, text) || !join_all (apply))
     return EXIT_REFUSED;
   apply->changes_witness = true;
   bool keeps_etcd = can_keep_etcd (apply);

@@ -74,9 +74,11 @@ run_scheduled (void)
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
   etcd_hosts_check (&cluster, problems);
-  /* A running change of hosts starts and stops members. */
-  if (!task_is_locked (PAIR_NAME))
+  /* A running change of hosts stores pair.conf, and starts and stops members. */
+  if (!task_is_locked (PAIR_NAME)) {
+    catch_up_check (&cluster, problems);
     etcd_check_members (&cluster, true, problems);
+  }
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
   if (!task_is_locked (PAIR_NAME))
     replace_lost_copies (&cluster, problems);
@@ -96,6 +98,14 @@ run_scheduled (void)
 }
 
 /* ---------------------------------------------------------- the other hosts */
+
+static bool
+join (const json_t *request)
+{
+  if (!catch_up_note_change (request))
+    return false;
+  return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true);
+}
 
 /* A host that is about to join has nothing to follow yet. */
 static json_t *
@@ -156,9 +166,7 @@ answer (const json_t *request)
   json_t *result;
 
   if (text_is (request, "step", "join"))
-    return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true)
-      ? json_object ()
-      : NULL;
+    return join (request) ? json_object () : NULL;
   if (text_is (request, "step", "record"))
     return (result = files_load (CLUSTER_COPY)) != NULL ? result
                                                         : json_object ();

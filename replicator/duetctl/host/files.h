@@ -26,6 +26,9 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 
 /* In a cluster: the last record that this host has followed. */
 #define CLUSTER_COPY files_text ("%s/cluster.json", conf_folder ())
+/* Exists if this host has missed an exchange of the keys for ssh. */
+#define CLUSTER_MISSED_LOGINS \
+  files_text ("%s/cluster.missed-logins", conf_folder ())
 
 bool files_exists (const char *path);
 /* Is PATH below DATA_FOLDER? */
