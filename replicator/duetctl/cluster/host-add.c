@@ -313,7 +313,12 @@ work (struct change *change, size_t machine)
   (void) machine;
   if (addition->setup.sets_logins)
     addition->setup.apply.peer_via = "ssh";
-  return etcd_hosts_apply (&addition->setup.apply, addition->text, false);
+  int status = etcd_hosts_apply (&addition->setup.apply, addition->text, false);
+
+  if (status != EXIT_OK || !addition->setup.sets_logins)
+    return status;
+  /* A host may have been restored since it got the keys. */
+  return prepare_confirm_logins (&addition->setup) ? EXIT_OK : EXIT_REFUSED;
 }
 
 static void

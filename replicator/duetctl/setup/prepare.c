@@ -262,3 +262,19 @@ prepare_logins (const struct setup *setup)
   return for_each_direction (setup, trust) &&
     for_each_direction (setup, check_login);
 }
+
+static bool
+check_new_login (const struct setup *setup, size_t from, size_t to)
+{
+  return from < setup->members || check_login (setup, from, to);
+}
+
+bool
+prepare_confirm_logins (const struct setup *setup)
+{
+  bool was_silent = complain_silence (true);
+  bool can_log_in = for_each_direction (setup, check_new_login);
+
+  complain_silence (was_silent);
+  return can_log_in || prepare_logins (setup);
+}

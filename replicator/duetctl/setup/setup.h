@@ -136,5 +136,7 @@ bool prepare_host (struct setup *setup, size_t i);
 bool prepare_check_ssh (const struct setup *setup);
 /* Lets root of each host log in on the others, and tests that. */
 bool prepare_logins (const struct setup *setup);
+/* Repeats that if a new host cannot log in on another host. */
+bool prepare_confirm_logins (const struct setup *setup);
 
 #endif /* DUET_DUETCTL_SETUP_H */
