@@ -151,7 +151,7 @@ check_here (const struct volume_request *request,
  *   new_name
  *   peer_via, peer, address  the other node may have the new name
  *   here                     this node may have changed something
- *   runs, attaches           the node, and duet-attach@, must be enabled again
+ *   runs, attaches           the units, and duet-attach@, are enabled again
  */
 
 /* A node that is enabled and fails to start has a problem of its own. */
@@ -280,8 +280,9 @@ rename_here (const struct volume_request *request,
              const struct volume_conf *conf, json_t *task)
 {
   const char *name = request->name;
-  bool runs = units_is_enabled (NODE_UNIT (name)) ||
-    units_is_active (NODE_UNIT (name));
+  /* In a cluster, a host without a copy has only the proxy's socket. */
+  bool runs = (conf->key != 0 && conf_is_elsewhere (conf)) ||
+    units_is_enabled (NODE_UNIT (name)) || units_is_active (NODE_UNIT (name));
 
   json_object_update_new (task,
                           json_pack ("{s:b, s:b, s:b}", "here", true, "runs",
