@@ -16,6 +16,7 @@
 #include "duetctl/decide/etcd-plan.h"
 #include "duetctl/host/unit-state.h"
 #include "duetctl/apply/instance.h"
+#include "duetctl/volume/create.h"
 #include "etcd-move.h"
 #include "health/problems.h"
 
@@ -183,6 +184,21 @@ find_peer (const struct cluster *cluster, const json_t *entry)
   return NULL;
 }
 
+/* The record has no id until both copies of a new volume are complete.  Returns
+ * 0 if this host's copy has none either.
+ */
+static uint64_t
+find_id (const struct cluster *cluster, const json_t *entry)
+{
+  CLEANUP_FREE char *file = volume_file_in_pool (
+    text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+  char id[ID_TEXT];
+
+  if (has_key (entry, "id"))
+    return id_at (entry, "id");
+  return existing_volume_id (NULL, file, id) ? strtoull (id, NULL, 16) : 0;
+}
+
 /* If the volume has changed its hosts since the move began, the key in the
  * previous etcd is outdated.
  */
@@ -193,7 +209,7 @@ transfer_key (const struct work *work, const json_t *entry)
     number_at (move_of (work->cluster->record), "revision");
 
   return arbiter_transfer (work->next, is_unchanged ? work->previous : NULL,
-                           id_at (entry, "id"));
+                           find_id (work->cluster, entry));
 }
 
 static void
@@ -237,7 +253,7 @@ move_volume (struct work *work, const json_t *entry, const char *peer)
     work->has_nodes |= volume.is_node_stale;
   if ((steps & ETCD_PLAN_RELEASE) != 0)
     work->has_keys |= is_node_stale (name) ||
-      !arbiter_release (work->next, id_at (entry, "id"));
+      !arbiter_release (work->next, find_id (cluster, entry));
   if ((steps & ETCD_PLAN_WAIT) == 0)
     return;
   work->has_keys = true;
@@ -260,8 +276,7 @@ move_volumes (struct work *work)
 
     if (!has_key (entry_hosts (entry), cluster->me) || peer == NULL)
       continue;
-    /* A new volume has no id in the record until its nodes have met. */
-    if (id_at (entry, "id") != 0)
+    if (find_id (cluster, entry) != 0)
       move_volume (work, entry, peer);
     else
       work->has_nodes |= !etcd_move_restart (text_at (entry, "name"));
@@ -296,6 +311,10 @@ etcd_move_continue (struct cluster *cluster, json_t *problems)
     instance_delete_file (from);
     return;
   }
+  CLEANUP_CLOSE int units_lock = sync_lock ();
+
+  if (units_lock == -1)
+    return;
   work.next = survey_open_etcd (cluster->pair, error, sizeof error);
   if (work.next == NULL)
     return;

@@ -403,6 +403,10 @@ start_units (const struct own *own)
 static bool
 carry_out (const struct own *own, unsigned steps)
 {
+  /* A killed process may have saved settings for a restart that never came. */
+  if (!own->local.has_conf ||
+      (steps == 0 && !task_exists (own->name, TASK_PLACE)))
+    restart_end (own->name);
   if (steps == (PLACE_STOP | PLACE_CONFIGURE) &&
       !sync_prepare_restart (own->cluster, own->key, entry_hosts (own->entry),
                              own->local.serial))
