@@ -165,7 +165,7 @@ forget_cluster ()
     systemctl disable -q --now "duetproxy@$name".{socket,service}
     rm -f "/var/lib/duetproxy/$name".state{,.turn} "./$name".{placing,conf}
   done
-  rm -f cluster.json cluster.missed-logins witness-*.pem.members
+  rm -f cluster.json cluster-logins.json witness-*.pem.members
   sync -f /etc
 }
 

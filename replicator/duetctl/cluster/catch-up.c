@@ -43,26 +43,6 @@ catch_up_lacks_host (const struct volume_conf *pair, const json_t *record)
   return false;
 }
 
-/* After PAIR is replaced, nothing else shows that it has lacked a host. */
-static bool
-note_missed_logins (const struct volume_conf *pair, const json_t *record)
-{
-  if (pair == NULL || !catch_up_lacks_host (pair, record))
-    return true;
-  return files_save_text (CLUSTER_MISSED_LOGINS, "", 0644);
-}
-
-bool
-catch_up_note_change (const json_t *request)
-{
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-
-  if (!is_true (request, "has_logins"))
-    return note_missed_logins (pair, request);
-  return !files_exists (CLUSTER_MISSED_LOGINS) ||
-    files_save (CLUSTER_MISSED_LOGINS, NULL);
-}
-
 /* The new etcd may need the member of the asking host for its quorum.  So
  * without etcd, this host offers its copy of the record, if that has moved to
  * this etcd after the revision in the REQUEST.
@@ -186,8 +166,6 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
   /* A removed host must lose its login here before the new keys arrive. */
   if (!change_adopt_record (json_object_get (answer, "hosts")))
     return;
-  if (!note_missed_logins (cluster->pair, record))
-    return;
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",
             cluster->pair->path, source);
@@ -203,6 +181,18 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
     leave_previous_etcd (cluster, record);
 }
 
+/* A cluster of 0.6 has no list until its next "duetctl host add". */
+static bool
+lacks_login (const struct cluster *cluster)
+{
+  json_auto_t *known = files_load (CLUSTER_LOGINS);
+
+  object_foreach (id, host, cluster_hosts (cluster))
+    if (known != NULL && !has_key (known, id))
+      return true;
+  return false;
+}
+
 void
 catch_up_check (const struct cluster *cluster, json_t *problems)
 {
@@ -214,7 +204,7 @@ catch_up_check (const struct cluster *cluster, json_t *problems)
       files_text ("%s:%s", me, cluster->pair->path),
       ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
       "this file lacks a host, as after a restore from a backup");
-  else if (files_exists (CLUSTER_MISSED_LOGINS))
+  else if (lacks_login (cluster))
     problems_advise (
       problems, PROBLEM_UNFINISHED, files_text ("%s:ssh", me),
       ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),

@@ -12,10 +12,6 @@
 bool catch_up_lacks_host (const struct volume_conf *pair, const json_t *record);
 /* Adds to PROBLEMS what this host has missed, and cannot fetch by itself. */
 void catch_up_check (const struct cluster *cluster, json_t *problems);
-/* A command is about to store pair.conf here.  REQUEST has its "hosts", and
- * "has_logins" if it has exchanged the keys for ssh.
- */
-bool catch_up_note_change (const json_t *request);
 /* For the timer.  CLUSTER must have no record. */
 void catch_up_run (struct cluster *cluster);
 /* Answers the REQUEST of such a host. */

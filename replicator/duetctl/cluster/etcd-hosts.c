@@ -336,13 +336,15 @@ ask_all (const struct apply *apply, json_t *request)
   return true;
 }
 
+/* Only "duetctl host add" has exchanged the keys for ssh. */
 static bool
 join_all (const struct apply *apply)
 {
-  return ask_all (apply,
-                  json_pack ("{s:s, s:o, s:b}", "step", "join", "hosts",
-                             list_hosts (apply), "has_logins",
-                             apply->change->request.kind == REQUEST_SETUP));
+  json_t *request = json_pack ("{s:s}", "step", "join");
+
+  if (apply->change->request.kind == REQUEST_SETUP)
+    json_object_set_new (request, "logins", list_hosts (apply));
+  return ask_all (apply, request);
 }
 
 /* Ends all changes in the previous etcd, and returns the record for the next.

@@ -102,7 +102,9 @@ run_scheduled (void)
 static bool
 join (const json_t *request)
 {
-  if (!catch_up_note_change (request))
+  const json_t *logins = json_object_get (request, "logins");
+
+  if (logins != NULL && !files_save (CLUSTER_LOGINS, logins))
     return false;
   return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true);
 }

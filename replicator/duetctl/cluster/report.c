@@ -275,11 +275,11 @@ list_problems (const struct cluster *cluster)
       problems_add (problems, PROBLEM_DOWN, name,
                     "this host is down for its maintenance");
     else if (report == NULL)
-      problems_advise (problems, PROBLEM_DOWN, name,
-                       ADVISE ({ ADVICE_START_HOST, name },
-                               { ADVICE_CHECK_TIMER, name },
-                               { ADVICE_REMOVE_LOST, name }),
-                       "this host does not report");
+      problems_advise (
+        problems, PROBLEM_DOWN, name,
+        ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_CHECK_TIMER, name },
+                { ADVICE_REMOVE_LOST, name }, { ADVICE_REPAIR, "" }),
+        "this host does not report");
     else if (is_true (host, "leaving"))
       problems_advise (
         problems, PROBLEM_UNFINISHED, name,

@@ -25,10 +25,9 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 #define ATTACH_UNIT(name) files_text ("duet-attach@%s.service", name)
 
 /* In a cluster: the last record that this host has followed. */
-#define CLUSTER_COPY files_text ("%s/cluster.json", conf_folder ())
-/* Exists if this host has missed an exchange of the keys for ssh. */
-#define CLUSTER_MISSED_LOGINS \
-  files_text ("%s/cluster.missed-logins", conf_folder ())
+#define CLUSTER_COPY   files_text ("%s/cluster.json", conf_folder ())
+/* The hosts, by id, with which this one has exchanged the keys for ssh. */
+#define CLUSTER_LOGINS files_text ("%s/cluster-logins.json", conf_folder ())
 
 bool files_exists (const char *path);
 /* Is PATH below DATA_FOLDER? */
