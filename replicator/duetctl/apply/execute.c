@@ -81,6 +81,15 @@ converge_all (struct apply *apply, json_t *names)
   return true;
 }
 
+static bool
+leave_previous_etcd (struct apply *apply, json_t *names)
+{
+  if (!new_etcd_wait_for_keys (apply, names))
+    return false;
+  waiting_set_step ("removing the previous etcd");
+  return instance_remove_unused (apply, false);
+}
+
 /* Carries out the task for the surveyed volumes.  Returns the exit status. */
 static int
 carry_out (struct apply *apply)
@@ -96,8 +105,7 @@ carry_out (struct apply *apply)
   }
   change_allow_volume_commands (apply->change);
   if (done && apply->changes_witness)
-    done = new_etcd_wait_for_keys (apply, names) &&
-      instance_remove_unused (apply, false);
+    done = leave_previous_etcd (apply, names);
   json_auto_t *present = plan_volumes (apply);
   if (done)
     printf (conf_is_cluster (apply->pair)

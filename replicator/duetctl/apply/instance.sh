@@ -188,6 +188,8 @@ ExecStart=/usr/bin/etcd $2 --data-dir=data \\
   --snapshot-count=1000 --logger=zap --log-level=error
 Restart=always
 RestartSec=5s
+# Without a quorum, etcd 3.5 may never stop.  A kill loses no data.
+TimeoutStopSec=10s
 NoNewPrivileges=yes
 ProtectSystem=strict
 ProtectHome=yes
@@ -345,6 +347,7 @@ start_instance ()
 remove_instance ()
 {
   [ ! -e "$unit_file" ] || systemctl disable --quiet --now "$unit"
+  systemctl reset-failed "$unit" 2> /dev/null || true
   rm -rf "$unit_file" "$folder"
   rmdir "${folder%/*}" 2> /dev/null || true
   systemctl daemon-reload
