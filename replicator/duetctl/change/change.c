@@ -117,13 +117,27 @@ add_former (struct change *change, const struct record_host *host)
     }
 }
 
+/* An interrupted removal may have retired the host I while that was off. */
+static bool
+is_still_leaving (const struct change *change, size_t i)
+{
+  const struct record_host *retired = change->plan.record.retired;
+
+  for (size_t later = 0; later < i; later++)
+    if (strcmp (retired[later].name, retired[i].name) == 0)
+      return false;
+  return standing_has_text (&change->request.leaving, retired[i].name) &&
+    standing_has_text (&change->facts.machines[0].node_names, retired[i].name);
+}
+
 static int
 survey_retiring (struct change *change)
 {
   size_t count = change->facts.count;
 
-  for (size_t i = 0; i < change->plan.retiring; i++)
-    add_former (change, &change->plan.record.retired[i]);
+  for (size_t i = 0; i < change->plan.record.retired_count; i++)
+    if (i < change->plan.retiring || is_still_leaving (change, i))
+      add_former (change, &change->plan.record.retired[i]);
   return change->facts.count > count ? survey_and_plan (change) : EXIT_OK;
 }
 

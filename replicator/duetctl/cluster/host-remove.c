@@ -103,14 +103,17 @@ check_host (struct removal *removal, const char *name)
 {
   const struct conf_node *node = volume_find_node (removal->pair, name);
 
-  if (record_find_name (name) == NULL || !reach_has_ssh (node))
+  if (!reach_has_ssh (node))
     return true;
   /* A reinstalled machine does not answer as this host. */
   json_auto_t *used = remote_ask_quietly (
     volume_via (removal->pair), node, WORDS ("host", "--second", "--unused"));
 
-  removal->has_running_host |= used != NULL;
-  if (used != NULL && removal->gives_up)
+  /* If an interrupted removal has retired it, it can no longer send a copy. */
+  bool runs = used != NULL && record_find_name (name) != NULL;
+
+  removal->has_running_host |= runs;
+  if (runs && removal->gives_up)
     return fail_advising (false,
                           ADVISE ({ ADVICE_REMOVE_RUNNING, removal->words }),
                           "%s runs, and --force is for lost hosts.", name);

@@ -101,6 +101,14 @@ is_kept (const struct facts *facts, const struct decision *plan,
   return false;
 }
 
+/* Does RECORD have ID among its present or retired hosts? */
+static bool
+is_recorded (const struct record *record, uint64_t id)
+{
+  return standing_index (record->hosts, record->host_count, id) != -1 ||
+    standing_index (record->retired, record->retired_count, id) != -1;
+}
+
 /* Is machine I a host of the record whose place a newcomer takes? */
 static bool
 is_former (const struct facts *facts, const struct decision *plan, size_t i)
@@ -111,8 +119,7 @@ is_former (const struct facts *facts, const struct decision *plan, size_t i)
     return false;
   /* Without ids, the volumes or the keys show that it is the former host. */
   if (former->id != 0 && plan->record.id != 0
-        ? standing_index (plan->record.hosts, plan->record.host_count,
-                          former->id) == -1
+        ? !is_recorded (&plan->record, former->id)
         : !standing_is_peer (facts, i) &&
           (former->secrets[SECRET_LINK] == 0 ||
            former->secrets[SECRET_LINK] !=

@@ -312,7 +312,10 @@ units_stop (const char *name)
 bool
 units_stop_node (const char *name)
 {
-  if (!disable_node (name) || !run_and_report ("stop", NODE_UNIT (name)))
+  if (!disable_node (name))
+    return fail_with (false, "systemctl disable %s has failed.",
+                      NODE_UNIT (name));
+  if (!run_and_report ("stop", NODE_UNIT (name)))
     return false;
   pool_remove_from_unit (name);
   return true;
