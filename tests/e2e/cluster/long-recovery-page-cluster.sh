@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The recipes of docs/recovery.md work as they stand there in a cluster.  The
 # client is on a host without a copy.  test-cluster-quorum has the recipes for
-# etcd and for several lost hosts.
+# etcd, for several lost hosts and for a retired one.  test-cluster-spares has
+# those for superseded copies.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -27,7 +28,7 @@ erase_copy ()
   on_machine "$1" sh -c 'rm -r /var/lib/duet/disk.img*'
 }
 
-start_blank_hosts alpha beta gamma delta
+disk_mib=512 start_blank_hosts alpha beta gamma delta
 succeeds alpha setup beta gamma --yes
 succeeds alpha create disk 16M --to=alpha,beta
 does gamma disk 'write -P 1 0 1M'
@@ -57,6 +58,62 @@ does gamma disk 'read -P 3 0 1M'
 at alpha 'duetctl upgrade disk' 'duetctl check disk'
 at gamma 'duetctl snapshot rollback NAME disk'
 does gamma disk 'read -P 1 0 1M'
+
+echo 'Snapshots'
+succeeds gamma snapshot list disk --json
+id=$(jq -r '.snapshots[] | select (.name == "NAME") | .id' "$dir/says")
+as_documented recovery gamma 'duetctl snapshot delete ID disk' "s/ID/$id/"
+succeeds beta snapshot list disk --json
+! grep -q "$id" "$dir/says" || fail 'the snapshot is still there'
+
+echo 'A disk is full'
+! on_machine beta fallocate -l 1G /var/lib/duet/filler || fail 'there is room'
+does gamma disk 'write -P 9 8M 8M'
+await beta disk '.state == "failed"'
+on_machine beta rm /var/lib/duet/filler
+is_on disk alpha,beta
+
+echo 'The data was changed while the node was stopped; the copies have diverged'
+at beta 'systemctl stop duet@disk'
+does gamma disk 'write -P 8 8M 1M'
+at alpha 'systemctl stop duet@disk'
+on_machine alpha qemu-io -f raw -c 'write -P 7 1k 1k' /var/lib/duet/disk.img
+at alpha 'systemctl start duet@disk'
+does gamma disk 'write -P 1 0 1M'
+at beta 'systemctl start duet@disk'
+succeeds beta wait diverged disk --timeout=60
+at beta 'duetctl status disk --json | jq .diverged' 'duetctl discard disk' \
+  'duetctl wait insync disk'
+succeeds gamma verify disk
+does gamma disk 'read -P 8 8M 1M'
+
+echo 'No whole copy'
+at beta 'systemctl stop duet@disk'
+does gamma disk 'write -P 7 8M 1M'
+on_machine alpha truncate -s 12M /var/lib/duet/disk.img
+await alpha disk '.state == "failed"'
+at alpha 'systemctl stop duet@disk'
+on_machine alpha truncate -s 16M /var/lib/duet/disk.img
+at alpha 'systemctl start duet@disk'
+at beta 'systemctl start duet@disk'
+at alpha \
+  'dd if=/var/lib/duet/disk.img of=/dev/null bs=1M conv=noerror iflag=direct'
+shows alpha 'promote --force on this node'
+at alpha 'duetctl promote --force disk'
+succeeds beta wait diverged disk --timeout=60
+at beta 'duetctl discard disk' 'duetctl wait insync disk'
+does gamma disk 'read -P 7 8M 1M'
+
+echo 'A host is alone'
+cut_power alpha beta gamma
+give_power alpha
+on_machine alpha systemctl start --no-block duetproxy@disk
+wait_for 120 'journal_of alpha -u duetproxy@disk | grep duet-trust-names'
+at alpha 'touch /run/duet-trust-names'
+wait_for 60 'on_machine alpha pgrep -x duetproxy'
+give_power beta
+give_power gamma
+is_on disk alpha,beta
 
 echo 'The current copy is lost; reset a proxy'
 at alpha 'systemctl stop duet@disk'
