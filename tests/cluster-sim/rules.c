@@ -41,11 +41,24 @@ has_write (const struct file *file, unsigned block, uint64_t write)
     (file->inode->bad_blocks >> block & 1) == 0;
 }
 
+/* No node can open the snapshots of a move that has not sent the metadata. */
 static bool
-has_snapshot (const struct file *file, uint64_t id)
+is_of_partial_copy (const struct host *host, const char *path)
+{
+  const char *end = strstr (path, "." COPY_NEW ".snapshots/");
+
+  return end != NULL &&
+    disk_find (
+      host->disk,
+      files_text ("%.*s." COPY_NEW ".duet", (int) (end - path), path)) == NULL;
+}
+
+static bool
+has_snapshot (const struct host *host, const struct file *file, uint64_t id)
 {
   return file->inode->size == sizeof (struct model_snapshots) &&
     ends_with (file->path, "/index") &&
+    !is_of_partial_copy (host, file->path) &&
     node_snapshot_find ((struct model_snapshots *) (void *) file->inode->bytes,
                         id) != NULL;
 }
@@ -57,7 +70,7 @@ is_stored (unsigned block, uint64_t content)
   host_foreach (host)
     disk_foreach (file, host->disk)
       if (block < BLOCKS ? has_write (file, block, content)
-                         : has_snapshot (file, content))
+                         : has_snapshot (host, file, content))
         return true;
   return false;
 }

@@ -61,6 +61,16 @@ note_eviction (struct cluster *cluster, const struct place_volume *volume,
   return true;
 }
 
+/* Does this host have the volume KEY under the name that the record has? */
+static bool
+has_followed_name (const struct cluster *cluster, const char *key)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
+    text_at (cluster_entry (cluster, key), "name"));
+
+  return conf != NULL && conf->key == strtoull (key, NULL, 16);
+}
+
 static bool
 reserve (struct cluster *cluster, void *argument)
 {
@@ -70,7 +80,8 @@ reserve (struct cluster *cluster, void *argument)
   int me = view_index (cluster, cluster->me);
 
   if (volume == NULL || !place_has_copy (volume, me) ||
-      !place_has_copy (volume, change->from))
+      !place_has_copy (volume, change->from) ||
+      !has_followed_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   /* A rebuild takes the place of a move whose host is lost. */
   if (change->from == me && entry_next (entry) != NULL)
@@ -166,10 +177,9 @@ bool
 replace_commit (struct cluster *cluster, struct replacement *change)
 {
   const char *name = text_at (cluster_entry (cluster, change->key), "name");
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *hosts = next_hosts (cluster, change);
 
-  if (conf == NULL || conf->key != strtoull (change->key, NULL, 16))
+  if (!has_followed_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   if (hosts == NULL || !await_only_member (cluster, change))
     return false;
