@@ -303,7 +303,13 @@ lose_snapshots (void)
   if (node == NULL)
     return;
   trace ("LOST SNAPSHOTS of %s on %s", node->name, node->host->name);
-  node_snapshots (node)->count = 0;
+  struct model_snapshots *snapshots = node_snapshots (node);
+
+  /* A real node still lists a lost snapshot, so sync.c can delete it. */
+  for (unsigned i = snapshots->count; i-- > 0;)
+    if (node->volume->is_moving ||
+        !starts_with (snapshots->list[i].name, MOVE_SNAPSHOT))
+      snapshots->list[i] = snapshots->list[--snapshots->count];
   node->index->changed_ms = world.now_ms;
   node->fetches_ms = world.now_ms + any_duration ();
   rules_note_damage ();

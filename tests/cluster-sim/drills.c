@@ -411,6 +411,26 @@ black_out_during_removal (struct node *node UNUSED)
   recovery_end_faults ();
 }
 
+static bool
+has_stopped_node (const struct model_volume *volume)
+{
+  object_foreach (id, since, entry_hosts (entry_of (volume)))
+    if (node_find (world_find_host (id), volume->name) == NULL)
+      return true;
+  return false;
+}
+
+/* The command's host is lost between the stop and the start of a node. */
+static void
+lose_host_during_restart (struct node *node)
+{
+  struct process *removal = remove_until_files_are_stored ();
+
+  while (!removal->is_done && !has_stopped_node (node->volume))
+    process_sleep (1);
+  world_lose_host (removal->host);
+}
+
 /* A host fails after any step of a change. */
 static void
 interrupt_change (struct node *node)
@@ -513,6 +533,7 @@ drills_run_one (void)
     DRILL (restore_to_before_addition),
     DRILL (edit_during_removal),
     DRILL (black_out_during_removal),
+    DRILL (lose_host_during_restart),
     DRILL (interrupt_change),
     DRILL (change_addresses),
     DRILL (change_keys),

@@ -147,6 +147,14 @@ etcd_move_restart (const char *name)
   return !is_node_stale (name) || restart_node (name);
 }
 
+/* The command stops one node of a volume before it restarts the other one. */
+static void
+start_stopped_node (const char *name)
+{
+  if (units_is_enabled (NODE_UNIT (name)))
+    units_start_if_inactive (NODE_UNIT (name));
+}
+
 /* ----------------------------------------------------------------- the keys */
 
 /* Returns a client of the instance ID, or NULL if that does not answer. */
@@ -276,6 +284,8 @@ move_volumes (struct work *work)
 
     if (!has_key (entry_hosts (entry), cluster->me) || peer == NULL)
       continue;
+    /* A node that fails to start is reported as down. */
+    start_stopped_node (text_at (entry, "name"));
     if (find_id (cluster, entry) != 0)
       move_volume (work, entry, peer);
     else
