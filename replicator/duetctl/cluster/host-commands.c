@@ -172,6 +172,8 @@ answer (const json_t *request)
   if (text_is (request, "step", "record"))
     return (result = files_load (CLUSTER_COPY)) != NULL ? result
                                                         : json_object ();
+  if (text_is (request, "step", "hosts"))
+    return record_json (record_stored ());
   if (text_is (request, "step", "empty"))
     return describe_data (text_at (request, "volume"));
   if (text_is (request, "step", "follow"))

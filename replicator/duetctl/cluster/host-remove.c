@@ -31,6 +31,27 @@ is_leaving (const struct removal *removal, const char *name)
   return false;
 }
 
+/* An interrupted addition may have recorded NAME on only some hosts.  Returns
+ * its spelling there, or NULL.
+ */
+static json_t *
+ask_for_name (const struct volume_conf *pair, const char *name)
+{
+  json_auto_t *request = json_pack ("{s:s}", "step", "hosts");
+
+  volume_foreach_other (node, pair) {
+    json_auto_t *record = reach_has_ssh (node)
+      ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
+                     request)
+      : NULL;
+
+    list_foreach (host, json_object_get (record, "hosts"))
+      if (names_is_host (text_at (host, "name"), name))
+        return json_incref (json_object_get (host, "name"));
+  }
+  return NULL;
+}
+
 /* An interrupted command may have retired the host already. */
 static bool
 add_name (struct removal *removal, const char *name)
@@ -47,13 +68,16 @@ add_name (struct removal *removal, const char *name)
   for (size_t i = 0; i < record->retired_count && host == NULL; i++)
     if (names_is_host (record->retired[i].name, name))
       host = &record->retired[i];
-  if (host == NULL || count == HOSTS_MAX)
+  json_auto_t *known = host != NULL ? json_string (host->name)
+                                    : ask_for_name (removal->pair, name);
+
+  if (known == NULL || count == HOSTS_MAX)
     return fail_with (false, "%s: the cluster has no such host: duetctl host.",
                       name);
-  json_array_append_new (removal->names, json_string (host->name));
-  format_append (&removal->words, count > 0 ? " %s" : "%s", host->name);
-  removal->items[count] = json_string_value (
-    json_array_get (removal->names, count));
+  json_array_append (removal->names, known);
+  format_append (&removal->words, count > 0 ? " %s" : "%s",
+                 json_string_value (known));
+  removal->items[count] = json_string_value (known);
   return true;
 }
 
