@@ -411,6 +411,13 @@ move_from_here (struct move *move)
   return calls_sync_all (move->cluster, move->change.key) && done;
 }
 
+/* While etcd does not answer, a resync never ends. */
+static bool
+has_etcd (const json_t *status)
+{
+  return string_at (json_object_get (status, "arbiter"), "reason") == NULL;
+}
+
 /* Waits until the nodes are in sync again, or no resync has run for a while. */
 static void
 await_nodes (const struct move *move)
@@ -421,7 +428,8 @@ await_nodes (const struct move *move)
 
     if (format_status_is (status, "insync"))
       return;
-    if (json_is_object (json_object_get (status, "resync")))
+    if (json_is_object (json_object_get (status, "resync")) &&
+        has_etcd (status))
       until_ms = clock_ms () + SWITCH_MS;
   }
 }
@@ -476,8 +484,7 @@ await_two_copies (struct move *move)
       terminal_clear_line ();
       return true;
     }
-    if (peer_is (status, "connected") &&
-        string_at (json_object_get (status, "arbiter"), "reason") == NULL)
+    if (peer_is (status, "connected") && has_etcd (status))
       until_ms = clock_ms () + CONNECT_MS;
     progress_show_waiting (&progress, status);
     run_sleep_ms (POLL_MS);
