@@ -208,7 +208,8 @@ catch_up_check (const struct cluster *cluster, json_t *problems)
     problems_advise (
       problems, PROBLEM_UNFINISHED, files_text ("%s:ssh", me),
       ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
-      "this host has missed the addition of another one, and may lack its keys for ssh");
+      "this host has missed the addition of another one, and may lack its "
+      "keys for ssh");
 }
 
 /* A command stores pair.conf on all hosts at once.  So a file with an edit that

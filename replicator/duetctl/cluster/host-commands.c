@@ -74,7 +74,7 @@ run_scheduled (void)
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
   etcd_hosts_check (&cluster, problems);
-  /* A running change of hosts stores pair.conf, and starts and stops members. */
+  /* A change of hosts stores pair.conf, and starts and stops members. */
   if (!task_is_locked (PAIR_NAME)) {
     catch_up_check (&cluster, problems);
     etcd_check_members (&cluster, true, problems);

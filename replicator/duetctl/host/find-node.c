@@ -110,9 +110,9 @@ find_node_on (const char *volume, const struct volume_conf *conf,
   char *path = conf != NULL ? location_reach (volume, conf, node) : NULL;
 
   if (path == NULL)
-    complain (
-      "%s: its node on %s cannot be reached.  Check that the host is up, and that ssh to it works.",
-      volume, node->name);
+    complain ("%s: its node on %s cannot be reached.  Check that the host is "
+              "up, and that ssh to it works.",
+              volume, node->name);
   return path;
 }
 
