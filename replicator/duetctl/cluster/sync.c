@@ -228,7 +228,7 @@ finish_rename (const char *name, const char *new_name)
   json_auto_t *task = json_object ();
 
   if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
-    return rename_finish (name) == EXIT_OK;
+    return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
   if (!task_write (new_name, TASK_PLACE, task))
     return false;
   task_end (name, TASK_RENAME);
