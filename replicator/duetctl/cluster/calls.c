@@ -40,7 +40,8 @@ calls_confirm_host (struct cluster *cluster, int host)
   bool *is_up = &cluster->view.hosts[host].is_up;
 
   if (*is_up && strcmp (id, cluster->me) != 0)
-    *is_up = reach_has_ssh (calls_node (cluster, id));
+    *is_up = remote_answers (volume_via (cluster->pair),
+                             calls_node (cluster, id));
   return *is_up;
 }
 

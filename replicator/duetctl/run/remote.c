@@ -321,6 +321,14 @@ remote_run_quietly (const char *peer_via, const struct conf_node *node,
   return run_there (peer_via, node, words, RUN_SILENT, command_limit_ms ());
 }
 
+bool
+remote_answers (const char *peer_via, const struct conf_node *node)
+{
+  return reach_has_ssh (node) &&
+    run_there (peer_via, node, WORDS ("--version"), RUN_SILENT,
+               LIMIT_SSH_LOGIN_MS) == 0;
+}
+
 int
 remote_forward (const char *peer_via, const struct conf_node *node,
                 const char *const *words)
@@ -452,12 +460,8 @@ remote_tunnel (const char *peer_via, const struct conf_node *node,
                                         local, path);
   CLEANUP_CLOSE int earlier = socketfile_connect (local, 0);
 
-  return earlier != -1 ||
-      (reach_has_ssh (node) &&
-       run_there (via, node, WORDS ("--version"), RUN_SILENT,
-                  LIMIT_SSH_LOGIN_MS) == 0)
-    ? format_text ("%s", local)
-    : NULL;
+  return earlier != -1 || remote_answers (via, node) ? format_text ("%s", local)
+                                                     : NULL;
 }
 
 /* Is the port of NODE's ssh server open?  It also is if the server has blocked

@@ -143,9 +143,15 @@ all_is_well alpha beta gamma
 does gamma vm-7-disk-1 'read -P 7 0 1M'
 does gamma clone 'read -P 0 0 8M'
 
+echo 'A hung host gets no copy, although it has an open port and a report'
+on_machine gamma systemctl kill --kill-whom=main -s STOP ssh
+succeeds alpha create vm-7-disk-2 8M
+on_machine gamma systemctl kill --kill-whom=main -s CONT ssh
+is_on vm-7-disk-2 alpha,beta
+
 echo 'The end'
 refused_at 1 'still has volumes' alpha teardown --yes
-for name in data clone single vm-7-disk-{0,1}; do
+for name in data clone single vm-7-disk-{0,1,2}; do
   succeeds beta delete "$name" --data --yes
 done
 succeeds alpha teardown --yes
