@@ -99,8 +99,12 @@ __typeof__ (advice_append) __real_advice_append;
 WRAP (void, advice_append, char *text, size_t size, const json_t *advice)
 {
   if (running->job != NULL)
-    list_foreach (step, advice)
-      json_array_append (running->job->advice, step);
+    list_foreach (step, advice) {
+      json_t *noted = json_copy (step);
+
+      json_object_set_new (noted, "host", json_string (running->host->name));
+      json_array_append_new (running->job->advice, noted);
+    }
   __real_advice_append (text, size, advice);
 }
 

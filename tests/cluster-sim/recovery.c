@@ -140,6 +140,17 @@ choose_command (const struct host *host, const json_t *advice,
   return NULL;
 }
 
+/* The administrator can do such a STEP only if JOB has named its host. */
+static void
+move_named_files (const struct job *job, const json_t *step)
+{
+  const char *host = text_at (step, "host"), *file = text_at (step, "about");
+
+  if (text_is (step, "id", "move-files") &&
+      strstr (job->output.bytes, files_text ("on %s: %s", host, file)) != NULL)
+    delete_by_hand (world_find_host (host), file);
+}
+
 /* Runs a command of ADVICE.  If that is refused, follows the refusal. */
 static void
 run_advised (struct host *host, json_t *advice)
@@ -160,8 +171,10 @@ run_advised (struct host *host, json_t *advice)
     json_array_append_new (tried, json_string (line));
     json_array_clear (advice);
     list_foreach (step, job->advice)
-      if (strstr (job->output.bytes, text_at (step, "text")) != NULL)
+      if (strstr (job->output.bytes, text_at (step, "text")) != NULL) {
+        move_named_files (job, step);
         json_array_append (advice, step);
+      }
   }
 }
 

@@ -124,7 +124,8 @@ follow (json_t *record)
     : NULL;
 
   object_foreach (key, text, errors)
-    complain ("%s", json_string_value (text));
+    complain ("on %s: %s", cluster_host_name (&cluster, cluster.me),
+              json_string_value (text));
   return json_incref (errors);
 }
 
