@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "catch-up.h"
+#include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/apply/instance.h"
 #include "etcd-move.h"
@@ -169,6 +170,8 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",
             cluster->pair->path, source);
+  /* A backup may have the task of a change that has long been complete. */
+  task_end (PAIR_NAME, TASK_APPLY);
   if (has_same_etcd (cluster, answer)) {
     store_files (answer);
     return;
