@@ -35,6 +35,16 @@ def strike(scene: Scene, machine: Machine) -> None:
         machine.set_network(False)
 
 
+def note_lone_starts(scene: Scene, booted: Machine) -> None:
+    """A node that starts without its peer cannot tell whether it was restored.
+    So after a rebuild, duet may keep the peer's copy."""
+    for volume in scene.volumes:
+        hosts = scene.hosts_of(volume, booted)
+        if booted in hosts and not all(one.is_on and one.is_connected
+                                       for one in hosts):
+            volume.may_keep_snapshots = True
+
+
 def bring_back(scene: Scene, *machines: Machine) -> None:
     """By default, all hosts return."""
     for one in scene.random.sample(machines or scene.machines,
@@ -42,6 +52,7 @@ def bring_back(scene: Scene, *machines: Machine) -> None:
         if not one.is_on:
             scene.log("REPAIR: boot %s" % one)
             one.boot()
+            note_lone_starts(scene, one)
         elif not one.is_connected:
             scene.log("REPAIR: connect %s" % one)
             one.set_network(True)
