@@ -81,6 +81,26 @@ catch_up_answer (struct cluster *cluster, const json_t *request)
                     number_json (get_age_s (cluster->pair->path)));
 }
 
+/* Prints an error if the cluster's record lacks a host of a VOLUME.conf. */
+static bool
+check_placements (const struct cluster *cluster)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (!volumes_list (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
+
+    if (conf == NULL || conf->key == 0)
+      continue;
+    for (int node = 0; node < conf->node_count; node++)
+      if (view_find_host (cluster, conf->nodes[node].name) == NO_HOST)
+        return false;
+  }
+  return true;
+}
+
 /* No VOLUME.conf may name a host that the new pair.conf lacks.  A node with
  * other hosts stops first, because it may be unable to restart until then.
  */
@@ -98,9 +118,14 @@ follow_record (struct cluster *cluster, json_t *record)
   }
   /* The next run repeats what has failed for a volume. */
   cluster->record = json_incref (record);
-  json_decref (sync_volumes (cluster));
+  json_auto_t *errors = sync_volumes (cluster);
+
+  object_foreach (key, text, errors)
+    complain ("%s", json_string_value (text));
+  bool fits = check_placements (cluster);
+
   json_decrefp (&cluster->record);
-  return true;
+  return fits;
 }
 
 static bool
@@ -224,8 +249,9 @@ catch_up_run (struct cluster *cluster)
   json_auto_t *stored = files_load (CLUSTER_COPY);
   json_auto_t *request = json_pack (
     "{s:s, s:o, s:s, s:o, s:i}", "step", "files", "revision",
-    number_json (number_at (stored, "revision")), "host", cluster->me, "etcd",
-    describe_etcd (cluster->pair), "host_count", cluster->pair->node_count);
+    number_json (etcd_move_known_revision (stored, cluster->pair)), "host",
+    cluster->me, "etcd", describe_etcd (cluster->pair), "host_count",
+    cluster->pair->node_count);
   json_auto_t *oldest = NULL;
   const char *source = NULL;
 

@@ -75,6 +75,14 @@ etcd_move_is_after (const json_t *record, const struct volume_conf *pair,
     is_for_this_etcd (record, pair);
 }
 
+uint64_t
+etcd_move_known_revision (const json_t *record, const struct volume_conf *pair)
+{
+  if (move_of (record) == NULL || is_for_this_etcd (record, pair))
+    return number_at (record, "revision");
+  return number_at (move_of (record), "revision") - 1;
+}
+
 bool
 etcd_move_awaits (const json_t *record, const struct volume_conf *pair,
                   const char *host)

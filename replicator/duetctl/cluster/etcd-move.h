@@ -18,6 +18,11 @@ void etcd_move_end (json_t *record);
 /* Has RECORD moved to the etcd of PAIR after its REVISION? */
 bool etcd_move_is_after (const json_t *record, const struct volume_conf *pair,
                          uint64_t revision);
+/* Returns the revision of RECORD.  An interrupted host may have stored RECORD
+ * without its pair.conf.  Then the result is the last one before that move.
+ */
+uint64_t etcd_move_known_revision (const json_t *record,
+                                   const struct volume_conf *pair);
 /* Has HOST yet to do its part of a move to the etcd of PAIR? */
 bool etcd_move_awaits (const json_t *record, const struct volume_conf *pair,
                        const char *host);
