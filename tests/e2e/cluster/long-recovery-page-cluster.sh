@@ -93,7 +93,7 @@ does gamma disk 'write -P 7 8M 1M'
 on_machine alpha truncate -s 12M /var/lib/duet/disk.img
 await alpha disk '.state == "failed"'
 at alpha 'systemctl stop duet@disk'
-on_machine alpha truncate -s 16M /var/lib/duet/disk.img
+on_machine alpha truncate -s '>16M' /var/lib/duet/disk.img
 at alpha 'systemctl start duet@disk'
 at beta 'systemctl start duet@disk'
 at alpha \
@@ -147,6 +147,16 @@ echo 'A host is lost'
 cut_power alpha
 does beta disk 'write -P 6 0 1M'
 lists gamma 'alpha: this host does not report'
-at gamma 'duetctl host remove alpha' 'duetctl host add root@delta'
+at gamma 'duetctl host remove alpha'
+on_machine beta sh -c 'cd /etc/duet
+  tar -cf /root/old.tar pair.conf pair.json cluster-logins.json'
+at gamma 'duetctl host add root@delta'
 all_is_well beta gamma delta
 does delta disk 'read -P 6 0 1M'
+
+echo 'A host gets its files from before the addition'
+on_machine beta tar -C /etc/duet -xf /root/old.tar
+lists gamma 'beta.*has missed the addition'
+on_machine beta grep node=delta /etc/duet/pair.conf
+at gamma 'duetctl host add'
+all_is_well beta gamma delta
