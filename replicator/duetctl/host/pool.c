@@ -17,6 +17,7 @@
 #include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "base/fileio.h"
 #include "base/free-space.h"
@@ -40,17 +41,52 @@ pool_check_mounted (const struct volume_conf *conf, const char *pool)
   return !pools_is_missing (conf, pool, why) || fail_with (false, "%s.", why);
 }
 
+/* After an error, ext4 of a newer kernel refuses writes, but stays mounted for
+ * writing.  A trial write could hang, so this reads the options of the mount.
+ */
+static bool
+has_failed_file_system (const char *folder)
+{
+  CLEANUP_FREE char *line = NULL;
+  struct stat found;
+  size_t size = 0;
+  bool has_failed = false;
+
+  if (stat (folder, &found) == -1)
+    return false;
+  FILE *mounts = fopen ("/proc/self/mountinfo", "re");
+
+  if (mounts == NULL)
+    return false;
+  while (!has_failed && getline (&line, &size, mounts) != -1) {
+    const char *options = strrchr (line, ' ');
+    unsigned major_id, minor_id;
+
+    if (sscanf (line, "%*u %*u %u:%u", &major_id, &minor_id) == 2 &&
+        makedev (major_id, minor_id) == found.st_dev && options != NULL)
+      has_failed = strstr (options, ",emergency_ro") != NULL ||
+        strstr (options, ",shutdown") != NULL;
+  }
+  fclose (mounts);
+  return has_failed;
+}
+
+static bool
+is_writable (const char *folder)
+{
+  return access (folder, W_OK) == 0 && !has_failed_file_system (folder);
+}
+
 /* The folder of the data does not exist before the first volume. */
 bool
 pool_is_writable (const struct volume_conf *conf, const char *pool)
 {
   char folder[POOL_PATH];
 
-  if (access (pools_data_folder (conf, pool, folder), W_OK) == 0)
-    return true;
+  if (access (pools_data_folder (conf, pool, folder), F_OK) == 0)
+    return is_writable (folder);
   return errno == ENOENT &&
-    access (pools_mount_point (conf, pool, folder) ? folder : "/var/lib",
-            W_OK) == 0;
+    is_writable (pools_mount_point (conf, pool, folder) ? folder : "/var/lib");
 }
 
 json_t *

@@ -127,3 +127,8 @@ succeeds gamma switchover full --to=this
 does gamma full 'read -P 6 0 8M'
 succeeds gamma backup monday /root/monday.qcow2 full
 on_machine gamma qemu-io -c 'read -P 5 0 8M' /root/monday.qcow2
+
+echo 'ext4 refuses writes after an error, and gets no copy'
+succeeds alpha create last 4M --to=alpha,gamma
+mount -o remount,errors=remount-ro,abort "$hosts_dir/beta/disk"
+refused_at 1 'beta cannot write to the pool' alpha move last --to=beta
