@@ -59,12 +59,11 @@ needs_operator (const json_t *status)
     is_true (status, "paused");
 }
 
-/* While etcd does not answer, a resync never ends. */
 static bool
 is_resyncing (const json_t *status)
 {
   return peer_is (status, "connected") &&
-    string_at (json_object_get (status, "arbiter"), "reason") == NULL &&
+    !format_has_arbiter_problem (status) &&
     (json_is_object (json_object_get (status, "resync")) ||
      format_status_is (status, "syncing"));
 }
@@ -104,12 +103,15 @@ report_state (const struct work *work, const char *what, const json_t *status)
 }
 
 /* Waits until the copies are in sync.  A new copy must have the snapshots too.
- * Returns false after printing an error.
+ * A host that has rebooted has dropped the command's lock.  Its timer may then
+ * move its node to another etcd, so that the resync never ends.  Returns false
+ * after printing an error.
  */
 static bool
 wait_in_sync (const struct work *work)
 {
   uint64_t until_ms = clock_ms () + CONNECT_MS, snapshots = 0;
+  const struct change_lock *lock = &work->apply->change->pair_lock;
   struct progress progress = { .since_ms = 0 };
   unsigned refusals = 0;
   json_auto_t *status = NULL;
@@ -123,7 +125,7 @@ wait_in_sync (const struct work *work)
     snapshots = in_sync ? missing_snapshots (work, status) : 0;
     if (snapshots != before)
       until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
-    if (is_resyncing (status))
+    if (is_resyncing (status) && lock_is_held (lock))
       until_ms = clock_ms () + CONNECT_MS;
     if ((in_sync && snapshots == 0) || needs_operator (status) ||
         clock_ms () > until_ms || refusals == PROMOTIONS)
@@ -134,8 +136,10 @@ wait_in_sync (const struct work *work)
     run_sleep_ms (POLL_MS);
   }
   terminal_clear_line ();
-  if (!in_sync)
+  if (!in_sync) {
     report_state (work, "not in sync", status);
+    lock_check (lock);
+  }
   else if (snapshots > 0)
     complain ("%s: some snapshots have one copy: duetctl snapshot list %s.",
               work->name, work->name);

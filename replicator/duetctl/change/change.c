@@ -258,10 +258,8 @@ execute (struct change *change)
   for (size_t i = 0; i < change->plan.step_count && status == EXIT_OK; i++) {
     const struct change_step *step = &change->plan.steps[i];
 
-    if (!lock_is_held (&change->pair_lock))
-      return fail_with (EXIT_REFUSED,
-                        "the lock on the other host has ended, because its "
-                        "connection was lost.  Run the command again.");
+    if (!lock_check (&change->pair_lock))
+      return EXIT_REFUSED;
     change->has_begun = true;
     waiting_set_step ("working on %s",
                       change->facts.machines[step->machine].name);

@@ -155,6 +155,8 @@ int lock_share_gate (void);
 /* Takes the pair's lock on this host, if it is free.  Returns the same. */
 int lock_try_pair (void);
 bool lock_is_held (const struct change_lock *lock);
+/* The same, but returns false after printing an error. */
+bool lock_check (const struct change_lock *lock);
 void lock_release (struct change_lock *lock);
 
 /* ---------------------------------------------------------------- refusal.c */

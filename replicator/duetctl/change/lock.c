@@ -143,6 +143,16 @@ lock_is_held (const struct change_lock *lock)
   return true;
 }
 
+bool
+lock_check (const struct change_lock *lock)
+{
+  if (lock_is_held (lock))
+    return true;
+  return fail_with (false,
+                    "the lock on the other host has ended, because its "
+                    "connection was lost.  Run the command again.");
+}
+
 static void
 release_last (struct change_lock *lock)
 {

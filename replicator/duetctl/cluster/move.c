@@ -411,13 +411,6 @@ move_from_here (struct move *move)
   return calls_sync_all (move->cluster, move->change.key) && done;
 }
 
-/* While etcd does not answer, a resync never ends. */
-static bool
-has_etcd (const json_t *status)
-{
-  return string_at (json_object_get (status, "arbiter"), "reason") == NULL;
-}
-
 /* Waits until the nodes are in sync again, or no resync has run for a while. */
 static void
 await_nodes (const struct move *move)
@@ -429,7 +422,7 @@ await_nodes (const struct move *move)
     if (format_status_is (status, "insync"))
       return;
     if (json_is_object (json_object_get (status, "resync")) &&
-        has_etcd (status))
+        !format_has_arbiter_problem (status))
       until_ms = clock_ms () + SWITCH_MS;
   }
 }
@@ -484,7 +477,7 @@ await_two_copies (struct move *move)
       terminal_clear_line ();
       return true;
     }
-    if (peer_is (status, "connected") && has_etcd (status))
+    if (peer_is (status, "connected") && !format_has_arbiter_problem (status))
       until_ms = clock_ms () + CONNECT_MS;
     progress_show_waiting (&progress, status);
     run_sleep_ms (POLL_MS);

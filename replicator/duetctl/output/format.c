@@ -176,6 +176,12 @@ format_is_in_charge (const json_t *status)
 }
 
 bool
+format_has_arbiter_problem (const json_t *status)
+{
+  return string_at (json_object_get (status, "arbiter"), "reason") != NULL;
+}
+
+bool
 format_status_is (const json_t *status, const char *word)
 {
   const char *state = format_get_text (status, "state");

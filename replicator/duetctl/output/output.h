@@ -104,6 +104,8 @@ bool format_status_is (const json_t *status, const char *word);
  * whenever it saves its metadata, and requests wait for that.
  */
 bool format_is_in_charge (const json_t *status);
+/* If so, a resync does not end. */
+bool format_has_arbiter_problem (const json_t *status);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);
