@@ -39,9 +39,17 @@ calls_confirm_host (struct cluster *cluster, int host)
   const char *id = view_host (cluster, host);
   bool *is_up = &cluster->view.hosts[host].is_up;
 
-  if (*is_up && strcmp (id, cluster->me) != 0)
-    *is_up = remote_answers (volume_via (cluster->pair),
-                             calls_node (cluster, id));
+  if (!*is_up || strcmp (id, cluster->me) == 0)
+    return *is_up;
+  if (cluster->logins == NULL)
+    cluster->logins = json_object ();
+  if (!has_key (cluster->logins, id)) {
+    bool answers = remote_answers (volume_via (cluster->pair),
+                                   calls_node (cluster, id));
+
+    json_object_set_new (cluster->logins, id, json_boolean (answers));
+  }
+  *is_up = is_true (cluster->logins, id);
   return *is_up;
 }
 

@@ -27,6 +27,7 @@ struct cluster {
   json_t *changed;        /* see sync_changes */
   json_t *advice;         /* for the errors of sync_volumes, by volume */
   json_t *members;        /* of etcd, if members.c has listed them */
+  json_t *logins;         /* by host: the result of calls_confirm_host */
 };
 
 #define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))
@@ -230,6 +231,8 @@ bool copy_files_is_locked (const char *key);
 
 /* ------------------------------------------------------------------- sync.c */
 
+/* Does this host have the volume KEY under the name that the record has? */
+bool sync_has_name (const struct cluster *cluster, const char *key);
 /* Hold this lock for the following functions.  Returns like task_lock. */
 int sync_lock (void);
 /* Makes this host match cluster->record.  Returns an object with the error for

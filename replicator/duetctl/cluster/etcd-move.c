@@ -219,13 +219,13 @@ find_id (const struct cluster *cluster, const json_t *entry)
  * previous etcd is outdated.
  */
 static enum arbiter_transfer
-transfer_key (const struct work *work, const json_t *entry)
+transfer_key (const struct work *work, const json_t *entry, uint64_t id)
 {
   bool is_unchanged = number_at (entry, "serial") <
     number_at (move_of (work->cluster->record), "revision");
 
   return arbiter_transfer (work->next, is_unchanged ? work->previous : NULL,
-                           find_id (work->cluster, entry));
+                           id);
 }
 
 static void
@@ -245,11 +245,12 @@ restart_for_move (struct work *work, const char *name)
 }
 
 static void
-move_volume (struct work *work, const json_t *entry, const char *peer)
+move_volume (struct work *work, const json_t *entry, uint64_t id,
+             const char *peer)
 {
   const struct cluster *cluster = work->cluster;
   const char *name = text_at (entry, "name");
-  enum arbiter_transfer result = transfer_key (work, entry);
+  enum arbiter_transfer result = transfer_key (work, entry, id);
   struct etcd_volume volume = {
     .has_key = result == KEY_TRANSFER_DONE,
     .is_node_stale = is_node_stale (name),
@@ -268,8 +269,7 @@ move_volume (struct work *work, const json_t *entry, const char *peer)
   else
     work->has_nodes |= volume.is_node_stale;
   if ((steps & ETCD_PLAN_RELEASE) != 0)
-    work->has_keys |= is_node_stale (name) ||
-      !arbiter_release (work->next, find_id (cluster, entry));
+    work->has_keys |= is_node_stale (name) || !arbiter_release (work->next, id);
   if ((steps & ETCD_PLAN_WAIT) == 0)
     return;
   work->has_keys = true;
@@ -294,8 +294,10 @@ move_volumes (struct work *work)
       continue;
     /* A node that fails to start is reported as down. */
     start_stopped_node (text_at (entry, "name"));
-    if (find_id (cluster, entry) != 0)
-      move_volume (work, entry, peer);
+    uint64_t id = find_id (cluster, entry);
+
+    if (id != 0)
+      move_volume (work, entry, id, peer);
     else
       work->has_nodes |= !etcd_move_restart (text_at (entry, "name"));
   }

@@ -61,16 +61,6 @@ note_eviction (struct cluster *cluster, const struct place_volume *volume,
   return true;
 }
 
-/* Does this host have the volume KEY under the name that the record has? */
-static bool
-has_followed_name (const struct cluster *cluster, const char *key)
-{
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    text_at (cluster_entry (cluster, key), "name"));
-
-  return conf != NULL && conf->key == strtoull (key, NULL, 16);
-}
-
 static bool
 reserve (struct cluster *cluster, void *argument)
 {
@@ -81,7 +71,7 @@ reserve (struct cluster *cluster, void *argument)
 
   if (volume == NULL || !place_has_copy (volume, me) ||
       !place_has_copy (volume, change->from) ||
-      !has_followed_name (cluster, change->key))
+      !sync_has_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   /* A rebuild takes the place of a move whose host is lost. */
   if (change->from == me && entry_next (entry) != NULL)
@@ -179,7 +169,7 @@ replace_commit (struct cluster *cluster, struct replacement *change)
   const char *name = text_at (cluster_entry (cluster, change->key), "name");
   json_auto_t *hosts = next_hosts (cluster, change);
 
-  if (!has_followed_name (cluster, change->key))
+  if (!sync_has_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   if (hosts == NULL || !await_only_member (cluster, change))
     return false;

@@ -124,12 +124,8 @@ spare_answers_add (const struct cluster *cluster, json_t *copies,
 {
   object_foreach (key, copy, copies) {
     const char *name = text_at (cluster_entry (cluster, key), "name");
-    CLEANUP_CONF struct volume_conf *conf = list_find (spares, "key", key) !=
-        NULL
-      ? volume_read_conf (name)
-      : NULL;
 
-    if (conf != NULL && conf->key == strtoull (key, NULL, 16))
+    if (list_find (spares, "key", key) != NULL && sync_has_name (cluster, key))
       json_object_set_new (copy, "answer", answer_for (key, name, spares));
   }
 }

@@ -68,6 +68,7 @@ cluster_close (struct cluster *cluster)
   json_decref (cluster->revision);
   json_decref (cluster->advice);
   json_decref (cluster->members);
+  json_decref (cluster->logins);
   free (cluster->view.volumes);
   *cluster = (struct cluster){ .pair = NULL };
 }

@@ -51,16 +51,16 @@ enum peer_answer remote_reach (const char *peer_via,
 
 enum { PEER_LOST = 255 }; /* exit status of ssh if the connection fails */
 
+/* Does a login work in time?  A hung host still has an open port.  NODE may be
+ * NULL.
+ */
+bool remote_answers (const char *peer_via, const struct conf_node *node);
 /* Runs duetctl with WORDS on NODE.  Returns its exit status, or PEER_LOST. */
 int remote_run (const char *peer_via, const struct conf_node *node,
                 const char *const *words);
 /* Like remote_run, but discards the output. */
 int remote_run_quietly (const char *peer_via, const struct conf_node *node,
                         const char *const *words);
-/* Does a login work in time?  A hung host still has an open port.  NODE may be
- * NULL.
- */
-bool remote_answers (const char *peer_via, const struct conf_node *node);
 /* Like remote_run, but returns the output as JSON, or NULL after an error. */
 json_t *remote_ask (const char *peer_via, const struct conf_node *node,
                     const char *const *words);
