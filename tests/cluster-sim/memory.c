@@ -24,9 +24,11 @@ take_fresh (size_t bytes)
   static size_t left = (size_t) 1 << (ORDERS - 1);
   static char *heap;
 
-  if (heap == NULL)
+  if (heap == NULL) {
     heap = mmap (NULL, left, PROT_READ | PROT_WRITE,
                  MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    madvise (heap, left, MADV_HUGEPAGE);
+  }
   if (heap == MAP_FAILED || bytes > left)
     abort ();
   left -= bytes;
