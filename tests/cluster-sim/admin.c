@@ -442,12 +442,24 @@ use_healthy_cluster (void)
              "status: %s keeps the data of a deleted volume", host->name);
 }
 
+/* A host can be removed before its addition is complete. */
+static bool
+knows_its_retirement (struct host *host)
+{
+  json_auto_t *record = disk_load (host->disk, "/etc/duet/" RECORD_FILE);
+
+  return list_find (json_object_get (record, "retired"), "name", host->name) !=
+    NULL &&
+    disk_find (host->disk, PAIR_FILE) != NULL;
+}
+
 struct host *
 admin_spare_host (void)
 {
   struct host *host = &world.hosts[world.host_count - 1];
 
-  if (!is_recorded_host (host) && host->followed == 0 && !host->is_lost)
+  if (!is_recorded_host (host) && host->followed == 0 && !host->is_lost &&
+      !knows_its_retirement (host))
     return host;
   host = world_add_host ();
   process_sleep (SECOND);

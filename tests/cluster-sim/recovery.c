@@ -151,15 +151,19 @@ move_named_files (const struct job *job, const json_t *step)
     delete_by_hand (world_find_host (host), file);
 }
 
-/* Runs a command of ADVICE.  If that is refused, follows the refusal. */
+/* Runs a command of ADVICE.  If that is refused, follows the refusal.  If that
+ * leads nowhere, tries the other commands that earlier refusals have offered.
+ */
 static void
 run_advised (struct host *host, json_t *advice)
 {
-  json_auto_t *tried = json_array ();
+  json_auto_t *tried = json_array (), *offered = json_array ();
 
   for (int i = 0; i <= REFUSALS; i++) {
     CLEANUP_FREE char *line = choose_command (host, advice, tried);
 
+    if (line == NULL)
+      line = choose_command (host, offered, tried);
     if (line == NULL)
       return;
     struct process *process = command_start (host, line);
@@ -174,6 +178,7 @@ run_advised (struct host *host, json_t *advice)
       if (strstr (job->output.bytes, text_at (step, "text")) != NULL) {
         move_named_files (job, step);
         json_array_append (advice, step);
+        json_array_append (offered, step);
       }
   }
 }
