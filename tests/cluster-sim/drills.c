@@ -363,6 +363,12 @@ restore_to_before_addition (struct node *node)
   process_sleep (pick (20 * SECOND));
   command_await (
     command (host, "move %s --from=%s --to=%s", node->name, host->name, added));
+  if (!other->is_lost || pick (2))
+    return;
+  command_await (
+    command (host, "host remove %s %s --force --yes", other->name, added));
+  require (is_recorded_host (world_find_host (added)),
+           "status: --force has given up %s, which runs", added);
 }
 
 /* Returns when all hosts have the new pair.conf.  Their nodes still use the

@@ -94,27 +94,49 @@ addresses_of (const struct record_host *host)
   return list;
 }
 
+/* Sets ADDRESS to one at which the ssh port of HOST is open. */
+static bool
+find_open_address (const struct record_host *host, char address[CONF_HOST])
+{
+  json_auto_t *addresses = addresses_of (host);
+
+  list_foreach (one, addresses)
+    if (reach_is_open (json_string_value (one), reach_ssh_port (host))) {
+      snprintf (address, CONF_HOST, "%s", json_string_value (one));
+      return true;
+    }
+  return false;
+}
+
 /* Adds a host that the plan retires to the survey, if it may still run. */
 static void
 add_former (struct change *change, const struct record_host *host)
 {
-  json_auto_t *addresses = addresses_of (host);
-  size_t i = change->facts.count;
+  char *address = change->addresses[change->facts.count];
 
-  list_foreach (one, addresses)
-    if (reach_is_open (json_string_value (one), reach_ssh_port (host))) {
-      /* The command's own --peer-via may lead only to the successor. */
-      const char *via = remote_default_via ();
+  if (!find_open_address (host, address))
+    return;
+  /* The command's own --peer-via may lead only to the successor. */
+  const char *via = remote_default_via ();
 
-      snprintf (change->addresses[i], CONF_HOST, "%s", json_string_value (one));
-      change_add (change, ROLE_FORMER,
-                  (struct remote_target){
-                    .via = via != NULL ? via : change->targets[1].via,
-                    .destination = change->addresses[i],
-                    .port = host->ssh_port,
-                    .is_quiet = true });
-      return;
-    }
+  change_add (
+    change, ROLE_FORMER,
+    (struct remote_target){ .via = via != NULL ? via : change->targets[1].via,
+                            .destination = address,
+                            .port = host->ssh_port,
+                            .is_quiet = true });
+}
+
+bool
+change_reaches_retiring (const struct change *change, const char *name)
+{
+  for (size_t i = 0; i < change->plan.retiring; i++) {
+    const struct record_host *host = &change->plan.record.retired[i];
+
+    if (names_is_host (host->name, name))
+      return find_open_address (host, (char[CONF_HOST]){ "" });
+  }
+  return false;
 }
 
 /* An interrupted removal may have retired the host I while that was off. */

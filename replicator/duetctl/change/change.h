@@ -88,6 +88,8 @@ void change_add_hosts (struct change *change, const struct volume_conf *pair,
 int change_block_volume_commands (struct change *change);
 /* Lets commands for volumes run again. */
 void change_allow_volume_commands (struct change *change);
+/* Does the plan retire the host NAME, and is its ssh port open? */
+bool change_reaches_retiring (const struct change *change, const char *name);
 /* Tests the ports of PAIR between all hosts, for at most SECONDS in each
  * direction.  Returns false after printing an error.
  */
