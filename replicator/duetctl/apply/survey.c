@@ -313,6 +313,20 @@ describe_converted (const struct wanted *wanted, const char *name,
   return entry;
 }
 
+/* After a restore, a placement= may name a host that the cluster has removed. */
+static bool
+has_removed_host (const struct wanted *wanted, const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+  if (conf == NULL || conf->key == 0)
+    return false;
+  for (int node = 0; node < conf->node_count; node++)
+    if (volume_find_node (wanted->pair, conf->nodes[node].name) == NULL)
+      return true;
+  return false;
+}
+
 static json_t *
 describe_volume (const struct wanted *wanted, const char *name)
 {
@@ -332,6 +346,10 @@ describe_volume (const struct wanted *wanted, const char *name)
   else if (text == NULL)
     entry = json_pack ("{s:o}", "refused",
                        json_sprintf ("%s.conf cannot be read as UTF-8", name));
+  /* Before etcd moves, each host follows the cluster's record. */
+  else if (conf == NULL && wanted->etcd_moves &&
+           has_removed_host (wanted, name))
+    entry = json_pack ("{s:s}", "skipped", "it first gets its present hosts");
   else if (conf == NULL)
     entry = json_pack ("{s:s}", "refused", error);
   else if (!inherit_is_of_pair (conf, text, wanted->pair))
