@@ -77,7 +77,9 @@ applies (const json_t *step)
   host_foreach (host)
     if (names_host (text_at (step, "about"), host)) {
       lost += host->is_lost;
-      wanted += !host->is_lost && !host->is_unwanted && is_recorded_host (host);
+      /* The command says to treat a half-added host as lost. */
+      wanted += !host->is_lost && !host->is_unwanted &&
+        is_recorded_host (host) && host->followed != 0;
     }
   if (text_is (step, "id", "remove-lost"))
     return lost > 0;

@@ -197,8 +197,9 @@ note_removed (struct job *job, struct model_volume *volume, bool is_erased)
 static void
 check_hosts (const struct model_volume *volume, const json_t *entry)
 {
+  /* adopt_volume checks the copies of removed hosts. */
   for (int i = 0; i < 2; i++)
-    require (volume->hosts[i] == NULL ||
+    require (volume->hosts[i] == NULL || !is_recorded_host (volume->hosts[i]) ||
                has_key (entry_hosts (entry), volume->hosts[i]->id),
              "record: the current copy of %s on %s is superseded",
              text_at (entry, "name"), volume->hosts[i]->name);

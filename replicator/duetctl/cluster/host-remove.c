@@ -121,31 +121,39 @@ load (struct change *change)
 
 /* ----------------------------------------------------------------- the plan */
 
-/* After a restore, pair.conf may lack the host NAME of the cluster's RECORD.
- * This host then cannot ask it for its clients.
+/* After a restore, only this pair.conf may lack the host NAME.  This host then
+ * cannot ask it for its clients.
  */
 static bool
-check_unlisted_host (const struct removal *removal, const json_t *record,
-                     const char *name)
+check_unlisted_host (const struct change *change, const char *name)
 {
-  object_foreach (id, host, json_object_get (record, "hosts"))
-    if (text_is (host, "name", name) &&
-        change_reaches_retiring (removal->apply.change, name))
+  if (!change_reaches_retiring (change, name))
+    return true;
+  for (size_t i = 1; i < change->facts.count; i++) {
+    const struct machine *machine = &change->facts.machines[i];
+
+    if (machine->role == ROLE_HOST &&
+        standing_has_text (&machine->node_names, name))
       return fail_with (false,
                         "%s runs, but pair.conf lacks it here.  Run the "
-                        "command on another host, or switch %s off.",
-                        name, name);
+                        "command on %s, or switch %s off.",
+                        name, machine->name, name);
+  }
+  if (change->only_checks)
+    printf ("%s runs, but the hosts that stay do not have it in pair.conf.  If "
+            "its addition was interrupted, treat it as lost.\n",
+            name);
   return true;
 }
 
 /* A host that runs must have no clients, and must not be given up. */
 static bool
-check_host (struct removal *removal, const json_t *record, const char *name)
+check_host (struct removal *removal, const char *name)
 {
   const struct conf_node *node = volume_find_node (removal->pair, name);
 
   if (node == NULL)
-    return check_unlisted_host (removal, record, name);
+    return check_unlisted_host (removal->apply.change, name);
   if (!reach_has_ssh (node))
     return true;
   /* A reinstalled machine does not answer as this host. */
@@ -402,7 +410,7 @@ preview (struct change *change)
     removal->needs_moves |= !removal->gives_up &&
       count_leaving (removal, record, entry) > 0;
   list_foreach (name, removal->names)
-    good = good && check_host (removal, record, json_string_value (name));
+    good = good && check_host (removal, json_string_value (name));
   if (good && !removal->gives_up && !is_true (record, "frozen")) {
     CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
