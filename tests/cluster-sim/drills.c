@@ -437,6 +437,24 @@ lose_host_during_restart (struct node *node)
   world_lose_host (removal->host);
 }
 
+/* The previous etcd still runs, and must not let the restored node serve. */
+static void
+restore_during_removal (struct node *node)
+{
+  struct model_etcd *previous = world.etcd;
+  uint64_t id = node->record.volume;
+  struct host *host = node->host;
+
+  host->backup = disk_copy_durable (host->disk);
+  struct process *removal = remove_until_files_are_stored ();
+
+  while (!removal->is_done && etcd_model_key (previous, id)->gen.epoch != 0)
+    process_sleep (1);
+  require (!removal->is_done, "data: a volume has a key in two etcds");
+  world_restore_host (host);
+  recovery_end_faults ();
+}
+
 /* A host fails after any step of a change. */
 static void
 interrupt_change (struct node *node)
@@ -540,6 +558,7 @@ drills_run_one (void)
     DRILL (edit_during_removal),
     DRILL (black_out_during_removal),
     DRILL (lose_host_during_restart),
+    DRILL (restore_during_removal),
     DRILL (interrupt_change),
     DRILL (change_addresses),
     DRILL (change_keys),

@@ -53,8 +53,9 @@ struct apply {
    * nobody can repair a volume whose nodes are not connected.
    */
   bool has_lost_etcd;
-  bool has_stored_files; /* on all hosts */
-  json_t *task;          /* that of an earlier command, or NULL */
+  struct arbiter *previous_etcd; /* that a cluster leaves, or NULL */
+  bool has_stored_files;         /* on all hosts */
+  json_t *task;                  /* that of an earlier command, or NULL */
   char *new_key_name;
 };
 
@@ -199,6 +200,9 @@ bool converge_stops_both (const struct apply *apply,
 bool new_etcd_is_pending (const json_t *volume);
 /* Is that true for the node of either host? */
 bool new_etcd_any_is_pending (const struct apply_volume *volume);
+/* Call this when both nodes have left apply->previous_etcd. */
+void new_etcd_close_previous (const struct apply *apply,
+                              const struct apply_volume *volume);
 /* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
  * this before pair.conf is stored.  This function and the next two return false
  * after printing an error.

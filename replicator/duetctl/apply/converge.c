@@ -415,7 +415,10 @@ converge (struct work *work)
     if (is_true (peer, "connected") && !resync_needs_change (work) &&
         !wait_in_sync (work))
       return CONVERGE_DEGRADED;
-    done = restart_together (work) && wait_in_sync (work);
+    if (!restart_together (work))
+      return CONVERGE_FAILED;
+    new_etcd_close_previous (work->apply, &work->volume);
+    done = wait_in_sync (work);
   }
   else if (!start_missing (work, OWN_NODE) ||
            !start_missing (work, PEER_NODE) || !wait_in_sync (work))

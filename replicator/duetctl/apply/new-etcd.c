@@ -34,6 +34,12 @@ new_etcd_any_is_pending (const struct apply_volume *volume)
     new_etcd_is_pending (volume->entries[1]);
 }
 
+static const json_t *
+entry_with_copy (const struct apply_volume *volume)
+{
+  return volume->entries[!is_true (volume->entries[0], "has_copy")];
+}
+
 /* Repeats ACTION until it succeeds, if the volume gets an etcd.  After a
  * failure, prints PROBLEM and returns false.  If PROBLEM is NULL, makes only
  * one attempt, and returns true.
@@ -43,8 +49,7 @@ act_on_key (const struct apply *apply, const struct apply_volume *volume,
             key_action *action, const char *problem)
 {
   const char *name = volume->name;
-  const json_t *entry = volume
-                          ->entries[!is_true (volume->entries[0], "has_copy")];
+  const json_t *entry = entry_with_copy (volume);
   uint64_t id = id_at (entry, "id");
   uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
   char error[CONF_ERROR];
@@ -93,6 +98,15 @@ new_etcd_release (const struct apply *apply, const struct apply_volume *volume)
   return act_on_key (apply, volume, arbiter_release,
                      is_required ? "its key in the new etcd stays reserved"
                                  : NULL);
+}
+
+void
+new_etcd_close_previous (const struct apply *apply,
+                         const struct apply_volume *volume)
+{
+  if (apply->previous_etcd != NULL)
+    arbiter_close (apply->previous_etcd,
+                   id_at (entry_with_copy (volume), "id"));
 }
 
 static bool

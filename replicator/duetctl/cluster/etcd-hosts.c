@@ -6,6 +6,7 @@
  * instance, so the cluster then moves to a new one, as a pair moves to a new
  * witness.  The same move repairs an etcd that has lost its quorum.
  */
+#include "arbiter/arbiter.h"
 #include "cluster.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
@@ -399,8 +400,13 @@ move_to_new_etcd (struct apply *apply, json_t *pair_record, bool gives_up)
   if (record != NULL &&
       cluster_connect (
         &next, edit_parse (text_at (apply->files, apply->pair->path)), NULL) &&
-      cluster_seed (&next, record))
+      cluster_seed (&next, record)) {
+    if (has_previous && is_intact)
+      apply->previous_etcd = etcd_move_open_previous (previous.id);
     status = apply_execute (apply);
+    arbiter_free (apply->previous_etcd);
+    apply->previous_etcd = NULL;
+  }
   if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
     task_finish_later ();
   return status;

@@ -165,9 +165,8 @@ start_stopped_node (const char *name)
 
 /* ----------------------------------------------------------------- the keys */
 
-/* Returns a client of the instance ID, or NULL if that does not answer. */
-static struct arbiter *
-open_previous (const char *id)
+struct arbiter *
+etcd_move_open_previous (const char *id)
 {
   struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
   struct instance instance;
@@ -338,7 +337,8 @@ etcd_move_continue (struct cluster *cluster, json_t *problems)
   work.next = survey_open_etcd (cluster->pair, error, sizeof error);
   if (work.next == NULL)
     return;
-  work.previous = is_true (move, "has_keys") ? open_previous (from) : NULL;
+  work.previous = is_true (move, "has_keys") ? etcd_move_open_previous (from)
+                                             : NULL;
   move_volumes (&work);
   arbiter_free (work.previous);
   arbiter_free (work.next);

@@ -304,6 +304,17 @@ close_key (struct arbiter *previous, const char *key, struct etcd_value *value,
                                         : KEY_TRANSFER_NO_KEY;
 }
 
+void
+arbiter_close (struct arbiter *previous, uint64_t volume)
+{
+  char key[ETCD_KEY_MAX];
+  struct etcd_value value;
+  uint64_t revision;
+
+  name_key (previous, volume, key);
+  close_key (previous, key, &value, &revision);
+}
+
 enum arbiter_transfer
 arbiter_transfer (struct arbiter *arbiter, struct arbiter *previous,
                   uint64_t volume)
@@ -316,8 +327,11 @@ arbiter_transfer (struct arbiter *arbiter, struct arbiter *previous,
   name_key (arbiter, volume, key);
   if (etcd_read (arbiter->etcd, key, &present) != ETCD_DONE)
     return KEY_TRANSFER_UNKNOWN;
-  if (present.revision != 0 && !is_reserved (&present))
+  if (present.revision != 0 && !is_reserved (&present)) {
+    if (previous != NULL)
+      arbiter_close (previous, volume);
     return KEY_TRANSFER_DONE;
+  }
   if (previous == NULL)
     return KEY_TRANSFER_NO_KEY;
   name_key (previous, volume, old_key);
