@@ -210,10 +210,33 @@ read_applied (const char *name)
   return find_setting (words, "peer=") != NULL ? json_incref (words) : NULL;
 }
 
+/* Like read_applied.  But if the node's etcd has been removed, it can start only
+ * with that of pair.conf.
+ */
+static json_t *
+read_for_restart (const char *name)
+{
+  json_auto_t *words = read_applied (name);
+  const char *ca = find_setting (words, "etcd-ca=");
+
+  if (ca == NULL || files_exists (strchr (ca, '=') + 1))
+    return json_incref (words);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+  if (conf == NULL)
+    return json_incref (words);
+  struct command *command = server_command_new (conf, name, false);
+  json_auto_t *fresh = command->error == NULL ? list_words (command) : NULL;
+
+  server_command_free (command);
+  return fresh != NULL ? restart_change_etcd (words, fresh)
+                       : json_incref (words);
+}
+
 bool
 restart_check (const char *name, const char *text)
 {
-  json_auto_t *words = read_applied (name);
+  json_auto_t *words = read_for_restart (name);
 
   return words == NULL || check_start (name, text, words) ||
     fail_with (false,
@@ -225,7 +248,7 @@ restart_check (const char *name, const char *text)
 bool
 restart_prepare (const char *name, const char *next_name, const char *text)
 {
-  json_auto_t *words = read_applied (name);
+  json_auto_t *words = read_for_restart (name);
 
   if (words == NULL)
     return true;
