@@ -174,6 +174,9 @@ run_advised (struct host *host, json_t *advice)
     if (command_await (process) == EXIT_OK)
       return;
     last_refusal = job;
+    /* A new machine stands for one that "duetctl teardown" has cleared. */
+    if (strstr (job->output.bytes, "run there: duetctl teardown") != NULL)
+      admin_spare_host ()->is_unwanted = true;
     json_array_append_new (tried, json_string (line));
     json_array_clear (advice);
     list_foreach (step, job->advice)
@@ -226,9 +229,15 @@ follow_problems (struct host *host)
 static void
 delete_volumes_without_current_copy (struct host *host)
 {
-  model_volume_foreach (volume)
-    if (volume->is_recorded && !health_has_current_copy (volume))
-      command_await (command (host, "delete %s --data --yes", volume->name));
+  model_volume_foreach (volume) {
+    if (!volume->is_recorded || health_has_current_copy (volume))
+      continue;
+    model_volume_foreach (clone)
+      if (clone->is_recorded &&
+          ends_with (clone->name, files_text (".%s", volume->name)))
+        command_await (command (host, "delete %s --data --yes", clone->name));
+    command_await (command (host, "delete %s --data --yes", volume->name));
+  }
 }
 
 char *
