@@ -78,33 +78,40 @@ name_of (const struct change *change, size_t i)
     : change->facts.machines[i].name;
 }
 
-/* A lost host must be named together with the hosts that already leave. */
-static json_t *
-advise_removal (const struct change *change, enum advice_id first,
-                const char *host)
+/* HOST must be named together with the hosts that already leave.  The caller
+ * frees the result.
+ */
+static char *
+format_leaving (const struct change *change, const char *host)
 {
-  CLEANUP_FREE char *names = NULL;
+  char *names = NULL;
 
   for (size_t i = 0; i < change->request.leaving.count; i++)
     format_append (&names, "%s ", change->request.leaving.items[i]);
   format_append (&names, "%s", host);
-  return ADVISE ({ first, host }, { ADVICE_REMOVE_LOST, names });
+  return names;
 }
 
 /* Returns NULL if the text of the refusal says all. */
 static json_t *
 advise (const struct change *change, const char *host)
 {
+  const struct decision *plan = &change->plan;
+
   if (!change->request.is_cluster)
     return NULL;
-  if (change->plan.refusal == REFUSAL_AWAY && record_find_name (host) != NULL)
-    return advise_removal (change, ADVICE_START_HOST, host);
-  if (change->plan.refusal == REFUSAL_NOT_JOINING &&
-      change->plan.standings[change->plan.machine] == STANDING_RETURNED)
-    return ADVISE ({ ADVICE_CONTINUE_REMOVAL, host });
-  if (change->plan.refusal == REFUSAL_NOT_LEAVING)
-    return advise_removal (change, ADVICE_CONTINUE_ADDITION,
-                           change->plan.volume);
+  if (plan->refusal == REFUSAL_NOT_LEAVING)
+    host = plan->volume;
+  CLEANUP_FREE char *names = format_leaving (change, host);
+
+  if (plan->refusal == REFUSAL_AWAY && record_find_name (host) != NULL)
+    return ADVISE ({ ADVICE_START_HOST, host }, { ADVICE_REMOVE_LOST, names });
+  if (plan->refusal == REFUSAL_NOT_JOINING &&
+      plan->standings[plan->machine] == STANDING_RETURNED)
+    return ADVISE ({ ADVICE_CONTINUE_REMOVAL, names });
+  if (plan->refusal == REFUSAL_NOT_LEAVING)
+    return ADVISE ({ ADVICE_CONTINUE_ADDITION, host },
+                   { ADVICE_REMOVE_LOST, names });
   return NULL;
 }
 
