@@ -40,7 +40,8 @@ start_node (const char *name, bool *is_bad)
   *is_bad = false;
   if (node_find (running->host, name) != NULL)
     return true;
-  if (conf == NULL || conf_is_elsewhere (conf) || record_retires_this_host ())
+  if (conf == NULL || conf_is_elsewhere (conf) || record_retires_this_host () ||
+      sync_awaits_files (name, conf))
     return false;
   struct command *command = server_command_new (conf, name, false);
 

@@ -233,6 +233,10 @@ bool copy_files_is_locked (const char *key);
 
 /* Does this host have the volume KEY under the name that the record has? */
 bool sync_has_name (const struct cluster *cluster, const char *key);
+/* Do the files of a move still have to take the name of the volume NAME?  A node
+ * must not start before that, because they would replace its own files.
+ */
+bool sync_awaits_files (const char *name, const struct volume_conf *conf);
 /* Hold this lock for the following functions.  Returns like task_lock. */
 int sync_lock (void);
 /* Makes this host match cluster->record.  Returns an object with the error for

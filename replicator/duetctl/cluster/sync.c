@@ -174,6 +174,18 @@ take_arrived_files (const struct cluster *cluster, const char *key,
     copy_spare_path (cluster->pair, entry, key, since, COPY_NEW), file);
 }
 
+bool
+sync_awaits_files (const char *name, const struct volume_conf *conf)
+{
+  if (conf->key == 0 || !task_exists (name, TASK_PLACE))
+    return false;
+  json_auto_t *entry = json_pack ("{s:s}", "pool", pools_of_volume (conf));
+  char key[ID_TEXT];
+
+  return copy_files_exist (copy_spare_path (
+    conf, entry, id_text (conf->key, key), conf->serial, COPY_NEW));
+}
+
 /* Without the arrived files, the rename of VOLUME would start a blank node. */
 static bool
 finish_arrival (const struct cluster *cluster, const struct volume *volume,

@@ -45,6 +45,10 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
     status = refuse_start (RECORD_RETIRED);
   else if (!proxy && pools_is_missing_for (conf, why))
     status = refuse_start (why);
+  else if (!proxy && sync_awaits_files (volume, conf))
+    status = refuse_start (
+      "the new copy is not in its place yet.  duetctl list "
+      "shows why.  The node then starts automatically.");
   else {
     server_command_print_converted (stderr, "duet-start: ", conf, proxy);
     /* With DUET_CONF, the plugin can report the line of an invalid parameter.

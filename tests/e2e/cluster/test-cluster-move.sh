@@ -128,6 +128,20 @@ does gamma full 'read -P 6 0 8M'
 succeeds gamma backup monday /root/monday.qcow2 full
 on_machine gamma qemu-io -c 'read -P 5 0 8M' /root/monday.qcow2
 
+echo 'No blank node starts while the files of a move await their name'
+succeeds alpha create late 4M --to=alpha,beta
+on_machine beta systemctl stop duet-cluster.timer duet-cluster.service duet@late
+incoming=$(sed -En 's,^placement=.*/(.*)\.(.*),\1-\2.incoming,p' \
+  "$(conf_of beta late)")
+on_machine beta sh -ec "cd /var/lib/duet
+  mv late.img $incoming
+  mv late.img.duet $incoming.duet
+  echo {} > /etc/duet/late.placing"
+! on_machine beta systemctl start duet@late || fail 'the node has started'
+wait_for 60 'journal_of beta -u duet@late | grep "not in its place yet"'
+on_machine beta systemctl start duet-cluster.timer duet-cluster.service
+is_on late alpha,beta
+
 echo 'ext4 refuses writes after an error, and gets no copy'
 succeeds alpha create last 4M --to=alpha,gamma
 mount -o remount,errors=remount-ro,abort "$hosts_dir/beta/disk"
