@@ -4,6 +4,7 @@
 
   disks.py create FOLDER [MIB [ext4|xfs]]   the size is that of the data disk
   disks.py cut FOLDER PID [FOLDER PID...]   PID is the host's first process
+  disks.py fill|enlarge FOLDER              the thin pool below the data disk
   disks.py remove FOLDER
 
 Each disk is a file system on a loop device, whose image is in memory.  The
@@ -272,6 +273,10 @@ def main(step: str = "", *words: str) -> None:
         create(words[0], int(words[1]) if words[1:] else DATA_MIB, *words[2:])
     elif step == "cut" and words and len(words) % 2 == 0:
         cut(dict(zip(words[::2], map(int, words[1::2]))))
+    elif step == "fill" and len(words) == 1:
+        disks_of(words[0])[1].fill_pool()
+    elif step == "enlarge" and len(words) == 1:
+        disks_of(words[0])[1].enlarge_pool()
     elif step == "remove" and len(words) == 1:
         remove(words[0])
     else:

@@ -28,6 +28,14 @@ erase_copy ()
   on_machine "$1" sh -c 'rm -r /var/lib/duet/disk.img*'
 }
 
+# has_same_copies COMMAND: COMMAND is a read of qemu-io.
+has_same_copies ()
+{
+  is_on disk alpha,beta
+  succeeds gamma verify disk
+  does gamma disk "$1"
+}
+
 disk_mib=512 start_blank_hosts alpha beta gamma delta
 succeeds alpha setup beta gamma --yes
 succeeds alpha create disk 16M --to=alpha,beta
@@ -72,6 +80,39 @@ does gamma disk 'write -P 9 8M 8M'
 await beta disk '.state == "failed"'
 on_machine beta rm /var/lib/duet/filler
 is_on disk alpha,beta
+
+echo 'A thin pool is full'
+tests/proxmox/disks.py fill "$hosts_dir/beta"
+does gamma disk 'write -P 9 2M 6M'
+await beta disk '.state == "failed"'
+tests/proxmox/disks.py enlarge "$hosts_dir/beta"
+if on_machine beta touch /var/lib/duet/; then
+  at beta 'duetctl restart disk'
+else
+  cut_power beta
+  give_power beta
+fi
+has_same_copies 'read -P 9 2M 14M'
+
+echo 'A node was restored'
+at beta 'systemctl stop duet@disk'
+on_machine beta cp -a /var/lib/duet /root/saved
+at beta 'systemctl start duet@disk' 'duetctl wait insync disk'
+does gamma disk 'write -P 6 2M 14M'
+at beta 'systemctl stop duet@disk'
+on_machine beta cp -aT /root/saved /var/lib/duet
+at beta 'systemctl start duet@disk'
+has_same_copies 'read -P 6 2M 14M'
+
+echo 'The data was moved, replaced or restored'
+at beta 'systemctl stop duet@disk'
+on_machine beta qemu-io -f raw -c 'write -P 77 0 16M' /var/lib/duet/disk.img
+! on_machine beta systemctl start duet@disk || fail 'it runs with other data'
+wait_for 60 'journal_of beta -u duet@disk | grep "does not have the data"'
+on_machine beta sed -i '$a moved=yes' /etc/duet/disk.conf
+at beta 'systemctl start duet@disk'
+on_machine beta sed -i /^moved=/d /etc/duet/disk.conf
+has_same_copies 'read -P 6 2M 14M'
 
 echo 'The data was changed while the node was stopped; the copies have diverged'
 at beta 'systemctl stop duet@disk'
