@@ -95,6 +95,20 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   return false;
 }
 
+/* Does a repair of the cluster only do what the task on HOST would do?  That task
+ * may wait for the logins that the repair restores.
+ */
+static bool
+repairs_with_same_files (const struct apply *apply,
+                         const struct apply_host *host)
+{
+  const struct change *change = apply->change;
+
+  return change->request.is_cluster && change->request.kind == REQUEST_SETUP &&
+    change->request.joining == 0 && !apply->has_lost_etcd &&
+    json_object_size (json_object_get (host->survey, "files")) == 0;
+}
+
 static bool
 check_host (const struct apply *apply, const struct apply_host *host)
 {
@@ -104,7 +118,8 @@ check_host (const struct apply *apply, const struct apply_host *host)
   if (strcmp (found, name) != 0)
     complain ("%s %s leads to %s instead of %s.", apply->peer_via,
               reach_address (host->node), found, name);
-  else if (host != apply->hosts && is_true (host->survey, "applying"))
+  else if (host != apply->hosts && is_true (host->survey, "applying") &&
+           !repairs_with_same_files (apply, host))
     complain ("this command is not complete on %s.  Run it there.", name);
   else
     return true;
