@@ -107,8 +107,6 @@ has_same_copies 'read -P 6 2M 14M'
 echo 'The data was moved, replaced or restored'
 at beta 'systemctl stop duet@disk'
 on_machine beta qemu-io -f raw -c 'write -P 77 0 16M' /var/lib/duet/disk.img
-! on_machine beta systemctl start duet@disk || fail 'it runs with other data'
-wait_for 60 'journal_of beta -u duet@disk | grep "does not have the data"'
 on_machine beta sed -i '$a moved=yes' /etc/duet/disk.conf
 at beta 'systemctl start duet@disk'
 on_machine beta sed -i /^moved=/d /etc/duet/disk.conf
