@@ -101,6 +101,20 @@ check_placements (const struct cluster *cluster)
   return true;
 }
 
+/* This host has begun these changes before it was restored.  It can cancel them
+ * only when it has the present etcd.
+ */
+static json_t *
+copy_without_own_changes (const json_t *record, const char *me)
+{
+  json_t *copy = json_deep_copy (record);
+
+  object_foreach (key, entry, json_object_get (copy, "volumes"))
+    if (text_is (entry_next (entry), "owner", me))
+      json_object_del (entry, "next");
+  return copy;
+}
+
 /* No VOLUME.conf may name a host that the new pair.conf lacks.  A node with
  * other hosts stops first, because it may be unable to restart until then.
  */
@@ -117,7 +131,7 @@ follow_record (struct cluster *cluster, json_t *record)
       return false;
   }
   /* The next run repeats what has failed for a volume. */
-  cluster->record = json_incref (record);
+  cluster->record = copy_without_own_changes (record, cluster->me);
   json_auto_t *errors = sync_volumes (cluster);
 
   object_foreach (key, text, errors)
