@@ -165,6 +165,10 @@ apply_execute (struct apply *apply)
 
   if (status != EXIT_OK)
     return status;
+  /* A host that was restored meanwhile lacks the earlier steps of the change. */
+  if (apply->change->request.is_cluster &&
+      !lock_check (&apply->change->pair_lock))
+    return EXIT_REFUSED;
   if (!shared_files_commit (apply->files) || !write_task (apply))
     return EXIT_REFUSED;
   task_finish_later ();
