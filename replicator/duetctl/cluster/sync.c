@@ -421,6 +421,20 @@ start_units (const struct own *own)
   return true;
 }
 
+/* A restored host may not know its new peer.  A change of hosts brings the next
+ * pair.conf and starts the node, but only after each host has followed.
+ */
+static bool
+awaits_pair_conf (const struct own *own)
+{
+  if (!is_true (own->cluster->record, "frozen"))
+    return false;
+  object_foreach (host, since, entry_hosts (own->entry))
+    if (calls_node (own->cluster, host) == NULL)
+      return true;
+  return false;
+}
+
 static bool
 carry_out (const struct own *own, unsigned steps)
 {
@@ -428,7 +442,7 @@ carry_out (const struct own *own, unsigned steps)
   if (!own->local.has_conf ||
       (steps == 0 && !task_exists (own->name, TASK_PLACE)))
     restart_end (own->name);
-  if (steps == (PLACE_STOP | PLACE_CONFIGURE) &&
+  if (steps == (PLACE_STOP | PLACE_CONFIGURE) && !awaits_pair_conf (own) &&
       !sync_prepare_restart (own->cluster, own->key, entry_hosts (own->entry),
                              own->local.serial))
     return false;
