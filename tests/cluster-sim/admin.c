@@ -363,19 +363,37 @@ static const struct action {
 
 enum { ACTIONS = sizeof actions / sizeof actions[0] };
 
+bool admin_prefers_hosts;
+
+static bool
+changes_hosts (const struct action *action)
+{
+  return action->act == add_host || action->act == remove_host ||
+    action->act == lose_host || action->act == restore_host;
+}
+
 /* Each seed leaves out some actions, so that the others meet more often. */
+static unsigned
+weight_of (size_t i)
+{
+  if (admin_prefers_hosts && changes_hosts (&actions[i]))
+    return 3 * actions[i].weight;
+  return (splitmix_hash (~world.seed) >> i & 1) != 0 ? 0 : actions[i].weight;
+}
+
 static void
 act_at_random (bool only_faults)
 {
-  uint64_t omitted = splitmix_hash (~world.seed);
   const struct action *chosen = &actions[0];
   unsigned sum = 0;
 
   for (size_t i = 0; i < ACTIONS; i++) {
-    if ((omitted >> i & 1) != 0 || (only_faults && !actions[i].is_fault))
+    unsigned weight = weight_of (i);
+
+    if (weight == 0 || (only_faults && !actions[i].is_fault))
       continue;
-    sum += actions[i].weight;
-    if (pick (sum) < actions[i].weight)
+    sum += weight;
+    if (pick (sum) < weight)
       chosen = &actions[i];
   }
   chosen->act ();
@@ -442,24 +460,13 @@ use_healthy_cluster (void)
              "status: %s keeps the data of a deleted volume", host->name);
 }
 
-/* A host can be removed before its addition is complete. */
-static bool
-knows_its_retirement (struct host *host)
-{
-  json_auto_t *record = disk_load (host->disk, "/etc/duet/" RECORD_FILE);
-
-  return list_find (json_object_get (record, "retired"), "name", host->name) !=
-    NULL &&
-    disk_find (host->disk, PAIR_FILE) != NULL;
-}
-
 struct host *
 admin_spare_host (void)
 {
   struct host *host = &world.hosts[world.host_count - 1];
 
   if (!is_recorded_host (host) && host->followed == 0 && !host->is_lost &&
-      !knows_its_retirement (host))
+      !host->is_unwanted)
     return host;
   host = world_add_host ();
   process_sleep (SECOND);
@@ -498,7 +505,7 @@ int
 admin_run (struct process *process UNUSED)
 {
   begin_cluster ();
-  if (pick (3) == 0 || drills_wanted[0] != '\0')
+  if ((pick (3) == 0 && !admin_prefers_hosts) || drills_wanted[0] != '\0')
     drills_run_one ();
   else
     act_among_faults ();

@@ -9,6 +9,9 @@
 
 /* ------------------------------------------------------------------ admin.c */
 
+/* Hosts are added, removed, lost and restored more often. */
+extern bool admin_prefers_hosts;
+
 /* For process_schedule: makes all hosts a cluster, and switches them off. */
 int admin_set_up (struct process *process);
 /* For process_schedule: the run of one seed. */

@@ -66,6 +66,7 @@ main (int argc, char **argv)
     { "seed", required_argument, NULL, 's' },
     { "seeds", required_argument, NULL, 'n' },
     { "drill", required_argument, NULL, 'd' },
+    { "host-changes", no_argument, NULL, 'h' },
     { "keep-going", no_argument, NULL, 'k' },
     { "trace", no_argument, NULL, 't' },
     { NULL, 0, NULL, 0 },
@@ -82,12 +83,13 @@ main (int argc, char **argv)
       break;
     case 'n': count = strtoull (optarg, NULL, 10); break;
     case 'd': drills_wanted = optarg; break;
+    case 'h': admin_prefers_hosts = true; break;
     case 'k': keeps_going = true; break;
     case 't': world.is_traced = true; break;
     default:
       fprintf (stderr,
                "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
-               "[--drill NAME] [--keep-going] [--trace]\n");
+               "[--drill NAME] [--host-changes] [--keep-going] [--trace]\n");
       return EXIT_USAGE;
     }
   if (count == 0)
