@@ -320,6 +320,45 @@ check_dropped_copies (const struct removal *removal)
   return true;
 }
 
+/* Is the copy of ENTRY on one of its hosts known to be current? */
+static bool
+has_current_copy (const struct change *change, const json_t *entry)
+{
+  char id[ID_TEXT];
+
+  for (size_t i = 0; i < change->facts.count; i++) {
+    const struct volume_copy *copy = decide_find_copy (
+      &change->facts.machines[i], id_at (entry, "id"), text_at (entry, "name"));
+
+    if (copy != NULL && !copy->is_outdated &&
+        (copy->is_serving || copy->is_connected) &&
+        has_key (entry_hosts (entry), id_text (change->plan.ids[i], id)))
+      return true;
+  }
+  return false;
+}
+
+/* An interrupted removal has dropped outdated copies from RECORD.  Since then,
+ * their host may have returned, and taken over.
+ */
+static bool
+check_earlier_drops (const struct removal *removal, const json_t *record)
+{
+  if (removal->gives_up || removal->has_running_host ||
+      !is_true (record, "frozen"))
+    return true;
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    if (json_object_size (entry_hosts (entry)) == 1 &&
+        !has_current_copy (removal->apply.change, entry))
+      return fail_advising (
+        false,
+        ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
+        "%s: its remaining copy is not known to be current.  If a resync runs, "
+        "wait for it.",
+        text_at (entry, "name"));
+  return true;
+}
+
 /* The repair of a host that stays may need all hosts, so also the lost one. */
 static bool
 fail_to_move (const struct removal *removal)
@@ -425,6 +464,8 @@ preview (struct change *change)
       ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_CONTINUE_CHANGE, "" },
               { ADVICE_GIVE_UP, removal->words }),
       "no copy can move, because an earlier change of hosts is not complete.");
+  if (good)
+    good = check_earlier_drops (removal, record);
   if (good && !change->only_checks && removal->needs_moves)
     good = removal->drops_copies
       ? check_dropped_copies (removal)
