@@ -167,6 +167,8 @@ json_t *plan_volumes (const struct apply *apply);
  * error.
  */
 bool plan_check (const struct apply *apply);
+/* The check that no other HOST has an unfinished command. */
+bool plan_check_task (const struct apply *apply, const struct apply_host *host);
 /* The check for another arbiter, before pair.conf can name that arbiter. */
 bool plan_check_connected (const struct apply *apply);
 /* Prints the plan.  Returns false if there is nothing to change. */

@@ -105,8 +105,17 @@ repairs_with_same_files (const struct apply *apply,
   const struct change *change = apply->change;
 
   return change->request.is_cluster && change->request.kind == REQUEST_SETUP &&
-    change->request.joining == 0 && !apply->has_lost_etcd &&
+    change->request.joining == 0 &&
     json_object_size (json_object_get (host->survey, "files")) == 0;
+}
+
+bool
+plan_check_task (const struct apply *apply, const struct apply_host *host)
+{
+  if (host == apply->hosts || !is_true (host->survey, "applying"))
+    return true;
+  return fail_with (false, "this command is not complete on %s.  Run it there.",
+                    host->node->name);
 }
 
 static bool
@@ -116,14 +125,9 @@ check_host (const struct apply *apply, const struct apply_host *host)
   const char *found = format_get_text (host->survey, "node");
 
   if (strcmp (found, name) != 0)
-    complain ("%s %s leads to %s instead of %s.", apply->peer_via,
-              reach_address (host->node), found, name);
-  else if (host != apply->hosts && is_true (host->survey, "applying") &&
-           !repairs_with_same_files (apply, host))
-    complain ("this command is not complete on %s.  Run it there.", name);
-  else
-    return true;
-  return false;
+    return fail_with (false, "%s %s leads to %s instead of %s.",
+                      apply->peer_via, reach_address (host->node), found, name);
+  return repairs_with_same_files (apply, host) || plan_check_task (apply, host);
 }
 
 bool

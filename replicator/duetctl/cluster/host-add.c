@@ -311,6 +311,11 @@ work (struct change *change, size_t machine)
   struct addition *addition = change->context;
 
   (void) machine;
+  /* Now that it can log in, a host with a task must bring the next etcd. */
+  apply_foreach (host, &addition->setup.apply)
+    if (addition->setup.apply.has_lost_etcd &&
+        !plan_check_task (&addition->setup.apply, host))
+      return EXIT_REFUSED;
   if (addition->setup.sets_logins)
     addition->setup.apply.peer_via = "ssh";
   int status = etcd_hosts_apply (&addition->setup.apply, addition->text, false);
