@@ -15,7 +15,13 @@
 
 #include "change.h"
 
-enum { POLL_MS = 50, RETRY_MS = 1000, ANSWER_MS = 30000, HEARTBEAT_MS = 3000 };
+enum {
+  POLL_MS = 50,
+  RETRY_MS = 1000,
+  ANSWER_MS = 30000,
+  HEARTBEAT_MS = 3000,
+  TRIES_WITH_OWN_LOCK = 30,
+};
 
 static const char holder[] =
   "umask 077; exec 9>> \"$0\"; flock -n 9 || exec echo duet-lock:busy; "
@@ -184,6 +190,9 @@ wait_for (struct change *change, struct change_lock *lock, size_t i)
   int status = LOCK_BUSY;
 
   for (int tries = 1; status == LOCK_BUSY; tries++) {
+    /* A reboot changes a token, so both commands may think they are first. */
+    if (tries == TRIES_WITH_OWN_LOCK)
+      kept = 0;
     while (lock->count > kept)
       release_last (lock);
     if (tries == 5)
