@@ -596,13 +596,15 @@ sync_volumes (struct cluster *cluster)
 
 /* ------------------------------------------------------ when nodes are done */
 
-/* Deletes the snapshots that a move has used. */
+/* Deletes the snapshots that a move has used.  Returns false if the peer may
+ * have missed that.
+ */
 static bool
 delete_snapshots (const char *name)
 {
   json_auto_t *list = ask_volume (name,
                                   json_pack ("{s:s}", "command", "snapshots"));
-  bool done = list != NULL;
+  bool done = list != NULL, has_deleted = false;
 
   list_foreach (one, json_object_get (list, "snapshots"))
     if (strncmp (text_at (one, "name"), MOVE_SNAPSHOT,
@@ -611,8 +613,13 @@ delete_snapshots (const char *name)
         name, snapshot_request ("delete", text_at (one, "id")));
 
       done &= answer != NULL;
+      has_deleted = true;
     }
-  return done;
+  if (!done || !has_deleted)
+    return done;
+  json_auto_t *status = volume_ask_status (name, NULL);
+
+  return format_status_is (status, "insync");
 }
 
 /* IDS has the id in the metadata for each volume that is complete. */
