@@ -165,7 +165,7 @@ apply_execute (struct apply *apply)
 
   if (status != EXIT_OK)
     return status;
-  /* A host that was restored meanwhile lacks the earlier steps of the change. */
+  /* A host that was restored meanwhile lacks the earlier steps. */
   if (apply->change->request.is_cluster &&
       !lock_check (&apply->change->pair_lock))
     return EXIT_REFUSED;

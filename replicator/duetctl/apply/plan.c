@@ -95,8 +95,8 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   return false;
 }
 
-/* Does a repair of the cluster only do what the task on HOST would do?  That task
- * may wait for the logins that the repair restores.
+/* Does a repair of the cluster only do what the task on HOST would do?  That
+ * task may wait for the logins that the repair restores.
  */
 static bool
 repairs_with_same_files (const struct apply *apply,

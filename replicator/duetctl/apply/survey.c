@@ -313,7 +313,7 @@ describe_converted (const struct wanted *wanted, const char *name,
   return entry;
 }
 
-/* After a restore, a placement= may name a host that the cluster has removed. */
+/* After a restore, a placement= may name a removed host. */
 static bool
 has_removed_host (const struct wanted *wanted, const char *name)
 {

@@ -87,6 +87,8 @@ void cluster_read_generation (struct cluster *cluster, const char *id,
 struct place_view *view_build (struct cluster *cluster);
 /* Calls view_build, and returns the volume KEY in it, or NULL. */
 struct place_volume *view_volume (struct cluster *cluster, const char *key);
+/* Does this host have the volume KEY under the name that the record has? */
+bool view_has_name (const struct cluster *cluster, const char *key);
 /* Describes a volume without copies. */
 struct place_volume view_new_volume (const struct cluster *cluster,
                                      const char *name, const char *pool);
@@ -231,10 +233,8 @@ bool copy_files_is_locked (const char *key);
 
 /* ------------------------------------------------------------------- sync.c */
 
-/* Does this host have the volume KEY under the name that the record has? */
-bool sync_has_name (const struct cluster *cluster, const char *key);
-/* Do the files of a move still have to take the name of the volume NAME?  A node
- * must not start before that, because they would replace its own files.
+/* Do the files of a move still have to take the name of the volume NAME?  A
+ * node must not start before that, because they would replace its own files.
  */
 bool sync_awaits_files (const char *name, const struct volume_conf *conf);
 /* Hold this lock for the following functions.  Returns like task_lock. */

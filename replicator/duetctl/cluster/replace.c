@@ -71,7 +71,7 @@ reserve (struct cluster *cluster, void *argument)
 
   if (volume == NULL || !place_has_copy (volume, me) ||
       !place_has_copy (volume, change->from) ||
-      !sync_has_name (cluster, change->key))
+      !view_has_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   /* A rebuild takes the place of a move whose host is lost. */
   if (change->from == me && entry_next (entry) != NULL)
@@ -169,7 +169,7 @@ replace_commit (struct cluster *cluster, struct replacement *change)
   const char *name = text_at (cluster_entry (cluster, change->key), "name");
   json_auto_t *hosts = next_hosts (cluster, change);
 
-  if (!sync_has_name (cluster, change->key))
+  if (!view_has_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   if (hosts == NULL || !await_only_member (cluster, change))
     return false;

@@ -210,8 +210,8 @@ read_applied (const char *name)
   return find_setting (words, "peer=") != NULL ? json_incref (words) : NULL;
 }
 
-/* Like read_applied.  But if the node's etcd has been removed, it can start only
- * with that of pair.conf.
+/* Like read_applied.  But if the node's etcd has been removed, it can start
+ * only with that of pair.conf.
  */
 static json_t *
 read_for_restart (const char *name)

@@ -125,7 +125,7 @@ spare_answers_add (const struct cluster *cluster, json_t *copies,
   object_foreach (key, copy, copies) {
     const char *name = text_at (cluster_entry (cluster, key), "name");
 
-    if (list_find (spares, "key", key) != NULL && sync_has_name (cluster, key))
+    if (list_find (spares, "key", key) != NULL && view_has_name (cluster, key))
       json_object_set_new (copy, "answer", answer_for (key, name, spares));
   }
 }

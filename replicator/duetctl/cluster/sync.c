@@ -20,15 +20,6 @@
 
 enum { CONNECT_MS = 3000, POLL_MS = 20 };
 
-bool
-sync_has_name (const struct cluster *cluster, const char *key)
-{
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    text_at (cluster_entry (cluster, key), "name"));
-
-  return conf != NULL && conf->key == strtoull (key, NULL, 16);
-}
-
 int
 sync_lock (void)
 {

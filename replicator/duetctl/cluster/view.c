@@ -41,6 +41,15 @@ view_find_host (const struct cluster *cluster, const char *name)
 }
 
 bool
+view_has_name (const struct cluster *cluster, const char *key)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
+    text_at (cluster_entry (cluster, key), "name"));
+
+  return conf != NULL && conf->key == strtoull (key, NULL, 16);
+}
+
+bool
 view_find_volume (const struct cluster *cluster, const char *name,
                   char key[ID_TEXT])
 {
