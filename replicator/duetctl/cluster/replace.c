@@ -267,14 +267,19 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
   complain_collect (false);
 }
 
+/* Returns false if no rebuild is due.  The keys in FAILED wait for the next
+ * run, so that they do not hold back the other volumes.
+ */
 static bool
-rebuild_next (struct cluster *cluster, json_t *problems)
+rebuild_next (struct cluster *cluster, json_t *problems, json_t *failed)
 {
   struct place_view *view = view_build (cluster);
   struct replacement change = { .to = NO_HOST };
   const struct place_volume *volume;
   int me = view_index (cluster, cluster->me);
 
+  for (size_t i = 0; i < view->count; i++)
+    view->volumes[i].is_paused |= has_key (failed, view->volumes[i].key);
   find_obstacles (cluster, view, problems);
   /* The report of a host outlasts it by some seconds. */
   while ((volume = place_next_rebuild (view, me, replace_after_ms (cluster),
@@ -288,7 +293,9 @@ rebuild_next (struct cluster *cluster, json_t *problems)
   complain ("%s has lost a copy, and gets a new one on %s.",
             text_at (cluster_entry (cluster, change.key), "name"),
             view_name (cluster, change.to));
-  return replace_rebuild (cluster, &change);
+  if (!replace_rebuild (cluster, &change))
+    json_object_set_new (failed, change.key, json_true ());
+  return true;
 }
 
 /* Such a copy never joins again, so a wait for rebuild-after= gains nothing. */
@@ -322,7 +329,9 @@ report_refused_copies (struct cluster *cluster, json_t *problems)
 void
 replace_lost_copies (struct cluster *cluster, json_t *problems)
 {
-  while (rebuild_next (cluster, problems))
+  json_auto_t *failed = json_object ();
+
+  while (cluster->record != NULL && rebuild_next (cluster, problems, failed))
     ;
   if (cluster->record != NULL)
     report_refused_copies (cluster, problems);
