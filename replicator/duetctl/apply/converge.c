@@ -102,16 +102,23 @@ report_state (const struct work *work, const char *what, const json_t *status)
                            : "the node does not answer");
 }
 
+/* A host that has rebooted has dropped the command's lock.  In a cluster, its
+ * timer may then move its node to another etcd, so that a resync never ends.
+ */
+static bool
+may_timer_interfere (const struct change *change)
+{
+  return change->request.is_cluster && !lock_is_held (&change->pair_lock);
+}
+
 /* Waits until the copies are in sync.  A new copy must have the snapshots too.
- * A host that has rebooted has dropped the command's lock.  Its timer may then
- * move its node to another etcd, so that the resync never ends.  Returns false
- * after printing an error.
+ * Returns false after printing an error.
  */
 static bool
 wait_in_sync (const struct work *work)
 {
   uint64_t until_ms = clock_ms () + CONNECT_MS, snapshots = 0;
-  const struct change_lock *lock = &work->apply->change->pair_lock;
+  const struct change *change = work->apply->change;
   struct progress progress = { .since_ms = 0 };
   unsigned refusals = 0;
   json_auto_t *status = NULL;
@@ -125,7 +132,7 @@ wait_in_sync (const struct work *work)
     snapshots = in_sync ? missing_snapshots (work, status) : 0;
     if (snapshots != before)
       until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
-    if (is_resyncing (status) && lock_is_held (lock))
+    if (is_resyncing (status) && !may_timer_interfere (change))
       until_ms = clock_ms () + CONNECT_MS;
     if ((in_sync && snapshots == 0) || needs_operator (status) ||
         clock_ms () > until_ms || refusals == PROMOTIONS)
@@ -138,7 +145,7 @@ wait_in_sync (const struct work *work)
   terminal_clear_line ();
   if (!in_sync) {
     report_state (work, "not in sync", status);
-    lock_check (lock);
+    lock_check (&change->pair_lock);
   }
   else if (snapshots > 0)
     complain ("%s: some snapshots have one copy: duetctl snapshot list %s.",
