@@ -71,6 +71,7 @@ load_task (struct apply *apply, enum task_kind kind)
   json_decref (apply->task);
   apply->task = json_incref (task);
   apply->key_name = string_at (task, "key_name");
+  apply->previous_id = string_at (task, "previous_etcd");
   apply->peer_via = format_get_text (task, "peer_via");
   /* The command may have been killed before it stored its new pair.conf. */
   if (has_pair (apply, "old_pair") &&

@@ -53,7 +53,9 @@ struct apply {
    * nobody can repair a volume whose nodes are not connected.
    */
   bool has_lost_etcd;
-  struct arbiter *previous_etcd; /* that a cluster leaves, or NULL */
+  const char *previous_id; /* of the etcd that a cluster leaves, or NULL */
+  bool previous_has_keys;  /* that etcd works, and has lost no data */
+  struct arbiter *previous_etcd; /* its client, or NULL */
   bool has_stored_files;         /* on all hosts */
   json_t *task;                  /* that of an earlier command, or NULL */
   char *new_key_name;
@@ -202,6 +204,12 @@ bool converge_stops_both (const struct apply *apply,
 bool new_etcd_is_pending (const json_t *volume);
 /* Is that true for the node of either host? */
 bool new_etcd_any_is_pending (const struct apply_volume *volume);
+/* Returns a client of the instance ID, or NULL if that does not answer. */
+struct arbiter *new_etcd_open_previous (const char *id);
+/* Stops a previous etcd whose keys cannot be closed.  Call this when all hosts
+ * have the new pair.conf.  Returns false after printing an error.
+ */
+bool new_etcd_stop_previous (struct apply *apply);
 /* Call this when both nodes have left apply->previous_etcd. */
 void new_etcd_close_previous (const struct apply *apply,
                               const struct apply_volume *volume);

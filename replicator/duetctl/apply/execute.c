@@ -15,6 +15,7 @@
  * command if this process is killed.
  */
 #include "apply.h"
+#include "arbiter/arbiter.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 #include "instance.h"
@@ -61,6 +62,8 @@ converge_all (struct apply *apply, json_t *names)
         json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
     return false;
   apply->has_stored_files = true;
+  if (!new_etcd_stop_previous (apply))
+    return false;
   do {
     change_allow_volume_commands (apply->change);
     if (!converge_volumes (apply, next))
@@ -150,10 +153,11 @@ static bool
 write_task (const struct apply *apply)
 {
   json_auto_t *task = json_pack (
-    "{s:s, s:O, s:O, s:s*, s:O*, s:b}", "peer_via", apply->peer_via, "pair",
-    json_object_get (apply->files, apply->pair->path), "confirmed",
+    "{s:s, s:O, s:O, s:s*, s:O*, s:b, s:s*, s:b}", "peer_via", apply->peer_via,
+    "pair", json_object_get (apply->files, apply->pair->path), "confirmed",
     apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
-    "changes_witness", apply->changes_witness);
+    "changes_witness", apply->changes_witness, "previous_etcd",
+    apply->previous_id, "previous_has_keys", apply->previous_has_keys);
 
   return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 }
@@ -172,5 +176,10 @@ apply_execute (struct apply *apply)
   if (!shared_files_commit (apply->files) || !write_task (apply))
     return EXIT_REFUSED;
   task_finish_later ();
-  return carry_out (apply);
+  if (apply->previous_id != NULL && apply->previous_has_keys)
+    apply->previous_etcd = new_etcd_open_previous (apply->previous_id);
+  status = carry_out (apply);
+  arbiter_free (apply->previous_etcd);
+  apply->previous_etcd = NULL;
+  return status;
 }

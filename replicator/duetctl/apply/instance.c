@@ -79,17 +79,26 @@ has_member_here (const char *id)
 }
 
 bool
+instance_remove_member (const char *id)
+{
+  if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
+    return fail_with (false, "%s: %s", path_of (id), strerror (EINVAL));
+  if (!has_member_here (id))
+    return true;
+  json_auto_t *output = remote_script (&(struct remote_target){ .via = NULL },
+                                       script, WORDS ("remove", id),
+                                       COMMAND_MS);
+
+  return output != NULL;
+}
+
+bool
 instance_delete_file (const char *id)
 {
-  const char *path = path_of (id), *urls = instance_urls_path (path);
-  json_auto_t *removed = NULL;
-
-  if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
-    return fail_with (false, "%s: %s", path, strerror (EINVAL));
-  if (has_member_here (id) &&
-      (removed = remote_script (&(struct remote_target){ .via = NULL }, script,
-                                WORDS ("remove", id), COMMAND_MS)) == NULL)
+  if (!instance_remove_member (id))
     return false;
+  const char *path = path_of (id), *urls = instance_urls_path (path);
+
   if (files_exists (urls) && !files_save (urls, NULL))
     return false;
   if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)

@@ -59,9 +59,11 @@ bool instance_start (const struct instance *instance, bool *runs);
  * an error.
  */
 bool instance_remove_unused (struct apply *apply, bool only_incomplete);
-/* Deletes the file of the instance ID on this host.  Returns false after
- * printing an error.
+/* Removes this host's member of the instance ID, if it has one.  Returns false
+ * after printing an error.
  */
+bool instance_remove_member (const char *id);
+/* The same, and deletes the file of the instance on this host. */
 bool instance_delete_file (const char *id);
 
 /* ------------------------------------------------ the members of a cluster */

@@ -72,6 +72,8 @@ apply_load (struct apply *apply, const char *peer_via)
   apply->confirmed = json_object ();
   apply->key_name = string_at (apply->task, "key_name");
   apply->changes_witness = is_true (apply->task, "changes_witness");
+  apply->previous_id = string_at (apply->task, "previous_etcd");
+  apply->previous_has_keys = is_true (apply->task, "previous_has_keys");
   json_object_update (apply->confirmed,
                       json_object_get (apply->task, "confirmed"));
   return load_pair (apply, conf_files_read_pair ());

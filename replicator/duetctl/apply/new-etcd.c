@@ -6,11 +6,16 @@
  * the previous etcd.  The nodes cannot detect that.  If both etcds had the
  * volume's key, each node could continue alone after a network cut.  So the key
  * in the new etcd is reserved until no node uses the previous etcd.
+ *
+ * A host that is restored from a backup uses the previous etcd again.  So a
+ * cluster closes each key there.  If that etcd takes no writes, the cluster
+ * stops it instead, because it might recover.
  */
 #include "apply.h"
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
 #include "duetctl/output/waiting.h"
+#include "instance.h"
 
 enum { RETRY_MS = 100, LIMIT_MS = 30000 };
 
@@ -98,6 +103,44 @@ new_etcd_release (const struct apply *apply, const struct apply_volume *volume)
   return act_on_key (apply, volume, arbiter_release,
                      is_required ? "its key in the new etcd stays reserved"
                                  : NULL);
+}
+
+struct arbiter *
+new_etcd_open_previous (const char *id)
+{
+  struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
+  struct instance instance;
+  char error[OPTION_ERROR];
+  struct arbiter *arbiter;
+
+  if (!instance_read_id (id, &instance))
+    return NULL;
+  arbiter = arbiter_new (
+    &(struct arbiter_config){ .etcd = { .urls = instance.url,
+                                        .ca = instance.path,
+                                        .cert = instance.path,
+                                        .cert_key = instance.path },
+                              .prefix = CLUSTER_PREFIX },
+    error, sizeof error);
+  if (arbiter != NULL)
+    arbiter_read (arbiter, 0, &answer);
+  if (answer.result == ARBITER_DONE)
+    return arbiter;
+  arbiter_free (arbiter);
+  return NULL;
+}
+
+bool
+new_etcd_stop_previous (struct apply *apply)
+{
+  if (apply->previous_id == NULL || apply->previous_etcd != NULL)
+    return true;
+  waiting_set_step ("stopping the previous etcd");
+  /* Running nodes still need its file. */
+  return step_run_all (apply,
+                       json_pack ("{s:s, s:s, s:b}", "step", "forget",
+                                  "witness", apply->previous_id, "keeps_file",
+                                  true));
 }
 
 void

@@ -5,6 +5,7 @@
  * --second".
  */
 #include "apply.h"
+#include "duetctl/host/task.h"
 #include "instance.h"
 
 /* Checks that no other volume has the ports of the new file PATH with TEXT.
@@ -68,6 +69,8 @@ carry_out (const char *step, const json_t *request)
     return ask_volume_promote (name);
   if (strcmp (step, "etcd") == 0)
     return check_etcd (format_get_text (request, "pair"));
+  if (strcmp (step, "forget") == 0 && is_true (request, "keeps_file"))
+    return instance_remove_member (format_get_text (request, "witness"));
   if (strcmp (step, "forget") == 0)
     return instance_delete_file (format_get_text (request, "witness"));
   complain ("apply: the step \"%s\" is unknown here.  Install the same version "
@@ -86,11 +89,30 @@ ask_here (const json_t *request)
   return carry_out (step, request) ? json_object () : NULL;
 }
 
+/* A node of a cluster must not start while its host sets the files aside.  On
+ * the command's own host, converge_volume has the volume's lock.
+ */
+static json_t *
+answer_other_host (const json_t *request)
+{
+  const char *name = format_get_text (request, "volume");
+  bool starts = text_is (request, "step", "start") ||
+    text_is (request, "step", "restart");
+  CLEANUP_CONF struct volume_conf *conf = starts ? volume_read_conf (name)
+                                                 : NULL;
+
+  if (conf == NULL || conf->key == 0)
+    return ask_here (request);
+  CLEANUP_CLOSE int lock = task_lock (name, true);
+
+  return lock != -1 ? ask_here (request) : NULL;
+}
+
 int
 step_answer (void)
 {
   json_auto_t *request = json_loadf (stdin, 0, NULL);
-  json_auto_t *answer = ask_here (request);
+  json_auto_t *answer = answer_other_host (request);
 
   /* A failed step is an answer too, so that it differs from a failed ssh. */
   terminal_show_json (answer != NULL ? answer : json_false ());

@@ -401,11 +401,10 @@ move_to_new_etcd (struct apply *apply, json_t *pair_record, bool gives_up)
       cluster_connect (
         &next, edit_parse (text_at (apply->files, apply->pair->path)), NULL) &&
       cluster_seed (&next, record)) {
-    if (has_previous && is_intact)
-      apply->previous_etcd = etcd_move_open_previous (previous.id);
+    apply->previous_id = has_previous ? previous.id : NULL;
+    apply->previous_has_keys = is_intact;
     status = apply_execute (apply);
-    arbiter_free (apply->previous_etcd);
-    apply->previous_etcd = NULL;
+    apply->previous_id = NULL;
   }
   if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
     task_finish_later ();

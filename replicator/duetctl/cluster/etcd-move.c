@@ -165,31 +165,6 @@ start_stopped_node (const char *name)
 
 /* ----------------------------------------------------------------- the keys */
 
-struct arbiter *
-etcd_move_open_previous (const char *id)
-{
-  struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
-  struct instance instance;
-  char error[OPTION_ERROR];
-  struct arbiter *arbiter;
-
-  if (!instance_read_id (id, &instance))
-    return NULL;
-  arbiter = arbiter_new (
-    &(struct arbiter_config){ .etcd = { .urls = instance.url,
-                                        .ca = instance.path,
-                                        .cert = instance.path,
-                                        .cert_key = instance.path },
-                              .prefix = CLUSTER_PREFIX },
-    error, sizeof error);
-  if (arbiter != NULL)
-    arbiter_read (arbiter, 0, &answer);
-  if (answer.result == ARBITER_DONE)
-    return arbiter;
-  arbiter_free (arbiter);
-  return NULL;
-}
-
 static const char *
 find_peer (const struct cluster *cluster, const json_t *entry)
 {
@@ -330,6 +305,8 @@ etcd_move_continue (struct cluster *cluster, json_t *problems)
     instance_delete_file (from);
     return;
   }
+  if (!is_true (move, "has_keys") && instance_read_id (from, &previous))
+    instance_remove_member (from);
   CLEANUP_CLOSE int units_lock = sync_lock ();
 
   if (units_lock == -1)
@@ -337,7 +314,7 @@ etcd_move_continue (struct cluster *cluster, json_t *problems)
   work.next = survey_open_etcd (cluster->pair, error, sizeof error);
   if (work.next == NULL)
     return;
-  work.previous = is_true (move, "has_keys") ? etcd_move_open_previous (from)
+  work.previous = is_true (move, "has_keys") ? new_etcd_open_previous (from)
                                              : NULL;
   move_volumes (&work);
   arbiter_free (work.previous);

@@ -15,8 +15,6 @@ void etcd_move_begin (json_t *record, const char *from, const char *to,
                       bool has_keys);
 /* Notes in RECORD that all nodes and keys have moved. */
 void etcd_move_end (json_t *record);
-/* Returns a client of the instance ID, or NULL if that does not answer. */
-struct arbiter *etcd_move_open_previous (const char *id);
 /* Has RECORD moved to the etcd of PAIR after its REVISION? */
 bool etcd_move_is_after (const json_t *record, const struct volume_conf *pair,
                          uint64_t revision);

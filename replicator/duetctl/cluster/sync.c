@@ -429,6 +429,12 @@ awaits_pair_conf (const struct own *own)
 static bool
 carry_out (const struct own *own, unsigned steps)
 {
+  /* "duetctl apply" would start the node again, until VOLUME.conf changes. */
+  bool needs_lock = (steps & PLACE_SET_ASIDE) != 0;
+  CLEANUP_CLOSE int lock = needs_lock ? task_lock (own->name, true) : -1;
+
+  if (needs_lock && lock == -1)
+    return false;
   /* A killed process may have saved settings for a restart that never came. */
   if (!own->local.has_conf ||
       (steps == 0 && !task_exists (own->name, TASK_PLACE)))
