@@ -103,7 +103,7 @@ answer_other_host (const json_t *request)
 
   if (conf == NULL || conf->key == 0)
     return ask_here (request);
-  CLEANUP_CLOSE int lock = task_lock (name, true);
+  CLEANUP_CLOSE int lock = task_lock (name, false);
 
   return lock != -1 ? ask_here (request) : NULL;
 }

@@ -367,9 +367,15 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
   *is_intact = cluster.record != NULL &&
     number_at (cluster.record, "revision") == number_at (record, "revision");
   json_object_set_new (record, "frozen", json_true ());
-  if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact) ||
-      !ask_all (apply,
-                json_pack ("{s:s, s:O}", "step", "follow", "record", record)))
+  if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact))
+    return NULL;
+  /* A task on this host stays, until the command replaces it. */
+  json_t *pair = apply->task == NULL ? conf_files_text (apply->pair->path)
+                                     : NULL;
+
+  if (!ask_all (apply,
+                json_pack ("{s:s, s:O, s:o*}", "step", "follow", "record",
+                           record, "pair", pair)))
     return NULL;
   json_object_del (record, "frozen");
   set_number (record, "revision", number_at (record, "revision") + 1);

@@ -129,6 +129,20 @@ follow (json_t *record)
   return json_incref (errors);
 }
 
+/* Another host moves the cluster to a new etcd.  If it starts from the
+ * pair.conf of an interrupted command of this host, it does that work too.
+ */
+static void
+hand_over_task (const json_t *request)
+{
+  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
+
+  if (json_equal (json_object_get (task, "pair"),
+                  json_object_get (request, "pair")) &&
+      !has_key (task, "key_name"))
+    task_end (PAIR_NAME, TASK_APPLY);
+}
+
 /* What this host has for a forced removal, which may find no etcd. */
 static json_t *
 list_remains (struct cluster *cluster)
@@ -177,8 +191,10 @@ answer (const json_t *request)
     return record_json (record_stored ());
   if (text_is (request, "step", "empty"))
     return describe_data (text_at (request, "volume"));
-  if (text_is (request, "step", "follow"))
+  if (text_is (request, "step", "follow")) {
+    hand_over_task (request);
     return follow (json_object_get (request, "record"));
+  }
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return NULL;
   if (text_is (request, "step", "files"))
