@@ -253,6 +253,24 @@ add_kept_spares (const struct cluster *cluster, json_t *problems)
         text_at (spare, "advice"));
 }
 
+/* Such a host holds back "duetctl apply", and each unfinished task of it. */
+static void
+add_half_added_hosts (const struct cluster *cluster, json_t *problems)
+{
+  const struct record *stored = record_stored ();
+  char id[ID_TEXT];
+
+  for (size_t i = 0; i < stored->host_count; i++) {
+    const char *name = stored->hosts[i].name;
+
+    if (!has_key (cluster_hosts (cluster), id_text (stored->hosts[i].id, id)))
+      problems_advise (problems, PROBLEM_UNFINISHED, name,
+                       ADVISE ({ ADVICE_CONTINUE_ADDITION, name },
+                               { ADVICE_REMOVE_LOST, name }),
+                       "the addition of this host is not complete");
+  }
+}
+
 static json_t *
 list_problems (const struct cluster *cluster)
 {
@@ -262,6 +280,8 @@ list_problems (const struct cluster *cluster)
     problems_advise (problems, PROBLEM_UNFINISHED, "cluster",
                      cluster_advise_unfinished (cluster),
                      "a change of hosts is not complete");
+  else
+    add_half_added_hosts (cluster, problems);
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
     const char *name = text_at (host, "name");
