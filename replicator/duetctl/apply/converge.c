@@ -383,6 +383,18 @@ is_only_rebuilding (const struct work *work)
   return has_new_copy;
 }
 
+static bool
+converge_only_node (const struct work *work)
+{
+  if (survey_needs_restart (work->volume.entries[OWN_NODE]) &&
+      !run_step (work, OWN_NODE, "restart"))
+    return false;
+  /* The key may be reserved for a superseded copy whose node still runs. */
+  if (!new_etcd_release (work->apply, &work->volume))
+    return false;
+  return reload_proxies (work);
+}
+
 static enum converge_result
 converge (struct work *work)
 {
@@ -404,11 +416,7 @@ converge (struct work *work)
   if (work->control == NULL)
     return CONVERGE_FAILED;
   if (work->volume.hosts[OWN_NODE] == work->volume.hosts[PEER_NODE])
-    return (!survey_needs_restart (work->volume.entries[OWN_NODE]) ||
-            run_step (work, OWN_NODE, "restart")) &&
-        reload_proxies (work)
-      ? CONVERGE_DONE
-      : CONVERGE_FAILED;
+    return converge_only_node (work) ? CONVERGE_DONE : CONVERGE_FAILED;
   /* After an interruption, both nodes may have moved already. */
   if (!new_etcd_any_is_pending (&work->volume) &&
       !new_etcd_release (work->apply, &work->volume))

@@ -264,8 +264,13 @@ move_volumes (struct work *work)
   object_foreach (key, entry, cluster_volumes (cluster)) {
     const char *peer = find_peer (cluster, entry);
 
-    if (!has_key (entry_hosts (entry), cluster->me) || peer == NULL)
+    if (!has_key (entry_hosts (entry), cluster->me))
       continue;
+    /* A reserved key would hold back the rebuild. */
+    if (peer == NULL) {
+      work->has_keys |= !arbiter_release (work->next, find_id (cluster, entry));
+      continue;
+    }
     /* A node that fails to start is reported as down. */
     start_stopped_node (text_at (entry, "name"));
     uint64_t id = find_id (cluster, entry);
