@@ -230,7 +230,8 @@ run_timer (struct process *process)
     return EXIT_OK;
   int status = program_duetctl (process);
 
-  if (status == EXIT_OK)
+  /* A retired host reports only that it is retired. */
+  if (status == EXIT_OK && !record_retires_this_host ())
     rules_check_reported (process);
   return status;
 }
