@@ -94,6 +94,67 @@ else
 fi
 has_same_copies 'read -P 9 2M 14M'
 
+echo 'Some sectors cannot be read'
+for name in alpha beta; do
+  cp "$BUILD/tests/preload-eio.so" "$(root_of $name)/usr/lib/"
+  on_machine $name sh -ec 'cd /run/systemd/system
+    mkdir duet@disk.service.d
+    printf "[Service]\nEnvironment=%s %s\n" LD_PRELOAD=/usr/lib/preload-eio.so \
+      EIO_FILE=/var/lib/duet/disk.img > duet@disk.service.d/eio.conf
+    install -d -m 777 /var/lib/duet/disk.img.bad
+    systemctl daemon-reload'
+  at $name 'duetctl restart disk' 'duetctl wait insync disk'
+done
+on_machine alpha touch /var/lib/duet/disk.img.bad/{1000,2000}
+on_machine beta touch /var/lib/duet/disk.img.bad/{2000,3000}
+duetctl_at gamma verify disk || true
+for name in alpha beta; do
+  bad=$(on_machine $name ls /var/lib/duet/disk.img.bad)
+  [ "$bad" = 2000 ] || fail "$name has the bad blocks $bad: $(cat "$dir/says")"
+done
+shows gamma $((2000 * 4096))
+does gamma disk 'write -P 9 8000k 4k'
+has_same_copies 'read -P 9 2M 14M'
+for name in alpha beta; do
+  on_machine $name rmdir /var/lib/duet/disk.img.bad
+done
+
+echo 'A client was cloned'
+does alpha disk 'read -P 9 2M 14M'
+at alpha 'systemctl stop duetproxy@disk.socket duetproxy@disk.service'
+on_machine gamma cat /var/lib/duetproxy/disk.state |
+  on_host_input alpha dd of=/var/lib/duetproxy/disk.state status=none
+at alpha 'systemctl start duetproxy@disk.socket'
+readers=()
+for name in gamma alpha; do
+  yes $'read 0 4k\nsleep 100' |
+    qemu-io -r -f raw "$(uri $name disk)" > /dev/null &
+  readers+=("$!")
+done
+tracked+=("${readers[@]}")
+wait_for 60 'journal_of alpha -u duetproxy@disk | grep "with the same state"'
+does gamma disk 'read -P 9 2M 14M'
+kill "${readers[@]}"
+at alpha 'systemctl stop duetproxy@disk.socket duetproxy@disk.service' \
+  'rm /var/lib/duetproxy/disk.state' 'systemctl start duetproxy@disk.socket'
+does alpha disk 'read -P 9 2M 14M'
+
+echo 'A node was cloned'
+mapfile -d '' words < <(on_machine beta sh -c \
+  'cat /proc/$(systemctl show -P MainPID duet@disk)/cmdline')
+on_machine delta mkdir /root/clone
+on_machine beta tar -c /etc/duet /var/lib/duet/disk.img{,.duet} |
+  on_host_input delta tar -x -C /root/clone
+on_machine delta mkdir -p /root/clone/run/{duet/disk,duet-resync}
+words=("${words[@]/=\//=/root/clone/}")
+words=("${words[@]/#192.0.2.2/192.0.2.4}")
+on_machine delta systemd-run --unit=clone \
+  "${words[@]/#listen=192.0.2.2/listen=192.0.2.4}" moved=yes
+shows alpha 'machine cloned'
+does gamma disk 'write -P 8 2M 14M'
+on_machine delta systemctl stop clone
+has_same_copies 'read -P 8 2M 14M'
+
 echo 'A node was restored'
 at beta 'systemctl stop duet@disk'
 on_machine beta cp -a /var/lib/duet /root/saved
