@@ -278,6 +278,29 @@ end_orphaned_tasks (void)
   }
 }
 
+/* The invalid VOLUME.conf of NAME may belong to a volume with a new name.  That
+ * volume waits, because it would get a second file.
+ */
+static void
+hold_back_rename (const struct cluster *cluster, const char *name,
+                  json_t *errors)
+{
+  CLEANUP_FREE char *path = conf_path (name);
+  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
+
+  if (text == NULL)
+    return;
+  object_foreach (key, entry, cluster_volumes (cluster)) {
+    if (is_volume (text_at (entry, "name")) ||
+        strstr (json_string_value (text), files_text ("/%s.", key)) == NULL)
+      continue;
+    complain ("%s cannot get its new name %s, because %s is invalid.  See: "
+              "duetctl check %s",
+              name, text_at (entry, "name"), path, name);
+    note_error (cluster, errors, key);
+  }
+}
+
 /* Returns true if a volume had to be deleted or renamed. */
 static bool
 follow_names (const struct cluster *cluster, json_t *errors)
@@ -290,6 +313,8 @@ follow_names (const struct cluster *cluster, json_t *errors)
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
 
+    if (volume->conf == NULL)
+      hold_back_rename (cluster, volume->name, errors);
     if (volume->conf == NULL || volume->conf->key == 0 ||
         has_key (errors, id_text (volume->conf->key, key)) ||
         text_is (cluster_entry (cluster, key), "name", volume->name))
