@@ -49,6 +49,22 @@ check_etcd (const char *text)
   return pair != NULL && survey_check_etcd (pair);
 }
 
+/* A cluster's host keeps the etcd that it uses.  The asking host may have been
+ * restored to a time when that etcd was incomplete.
+ */
+static bool
+forget_instance (const char *id, bool keeps_file)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  struct instance used;
+
+  if (conf_is_cluster (pair) &&
+      instance_read (conf_value (pair, "etcd-ca"), &used) &&
+      strcmp (used.id, id) == 0)
+    return true;
+  return keeps_file ? instance_remove_member (id) : instance_delete_file (id);
+}
+
 /* Carries out any STEP but the survey. */
 static bool
 carry_out (const char *step, const json_t *request)
@@ -69,10 +85,9 @@ carry_out (const char *step, const json_t *request)
     return ask_volume_promote (name);
   if (strcmp (step, "etcd") == 0)
     return check_etcd (format_get_text (request, "pair"));
-  if (strcmp (step, "forget") == 0 && is_true (request, "keeps_file"))
-    return instance_remove_member (format_get_text (request, "witness"));
   if (strcmp (step, "forget") == 0)
-    return instance_delete_file (format_get_text (request, "witness"));
+    return forget_instance (format_get_text (request, "witness"),
+                            is_true (request, "keeps_file"));
   complain ("apply: the step \"%s\" is unknown here.  Install the same version "
             "on both hosts.",
             step);
