@@ -140,6 +140,12 @@ check_membership (const struct host *host)
     if (other != host && is_recorded_host (other) && !other->is_lost &&
         (!has_login || !has_link_key))
       return format_text ("%s has no access to %s", other->name, host->name);
+    /* After a restore, no host may know OTHER.  A login that the administrator
+     * has given it on a new host then stays.
+     */
+    if (has_login && world.has_restored && !is_recorded_host (other))
+      has_login = strstr (disk_text (host->disk, "/etc/duet/pair.json"),
+                          other->id) != NULL;
     if (!is_recorded_host (other) && other->followed != 0 &&
         (has_login || has_link_key))
       return format_text ("the removed %s has access to %s", other->name,
