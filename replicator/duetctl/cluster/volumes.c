@@ -182,8 +182,8 @@ rename_entry (struct cluster *cluster, void *argument)
     if (next.is_blocked[view_index (cluster, host)])
       return fail_with (
         false,
-        "%s has the data of a deleted volume %s: choose another "
-        "name.",
+        "%s has the data of a deleted volume %s, or of one whose file is "
+        "invalid.  See duetctl list there, or choose another name.",
         cluster_host_name (cluster, host), name);
   return check_free (cluster, name) &&
     json_object_set_new (entry, "name", json_string (name)) == 0;

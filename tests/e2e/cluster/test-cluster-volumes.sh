@@ -113,6 +113,17 @@ refused_at 1 'Use --keep' alpha create clone 64M
 succeeds alpha create clone 64M --keep
 does alpha clone 'read -P 1 0 8M'
 
+echo 'A rename waits on a host whose file has a typo'
+on_machine gamma sed -i '$a sise=1M' /etc/duet/data.conf
+duetctl_at alpha rename data other || true
+said 'data cannot get its new name other'
+[ ! -e "$(root_of gamma)/etc/duet/other.conf" ] || fail 'gamma has two files'
+on_machine gamma sed -i /^sise=/d /etc/duet/data.conf
+wait_for 60 'on_machine gamma test -e /var/lib/duet/other.img'
+on_machine gamma systemctl start duet-cluster
+is_on other beta,gamma
+succeeds alpha rename other data
+
 echo 'A host misses a swap of names, and a deletion'
 does beta vm-7-disk-0 'write -P 7 0 1M'
 succeeds beta switchover vm-7-disk-0 --to=gamma
