@@ -445,6 +445,13 @@ begin_cluster (void)
 static void
 use_healthy_cluster (void)
 {
+  /* A timer that has waited for an absent host may still begin a rebuild. */
+  host_foreach (host)
+    while (host->is_on && host->timer != NULL &&
+           host->timer->began_ms + SECOND < world.now_ms) {
+      process_sleep (SECOND);
+      recovery_follow_advice ();
+    }
   const struct model_volume *volume = any_volume ();
 
   if (volume == NULL || !health_has_current_copy (volume))
