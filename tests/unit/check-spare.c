@@ -42,6 +42,8 @@ static const struct {
   { { OLD, .is_erased = true, .has_own_writes = true }, SPARE_DELETE },
   { { .kind = SPARE_INCOMING }, SPARE_VOLUME_GONE },
   { { .kind = SPARE_INCOMING, .is_import = true }, SPARE_DELETE },
+  { { .kind = SPARE_INCOMING, .is_in_record = true, .lacks_source = true },
+    SPARE_AWAITS_COPIES },
   { { .kind = SPARE_INCOMING, .is_in_record = true }, SPARE_DELETE },
   { { .kind = SPARE_INCOMING, .is_expected = true }, SPARE_IN_USE },
   { { SENT }, SPARE_VOLUME_GONE },

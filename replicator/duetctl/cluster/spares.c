@@ -193,6 +193,14 @@ has_two_copies (struct cluster *cluster, const char *key)
 }
 
 static bool
+lacks_source (struct cluster *cluster, const char *key)
+{
+  const struct place_volume *volume = view_volume (cluster, key);
+
+  return volume != NULL && !volume->is_in_sync && volume->source == NO_HOST;
+}
+
+static bool
 is_erased (const struct cluster *cluster, const char *key)
 {
   return cluster_entry (cluster, key) == NULL &&
@@ -220,6 +228,7 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   facts->is_in_the_way = since > spare->serial &&
     number_at (entry, "evicts") == since;
   facts->has_two_copies = has_two_copies (cluster, spare->key);
+  facts->lacks_source = lacks_source (cluster, spare->key);
   if (facts->has_metadata) {
     facts->has_own_writes = (facts->kind == SPARE_SUPERSEDED &&
                              is_ahead_of (spare, keeper)) ||

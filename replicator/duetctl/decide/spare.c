@@ -70,7 +70,8 @@ spare_may_read (const struct spare_metadata *spare, uint64_t offset,
 /* ------------------------------------------------------------------ verdict */
 
 /* A move sends the metadata last.  So files with metadata are a whole copy.  If
- * the volume was given up, even a part of a copy may be all that is left.
+ * the volume was given up, or no node serves it, even a part of a copy may be
+ * all that is left.
  */
 static enum spare_verdict
 decide_incoming (const struct spare_facts *facts)
@@ -79,6 +80,8 @@ decide_incoming (const struct spare_facts *facts)
     return SPARE_IN_USE;
   if (facts->is_empty || facts->is_erased)
     return SPARE_DELETE;
+  if (!facts->has_metadata && !facts->is_import && facts->lacks_source)
+    return SPARE_AWAITS_COPIES;
   if (!facts->has_metadata && (facts->is_import || facts->is_in_record))
     return SPARE_DELETE;
   if (!facts->is_in_record)

@@ -62,6 +62,7 @@ struct spare_facts {
   bool is_in_the_way; /* its next copy needs the spare's room */
   /* The current copies. */
   bool has_two_copies; /* with all snapshots, and etcd names both */
+  bool lacks_source;   /* it is recorded, but no node is known to serve */
   bool is_answered;    /* their hosts have reported on this spare */
   enum spare_comparison comparison;
   /* What the spare may have, and they lack. */
