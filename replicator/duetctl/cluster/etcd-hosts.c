@@ -348,6 +348,23 @@ join_all (const struct apply *apply)
   return ask_all (apply, request);
 }
 
+/* A removed host may have returned, and may be in sync again.  It would take
+ * over with the etcd of PAIR when its peer restarts without it.
+ */
+static void
+fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
+{
+  char error[CONF_ERROR];
+  struct arbiter *arbiter = survey_open_etcd (pair, error, sizeof error);
+
+  if (arbiter == NULL)
+    return;
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    if (json_object_size (entry_hosts (entry)) == 1 && has_key (entry, "id"))
+      arbiter_close (arbiter, id_at (entry, "id"));
+  arbiter_free (arbiter);
+}
+
 /* Ends all changes in the previous etcd, and returns the record for the next.
  * Each host follows it first, because no VOLUME.conf may name a removed host.
  * Sets *IS_INTACT if that etcd works, and has lost no data.
@@ -369,6 +386,8 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
   json_object_set_new (record, "frozen", json_true ());
   if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact))
     return NULL;
+  if (gives_up && *is_intact)
+    fence_dropped_copies (cluster.pair, record);
   /* A task on this host stays, until the command replaces it. */
   json_t *pair = apply->task == NULL ? conf_files_text (apply->pair->path)
                                      : NULL;
