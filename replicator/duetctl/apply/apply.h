@@ -210,6 +210,9 @@ struct arbiter *new_etcd_open_previous (const char *id);
  * have the new pair.conf.  Returns false after printing an error.
  */
 bool new_etcd_stop_previous (struct apply *apply);
+/* Does apply->previous_etcd have no generation of VOLUME? */
+bool new_etcd_previous_lacks_key (const struct apply *apply,
+                                  const struct apply_volume *volume);
 /* Call this when both nodes have left apply->previous_etcd. */
 void new_etcd_close_previous (const struct apply *apply,
                               const struct apply_volume *volume);

@@ -340,7 +340,7 @@ check_volume (const struct work *work)
 
 /* Can a resync finish only after the change of the arbiter?  A resync needs
  * etcd, but the previous one may be lost.  A node that has already moved finds
- * its key reserved.
+ * its key reserved.  So do both nodes if an earlier move was interrupted.
  */
 static bool
 resync_needs_change (const struct work *work)
@@ -355,7 +355,8 @@ resync_needs_change (const struct work *work)
         json_is_false (json_object_get (arbiter, "reached")))
       return true;
   }
-  return false;
+  return !format_status_is (status_of (work, OWN_NODE), "insync") &&
+    new_etcd_previous_lacks_key (work->apply, &work->volume);
 }
 
 /* Does a cluster fill a new copy, while both nodes match pair.conf?  That can

@@ -162,6 +162,15 @@ has_generation (struct arbiter *arbiter, uint64_t volume)
 }
 
 bool
+new_etcd_previous_lacks_key (const struct apply *apply,
+                             const struct apply_volume *volume)
+{
+  return apply->previous_etcd != NULL &&
+    !has_generation (apply->previous_etcd,
+                     id_at (entry_with_copy (volume), "id"));
+}
+
+bool
 new_etcd_wait_for_keys (const struct apply *apply, json_t *names)
 {
   object_foreach (name, value, names) {
