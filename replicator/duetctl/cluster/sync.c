@@ -626,7 +626,7 @@ delete_snapshots (const char *name)
 {
   json_auto_t *list = ask_volume (name,
                                   json_pack ("{s:s}", "command", "snapshots"));
-  bool done = list != NULL, has_deleted = false;
+  bool done = list != NULL;
 
   list_foreach (one, json_object_get (list, "snapshots"))
     if (strncmp (text_at (one, "name"), MOVE_SNAPSHOT,
@@ -635,10 +635,10 @@ delete_snapshots (const char *name)
         name, snapshot_request ("delete", text_at (one, "id")));
 
       done &= answer != NULL;
-      has_deleted = true;
     }
-  if (!done || !has_deleted)
-    return done;
+  if (!done)
+    return false;
+  /* The list has the peer's snapshots only while the peer is connected. */
   json_auto_t *status = volume_ask_status (name, NULL);
 
   return format_status_is (status, "insync");
