@@ -24,11 +24,12 @@ restore ()
   give_power "$1"
 }
 
-# advises HOST COMMAND: waits for a problem that ends with COMMAND.
+# advises HOST COMMAND: waits for a problem that advises COMMAND.  Drops the
+# other advice from the output.
 advises ()
 {
-  lists "$1" ": $2\$"
-  sed -i "/: $2\$/!d" "$dir/says"
+  lists "$1" ": $2\(\.\|\$\)"
+  sed -i -n "s/\(: $2\)\(\..*\)\?\$/\1/p" "$dir/says"
 }
 
 # follow HOST: runs the last command that the previous output advises.
