@@ -235,7 +235,9 @@ report_dpkg_lock ()
 # Installs the output of pack.
 install_packages ()
 {
-  local apt=(apt-get install -y -q -o DPkg::Lock::Timeout=600)
+  # Some images set force-unsafe-io.  A power cut then leaves damaged programs.
+  local apt=(apt-get install -y -q -o DPkg::Lock::Timeout=600
+    -o DPkg::Options::=--refuse-unsafe-io)
   export DEBIAN_FRONTEND=noninteractive
   base64 -d | tar -x -C "$scratch"
   report_dpkg_lock
