@@ -170,6 +170,8 @@ class Sequence:
         changed.run("systemctl start duet@" + name)
         assert read(self.alpha, name) == self.home[name], "the repair is lost"
         other.run("systemctl start duet@" + name)
+        duetctl(other, f"wait diverged {name} --timeout=200")
+        duetctl(other, f"discard {name} --yes")
         self.wait_until_quiet()
 
     # --------------------------------------------------------------- guests
