@@ -619,10 +619,10 @@ sync_volumes (struct cluster *cluster)
 /* ------------------------------------------------------ when nodes are done */
 
 /* Deletes the snapshots that a move has used.  Returns false if the peer may
- * have missed that.
+ * have missed that, because the node has left the state COMPLETE.
  */
 static bool
-delete_snapshots (const char *name)
+delete_snapshots (const char *name, const char *complete)
 {
   json_auto_t *list = ask_volume (name,
                                   json_pack ("{s:s}", "command", "snapshots"));
@@ -641,7 +641,7 @@ delete_snapshots (const char *name)
   /* The list has the peer's snapshots only while the peer is connected. */
   json_auto_t *status = volume_ask_status (name, NULL);
 
-  return format_status_is (status, "insync");
+  return format_status_is (status, complete);
 }
 
 /* IDS has the id in the metadata for each volume that is complete. */
@@ -689,7 +689,7 @@ complete_volumes (struct cluster *cluster)
         string_at (status, "volume") != NULL &&
         strcmp (json_object_iter_key (json_object_iter (entry_hosts (entry))),
                 cluster->me) == 0 &&
-        delete_snapshots (name))
+        delete_snapshots (name, complete))
       json_object_set_new (ids, key,
                            json_pack ("{s:s, s:O}", "id",
                                       text_at (status, "volume"), "serial",
