@@ -646,6 +646,10 @@ check_send (struct sim *sim, struct node *node,
 {
   if (action->frame.type == WIRE_BYE)
     node->accuses = action->frame.arg == WIRE_BYE_PROTOCOL;
+  if (action->frame.type == WIRE_BYE && action->frame.arg == WIRE_BYE_AHEAD &&
+      !sim->spoilt)
+    sim_fail (sim, "%c reports a restore, but no copy was restored or changed",
+              'A' + node->index);
   if (action->frame.type != WIRE_HELLO_FRAME)
     return;
   if (node->local_writes > 0)

@@ -196,12 +196,17 @@ START_TEST (a_restored_primary_is_outdated)
 END_TEST
 
 /* The store has reset the primary's counter, which the backup does not know.
- * With _i 0, neither node has counted yet.
+ * With _i 0, the primary has only died before it saved its first counter.
  */
 START_TEST (a_changed_primary_is_outdated)
 {
-  begin (ME);
-  connect_counting (peer_hello (), _i == 1 ? 9 : 0, 0);
+  struct gen_record record = member (ME);
+
+  if (_i == 1)
+    gen_distrust (&record, false);
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  connect_counting (peer_hello (), 9, 0);
   ck_assert_int_eq (w.record.data, _i == 1 ? DATA_SYNCING : DATA_CURRENT);
   end ();
 }

@@ -480,16 +480,17 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
 
 /* Has this primary forgotten its counter, because another program has changed
  * its data?  The backup's copy must then win, even if the backup has not stored
- * that counter.  THEIRS is the backup's own counter.  A backup begins to count
- * after its primary, so a new pair does not look like this.
+ * that counter.  THEIRS is the backup's own counter.  The counters alone prove
+ * nothing: the primary of a new pair can die before it saves its first one.
  */
 static bool
 has_forgotten (const struct core *core, uint64_t theirs)
 {
   const struct gen_record *at_hello = &core->hello.record;
+  bool is_certain = at_hello->possibly_outdated && at_hello->cache_id == 0;
 
   return core->peering.relation == REL_SYNC && core->counters.durable == 0 &&
-    (theirs > 0 || (at_hello->possibly_outdated && at_hello->cache_id == 0));
+    (is_certain || (at_hello->doubt.changed && theirs > 0));
 }
 
 /* Checks whether either copy was restored to an older state.  FRAME, the first
