@@ -43,7 +43,8 @@ quietly ()
 apt_install ()
 {
   local install=(apt-get install -y -q --no-install-recommends
-                 -o DPkg::Lock::Timeout=120 "$@")
+                 -o DPkg::Lock::Timeout=120
+                 -o DPkg::Options::=--refuse-unsafe-io "$@")
   export DEBIAN_FRONTEND=noninteractive
   umask 022
   "${install[@]}" || {
