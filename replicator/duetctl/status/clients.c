@@ -247,14 +247,16 @@ silent_holder (const json_t *hosts)
 bool
 clients_check_none (const struct client_query *query)
 {
+  uint64_t asked_ms = clock_ms (), until_ms = asked_ms + LEAVE_MS;
   json_auto_t *hosts = clients_find (query);
-  /* If a host is down, the first query alone takes longer than LEAVE_MS. */
-  uint64_t until_ms = clock_ms () + LEAVE_MS;
 
-  /* A client that has just disconnected is still counted briefly. */
-  while (has_clients (hosts) && clock_ms () < until_ms) {
+  /* A client that has just disconnected is still counted briefly.  If a host is
+   * down, a query can take seconds, so the time of its start counts.
+   */
+  while (has_clients (hosts) && asked_ms < until_ms) {
     json_decref (hosts);
     run_sleep_ms (POLL_MS);
+    asked_ms = clock_ms ();
     hosts = clients_find (query);
   }
   if (has_clients (hosts)) {

@@ -143,6 +143,8 @@ succeeds alpha create clone 8M
 # Only one host of this pool is up.
 succeeds beta create single 8M --pool=slow
 said 'it has one copy'
+wait_for 60 "jq -e '.volumes[] | select(.name == \"single\").id' \
+  '$(root_of alpha)/etc/duet/cluster.json'" || fail 'single has no id'
 does beta single 'write -P 8 0 1M'
 give_power gamma
 mount_pool gamma /srv/slow 16

@@ -39,8 +39,17 @@ refused_at 1 'beta: 1 client connection to the proxy' alpha delete two \
 refused_at 1 'two is in use' alpha delete two --yes --if-unused --peer-via=ssh
 refused_at 1 'two may be in use' alpha delete two --yes --if-unused
 refused_at 1 'two is in use' alpha rename two "$long" --peer-via=ssh
-on_machine beta systemctl stop guest
-run alpha rename two "$long" --peer-via=ssh
+# The client leaves while the answer to the second query is delayed.
+install /dev/stdin "$(root_of alpha)/root/slow-ssh" << 'END'
+#!/bin/bash
+ssh "$@" || exit
+[[ $* = *clients* ]] || exit 0
+echo >> /root/queries
+[ "$(wc -l < /root/queries)" = 2 ] || exit 0
+ssh "$1" systemctl stop guest
+sleep 3
+END
+run alpha rename two "$long" --peer-via=/root/slow-ssh
 run alpha wait insync "$long" --timeout=60
 
 run alpha take one
