@@ -91,12 +91,11 @@ check_placements (const struct cluster *cluster)
     return false;
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume_conf *conf = volumes.list[i].conf;
+    const char *host = view_find_removed_host (cluster, conf);
 
-    if (conf == NULL || conf->key == 0)
-      continue;
-    for (int node = 0; node < conf->node_count; node++)
-      if (view_find_host (cluster, conf->nodes[node].name) == NO_HOST)
-        return false;
+    if (host != NULL)
+      return fail_with (false, "%s still names the removed host %s.",
+                        conf->path, host);
   }
   return true;
 }

@@ -99,6 +99,9 @@ const char *view_host (const struct cluster *cluster, int index);
   cluster_host_name (cluster, view_host (cluster, index))
 /* Returns the index of the host NAME, or NO_HOST after printing an error. */
 int view_find_host (const struct cluster *cluster, const char *name);
+/* Returns a host in the placement= of CONF that the record lacks, or NULL. */
+const char *view_find_removed_host (const struct cluster *cluster,
+                                    const struct volume_conf *conf);
 /* Copies the key of the volume NAME to KEY, if there is one. */
 bool view_find_volume (const struct cluster *cluster, const char *name,
                        char key[ID_TEXT]);

@@ -437,18 +437,43 @@ start_units (const struct own *own)
   return true;
 }
 
+/* Returns a host of the volume that pair.conf lacks, or NULL. */
+static const char *
+find_unlisted_host (const struct own *own)
+{
+  object_foreach (host, since, entry_hosts (own->entry))
+    if (calls_node (own->cluster, host) == NULL)
+      return cluster_host_name (own->cluster, host);
+  return NULL;
+}
+
 /* A restored host may not know its new peer.  A change of hosts brings the next
  * pair.conf and starts the node, but only after each host has followed.
  */
 static bool
 awaits_pair_conf (const struct own *own)
 {
-  if (!is_true (own->cluster->record, "frozen"))
-    return false;
-  object_foreach (host, since, entry_hosts (own->entry))
-    if (calls_node (own->cluster, host) == NULL)
-      return true;
-  return false;
+  return is_true (own->cluster->record, "frozen") &&
+    find_unlisted_host (own) != NULL;
+}
+
+/* A VOLUME.conf with an unlisted host is invalid, and cannot follow any further
+ * change.  So CONF is replaced by one only on the way to the next pair.conf.
+ */
+static bool
+check_hosts_listed (const struct own *own, const struct volume_conf *conf)
+{
+  const struct cluster *cluster = own->cluster;
+  const char *host = find_unlisted_host (own);
+
+  if (host == NULL || awaits_pair_conf (own) ||
+      view_find_removed_host (cluster, conf) != NULL)
+    return true;
+  return fail_advising (false,
+                        ADVISE ({ ADVICE_REPAIR_ELSEWHERE,
+                                  cluster_host_name (cluster, cluster->me) }),
+                        "%s has a copy on %s, which pair.conf lacks.",
+                        own->name, host);
 }
 
 static bool
@@ -544,6 +569,8 @@ follow_volume (struct cluster *cluster, const char *key)
                       name);
   own.local = describe (&own, conf);
   steps = place_steps (&own.local);
+  if ((steps & PLACE_CONFIGURE) != 0 && !check_hosts_listed (&own, conf))
+    return false;
   if (steps != PLACE_CANCEL)
     return carry_out (&own, is_adopted ? steps | PLACE_CONFIGURE : steps);
   /* An interrupted move may have paused the link. */

@@ -30,14 +30,35 @@ view_host (const struct cluster *cluster, int index)
   return "";
 }
 
-int
-view_find_host (const struct cluster *cluster, const char *name)
+static int
+find_host (const struct cluster *cluster, const char *name)
 {
   object_foreach (id, host, cluster_hosts (cluster))
     if (names_is_host (text_at (host, "name"), name))
       return view_index (cluster, id);
-  return fail_with (NO_HOST, "%s: the cluster has no such host: duetctl host.",
-                    name);
+  return NO_HOST;
+}
+
+int
+view_find_host (const struct cluster *cluster, const char *name)
+{
+  int host = find_host (cluster, name);
+
+  if (host == NO_HOST)
+    complain ("%s: the cluster has no such host: duetctl host.", name);
+  return host;
+}
+
+const char *
+view_find_removed_host (const struct cluster *cluster,
+                        const struct volume_conf *conf)
+{
+  if (conf == NULL || conf->key == 0)
+    return NULL;
+  for (int i = 0; i < conf->node_count; i++)
+    if (find_host (cluster, conf->nodes[i].name) == NO_HOST)
+      return conf->nodes[i].name;
+  return NULL;
 }
 
 bool
