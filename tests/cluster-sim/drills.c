@@ -455,6 +455,36 @@ restore_during_removal (struct node *node)
   recovery_end_faults ();
 }
 
+static bool
+has_frozen_record (const struct host *host)
+{
+  json_auto_t *record = disk_load (host->disk, "/etc/duet/cluster.json");
+
+  return is_true (record, "frozen");
+}
+
+static char *
+find_unfrozen_record (void)
+{
+  if (is_true (world.record, "frozen"))
+    return NULL;
+  return format_text ("etcd takes changes that the next one will undo");
+}
+
+/* A full etcd recovers after its repair was interrupted. */
+static void
+recover_during_repair (struct node *node)
+{
+  world.etcd->full_until_ms = world.now_ms + FOREVER_MS;
+  struct process *repair = command (node->host, "host add --yes");
+
+  while (!repair->is_done && !has_frozen_record (repair->host))
+    process_sleep (1);
+  world_cut_power (repair->host, SECOND);
+  recovery_end_faults ();
+  expect_without_command (find_unfrozen_record);
+}
+
 /* A host fails after any step of a change. */
 static void
 interrupt_change (struct node *node)
@@ -559,6 +589,7 @@ drills_run_one (void)
     DRILL (black_out_during_removal),
     DRILL (lose_host_during_restart),
     DRILL (restore_during_removal),
+    DRILL (recover_during_repair),
     DRILL (interrupt_change),
     DRILL (change_addresses),
     DRILL (change_keys),

@@ -73,6 +73,10 @@ bool cluster_update (struct cluster *cluster,
                      bool (*edit) (struct cluster *, void *), void *argument);
 /* Returns the advice for a record that is frozen. */
 json_t *cluster_advise_unfinished (const struct cluster *cluster);
+/* etcd may have been down or full when a command froze this host's copy of the
+ * record.  Freezes it there too, because the next etcd would undo any change.
+ */
+void cluster_repeat_freeze (struct cluster *cluster);
 /* Stores the first RECORD in a new etcd. */
 bool cluster_seed (struct cluster *cluster, const json_t *record);
 /* Stores this host's REPORT, which expires unless it is renewed. */

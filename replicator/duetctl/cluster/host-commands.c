@@ -59,8 +59,10 @@ run_scheduled (void)
   complain_collect (false);
   if (errors == NULL) {
     report_no_etcd (&cluster, why);
-    if (cluster.etcd != NULL && cluster.record == NULL)
+    if (cluster.etcd != NULL && cluster.record == NULL) {
+      cluster_repeat_freeze (&cluster);
       catch_up_run (&cluster);
+    }
     return EXIT_UNREACHABLE;
   }
   object_foreach (key, text, errors)

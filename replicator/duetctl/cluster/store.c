@@ -137,9 +137,8 @@ check_record (const struct cluster *cluster, const json_t *stored)
 
 /* Reads the keys from FIRST on.  The record is the last one. */
 static bool
-read_from (struct cluster *cluster, const char *first)
+read_unchecked (struct cluster *cluster, const char *first)
 {
-  json_auto_t *stored = files_load (CLUSTER_COPY);
   json_auto_t *answer = call (cluster, "/v3/kv/range",
                               json_pack ("{s:o, s:o}", "key",
                                          etcd_encode (first), "range_end",
@@ -161,7 +160,15 @@ read_from (struct cluster *cluster, const char *first)
       cluster->revision = json_string (text_at (pair, "mod_revision"));
     }
   }
-  if (answer == NULL || !check_record (cluster, stored))
+  return answer != NULL;
+}
+
+static bool
+read_from (struct cluster *cluster, const char *first)
+{
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+
+  if (!read_unchecked (cluster, first) || !check_record (cluster, stored))
     json_decrefp (&cluster->record);
   return cluster->record != NULL;
 }
@@ -250,6 +257,25 @@ cluster_update (struct cluster *cluster,
   return fail_advising (
     false, ADVISE ({ ADVICE_REPEAT, "" }),
     "etcd has not confirmed the change.  Check duetctl list.");
+}
+
+void
+cluster_repeat_freeze (struct cluster *cluster)
+{
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+
+  if (!is_true (stored, "frozen") || !read_unchecked (cluster, RECORD_KEY))
+    return;
+  json_auto_t *record = cluster->record;
+  uint64_t revision = number_at (record, "revision");
+
+  cluster->record = NULL;
+  if (record == NULL || is_true (record, "frozen") ||
+      revision >= number_at (stored, "revision"))
+    return;
+  set_number (record, "revision", revision + 1);
+  json_object_set_new (record, "frozen", json_true ());
+  json_decref (swap (cluster, json_string_value (cluster->revision), record));
 }
 
 bool
