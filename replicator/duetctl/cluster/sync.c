@@ -137,6 +137,18 @@ refuse_leftover (const char *file)
                         "%s is left from a deleted volume of this name.", file);
 }
 
+/* Another use of NAME would undo such a rename. */
+static bool
+check_rename_ended (const char *name)
+{
+  if (!task_exists (name, TASK_RENAME))
+    return true;
+  return fail_with (false,
+                    "%s: an earlier rename of a volume with this name is not "
+                    "complete.  The next run continues it.",
+                    name);
+}
+
 /* If VOLUME has its data and metadata, the files of NAME are not its own. */
 static bool
 check_new_name (const struct volume *volume, const char *name)
@@ -210,6 +222,8 @@ follow_name (const struct cluster *cluster, const struct volume *volume,
   if (cluster_entry (cluster, key) == NULL)
     return remove_volume (cluster, volume, key);
   if (!finish_arrival (cluster, volume, key))
+    return false;
+  if (!check_rename_ended (request.new_name))
     return false;
   if (!check_new_name (volume, request.new_name))
     return false;
@@ -562,11 +576,8 @@ follow_volume (struct cluster *cluster, const char *key)
                       "%s.conf is invalid, or is not the cluster's volume: "
                       "duetctl check %s",
                       name, name);
-  if (conf == NULL && task_exists (name, TASK_RENAME))
-    return fail_with (false,
-                      "%s: the rename of the previous volume with this name is "
-                      "not complete.  The next run continues it.",
-                      name);
+  if (conf == NULL && !check_rename_ended (name))
+    return false;
   own.local = describe (&own, conf);
   steps = place_steps (&own.local);
   if ((steps & PLACE_CONFIGURE) != 0 && !check_hosts_listed (&own, conf))
