@@ -448,9 +448,17 @@ restore_during_removal (struct node *node)
   host->backup = disk_copy_durable (host->disk);
   struct process *removal = remove_until_files_are_stored ();
 
-  while (!removal->is_done && etcd_model_key (previous, id)->gen.epoch != 0)
+  if (pick (2))
+    previous->full_until_ms = world.now_ms + FOREVER_MS;
+  while (!removal->is_done && quorum_exists (previous) &&
+         etcd_model_key (previous, id)->gen.epoch != 0)
     process_sleep (1);
-  require (!removal->is_done, "data: a volume has a key in two etcds");
+  /* The command deletes this file in its last step. */
+  const char *file = files_text ("/etc/duet/witness-%s.pem", previous->id);
+
+  host_foreach (one)
+    require (!is_recorded_host (one) || disk_find (one->disk, file) != NULL,
+             "data: a volume has a key in two etcds");
   world_restore_host (host);
   recovery_end_faults ();
 }

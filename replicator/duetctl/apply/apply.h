@@ -213,8 +213,10 @@ bool new_etcd_stop_previous (struct apply *apply);
 /* Does apply->previous_etcd have no generation of VOLUME? */
 bool new_etcd_previous_lacks_key (const struct apply *apply,
                                   const struct apply_volume *volume);
-/* Call this when both nodes have left apply->previous_etcd. */
-void new_etcd_close_previous (const struct apply *apply,
+/* Call this when both nodes have left apply->previous_etcd.  Stops that etcd if
+ * the key stays open.  Returns false after printing an error.
+ */
+bool new_etcd_close_previous (struct apply *apply,
                               const struct apply_volume *volume);
 /* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
  * this before pair.conf is stored.  This function and the next two return false

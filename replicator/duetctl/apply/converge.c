@@ -433,7 +433,8 @@ converge (struct work *work)
       return CONVERGE_DEGRADED;
     if (!restart_together (work))
       return CONVERGE_FAILED;
-    new_etcd_close_previous (work->apply, &work->volume);
+    if (!new_etcd_close_previous (work->apply, &work->volume))
+      return CONVERGE_FAILED;
     done = wait_in_sync (work);
   }
   else if (!start_missing (work, OWN_NODE) ||
@@ -468,6 +469,7 @@ converge_volume (struct apply *apply, const char *name)
   apply_foreach (host, &own)
     json_decref (host->survey);
   apply->peer_is_lost = own.peer_is_lost;
+  apply->previous_etcd = own.previous_etcd;
   free (work.control);
   return result;
 }

@@ -17,7 +17,11 @@
 #include "duetctl/output/waiting.h"
 #include "instance.h"
 
-enum { RETRY_MS = 100, LIMIT_MS = 30000 };
+enum {
+  RETRY_MS = 100,
+  LIMIT_MS = 30000,
+  CLOSE_ATTEMPTS = 2, /* the second one outlasts the election of a leader */
+};
 
 typedef bool key_action (struct arbiter *arbiter, uint64_t volume);
 
@@ -143,13 +147,19 @@ new_etcd_stop_previous (struct apply *apply)
                                   true));
 }
 
-void
-new_etcd_close_previous (const struct apply *apply,
-                         const struct apply_volume *volume)
+bool
+new_etcd_close_previous (struct apply *apply, const struct apply_volume *volume)
 {
-  if (apply->previous_etcd != NULL)
-    arbiter_close (apply->previous_etcd,
-                   id_at (entry_with_copy (volume), "id"));
+  uint64_t id = id_at (entry_with_copy (volume), "id");
+
+  if (apply->previous_etcd == NULL)
+    return true;
+  for (int i = 0; i < CLOSE_ATTEMPTS; i++)
+    if (arbiter_close (apply->previous_etcd, id))
+      return true;
+  arbiter_free (apply->previous_etcd);
+  apply->previous_etcd = NULL;
+  return new_etcd_stop_previous (apply);
 }
 
 static bool

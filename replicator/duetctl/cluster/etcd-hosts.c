@@ -367,7 +367,7 @@ fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
 
 /* Ends all changes in the previous etcd, and returns the record for the next.
  * Each host follows it first, because no VOLUME.conf may name a removed host.
- * Sets *IS_INTACT if that etcd works, and has lost no data.
+ * Sets *IS_INTACT if that etcd takes writes, and has lost no data.
  */
 static json_t *
 close_record (struct apply *apply, bool gives_up, bool *is_intact)
@@ -381,7 +381,7 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
   complain_silence (false);
   json_auto_t *record = newest_record (apply);
 
-  *is_intact = cluster.record != NULL &&
+  *is_intact = is_true (cluster.record, "frozen") &&
     number_at (cluster.record, "revision") == number_at (record, "revision");
   json_object_set_new (record, "frozen", json_true ());
   if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact))

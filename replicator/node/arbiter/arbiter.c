@@ -304,15 +304,20 @@ close_key (struct arbiter *previous, const char *key, struct etcd_value *value,
                                         : KEY_TRANSFER_NO_KEY;
 }
 
-void
+bool
 arbiter_close (struct arbiter *previous, uint64_t volume)
 {
   char key[ETCD_KEY_MAX];
+  struct arbiter_value parsed;
   struct etcd_value value;
   uint64_t revision;
 
   name_key (previous, volume, key);
-  close_key (previous, key, &value, &revision);
+  if (close_key (previous, key, &value, &revision) == KEY_TRANSFER_DONE)
+    return true;
+  if (etcd_read (previous->etcd, key, &value) != ETCD_DONE)
+    return false;
+  return !arbiter_parse (&value, &parsed);
 }
 
 enum arbiter_transfer

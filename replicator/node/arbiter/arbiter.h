@@ -49,10 +49,11 @@ bool arbiter_reserve (struct arbiter *arbiter, uint64_t volume);
  */
 bool arbiter_release (struct arbiter *arbiter, uint64_t volume);
 
-/* Tries to keep all nodes from creating a generation in the PREVIOUS etcd.  A
- * node that is restored from a backup would still use it.
+/* Keeps all nodes from creating a generation in the PREVIOUS etcd.  A node that
+ * is restored from a backup would still use it.  Returns false if the key may
+ * still be open.
  */
-void arbiter_close (struct arbiter *previous, uint64_t volume);
+bool arbiter_close (struct arbiter *previous, uint64_t volume);
 
 /* If the key has the placeholder, or is missing, takes its generation from the
  * PREVIOUS etcd.  From then on, no node can create a generation there.  Each
