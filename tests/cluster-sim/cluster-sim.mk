@@ -6,7 +6,7 @@ CLUSTER_SIM_SRC := $(sort $(wildcard tests/cluster-sim/*.c))
 SOURCES += $(CLUSTER_SIM_SRC)
 CLUSTER_SRC := $(call sources_in,duetctl/cluster)
 CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c \
-  replicator/duetctl/apply/new-etcd.c
+  replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/plan.c
 CLUSTER_SIM := $(BUILD)/cluster-sim
 CLUSTER_SIM_OBJ := $(call obj,$(CLUSTER_SIM_SRC)) $(BUILD)/obj/version.o
 CLUSTER_SIM_LIBS = -Wl,--start-group $(BUILD)/libduetctl.a $(BUILD)/libduet.a \

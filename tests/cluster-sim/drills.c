@@ -6,6 +6,8 @@
  */
 #include "admin.h"
 
+#define APPLY_TASK "/etc/duet/pair.applying"
+
 enum {
   REBUILD_MS = 60 * SECOND,
   PATIENCE_MS = 200 * SECOND,
@@ -493,6 +495,29 @@ recover_during_repair (struct node *node)
   expect_without_command (find_unfrozen_record);
 }
 
+static void
+kill_repair_with_task (struct host *host)
+{
+  struct process *repair = command (host, "host add --yes");
+
+  while (!repair->is_done && disk_find (host->disk, APPLY_TASK) == NULL)
+    process_sleep (1);
+  process_kill (repair);
+}
+
+/* Two hosts have the task of a repair, because one of them was restored. */
+static void
+restore_second_task (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+
+  kill_repair_with_task (host);
+  host->backup = disk_copy_durable (host->disk);
+  expect_without_command (health_find_problem);
+  kill_repair_with_task (other);
+  world_restore_host (host);
+}
+
 /* A host fails after any step of a change. */
 static void
 interrupt_change (struct node *node)
@@ -598,6 +623,7 @@ drills_run_one (void)
     DRILL (lose_host_during_restart),
     DRILL (restore_during_removal),
     DRILL (recover_during_repair),
+    DRILL (restore_second_task),
     DRILL (interrupt_change),
     DRILL (change_addresses),
     DRILL (change_keys),

@@ -96,16 +96,19 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 }
 
 /* Does a repair of the cluster only do what the task on HOST would do?  That
- * task may wait for the logins that the repair restores.
+ * task may wait for the logins that the repair restores.  An interrupted repair
+ * leaves a second task, and the two must not wait for each other.
  */
 static bool
 repairs_with_same_files (const struct apply *apply,
                          const struct apply_host *host)
 {
   const struct change *change = apply->change;
+  bool repairs = change->request.is_cluster &&
+    change->request.kind == REQUEST_SETUP && change->request.joining == 0;
+  bool continues = conf_is_cluster (apply->pair) && apply->task != NULL;
 
-  return change->request.is_cluster && change->request.kind == REQUEST_SETUP &&
-    change->request.joining == 0 &&
+  return (repairs || continues) &&
     json_object_size (json_object_get (host->survey, "files")) == 0;
 }
 
