@@ -47,6 +47,26 @@ status_of (const struct work *work, int node)
   return json_object_get (work->volume.entries[node], "status");
 }
 
+/* Returns a copy of APPLY for the survey of one volume.  The surveys of all
+ * volumes stay as they are.
+ */
+static struct apply
+copy_without_surveys (const struct apply *apply)
+{
+  struct apply copy = *apply;
+
+  for (size_t i = 0; i < copy.host_count; i++)
+    copy.hosts[i].survey = NULL;
+  return copy;
+}
+
+static void
+free_surveys (struct apply *copy)
+{
+  apply_foreach (host, copy)
+    json_decref (host->survey);
+}
+
 /* ---------------------------------------------------------------- waiting */
 
 /* Does only an operator get the node with STATUS back in sync? */
@@ -111,6 +131,33 @@ may_timer_interfere (const struct change *change)
   return change->request.is_cluster && !lock_is_held (&change->pair_lock);
 }
 
+static bool
+uses_two_etcds (const struct apply_volume *volume)
+{
+  return new_etcd_is_pending (volume->entries[OWN_NODE]) !=
+    new_etcd_is_pending (volume->entries[PEER_NODE]);
+}
+
+/* A crash or a rename restarts a node, which then uses the new etcd.  Its key
+ * is reserved there, so a resync never ends.
+ */
+static bool
+has_moved_meanwhile (const struct work *work)
+{
+  if (!new_etcd_any_is_pending (&work->volume))
+    return false;
+  struct apply copy = copy_without_surveys (work->apply);
+  bool has_moved = false;
+
+  if (step_survey (&copy, work->name)) {
+    struct apply_volume now = survey_find_nodes (&copy, work->name);
+
+    has_moved = uses_two_etcds (&now);
+  }
+  free_surveys (&copy);
+  return has_moved;
+}
+
 /* Waits until the copies are in sync.  A new copy must have the snapshots too.
  * Returns false after printing an error.
  */
@@ -118,6 +165,7 @@ static bool
 wait_in_sync (const struct work *work)
 {
   uint64_t until_ms = clock_ms () + CONNECT_MS, snapshots = 0;
+  uint64_t survey_ms = until_ms;
   const struct change *change = work->apply->change;
   struct progress progress = { .since_ms = 0 };
   unsigned refusals = 0;
@@ -137,6 +185,11 @@ wait_in_sync (const struct work *work)
     if ((in_sync && snapshots == 0) || needs_operator (status) ||
         clock_ms () > until_ms || refusals == PROMOTIONS)
       break;
+    if (clock_ms () > survey_ms) {
+      if (has_moved_meanwhile (work))
+        break;
+      survey_ms = clock_ms () + CONNECT_MS;
+    }
     refusals += !confirm_copy (work, status);
     progress_show_waiting (&progress, status);
     json_decref (status);
@@ -345,8 +398,7 @@ check_volume (const struct work *work)
 static bool
 resync_needs_change (const struct work *work)
 {
-  if (new_etcd_is_pending (work->volume.entries[OWN_NODE]) !=
-      new_etcd_is_pending (work->volume.entries[PEER_NODE]))
+  if (uses_two_etcds (&work->volume))
     return true;
   for (int node = 0; node < CONF_NODES; node++) {
     const json_t *arbiter = json_object_get (status_of (work, node), "arbiter");
@@ -448,16 +500,13 @@ converge (struct work *work)
 enum converge_result
 converge_volume (struct apply *apply, const char *name)
 {
-  /* The surveys of all volumes stay as they are. */
-  struct apply own = *apply;
+  struct apply own = copy_without_surveys (apply);
   struct work work = { .apply = &own, .name = name };
   enum converge_result result = CONVERGE_FAILED;
   CLEANUP_CLOSE int lock = task_lock (name, true);
 
   if (lock == -1)
     return CONVERGE_DEGRADED;
-  for (size_t i = 0; i < own.host_count; i++)
-    own.hosts[i].survey = NULL;
   if (step_survey (&own, name)) {
     work.volume = survey_find_nodes (&own, name);
     /* The volume may have been deleted since the plan was shown. */
@@ -466,8 +515,7 @@ converge_volume (struct apply *apply, const char *name)
       ? CONVERGE_DONE
       : converge (&work);
   }
-  apply_foreach (host, &own)
-    json_decref (host->survey);
+  free_surveys (&own);
   apply->peer_is_lost = own.peer_is_lost;
   apply->previous_etcd = own.previous_etcd;
   free (work.control);
