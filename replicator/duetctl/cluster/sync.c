@@ -748,6 +748,10 @@ sync_host (struct cluster *cluster)
   spares_collect (cluster);
   json_auto_t *errors = sync_volumes (cluster);
 
+  if (cluster->record == NULL)
+    return fail_advising (NULL, ADVISE ({ ADVICE_START_HOSTS, "" }),
+                          "the cluster's record can no longer be read.  See: "
+                          "duetctl list.");
   complete_volumes (cluster);
   return cluster->record != NULL && report_send (cluster) ? json_incref (errors)
                                                           : NULL;
