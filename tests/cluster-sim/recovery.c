@@ -205,6 +205,18 @@ act_by_hand (const json_t *problem, const json_t *step)
     host->trouble_ends_ms[PORTS_CLOSED] = 0;
 }
 
+/* PLACE is HOST:FILE.  A host that is behind may still use that file. */
+static void
+move_leftover (const char *place)
+{
+  const char *file = strchr (place, ':') + 1;
+  struct host *host = world_find_host (
+    files_text ("%.*s", (int) (file - 1 - place), place));
+
+  if (host->is_on && host->followed == number_at (world.record, "revision"))
+    delete_by_hand (host, file);
+}
+
 /* Follows the problems that "duetctl list" shows on HOST. */
 static void
 follow_problems (struct host *host)
@@ -217,6 +229,8 @@ follow_problems (struct host *host)
            text_at (problem, "text"));
     list_foreach (step, json_object_get (problem, "advice")) {
       act_by_hand (problem, step);
+      if (text_is (step, "id", "move-leftover"))
+        move_leftover (text_at (step, "about"));
       json_array_append (advice, step);
     }
   }

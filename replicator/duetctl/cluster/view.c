@@ -255,6 +255,26 @@ explain_refusal (const struct cluster *cluster,
     : texts[refusal];
 }
 
+/* WANTED is as for view_choose. */
+static json_t *
+advise_place (const struct cluster *cluster, const struct place_volume *volume,
+              int wanted)
+{
+  const json_t *entry = cluster_entry (cluster, volume->key);
+
+  for (int i = 0; entry != NULL && i < cluster->view.host_count; i++) {
+    if ((wanted != NO_HOST && i != wanted) ||
+        place_check (&cluster->view, volume, i) != PLACE_BLOCKED)
+      continue;
+    CLEANUP_FREE char *file = volume_file_in_pool (
+      text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+
+    return ADVISE ({ ADVICE_MOVE_LEFTOVER,
+                     files_text ("%s:%s", view_name (cluster, i), file) });
+  }
+  return ADVISE ({ ADVICE_FREE_POOL, "" });
+}
+
 int
 view_choose (const struct cluster *cluster, const struct place_volume *volume,
              int wanted)
@@ -270,6 +290,6 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
       format_append (&reasons, "%s %s %s", reasons != NULL ? "," : "",
                      view_name (cluster, i),
                      explain_refusal (cluster, volume, i));
-  return fail_advising (NO_HOST, ADVISE ({ ADVICE_FREE_POOL, "" }),
+  return fail_advising (NO_HOST, advise_place (cluster, volume, wanted),
                         "there is no place for the copy:%s.", reasons);
 }

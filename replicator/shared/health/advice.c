@@ -71,6 +71,10 @@ static const struct {
   [ADVICE_MOVE_FILES] = { "move-files",
                           "Delete it with its metadata, or move it away",
                           NULL },
+  [ADVICE_MOVE_LEFTOVER] = { "move-leftover",
+                             "If no volume uses $, move it away with its "
+                             "metadata and snapshots",
+                             NULL },
   [ADVICE_TRUST_NAMES] = { "trust-names",
                            "If no volume was renamed or deleted while this "
                            "host was away, you can run",
