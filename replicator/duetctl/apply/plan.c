@@ -59,6 +59,20 @@ loses_key (const struct apply *apply, const json_t *volume)
   return false;
 }
 
+/* May an interrupted command have stopped or changed the OTHER node? */
+static bool
+is_continued (const struct apply *apply, const json_t *other)
+{
+  bool is_cluster = conf_is_cluster (apply->pair);
+
+  /* In a cluster, that node may be the blank target of a rebuild. */
+  if (is_true (apply->hosts[0].survey, "applying"))
+    return is_cluster || is_true (other, "has_copy");
+  /* A host of a cluster may have missed the move of its peer. */
+  return is_cluster && is_true (other, "has_copy") && is_true (other, "runs") &&
+    !survey_changes_arbiter (other);
+}
+
 static bool
 check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 {
@@ -67,19 +81,14 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
                                         "peer");
   bool is_connected = is_true (peer, "connected");
-  /* An interrupted command may have stopped or changed the other node. */
-  bool is_continued = is_true (other, "has_copy") &&
-    (is_true (apply->hosts[0].survey, "applying") ||
-     /* A host of a cluster may have missed the move of its peer. */
-     (conf_is_cluster (apply->pair) && is_true (other, "runs") &&
-      !survey_changes_arbiter (other)));
 
   if (loses_key (apply, volume))
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
               name, here);
-  else if (survey_changes_arbiter (volume) && !is_connected && !is_continued &&
-           !apply->has_new_addresses && !apply->has_lost_etcd)
+  else if (survey_changes_arbiter (volume) && !is_connected &&
+           !is_continued (apply, other) && !apply->has_new_addresses &&
+           !apply->has_lost_etcd)
     complain ("%s: the arbiter can change only while the nodes are connected.  "
               "Undo that change in pair.conf until they are.",
               name);
