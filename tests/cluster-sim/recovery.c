@@ -205,7 +205,7 @@ act_by_hand (const json_t *problem, const json_t *step)
     host->trouble_ends_ms[PORTS_CLOSED] = 0;
 }
 
-/* PLACE is HOST:FILE.  A host that is behind may still use that file. */
+/* PLACE is HOST:FILE.  The advice applies only if no volume uses that file. */
 static void
 move_leftover (const char *place)
 {
@@ -213,6 +213,9 @@ move_leftover (const char *place)
   struct host *host = world_find_host (
     files_text ("%.*s", (int) (file - 1 - place), place));
 
+  for (int i = 0; i < NODES_MAX; i++)
+    if (host->nodes[i] != NULL && is_word (host->nodes[i]->file, file))
+      return;
   if (host->is_on && host->followed == number_at (world.record, "revision"))
     delete_by_hand (host, file);
 }
