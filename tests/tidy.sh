@@ -224,7 +224,7 @@ complain_lines < <(
 complain_lines < <(
   tests/sim/planted.py tests/sim/mutants.txt replicator/node/core/{,*/}*.c \
     replicator/{shared/{format,nbd},proxy/core,duetctl/{decide,cluster}}/*.c \
-    replicator/duetctl/change/change.c)
+    replicator/duetctl/{change/change,apply/{new-etcd,plan}}.c)
 
 # ----------------------------------------------------------------- pure
 
