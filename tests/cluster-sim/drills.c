@@ -455,6 +455,7 @@ restore_during_removal (struct node *node)
   while (!removal->is_done && quorum_exists (previous) &&
          etcd_model_key (previous, id)->gen.epoch != 0)
     process_sleep (1);
+  require (!removal->is_done, "data: a volume keeps its key in two etcds");
   /* The command deletes this file in its last step. */
   const char *file = files_text ("/etc/duet/witness-%s.pem", previous->id);
 
