@@ -59,6 +59,20 @@ supersede_last_good_block (struct node *node)
   supersede (node);
 }
 
+/* A host misses a rebuild and a rename, and its node cannot start again. */
+static void
+rename_broken_copy (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+  const struct model_volume *volume = node->volume;
+  CLEANUP_FREE char *file = strdup (node->file);
+
+  world_cut_power (host, 2 * REBUILD_MS);
+  disk_remove (host->disk, file);
+  process_sleep (REBUILD_MS);
+  command_await (command (other, "rename %s renamed", volume->name));
+}
+
 /* The peer is restored from a backup, and serves old data. */
 static void
 supersede_newest_write (struct node *node)
@@ -602,6 +616,7 @@ drills_run_one (void)
     DRILL (supersede_last_snapshot),
     DRILL (supersede_last_good_block),
     DRILL (supersede_newest_write),
+    DRILL (rename_broken_copy),
     DRILL (lose_source_of_rebuild),
     DRILL (move_with_bad_block),
     DRILL (move_onto_faulty_disk),

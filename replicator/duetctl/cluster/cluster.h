@@ -250,9 +250,9 @@ int sync_lock (void);
  * each volume that has failed.
  */
 json_t *sync_volumes (struct cluster *cluster);
-/* Writes the VOLUME.conf of KEY, with a placement= for HOSTS and SERIAL. */
+/* Writes NAME.conf for KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
-                      json_t *hosts, uint64_t serial);
+                      const char *name, json_t *hosts, uint64_t serial);
 /* Returns the VOLUME.conf of NAME without that line. */
 json_t *sync_read_settings (const char *name);
 /* Calls restart_prepare for the file that sync_write_conf would write. */

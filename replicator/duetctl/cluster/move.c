@@ -263,7 +263,8 @@ stop_node (struct move *move, json_t **ranges)
     return fail_with (false, "%s: its move was cancelled.", move->name);
   if (!reach_keeper (move) || (ranges != NULL && !check_source (move)))
     return false;
-  if (!sync_write_conf (move->cluster, move->change.key, entry_hosts (entry),
+  if (!sync_write_conf (move->cluster, move->change.key,
+                        text_at (entry, "name"), entry_hosts (entry),
                         move->change.serial) ||
       !pause_link (move))
     return false;

@@ -176,7 +176,7 @@ replace_commit (struct cluster *cluster, struct replacement *change)
   if (!sync_prepare_restart (cluster, change->key, hosts, change->serial))
     return false;
   json_auto_t *keeper = spare_answers_describe_keeper (name);
-  bool restarted = sync_write_conf (cluster, change->key, hosts,
+  bool restarted = sync_write_conf (cluster, change->key, name, hosts,
                                     change->serial) &&
     units_run_job ("restart", "duet", name);
 

@@ -57,11 +57,11 @@ sync_read_settings (const char *name)
 
 /* Only a new file gets the record's text.  volume-text.c updates the others. */
 static char *
-format_conf (const struct cluster *cluster, const char *key, json_t *hosts,
-             uint64_t serial)
+format_conf (const struct cluster *cluster, const char *key, const char *name,
+             json_t *hosts, uint64_t serial)
 {
   const json_t *entry = cluster_entry (cluster, key);
-  const char *name = text_at (entry, "name"), *before = "placement=";
+  const char *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *own = conf != NULL ? sync_read_settings (name) : NULL;
   char *text = format_text (
@@ -78,13 +78,12 @@ format_conf (const struct cluster *cluster, const char *key, json_t *hosts,
 }
 
 bool
-sync_write_conf (const struct cluster *cluster, const char *key, json_t *hosts,
-                 uint64_t serial)
+sync_write_conf (const struct cluster *cluster, const char *key,
+                 const char *name, json_t *hosts, uint64_t serial)
 {
-  const char *name = text_at (cluster_entry (cluster, key), "name");
   json_auto_t *task = json_object ();
   CLEANUP_FREE char *path = conf_path (name);
-  CLEANUP_FREE char *text = format_conf (cluster, key, hosts, serial);
+  CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
   return path != NULL && task_write (name, TASK_PLACE, task) &&
     conf_files_write (path, text);
@@ -95,40 +94,19 @@ sync_prepare_restart (const struct cluster *cluster, const char *key,
                       json_t *hosts, uint64_t serial)
 {
   const char *name = text_at (cluster_entry (cluster, key), "name");
-  CLEANUP_FREE char *text = format_conf (cluster, key, hosts, serial);
+  CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
   return restart_prepare (name, name, text);
 }
 
-/* ---------------------------------------------------------- names that end */
+/* --------------------------------------------------------------- one volume */
 
-static bool
-remove_volume (const struct cluster *cluster, const struct volume *volume,
-               const char *key)
-{
-  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-  bool erases = spares_may_erase (cluster, key, volume->conf, file);
-
-  task_end (volume->name, TASK_PLACE);
-  restart_end (volume->name);
-  if (!conf_is_elsewhere (volume->conf))
-    return delete_here (volume->name, file, erases) == EXIT_OK;
-  return units_stop (volume->name) &&
-    delete_default_proxy_state (volume->name) &&
-    files_save (volume->conf->path, NULL);
-}
-
-/* A client that waits for the proxy means the volume that has the name now.
- * Its connection is closed, because it would count as a client of this volume.
- */
-static bool
-drop_waiting_clients (const char *name)
-{
-  return units_is_active (PROXY_UNIT (name)) ||
-    clients_count_here (name) == 0 ||
-    (units_stop_if_active (SOCKET_UNIT (name)) &&
-     units_run_job ("stop", "duetproxy", name));
-}
+struct own {
+  struct cluster *cluster;
+  const char *key, *name, *file;
+  const json_t *entry;
+  struct place_local local;
+};
 
 static bool
 refuse_leftover (const char *file)
@@ -147,22 +125,6 @@ check_rename_ended (const char *name)
                     "%s: an earlier rename of a volume with this name is not "
                     "complete.  The next run continues it.",
                     name);
-}
-
-/* If VOLUME has its data and metadata, the files of NAME are not its own. */
-static bool
-check_new_name (const struct volume *volume, const char *name)
-{
-  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-  CLEANUP_FREE char *next = volume_file (name, volume->conf);
-
-  if (file == NULL || next == NULL || strcmp (file, next) == 0 ||
-      is_volume (name) || conf_is_elsewhere (volume->conf))
-    return true;
-  if (files_exists (file) && files_exists (files_text ("%s.duet", file)) &&
-      copy_files_exist (next))
-    return refuse_leftover (next);
-  return true;
 }
 
 /* Renames the files that a move or an import has filled to FILE. */
@@ -188,166 +150,6 @@ sync_awaits_files (const char *name, const struct volume_conf *conf)
   return copy_files_exist (copy_spare_path (
     conf, entry, id_text (conf->key, key), conf->serial, COPY_NEW));
 }
-
-/* Without the arrived files, the rename of VOLUME would start a blank node. */
-static bool
-finish_arrival (const struct cluster *cluster, const struct volume *volume,
-                const char *key)
-{
-  const json_t *entry = cluster_entry (cluster, key);
-  uint64_t since = number_at (entry_hosts (entry), cluster->me);
-  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-
-  if (!task_exists (volume->name, TASK_PLACE) ||
-      conf_is_elsewhere (volume->conf) || volume->conf->serial < since)
-    return true;
-  return take_arrived_files (cluster, key, file);
-}
-
-/* Two volumes may have swapped their names while this host was away.  Then the
- * first one takes its key as a name, until the next pass.
- */
-static bool
-follow_name (const struct cluster *cluster, const struct volume *volume,
-             const char *key)
-{
-  const char *name = text_at (cluster_entry (cluster, key), "name");
-  struct volume_request request = {
-    .name = volume->name,
-    .new_name = is_volume (name) && strcmp (volume->name, key) != 0 ? key
-                                                                    : name,
-    .second = true,
-  };
-
-  if (cluster_entry (cluster, key) == NULL)
-    return remove_volume (cluster, volume, key);
-  if (!finish_arrival (cluster, volume, key))
-    return false;
-  if (!check_rename_ended (request.new_name))
-    return false;
-  if (!check_new_name (volume, request.new_name))
-    return false;
-  /* If the rename is undone, start_units must check the former name. */
-  json_auto_t *task = json_object ();
-
-  if (!task_write (volume->name, TASK_PLACE, task) ||
-      !drop_waiting_clients (volume->name))
-    return false;
-  if (has_key (entry_hosts (cluster_entry (cluster, key)), cluster->me) &&
-      !restart_prepare (volume->name, request.new_name, NULL))
-    return false;
-  int status = rename_volume (&request);
-
-  restart_end (request.new_name);
-  if (status == EXIT_OK)
-    task_end (volume->name, TASK_PLACE);
-  return status == EXIT_OK;
-}
-
-/* An interrupted rename of NAME has left its task, and perhaps files of both
- * names.  If the new name has its units, clients may use it already, so that
- * rename counts.  Otherwise it is undone, and follow_name begins again.
- */
-static bool
-finish_rename (const char *name, const char *new_name)
-{
-  json_auto_t *task = json_object ();
-
-  if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
-    return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
-  if (!task_write (new_name, TASK_PLACE, task))
-    return false;
-  task_end (name, TASK_RENAME);
-  return !task_exists (name, TASK_RENAME);
-}
-
-static void
-finish_renames (const struct cluster *cluster, json_t *errors)
-{
-  json_auto_t *names = task_list (TASK_RENAME);
-
-  list_foreach (one, names) {
-    const char *name = json_string_value (one);
-    json_auto_t *task = task_read (name, TASK_RENAME);
-    const char *new_name = text_at (task, "new_name");
-    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-      is_volume (name) ? name : new_name);
-
-    if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
-      note_error (cluster, errors, id_text (conf->key, (char[ID_TEXT]){ "" }));
-  }
-}
-
-/* An interruption can leave the task of a name that has no VOLUME.conf. */
-static void
-end_orphaned_tasks (void)
-{
-  json_auto_t *names = task_list (TASK_PLACE);
-
-  list_foreach (one, names) {
-    const char *name = json_string_value (one);
-
-    if (!is_volume (name) && !task_exists (name, TASK_RENAME))
-      task_end (name, TASK_PLACE);
-  }
-}
-
-/* The invalid VOLUME.conf of NAME may belong to a volume with a new name.  That
- * volume waits, because it would get a second file.
- */
-static void
-hold_back_rename (const struct cluster *cluster, const char *name,
-                  json_t *errors)
-{
-  CLEANUP_FREE char *path = conf_path (name);
-  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
-
-  if (text == NULL)
-    return;
-  object_foreach (key, entry, cluster_volumes (cluster)) {
-    if (is_volume (text_at (entry, "name")) ||
-        strstr (json_string_value (text), files_text ("/%s.", key)) == NULL)
-      continue;
-    complain ("%s cannot get its new name %s, because %s is invalid.  See: "
-              "duetctl check %s",
-              name, text_at (entry, "name"), path, name);
-    note_error (cluster, errors, key);
-  }
-}
-
-/* Returns true if a volume had to be deleted or renamed. */
-static bool
-follow_names (const struct cluster *cluster, json_t *errors)
-{
-  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  char key[ID_TEXT];
-  bool any = false;
-
-  volumes_list (&volumes);
-  for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume *volume = &volumes.list[i];
-
-    if (volume->conf == NULL)
-      hold_back_rename (cluster, volume->name, errors);
-    if (volume->conf == NULL || volume->conf->key == 0 ||
-        has_key (errors, id_text (volume->conf->key, key)) ||
-        text_is (cluster_entry (cluster, key), "name", volume->name))
-      continue;
-    any = true;
-    if (!follow_name (cluster, volume, key))
-      note_error (cluster, errors, key);
-  }
-  return any;
-}
-
-/* --------------------------------------------------------------- one volume */
-
-struct own {
-  struct cluster *cluster;
-  const char *key, *name, *file;
-  const json_t *entry;
-  struct place_local local;
-};
 
 static bool
 set_aside (const struct own *own)
@@ -514,11 +316,13 @@ carry_out (const struct own *own, unsigned steps)
     set_aside (own);
   if ((steps & PLACE_CONFIGURE) != 0 &&
       (!check_place (own) ||
-       !sync_write_conf (own->cluster, own->key, entry_hosts (own->entry),
-                         own->local.serial)))
+       !sync_write_conf (own->cluster, own->key, own->name,
+                         entry_hosts (own->entry), own->local.serial)))
     return false;
-  return own->local.is_moving || !task_exists (own->name, TASK_PLACE) ||
-    start_units (own);
+  /* The units of a former name must not start. */
+  if (own->local.is_moving || !text_is (own->entry, "name", own->name))
+    return true;
+  return !task_exists (own->name, TASK_PLACE) || start_units (own);
 }
 
 static bool
@@ -590,6 +394,235 @@ follow_volume (struct cluster *cluster, const char *key)
   /* Another host may have renamed or moved the volume meanwhile. */
   return cluster_update (cluster, cancel_change, &own);
 }
+
+/* ---------------------------------------------------------- names that end */
+
+static bool
+remove_volume (const struct cluster *cluster, const struct volume *volume,
+               const char *key)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  bool erases = spares_may_erase (cluster, key, volume->conf, file);
+
+  task_end (volume->name, TASK_PLACE);
+  restart_end (volume->name);
+  if (!conf_is_elsewhere (volume->conf))
+    return delete_here (volume->name, file, erases) == EXIT_OK;
+  return units_stop (volume->name) &&
+    delete_default_proxy_state (volume->name) &&
+    files_save (volume->conf->path, NULL);
+}
+
+/* A client that waits for the proxy means the volume that has the name now.
+ * Its connection is closed, because it would count as a client of this volume.
+ */
+static bool
+drop_waiting_clients (const char *name)
+{
+  return units_is_active (PROXY_UNIT (name)) ||
+    clients_count_here (name) == 0 ||
+    (units_stop_if_active (SOCKET_UNIT (name)) &&
+     units_run_job ("stop", "duetproxy", name));
+}
+
+/* If VOLUME has its data and metadata, the files of NAME are not its own. */
+static bool
+check_new_name (const struct volume *volume, const char *name)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  CLEANUP_FREE char *next = volume_file (name, volume->conf);
+
+  if (file == NULL || next == NULL || strcmp (file, next) == 0 ||
+      is_volume (name) || conf_is_elsewhere (volume->conf))
+    return true;
+  if (files_exists (file) && files_exists (files_text ("%s.duet", file)) &&
+      copy_files_exist (next))
+    return refuse_leftover (next);
+  return true;
+}
+
+/* Without the arrived files, the rename of VOLUME would start a blank node. */
+static bool
+finish_arrival (const struct cluster *cluster, const struct volume *volume,
+                const char *key)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  uint64_t since = number_at (entry_hosts (entry), cluster->me);
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+
+  if (!task_exists (volume->name, TASK_PLACE) ||
+      conf_is_elsewhere (volume->conf) || volume->conf->serial < since)
+    return true;
+  return take_arrived_files (cluster, key, file);
+}
+
+/* A rename restarts the node, but that of a superseded copy may never start
+ * again.  So this copy is set aside first.  Updates VOLUME->conf.
+ */
+static bool
+give_up_superseded (struct cluster *cluster, struct volume *volume,
+                    const char *key)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  struct own own = {
+    .cluster = cluster,
+    .key = key,
+    .name = volume->name,
+    .file = file,
+    .entry = cluster_entry (cluster, key),
+  };
+
+  own.local = describe (&own, volume->conf);
+  unsigned steps = place_steps (&own.local);
+
+  /* With an unlisted host, VOLUME.conf would be invalid for the rename. */
+  if ((steps & PLACE_SET_ASIDE) == 0 || find_unlisted_host (&own) != NULL)
+    return true;
+  if (!carry_out (&own, steps))
+    return false;
+  conf_free (volume->conf);
+  volume->conf = conf_files_read (volume->name);
+  return volume->conf != NULL;
+}
+
+/* Two volumes may have swapped their names while this host was away.  Then the
+ * first one takes its key as a name, until the next pass.
+ */
+static bool
+follow_name (struct cluster *cluster, struct volume *volume, const char *key)
+{
+  const char *name = text_at (cluster_entry (cluster, key), "name");
+  struct volume_request request = {
+    .name = volume->name,
+    .new_name = is_volume (name) && strcmp (volume->name, key) != 0 ? key
+                                                                    : name,
+    .second = true,
+  };
+
+  if (cluster_entry (cluster, key) == NULL)
+    return remove_volume (cluster, volume, key);
+  if (!give_up_superseded (cluster, volume, key))
+    return false;
+  if (!finish_arrival (cluster, volume, key))
+    return false;
+  if (!check_rename_ended (request.new_name))
+    return false;
+  if (!check_new_name (volume, request.new_name))
+    return false;
+  /* If the rename is undone, start_units must check the former name. */
+  json_auto_t *task = json_object ();
+
+  if (!task_write (volume->name, TASK_PLACE, task) ||
+      !drop_waiting_clients (volume->name))
+    return false;
+  if (has_key (entry_hosts (cluster_entry (cluster, key)), cluster->me) &&
+      !restart_prepare (volume->name, request.new_name, NULL))
+    return false;
+  int status = rename_volume (&request);
+
+  restart_end (request.new_name);
+  if (status == EXIT_OK)
+    task_end (volume->name, TASK_PLACE);
+  return status == EXIT_OK;
+}
+
+/* An interrupted rename of NAME has left its task, and perhaps files of both
+ * names.  If the new name has its units, clients may use it already, so that
+ * rename counts.  Otherwise it is undone, and follow_name begins again.
+ */
+static bool
+finish_rename (const char *name, const char *new_name)
+{
+  json_auto_t *task = json_object ();
+
+  if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
+    return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
+  if (!task_write (new_name, TASK_PLACE, task))
+    return false;
+  task_end (name, TASK_RENAME);
+  return !task_exists (name, TASK_RENAME);
+}
+
+static void
+finish_renames (const struct cluster *cluster, json_t *errors)
+{
+  json_auto_t *names = task_list (TASK_RENAME);
+
+  list_foreach (one, names) {
+    const char *name = json_string_value (one);
+    json_auto_t *task = task_read (name, TASK_RENAME);
+    const char *new_name = text_at (task, "new_name");
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
+      is_volume (name) ? name : new_name);
+
+    if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
+      note_error (cluster, errors, id_text (conf->key, (char[ID_TEXT]){ "" }));
+  }
+}
+
+/* An interruption can leave the task of a name that has no VOLUME.conf. */
+static void
+end_orphaned_tasks (void)
+{
+  json_auto_t *names = task_list (TASK_PLACE);
+
+  list_foreach (one, names) {
+    const char *name = json_string_value (one);
+
+    if (!is_volume (name) && !task_exists (name, TASK_RENAME))
+      task_end (name, TASK_PLACE);
+  }
+}
+
+/* The invalid VOLUME.conf of NAME may belong to a volume with a new name.  That
+ * volume waits, because it would get a second file.
+ */
+static void
+hold_back_rename (const struct cluster *cluster, const char *name,
+                  json_t *errors)
+{
+  CLEANUP_FREE char *path = conf_path (name);
+  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
+
+  if (text == NULL)
+    return;
+  object_foreach (key, entry, cluster_volumes (cluster)) {
+    if (is_volume (text_at (entry, "name")) ||
+        strstr (json_string_value (text), files_text ("/%s.", key)) == NULL)
+      continue;
+    complain ("%s cannot get its new name %s, because %s is invalid.  See: "
+              "duetctl check %s",
+              name, text_at (entry, "name"), path, name);
+    note_error (cluster, errors, key);
+  }
+}
+
+/* Returns true if a volume had to be deleted or renamed. */
+static bool
+follow_names (struct cluster *cluster, json_t *errors)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  char key[ID_TEXT];
+  bool any = false;
+
+  volumes_list (&volumes);
+  for (size_t i = 0; i < volumes.count; i++) {
+    struct volume *volume = &volumes.list[i];
+
+    if (volume->conf == NULL)
+      hold_back_rename (cluster, volume->name, errors);
+    if (volume->conf == NULL || volume->conf->key == 0 ||
+        has_key (errors, id_text (volume->conf->key, key)) ||
+        text_is (cluster_entry (cluster, key), "name", volume->name))
+      continue;
+    any = true;
+    if (!follow_name (cluster, volume, key))
+      note_error (cluster, errors, key);
+  }
+  return any;
+}
+
+/* -------------------------------------------------------------- all volumes */
 
 static void
 note_changes (struct cluster *cluster, const json_t *stored)
