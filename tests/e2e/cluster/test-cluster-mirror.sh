@@ -13,7 +13,10 @@ succeeds alpha create vm-1-disk-1 16M --to=beta,gamma
 does alpha vm-1-disk-0 'write -P 1 0 4M'
 does alpha vm-1-disk-1 'write -P 2 0 4M'
 succeeds alpha create lost 4M --to=alpha,beta
-echo resync-rate=7M >> "$(root_of alpha)/etc/duet/lost.conf"
+# The timer of any host may send the last round, with that host's settings.
+for host in alpha beta gamma; do
+  echo resync-rate=7M >> "$(root_of $host)/etc/duet/lost.conf"
+done
 succeeds gamma mirror add offsite --to=delta
 succeeds gamma mirror sync offsite
 does alpha vm-1-disk-0 'write -P 3 0 64k'
