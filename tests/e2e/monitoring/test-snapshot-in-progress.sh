@@ -6,11 +6,16 @@
 . tests/e2e/lib/volume-functions.sh
 
 add_preload slow-sync
-for node in a b; do
-  SLOW_SYNC_FILE=$dir/$node.delay start_node $node dead=300000
-done
-wait_insync
-choose_primary a
+
+start_pair ()
+{
+  local node
+  for node in a b; do
+    SLOW_SYNC_FILE=$dir/$node.delay start_node $node dead=300000
+  done
+  wait_insync
+  choose_primary a
+}
 
 # begin SLOW NODE COUNT COMMAND...: starts a snapshot COMMAND at NODE while the
 # disk of node SLOW hangs.  Waits until the other node has COUNT snapshots.
@@ -39,11 +44,19 @@ is_silent ()
 }
 
 # The node that gets the command prepares its files first, and deletes last.
-is_silent b a 1 create monday
-is_silent a b 2 create tuesday
-is_silent a a 1 delete monday
-is_silent b b 0 delete tuesday
+# After a deletion, both nodes write their index again in the background.  If
+# that write hung, the next command would not begin.  So each case gets a new
+# pair.
+for node in a b; do
+  start_pair
+  is_silent "$(peer_of $node)" $node 1 create monday
+  is_silent $node $node 0 delete monday
+  stop_node a
+  stop_node b
+  rm -r "$dir"/[ab].img*
+done
 
+start_pair
 begin a b 1 create wednesday
 kill_node a
 wait_for 30 '[ "$(node_status b .snapshots.one_copy_names)" = wednesday ]'
