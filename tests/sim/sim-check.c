@@ -640,22 +640,35 @@ check_local (struct sim *sim, struct node *node,
               'A' + node->index);
 }
 
+/* NODE says that its copy was restored.  The header of write-counter.c explains
+ * the one case in which that may be wrong.
+ */
+static void
+check_restore_report (struct sim *sim, const struct node *node)
+{
+  bool is_excused = node->disk.count.own == 0 &&
+    sim->nodes[1 - node->index].said_failed;
+
+  if (!sim->spoilt && !is_excused)
+    sim_fail (sim, "%c reports a restore, but no copy was restored or changed",
+              'A' + node->index);
+}
+
 static void
 check_send (struct sim *sim, struct node *node,
             const struct core_action *action)
 {
   if (action->frame.type == WIRE_BYE)
     node->accuses = action->frame.arg == WIRE_BYE_PROTOCOL;
-  if (action->frame.type == WIRE_BYE && action->frame.arg == WIRE_BYE_AHEAD &&
-      !sim->spoilt)
-    sim_fail (sim, "%c reports a restore, but no copy was restored or changed",
-              'A' + node->index);
+  if (action->frame.type == WIRE_BYE && action->frame.arg == WIRE_BYE_AHEAD)
+    check_restore_report (sim, node);
   if (action->frame.type != WIRE_HELLO_FRAME)
     return;
   if (node->local_writes > 0)
     sim_fail (sim, "I8: %c says hello while %u of its own writes run",
               'A' + node->index, node->local_writes);
   node->hello_out = true;
+  node->said_failed |= gen_is_intact (core_record (node->core));
 }
 
 /* Both are the same program, and what the network has changed is dropped

@@ -322,6 +322,7 @@ struct node {
   struct gen_id gen_before;
   uint64_t size;       /* that counted after the last step */
   bool hello_out;      /* sent, decision not seen yet */
+  bool said_failed;    /* a hello has described a failed, but intact copy */
   bool accuses;        /* its last BYE: the peer breaks the protocol */
   struct packet *held; /* data frames not named yet */
   struct job *jobs, *jobs_tail;

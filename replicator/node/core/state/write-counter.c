@@ -13,11 +13,14 @@
  *
  * If a node returns with a lower counter than the peer remembers, the node's
  * copy has lost writes that it once had.  All of its data is then compared.
- * This method has two limits:
+ * This method has three limits:
  *
  *   - Writes of a solo node are not counted.  The dirty bits of their regions
  *     stay set until the nodes reconnect.
  *   - A restore to the last second before both nodes stopped is not detected.
+ *   - A new node that dies before it saves its first counter cannot be told
+ *     from one that was restored to that time.  If the peer's copy has failed
+ *     but is intact, the node reports a restore, and that copy is kept.
  *
  * Clones of a node start with the same counter.  To tell them apart, a node
  * adds a small number to its counter at the start of each link.  Each process
