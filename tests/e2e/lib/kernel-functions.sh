@@ -131,9 +131,11 @@ guest_uri ()
   echo "nbd://10.0.2.2:${nbd_port[$1]}"
 }
 
+# After a failure, the counters and sockets show whether the network works.
 start_guest_proxy ()
 {
-  in_guest "start_proxy $(guest_uri a) $(guest_uri b) $*"
+  in_guest "start_proxy $(guest_uri a) $(guest_uri b) $* ||\
+    { cat /proc/net/dev /proc/net/arp /proc/net/tcp; false; }"
 }
 
 # ------------------------------------------------------------------ work
