@@ -195,6 +195,6 @@ demo-built: all $(TOOLS)
 
 .PHONY: tidy-built
 tidy-built: $(call obj,$(PURE) $(DUETCTL_SRC))
-	@SOURCES='$(SOURCES)' \
+	@SOURCES='$(SOURCES)' MUTABLE='$(PURE) $(CLUSTER_MUTABLE)' \
 	  PURE='$(call obj,$(PURE) replicator/duetctl/mirror/life.c)' \
 	  DUETCTL='$(call obj,$(DUETCTL_SRC))' tests/tidy.sh

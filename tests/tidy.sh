@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # tidy.sh: the house rules that a program can check.  `make tidy` runs it
-# with SOURCES (every .c that the Makefile builds), PURE (the objects of the
-# pure files) and DUETCTL (its objects).  It says all that is wrong, not only
-# the first, and changes nothing.
+# with SOURCES (every .c that the Makefile builds), MUTABLE (those that may have
+# mutants), PURE (the objects of the pure files) and DUETCTL (its objects).  It
+# says all that is wrong, not only the first, and changes nothing.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -221,10 +221,8 @@ complain_lines < <(
 
 # --------------------------------------------------------- planted bugs
 
-complain_lines < <(
-  tests/sim/planted.py tests/sim/mutants.txt replicator/node/core/{,*/}*.c \
-    replicator/{shared/{format,nbd},proxy/core,duetctl/{decide,cluster}}/*.c \
-    replicator/duetctl/{change/change,apply/{new-etcd,plan}}.c)
+# shellcheck disable=SC2086  # a list, split on purpose
+complain_lines < <(tests/sim/planted.py tests/sim/mutants.txt $MUTABLE)
 
 # ----------------------------------------------------------------- pure
 
