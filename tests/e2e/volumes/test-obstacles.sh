@@ -117,13 +117,14 @@ outdated_snapshot ()
     add rule ip wall in tcp sport 7100 drop'
   on_machine alpha systemctl start duet@vm
   refused_at 1 'different snapshots' beta create new 16M --from=snapshot/base@vm
-  on_machine alpha nft delete table ip wall
 
-  # The lock stands for a rollback that still writes.
+  # The lock stands for a rollback that still writes.  The wall stays until the
+  # command waits, because a connected alpha would forward it to beta.
   exec {lock}>> "$alpha/run/duetctl-vm.lock"
   flock "$lock"
   on_machine alpha duetctl snapshot rollback --stop vm {lock}>&- &
   await_waiters vm 1
+  on_machine alpha nft delete table ip wall {lock}>&-
   flock --unlock "$lock"
   wait $! || true
   succeeds alpha delete vm --data --yes
