@@ -507,7 +507,9 @@ cached_pages (const char *path, uint64_t offset, uint64_t length)
 START_TEST (doubtful_cache_is_forgotten)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES] = { 0x0a };
-  const uint64_t region = 4 * MIB, pages = region / 4096;
+  const uint64_t region = 4 * MIB;
+  /* The kernel may reclaim some clean pages at any time. */
+  const uint64_t kept = region / 4096 * 3 / 4;
   struct statfs fs;
 
   must_open (6 * region - 5000);
@@ -518,15 +520,15 @@ START_TEST (doubtful_cache_is_forgotten)
   ck_assert_int_eq (
     store_save_pages (store, 0, 1, page, (struct meta_count){ 0 }), 0);
   reopen ();
-  ck_assert_uint_eq (cached_pages (file, region, region), pages);
+  ck_assert_uint_ge (cached_pages (file, region, region), kept);
   record.data = DATA_FAILED;
   ck_assert_int_eq (store_save_record (store, &record), 0);
   reopen ();
-  ck_assert_uint_eq (cached_pages (file, 0, region), pages);
+  ck_assert_uint_ge (cached_pages (file, 0, region), kept);
   ck_assert_uint_eq (cached_pages (file, region, region), 0);
-  ck_assert_uint_eq (cached_pages (file, 2 * region, region), pages);
+  ck_assert_uint_ge (cached_pages (file, 2 * region, region), kept);
   ck_assert_uint_eq (cached_pages (file, 3 * region, region), 0);
-  ck_assert_uint_eq (cached_pages (file, 4 * region, region), pages);
+  ck_assert_uint_ge (cached_pages (file, 4 * region, region), kept);
   assert_bytes (region, region, 1);
 
   /* Up to the ragged end, where the start looks for signatures. */
