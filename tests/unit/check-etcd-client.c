@@ -290,6 +290,15 @@ START_TEST (a_key_moves_once)
   ck_assert_int_eq (arbiter_transfer (next, NULL, 7), KEY_TRANSFER_NO_KEY);
   ck_assert_int_eq (arbiter_transfer (next, old, 7), KEY_TRANSFER_DONE);
   ck_assert_int_eq (arbiter_transfer (next, NULL, 7), KEY_TRANSFER_DONE);
+  /* The move is not done while the previous key may still be open. */
+  char url[64];
+
+  snprintf (url, sizeof url, "http://127.0.0.1:%u", free_port ());
+  config.etcd.urls = url;
+  struct arbiter *silent = arbiter_new (&config, error, sizeof error);
+
+  ck_assert_int_eq (arbiter_transfer (next, silent, 7), KEY_TRANSFER_UNKNOWN);
+  arbiter_free (silent);
   ck_assert (arbiter_release (next, 7));
   arbiter_read (next, 7, &answer);
   ck_assert (answer.understood && answer.value.gen.id == 4);

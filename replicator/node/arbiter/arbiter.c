@@ -333,8 +333,8 @@ arbiter_transfer (struct arbiter *arbiter, struct arbiter *previous,
   if (etcd_read (arbiter->etcd, key, &present) != ETCD_DONE)
     return KEY_TRANSFER_UNKNOWN;
   if (present.revision != 0 && !is_reserved (&present)) {
-    if (previous != NULL)
-      arbiter_close (previous, volume);
+    if (previous != NULL && !arbiter_close (previous, volume))
+      return KEY_TRANSFER_UNKNOWN;
     return KEY_TRANSFER_DONE;
   }
   if (previous == NULL)
