@@ -45,7 +45,8 @@ start_fragile_node b meta="$dir/b.meta"
 wait_insync
 choose_primary a
 put 7
-[ "$(cached_pages)" -ge 256 ] || fail 'what was written is not in the cache'
+# The kernel may reclaim some of the 256 pages.
+[ "$(cached_pages)" -ge 192 ] || fail 'what was written is not in the cache'
 
 # At the failure itself.
 break_disk b fdatasync
