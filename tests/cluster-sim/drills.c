@@ -510,6 +510,26 @@ recover_during_repair (struct node *node)
   expect_without_command (find_unfrozen_record);
 }
 
+/* etcd begins to refuse writes while a removal fences the dropped copies. */
+static void
+fill_etcd_during_removal (struct node *node)
+{
+  struct model_etcd *previous = world.etcd;
+  struct host *lost = node->host, *other = node->peer->host;
+
+  world_lose_host (lost);
+  struct process *removal = command (other, "host remove %s --force --yes",
+                                     lost->name);
+
+  while (!removal->is_done && !is_true (world.record, "frozen"))
+    process_sleep (1);
+  process_sleep (pick (100));
+  previous->full_until_ms = world.now_ms + FOREVER_MS;
+  if (command_await (removal) != EXIT_OK)
+    command_expect_success (
+      command (other, "host remove %s --force --yes", lost->name));
+}
+
 static void
 kill_repair_with_task (struct host *host)
 {
@@ -639,6 +659,7 @@ drills_run_one (void)
     DRILL (lose_host_during_restart),
     DRILL (restore_during_removal),
     DRILL (recover_during_repair),
+    DRILL (fill_etcd_during_removal),
     DRILL (restore_second_task),
     DRILL (interrupt_change),
     DRILL (change_addresses),

@@ -302,6 +302,23 @@ adopt_volume (const struct job *job, struct model_volume *volume)
   volume->is_moving = false;
 }
 
+/* If the previous etcd keeps running, a dropped copy could take over with it.
+ */
+static void
+check_fenced (const json_t *record)
+{
+  const json_t *move = json_object_get (record, "etcd_move");
+  struct model_etcd *previous = quorum_find (text_at (move, "from"));
+
+  if (!is_true (move, "has_keys"))
+    return;
+  object_foreach (key, entry, json_object_get (record, "volumes"))
+    if (number_at (entry, "serial") == number_at (record, "revision") - 1)
+      require (etcd_model_key (previous, id_at (entry, "id"))->gen.epoch == 0,
+               "data: the dropped copy of %s is not fenced",
+               text_at (entry, "name"));
+}
+
 void
 rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
                     bool is_first)
@@ -319,6 +336,7 @@ rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
     return;
   }
   trace ("NEW ETCD %s", etcd->id);
+  check_fenced (after);
   model_volume_foreach (volume)
     adopt_volume (job, volume);
 }

@@ -90,6 +90,14 @@ etcd_hosts_check (const struct cluster *cluster, json_t *problems)
       "failovers");
 }
 
+/* An etcd with an alarm answers reads, and refuses writes. */
+static bool
+refuses_writes (const struct cluster *cluster)
+{
+  etcd_read (cluster->etcd, CLUSTER_PREFIX, &(struct etcd_value){ .size = 0 });
+  return etcd_write_refusal (cluster->etcd)[0] != '\0';
+}
+
 /* Can the hosts of APPLY keep the present etcd? */
 static bool
 can_keep_etcd (const struct apply *apply)
@@ -105,9 +113,7 @@ can_keep_etcd (const struct apply *apply)
   complain_silence (false);
   if (!is_open || is_true (cluster.record, "frozen"))
     return false;
-  /* An etcd with an alarm answers reads, and refuses writes. */
-  etcd_read (cluster.etcd, CLUSTER_PREFIX, &(struct etcd_value){ .size = 0 });
-  return etcd_write_refusal (cluster.etcd)[0] == '\0' &&
+  return !refuses_writes (&cluster) &&
     members_can_serve (&cluster, apply->pair);
 }
 
@@ -351,18 +357,23 @@ join_all (const struct apply *apply)
 /* A removed host may have returned, and may be in sync again.  It would take
  * over with the etcd of PAIR when its peer restarts without it.
  */
-static void
+static bool
 fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
 {
   char error[CONF_ERROR];
   struct arbiter *arbiter = survey_open_etcd (pair, error, sizeof error);
+  const char *unfenced = NULL;
 
   if (arbiter == NULL)
-    return;
+    return fail_with (false, "%s", error);
   object_foreach (key, entry, json_object_get (record, "volumes"))
-    if (json_object_size (entry_hosts (entry)) == 1 && has_key (entry, "id"))
-      arbiter_close (arbiter, id_at (entry, "id"));
+    if (unfenced == NULL && json_object_size (entry_hosts (entry)) == 1 &&
+        has_key (entry, "id") && !arbiter_close (arbiter, id_at (entry, "id")))
+      unfenced = text_at (entry, "name");
   arbiter_free (arbiter);
+  return unfenced == NULL ||
+    fail_with (false, "%s: etcd has not fenced its copy on the removed host.",
+               unfenced);
 }
 
 /* Ends all changes in the previous etcd, and returns the record for the next.
@@ -381,13 +392,15 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
   complain_silence (false);
   json_auto_t *record = newest_record (apply);
 
+  /* An earlier command may have frozen the record, before an alarm began. */
   *is_intact = is_true (cluster.record, "frozen") &&
-    number_at (cluster.record, "revision") == number_at (record, "revision");
+    number_at (cluster.record, "revision") == number_at (record, "revision") &&
+    !refuses_writes (&cluster);
   json_object_set_new (record, "frozen", json_true ());
   if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact))
     return NULL;
-  if (gives_up && *is_intact)
-    fence_dropped_copies (cluster.pair, record);
+  if (gives_up && *is_intact && !fence_dropped_copies (cluster.pair, record))
+    return NULL;
   /* A task on this host stays, until the command replaces it. */
   json_t *pair = apply->task == NULL ? conf_files_text (apply->pair->path)
                                      : NULL;
