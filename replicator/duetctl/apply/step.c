@@ -8,6 +8,8 @@
 #include "duetctl/host/task.h"
 #include "instance.h"
 
+enum { RELOAD_ATTEMPTS = 10 };
+
 /* Checks that no other volume has the ports of the new file PATH with TEXT.
  * After an interrupted rename, the volume is here under its other name.
  */
@@ -65,6 +67,20 @@ forget_instance (const char *id, bool keeps_file)
   return keeps_file ? instance_remove_member (id) : instance_delete_file (id);
 }
 
+/* A proxy refuses a reload if no node flushes its writes within 2 s.  A node
+ * that has just restarted may not serve yet, and then gets these writes again.
+ */
+static bool
+reload_proxy (const char *name)
+{
+  bool was_silent = complain_silence (true), is_done = false;
+
+  for (int i = 1; i < RELOAD_ATTEMPTS && !is_done; i++)
+    is_done = units_reload_proxy (name);
+  complain_silence (was_silent);
+  return is_done || units_reload_proxy (name);
+}
+
 /* Carries out any STEP but the survey. */
 static bool
 carry_out (const char *step, const json_t *request)
@@ -80,7 +96,7 @@ carry_out (const char *step, const json_t *request)
   if (strcmp (step, "stop") == 0 || strcmp (step, "restart") == 0)
     return units_run_job (step, "duet", name);
   if (strcmp (step, "reload") == 0)
-    return units_reload_proxy (name);
+    return reload_proxy (name);
   if (strcmp (step, "promote") == 0)
     return ask_volume_promote (name);
   if (strcmp (step, "etcd") == 0)

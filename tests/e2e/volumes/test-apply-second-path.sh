@@ -33,7 +33,18 @@ on_machine alpha sed -i -E 's/192.0.2.(.)/&,198.51.100.\1/' /etc/duet/pair.conf
 refused_at 1 'alpha does not have the address 198.51.100.1' alpha apply --yes
 ip -n "$net-alpha" addr add 198.51.100.1/24 dev eth0
 ip -n "$net-beta" addr add 198.51.100.2/24 dev eth0
+# The first reload fails, as it does if a node is slow to flush.
+folder=$(root_of alpha)/run/systemd/system/duetproxy@used.service.d
+mkdir "$folder"
+cat > "$folder/slow.conf" << 'END'
+[Service]
+ExecReload=
+ExecReload=+sh -c '! rm /root/slow'
+ExecReload=duetproxy --reload=${MAINPID}
+END
+on_machine alpha sh -c 'touch /root/slow; systemctl daemon-reload'
 succeeds alpha apply --yes
+on_machine alpha test ! -e /root/slow || fail 'no reload has failed'
 grep -q 'on alpha, reload the proxy' "$dir/says" || fail "$(cat "$dir/says")"
 # Without --yes and without a terminal, a command with work to do would fail.
 succeeds alpha apply < /dev/null
