@@ -256,7 +256,8 @@ does delta disk 'read -P 6 0 1M'
 
 echo 'A host gets its files from before the addition'
 on_machine beta tar -C /etc/duet -xf /root/old.tar
+wait_for 120 'on_machine beta grep node=delta /etc/duet/pair.conf' ||
+  fail 'beta has not fetched pair.conf'
 lists gamma 'beta.*has missed the addition'
-on_machine beta grep node=delta /etc/duet/pair.conf
 at gamma 'duetctl host add'
 all_is_well beta gamma delta
