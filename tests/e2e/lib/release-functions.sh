@@ -52,10 +52,16 @@ start_older_node ()
 # They contain the nbdkit of this build, which is not compiled again.
 build_older_packages ()
 {
+  local packages_lock
   build_older "$1" build/duetctl
-  [ ! -e "$older/deb/duet-proxmox" ] || return 0
-  touch -d 2000-01-01 "$older/../replicator/packaging/build-nbdkit.sh"
-  ln -sfn "$(realpath "$BUILD/nbdkit")" "$older/nbdkit"
-  build_older "$1" installed
-  DEB_BUILD_OPTIONS=noautodbgsym build_older "$1" deb-built PREBUILT=yes
+  # A second build would delete the packages while another test uses them.
+  exec {packages_lock}> "$older/packages.lock"
+  flock "$packages_lock"
+  if [ ! -e "$older/deb/duet-proxmox" ]; then
+    touch -d 2000-01-01 "$older/../replicator/packaging/build-nbdkit.sh"
+    ln -sfn "$(realpath "$BUILD/nbdkit")" "$older/nbdkit"
+    build_older "$1" installed
+    DEB_BUILD_OPTIONS=noautodbgsym build_older "$1" deb-built PREBUILT=yes
+  fi
+  exec {packages_lock}>&-
 }
