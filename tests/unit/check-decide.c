@@ -844,6 +844,13 @@ START_TEST (the_rules_hold)
 }
 END_TEST
 
+/* A replacement is interrupted twice, and this host changes its address. */
+START_TEST (a_retired_host_does_not_block_its_replacement)
+{
+  run_seed (75950);
+}
+END_TEST
+
 /* Hosts with the ids 1 to 3, and a blank fourth machine. */
 static void
 make_cluster (struct facts *facts)
@@ -910,6 +917,7 @@ main (void)
 
   tcase_set_timeout (tcase, 1800);
   tcase_add_test (tcase, the_rules_hold);
+  tcase_add_test (tcase, a_retired_host_does_not_block_its_replacement);
   tcase_add_test (tcase, a_cluster_changes_only_the_named_hosts);
   suite_add_tcase (suite, tcase);
 

@@ -135,8 +135,14 @@ static void
 check_former (const struct facts *facts, size_t i, struct decision *plan)
 {
   const struct machine *former = &facts->machines[i];
+  bool was_retired = standing_index (plan->record.retired,
+                                     plan->record.retired_count,
+                                     former->id) != -1;
 
-  if (standing_is_retired (former, &facts->machines[0]))
+  /* An interrupted command may have retired FORMER, and given this machine a
+   * new id.  FORMER then takes it for retired, because it has the old keys.
+   */
+  if (!was_retired && standing_is_retired (former, &facts->machines[0]))
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
   if ((former->record.id != 0 && plan->record.id == 0) ||
       standing_is_behind (former, &facts->machines[0]))
