@@ -4,6 +4,7 @@
  */
 #include "check-suite.h"
 #include "duetctl/decide/downtime.h"
+#include "duetctl/pair/service.h"
 
 enum { NOW = 1000000, HOUR = 3600 };
 
@@ -112,6 +113,18 @@ START_TEST (etcd_stops_first_only_after_the_last_guest)
 }
 END_TEST
 
+/* A solo node does not serve while it greets its paused peer. */
+START_TEST (a_solo_node_has_the_only_copy_at_each_moment)
+{
+  json_auto_t *status = json_pack ("{s:s, s:b}", "state", "solo", "serving",
+                                   _i);
+  struct downtime_copy copy = service_describe (status);
+
+  ck_assert_int_eq (downtime_check (&copy), DOWNTIME_ONLY_COPY);
+  ck_assert (downtime_explains (&copy, false));
+}
+END_TEST
+
 int
 main (void)
 {
@@ -120,6 +133,8 @@ main (void)
 
   tcase_add_loop_test (tcase, a_volume_must_continue_without_the_host, 0,
                        sizeof copies / sizeof copies[0]);
+  tcase_add_loop_test (tcase, a_solo_node_has_the_only_copy_at_each_moment, 0,
+                       2);
   tcase_add_test (tcase, a_wrong_clock_does_not_extend_it_much);
   tcase_add_test (tcase, only_a_stated_time_shortens_it);
   tcase_add_loop_test (tcase, etcd_stops_first_only_after_the_last_guest, 0,

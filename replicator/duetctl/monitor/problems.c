@@ -73,7 +73,7 @@ static void
 check_verify (json_t *problems, const struct volume *volume,
               const json_t *entry)
 {
-  if (is_true (entry, "serving") &&
+  if (format_is_in_charge (entry) &&
       modified_s (failure_path (volume)) > problems_compared_s (volume, entry))
     problems_add (
       problems, PROBLEM_UNVERIFIED, "",

@@ -172,7 +172,8 @@ format_has_reason (const json_t *status, enum reason reason)
 bool
 format_is_in_charge (const json_t *status)
 {
-  return is_true (status, "serving") || text_is (status, "state", "primary");
+  return is_true (status, "serving") || text_is (status, "state", "primary") ||
+    text_is (status, "state", "solo");
 }
 
 bool

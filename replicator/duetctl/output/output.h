@@ -100,8 +100,9 @@ const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
 #define peer_is(status, key) is_true (json_object_get (status, "peer"), key)
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */
 bool format_status_is (const json_t *status, const char *word);
-/* Does the node serve, or is it primary?  A primary briefly stops serving
- * whenever it saves its metadata, and requests wait for that.
+/* Does the node serve, or is it primary or solo?  Such a node briefly stops
+ * serving whenever it saves its metadata or greets its peer, and requests wait
+ * for that.
  */
 bool format_is_in_charge (const json_t *status);
 /* If so, a resync does not end. */
