@@ -213,6 +213,8 @@ bool new_etcd_stop_previous (struct apply *apply);
 /* Does apply->previous_etcd have no generation of VOLUME? */
 bool new_etcd_previous_lacks_key (const struct apply *apply,
                                   const struct apply_volume *volume);
+/* Like arbiter_close, but it outlasts the election of a leader. */
+bool new_etcd_close_key (struct arbiter *previous, uint64_t volume);
 /* Call this when both nodes have left apply->previous_etcd.  Stops that etcd if
  * the key stays open.  Returns false after printing an error.
  */

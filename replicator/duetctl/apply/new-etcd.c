@@ -148,15 +148,22 @@ new_etcd_stop_previous (struct apply *apply)
 }
 
 bool
+new_etcd_close_key (struct arbiter *previous, uint64_t volume)
+{
+  for (int i = 0; i < CLOSE_ATTEMPTS; i++)
+    if (arbiter_close (previous, volume))
+      return true;
+  return false;
+}
+
+bool
 new_etcd_close_previous (struct apply *apply, const struct apply_volume *volume)
 {
   uint64_t id = id_at (entry_with_copy (volume), "id");
 
-  if (apply->previous_etcd == NULL)
+  if (apply->previous_etcd == NULL ||
+      new_etcd_close_key (apply->previous_etcd, id))
     return true;
-  for (int i = 0; i < CLOSE_ATTEMPTS; i++)
-    if (arbiter_close (apply->previous_etcd, id))
-      return true;
   arbiter_free (apply->previous_etcd);
   apply->previous_etcd = NULL;
   return new_etcd_stop_previous (apply);

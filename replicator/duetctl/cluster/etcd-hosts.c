@@ -368,7 +368,8 @@ fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
     return fail_with (false, "%s", error);
   object_foreach (key, entry, json_object_get (record, "volumes"))
     if (unfenced == NULL && json_object_size (entry_hosts (entry)) == 1 &&
-        has_key (entry, "id") && !arbiter_close (arbiter, id_at (entry, "id")))
+        has_key (entry, "id") &&
+        !new_etcd_close_key (arbiter, id_at (entry, "id")))
       unfenced = text_at (entry, "name");
   arbiter_free (arbiter);
   return unfenced == NULL ||
