@@ -493,6 +493,9 @@ check_plan (const struct command *command)
   bool takes_hosts = command->request.kind < REQUEST_TEARDOWN;
   bool is_new = command->plan.standings[1] != STANDING_MEMBER;
 
+  rule ("D5: a host forgets that it is retired",
+        !takes_hosts || !own->has_pair || own->record.id == 0 ||
+          own->record_group == own->group);
   rule ("D1: a host of another pair is changed",
         peer == NULL || may_change (own, peer));
   rule ("D1: a host of another pair is stopped",
@@ -844,10 +847,14 @@ START_TEST (the_rules_hold)
 }
 END_TEST
 
-/* A replacement is interrupted twice, and this host changes its address. */
-START_TEST (a_retired_host_does_not_block_its_replacement)
+/* In these rare runs, a replacement is interrupted after a host has got a new
+ * id, and before a record names it.
+ */
+static const uint64_t new_id_seeds[] = { 42317, 54434, 75950, 262334, 379108 };
+
+START_TEST (a_new_id_does_not_change_who_is_retired)
 {
-  run_seed (75950);
+  run_seed (new_id_seeds[_i]);
 }
 END_TEST
 
@@ -917,7 +924,8 @@ main (void)
 
   tcase_set_timeout (tcase, 1800);
   tcase_add_test (tcase, the_rules_hold);
-  tcase_add_test (tcase, a_retired_host_does_not_block_its_replacement);
+  tcase_add_loop_test (tcase, a_new_id_does_not_change_who_is_retired, 0,
+                       COUNT (new_id_seeds));
   tcase_add_test (tcase, a_cluster_changes_only_the_named_hosts);
   suite_add_tcase (suite, tcase);
 

@@ -135,14 +135,8 @@ static void
 check_former (const struct facts *facts, size_t i, struct decision *plan)
 {
   const struct machine *former = &facts->machines[i];
-  bool was_retired = standing_index (plan->record.retired,
-                                     plan->record.retired_count,
-                                     former->id) != -1;
 
-  /* An interrupted command may have retired FORMER, and given this machine a
-   * new id.  FORMER then takes it for retired, because it has the old keys.
-   */
-  if (!was_retired && standing_is_retired (former, &facts->machines[0]))
+  if (standing_is_retired (former, &facts->machines[0]))
     standing_refuse (plan, REFUSAL_RETIRED, i, NULL);
   if ((former->record.id != 0 && plan->record.id == 0) ||
       standing_is_behind (former, &facts->machines[0]))
@@ -366,6 +360,10 @@ retire_unrecorded (const struct facts *facts, size_t i, struct decision *plan)
   /* The user may have edited pair.conf already. */
   if (self->peer_name[0] != '\0')
     host.name = self->peer_name;
+  /* An interrupted command may have given that host an id. */
+  for_each_machine (j, facts)
+    if (is_former (facts, plan, j) && facts->machines[j].id != 0)
+      host.id = facts->machines[j].id;
   for (size_t j = 0; j < self->login_count; j++)
     has_login |= strcmp (self->logins[j].host, host.name) == 0 &&
       !owns_key (&facts->machines[i], self->logins[j].key);
@@ -609,11 +607,18 @@ plan_hosts (const struct facts *facts, const struct change_request *request,
     if (request->kind == REQUEST_SETUP && is_host (plan, i))
       add_step (plan, STEP_PREPARE, i);
   for_each_machine (i, facts)
-    if (is_host (plan, i) && plan->ids[i] != facts->machines[i].id)
+    if (is_host (plan, i) && plan->ids[i] != facts->machines[i].id &&
+        plan->standings[i] != STANDING_RETURNED)
       add_step (plan, STEP_IDENTIFY, i);
   if (plan->retiring > 0 && is_replaced)
     add_step (plan, STEP_END_TASKS, 0);
   add_record_steps (facts, plan);
+  /* Only its old id shows that a host is retired.  So it keeps that id until it
+   * has the record with the new one.
+   */
+  for_each_machine (i, facts)
+    if (plan->standings[i] == STANDING_RETURNED)
+      add_step (plan, STEP_IDENTIFY, i);
   for_each_machine (i, facts)
     if (is_former_at[i])
       add_step (plan, STEP_STOP, i);

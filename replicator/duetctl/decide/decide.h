@@ -152,7 +152,9 @@ enum refusal {
   REFUSALS
 };
 
-/* In the order in which they occur in a plan. */
+/* In the order in which they occur in a plan.  Only a retired host that returns
+ * gets its id after the record.
+ */
 enum step_kind {
   STEP_PREPARE,   /* space and packages; on this host, the first pair.conf */
   STEP_IDENTIFY,  /* stores the machine's id */

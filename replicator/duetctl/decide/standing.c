@@ -183,8 +183,8 @@ has_newer_key (const struct machine *judge, const struct machine *machine)
     machine->secrets[SECRET_LINK] != judge->record.key;
 }
 
-/* Until the keys are replaced, they say nothing about a machine to which an
- * interrupted command has given a new id.
+/* Until JUDGE has the new keys, the old ones say nothing about a machine to
+ * which an interrupted command has given a new id.
  */
 bool
 standing_is_retired (const struct machine *judge, const struct machine *machine)
@@ -194,8 +194,7 @@ standing_is_retired (const struct machine *judge, const struct machine *machine)
   return retires (record, machine->id) ||
     (index_in (record, machine->id) == -1 &&
      standing_has_retired_keys (record, machine) &&
-     (retires (record, judge->id) || machine->id == 0 ||
-      has_newer_key (judge, machine)));
+     (machine->id == 0 || has_newer_key (judge, machine)));
 }
 
 bool
