@@ -193,6 +193,17 @@ run_switchover_all (const struct command_line *line)
 
 /* ----------------------------------------------------------------- discard */
 
+/* Do clients use the diverged copy of NODE?  Only the single member of a
+ * generation accepts them.  They stay connected while it briefly stops serving
+ * to save its metadata.
+ */
+static bool
+is_in_use (const json_t *node)
+{
+  return json_array_size (json_object_get (node, "members")) == 1 &&
+    format_get_connections (node) > 0;
+}
+
 /* Returns why the diverged copy of NODE must stay, or NULL. */
 static const char *
 discard_refusal (const json_t *node)
@@ -200,7 +211,7 @@ discard_refusal (const json_t *node)
   if (!json_is_object (json_object_get (node, "diverged")))
     return "the peer is not connected.  Start the peer, or repair the link";
   /* After a split brain, each host may have the newer copy of some volumes. */
-  if (is_true (node, "serving") && format_get_connections (node) > 0)
+  if (is_in_use (node))
     return "clients use this copy.  Stop them, or discard the peer's copy";
   return NULL;
 }
