@@ -129,6 +129,21 @@ report_failure (const char *volume)
     units_run_job ("stop", "duet-attach", volume);
 }
 
+/* If the unit fails quickly, its start fails too.  That is reported like a
+ * later failure.
+ */
+static bool
+start_unit (const char *volume)
+{
+  bool was_silent = complain_silence (true);
+  bool has_started = units_start_if_inactive (ATTACH_UNIT (volume));
+
+  complain_silence (was_silent);
+  if (!has_started)
+    report_failure (volume);
+  return has_started;
+}
+
 /* Waits until VOLUME has a device, and returns it.  Returns DEVICE_NONE after
  * printing an error.
  */
@@ -221,7 +236,7 @@ run_attach (const struct command_line *line)
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
   if (!save_device (volume, index) || !files_save (CAUSE_FILE (volume), NULL) ||
-      !units_start_if_inactive (ATTACH_UNIT (volume)))
+      !start_unit (volume))
     return EXIT_REFUSED;
   found = await_device (volume, name);
   return found != DEVICE_NONE ? show_device (volume, name, found)
