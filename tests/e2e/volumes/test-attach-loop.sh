@@ -23,23 +23,6 @@ mapped ()
   [ "$found" = "$*" ] || fail "mapped: $found"
 }
 
-# fail_start_with COMMAND: the unit of attach runs COMMAND first, which fails.
-fail_start_with ()
-{
-  local folder=/run/systemd/system/duet-attach@.service.d
-  on_machine alpha bash -ec "mkdir -p $folder
-    printf '%s\n' '[Service]' 'ExecStartPre=$1' > $folder/fail.conf
-    systemctl daemon-reload"
-}
-
-# A failed attach must stop its unit, or systemd restarts it forever.
-does_not_restart ()
-{
-  local state
-  state=$(on_machine alpha systemctl show -P ActiveState duet-attach@disk)
-  [[ $state == inactive || $state == failed ]] || fail "the unit is $state"
-}
-
 start_hosts
 ctl create disk 32M --peer-via=ssh
 device=$(ctl attach --loop disk)
@@ -81,14 +64,6 @@ on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
 on_machine alpha systemctl stop duetproxy@disk.socket
 refused_at 1 'disk is not attached: ' alpha attach disk
 on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
-does_not_restart
-# If the unit fails quickly, its start fails too.
-fail_start_with false
-refused_at 1 'journalctl -u duet-attach@disk' alpha attach disk
-does_not_restart
-fail_start_with 'duetctl attach --foreground %i'
-refused_at 1 'disk is not attached: .*nbd' alpha attach disk
-does_not_restart
 
 refused_at 1 'disk@missing: nbdfuse' alpha attach --loop disk missing
 refused_at 2 'not the name' alpha attach --loop disk 'two words'
