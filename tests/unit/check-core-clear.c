@@ -27,7 +27,9 @@ setup (void)
   ck_assert_ptr_nonnull (core->bitmaps);
   bitmaps_set_regions (core->bitmaps, 0, BITMAPS_BLOCK);
   bitmaps_note_write (core->bitmaps, 0, BITMAPS_BLOCK, WROTE_MS);
-  record_load (core, &(struct gen_record){ .node = ME, .primary = PEER });
+  record_load (core,
+               &(struct gen_record){
+                 .node = ME, .primary = PEER, .region_size = BITMAPS_CHUNK });
   core->now_ms = SWITCHOVER_MS;
   active_regions_switched (core);
   core->counters.counting = core->counters.peer_counts = true;

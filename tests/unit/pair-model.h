@@ -204,10 +204,12 @@ static void
 wait_sync (uint32_t number, struct waiter waiter)
 {
   struct node *node = &world->nodes[number];
-  struct waiter *last = &node->waiting[node->waiting_count - 1];
+  struct waiter *last = node->waiting_count > 0
+    ? &node->waiting[node->waiting_count - 1]
+    : NULL;
 
-  if (waiter.type == EV_APPLIED && node->waiting_count > 0 &&
-      last->type == EV_APPLIED && last->link == waiter.link)
+  if (waiter.type == EV_APPLIED && last != NULL && last->type == EV_APPLIED &&
+      last->link == waiter.link)
     last->number = waiter.number;
   else {
     assert (node->waiting_count < CORE_REQUESTS_MAX * 2);
