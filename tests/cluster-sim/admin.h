@@ -52,6 +52,8 @@ void command_answer_question (void);
 /* The name of the drill that each seed runs, or "". */
 extern const char *drills_wanted;
 
+/* Returns NULL after the last drill. */
+const char *drills_name (unsigned index);
 void drills_run_one (void);
 
 /* --------------------------------------------------------------- recovery.c */

@@ -626,45 +626,52 @@ change_keys (struct node *node)
 #name, name     \
   }
 
+static const struct {
+  const char *name;
+  drill *run;
+} drills[] = {
+  DRILL (supersede_last_snapshot),
+  DRILL (supersede_last_good_block),
+  DRILL (supersede_newest_write),
+  DRILL (rename_broken_copy),
+  DRILL (lose_source_of_rebuild),
+  DRILL (move_with_bad_block),
+  DRILL (move_onto_faulty_disk),
+  DRILL (move_from_tight_pool),
+  DRILL (roll_back_during_move),
+  DRILL (lose_both_hosts_during_move),
+  DRILL (create_beside_read_only_pool),
+  DRILL (delete_template_after_return),
+  DRILL (lose_member),
+  DRILL (lose_quorum),
+  DRILL (close_ports),
+  DRILL (fill_etcd),
+  DRILL (leave_question_open),
+  DRILL (service_host),
+  DRILL (remove_dead_host_without_room),
+  DRILL (restore_to_before_removal),
+  DRILL (restore_to_before_addition),
+  DRILL (edit_during_removal),
+  DRILL (black_out_during_removal),
+  DRILL (lose_host_during_restart),
+  DRILL (restore_during_removal),
+  DRILL (recover_during_repair),
+  DRILL (fill_etcd_during_removal),
+  DRILL (restore_second_task),
+  DRILL (interrupt_change),
+  DRILL (change_addresses),
+  DRILL (change_keys),
+};
+
+const char *
+drills_name (unsigned index)
+{
+  return index < sizeof drills / sizeof drills[0] ? drills[index].name : NULL;
+}
+
 void
 drills_run_one (void)
 {
-  static const struct {
-    const char *name;
-    drill *run;
-  } drills[] = {
-    DRILL (supersede_last_snapshot),
-    DRILL (supersede_last_good_block),
-    DRILL (supersede_newest_write),
-    DRILL (rename_broken_copy),
-    DRILL (lose_source_of_rebuild),
-    DRILL (move_with_bad_block),
-    DRILL (move_onto_faulty_disk),
-    DRILL (move_from_tight_pool),
-    DRILL (roll_back_during_move),
-    DRILL (lose_both_hosts_during_move),
-    DRILL (create_beside_read_only_pool),
-    DRILL (delete_template_after_return),
-    DRILL (lose_member),
-    DRILL (lose_quorum),
-    DRILL (close_ports),
-    DRILL (fill_etcd),
-    DRILL (leave_question_open),
-    DRILL (service_host),
-    DRILL (remove_dead_host_without_room),
-    DRILL (restore_to_before_removal),
-    DRILL (restore_to_before_addition),
-    DRILL (edit_during_removal),
-    DRILL (black_out_during_removal),
-    DRILL (lose_host_during_restart),
-    DRILL (restore_during_removal),
-    DRILL (recover_during_repair),
-    DRILL (fill_etcd_during_removal),
-    DRILL (restore_second_task),
-    DRILL (interrupt_change),
-    DRILL (change_addresses),
-    DRILL (change_keys),
-  };
   const unsigned count = sizeof drills / sizeof drills[0];
   unsigned chosen = pick (count);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * main.c: runs seeds.  Each seed gets a process of its own, so that it starts
- * with fresh memory and static variables.
+ * with fresh memory and static variables.  Without arguments, the program is a
+ * test of `make check`.
  */
 #include <getopt.h>
 #include <sys/wait.h>
@@ -10,10 +11,18 @@
 
 enum {
   DEFAULT_SEEDS = 50,
-  LIMIT_S = 600, /* of real time for one seed */
+  SEEDS_PER_DRILL = 5,
+#ifdef __SANITIZE_ADDRESS__
+  SLOWNESS = 5, /* divides the numbers of seeds in a test */
+#else
+  SLOWNESS = 1,
+#endif
+  LONG_FACTOR = 10, /* for `make check-long` */
+  LIMIT_S = 600,    /* of real time for one seed */
 };
 
 __typeof__ (fork) __real_fork;
+__typeof__ (getenv) __real_getenv;
 __typeof__ (waitpid) __real_waitpid;
 
 /* All seeds with the same number of hosts share the setup of their cluster. */
@@ -59,6 +68,41 @@ run_seed (uint64_t seed)
   return status == 0;
 }
 
+static bool
+run_seeds (uint64_t first, uint64_t count, bool keeps_going)
+{
+  uint64_t done = 0, failed = 0;
+
+  for (; done < count && (failed == 0 || keeps_going); done++)
+    failed += !run_seed (first + done);
+  dprintf (STDOUT_FILENO,
+           "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s\n",
+           done, first, failed, drills_wanted[0] != '\0' ? ", --drill " : "",
+           drills_wanted, admin_prefers_hosts ? ", --host-changes" : "");
+  return failed == 0;
+}
+
+/* Random seeds reach only some drills, and few changes of the hosts. */
+static bool
+run_as_test (void)
+{
+  const char *is_long = __real_getenv ("LONG");
+  uint64_t count = DEFAULT_SEEDS / SLOWNESS;
+
+  if (is_long != NULL && is_long[0] != '\0')
+    count *= LONG_FACTOR;
+  if (!run_seeds (1, count, false))
+    return false;
+  for (unsigned i = 0; drills_name (i) != NULL; i++) {
+    drills_wanted = drills_name (i);
+    if (!run_seeds (1, SEEDS_PER_DRILL / SLOWNESS, false))
+      return false;
+  }
+  drills_wanted = "";
+  admin_prefers_hosts = true;
+  return run_seeds (1, count, false);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -71,9 +115,11 @@ main (int argc, char **argv)
     { "trace", no_argument, NULL, 't' },
     { NULL, 0, NULL, 0 },
   };
-  uint64_t first = 1, count = 0, done = 0, failed = 0;
+  uint64_t first = 1, count = 0;
   bool has_seed = false, keeps_going = false;
 
+  if (argc == 1)
+    return !run_as_test ();
   for (int option;
        (option = getopt_long (argc, argv, "", options, NULL)) != -1;)
     switch (option) {
@@ -94,9 +140,5 @@ main (int argc, char **argv)
     }
   if (count == 0)
     count = has_seed ? 1 : DEFAULT_SEEDS;
-  for (; done < count && (failed == 0 || keeps_going); done++)
-    failed += !run_seed (first + done);
-  printf ("%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed\n", done,
-          first, failed);
-  return failed > 0;
+  return !run_seeds (first, count, keeps_going);
 }
