@@ -8,7 +8,10 @@ CLUSTER_SRC := $(call sources_in,duetctl/cluster)
 CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c \
   replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/plan.c
 CLUSTER_SIM := $(BUILD)/cluster-sim
-CLUSTER_SIM_OBJ := $(call obj,$(CLUSTER_SIM_SRC)) $(BUILD)/obj/version.o
+# These files make a run faster, but would hide faults from a sanitizer.
+FOR_SPEED := tests/cluster-sim/memory.c tests/cluster-sim/shortcuts.c
+CLUSTER_SIM_OBJ := $(BUILD)/obj/version.o \
+  $(call obj,$(filter-out $(if $(SAN),$(FOR_SPEED)),$(CLUSTER_SIM_SRC)))
 CLUSTER_SIM_LIBS = -Wl,--start-group $(BUILD)/libduetctl.a $(BUILD)/libduet.a \
   -Wl,--end-group @$(CLUSTER_SIM).wraps -Wl,-T,tests/cluster-sim/statics.ld \
   $(LIBS_CORE)

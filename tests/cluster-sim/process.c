@@ -27,6 +27,7 @@ enum {
 struct coroutine {
   jmp_buf entry, place;
   FILE *streams[3];
+  const void *stack;
   char statics[];
 };
 
@@ -44,6 +45,51 @@ static struct coroutine *free_coroutines[PROCESSES_MAX];
 static size_t free_count;
 static jmp_buf scheduler;
 static uint64_t tick_ms;
+
+/* ------------------------------------------------------------------- stacks */
+
+#ifdef __SANITIZE_ADDRESS__
+
+#include <sanitizer/asan_interface.h>
+
+/* A process that ends or is killed does not free its memory. */
+__attribute__ ((visibility ("default"))) const char *
+__asan_default_options (void)
+{
+  return "detect_leaks=0";
+}
+
+/* ASan must know the current stack.  NULL stands for the scheduler. */
+static void
+announce_stack (const struct coroutine *next)
+{
+  static const void *scheduler_stack;
+  static size_t scheduler_bytes;
+
+  if (next == NULL) {
+    __sanitizer_start_switch_fiber (NULL, scheduler_stack, scheduler_bytes);
+    __sanitizer_finish_switch_fiber (NULL, NULL, NULL);
+  }
+  else {
+    __sanitizer_start_switch_fiber (NULL, next->stack, STACK_BYTES);
+    __sanitizer_finish_switch_fiber (NULL, &scheduler_stack, &scheduler_bytes);
+  }
+}
+
+/* The static variables have ASan's red zones between them. */
+__attribute__ ((no_sanitize_address)) static void
+copy_statics (volatile char *to, const char *from)
+{
+  for (size_t i = 0; i < STATICS_BYTES; i++)
+    to[i] = from[i];
+}
+
+#else
+
+#define announce_stack(next)   ((void) 0)
+#define copy_statics(to, from) memcpy (to, from, STATICS_BYTES)
+
+#endif
 
 /* -------------------------------------------------------------------- pipes */
 
@@ -139,8 +185,10 @@ open_streams (FILE *streams[3])
 static void
 enter (void)
 {
+  announce_stack (running->coroutine);
   if (_setjmp (running->coroutine->entry) == 0)
     _longjmp (scheduler, 1);
+  announce_stack (running->coroutine);
   running->status = running->run (running);
   fflush (stdout);
   fflush (stderr);
@@ -163,9 +211,11 @@ create_coroutine (void)
                                  0);
   if (context.uc_stack.ss_sp == MAP_FAILED)
     abort ();
+  running->coroutine->stack = context.uc_stack.ss_sp;
   makecontext (&context, enter, 0);
   if (_setjmp (scheduler) == 0)
     setcontext (&context);
+  announce_stack (NULL);
 }
 
 /* Gives the running process a coroutine that is about to begin. */
@@ -305,6 +355,8 @@ process_await (const void *event, uint64_t ms)
     world.now_ms = running->wakes_ms;
   else if (_setjmp (running->coroutine->place) == 0)
     _longjmp (scheduler, 1);
+  else
+    announce_stack (running->coroutine);
   running->awaited = NULL;
   errno = error;
 }
@@ -342,10 +394,11 @@ resume (struct process *process)
   stdin = running->coroutine->streams[0];
   stdout = running->coroutine->streams[1];
   stderr = running->coroutine->streams[2];
-  memcpy (statics_start, running->coroutine->statics, STATICS_BYTES);
+  copy_statics (statics_start, running->coroutine->statics);
   if (_setjmp (scheduler) == 0)
     _longjmp (running->coroutine->place, 1);
-  memcpy (running->coroutine->statics, statics_start, STATICS_BYTES);
+  announce_stack (NULL);
+  copy_statics (running->coroutine->statics, statics_start);
   stdin = own[0];
   stdout = own[1];
   stderr = own[2];
