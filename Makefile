@@ -89,30 +89,36 @@ help:
 # ------------------------------------------------------------------ tests
 
 .PHONY: check test tidy check-kernel check-network check-releases check-boot \
-  check-quick check-long check-proxmox check-containers check-machines \
-  check-trixie
+  check-quick check-all check-long check-proxmox check-containers \
+  check-machines check-trixie
 
-## make check          deps, all, then unit and end-to-end tests
+## make check          build; all tests without whole hosts, and one with hosts
 ##   SAN=address       the same under ASan, UBSan and LSan
 ##   SAN=thread        the same under TSan
 ##   E2E= , UNIT=      without end-to-end tests, without unit tests;
-##                     the simulator, stories and fuzzers run always
+##                     the simulators, stories and fuzzers run always
+##   ALSO=test-apply   also these tests with whole hosts
 ##   ONLY=release      only the tests that depend on the Debian release
 ##   JOBS=6 KEEP=1     tests at a time; keep their folders
 check: deps-check
 	@$(MAKE) deps-optional
-	@$(if $(PVE_SRC),$(MAKE) check-proxmox)
 	@$(MAKE) $(all_processors) check-built
 
-## make check-quick    the same without the tests with whole hosts, except
-##                     those that the uncommitted changes can affect
+## make check-all      the same with all tests with whole hosts
+##   PVE_SRC=          and check-proxmox
+check-all:
+	@$(if $(PVE_SRC),$(MAKE) check-proxmox)
+	@$(MAKE) check ALSO='*'
+
+## make check-quick    of the tests with whole hosts, only those that the
+##                     uncommitted changes can affect
 ##   SINCE=main        the changes since that commit instead
 check-quick:
-	@$(MAKE) check QUICK=yes PVE_SRC=
+	@$(MAKE) check QUICK=yes
 
-## make check-long     the same with all repetitions and the long tests
+## make check-long     check-all with all repetitions and the long tests
 check-long:
-	@$(MAKE) check LONG=yes
+	@$(MAKE) check-all LONG=yes
 
 ## make test T=pause   one test of any kind, by its name
 test: deps-check

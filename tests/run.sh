@@ -12,8 +12,11 @@
 # Exit status 77 is "skipped".  If a test passes without some of its parts, each
 # line "skip: WHY" of it counts as skipped.  Logs: $BUILD/logs/NAME.log.
 # A test during which a sanitizer reported something has failed, whatever
-# it says itself.  With LONG=yes, tests do all their repetitions.  With
-# QUICK=yes, only the TESTs run that selection.sh chooses.
+# it says itself.  With LONG=yes, tests do all their repetitions.
+#
+# Of the TESTs with whole hosts, only those run that HOST_TESTS names, if it is
+# set.  With QUICK=yes, only those run that the changes can affect.
+# $BUILD/logs/times gets a line for each test: processor seconds, seconds, name.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tests/selection.sh
@@ -125,6 +128,7 @@ run_one ()
   read -r wall user system < <(tail -n 1 "$logs/$name.time" | tr -d .,)
   used=$((10#$user + 10#$system + $(used_by_hosts "$log")))
   seconds="$((10#$wall / 10)) s, processor $((used / 10)) s"
+  echo "$((used / 10)) $((10#$wall / 10)) $name" >> "$logs/times"
 
   all=1 bad=0
   case $test in
@@ -188,12 +192,17 @@ is_slow ()
 
 if [ -n "${QUICK:-}" ]; then
   chosen=$(quick_tests "$@") ||
-    { echo 'run.sh: git cannot list the changes: run make check'; exit 2; }
-  mapfile -t tests <<< "$chosen"
-  echo "left out: $(($# - ${#tests[@]})) tests with whole hosts"
-  set -- "${tests[@]}"
-  unset QUICK
+    { echo 'run.sh: git cannot list the changes: run make check-all'; exit 2; }
+else
+  chosen=$(named_tests "${HOST_TESTS:-*}" "$@")
 fi
+# A test may call make or run.sh itself.
+unset QUICK HOST_TESTS ALSO
+mapfile -t tests < <(grep . <<< "$chosen")
+left_out=$(($# - ${#tests[@]}))
+((left_out == 0)) ||
+  echo "left out: $left_out tests with whole hosts; make check-all runs them"
+set -- "${tests[@]}"
 
 # Long tests begin first, so that none is left running alone.  The programs come
 # last: they are short, and use the processors while the last scripts wait.

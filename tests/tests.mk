@@ -30,7 +30,7 @@ include tests/fuzz/fuzz.mk
 
 .PHONY: tests
 tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
-  $(SAN_FIRST) $(BENCHES) $(if $(SAN),,$(CLUSTER_SIM))
+  $(SAN_FIRST) $(BENCHES) $(if $(filter thread,$(SAN)),,$(CLUSTER_SIM))
 
 # Only tests and benchmarks may include the headers in tests/.
 $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
@@ -80,17 +80,23 @@ $(BUILD)/sanitizer-first.so: $(call obj,$(SAN_FIRST_SRC))
 
 # Tests in a virtual machine.  `make check` runs only test-kernel-short.
 KERNEL := $(sort $(wildcard tests/e2e/kernel/test-kernel-*.sh))
-# Random runs on whole hosts, which only `make check-long` includes.  In `make
-# check`, test-hosts and the tests of witness and mirror cover their subjects.
+# Random runs on whole hosts, which only `make check-long` includes.  Otherwise,
+# test-hosts and the tests of witness and mirror cover their subjects.
 RANDOM_RUNS := $(if $(LONG),,%/test-hosts-tour.sh %/test-mirror-random.sh)
 # Sanitizers add nothing to the tests of mutants and kernel, so they skip them.
 E2E := $(filter-out $(RANDOM_RUNS) \
   $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
   $(filter-out $(if $(SAN),,tests/e2e/kernel/test-kernel-short.sh),$(KERNEL)),\
   $(sort $(wildcard tests/e2e/*/test-*.sh $(if $(LONG),tests/e2e/*/long-*.sh))))
-# Single-threaded programs, which are not run under TSan.  cluster-sim ends its
-# coroutines at any point, and replaces functions that sanitizers also replace.
-ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS) $(if $(SAN),,$(CLUSTER_SIM))
+# Single-threaded programs, which are not run under TSan.
+ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS) $(CLUSTER_SIM)
+
+# The tests with whole hosts that `make check` runs, as names or patterns.  If
+# the caller has chosen the scripts, all of these run.  test-cluster-mirror has
+# a setup, a move, a power cut and a mirror.
+SHORT_PASS := test-cluster-mirror
+HOST_TESTS := $(if $(LONG)$(ONLY)$(QUICK)$(filter command,$(origin E2E)),*,\
+  $(SHORT_PASS) $(ALSO))
 
 chosen = $(filter $(foreach name,$(1),%/test-$(name).sh),$(E2E))
 
@@ -137,9 +143,14 @@ deps-optional:
 	  tests/tools/fetch-program.sh promtool prometheus || true)
 	@$(if $(E2E),tests/tools/fetch-program.sh gojq || true)
 
+# CI chooses further tests with hosts among these scripts.
+.PHONY: list-scripts
+list-scripts:
+	@echo $(filter-out %/$(SHORT_PASS).sh,$(E2E))
+
 .PHONY: check-built
 check-built: all tests
-	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
+	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' HOST_TESTS='$(HOST_TESTS)' \
 	  tests/run.sh $(RUN_UNIT) \
 	  $(if $(filter thread,$(SAN)),,$(ONE_THREAD)) $(RUNS)
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# fresh.sh SUITE [ARGUMENT...]: the README's `make check` passes on a fresh
+# fresh.sh SUITE [ARGUMENT...]: `make check-all` passes on a fresh
 # installation of the Debian release SUITE, with the sources of the last commit,
 # and skips no test.  The ARGUMENTs are for make.  `make check-trixie` and `make
 # check-releases` run this script.
@@ -27,7 +27,7 @@ debootstrap "$suite" "$root" \
 git clone -q "$(git rev-parse --git-common-dir)" "$root/root/duet"
 git -C "$root/root/duet" checkout -q "$(git rev-parse HEAD)"
 
-echo "$suite: make ${*:2}${2:+ }check, for at most $limit: $log"
+echo "$suite: make ${*:2}${2:+ }check-all, for at most $limit: $log"
 status=0
 timeout --foreground -s KILL "$limit" \
   unshare --mount --pid --fork --kill-child --propagation private bash -e -c '
@@ -47,9 +47,9 @@ timeout --foreground -s KILL "$limit" \
       bash -e -c "apt-get update -q
         apt-get install -y -q git make
         cd duet
-        make $2 check"
+        make $2 check-all"
   ' - "$root" "${*:2}" >> "$log" 2>&1 < /dev/null || status=$?
-[ "$status" != 137 ] || fail "$suite: make check takes longer than $limit"
+[ "$status" != 137 ] || fail "$suite: the tests take longer than $limit"
 totals=$(grep -aE '^[0-9]+ passed, ' "$log" | tail -n 1) || true
 if [ "$status" != 0 ] || [[ $totals != *' 0 skipped' ]]; then
   grep -aE -A 4 '^(FAIL|skip) |: skip: ' "$log" || tail -n 40 "$log"
