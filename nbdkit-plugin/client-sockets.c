@@ -161,17 +161,19 @@ client_sockets_listeners (void (*call) (const struct sockaddr *address,
  * another file.  So duplicate the descriptor, check that the duplicate is still
  * a client's socket, and pass that to CALL.
  */
-void
+unsigned
 client_sockets_each (void (*call) (int fd, int argument), int argument)
 {
   DIR *folder = opendir ("/proc/self/fd");
+  unsigned count = 0;
   int fd, copy;
 
   if (folder == NULL)
-    return;
+    return 0;
   while ((fd = next_descriptor (folder)) != -1) {
     if (!is_client (fd))
       continue;
+    count++;
     copy = fcntl (fd, F_DUPFD_CLOEXEC, 0);
     if (copy == -1)
       continue;
@@ -180,4 +182,5 @@ client_sockets_each (void (*call) (int fd, int argument), int argument)
     close (copy);
   }
   closedir (folder);
+  return count;
 }

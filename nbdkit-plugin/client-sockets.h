@@ -21,8 +21,9 @@ void client_sockets_listeners (void (*call) (const struct sockaddr *address,
                                void *opaque);
 
 /* Calls CALL for the socket of each client.  CALL may shut the socket down.
- * Any thread may call this.
+ * Any thread may call this.  Returns the number of clients.
  */
-void client_sockets_each (void (*call) (int fd, int argument), int argument);
+unsigned client_sockets_each (void (*call) (int fd, int argument),
+                              int argument);
 
 #endif /* DUET_CLIENT_SOCKETS_H */

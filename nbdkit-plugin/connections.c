@@ -5,9 +5,12 @@
  */
 #include "connections.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -36,6 +39,8 @@ enum {
   /* When nbdkit stops, in-flight requests have this much time to finish. */
   SHUTDOWN_GRACE_MS = 300
 };
+
+static atomic_bool is_stopping;
 
 /* ----------------------------------------------------------- new clients */
 
@@ -78,6 +83,8 @@ int
 connections_preconnect (int readonly)
 {
   (void) readonly;
+  if (atomic_load (&is_stopping))
+    return -1;
   if (!process_is_at_client_limit ())
     return 0;
   end_all_silent ();
@@ -155,8 +162,39 @@ connection_check_closed (void)
   return closed;
 }
 
+/* nbdkit 1.32.4 to 1.33.9 aborts when a client disconnects while several
+ * requests of its connection are in progress.  Version 1.34 has the fix, and is
+ * the first one that exports nbdkit_disconnect.
+ */
+static void *
+find_disconnect (void)
+{
+  return dlsym (RTLD_DEFAULT, "nbdkit_disconnect");
+}
+
+bool
+connections_can_be_parallel (void)
+{
+  return find_disconnect () != NULL;
+}
+
+void
+connection_end (void)
+{
+  void (*disconnect) (int without_answers);
+
+  *(void **) &disconnect = find_disconnect ();
+  if (disconnect != NULL)
+    disconnect (atomic_load (&is_stopping));
+}
+
 /* ----------------------------------------------- dead and idle connections */
 
+/* The signals that stop nbdkit. */
+static const int signals[] = { SIGTERM, SIGINT, SIGQUIT, SIGHUP };
+enum { SIGNALS = sizeof signals / sizeof signals[0] };
+static struct sigaction server_actions[SIGNALS];
+static sem_t stop_wanted;
 static void (*end_all_requests) (void);
 static pthread_t thread;
 static bool running;
@@ -183,46 +221,85 @@ pause_ms (unsigned ms)
   nanosleep (&pause, NULL);
 }
 
+static void
+on_signal (int number)
+{
+  int saved = errno;
+
+  (void) number;
+  sem_post (&stop_wanted);
+  errno = saved;
+}
+
+/* Returns false after KEEPALIVE_CHECK_S. */
+static bool
+wait_for_stop (void)
+{
+  struct timespec until;
+
+  clock_gettime (CLOCK_MONOTONIC, &until);
+  until.tv_sec += KEEPALIVE_CHECK_S;
+  /* A filter can also stop nbdkit, and then nbdkit_nanosleep fails. */
+  return sem_clockwait (&stop_wanted, CLOCK_MONOTONIC, &until) == 0 ||
+    nbdkit_nanosleep (0, 1) == -1;
+}
+
+/* Once nbdkit knows that it must stop, it answers new requests with ESHUTDOWN.
+ * QEMU and Linux make an I/O error of that answer, but repeat a request after a
+ * closed connection.  So nbdkit is told only when it can no longer answer.
+ *
+ * A connection's thread waits in recv, and only a shutdown of the socket wakes
+ * it.  First, only receiving is shut down, so that in-flight requests are
+ * answered.  After the grace period, sending is shut down too.
+ */
+static void
+stop_server (void)
+{
+  bool is_told = false;
+
+  atomic_store (&is_stopping, true);
+  /* nbdkit may accept more connections until it has stopped. */
+  for (unsigned ms = 0; !atomic_load (&done); ms += SHUTDOWN_STEP_MS) {
+    bool is_late = ms >= SHUTDOWN_GRACE_MS;
+    unsigned count = client_sockets_each (shut, is_late ? SHUT_RDWR : SHUT_RD);
+
+    if (!is_told && (count == 0 || is_late)) {
+      nbdkit_shutdown ();
+      is_told = true;
+    }
+    if (ms == SHUTDOWN_GRACE_MS)
+      end_all_requests ();
+    pause_ms (SHUTDOWN_STEP_MS);
+  }
+}
+
 /* Ends connections of dead clients, because nbdkit does not use TCP keepalive.
  * Such a connection could prevent the deletion of a snapshot, or a switchover.
- *
- * Also ends idle connections when nbdkit shuts down, because nbdkit does not
- * exit until all connections are closed.  A connection's thread waits in recv,
- * and only a shutdown of the socket wakes it.  First, only receiving is shut
- * down, so that requests in progress are answered.  Later, sending is shut down
- * too, for clients that do not read their answers.
  */
 static void *
 watch (void *opaque)
 {
-  unsigned passed_ms = 0;
-
   (void) opaque;
-  while (!atomic_load (&done) && nbdkit_nanosleep (KEEPALIVE_CHECK_S, 0) == 0)
+  while (!wait_for_stop ())
     client_sockets_each (check_alive, 0);
-  /* Repeat the shutdown of the sockets, because nbdkit may just have accepted
-   * one more client.
-   */
-  while (!atomic_load (&done)) {
-    client_sockets_each (shut,
-                         passed_ms < SHUTDOWN_GRACE_MS ? SHUT_RD : SHUT_RDWR);
-    pause_ms (SHUTDOWN_STEP_MS);
-    passed_ms += SHUTDOWN_STEP_MS;
-    if (passed_ms == SHUTDOWN_GRACE_MS)
-      end_all_requests ();
-  }
+  stop_server ();
   return NULL;
 }
 
 int
 connections_start (void (*end_requests) (void))
 {
+  const struct sigaction action = { .sa_handler = on_signal,
+                                    .sa_flags = SA_RESTART };
   int error;
 
   client_sockets_note (true);
   end_all_requests = end_requests;
+  sem_init (&stop_wanted, 0, 0);
   error = thread_start (&thread, "duet-hangup", watch, NULL);
   running = error == 0;
+  for (unsigned i = 0; running && i < SIGNALS; i++)
+    sigaction (signals[i], &action, &server_actions[i]);
   errno = error;
   return running ? 0 : -1;
 }
@@ -232,11 +309,10 @@ connections_stop (void)
 {
   if (!running)
     return;
+  for (unsigned i = 0; i < SIGNALS; i++)
+    sigaction (signals[i], &server_actions[i], NULL);
   atomic_store (&done, true);
-  /* The thread may be asleep in nbdkit_nanosleep.  Only a shutdown of the
-   * server interrupts that sleep, so request one before joining the thread.
-   */
-  nbdkit_shutdown ();
+  sem_post (&stop_wanted);
   pthread_join (thread, NULL);
   running = false;
 }

@@ -11,7 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* nbdkit's .preconnect: refuses a client while few descriptors are left. */
+/* nbdkit's .preconnect: refuses a client while few descriptors are left, or
+ * while the server stops.
+ */
 int connections_preconnect (int readonly);
 
 /* Sets NAME to the address or the process of the client that is connecting, or
@@ -34,10 +36,19 @@ void connection_enter (atomic_bool *closed);
  */
 bool connection_check_closed (void);
 
-/* Starts a thread that closes the connections of dead clients.  When the server
- * shuts down, the thread also closes idle connections, and calls END_REQUESTS
- * after a grace period to abort the remaining requests.  Call this in
- * .after_fork.  Returns 0, or -1 with errno set.
+/* Can nbdkit process several requests of a connection at a time? */
+bool connections_can_be_parallel (void);
+
+/* Closes the connection of this thread, whose request has failed with
+ * ESHUTDOWN.  If the server is stopping, the request gets no answer, so that the
+ * client can repeat it after the restart.
+ */
+void connection_end (void);
+
+/* Starts a thread that closes the connections of dead clients.  The thread also
+ * handles the signals that stop nbdkit: it closes all connections, and calls
+ * END_REQUESTS after a grace period to abort the remaining requests.  Call this
+ * in .after_fork.  Returns 0, or -1 with errno set.
  */
 int connections_start (void (*end_requests) (void));
 /* Stops the thread that connections_start created.  Call this in .unload, not

@@ -6,7 +6,6 @@
 #define NBDKIT_API_VERSION 2
 #include <nbdkit-plugin.h>
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -45,7 +44,6 @@ static struct engine *engine;
 static struct control *control;
 static struct local *local;
 static struct node_http *http;
-static void (*disconnect) (int force);
 
 /* A connection, and a buffer for its description. */
 struct handle {
@@ -129,14 +127,9 @@ log_line (const char *line)
 static int
 duet_thread_model (void)
 {
-  /* nbdkit 1.32.4 to 1.33.9 aborts when a client disconnects while several
-   * requests of its connection are in progress.  Version 1.34 has the fix, and
-   * is the first one that exports nbdkit_disconnect.
-   */
-  *(void **) &disconnect = dlsym (RTLD_DEFAULT, "nbdkit_disconnect");
-  options.config.parallel = disconnect != NULL;
-  return disconnect != NULL ? NBDKIT_THREAD_MODEL_PARALLEL
-                            : NBDKIT_THREAD_MODEL_SERIALIZE_REQUESTS;
+  options.config.parallel = connections_can_be_parallel ();
+  return options.config.parallel ? NBDKIT_THREAD_MODEL_PARALLEL
+                                 : NBDKIT_THREAD_MODEL_SERIALIZE_REQUESTS;
 }
 
 static bool
@@ -450,9 +443,9 @@ answer (int r)
   if (r == 0)
     return 0;
   nbdkit_set_error (errno);
-  if (errno == ESHUTDOWN && disconnect != NULL)
-    disconnect (0);
-  else if (errno != ESHUTDOWN && errno != EOPNOTSUPP)
+  if (errno == ESHUTDOWN)
+    connection_end ();
+  else if (errno != EOPNOTSUPP)
     notice_error ("request failed: %m");
   return -1;
 }

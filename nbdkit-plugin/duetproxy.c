@@ -7,7 +7,6 @@
  * see the export size and features of the first session, so any node that the
  * proxy uses later must offer the same.
  */
-#include <dlfcn.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <semaphore.h>
@@ -72,21 +71,12 @@ duetproxy_config_complete (void)
   return parameters_complete_proxy (&options);
 }
 
-/* Can nbdkit process several requests of a connection at a time?  nbdkit 1.32.4
- * to 1.33.9 aborts if a client disconnects meanwhile.  Only the versions
- * without this bug export nbdkit_disconnect.
- */
-static bool
-is_parallel_safe (void)
-{
-  return dlsym (RTLD_DEFAULT, "nbdkit_disconnect") != NULL;
-}
-
 static int
 duetproxy_thread_model (void)
 {
-  return is_parallel_safe () ? NBDKIT_THREAD_MODEL_PARALLEL
-                             : NBDKIT_THREAD_MODEL_SERIALIZE_REQUESTS;
+  return connections_can_be_parallel ()
+    ? NBDKIT_THREAD_MODEL_PARALLEL
+    : NBDKIT_THREAD_MODEL_SERIALIZE_REQUESTS;
 }
 
 static void
@@ -100,7 +90,7 @@ duetproxy_dump_plugin (void)
   printf ("duetproxy_default_timeout_ms=%" PRIu64 "\n",
           options_default (&proxy_table, "timeout"));
   printf ("duetproxy_default_give_up_seconds=%d\n", 0);
-  printf ("duetproxy_parallel=%d\n", is_parallel_safe ());
+  printf ("duetproxy_parallel=%d\n", connections_can_be_parallel ());
   printf ("duetproxy_tls=1\n");
 }
 
@@ -631,7 +621,9 @@ run_call (void *handle, const struct upstream_call *what)
   /* Two failures are not logged.  For a fast zero request, ENOTSUP is a normal
    * answer.  For a fenced client, the log already reports the fencing.
    */
-  if (!call.request.fenced && !(what->flags & NBD_CMD_FLAG_FAST_ZERO))
+  if (error == ESHUTDOWN)
+    connection_end ();
+  else if (!call.request.fenced && !(what->flags & NBD_CMD_FLAG_FAST_ZERO))
     notice_error ("%s of %u bytes at %llu: %s", proxy_kind_name (what->kind),
                   what->length, (unsigned long long) what->offset,
                   strerror (error));

@@ -12,6 +12,8 @@ sysusersdir ?= $(prefix)/lib/sysusers.d
 tmpfilesdir ?= $(prefix)/lib/tmpfiles.d
 udevdir ?= $(prefix)/lib/udev/rules.d
 completiondir ?= $(prefix)/share/bash-completion/completions
+# needrestart reads only /etc.  Installations elsewhere need not be root's.
+needrestartdir ?= $(filter-out /usr /usr/local,$(prefix))/etc/needrestart/conf.d
 # nbdkit finds plugins by short name in this folder only.
 plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
 
@@ -43,7 +45,7 @@ install-files: installed
 	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
 	  $(libexecdir)/duet $(mandir)/man1 $(unitdir) $(sysusersdir) \
 	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
-	  $(docdir)/docs)
+	  $(docdir)/docs $(needrestartdir))
 	install -m 755 $(PLUGINS) $(DESTDIR)$(plugindir)
 	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
 	install -m 755 $(BUILD)/duet-status $(DESTDIR)$(libexecdir)/duet
@@ -51,6 +53,10 @@ install-files: installed
 	  $(DESTDIR)$(libexecdir)/duet/duet-start
 	install -m 755 $(SYSTEMD)/duet-detach.sh \
 	  $(DESTDIR)$(libexecdir)/duet/duet-detach
+	install -m 755 $(PACKAGING)/needrestart/duet-reload.sh \
+	  $(DESTDIR)$(libexecdir)/duet/duet-reload
+	sed 's|@libexecdir@|$(libexecdir)|' $(PACKAGING)/needrestart/duet.conf.in \
+	  > $(DESTDIR)$(needrestartdir)/duet.conf
 	rm -rf $(DESTDIR)$(own_place)
 	[ -z '$(own_nbdkit)' ] || { set -e; \
 	  install -d $(addprefix $(DESTDIR)$(own_place)/,sbin filters); \
@@ -101,6 +107,6 @@ uninstall-files:
 	    duet-etcd.target $(WITNESS_DROP_IN) \
 	    multi-user.target.wants/duet-finish.service) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
-	  $(DESTDIR)$(udevdir)/60-duet.rules
+	  $(DESTDIR)$(udevdir)/60-duet.rules $(DESTDIR)$(needrestartdir)/duet.conf
 	rm -rf $(DESTDIR)$(libexecdir)/duet $(DESTDIR)$(own_place) \
 	  $(DESTDIR)$(docdir)

@@ -128,6 +128,20 @@ answer (struct task *task, int error)
   nbd_conn_reply (&task->client->conn, &task->nbd, error);
 }
 
+/* QEMU and Linux make an I/O error of the answer ESHUTDOWN, but repeat a
+ * request after a closed connection.
+ */
+static void
+close_without_answer (struct task *task)
+{
+  struct client *client = task->client;
+
+  if (client->stage == CLIENT_READS)
+    client_end_reading (client);
+  end_request (task);
+  nbd_conn_end_task (&client->conn, &task->nbd);
+}
+
 static void
 on_done (struct proxy_request *request, int error)
 {
@@ -137,6 +151,10 @@ on_done (struct proxy_request *request, int error)
     task->then_flush = false;
     request->call = (struct upstream_call){ .kind = UPSTREAM_FLUSH };
     proxy_begin (task->client->clients->proxy, request);
+    return;
+  }
+  if (error == ESHUTDOWN) {
+    close_without_answer (task);
     return;
   }
   /* Do not log a failed fast zero request, for which ENOTSUP is normal.  Skip

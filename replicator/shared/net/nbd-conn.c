@@ -84,18 +84,24 @@ nbd_conn_begin (struct nbd_conn *conn, struct nbd_task *task,
 
 /* ----------------------------------------------------------------- answers */
 
-static void
-free_first_answer (struct nbd_conn *conn)
+void
+nbd_conn_end_task (struct nbd_conn *conn, struct nbd_task *task)
 {
-  struct nbd_task *task = STAILQ_FIRST (&conn->answers);
-
-  STAILQ_REMOVE_HEAD (&conn->answers, next);
   conn->tasks--;
   conn->bytes -= payload_bytes (&task->message);
   buffer_chunk_unref (task->chunk);
   if (task->head != task->room)
     free (task->head);
   conn->free_task (task);
+}
+
+static void
+free_first_answer (struct nbd_conn *conn)
+{
+  struct nbd_task *task = STAILQ_FIRST (&conn->answers);
+
+  STAILQ_REMOVE_HEAD (&conn->answers, next);
+  nbd_conn_end_task (conn, task);
 }
 
 void

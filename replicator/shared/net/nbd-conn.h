@@ -58,6 +58,8 @@ bool nbd_conn_is_full (const struct nbd_conn *conn,
 /* Initializes TASK, which counts towards the limits from now on. */
 void nbd_conn_begin (struct nbd_conn *conn, struct nbd_task *task,
                      const struct nbd_message *message);
+/* Frees TASK, which is not in the queue of answers. */
+void nbd_conn_end_task (struct nbd_conn *conn, struct nbd_task *task);
 /* Queues the head and the body of TASK as they are. */
 void nbd_conn_queue (struct nbd_conn *conn, struct nbd_task *task);
 /* Queues the reply to TASK's request.  With an ERROR, it has no body. */

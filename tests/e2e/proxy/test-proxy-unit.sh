@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The proxy's units under systemd: a reload keeps the clients, and the socket
-# survives a wrong or missing VOLUME.conf.
+# The proxy's units under systemd: a reload keeps the clients, needrestart is
+# told to reload, and the socket survives a wrong or missing VOLUME.conf.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
@@ -28,6 +28,18 @@ on_machine alpha systemd-run --quiet --unit=client qemu-nbd --persistent \
 wait_for 20 'reads /run/client'
 on_machine alpha systemctl reload duetproxy@vm || fail 'the reload has failed'
 reads /run/client || fail 'the client has lost its connection'
+
+# needrestart evaluates the rules, and then runs the link with the unit's name.
+commands=/etc/needrestart/restart.d
+mkdir -p "$root$commands"
+ln -s /usr/libexec/duet/duet-reload "$root$commands/duetproxy@deleted.service"
+on_machine alpha perl -Mstrict -w -e 'our %nrconf = (restart_d => $ARGV[0]);
+  eval `cat /etc/needrestart/conf.d/duet.conf`; die $@ if $@' $commands
+[ "$(ls "$root$commands" | grep duet)" = duetproxy@vm.service ] ||
+  fail "needrestart's commands: $(ls "$root$commands")"
+on_machine alpha $commands/duetproxy@vm.service
+wait_for 20 '[ "$(journal_of alpha | grep -c "Reloaded duetproxy@vm")" = 2 ]'
+reads /run/client || fail 'needrestart has disconnected the client'
 on_machine alpha systemctl stop client
 
 # A client waits until the file is corrected.
