@@ -98,21 +98,19 @@ await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
 /* Delays reporting the size to a new client until a test read shows that the
  * session still works.  A node whose volume has grown ends its sessions, but an
  * idle proxy may not have noticed yet.  A proxy without a session may have
- * missed a rollback, and cannot serve a client that knows the larger size.  The
- * wait is limited to PROXY_CHECK_MS, because all nodes may be down.  Returns
- * true when the wait is over.
+ * missed a rollback, and cannot serve a client that knows the larger size.  If
+ * no node serves, the client waits as long as a request would.  Returns true
+ * when the wait is over.
  */
 static bool
-await_session_check (struct proxy *proxy, struct proxy_wait *wait,
-                     uint64_t now_ms)
+await_session_check (struct proxy *proxy, struct proxy_wait *wait)
 {
   if (wait->check == 0) {
     if (!is_duet (proxy))
       return true;
     wait->check = ++proxy->checks_wanted;
-    wait->check_ms = now_ms + PROXY_CHECK_MS;
   }
-  if (proxy->checks_done >= wait->check || now_ms >= wait->check_ms)
+  if (proxy->checks_done >= wait->check)
     return true;
   check_session (proxy);
   return false;
@@ -153,6 +151,19 @@ is_heartbeat_due (const struct proxy *proxy)
     proxy->now_us >= proxy->quiet_us + HEARTBEAT_US;
 }
 
+/* The waiting clients count as users, but know no size yet. */
+static void
+forget_advertised_size (struct proxy *proxy)
+{
+  const struct proxy_wait *wait;
+  uint64_t waiting = 0;
+
+  TAILQ_FOREACH (wait, &proxy->waits, next)
+    waiting++;
+  if (proxy->users <= waiting)
+    proxy->advertised_bytes = 0;
+}
+
 void
 export_info_step (struct proxy *proxy)
 {
@@ -160,6 +171,7 @@ export_info_step (struct proxy *proxy)
   struct proxy_wait *wait, *next;
   int error;
 
+  forget_advertised_size (proxy);
   ask_first (proxy);
   check_if_changed (proxy);
   if (is_heartbeat_due (proxy))
@@ -168,16 +180,17 @@ export_info_step (struct proxy *proxy)
     next = TAILQ_NEXT (wait, next);
     if (proxy->stopping)
       error = ESHUTDOWN;
-    else if (proxy->has_answer && await_client_report (proxy, wait, now_ms) &&
-             await_session_check (proxy, wait, now_ms))
-      error = 0;
+    /* The time limit comes first: a check also ends at its own, later limit. */
     else if (now_ms >= wait->end_ms)
       error = EIO;
+    else if (proxy->has_answer && await_client_report (proxy, wait, now_ms) &&
+             await_session_check (proxy, wait))
+      error = 0;
     else
       continue;
     TAILQ_REMOVE (&proxy->waits, wait, next);
     wait->info = proxy->info;
-    if (wait->info.size_bytes > proxy->advertised_bytes)
+    if (error == 0 && wait->info.size_bytes > proxy->advertised_bytes)
       proxy->advertised_bytes = wait->info.size_bytes;
     wait->done (wait, error);
   }

@@ -63,7 +63,7 @@ enum {
   PROXY_ACK_TIMEOUTS = 3,
   /* Delay before retrying a failed state file write or internal request. */
   PROXY_RETRY_MS = 1000,
-  /* Longest time that each check in export-info.c delays a new client. */
+  /* Longest time that a new client waits until the node knows of it. */
   PROXY_CHECK_MS = 500,
   PROXY_RESEND_MAX = 32,     /* maximum number of resent writes in flight */
   PROXY_SNAPSHOT_MAX = 1024, /* maximum number of snapshot requests in flight */

@@ -303,7 +303,7 @@ struct proxy_wait {
   struct export_info info; /* valid if the error is 0 */
   /* Only the proxy uses the following fields. */
   TAILQ_ENTRY (proxy_wait) next;
-  uint64_t began_ms, end_ms, count_ms, check_ms, check;
+  uint64_t began_ms, end_ms, count_ms, check;
 };
 
 /* proxy_await_info calls wait->done when the size and features of the volume

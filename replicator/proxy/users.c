@@ -52,7 +52,6 @@ proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
 {
   if (user->counted && --proxy->users == 0) {
     proxy->idle_ms = proxy->now_us / 1000;
-    proxy->advertised_bytes = 0;
     proxy_flush_soon (proxy);
   }
   user->counted = false;

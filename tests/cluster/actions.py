@@ -42,18 +42,6 @@ class User:
         if guest:
             self.scene.start_guest(self.volume, guest.at, guest.avoided)
 
-    def wait_for_size(self) -> None:
-        """If no node answers within half a second, a proxy gives a new client
-        the size that it has seen last.  A busy machine can be that slow."""
-        def problem(at: Machine) -> str:
-            if self.volume.size(at) == len(self.volume.state):
-                return ""
-            self.scene.count("client with an old size")
-            return "%s has its old size on %s" % (self.volume, at)
-
-        for machine in filter(Machine.is_up, self.scene.machines):
-            self.scene.wait_for(lambda: problem(machine), 1)
-
     def snapshot(self) -> bool:
         volume, name = self.volume, "s%d" % next(numbers)
         with volume.guest.paused() if volume.guest \
@@ -77,7 +65,6 @@ class User:
         volume.other_size = 0
         with self.stopped_guest():
             volume.state += [0] * (MIB_STEP * PER_MIB)
-            self.wait_for_size()
             volume.check_content(self.at)
             volume.fill(self.at, old)
         return True
@@ -90,7 +77,6 @@ class User:
                                    % (name, volume))
             if is_done:
                 volume.state = list(volume.snapshots[name])
-                self.wait_for_size()
             else:
                 volume.other_state = list(volume.snapshots[name])
             volume.check_content(self.at)

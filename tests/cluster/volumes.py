@@ -115,14 +115,6 @@ class Volume:
         return list(Background(work).result(
             "a read of %s %s on %s" % (self, export, at)))
 
-    def size(self, at: Machine) -> int:
-        """Returns the number of blocks that a new client sees."""
-        def work() -> int:
-            with connection(at, self.name) as disk:
-                return int(disk.get_size()) // BLOCK
-
-        return int(Background(work).result("a client of %s on %s" % (self, at)))
-
     def check_content(self, at: Machine) -> None:
         found = self.read(at)
         if found == self.other_state:
