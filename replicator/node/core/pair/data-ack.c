@@ -32,8 +32,10 @@ data_ack_on_received (struct core *core, uint64_t seq)
   }
   heartbeat_progress (core);
   while (data_send_next_received (core, seq, &sent))
-    if (sent.chunk == NO_SLOT)
+    if (sent.chunk == NO_SLOT) {
+      resync_speed_flow_acked (core, sent.cost);
       client_requests_acked (core, sent.request, sent.seq);
+    }
   data_send_remove_received (core);
 }
 
@@ -49,7 +51,8 @@ data_ack_on_durable (struct core *core, uint64_t seq)
     return;
   }
   while (data_send_next_acked (core, seq, &sent, &seen)) {
-    resync_speed_flow_acked (core, sent.cost);
+    if (sent.chunk != NO_SLOT || !seen)
+      resync_speed_flow_acked (core, sent.cost);
     resync_writes_clear_acked (core, &sent);
     if (sent.chunk != NO_SLOT) {
       if (chunk_acked (core, sent.chunk))

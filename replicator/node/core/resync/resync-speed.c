@@ -36,6 +36,7 @@ enum {
   BUDGET_EXPIRES_MS = 2000,
   /* The budget's bucket is small, so that chunks are not sent in bursts. */
   BUDGET_BURST_MS = 4,
+  FLOW_VALID_MS = 5000,
 };
 
 static struct speed *
@@ -277,8 +278,11 @@ resync_speed_client_wrote (struct core *core, uint64_t took_us)
 void
 resync_speed_flow_begin (struct core *core)
 {
-  own (core)->flow_since_ms = core->now_ms;
-  own (core)->flow_bytes = 0;
+  struct speed *speed = own (core);
+
+  if (core->now_ms - speed->flow_since_ms >= FLOW_VALID_MS)
+    speed->flow_busy_ms = speed->flow_bytes = 0;
+  speed->flow_since_ms = core->now_ms;
 }
 
 void
@@ -286,11 +290,20 @@ resync_speed_flow_acked (struct core *core, uint64_t bytes)
 {
   enum { SAMPLE_MS = 200 };
   struct speed *speed = own (core);
-  uint64_t took_ms = core->now_ms - speed->flow_since_ms;
 
   speed->flow_bytes += bytes;
-  if (took_ms < SAMPLE_MS)
+  speed->flow_busy_ms += core->now_ms - speed->flow_since_ms;
+  speed->flow_since_ms = core->now_ms;
+  if (speed->flow_busy_ms < SAMPLE_MS)
     return;
-  speed->flow_rate = speed->flow_bytes / took_ms + 1;
-  resync_speed_flow_begin (core);
+  speed->flow_rate = speed->flow_bytes / speed->flow_busy_ms + 1;
+  speed->flow_measured_ms = core->now_ms;
+  speed->flow_busy_ms = speed->flow_bytes = 0;
+}
+
+bool
+resync_speed_flow_is_known (const struct core *core)
+{
+  return core->speed.flow_rate != 0 &&
+    core->now_ms - core->speed.flow_measured_ms < FLOW_VALID_MS;
 }

@@ -28,9 +28,13 @@ struct budget {
 struct speed {
   struct link_window link;
   struct disk_window disk;
-  /* The throughput of the link is measured while its queue is not empty. */
-  uint64_t flow_since_ms, flow_bytes;
-  uint64_t flow_rate; /* bytes per ms; 0: unknown */
+  /* The throughput of the link is measured while its queue is not empty.  A
+   * sample can span idle times, because a short queue is often empty.
+   */
+  uint64_t flow_since_ms; /* flow_busy_ms counts up to this time */
+  uint64_t flow_busy_ms, flow_bytes;
+  uint64_t flow_rate;        /* bytes per ms; 0: unknown */
+  uint64_t flow_measured_ms; /* when flow_rate was set */
   /* The token bucket of resync-rate=, in bytes. */
   int64_t tokens;
   uint64_t refilled_ms;
@@ -73,7 +77,9 @@ void resync_speed_client_wrote (struct core *core, uint64_t took_us);
 
 /* Called when a frame is sent while no other frame is in flight. */
 void resync_speed_flow_begin (struct core *core);
-/* Called when a frame with BYTES of data is acknowledged. */
+/* Called once for each frame with BYTES of data, when it leaves the queue. */
 void resync_speed_flow_acked (struct core *core, uint64_t bytes);
+/* Is flow_rate recent?  Other volumes may have filled the link since. */
+bool resync_speed_flow_is_known (const struct core *core);
 
 #endif /* DUET_CORE_RESYNC_SPEED_H */

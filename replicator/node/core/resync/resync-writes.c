@@ -29,6 +29,7 @@
 #include "core/state/chunk.h"
 #include "core/state/role.h"
 #include "core/structures/bitmaps.h"
+#include "resync-speed.h"
 #include "resync-writes.h"
 
 enum {
@@ -113,23 +114,26 @@ resync_writes_are_deferred (const struct core *core)
 /* The send queue is kept short during a resync, because the target can become
  * the backup only after it has received the whole queue.  It is also kept short
  * with arbiter=etcd, because the lease expires if heartbeats are queued for too
- * long.
+ * long.  While the rate of the link is unknown, that queue is at most what a
+ * twelfth of a gigabit link carries in 200 ms.
  */
 static uint64_t
 queue_max (const struct core *core)
 {
-  enum { MIN_BYTES = 256 * 1024, LEASE_PART = 4 };
-  uint64_t max_ms = UINT64_MAX, bytes;
+  enum { MIN_BYTES = 256 << 10, UNKNOWN_BYTES = 2 << 20, LEASE_PART = 4 };
+  uint64_t max_ms = UINT64_MAX, max_bytes = CORE_SENT_BYTES_MAX, bytes;
 
+  if (core_uses_etcd (core) && !resync_speed_flow_is_known (core))
+    max_bytes = UNKNOWN_BYTES;
   if (core_uses_etcd (core))
     max_ms = core->config.lease_ms / LEASE_PART;
   if (serves_alone (core) && long_queue_ms (core) < max_ms)
     max_ms = long_queue_ms (core);
   if (max_ms == UINT64_MAX || core->speed.flow_rate == 0)
-    return CORE_SENT_BYTES_MAX;
+    return max_bytes;
   bytes = core->speed.flow_rate * max_ms;
-  if (bytes > CORE_SENT_BYTES_MAX)
-    return CORE_SENT_BYTES_MAX;
+  if (bytes > max_bytes)
+    return max_bytes;
   return bytes > MIN_BYTES ? bytes : MIN_BYTES;
 }
 
