@@ -3,9 +3,9 @@
  * sim-blackout.c: an old or changed copy starts before the good one.
  *
  * When a run has passed all its checks, both nodes lose power.  One of them is
- * restored, or another program changes its data.  That node starts first, and
- * clients may read or write.  Then the good copy returns, while nodes crash and
- * the link breaks.  The rules are:
+ * restored, or only its data file is, or another program changes its data.
+ * That node starts first, and clients may read or write.  Then the good copy
+ * returns, while nodes crash and the link breaks.  The rules are:
  *
  *   - Only a command lets a resync overwrite the good copy.
  *   - The same holds for the other copy, once it has acknowledged a write.
@@ -89,6 +89,16 @@ restore_machine (struct sim *sim, struct node *node)
 }
 
 static void
+restore_data_file (struct sim *sim, struct node *node)
+{
+  sim_trace (sim, "%c: its data file is restored", 'A' + node->index);
+  restore_put_data (sim, node->index,
+                    (enum put_back) sim_below (sim, PUT_BACK_WAYS));
+  for (uint32_t i = 0; i < SIM_REGIONS; i++)
+    sim->blackout.differs |= sim->differing[i] > 0;
+}
+
+static void
 mishap (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[sim_below (sim, SIM_NODES)];
@@ -169,7 +179,9 @@ cut_power (struct sim *sim, const struct sim_event *event)
   node_crash (sim, good, true);
   if (!blackout->changes_late) {
     node_crash (sim, bad, true);
-    if (restores)
+    if (restores && sim_chance (sim, 3))
+      restore_data_file (sim, bad);
+    else if (restores)
       restore_machine (sim, bad);
     else
       change_data (sim, bad);

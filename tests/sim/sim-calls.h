@@ -53,6 +53,17 @@ bool hang_applies (const struct sim *sim);
 void hang_plan (struct sim *sim);
 bool hang_may_strike (struct sim *sim);
 void hang_strike (struct sim *sim, int node);
+/* sim-evidence.c */
+void evidence_create (struct sim *sim, struct disk *disk);
+void evidence_before_write (struct sim *sim, struct disk *disk, uint32_t first,
+                            uint32_t count);
+void evidence_after_write (struct disk *disk, uint32_t first, uint32_t count);
+void evidence_begin_save (struct disk *disk);
+void evidence_saved (struct disk *disk);
+void evidence_power_cut (struct sim *sim, struct disk *disk);
+void evidence_put_back (struct sim *sim, struct disk *disk,
+                        const struct image *image, enum put_back way);
+void evidence_check (struct sim *sim, struct node *node);
 /* sim-follow.c */
 void follow_configure (const struct sim *sim, const struct node *node,
                        struct core_config *config);

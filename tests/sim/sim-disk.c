@@ -81,6 +81,7 @@ disk_write (struct sim *sim, int node, uint32_t first, uint32_t count,
   if (first + count > disk->cells)
     sim_fail (sim, "%c writes behind the end of its file", 'A' + node);
   sectors_set (disk, first, count, false);
+  evidence_before_write (sim, disk, first, count);
   for (i = 0; i < count; i++) {
     disk->cache[first + i] = tags[i];
     disk->written[first + i]++;
@@ -89,6 +90,7 @@ disk_write (struct sim *sim, int node, uint32_t first, uint32_t count,
     if (eager && sim_chance (sim, 2))
       keep_cached (sim, node, first + i);
   }
+  evidence_after_write (disk, first, count);
 }
 
 /* One cell, durable at once. */
@@ -120,9 +122,10 @@ next_dirty (const struct disk *disk, uint32_t from)
 void
 disk_sync_begin (struct sim *sim, int node, struct disk_snapshot *snap)
 {
-  const struct disk *disk = &sim->nodes[node].disk;
+  struct disk *disk = &sim->nodes[node].disk;
   uint32_t cell, count = 0;
 
+  disk->evidence.syncing_writes = disk->evidence.writes;
   for (cell = next_dirty (disk, 0); cell < SIM_CELLS;
        cell = next_dirty (disk, cell + 1))
     count++;
@@ -140,8 +143,10 @@ disk_sync_begin (struct sim *sim, int node, struct disk_snapshot *snap)
 void
 disk_sync_end (struct sim *sim, int node, const struct disk_snapshot *snap)
 {
+  struct evidence *evidence = &sim->nodes[node].disk.evidence;
   uint32_t i;
 
+  evidence->synced_writes = evidence->syncing_writes;
   for (i = 0; i < snap->count; i++)
     make_durable (sim, node, snap->list[i].cell, snap->list[i].tag,
                   snap->list[i].written);
@@ -202,6 +207,7 @@ disk_power_cut (struct sim *sim, int node)
 
   disk->boots++;
   disk->lost_cache = true;
+  evidence_power_cut (sim, disk);
   for (sector = next_dirty (disk, 0) / 2; sector < SIM_SECTORS;
        sector = next_dirty (disk, 2 * sector + 2) / 2)
     if (mood == 0 || (mood == 1 && sim_chance (sim, 2)))

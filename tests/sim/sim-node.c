@@ -158,6 +158,7 @@ node_poll_return (struct sim *sim, struct node *node)
     disk_sync_fail (sim, node->index);
     flush_note_dropped (sim, node);
     disk_open (sim, node->index);
+    write_samples_writes_lost (&node->disk.evidence.samples);
     node->disk.sync_failed = false;
   }
   node_step (sim, node, &back);
@@ -535,6 +536,7 @@ node_init (struct sim *sim, int index)
   record->size = cell_offset (sim->first_cells);
   node->disk.cells = sim->first_cells;
   node->disk.room = SIM_CELLS;
+  evidence_create (sim, &node->disk);
   record->region_size = (uint32_t) cell_offset (sim->region_cells);
   record->data = DATA_BLANK;
   /* Now and then one of them is told to begin with the data it has. */
@@ -593,6 +595,7 @@ node_start (struct sim *sim, struct node *node)
   flush_note_start (sim, node);
   node->disk.sync_failed = false;
   disk_open (sim, node->index);
+  evidence_check (sim, node);
   resize_start (sim, node, &record);
   /* Now and then a new volume begins without the other node. */
   node->alone = sim->options.seed % 16 == 7 && node->index == 0 &&
@@ -655,6 +658,7 @@ node_crash (struct sim *sim, struct node *node, bool power)
   if (node->map_busy && sim_chance (sim, 2)) {
     memcpy (node->disk.map, node->map_next, sizeof node->disk.map);
     node->disk.count = node->count_next;
+    evidence_saved (&node->disk);
     check_map (sim);
   }
   if (node->served_count > 0 && !node->disk.sync_failed && sim_chance (sim, 2))

@@ -87,6 +87,7 @@ past_replace (struct sim *sim, struct node *node)
   node->disk.count = (struct meta_count){ 0, 0 };
   node->disk.cells = cell_at (record->size);
   disk_zero (sim, node->index, 0, sim->cells);
+  evidence_create (sim, &node->disk);
 }
 
 /* NODE, which is down, is about to be started again by somebody who has
@@ -129,4 +130,5 @@ past_mend (struct sim *sim, struct node *node)
   sim_trace (sim, "%c: its disk is mended, cells %u+%u are lost",
              'A' + node->index, first, count);
   disk_zero (sim, node->index, first, count);
+  node->disk.evidence.is_tampered = true;
 }

@@ -61,6 +61,8 @@ take_image (const struct disk *disk, struct image *image)
   image->taken = true;
   image->record = disk->record;
   image->count = disk->count;
+  image->times = disk->evidence.durable_times;
+  image->fingerprint = disk->evidence.saved;
   memcpy (image->map, disk->map, sizeof image->map);
   memcpy (image->tags, disk->durable, sizeof image->tags);
 }
@@ -88,28 +90,50 @@ is_ambiguous (const struct gen_record *now, const struct gen_record *image)
      now->history[i].session != image->history[gen_fork (image, now)].session);
 }
 
+/* Does NODE's image remember a counter of the peer that the peer has dropped,
+ * because its data was changed?  Then both copies are doubtful, and are kept.
+ */
+static bool
+doubts_peer (const struct sim *sim, int node, const struct image *image)
+{
+  const struct disk *peer = &sim->nodes[1 - node].disk;
+
+  return peer->forgot_count && peer->count.own < image->count.peer;
+}
+
 static void
-restore_image (struct sim *sim, struct node *node, const struct image *image)
+restore_data (struct sim *sim, struct node *node, const struct image *image)
 {
   struct disk *disk = &node->disk;
-  uint32_t cell;
 
   assert (!node->alive);
   sim->spoilt = true;
-  node->old = same_generation (&sim->nodes[1 - node->index].disk.record,
-                               &image->record);
-  sim->may_split |= is_ambiguous (&sim->nodes[1 - node->index].disk.record,
-                                  &image->record);
-  disk->record = image->record;
-  disk->count = image->count;
-  disk->cells = cell_at (image->record.size);
-  memcpy (disk->map, image->map, sizeof image->map);
-  for (cell = 0; cell < sim->cells; cell++) {
+  for (uint32_t cell = 0; cell < sim->cells; cell++) {
     disk->cache[cell] = disk->durable[cell] = image->tags[cell];
     disk->kept[cell] = disk->written[cell];
     check_cell (sim, cell);
   }
   memset (disk->dirty, 0, sizeof disk->dirty);
+}
+
+static void
+restore_image (struct sim *sim, struct node *node, const struct image *image)
+{
+  struct disk *disk = &node->disk;
+
+  node->old = same_generation (&sim->nodes[1 - node->index].disk.record,
+                               &image->record);
+  sim->may_split |= is_ambiguous (&sim->nodes[1 - node->index].disk.record,
+                                  &image->record);
+  sim->may_split |= doubts_peer (sim, node->index, image);
+  sim->blackout.may_diverge |= doubts_peer (sim, node->index, image);
+  disk->record = image->record;
+  disk->count = image->count;
+  disk->cells = cell_at (image->record.size);
+  memcpy (disk->map, image->map, sizeof image->map);
+  disk->evidence.times = disk->evidence.durable_times = image->times;
+  disk->evidence.saved = image->fingerprint;
+  restore_data (sim, node, image);
 }
 
 void
@@ -124,6 +148,27 @@ restore_put (struct sim *sim, int node)
   restore_image (sim, &sim->nodes[node], &sim->images[node]);
 }
 
+/* Puts back only the data file of NODE's image.  The metadata stays. */
+void
+restore_put_data (struct sim *sim, int node, enum put_back way)
+{
+  evidence_put_back (sim, &sim->nodes[node].disk, &sim->images[node], way);
+  restore_data (sim, &sim->nodes[node], &sim->images[node]);
+}
+
+/* As distrust in store/store-open.c. */
+void
+restore_distrust (struct sim *sim, int node, bool certain)
+{
+  struct disk *disk = &sim->nodes[node].disk;
+
+  for (uint32_t i = 0; i * sim->region_cells < disk->cells; i++)
+    disk->map[i / 8] |= (uint8_t) (1u << i % 8);
+  disk->count.own = 0;
+  disk->forgot_count = true;
+  gen_distrust (&disk->record, certain);
+}
+
 /* Another program zeroes CELL, and the store notices it at the next start.
  * If CERTAIN is false, only the file's modification time shows the change.
  */
@@ -136,10 +181,8 @@ restore_change (struct sim *sim, int node, uint32_t cell, bool certain)
   sim->spoilt = true;
   disk->cache[cell] = disk->durable[cell] = TAG_ZERO;
   check_cell (sim, cell);
-  for (uint32_t i = 0; i * sim->region_cells < disk->cells; i++)
-    disk->map[i / 8] |= (uint8_t) (1u << i % 8);
-  disk->count.own = 0;
-  gen_distrust (&disk->record, certain);
+  disk->evidence.is_tampered = true;
+  restore_distrust (sim, node, certain);
 }
 
 /* The original of a clone that has missed only switchovers adopts them before

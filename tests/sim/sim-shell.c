@@ -223,6 +223,7 @@ map_durable (struct sim *sim, const struct sim_event *event)
   else {
     memcpy (node->disk.map, node->map_next, sizeof node->disk.map);
     node->disk.count = node->count_next;
+    evidence_saved (&node->disk);
   }
   check_map (sim);
   node_step (sim, node, &done);
@@ -237,6 +238,7 @@ act_persist_map (struct sim *sim, struct node *node,
     sim_fail (sim, "bad or doubled map write at %c", 'A' + node->index);
   node->map_busy = true;
   node->count_next = core_count (node->core);
+  evidence_begin_save (&node->disk);
   memcpy (node->map_next, core_map_page (node->core, 0), sizeof node->map_next);
   sim_after (sim, sim_delay (sim, 300) + node->disk.slow_us,
              node_event (node, map_durable));

@@ -47,6 +47,7 @@
 #include <stdio.h>
 
 #include "core.h"
+#include "format/write-samples.h"
 #include "core/structures/bitmaps.h"
 #include "proxy/core/last-served.h"
 #include "proxy/core/route.h"
@@ -105,6 +106,28 @@ struct sim_event {
 
 /* --- disk --------------------------------------------------------------- */
 
+/* What the store knows about the data file (sim-evidence.c). */
+struct evidence {
+  struct file_times times, durable_times; /* of the file */
+  struct sim_fingerprint {
+    struct file_times times;
+    struct fingerprint_sample samples[FINGERPRINT_SAMPLES];
+  } saved, saving;
+  bool is_tampered; /* another program has replaced the file */
+  /* The rest is lost with the process. */
+  struct write_samples samples;
+  uint64_t writes, syncing_writes, synced_writes;
+};
+
+/* How an old data file is put back. */
+enum put_back {
+  PUT_BACK_IN_PLACE,  /* cp -a */
+  PUT_BACK_BY_RENAME, /* cp -a to a new file */
+  PUT_BACK_NEW_TIMES, /* cp to a new file */
+  PUT_BACK_CONTENT,   /* dd, or a rollback of the data's file system */
+  PUT_BACK_WAYS,
+};
+
 struct disk {
   uint32_t cache[SIM_CELLS];
   uint32_t durable[SIM_CELLS];
@@ -128,8 +151,10 @@ struct disk {
   uint32_t boots;     /* how often its machine has lost the page cache */
   bool lost_cache;    /* since the copy was last known to be complete */
   bool forgot_error;  /* likewise, a failed sync was not recorded */
+  bool forgot_count;  /* its write counter has begun at 0 again */
   uint32_t cells;     /* length of the data file */
   uint32_t room;      /* and the most that it can have */
+  struct evidence evidence;
 };
 
 /* A snapshot of a node's disks (sim-restore.c). */
@@ -138,6 +163,8 @@ struct image {
   struct gen_record record;
   uint8_t map[BITMAPS_PAGE_BYTES];
   struct meta_count count;
+  struct file_times times;
+  struct sim_fingerprint fingerprint;
   uint32_t tags[SIM_CELLS];
 };
 
@@ -841,6 +868,8 @@ void fault_mend_late (struct sim *sim);
 /* sim-restore.c */
 void restore_take (struct sim *sim, int node);
 void restore_put (struct sim *sim, int node);
+void restore_put_data (struct sim *sim, int node, enum put_back way);
+void restore_distrust (struct sim *sim, int node, bool certain);
 bool restore_fits (const struct sim *sim, int node);
 void restore_change (struct sim *sim, int node, uint32_t cell, bool certain);
 void restore_note (struct sim *sim);

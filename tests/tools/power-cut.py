@@ -10,7 +10,6 @@ import os
 import random
 import struct
 import sys
-import time
 
 SECTOR = 512
 HEAD = 16
@@ -33,6 +32,16 @@ def sectors(offset, length):
         stop = min(end, (offset // SECTOR + 1) * SECTOR)
         yield offset, stop
         offset = stop
+
+
+def saved_mtime_ns(path):
+    """The mtime in the newest fingerprint (docs/disk-format.md)."""
+    with open(path + ".duet", "rb") as f:
+        slots = [os.pread(f.fileno(), 96, at) for at in (8192, 12288)]
+    _, seconds, fraction = max(
+        struct.unpack_from("<8xQ56xQ4xI", slot) for slot in slots
+    )
+    return seconds * 10**9 + fraction
 
 
 def cut(path):
@@ -60,10 +69,9 @@ def cut(path):
                 f.write(old[begin - offset : stop - offset])
                 lost += 1
     if lost > 0:
-        # After a real power cut, the last write is older than the boot.  A node
-        # takes a later one for a change by another program.
-        before_boot = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - 10
-        os.utime(path, (before_boot, before_boot))
+        # A node would take the time of these writes for a change by another
+        # program.  It does so for an older time too, because of the new ctime.
+        os.utime(path, ns=(0, saved_mtime_ns(path)))
     os.remove(undo)
     return lost
 

@@ -8,7 +8,7 @@
 
 #include "check-store.h"
 #include "check-suite.h"
-#include "format/fingerprint.h"
+#include "format/write-samples.h"
 #include "core/structures/bitmaps.h"
 #include "store/signatures.h"
 
@@ -269,6 +269,146 @@ START_TEST (the_same_change_is_noticed_again)
 }
 END_TEST
 
+/* ------------------------------------------- an older copy of the data */
+
+enum { BLOCK = 4096, HOT = 8 * MIB }; /* HOT is in region 2 */
+
+static const uint8_t working_set[BITMAPS_PAGE_BYTES] = { 1 << 2 };
+
+static void
+run_shell (const char *command)
+{
+  ck_assert_int_eq (chdir (folder), 0);
+  ck_assert_int_eq (system (command), 0);
+}
+
+static void
+save_counter (uint32_t counter)
+{
+  ck_assert_int_eq (store_save_pages (store, 0, 1, working_set,
+                                      (struct meta_count){ counter, 8 }),
+                    0);
+}
+
+/* Runs WORK in a node that is then killed. */
+static void
+crash_after (void (*work) (unsigned), unsigned argument)
+{
+  int status;
+  pid_t child = fork ();
+
+  if (child == 0) {
+    must_open (0);
+    save_counter (10);
+    work (argument);
+    kill (getpid (), SIGKILL);
+  }
+  ck_assert_int_eq (waitpid (child, &status, 0), child);
+  ck_assert (WIFSIGNALED (status) && WTERMSIG (status) == SIGKILL);
+}
+
+/* Copies the data to the file "other", and then commits BLOCKS blocks. */
+static void
+copy_and_commit (unsigned blocks)
+{
+  run_shell ("cp -a disk.img other");
+  usleep (20000); /* longer than a tick of the file system's clock */
+  fill (HOT, blocks * BLOCK, 2);
+  ck_assert_int_eq (store_sync (store), 0);
+  save_counter (11);
+  usleep (20000);
+}
+
+START_TEST (an_old_data_file_is_noticed_after_a_crash)
+{
+  static const struct {
+    const char *command;
+    unsigned blocks;
+    bool is_certain;
+  } ways[] = {
+    { "cp -a other disk.img", 1, false },
+    { "mv other disk.img", 1, false },
+    { "rm disk.img && cp other disk.img", 1, false },
+    { "cp other disk.img", WRITE_SAMPLES_TOLERATED + 1, true },
+    { "dd if=other of=disk.img bs=1M count=16 conv=notrunc status=none",
+      WRITE_SAMPLES_TOLERATED + 1, true },
+  };
+
+  make_volume ();
+  stop ();
+  crash_after (copy_and_commit, ways[_i].blocks);
+  run_shell (ways[_i].command);
+  assert_change_detected (ways[_i].is_certain ? "last flushed writes"
+                                              : "replaced by a copy",
+                          ways[_i].is_certain);
+}
+END_TEST
+
+static void
+do_nothing (unsigned unused)
+{
+  (void) unused;
+}
+
+START_TEST (the_evidence_survives_a_second_crash)
+{
+  make_volume ();
+  stop ();
+  crash_after (copy_and_commit, WRITE_SAMPLES_TOLERATED + 1);
+  crash_after (do_nothing, 0);
+  run_shell ("cp other disk.img");
+  assert_change_detected ("last flushed writes", true);
+}
+END_TEST
+
+START_TEST (the_present_data_file_is_accepted_after_a_crash)
+{
+  static const char *const commands[] = {
+    "true",
+    "chmod 640 disk.img",
+    "cp -a disk.img other && mv other disk.img",
+  };
+
+  make_volume ();
+  stop ();
+  crash_after (copy_and_commit, 8);
+  run_shell (commands[_i]);
+  must_open (0);
+  ck_assert_str_eq (store_changed_why (store), "");
+}
+END_TEST
+
+/* The node crashes before it can save its write counter again. */
+static void
+overwrite_samples (unsigned blocks)
+{
+  for (unsigned i = 0; i < FINGERPRINT_SAMPLES; i++)
+    fill (HOT + i * BLOCK, BLOCK, 2);
+  ck_assert_int_eq (store_sync (store), 0);
+  save_counter (11);
+  uint64_t stamp = store_stamp (store);
+
+  for (unsigned i = 0; i < blocks; i++)
+    if (i % 2 == 0)
+      fill (HOT + i * BLOCK + 100, 1, 3);
+    else
+      ck_assert_int_eq (store_zero (store, HOT + i * BLOCK, BLOCK, true, false),
+                        0);
+  /* At most one of these writes has waited for a new fingerprint. */
+  ck_assert_uint_eq (store_stamp (store) - stamp,
+                     blocks > WRITE_SAMPLES_TOLERATED);
+}
+
+START_TEST (overwritten_samples_are_not_reported)
+{
+  make_volume ();
+  stop ();
+  crash_after (overwrite_samples, (unsigned) _i);
+  must_open (0);
+  ck_assert_str_eq (store_changed_why (store), "");
+}
+END_TEST
+
 /* ----------------------------------------------------- after a power cut */
 
 static void
@@ -297,6 +437,7 @@ cut_power (void)
   read_fingerprint (&fingerprint, &slot);
   fingerprint.stopped = false;
   fingerprint.boot[3] ^= 1;
+  fingerprint.file.changed_s = 1; /* its writes were before the last boot */
   fingerprint.number++;
   fingerprint_encode (&fingerprint, bytes);
   write_file (meta, FINGERPRINT_OFFSET + !slot * (uint64_t) FINGERPRINT_SLOT,
@@ -395,6 +536,12 @@ main (void)
   tcase_add_test (tcase, a_change_after_a_crash_is_noticed);
   tcase_add_test (tcase, a_changed_failed_copy_is_not_intact);
   tcase_add_test (tcase, the_same_change_is_noticed_again);
+  tcase_add_loop_test (tcase, an_old_data_file_is_noticed_after_a_crash, 0, 5);
+  tcase_add_test (tcase, the_evidence_survives_a_second_crash);
+  tcase_add_loop_test (tcase, the_present_data_file_is_accepted_after_a_crash,
+                       0, 3);
+  tcase_add_loop_test (tcase, overwritten_samples_are_not_reported, 0,
+                       FINGERPRINT_SAMPLES + 1);
   tcase_add_loop_test (tcase, power_cut, 0, 2);
   tcase_add_test (tcase, an_old_fingerprint_is_ignored);
   tcase_add_test (tcase, new_partitions_are_monitored);

@@ -18,6 +18,10 @@
  * When a node is stopped normally, it also saves the file's mtime, which any
  * write changes.  Reading the file, chmod, and a copy with preserved times do
  * not count as a change.
+ *
+ * An older copy of the data often has the same monitored blocks.  So each save
+ * of the write counter also saves the file's times (fingerprint_is_replaced)
+ * and samples of recent writes (sampler.c).
  */
 #include "change-detector.h"
 
@@ -106,18 +110,21 @@ hash_at (int fd, uint64_t offset)
                                                             : 0;
 }
 
+/* On NFS, the option AT_STATX_DONT_SYNC avoids a flush of the file. */
 static struct file_times
-times_of (int fd)
+times_of (int fd, int option)
 {
   struct file_times times = { 0 };
   struct statx st;
 
-  if (statx (fd, "", AT_EMPTY_PATH, STATX_INO | STATX_MTIME | STATX_BTIME,
-             &st) == -1)
+  if (statx (fd, "", AT_EMPTY_PATH | option,
+             STATX_INO | STATX_MTIME | STATX_CTIME | STATX_BTIME, &st) == -1)
     return times;
   times.inode = st.stx_ino;
   times.changed_s = (uint64_t) st.stx_mtime.tv_sec;
   times.changed_ns = st.stx_mtime.tv_nsec;
+  times.status_s = (uint64_t) st.stx_ctime.tv_sec;
+  times.status_ns = st.stx_ctime.tv_nsec;
   if ((st.stx_mask & STATX_BTIME) != 0) {
     times.born_s = (uint64_t) st.stx_btime.tv_sec;
     times.born_ns = st.stx_btime.tv_nsec;
@@ -184,15 +191,16 @@ has_hash (const struct signature_block *block, uint64_t hash)
 }
 
 /* Returns true if the file's mtime suggests that the node was the last to write
- * the file: the mtime is before the last boot, and at most LAG_S after the
- * saved fingerprint.
+ * the file: it is the saved mtime, or it is before the last boot and at most
+ * LAG_S after the saved fingerprint.
  */
 static bool
 mtime_is_own_write (const struct fingerprint *saved,
                     const struct file_times *found)
 {
-  return found->changed_s < booted_s () &&
-    found->changed_s <= saved->written_s + LAG_S;
+  return same_mtime (&saved->file, found) ||
+    (found->changed_s < booted_s () &&
+     found->changed_s <= saved->written_s + LAG_S);
 }
 
 enum detector_result
@@ -200,13 +208,21 @@ detector_check (const struct store *store, uint64_t size, char *text,
                 size_t text_size)
 {
   const struct fingerprint *saved = metafile_fingerprint (store->meta);
-  struct file_times found = times_of (store->fd);
+  struct file_times found = times_of (store->fd, 0);
   uint32_t changed = 0, first = 0;
   uint8_t boot[16];
 
   text[0] = '\0';
   if (saved == NULL)
     return DETECTED_NOTHING;
+  uint32_t missing = sampler_count_changed (store, saved, size);
+
+  if (write_samples_prove_change (missing)) {
+    snprintf (text, text_size,
+              "%" PRIu32 " blocks lack the node's last flushed writes",
+              missing);
+    return DETECTED_CHANGE;
+  }
   for (uint32_t i = saved->count; i-- > 0;)
     if (saved->blocks[i].offset + SIGNATURE_BLOCK <= size &&
         !has_hash (&saved->blocks[i],
@@ -223,11 +239,12 @@ detector_check (const struct store *store, uint64_t size, char *text,
               changed, saved->count, saved->blocks[first].offset);
     if (saved->stopped || memcmp (boot, saved->boot, sizeof boot) == 0)
       return DETECTED_CHANGE;
-    return !store->is_device && mtime_is_own_write (saved, &found)
-      ? DETECTED_NOTHING
-      : DETECTED_POSSIBLE_CHANGE;
+    if (store->is_device || !mtime_is_own_write (saved, &found))
+      return DETECTED_POSSIBLE_CHANGE;
   }
-  if (store->is_device || !saved->stopped || same_mtime (&saved->file, &found))
+  if (store->is_device ||
+      (saved->stopped ? same_mtime (&saved->file, &found)
+                      : !fingerprint_is_replaced (&saved->file, &found)))
     return DETECTED_NOTHING;
   snprintf (text, text_size,
             "the file was written, or replaced by a copy, after the node had "
@@ -239,7 +256,7 @@ bool
 detector_is_same_file (int fd, const struct metafile *meta)
 {
   const struct fingerprint *saved = metafile_fingerprint (meta);
-  struct file_times found = times_of (fd);
+  struct file_times found = times_of (fd, 0);
 
   return saved != NULL && saved->file.inode != 0 && saved->file.born_s != 0 &&
     saved->file.inode == found.inode && saved->file.born_s == found.born_s &&
@@ -257,6 +274,22 @@ save_fingerprint (struct change_detector *detector)
   detector->now.written_s = wall_clock_s ();
   return fingerprint_file_write (metafile_fingerprints (detector->meta),
                                  &detector->now);
+}
+
+static void
+note_times (struct change_detector *detector, int option)
+{
+  if (detector->is_device)
+    return;
+  struct file_times times = times_of (detector->fd, option);
+
+  fingerprint_file_set_times (metafile_fingerprints (detector->meta), &times);
+}
+
+void
+detector_note_times (struct change_detector *detector)
+{
+  note_times (detector, AT_STATX_DONT_SYNC);
 }
 
 /* Selects the blocks to monitor for changes.  The hash of a newly selected
@@ -322,14 +355,24 @@ detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta)
   detector->meta = meta;
   pthread_mutex_init (&detector->lock, NULL);
   read_boot_id (detector->now.boot);
-  if (!is_device)
-    detector->now.file = times_of (fd);
+  note_times (detector, 0);
   if (choose_blocks (detector, size) == -1) {
     detector_free (detector);
     return NULL;
   }
   read_unknown (detector);
   return detector;
+}
+
+/* A power cut can reset the mtime to that of an older copy of the data. */
+static void
+renew_mtime (struct change_detector *detector)
+{
+  const struct fingerprint *saved = metafile_fingerprint (detector->meta);
+
+  if (!detector->is_device && saved != NULL && !saved->stopped &&
+      futimens (detector->fd, NULL) == 0)
+    note_times (detector, 0);
 }
 
 int
@@ -341,6 +384,7 @@ detector_begin_writes (struct change_detector *detector)
     return 0;
   pthread_mutex_lock (&detector->lock);
   if (!detector->begun) {
+    renew_mtime (detector);
     r = save_fingerprint (detector) == -1 ? -1 : metafile_sync (detector->meta);
     detector->begun = r == 0;
   }
@@ -375,8 +419,7 @@ detector_stop (struct change_detector *detector, uint64_t size)
   for (uint32_t i = 0; i < now->count; i++)
     memset (now->blocks[i].hashes, 0, sizeof now->blocks[i].hashes);
   read_unknown (detector);
-  if (!detector->is_device)
-    now->file = times_of (detector->fd);
+  note_times (detector, 0);
   now->stopped = true;
   if (save_fingerprint (detector) == 0)
     /* If this fails, the next start checks the data as after a crash. */

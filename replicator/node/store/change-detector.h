@@ -19,7 +19,7 @@ enum detector_result {
   DETECTED_NOTHING, /* no change was found, or there is no fingerprint */
   DETECTED_POSSIBLE_CHANGE, /* the data may have changed */
   /* A superblock, label or partition table in the volume no longer matches its
-   * saved hash.
+   * saved hash, or flushed writes are missing.
    */
   DETECTED_CHANGE,
 };
@@ -41,14 +41,16 @@ struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
                                       struct metafile *meta);
 /* Call this before any write to the data or metadata.  From then on, the
  * detector maintains the hashes of superblocks, labels and partition tables,
- * and the saved mtime is invalid.  Returns 0, or -1 with errno set.  Any thread
- * may call this function, and repeated calls are harmless.
+ * and the saved mtime is only a lower bound.  Returns 0, or -1 with errno set.
+ * Any thread may call this function, and repeated calls are harmless.
  */
 int detector_begin_writes (struct change_detector *detector);
 /* Like detector_begin_writes, but always writes a new fingerprint.  The caller
  * syncs the metadata.
  */
 int detector_save (struct change_detector *detector);
+/* Lets the next fingerprint have the data file's present times. */
+void detector_note_times (struct change_detector *detector);
 /* Call this when the node stops, after the data is durable.  Saves the
  * fingerprint of the data, which has SIZE bytes.  After an error, the next
  * start checks the data as after a crash.

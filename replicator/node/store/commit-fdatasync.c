@@ -211,6 +211,18 @@ commit_note_write (struct commit *commit)
   commit->writes++;
 }
 
+uint64_t
+commit_writes (const struct commit *commit)
+{
+  return commit->writes;
+}
+
+uint64_t
+commit_synced_writes (const struct commit *commit)
+{
+  return commit->synced_writes;
+}
+
 /* Keeps the first error.  Returns false if there was one already. */
 static bool
 set_error (struct commit *commit, int error)

@@ -60,6 +60,10 @@ void commit_report_to (struct commit *commit, atomic_bool *has_failed);
 int commit_watch (struct commit *commit, const char *path);
 /* Call this after each change of the file, also after a failed one. */
 void commit_note_write (struct commit *commit);
+/* Count these calls, and those of them that a successful fdatasync has covered.
+ */
+uint64_t commit_writes (const struct commit *commit);
+uint64_t commit_synced_writes (const struct commit *commit);
 /* Like commit_error, but also asks the kernel for a failed writeback.  After a
  * failure, the file may show old data or holes in place of written data.  So an
  * answer of the file is valid only if this returns 0 afterwards.

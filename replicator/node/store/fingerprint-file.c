@@ -11,6 +11,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/fileio.h"
 #include "reserve.h"
@@ -26,7 +27,8 @@ struct fingerprint_file {
   unsigned slot; /* the slot with the newest fingerprint */
   uint64_t number, sequence;
   uint32_t counted;
-  bool written; /* this process has written LATEST */
+  bool written;   /* this process has written LATEST */
+  bool is_behind; /* LATEST has samples that are not written yet */
   struct fingerprint latest;
   uint8_t buffer[FINGERPRINT_SLOT];
 };
@@ -108,6 +110,7 @@ write_locked (struct fingerprint_file *file)
     return -1;
   file->number++;
   file->slot = slot;
+  file->is_behind = false;
   return 0;
 }
 
@@ -116,8 +119,54 @@ fingerprint_file_write (struct fingerprint_file *file,
                         const struct fingerprint *fingerprint)
 {
   pthread_mutex_lock (&file->lock);
-  file->latest = *fingerprint;
+  struct fingerprint next = *fingerprint;
+
+  next.file = file->latest.file;
+  memcpy (next.samples, file->latest.samples, sizeof next.samples);
+  file->latest = next;
   file->written = true;
+  int r = write_locked (file);
+  pthread_mutex_unlock (&file->lock);
+  return r;
+}
+
+void
+fingerprint_file_set_times (struct fingerprint_file *file,
+                            const struct file_times *times)
+{
+  pthread_mutex_lock (&file->lock);
+  file->latest.file = *times;
+  pthread_mutex_unlock (&file->lock);
+}
+
+void
+fingerprint_file_set_samples (struct fingerprint_file *file,
+                              const struct fingerprint_sample *samples)
+{
+  pthread_mutex_lock (&file->lock);
+  for (unsigned i = 0; i < FINGERPRINT_SAMPLES; i++) {
+    struct fingerprint_sample *sample = &file->latest.samples[i];
+
+    file->is_behind |= sample->offset != samples[i].offset ||
+      sample->hash != samples[i].hash;
+    *sample = samples[i];
+  }
+  pthread_mutex_unlock (&file->lock);
+}
+
+bool
+fingerprint_file_has_samples (struct fingerprint_file *file)
+{
+  pthread_mutex_lock (&file->lock);
+  bool is_behind = file->is_behind;
+  pthread_mutex_unlock (&file->lock);
+  return !is_behind;
+}
+
+int
+fingerprint_file_rewrite (struct fingerprint_file *file)
+{
+  pthread_mutex_lock (&file->lock);
   int r = write_locked (file);
   pthread_mutex_unlock (&file->lock);
   return r;
@@ -141,7 +190,7 @@ void
 fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted)
 {
   pthread_mutex_lock (&file->lock);
-  if (file->written && file->counted != counted) {
+  if (file->written && (file->counted != counted || file->is_behind)) {
     file->counted = counted;
     write_locked (file);
   }

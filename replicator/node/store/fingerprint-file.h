@@ -38,13 +38,26 @@ fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted);
 /* Returns the number of the newest fingerprint, or 0 if there is none. */
 uint64_t fingerprint_file_number (struct fingerprint_file *file);
 
-/* Writes FINGERPRINT, together with the superblock's current sequence number
- * and the write counter from the region map.  The fingerprint survives the end
- * of the process.  It survives a power failure only after the metadata file is
- * synced.  Returns 0, or -1 with errno set.  Any thread may call it.
+/* Writes FINGERPRINT, together with the superblock's current sequence number,
+ * the write counter from the region map, and the times and samples that were
+ * set last.  The fingerprint survives the end of the process.  It survives a
+ * power failure only after the metadata file is synced.  Returns 0, or -1 with
+ * errno set.  Any thread may call it.
  */
 int fingerprint_file_write (struct fingerprint_file *file,
                             const struct fingerprint *fingerprint);
+/* Like fingerprint_file_write, with the fingerprint of its last call. */
+int fingerprint_file_rewrite (struct fingerprint_file *file);
+
+/* Set the data file's times, or FINGERPRINT_SAMPLES samples, for all later
+ * fingerprints.
+ */
+void fingerprint_file_set_times (struct fingerprint_file *file,
+                                 const struct file_times *times);
+void fingerprint_file_set_samples (struct fingerprint_file *file,
+                                   const struct fingerprint_sample *samples);
+/* Does the last written fingerprint have the samples that were set last? */
+bool fingerprint_file_has_samples (struct fingerprint_file *file);
 
 /* Call this when a superblock with the number SEQUENCE is written.  Updates the
  * fingerprint, if there is one.  The caller then syncs the metadata file, which

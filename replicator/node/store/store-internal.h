@@ -13,6 +13,7 @@
 #include "allocation.h"
 #include "commit-fdatasync.h"
 #include "metafile.h"
+#include "sampler.h"
 #include "store.h"
 #include "sync-progress.h"
 #include "uncached.h"
@@ -87,6 +88,7 @@ struct store {
   uint32_t bad_pages;
   struct store_guard guard;
   struct disk_identity known;
+  struct sampler sampler;
   struct change_detector *detector; /* NULL while the store is being opened */
   /* Why the data counts as changed by another program, or "". */
   char changed_why[STORE_WHY];

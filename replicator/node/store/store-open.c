@@ -505,6 +505,7 @@ open_volume (struct store *store, const struct store_config *config,
   }
   unreadable_load (store);
   forget_doubtful (store, record);
+  sampler_start (store);
   store->commit = commit_new (store->fd);
   if (store->commit == NULL || commit_watch (store->commit, store->path) == -1)
     return store_refuse (message, errno, "%s: %m", store->path);
@@ -538,6 +539,8 @@ store_open (const struct store_config *config, struct gen_record *record,
   }
   store->fd = -1;
   pthread_mutex_init (&store->known.lock, NULL);
+  pthread_mutex_init (&store->sampler.saving, NULL);
+  pthread_mutex_init (&store->sampler.lock, NULL);
   pthread_mutex_init (&store->unreadable.lock, NULL);
   store->path = strdup (config->file);
   if (asprintf (&store->meta_path, "%s%s",

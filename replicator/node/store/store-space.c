@@ -148,6 +148,7 @@ store_metadata_lacks_room (struct store *store, int error)
 bool
 store_resume (struct store *store)
 {
+  sampler_writes_lost (store);
   return is_roomy (store_space (store)) && probe_fits (store) &&
     commit_start_over (store->commit) == 0;
 }

@@ -68,6 +68,8 @@ store_close (struct store *store)
   if (store->fd != -1)
     close (store->fd);
   pthread_mutex_destroy (&store->known.lock);
+  pthread_mutex_destroy (&store->sampler.saving);
+  pthread_mutex_destroy (&store->sampler.lock);
   pthread_mutex_destroy (&store->unreadable.lock);
   free (store->map);
   free (store->path);
@@ -332,6 +334,7 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   if (detector_begin_writes (store->detector) == -1)
     return -1;
   identity_note_write (store, offset, length);
+  sampler_before_write (store, offset, length);
   do {
     followed = detector_before_write (store->detector, buffer, offset, length);
     r = write_pieces (store, buffer, offset, length);
@@ -340,6 +343,8 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
     if (followed)
       detector_after_write (store->detector);
   } while (r == -1 && make_room (store));
+  if (r == 0)
+    sampler_after_write (store, buffer, offset, length);
   sync_progress_note_write (store->progress, offset);
   return r;
 }
@@ -590,6 +595,7 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
       store_keep_old (store, offset, length, true) == -1)
     return -1;
   identity_note_write (store, offset, length);
+  sampler_before_write (store, offset, length);
   do {
     followed = detector_before_write (store->detector, NULL, offset, length);
     if (store->allocation != NULL)
@@ -819,6 +825,7 @@ store_save_record (struct store *store, const struct gen_record *record)
   assert (record->size <= store->size);
   if (detector_begin_writes (store->detector) == -1)
     return -1;
+  detector_note_times (store->detector);
   return metafile_save_record (store->meta, record);
 }
 
@@ -830,5 +837,12 @@ store_save_pages (struct store *store, uint32_t first, uint32_t count,
   if (detector_begin_writes (store->detector) == -1 ||
       identity_before_map_write (store, first, count, bits) == -1)
     return -1;
-  return metafile_save_pages (store->meta, first, count, bits, counts);
+  if (first > 0)
+    return metafile_save_pages (store->meta, first, count, bits, counts);
+  detector_note_times (store->detector);
+  sampler_begin_save (store);
+  int r = metafile_save_pages (store->meta, 0, count, bits, counts);
+
+  sampler_end_save (store, r == 0);
+  return r;
 }

@@ -20,6 +20,8 @@
  *      96  count blocks of 32 bytes: u64 offset, a multiple of 4096;
  *          3 u64 hashes (XXH3), newest first, 0: none
  *          zeros
+ *    3936  13 samples of 12 bytes: u64 offset, a multiple of 4096;
+ *          u32 hash (XXH3), 0: none
  *    4092  u32  crc          CRC32C of bytes 0 to 4091
  */
 #include "fingerprint.h"
@@ -45,13 +47,15 @@ enum {
   AT_COUNTED = 88,
   AT_BLOCKS = 96,
   BLOCK = 8 + 8 * FINGERPRINT_HASHES,
+  AT_SAMPLES = AT_BLOCKS + FINGERPRINT_BLOCKS * BLOCK,
+  SAMPLE = 12,
   AT_CRC = FINGERPRINT_SLOT - 4,
 
   FLAG_STOPPED = 1,
 };
 
-_Static_assert(AT_BLOCKS + FINGERPRINT_BLOCKS * BLOCK <= AT_CRC,
-               "all blocks fit into a slot");
+_Static_assert(AT_SAMPLES + FINGERPRINT_SAMPLES * SAMPLE <= AT_CRC,
+               "all blocks and samples fit into a slot");
 
 static const char magic[8] = "DUETSEEN";
 
@@ -83,6 +87,12 @@ fingerprint_encode (const struct fingerprint *fingerprint,
     put_u64 (at, fingerprint->blocks[i].offset);
     for (unsigned j = 0; j < FINGERPRINT_HASHES; j++)
       put_u64 (at + 8 + 8 * j, fingerprint->blocks[i].hashes[j]);
+  }
+  for (size_t i = 0; i < FINGERPRINT_SAMPLES; i++) {
+    uint8_t *at = slot + AT_SAMPLES + i * SAMPLE;
+
+    put_u64 (at, fingerprint->samples[i].offset);
+    put_u32 (at + 8, fingerprint->samples[i].hash);
   }
   put_u32 (slot + AT_CRC, wire_crc32c (slot, AT_CRC));
 }
@@ -117,6 +127,12 @@ decode (const uint8_t *slot, struct fingerprint *fingerprint)
     for (unsigned j = 0; j < FINGERPRINT_HASHES; j++)
       fingerprint->blocks[i].hashes[j] = get_u64 (at + 8 + 8 * j);
   }
+  for (size_t i = 0; i < FINGERPRINT_SAMPLES; i++) {
+    const uint8_t *at = slot + AT_SAMPLES + i * SAMPLE;
+
+    fingerprint->samples[i].offset = get_u64 (at);
+    fingerprint->samples[i].hash = get_u32 (at + 8);
+  }
   return true;
 }
 
@@ -135,4 +151,41 @@ fingerprint_newest (const uint8_t slots[FINGERPRINT_SLOTS * FINGERPRINT_SLOT],
     valid = true;
   }
   return valid;
+}
+
+struct moment {
+  uint64_t s;
+  uint32_t ns;
+};
+
+/* Some programs copy a time without the fraction of a second. */
+static bool
+is_before (struct moment a, struct moment b)
+{
+  return a.s < b.s || (a.s == b.s && a.ns != 0 && a.ns < b.ns);
+}
+
+/* An fdatasync does not store a file's times.  So a power cut can leave any
+ * earlier mtime, but only together with the ctime of that moment.  A program
+ * that restores an old mtime gives the file a new ctime.
+ *
+ * Another file is accepted if it has the saved mtime, or a later one from before
+ * its creation: cp -a or rsync -a has then copied the node's file.
+ */
+bool
+fingerprint_is_replaced (const struct file_times *saved,
+                         const struct file_times *found)
+{
+  const struct moment last_write = { saved->changed_s, saved->changed_ns };
+  const struct moment mtime = { found->changed_s, found->changed_ns };
+  const struct moment ctime = { found->status_s, found->status_ns };
+  const struct moment btime = { found->born_s, found->born_ns };
+
+  if (saved->inode == 0 || found->inode == 0)
+    return false;
+  if (is_before (mtime, last_write) && is_before (last_write, ctime))
+    return true;
+  return saved->born_s != 0 && found->born_s != 0 &&
+    (saved->born_s != found->born_s || saved->born_ns != found->born_ns) &&
+    is_before (last_write, mtime) && !is_before (mtime, btime);
 }

@@ -22,6 +22,7 @@ enum {
   FINGERPRINT_BLOCKS = 120,
   FINGERPRINT_BLOCK_BYTES = 4096,
   FINGERPRINT_HASHES = 3,
+  FINGERPRINT_SAMPLES = 13,
 };
 
 /* Identity and times of a regular file; zeros for a block device. */
@@ -29,6 +30,14 @@ struct file_times {
   uint64_t inode;
   uint64_t born_s, changed_s; /* btime and mtime */
   uint32_t born_ns, changed_ns;
+  uint64_t status_s; /* ctime, which is not saved */
+  uint32_t status_ns;
+};
+
+/* A block that was written recently; see write-samples.c. */
+struct fingerprint_sample {
+  uint64_t offset;
+  uint32_t hash; /* 0: the entry is unused */
 };
 
 /* A block that holds a superblock, label or partition table. The XXH3 hashes of
@@ -46,10 +55,11 @@ struct fingerprint {
   uint32_t counted;   /* the node's write counter at this save */
   uint64_t written_s; /* time of this save, in seconds since 1970 */
   uint8_t boot[16];   /* the kernel's boot id */
-  bool stopped;       /* clean shutdown: "file" is valid */
+  bool stopped;       /* clean shutdown: no write has followed "file" */
   struct file_times file;
   uint32_t count;
   struct signature_block blocks[FINGERPRINT_BLOCKS];
+  struct fingerprint_sample samples[FINGERPRINT_SAMPLES];
 };
 
 void fingerprint_encode (const struct fingerprint *fingerprint,
@@ -60,5 +70,11 @@ void fingerprint_encode (const struct fingerprint *fingerprint,
 bool
 fingerprint_newest (const uint8_t slots[FINGERPRINT_SLOTS * FINGERPRINT_SLOT],
                     struct fingerprint *fingerprint, unsigned *slot);
+
+/* SAVED are the times of the data file at some moment before its node crashed.
+ * Do the times FOUND show that another program has replaced the file since?
+ */
+bool fingerprint_is_replaced (const struct file_times *saved,
+                              const struct file_times *found);
 
 #endif /* DUET_CORE_FINGERPRINT_H */
