@@ -72,6 +72,10 @@ enum {
    * multiples of dead_ms.
    */
   CORE_STALL_FACTOR = 10,
+  /* A backup with missing files counts for this long, and a primary twice as
+   * long.  A small copy is saved sooner, and needs no failover.
+   */
+  CORE_MISSING_MS = 5000,
   CORE_ARBITER_MS = 1000, /* timeout of an etcd request (ACT_KEY_*) */
   /* Delay before the first retry of an etcd request.  Each retry doubles it. */
   CORE_ARBITER_WAIT_MS = 50,
@@ -355,8 +359,8 @@ enum core_event_type {
    */
   EV_METADATA_FULL,
   /* The slow disk has finished all operations.  Or the full disk has room
-   * again, and the page cache has only data that is on the disk.  Ignored if
-   * core_awaits_store returns SETBACK_NONE.
+   * again, and the page cache has only data that is on the disk.  Or the missing
+   * files are saved.  Ignored if core_awaits_store returns SETBACK_NONE.
    */
   EV_STORE_BACK,
   /* The disk has finished a part of a long fdatasync, or of long work for the
@@ -367,6 +371,11 @@ enum core_event_type {
    * expires unless the event is repeated.  Fields: budget.
    */
   EV_BUDGET,
+  /* The open data or metadata file was deleted or replaced, so a restart would
+   * lose this copy.  This event is repeated until the file is saved.
+   * Fields: version (for how many ms the file has been missing).
+   */
+  EV_STORE_MISSING,
 };
 
 /* Commands of the administrator. */
@@ -743,7 +752,7 @@ bool core_takes_data (const struct core *core);
 /* If the store has failed for a reason that can pass, and all operations on it
  * have ended, returns that reason.
  */
-enum core_setback { SETBACK_NONE, SETBACK_FULL, SETBACK_SLOW };
+enum core_setback { SETBACK_NONE, SETBACK_FULL, SETBACK_SLOW, SETBACK_MISSING };
 enum core_setback core_awaits_store (const struct core *core);
 
 /* Could the data in REGION be old or torn, because this copy has failed or its

@@ -366,7 +366,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 17 + PATHS_MAX,
+  ENGINE_WARNINGS = 18 + PATHS_MAX,
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
 };
@@ -386,6 +386,8 @@ struct engine_status {
   /* If set, the warning is a problem of this kind: see health/problems.h. */
   const char *warning_kinds[ENGINE_WARNINGS];
   uint32_t warning_count;
+  /* A file that was deleted or replaced, and is not saved yet; else NULL. */
+  const char *missing_file;
   /* Names of the connected clients, without duplicates. */
   char clients[ENGINE_CLIENTS][ENGINE_CLIENT];
   /* True if that entry of "clients" is a proxy without a client of its own. */

@@ -128,6 +128,7 @@ core_event_name (enum core_event_type type)
   case EV_HANGUP: return "hangup";
   case EV_STOP: return "stop";
   case EV_STORE_SHORT: return "store-short";
+  case EV_STORE_MISSING: return "store-missing";
   case EV_ADMIN: return "admin";
   case EV_LINK_CLOSING: return "link-closing";
   case EV_ARBITER: return "arbiter";

@@ -53,6 +53,8 @@ bool hang_applies (const struct sim *sim);
 void hang_plan (struct sim *sim);
 bool hang_may_strike (struct sim *sim);
 void hang_strike (struct sim *sim, int node);
+/* sim-missing.c */
+void missing_strike (struct sim *sim, int node);
 /* sim-evidence.c */
 void evidence_create (struct sim *sim, struct disk *disk);
 void evidence_before_write (struct sim *sim, struct disk *disk, uint32_t first,

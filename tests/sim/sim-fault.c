@@ -304,6 +304,9 @@ strike_disk (struct sim *sim, const struct fault *fault)
   if (fault->kind == FAULT_SLOW && fault->dice % 4 == 0 &&
       sim->model->partition)
     strike_hang (sim, fault);
+  else if (fault->kind == FAULT_SLOW && fault->dice % 8 == 2 &&
+           sim->model->partition)
+    missing_strike (sim, fault->node);
   else if (fault->kind == FAULT_SLOW) {
     disk->slow_us = 1000 + fault->length_us / 8 % slowest (sim);
     sectors_strike (sim, fault->node, fault->dice);

@@ -140,9 +140,9 @@ node_poll_return (struct sim *sim, struct node *node)
   struct core_view view;
 
   core_view (node->core, &view);
-  if (view.reason == REASON_DISK_HANGS) {
+  if (view.reason == REASON_DISK_HANGS || view.reason == REASON_FILES_MISSING) {
     if (node->pause_until <= sim->now_us && !node->syncing &&
-        node->syncs_unreported == 0)
+        !node->misses_files && node->syncs_unreported == 0)
       node_step (sim, node, &back);
     return true;
   }
@@ -635,7 +635,7 @@ forget (struct node *node)
   node->written_seq = 0;
   node->written_sync = node->lacks = false;
   node->pause_until = 0;
-  node->wanting = false;
+  node->wanting = node->misses_files = false;
 }
 
 void

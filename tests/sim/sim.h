@@ -299,6 +299,7 @@ struct node {
   int64_t drift;        /* in SIM_DRIFT_UNIT: it goes so much faster */
   struct core *core;
   struct disk disk;
+  bool misses_files; /* its open files were deleted (sim-missing.c) */
   uint64_t boot;
   bool stopping;
   bool alone;      /* peer=none: nobody reaches it, and it reaches nobody */

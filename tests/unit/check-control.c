@@ -179,7 +179,7 @@ START_TEST (status_has_the_keys_and_values)
     "  \"turn\": 3, \"fenced\": null},"
     " \"active_clients\": [\"192.0.2.7\"], \"idle_connections\": 0,"
     " \"written_alone\": false, \"overrules\": false,"
-    " \"unconfirmed\": false,"
+    " \"unconfirmed\": false, \"missing_file\": null,"
     " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0,"
     "  \"one_copy\": 0, \"one_copy_names\": \"\", \"receiving\": null, "
     " \"awaits_peer\": false, \"rollback\": null}, \"mirrors\": []}",

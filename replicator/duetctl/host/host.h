@@ -138,6 +138,10 @@ bool units_are_enabled (const char *name);
  * "duetproxy".  Returns false after printing an error.
  */
 bool units_run_job (const char *verb, const char *program, const char *name);
+/* Returns false after printing an error if a stop of the volume's node could
+ * lose a deleted file that it has open.  units_run_job checks this too.
+ */
+bool units_may_stop_node (const char *name);
 /* Starts the volume's proxy and its socket.  If a client made the socket start
  * the proxy, that job could wait for the client's own unit.  Returns false
  * after printing an error.

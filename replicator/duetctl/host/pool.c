@@ -17,6 +17,7 @@
 #include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #include "base/fileio.h"
@@ -124,6 +125,38 @@ pool_prepare_folder (const struct volume_conf *conf, const char *pool)
   /* After a reinstallation, the user may have another id than the files. */
   return user == NULL || found.st_uid == user->pw_uid ||
     run_program (change_owner) == 0;
+}
+
+/* Mounts FOLDER on itself, in the mount namespace of the process PID. */
+static bool
+mount_for (long pid, const char *options, const char *folder)
+{
+  return run_program (WORDS ("nsenter", "--target", files_text ("%ld", pid),
+                             "--mount", "mount", "-o", options, folder,
+                             folder)) == 0;
+}
+
+/* A node can write only to the folder that was mounted into its sandbox at its
+ * start.  The kernel has removed that mount together with the folder.
+ */
+bool
+pool_restore_folder (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  long pid = units_has_systemd () ? units_main_pid ("duet", name) : 0;
+  char folder[POOL_PATH];
+  struct statvfs seen;
+
+  if (conf == NULL || pid == 0)
+    return true;
+  pools_data_folder (conf, pools_of_volume (conf), folder);
+  if (!pool_prepare_folder (conf, pools_of_volume (conf)))
+    return false;
+  if (statvfs (files_text ("/proc/%ld/root%s", pid, folder), &seen) == -1 ||
+      (seen.f_flag & ST_RDONLY) == 0)
+    return true;
+  return mount_for (pid, "bind", folder) &&
+    mount_for (pid, "remount,bind,rw", folder);
 }
 
 /* -------------------------------------------------------------------- unit */

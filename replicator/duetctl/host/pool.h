@@ -22,6 +22,10 @@ json_t *pool_measure (const struct volume_conf *conf, const char *pool,
  * false after printing an error.
  */
 bool pool_prepare_folder (const struct volume_conf *conf, const char *pool);
+/* If the pool's folder was deleted under the node of the volume NAME, creates it
+ * again, and lets that node write there.  Returns false after printing an error.
+ */
+bool pool_restore_folder (const char *name);
 
 /* Prepares the pool of VOLUME, and ties the node's unit to the pool's mount.
  * Call this before the unit starts.  Returns false after printing an error.

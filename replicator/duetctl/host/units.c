@@ -131,9 +131,31 @@ run_and_report (const char *verb, const char *unit)
                     verb, unit, unit);
 }
 
+/* A failed node has left its role to a peer that was in sync. */
+bool
+units_may_stop_node (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  json_auto_t *status = volume_ask_status (name, conf);
+  const char *file = json_string_value (
+    json_object_get (status, "missing_file"));
+
+  if (file == NULL || text_is (status, "state", "failed") ||
+      text_is (status, "state", "syncing"))
+    return true;
+  return fail_with (false,
+                    "%s: %s was deleted or replaced, and the node may have its "
+                    "last copy open.  Wait until duetctl status %s shows that "
+                    "it is back.",
+                    name, file, name);
+}
+
 bool
 units_run_job (const char *verb, const char *program, const char *name)
 {
+  if (strcmp (program, "duet") == 0 && strcmp (verb, "start") != 0 &&
+      !units_may_stop_node (name))
+    return false;
   return run_and_report (verb, files_text ("%s@%s.service", program, name));
 }
 

@@ -113,6 +113,14 @@ show_problems (const json_t *problems)
     printf ("This host has no problems.\n");
 }
 
+static void
+restore_folders (const json_t *problems)
+{
+  list_foreach (problem, problems)
+    if (text_is (problem, "kind", PROBLEM_FILES))
+      pool_restore_folder (format_get_text (problem, "subject"));
+}
+
 static int
 check_host (const struct settings *settings)
 {
@@ -126,6 +134,7 @@ check_host (const struct settings *settings)
   json_auto_t *cluster = cluster_view_load ();
   int status;
 
+  restore_folders (problems);
   show_problems (problems);
   expected_remove (problems, list, alerts);
   files_publish (PROBLEMS_FILE, result);

@@ -132,6 +132,8 @@ upgrade_node (const char *path, const char *volume, bool always,
   if (!always && has_key (node, "version") && !is_true (node, "replaced"))
     printf ("%s: runs the installed version, %s\n", volume,
             format_get_text (node, "version"));
+  else if (!units_may_stop_node (volume))
+    status = EXIT_REFUSED;
   else if (!always || !is_out_of_service (node)) {
     status = restart_member (path, volume, node);
     restarts->is_done = status == EXIT_OK;

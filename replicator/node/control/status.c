@@ -434,6 +434,10 @@ status_json (const struct engine_status *status)
                     status->warnings[i]);
   /* problems_of_status adds those that follow from the other keys. */
   json_object_set_new (json, "problems", known);
+  json_object_set_new (json, "missing_file",
+                       status->missing_file != NULL
+                         ? text_json (status->missing_file)
+                         : json_null ());
   json_object_set_new (json, "reason_id",
                        json_pack ("s?", reason_name (status->view.reason)));
   json_object_set_new (json, "problems", problems_of_status (json));

@@ -296,6 +296,7 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_STOP: on_stop (core); break;
   case EV_ADMIN: admin_on_command (core, event); break;
   case EV_STORE_SHORT: disk_failure_truncated (core); break;
+  case EV_STORE_MISSING: disk_failure_missing (core, event->version); break;
   case EV_LINK_CLOSING: lease_on_link_closing (core, event); break;
   case EV_ARBITER: etcd_on_answer (core, event); break;
   case EV_STORE_FLUSHED: store_events_on_flushed (core, event); break;

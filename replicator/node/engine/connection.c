@@ -217,7 +217,7 @@ engine_close (struct engine_conn *conn)
   }
   pthread_mutex_lock (&engine->lock);
   atomic_store (&conn->open, false);
-  conn->idle = false;
+  conn->idle = conn->is_lent = false;
   conn->ended_ms = 0;
   if (engine->reader == conn)
     engine->reader = NULL;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * disk-return.c: waits until a full disk has room, or a slow one has finished
- * its work.  The core decides what the node does meanwhile.
+ * disk-return.c: waits until a full disk has room, a slow one has finished its
+ * work, or missing files are saved.  The core decides what the node does
+ * meanwhile.
  *
  * Each return of a failed copy costs a resync, and a disk that hangs again also
  * stalls the clients.  So if the copy fails again soon, the node waits longer
@@ -58,6 +59,11 @@ is_due (struct engine_return *back, uint64_t longest_ms, uint64_t now_ms)
 void
 engine_poll_return (struct engine *engine)
 {
+  static const char *const messages[] = {
+    [SETBACK_FULL] = "the disk has room again: " ENGINE_CHANGED,
+    [SETBACK_SLOW] = "the disk answers again: this copy is resynced",
+    [SETBACK_MISSING] = "the files are back: this copy is resynced",
+  };
   struct core_event event = { .type = EV_STORE_BACK };
   uint64_t now_ms = engine_now_ms ();
 
@@ -65,22 +71,20 @@ engine_poll_return (struct engine *engine)
   enum core_setback setback = engine->sync_jobs == 0
     ? core_awaits_store (engine->core)
     : SETBACK_NONE;
-  bool is_full = setback == SETBACK_FULL;
 
   pthread_mutex_unlock (&engine->lock);
-  if (setback == SETBACK_NONE ||
-      !is_due (&engine->back, is_full ? LONGEST_FULL_MS : LONGEST_SLOW_MS,
+  if (setback == SETBACK_NONE || engine->missing.is_copy ||
+      !is_due (&engine->back,
+               setback == SETBACK_SLOW ? LONGEST_SLOW_MS : LONGEST_FULL_MS,
                now_ms))
     return;
-  if (is_full && !store_resume (engine->store))
+  if (setback == SETBACK_FULL && !store_resume (engine->store))
     return;
   pthread_mutex_lock (&engine->lock);
   if (core_awaits_store (engine->core) == setback) {
     engine->back.due_ms = 0;
     engine->back.resumed_ms = now_ms;
-    engine_log (engine, "%s",
-                is_full ? "the disk has room again: " ENGINE_CHANGED
-                        : "the disk answers again: this copy is resynced");
+    engine_log (engine, "%s", messages[setback]);
     engine_step_locked (engine, &event);
   }
   engine_unlock_and_send (engine);

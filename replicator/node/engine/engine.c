@@ -52,6 +52,7 @@ allocate (struct engine *engine)
   engine->etcd_jobs = jobs_new (1, engine);
   engine->snapshot_jobs = jobs_new (3, engine);
   engine->queue.jobs = jobs_new (1, engine);
+  engine->missing.jobs = jobs_new (1, engine);
   engine->calls.io_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   engine->calls.waiting_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   engine->calls.zeroing_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
@@ -61,7 +62,8 @@ allocate (struct engine *engine)
     engine->hash_buffer != NULL && engine->jobs != NULL &&
     engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
     engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
-    engine->snapshot_jobs != NULL && engine->grow_jobs != NULL;
+    engine->snapshot_jobs != NULL && engine->grow_jobs != NULL &&
+    engine->missing.jobs != NULL;
 }
 
 static bool
@@ -187,6 +189,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_mutex_init (&engine->lock, &lock_attr);
   pthread_mutexattr_destroy (&lock_attr);
   thread_init_timed_cond (&engine->timer_wake);
+  thread_init_timed_cond (&engine->missing.ended);
   pthread_cond_init (&engine->slot_free, NULL);
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.lock, NULL);
@@ -342,6 +345,9 @@ engine_stop (struct engine *engine)
   atomic_store (&engine->snapshots.ending, true);
   jobs_stop (engine->jobs);
   jobs_stop (engine->snapshot_jobs);
+  if (running)
+    engine_rescue_at_stop (engine);
+  jobs_stop (engine->missing.jobs);
   jobs_stop (engine->log_jobs);
 }
 
@@ -366,6 +372,7 @@ engine_free (struct engine *engine)
   jobs_free (engine->etcd_jobs);
   jobs_free (engine->snapshot_jobs);
   jobs_free (engine->queue.jobs);
+  jobs_free (engine->missing.jobs);
   jobs_free (engine->calls.io_jobs);
   jobs_free (engine->calls.waiting_jobs);
   jobs_free (engine->calls.zeroing_jobs);
@@ -389,6 +396,7 @@ engine_free (struct engine *engine)
   pthread_cond_destroy (&engine->command.wake);
   pthread_cond_destroy (&engine->slot_free);
   pthread_cond_destroy (&engine->timer_wake);
+  pthread_cond_destroy (&engine->missing.ended);
   pthread_mutex_destroy (&engine->lock);
   free (engine);
 }

@@ -6,6 +6,7 @@
  *   step.c              calls the core, dispatches its actions; the timer
  *   store.c             actions on the store
  *   disk-return.c       waits until a full or slow disk can be used again
+ *   missing-files.c     notices and saves files that were deleted or replaced
  *   connection.c        opens and closes the connections of clients
  *   request.c           the steps of a client's request
  *   client.c            requests whose caller waits, as nbdkit's threads do
@@ -215,6 +216,9 @@ struct engine_conn {
   char client[ENGINE_CLIENT];
   int socket; /* as in struct engine_client */
   bool is_proxy;
+  /* The proxy has a descriptor of the data file with this store_file_number. */
+  bool is_lent;
+  uint64_t lent_file;
   uint64_t ended_ms; /* when the core ended the connection; 0: it has not */
   bool idle;         /* the client is a proxy without a client of its own */
   /* The remaining fields are for a connection to a snapshot.  Such a connection
@@ -388,6 +392,23 @@ struct engine_return {
   uint64_t resumed_ms; /* time of the last return */
 };
 
+/* The state of missing-files.c. */
+struct engine_missing {
+  struct jobs *jobs;
+  /* Only the job that polls the store uses the next two fields. */
+  uint64_t check_ms; /* time of the next check */
+  bool is_copy;      /* the data or the metadata is missing */
+  /* LOCK guards the following fields. */
+  uint64_t since_ms; /* when a file was first missed; 0: none is missing */
+  const char *path;  /* the file that is reported as missing, or NULL */
+  bool is_saving;
+  pthread_cond_t ended; /* "is_saving" has become false; CLOCK_MONOTONIC */
+  int error;            /* of the last attempt to save the files, or 0 */
+  uint64_t retry_ms;
+  const char *saved; /* the last file that has come back, or NULL */
+  uint64_t saved_ms;
+};
+
 /* The state of calls.c.  It does not change after engine_start_calls. */
 struct engine_calls {
   struct jobs *io_jobs, *waiting_jobs, *zeroing_jobs;
@@ -460,6 +481,7 @@ struct engine {
   bool polling;       /* run_poll is queued or running */
   uint32_t sync_jobs; /* ACT_SYNC_STORE and ACT_FLUSH_STORE in progress */
   struct engine_return back;
+  struct engine_missing missing;
   /* True if another program has changed the data (store_changed_why), and the
    * copies have not been in sync since.
    */
@@ -582,6 +604,15 @@ bool engine_wait_for_metadata_room (struct engine *engine, int error);
 /* Lets a copy return if its disk has room again.  Called once a second. */
 void engine_poll_return (struct engine *engine);
 
+/* missing-files.c */
+/* Called once a second by the job that polls the store. */
+void engine_poll_missing (struct engine *engine);
+/* Saves missing files before the node ends.  Call this after the last poll. */
+void engine_rescue_at_stop (struct engine *engine);
+/* Returns false if there is nothing to report.  LOCK is held. */
+bool engine_describe_missing_locked (const struct engine *engine,
+                                     char text[ENGINE_REASON]);
+
 /* queue-file.c */
 /* Updates this node's entry in the resync queue, if that is due.  Returns the
  * time at which the timer must call again.  LOCK is held.
@@ -655,6 +686,8 @@ void engine_call_frames_done (struct engine *engine, uint32_t slot);
 
 /* lend.c; LOCK is held. */
 void engine_publish_permit_locked (struct engine *engine);
+/* Disconnects the proxies that have a descriptor of a former data file. */
+void engine_recall_copy_locked (struct engine *engine);
 
 /* admin.c: engine_admin in three parts, for callers that need more than one
  * action in their turn.  Call them without LOCK.

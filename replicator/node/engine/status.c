@@ -313,6 +313,17 @@ warn_of_changes_locked (const struct engine *engine,
           store_changed_why (engine->store));
 }
 
+static void
+warn_of_missing_locked (const struct engine *engine,
+                        struct engine_status *status)
+{
+  char text[ENGINE_REASON];
+
+  status->missing_file = engine->missing.path;
+  if (engine_describe_missing_locked (engine, text))
+    warn (status, PROBLEM_FILES, "%s", text);
+}
+
 /* The reason gets a note too, because it explains why a node is not healthy. */
 static void
 warn_of_stalls_locked (const struct engine *engine,
@@ -486,6 +497,7 @@ engine_status (struct engine *engine, struct engine_status *status)
   warn_of_refused_locked (engine, status);
   warn_of_arbiter_locked (engine, status);
   warn_of_changes_locked (engine, status);
+  warn_of_missing_locked (engine, status);
   warn_of_stalls_locked (engine, status);
   status->used_bytes = engine->space.used_bytes;
   status->free_bytes = engine->space.free_bytes;

@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "internal.h"
+#include "store/rescue.h"
 
 static void
 drop_link_locked (struct engine *engine, const struct core_action *action)
@@ -261,7 +262,8 @@ report_progress_locked (struct engine *engine, uint64_t *seen)
 {
   struct core_event event = { .type = EV_STORE_PROGRESS };
   uint64_t progress = snapshots_progress (engine->snapshots.store) +
-    store_sync_progress (engine->store, engine->config.core.dead_ms);
+    store_sync_progress (engine->store, engine->config.core.dead_ms) +
+    rescue_progress ();
 
   if (progress == *seen)
     return;

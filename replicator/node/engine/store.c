@@ -217,6 +217,7 @@ run_poll (void *opaque, void *job)
   struct store_space space = store_space (engine->store);
 
   (void) job;
+  engine_poll_missing (engine);
   store_poll (engine->store, engine_now_ms ());
   store_save_unreadable (engine->store);
   engine_poll_snapshots (engine, true);

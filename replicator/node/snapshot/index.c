@@ -83,7 +83,7 @@ extension_at (uint64_t slot)
   return 2 * SLOT + slot * EXTENSION;
 }
 
-static char *
+char *
 index_path (const struct snapshots *snapshots)
 {
   char *path;

@@ -270,6 +270,8 @@ void folder_read_limit (const struct snapshots *snapshots,
  * if it is damaged, and ESTALE if it belongs to another copy.
  */
 int index_open (struct snapshots *snapshots);
+/* Returns the path of the index.  The caller frees it. */
+char *index_path (const struct snapshots *snapshots);
 /* Deletes the index at the start, and empties the chain. */
 void index_forget (struct snapshots *snapshots);
 /* Creates the folder and the index, or repeats a write of the index that has
@@ -357,6 +359,8 @@ bool void_is_between (const struct chain *chain, uint32_t first, uint32_t end);
  * Returns true if that list was complete before.
  */
 bool void_open (struct snapshots *snapshots);
+/* Creates the file for the present stamp again.  Needs "command". */
+int void_restore_stamp (struct snapshots *snapshots);
 /* Call this before a snapshot is added, with "command" and an index that is in
  * order.  The caller syncs the folder.
  */

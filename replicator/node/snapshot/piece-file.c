@@ -132,6 +132,18 @@ piece_file_disk_bytes (const struct piece_file *file)
   return file->disk_bytes;
 }
 
+int
+piece_file_descriptor (const struct piece_file *file)
+{
+  return file->fd;
+}
+
+uint64_t
+piece_file_content_at (const struct piece_file *file)
+{
+  return file->content_at;
+}
+
 bool
 piece_file_lacks_content (const struct piece_file *file)
 {

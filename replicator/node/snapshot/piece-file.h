@@ -43,6 +43,10 @@ struct piece_file *piece_file_open (const char *path,
                                     struct piece_set *pieces);
 void piece_file_close (struct piece_file *file);
 
+/* Return the file's descriptor, and the offset of its content area. */
+int piece_file_descriptor (const struct piece_file *file);
+uint64_t piece_file_content_at (const struct piece_file *file);
+
 /* Is there a piece of which the file records only that it has changed? */
 bool piece_file_lacks_content (const struct piece_file *file);
 /* Returns the file's size on disk, without a system call. */

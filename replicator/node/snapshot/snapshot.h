@@ -91,6 +91,16 @@ struct snapshots *snapshots_open (struct store *store,
                                   char *why, size_t why_size);
 void snapshots_close (struct snapshots *snapshots);
 
+/* Returns the folder of the snapshots if one of its files was deleted or
+ * replaced, and otherwise NULL.  This writes nothing.  A deletion of a snapshot
+ * can cause a false result for a moment.
+ */
+const char *snapshots_missing_files (struct snapshots *snapshots);
+/* Copies such files to their paths, and continues with the copies.  Returns 0,
+ * or -1 with errno set; see rescue_begin.
+ */
+int snapshots_rescue (struct snapshots *snapshots);
+
 struct snapshot_summary {
   uint32_t kept_count, ended_count;
   struct snapshot_label kept[SNAPSHOTS_MAX];

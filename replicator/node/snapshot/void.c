@@ -123,6 +123,12 @@ replace_stamps (struct snapshots *snapshots, uint64_t stamp)
 }
 
 int
+void_restore_stamp (struct snapshots *snapshots)
+{
+  return snapshots->stamp != 0 ? create_stamp (snapshots, snapshots->stamp) : 0;
+}
+
+int
 void_renew_stamp (struct snapshots *snapshots)
 {
   uint64_t stamp;

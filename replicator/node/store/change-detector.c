@@ -77,6 +77,8 @@ struct change_detector {
   struct metafile *meta;
   _Atomic (struct blocks *) blocks;
   atomic_bool begun;
+  /* Keeps the times of a rescued file's predecessor out of the fingerprint. */
+  pthread_mutex_t times_lock;
 
   pthread_mutex_t lock; /* held during a write to a block in "blocks" */
   /* The current fingerprint, with the hashes of "blocks". */
@@ -281,9 +283,11 @@ note_times (struct change_detector *detector, int option)
 {
   if (detector->is_device)
     return;
+  pthread_mutex_lock (&detector->times_lock);
   struct file_times times = times_of (detector->fd, option);
 
   fingerprint_file_set_times (metafile_fingerprints (detector->meta), &times);
+  pthread_mutex_unlock (&detector->times_lock);
 }
 
 void
@@ -354,6 +358,7 @@ detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta)
   detector->is_device = is_device;
   detector->meta = meta;
   pthread_mutex_init (&detector->lock, NULL);
+  pthread_mutex_init (&detector->times_lock, NULL);
   read_boot_id (detector->now.boot);
   note_times (detector, 0);
   if (choose_blocks (detector, size) == -1) {
@@ -438,6 +443,7 @@ detector_free (struct change_detector *detector)
     free (blocks);
   }
   pthread_mutex_destroy (&detector->lock);
+  pthread_mutex_destroy (&detector->times_lock);
   free (detector);
 }
 

@@ -198,6 +198,18 @@ commit_watch (struct commit *commit, const char *path)
   return 0;
 }
 
+int
+commit_switch_watch (struct commit *commit, int fd)
+{
+  if (commit->watch_fd == -1)
+    return 0;
+  pthread_mutex_lock (&commit->watch_lock);
+  int r = fileio_reopen_as (fd, 0, commit->watch_fd);
+
+  pthread_mutex_unlock (&commit->watch_lock);
+  return r;
+}
+
 void
 commit_report_to (struct commit *commit, atomic_bool *has_failed)
 {

@@ -58,6 +58,8 @@ void commit_report_to (struct commit *commit, atomic_bool *has_failed);
  * before an fdatasync does.  Returns -1 with errno if that fails.
  */
 int commit_watch (struct commit *commit, const char *path);
+/* Watches the file FD instead.  Returns -1 with errno if that fails. */
+int commit_switch_watch (struct commit *commit, int fd);
 /* Call this after each change of the file, also after a failed one. */
 void commit_note_write (struct commit *commit);
 /* Count these calls, and those of them that a successful fdatasync has covered.

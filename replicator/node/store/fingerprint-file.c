@@ -197,3 +197,15 @@ fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted)
   file->counted = counted;
   pthread_mutex_unlock (&file->lock);
 }
+
+void
+fingerprint_file_lock (struct fingerprint_file *file)
+{
+  pthread_mutex_lock (&file->lock);
+}
+
+void
+fingerprint_file_unlock (struct fingerprint_file *file)
+{
+  pthread_mutex_unlock (&file->lock);
+}

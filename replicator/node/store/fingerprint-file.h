@@ -72,4 +72,8 @@ void fingerprint_file_on_superblock (struct fingerprint_file *file,
  */
 void fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted);
 
+/* Between these calls, no fingerprint is written. */
+void fingerprint_file_lock (struct fingerprint_file *file);
+void fingerprint_file_unlock (struct fingerprint_file *file);
+
 #endif /* DUET_FINGERPRINT_FILE_H */

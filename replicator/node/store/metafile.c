@@ -33,6 +33,7 @@
 #include "fingerprint-file.h"
 #include "core/structures/bitmaps.h"
 #include "filesystem.h"
+#include "rescue.h"
 #include "reserve.h"
 #include "rollback-detector.h"
 #include "format/zeros.h"
@@ -40,6 +41,7 @@
 struct metafile {
   int fd;
   char *path;
+  char *real_path;          /* without symbolic links */
   bool is_new;              /* does not change after metafile_format */
   struct gen_record record; /* as it was read or created */
   struct fingerprint_file *fingerprints;
@@ -195,8 +197,10 @@ metafile_open (const char *path, bool create, char *error, size_t error_size)
     write_in_place (fd);
   pthread_mutex_init (&meta->lock, NULL);
   meta->path = strdup (path);
+  meta->real_path = realpath (path, NULL);
   meta->fingerprints = fingerprint_file_new (fd);
-  if (meta->path == NULL || meta->fingerprints == NULL)
+  if (meta->path == NULL || meta->real_path == NULL ||
+      meta->fingerprints == NULL)
     snprintf (error, error_size, "%s: %m", path);
   else if (check_file (meta, error, error_size) == 0 &&
            read_slots (meta, error, error_size) == 0)
@@ -219,6 +223,7 @@ metafile_close (struct metafile *meta)
   fingerprint_file_free (meta->fingerprints);
   pthread_mutex_destroy (&meta->lock);
   free (meta->path);
+  free (meta->real_path);
   free (meta);
 }
 
@@ -602,6 +607,33 @@ metafile_grow (struct metafile *meta, uint64_t size, uint32_t first)
     r = write_empty_pages (meta, first, pages);
   if (r == 0 && first < pages)
     r = sync_locked (meta);
+  pthread_mutex_unlock (&meta->lock);
+  return r;
+}
+
+bool
+metafile_is_missing (const struct metafile *meta)
+{
+  return rescue_is_missing (meta->fd, meta->real_path);
+}
+
+int
+metafile_rescue (struct metafile *meta)
+{
+  struct rescue rescue;
+  int r = -1;
+
+  pthread_mutex_lock (&meta->lock);
+  fingerprint_file_lock (meta->fingerprints);
+  /* A superblock whose fdatasync has failed must not become durable. */
+  if (meta->error != 0)
+    fileio_drop_cache (meta->fd, 0, INT64_MAX);
+  if (rescue_begin (&rescue, meta->fd, meta->real_path) == 0 &&
+      fileio_lock (rescue.to, 0, 0) == 0 && rescue_copy_small (&rescue) == 0 &&
+      rescue_switch (&rescue) == 0)
+    r = rescue_rename (&rescue);
+  rescue_end (&rescue);
+  fingerprint_file_unlock (meta->fingerprints);
   pthread_mutex_unlock (&meta->lock);
   return r;
 }

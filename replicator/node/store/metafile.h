@@ -123,6 +123,11 @@ bool metafile_is_writable (struct metafile *meta);
  * metadata that belongs to the old data.
  */
 bool metafile_was_rolled_back (struct metafile *meta);
+/* Was the file deleted or replaced?  metafile_rescue then saves it at its path,
+ * see rescue.h.  It returns 0, or -1 with errno.
+ */
+bool metafile_is_missing (const struct metafile *meta);
+int metafile_rescue (struct metafile *meta);
 /* See reserve.c. */
 void metafile_fill_reserve (struct metafile *meta);
 

@@ -13,11 +13,15 @@
 #include "allocation.h"
 #include "commit-fdatasync.h"
 #include "metafile.h"
+#include "rescue.h"
 #include "sampler.h"
 #include "store.h"
 #include "sync-progress.h"
 #include "uncached.h"
 #include "unreadable.h"
+
+/* This byte of the data file is locked, see store-open.c. */
+#define STORE_LOCK_BYTE ((uint64_t) INT64_MAX - 1)
 
 /* How zeros can be written without sending them to the disk. */
 enum zero_way { WAY_PUNCH, WAY_RANGE, WAY_ZEROOUT, WAY_COUNT };
@@ -66,6 +70,7 @@ struct store {
   /* These do not change after store_open. */
   int fd;
   char *path;
+  char *real_path; /* without symbolic links */
   bool is_device;
   bool created;      /* store_open has created the data file */
   bool meta_created; /* store_open has created the metadata file */
@@ -95,6 +100,14 @@ struct store {
   bool is_distrusted;
   struct unreadable unreadable;
 
+  /* See store-rescue.c.  The gate guards "rescue", and is taken before the locks
+   * of the detector and the metadata.
+   */
+  pthread_rwlock_t gate;
+  struct rescue *rescue;        /* NULL unless the data is being copied */
+  atomic_int rescue_error;      /* a change is missing in the new file */
+  _Atomic uint64_t file_number; /* see store_file_number */
+
   /* Both files have room for this, see store_grow. */
   _Atomic uint64_t size;  /* bytes of the volume */
   _Atomic uint32_t pages; /* pages of the region map */
@@ -117,6 +130,14 @@ int store_keep_old (struct store *store, uint64_t offset, uint64_t length,
  */
 int store_overwrite (struct store *store, const void *buffer, uint64_t offset,
                      uint64_t length);
+
+/* From store-rescue.c, for store.c: */
+/* Call these around each change of the data file.  RESULT is that of the change,
+ * which has written BUFFER, or zeros if that is NULL.  Both preserve errno.
+ */
+void store_begin_change (struct store *store);
+void store_end_change (struct store *store, int result, const void *buffer,
+                       uint64_t offset, uint64_t length);
 
 /* A buffer for a message to the user. */
 struct store_message {

@@ -46,8 +46,6 @@
 #include "disk-identity.h"
 #include "store-internal.h"
 
-#define LOCK_BYTE ((uint64_t) INT64_MAX - 1)
-
 enum {
   /* How much of each end of a device is searched for data. */
   PROBE = 1024 * 1024,
@@ -129,7 +127,7 @@ open_data (struct store *store, const struct store_message *message)
 int
 store_lock_data (struct store *store, const struct store_message *message)
 {
-  if (store->is_device || fileio_lock (store->fd, LOCK_BYTE, 1) == 0)
+  if (store->is_device || fileio_lock (store->fd, STORE_LOCK_BYTE, 1) == 0)
     return 0;
   if (errno == EBUSY)
     return store_refuse (message, EBUSY,
@@ -485,6 +483,9 @@ open_volume (struct store *store, const struct store_config *config,
   if (r == -1)
     return -1;
 
+  store->real_path = realpath (store->path, NULL);
+  if (store->real_path == NULL)
+    return refuse_access (message, store->path);
   probe_zeros (store);
   store->is_nfs = !store->is_device && filesystem_is_nfs (store->fd);
   store->has_margin = !store->is_device && filesystem_is_zfs (store->fd);
@@ -523,6 +524,19 @@ open_volume (struct store *store, const struct store_config *config,
                     store->meta_path);
 }
 
+/* By default, a steady stream of writes would keep the copying thread out. */
+static void
+init_gate (struct store *store)
+{
+  pthread_rwlockattr_t kind;
+
+  pthread_rwlockattr_init (&kind);
+  pthread_rwlockattr_setkind_np (&kind,
+                                 PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
+  pthread_rwlock_init (&store->gate, &kind);
+  pthread_rwlockattr_destroy (&kind);
+}
+
 struct store *
 store_open (const struct store_config *config, struct gen_record *record,
             char *error, size_t error_size)
@@ -538,6 +552,7 @@ store_open (const struct store_config *config, struct gen_record *record,
     return NULL;
   }
   store->fd = -1;
+  init_gate (store);
   pthread_mutex_init (&store->known.lock, NULL);
   pthread_mutex_init (&store->sampler.saving, NULL);
   pthread_mutex_init (&store->sampler.lock, NULL);

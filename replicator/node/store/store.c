@@ -72,7 +72,9 @@ store_close (struct store *store)
   pthread_mutex_destroy (&store->sampler.lock);
   pthread_mutex_destroy (&store->unreadable.lock);
   free (store->map);
+  pthread_rwlock_destroy (&store->gate);
   free (store->path);
+  free (store->real_path);
   free (store->meta_path);
   free (store);
 }
@@ -336,12 +338,14 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   identity_note_write (store, offset, length);
   sampler_before_write (store, offset, length);
   do {
+    store_begin_change (store);
     followed = detector_before_write (store->detector, buffer, offset, length);
     r = write_pieces (store, buffer, offset, length);
     commit_note_write (store->commit);
     note_data (store, offset, length);
     if (followed)
       detector_after_write (store->detector);
+    store_end_change (store, r, buffer, offset, length);
   } while (r == -1 && make_room (store));
   if (r == 0)
     sampler_after_write (store, buffer, offset, length);
@@ -597,6 +601,7 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   identity_note_write (store, offset, length);
   sampler_before_write (store, offset, length);
   do {
+    store_begin_change (store);
     followed = detector_before_write (store->detector, NULL, offset, length);
     if (store->allocation != NULL)
       allocation_remove (store->allocation, offset, length);
@@ -606,6 +611,7 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
       note_data (store, offset, length);
     if (followed)
       detector_after_write (store->detector);
+    store_end_change (store, r, NULL, offset, length);
   } while (r == -1 && make_room (store));
   return r == 0 ? unreadable_was_written (store, offset, length) : -1;
 }
@@ -680,8 +686,10 @@ store_grow (struct store *store, uint64_t size, uint64_t *device_bytes)
    */
   if (size < store->size)
     store->size = size;
+  store_begin_change (store);
   r = store->is_device ? grow_device (store, size, device_bytes)
                        : ftruncate (store->fd, (off_t) size);
+  store_end_change (store, r, NULL, 0, 0);
   if (r == -1 || store_sync (store) == -1 ||
       metafile_grow (store->meta, size, store->pages) == -1)
     return -1;

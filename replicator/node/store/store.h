@@ -234,6 +234,21 @@ bool store_write_errors_are_fatal (const struct store *store);
  */
 bool store_is_whole (const struct store *store);
 
+/* Returns the path of the data or the metadata if a restart would not find the
+ * open file there, because it was deleted or replaced.  Otherwise returns NULL.
+ * This writes nothing.
+ */
+const char *store_missing_file (const struct store *store);
+/* Copies the missing files to their paths, and continues with these copies.
+ * Other calls may be in progress, but only one of this function.  See
+ * rescue_begin for errno.
+ */
+int store_rescue (struct store *store);
+/* Returns a number that grows when store_rescue has switched to a new data
+ * file.  Descriptors of store_open_for_reader then show old data.
+ */
+uint64_t store_file_number (const struct store *store);
+
 /* The space in the file system of the data file.  All are 0 for a block device,
  * or if unknown.
  */

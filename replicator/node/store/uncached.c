@@ -66,6 +66,12 @@ uncached_free (struct uncached *uncached)
   free (uncached);
 }
 
+int
+uncached_switch (struct uncached *uncached, int fd)
+{
+  return uncached != NULL ? fileio_reopen_as (fd, O_DIRECT, uncached->fd) : 0;
+}
+
 /* Dirty pages stay until the next drop. */
 static void
 run_drop (void *owner, void *job)

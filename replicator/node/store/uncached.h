@@ -13,6 +13,8 @@ struct uncached;
 /* Returns NULL and sets *WHY if the file FD does not allow direct reads. */
 struct uncached *uncached_new (int fd, const char **why);
 void uncached_free (struct uncached *uncached);
+/* Continues with the file FD.  Returns 0, or -1 with errno set. */
+int uncached_switch (struct uncached *uncached, int fd);
 
 /* Call this after LENGTH bytes have passed through the page cache.  UNCACHED
  * may be NULL.

@@ -315,3 +315,16 @@ fileio_reopen (int fd, int flags)
   snprintf (path, sizeof path, "/proc/self/fd/%d", fd);
   return open (path, O_RDONLY | O_CLOEXEC | flags);
 }
+
+int
+fileio_reopen_as (int fd, int flags, int number)
+{
+  int reopened = fileio_reopen (fd, flags);
+
+  if (reopened == -1)
+    return -1;
+  int r = dup3 (reopened, number, O_CLOEXEC) == -1 ? -1 : 0;
+
+  close (reopened);
+  return r;
+}

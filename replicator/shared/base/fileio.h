@@ -99,5 +99,7 @@ int fileio_take_writeback_error (int fd);
  * with errno set if that fails.
  */
 int fileio_reopen (int fd, int flags);
+/* Like fileio_reopen, but replaces the open descriptor NUMBER.  Returns 0. */
+int fileio_reopen_as (int fd, int flags, int number);
 
 #endif /* DUET_FILEIO_H */

@@ -15,6 +15,7 @@
 #define PROBLEM_DIVERGED   "diverged"
 #define PROBLEM_DOWN       "node down"
 #define PROBLEM_ETCD       "etcd down"
+#define PROBLEM_FILES      "files deleted"
 #define PROBLEM_FULL       "nearly full"
 #define PROBLEM_KEY        "key refused"
 #define PROBLEM_LATE       "mirror is late"

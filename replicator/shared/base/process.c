@@ -164,6 +164,12 @@ process_report_ready (void)
   notify ("READY=1");
 }
 
+void
+process_report_busy (void)
+{
+  notify ("EXTEND_TIMEOUT_USEC=120000000");
+}
+
 bool
 process_report_main (int64_t pid)
 {

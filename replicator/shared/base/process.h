@@ -23,6 +23,8 @@ void process_prepare_threads (void);
  * clients.  Never blocks.
  */
 void process_report_ready (void);
+/* Asks systemd to wait two more minutes for this process to stop. */
+void process_report_busy (void);
 /* Tells systemd that PID is the main process from now on.  Returns false if
  * systemd did not start this process, or cannot be reached.
  */

@@ -326,6 +326,12 @@ ADVICE (DISK_HANGS, "the disk did not answer for ten times dead=",
         "check its disk.  When it answers again, this node is resynced "
         "automatically")
 
+/* See [Files were deleted under a node](#files-were-deleted-under-a-node). */
+ADVICE (FILES_MISSING,
+        "another program has deleted or replaced a file of this node",
+        "leave this node running.  It saves the open file, and is then "
+        "resynced automatically")
+
 /* If this node was serving alone, see [No whole copy](#no-whole-copy). */
 ADVICE (DATA_SHORTER, "another program has truncated the data file",
         "restore it, or, if the peer is solo, delete it and the metadata; then "

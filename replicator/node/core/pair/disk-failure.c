@@ -22,6 +22,9 @@
  * only when all its data frames are answered.  A solo node does not fail: its
  * clients get the error.
  *
+ * A copy whose files were deleted fails only if the peer is in sync, and until
+ * the files are saved.  A last current copy keeps serving from its open files.
+ *
  * A failed fdatasync always fails the copy, so the last current copy can fail,
  * too.  When its disk works again, an intact copy (gen_is_intact) recovers: the
  * node continues as after a power cut.  A solo node does so at once.  Any other
@@ -75,6 +78,21 @@ disk_failure_truncated (struct core *core)
   disk_failure_begin (core, EIO, REASON_DATA_SHORTER);
   record_damage (core);
   bitmaps_compare_all (core->bitmaps);
+}
+
+/* Called while a restart would lose this copy.  The primary waits longer, so
+ * that one node still serves if the files of both were deleted together.
+ */
+void
+disk_failure_missing (struct core *core, uint64_t missing_ms)
+{
+  bool is_backup = disk_may_delay_peer (core) &&
+    core->record.data == DATA_CURRENT && !core->disk.failed && !core->stopping;
+
+  if (is_backup
+        ? missing_ms >= CORE_MISSING_MS
+        : disk_may_fail_over (core) && missing_ms >= 2 * CORE_MISSING_MS)
+    disk_failure_begin (core, EIO, REASON_FILES_MISSING);
 }
 
 /* Makes this copy current again; see record_recover for CHOSEN.  A failed

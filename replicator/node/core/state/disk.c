@@ -300,9 +300,10 @@ disk_set_failed (struct core *core, int error, enum reason reason)
       (disk->setback == SETBACK_NONE ||
        (disk->setback == SETBACK_FULL && full)))
     return false;
-  disk->setback = full            ? SETBACK_FULL
-    : reason == REASON_DISK_HANGS ? SETBACK_SLOW
-                                  : SETBACK_NONE;
+  disk->setback = full               ? SETBACK_FULL
+    : reason == REASON_DISK_HANGS    ? SETBACK_SLOW
+    : reason == REASON_FILES_MISSING ? SETBACK_MISSING
+                                     : SETBACK_NONE;
   disk->reason = !full ? reason
     : error == ENOSPC  ? REASON_DATA_NO_SPACE
                        : REASON_DATA_NO_QUOTA;
