@@ -5,6 +5,7 @@
  */
 #include "check-etcd.h"
 #include "check-suite.h"
+#include "core/state/disk.h"
 #include "core/structures/flush-window.h"
 
 enum { LIMIT = CORE_STALL_FACTOR * DEAD, BLOCK = 4096 };
@@ -141,6 +142,23 @@ START_TEST (a_slow_primary_returns_unless_its_disk_fails)
 }
 END_TEST
 
+/* In the second run, the late write fails. */
+START_TEST (only_a_stall_without_an_error_loses_nothing)
+{
+  start_pair (ME);
+  write_block ();
+  end_flush ();
+  step ((struct core_event){
+    .type = EV_REQUEST, .request = { .kind = REQ_WRITE, .length = BLOCK } });
+  pass_linked (LIMIT + 2 * DEAD, true, false);
+  ck_assert_int_eq (reason (), REASON_DISK_HANGS);
+  link_down (true);
+  step ((struct core_event){ .type = EV_LOCAL_DONE, .error = _i * EIO });
+  ck_assert (disk_has_lost_nothing (w.core) == (_i == 0));
+  end ();
+}
+END_TEST
+
 START_TEST (requests_continue_during_the_first_flush_of_a_switchover)
 {
   start_pair (ME);
@@ -212,6 +230,8 @@ main (void)
   tcase_add_test (tests, disks_that_advance_keep_the_pair);
   tcase_add_test (tests, a_backup_reports_its_progress);
   tcase_add_loop_test (tests, a_slow_primary_returns_unless_its_disk_fails, 0,
+                       2);
+  tcase_add_loop_test (tests, only_a_stall_without_an_error_loses_nothing, 0,
                        2);
   tcase_add_test (tests,
                   requests_continue_during_the_first_flush_of_a_switchover);

@@ -21,6 +21,8 @@
 void
 store_events_on_local_done (struct core *core, const struct core_event *event)
 {
+  if (event->error != 0)
+    disk_note_error (core);
   client_requests_on_local_done (core, event);
   link_events_react (core);
   client_requests_continue (core, event->slot);

@@ -64,11 +64,12 @@ become_target (struct core *core)
   peering_decided (core, REL_TARGET);
   discard_note_target (core);
   data_receive_follow (core, gen_current (&core->peer.hello.record));
-  /* A blank or failed copy may differ anywhere, and so may two copies of which
+  /* A blank or damaged copy may differ anywhere, and so may two copies of which
    * one was restored.  All bits of this node's region map are set, so that the
    * full comparison survives a crash of either node.
    */
-  if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED ||
+  if (core->record.data == DATA_BLANK ||
+      (core->record.data == DATA_FAILED && !disk_has_lost_nothing (core)) ||
       (core->record.doubt.given_up && core->record.data != DATA_SYNCING))
     bitmaps_compare_all (core->bitmaps);
   /* The histories forked, and this copy is discarded because it served no

@@ -276,6 +276,22 @@ disk_recover (struct core *core)
   own (core)->failed = false;
 }
 
+/* Has this copy failed without any error of its disk, and come back?  Then it
+ * differs from the peer's only in dirty regions, as after a power cut.
+ */
+bool
+disk_has_lost_nothing (const struct core *core)
+{
+  return gen_is_intact (&core->record) && core->disk.is_sound;
+}
+
+/* Called when a request ends with an error, which need not fail the copy. */
+void
+disk_note_error (struct core *core)
+{
+  own (core)->is_sound = false;
+}
+
 /* Requests an fdatasync after disk_recover.  An earlier one that has failed
  * does not count as a disk that hangs.
  */
@@ -304,6 +320,8 @@ disk_set_failed (struct core *core, int error, enum reason reason)
     : reason == REASON_DISK_HANGS    ? SETBACK_SLOW
     : reason == REASON_FILES_MISSING ? SETBACK_MISSING
                                      : SETBACK_NONE;
+  disk->is_sound = disk->setback == SETBACK_SLOW ||
+    disk->setback == SETBACK_MISSING;
   disk->reason = !full ? reason
     : error == ENOSPC  ? REASON_DATA_NO_SPACE
                        : REASON_DATA_NO_QUOTA;

@@ -23,6 +23,8 @@ struct disk {
   /* The store has failed since this process started. */
   bool failed;
   enum core_setback setback; /* SETBACK_NONE: the node needs a restart */
+  bool
+    is_sound; /* no operation has had an error in or since the last failure */
   enum reason reason;
   int error;
 
@@ -60,6 +62,8 @@ void disk_write_found_full (struct core *core, int error);
 int disk_leaving_error (const struct core *core);
 void disk_on_metadata_full (struct core *core, const struct core_event *event);
 void disk_recover (struct core *core);
+bool disk_has_lost_nothing (const struct core *core);
+void disk_note_error (struct core *core);
 void disk_restart_sync (struct core *core);
 
 bool disk_set_failed (struct core *core, int error, enum reason reason);
