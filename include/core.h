@@ -163,6 +163,8 @@ struct core_config {
   uint64_t boot;    /* random number, new at each start */
   uint64_t version; /* version of this program, below 2^63 */
   bool alone;       /* peer=none: the volume has only one copy */
+  /* The volume has had a copy before, so it must not be created empty. */
+  bool has_existed;
   /* For tests: protocol features (enum wire_ability) to turn off, so that this
    * node behaves like an older release.
    */
@@ -393,6 +395,7 @@ enum core_admin {
    * struct core_command select the operation and the snapshot.
    */
   ADMIN_SNAPSHOT,
+  ADMIN_SAVE, /* begin to write the metadata again, which tests the disk */
   ADMIN_KINDS,
 };
 

@@ -296,6 +296,10 @@ enum wire_doubt {
   WIRE_UNWRITTEN = 256, /* the unit of a count of 8 bits */
 };
 
+/* Another bit in the length of HELLO: core_config.has_existed of a blank node.
+ */
+enum { WIRE_HAS_EXISTED = 1 << 16 };
+
 /* The accepting node's answer to a greeting. */
 enum wire_answer {
   WIRE_TAKEN = 0, /* accepted; also in the greeting of the connecting node */

@@ -200,6 +200,7 @@ duet_get_ready (void)
   process_prepare ();
   process_host_name (host, sizeof host);
   exportname_set_host (options.config.core.host, host);
+  options.config.core.has_existed = getenv ("DUET_HAS_EXISTED") != NULL;
   options.config.log = log_line;
   options.config.client_disconnected = connection_check_closed;
   options.config.at_client_limit = process_is_at_plain_client_limit;

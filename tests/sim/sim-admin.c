@@ -19,6 +19,7 @@ static const char *const names[] = {
   [ADMIN_RESYNC] = "a full resync",
   [ADMIN_RESIZE] = "a larger volume",
   [ADMIN_SNAPSHOT] = "a snapshot",
+  [ADMIN_SAVE] = "a write of the metadata",
 };
 
 static void
@@ -174,6 +175,7 @@ check_granted (struct sim *sim, const struct node *node)
   case ADMIN_RESIZE:
   case ADMIN_VERIFY:
   case ADMIN_VERIFY_STOP:
+  case ADMIN_SAVE:
   case ADMIN_KINDS: break;
   }
 }

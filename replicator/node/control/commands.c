@@ -202,6 +202,12 @@ on_resume (struct engine *engine, json_t *request)
 }
 
 static json_t *
+on_save (struct engine *engine, json_t *request)
+{
+  return on_bare (engine, request, "save", ADMIN_SAVE);
+}
+
+static json_t *
 on_resync (struct engine *engine, json_t *request)
 {
   const char *command;
@@ -239,7 +245,7 @@ static const struct {
   { "pause", on_pause },           { "resume", on_resume },
   { "resync", on_resync },         { "resize", on_resize },
   { "snapshot", answer_snapshot }, { "snapshots", answer_snapshots },
-  { "changes", answer_changes },
+  { "changes", answer_changes },   { "save", on_save },
 };
 
 static json_t *

@@ -183,6 +183,15 @@ ADVICE (BLANK_THERE_NOT_CHOSEN,
         "connect through the volume's proxy, or, if the old disk is lost, "
         "run duetctl promote --force here")
 
+/* The node has a new disk, or is the target of a rebuild. */
+ADVICE (BLANK_REPLACED, "this node has no copy yet, and needs its peer for one",
+        "start the peer")
+
+/* See [A volume is lost](#a-volume-is-lost). */
+ADVICE (VOLUME_LOST, "the volume is lost, because none of its nodes has a copy",
+        "mount an old disk of its pool, or delete the volume and restore a "
+        "backup")
+
 /* --- State syncing */
 
 REASON (RESYNC_TARGET, "being brought up to date by the peer")

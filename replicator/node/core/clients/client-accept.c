@@ -341,6 +341,9 @@ open_try (struct core *core, struct conn *conn)
     return ANSWER (OPEN_WAIT, REASON_OPEN_CHANGE);
   if (open->proxied && older_session_runs (core, open))
     return ANSWER (OPEN_WAIT, REASON_OPEN_OLD_SESSION);
+  if (core->record.data == DATA_BLANK &&
+      core->peer.refused == REASON_VOLUME_LOST)
+    return ANSWER (OPEN_NO, REASON_VOLUME_LOST);
   if (core->record.data == DATA_BLANK)
     return core->phase == LINK_NONE ? ANSWER (OPEN_NO, REASON_BLANK_UNMET)
                                     : ANSWER (OPEN_WAIT, REASON_CREATING);

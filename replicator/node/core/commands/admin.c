@@ -759,6 +759,10 @@ admin_advance (struct core *core)
     admin_reply_result (core, resize_begin (core, &core->admin.command));
     break;
   case ADMIN_SNAPSHOT: advance_snapshot (core); break;
+  case ADMIN_SAVE:
+    record_save_again (core);
+    admin_reply (core, 0, REASON_NONE);
+    break;
   case ADMIN_KINDS: break;
   }
 }

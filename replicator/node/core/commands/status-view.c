@@ -73,6 +73,8 @@ unlinked_reason (const struct core *core)
     return core->peer.refused;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_CREATE)
     return REASON_CREATING;
+  if (core->record.data == DATA_BLANK && core->config.has_existed)
+    return core->config.alone ? REASON_VOLUME_LOST : REASON_BLANK_REPLACED;
   if (core->record.data == DATA_BLANK)
     return REASON_BLANK;
   if (core->phase == LINK_DECIDED)

@@ -44,13 +44,30 @@ create_volume (struct core *core)
   generation_change_bind_link (core);
 }
 
+static bool
+has_lost_copy (const struct core *core)
+{
+  return core->config.has_existed && core->record.data == DATA_BLANK &&
+    !core->record.has_data;
+}
+
+/* Would VERDICT put an empty volume in the place of a lost one? */
+static bool
+replaces_lost_volume (const struct core *core, enum gen_verdict verdict)
+{
+  return (verdict == GEN_CREATE_MINE || verdict == GEN_CREATE_PEER) &&
+    !core->record.has_data && !core->peer.hello.record.has_data &&
+    (has_lost_copy (core) || (core->peering.fencing & WIRE_HAS_EXISTED) != 0);
+}
+
 /* With peer=none, a new volume has only one copy.  A peer that is added later
  * is blank.
  */
 void
 handshake_create_without_peer (struct core *core)
 {
-  if (core->config.alone && core->record.data == DATA_BLANK)
+  if (core->config.alone && core->record.data == DATA_BLANK &&
+      !has_lost_copy (core))
     record_create (core);
 }
 
@@ -260,6 +277,11 @@ decide (struct core *core)
     link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
     return;
   }
+  if (replaces_lost_volume (core, verdict)) {
+    peering_refused (core, REASON_VOLUME_LOST);
+    link_bye (core, GEN_REFUSE_STALE, REASON_VOLUME_LOST);
+    return;
+  }
   if (discard_cancel_both (core)) {
     link_drop_now (core, REASON_DISCARD_CANCELLED);
     return;
@@ -322,7 +344,8 @@ send_hello (struct core *core)
   hello->frame.offset = core->config.version;
   hello->frame.seq = counter << 32 | core->record.idle;
   hello->frame.length = discard_fencing (core) |
-    wire_encode_doubt (&core->record.doubt);
+    wire_encode_doubt (&core->record.doubt) |
+    (has_lost_copy (core) ? WIRE_HAS_EXISTED : 0);
 }
 
 void

@@ -73,6 +73,14 @@ save (struct core *core, bool binding)
     saving->binding = saving->version;
 }
 
+/* An idle node finds out that its disk has failed or hangs only by a write. */
+void
+record_save_again (struct core *core)
+{
+  if (!core->disk.failed)
+    save (core, false);
+}
+
 void
 record_write (struct core *core)
 {

@@ -84,6 +84,7 @@ void record_grown (struct core *core, uint64_t size);
 void record_grow_undone (struct core *core);
 void record_compared (struct core *core, struct gen_compared compared);
 
+void record_save_again (struct core *core);
 void record_write (struct core *core);
 void record_written (struct core *core, uint64_t version);
 void record_check (const struct gen_record *record);
