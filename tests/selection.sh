@@ -14,6 +14,7 @@ affected='
   replicator/duetctl/decide/pl*  cluster/*
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*
   replicator/duetctl/monitor/*   monitoring/* */test-cluster-volumes*
+  replicator/duetctl/*/pool*     */test-pool* */test-cluster-pools*
   replicator/duetctl/pair/*      failover/* duetctl/* */test-proxmox-fenced*
   replicator/duetctl/status/*    duetctl/* */test-*volumes.*
   replicator/duetctl/volume/*    volumes/* */test-cluster-volumes*
@@ -69,7 +70,7 @@ rank_changed=1 rank_named=2 rank_unknown=3 rank_none=4
 # has_hosts SCRIPT
 has_hosts ()
 {
-  local libraries='cluster|guide|hosts|mirror|proxmox|setup|witness'
+  local libraries='cluster|guide|hosts|mirror|pool|proxmox|setup|witness'
   [[ $(< "$1") =~ /($libraries)-functions|tests/(hosts|mirror)/run ]]
 }
 

@@ -46,6 +46,7 @@ enum option_id {
   OPTION_FROM,
   OPTION_FORMAT,
   OPTION_POOL,
+  OPTION_LOSE,
   OPTION_KEEP,
   OPTION_INTERVAL,
   OPTION_RETAIN,
@@ -270,6 +271,8 @@ int run_witness_show (const struct command_line *line);
 int run_pool_list (const struct command_line *line);
 int run_pool_add (const struct command_line *line);
 int run_pool_remove (const struct command_line *line);
+int run_pool_check (const struct command_line *line);
+int run_pool_replace (const struct command_line *line);
 int run_attach (const struct command_line *line);
 int run_detach (const struct command_line *line);
 int run_loop_attach (const struct command_line *line);

@@ -21,8 +21,11 @@ PACKAGING := replicator/packaging
 SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
-  duet-cluster.service duet-status.service duet-shutdown.service
-TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer
+  duet-cluster.service duet-status.service duet-shutdown.service \
+  duet-pool-check.service
+TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer \
+  duet-pool-check.timer
+ALWAYS_ON := duet-finish.service duet-pool-check.timer
 WITNESS_DROP_IN := duet-witness-.service.d/duet.conf
 EXAMPLES := $(wildcard docs/examples/*)
 
@@ -82,7 +85,8 @@ install-files: installed
 	    $(SYSTEMD)/$$unit.in > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
 	done
 	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants
-	ln -sf ../duet-finish.service $(DESTDIR)$(unitdir)/multi-user.target.wants
+	ln -sf $(addprefix ../,$(ALWAYS_ON)) \
+	  $(DESTDIR)$(unitdir)/multi-user.target.wants
 	install -m 644 $(SYSTEMD)/duet.sysusers $(DESTDIR)$(sysusersdir)/duet.conf
 	install -m 644 $(SYSTEMD)/duet.tmpfiles $(DESTDIR)$(tmpfilesdir)/duet.conf
 	install -m 644 $(PACKAGING)/60-duet.rules $(DESTDIR)$(udevdir)
@@ -105,7 +109,7 @@ uninstall-files:
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
 	    duet-mirror@.service duet-mirror@.timer duet-pool@.service \
 	    duet-etcd.target $(WITNESS_DROP_IN) \
-	    multi-user.target.wants/duet-finish.service) \
+	    $(addprefix multi-user.target.wants/,$(ALWAYS_ON))) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules $(DESTDIR)$(needrestartdir)/duet.conf
 	rm -rf $(DESTDIR)$(libexecdir)/duet $(DESTDIR)$(own_place) \

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <xxhash.h>
 
+#include "duetctl/host/metadata.h"
 #include "change.h"
 #include "conf/inherit.h"
 #include "duetctl/volume/create.h"
@@ -60,7 +61,7 @@ facts_list_copies (void)
     if (!facts_is_of_pair (volume->conf, pair) ||
         conf_is_elsewhere (volume->conf))
       continue;
-    if (file != NULL && existing_read_metadata (volume->conf, file, &meta))
+    if (file != NULL && metadata_read (volume->conf, file, &meta))
       json_object_update_new (
         entry,
         json_pack ("{s:o, s:o, s:o, s:o, s:b}", "id", id_json (meta.volume),

@@ -163,9 +163,10 @@ forget_cluster ()
     grep -qs '^placement=' "./$file" || continue
     name=${file%.conf}
     systemctl disable -q --now "duetproxy@$name".{socket,service}
-    rm -f "/var/lib/duetproxy/$name".state{,.turn} "./$name".{placing,conf}
+    rm -f "/var/lib/duetproxy/$name".state{,.turn} \
+      "./$name".{placing,node,conf}
   done
-  rm -f cluster.json cluster-logins.json witness-*.pem.members
+  rm -f cluster{,-logins,-left}.json witness-*.pem.members
   sync -f /etc
 }
 
@@ -198,7 +199,7 @@ forget ()
   [ ! -e $logins ] || revoke
   cd "$folder" 2> /dev/null || return 0
   [ ! -e cluster.json ] || forget_cluster
-  rm -f maintenance.json
+  rm -f maintenance.json pool-*.replacing
   for file in pair.{psk,nbd.psk} witness-*.pem; do
     grep -qsF --exclude=pair.conf "/$file" ./*.conf /dev/null || rm -f "$file"
   done

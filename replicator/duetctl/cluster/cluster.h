@@ -231,12 +231,23 @@ json_t *restart_applied_text (const char *name);
 
 /* Renames the data file FROM with its metadata and snapshots, if they exist. */
 bool copy_files_rename (const char *from, const char *to);
+/* The same, but refuses to replace a file. */
+bool copy_files_rename_new (const char *from, const char *to);
 bool copy_files_exist (const char *file);
 /* A process locks the volume KEY while it creates or moves a copy on this host.
  * Returns the file, or NULL without a message if it is locked.
  */
 FILE *copy_files_lock (const char *key);
 bool copy_files_is_locked (const char *key);
+
+/* ------------------------------------------------------------ pool-return.c */
+
+/* Must this host leave its files in POOL as they are, until that is back? */
+bool pool_return_must_wait (const struct volume_conf *pair, const char *pool);
+/* Renames the files that this host has left in pools that are back.  Adds to
+ * ERRORS, as sync_volumes does.
+ */
+void pool_return_files (const struct cluster *cluster, json_t *errors);
 
 /* ------------------------------------------------------------------- sync.c */
 
@@ -250,6 +261,9 @@ int sync_lock (void);
  * each volume that has failed.
  */
 json_t *sync_volumes (struct cluster *cluster);
+/* Stores the collected messages in ERRORS, as the error of the volume KEY. */
+void sync_note_error (const struct cluster *cluster, json_t *errors,
+                      const char *key);
 /* Writes NAME.conf for KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
                       const char *name, json_t *hosts, uint64_t serial);

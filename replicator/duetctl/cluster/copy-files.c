@@ -24,12 +24,25 @@ copy_files_rename (const char *from, const char *to)
   for (size_t i = 0; i < ENDINGS; i++) {
     const char *old = files_text ("%s%s", from, endings[i]);
 
-    if (files_exists (old) &&
+    /* On a disk that has failed, a file may exist although access fails. */
+    if ((files_exists (old) || errno != ENOENT) &&
         fileio_rename (old, files_text ("%s%s", to, endings[i])) == -1)
       return fail_with (false, "%s cannot be renamed: %s.", old,
                         strerror (errno));
   }
   return true;
+}
+
+bool
+copy_files_rename_new (const char *from, const char *to)
+{
+  for (size_t i = 0; i < ENDINGS; i++)
+    if (files_exists (files_text ("%s%s", from, endings[i])) &&
+        files_exists (files_text ("%s%s", to, endings[i])))
+      return fail_advising (false, ADVISE ({ ADVICE_MOVE_FILES, to }),
+                            "%s cannot be renamed, because %s exists.", from,
+                            to);
+  return copy_files_rename (from, to);
 }
 
 bool

@@ -9,6 +9,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/maintenance.h"
+#include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
@@ -33,6 +34,7 @@ report_no_etcd (const struct cluster *cluster, const json_t *why)
                    "%s",
                    text_is (why, "text", "") ? "etcd has stopped answering"
                                              : text_at (why, "text"));
+  pool_health_add_problems (problems, cluster->pair);
   report_failure (problems);
   if (cluster->pair != NULL && cluster->record == NULL)
     calls_confirm_names (cluster);
@@ -71,6 +73,7 @@ run_scheduled (void)
                      json_incref (json_object_get (cluster.advice, key)),
                      "this host cannot follow the cluster's record: %s",
                      json_string_value (text));
+  pool_health_add_problems (problems, cluster.pair);
   etcd_move_continue (&cluster, problems);
   members_watch (&cluster, problems);
   if (cluster.record == NULL)

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/host/maintenance.h"
+#include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
 #include "health/cluster-view.h"
@@ -71,17 +72,21 @@ static void
 add_pool (const struct cluster *cluster, json_t *report, const char *pool)
 {
   char folder[POOL_PATH];
-  json_auto_t *paths = files_glob (
-    files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
-
+  bool is_down = pool_health_is_down (cluster->pair, pool, NULL);
   json_t *state = pool_measure (cluster->pair, pool,
                                 cluster_host_name (cluster, cluster->me));
 
   /* Hosts of 0.6 look only at the free bytes. */
-  if (is_true (state, "mounted") && !pool_is_writable (cluster->pair, pool))
+  if (is_true (state, "mounted") &&
+      (is_down || !pool_is_writable (cluster->pair, pool)))
     json_object_update_new (
       state, json_pack ("{s:b, s:i}", "read_only", true, "free_bytes", 0));
   json_object_set_new (json_object_get (report, "pools"), pool, state);
+  if (is_down)
+    return;
+  json_auto_t *paths = files_glob (
+    files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
+
   add_arrivals (report, folder);
   list_foreach (path, paths) {
     char *name = files_text ("%s/%s", pool,
@@ -179,7 +184,7 @@ report_send (struct cluster *cluster)
     "revision", json_object_get (cluster->record, "revision"), "pools",
     "copies", "other_data", "problems", files_load (LAST_PROBLEMS), "monitor",
     problems_of_monitor ());
-  char pool[POOL_NAME];
+  json_auto_t *pools = pool_list (cluster->pair);
 
   json_object_set_new (report, "knows_maintenance", json_true ());
   if (files_exists (SHUTDOWN_FILE)) {
@@ -191,10 +196,8 @@ report_send (struct cluster *cluster)
   if (has_full_system_disk ())
     json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();
-  add_pool (cluster, report, POOL_DEFAULT);
-  for (size_t i = 0; i < cluster->pair->count; i++)
-    if (pools_get_name (&cluster->pair->lines[i], pool))
-      add_pool (cluster, report, pool);
+  list_foreach (pool, pools)
+    add_pool (cluster, report, json_string_value (pool));
   if (!add_copies (cluster, report, json_object_get (last, "copies")))
     return false;
   add_spares (cluster, report);
@@ -480,9 +483,9 @@ report_pool (const struct volume_conf *pair, const char *pool)
 
   for (int i = 0; i < pair->node_count; i++) {
     const char *name = pair->nodes[i].name;
-    json_auto_t *state = json_pack ("{s:s, s:n, s:n, s:n, s:n}", "host", name,
-                                    "folder", "mounted", "free_bytes",
-                                    "total_bytes");
+    json_auto_t *state = json_pack ("{s:s, s:n, s:n, s:s, s:n, s:n}", "host",
+                                    name, "folder", "mounted", "state",
+                                    "unknown", "free_bytes", "total_bytes");
 
     object_foreach (host, pools, json_object_get (view, "pools"))
       if (names_is_host (host, name))

@@ -12,6 +12,7 @@
 #include "conf/inherit.h"
 #include "conf/server-command.h"
 #include "duetctl/apply/apply.h"
+#include "duetctl/host/left-files.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/unit-state.h"
 
@@ -248,7 +249,9 @@ restart_check (const char *name, const char *text)
 bool
 restart_prepare (const char *name, const char *next_name, const char *text)
 {
-  json_auto_t *words = read_for_restart (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  /* A node whose disk hangs outlasts its stop, but is not started again. */
+  json_auto_t *words = !left_files_has (conf) ? read_for_restart (name) : NULL;
 
   if (words == NULL)
     return true;

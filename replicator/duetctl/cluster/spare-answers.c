@@ -10,6 +10,7 @@
  *   comparison     on the primary: "none", "running", "equal" or "different"
  */
 #include "base/clock.h"
+#include "duetctl/host/pool-health.h"
 #include "spares.h"
 
 enum { READ_ATTEMPTS = 3, COMPARE_MS = 1000, POLL_MS = 20 };
@@ -22,6 +23,8 @@ read_own_copy (const char *name, struct copy_contents *contents)
   CLEANUP_FREE char *file = volume_file (name, conf);
   bool good = false;
 
+  if (pool_health_is_down (conf, pools_of_volume (conf), NULL))
+    return false;
   for (int i = 0; i < READ_ATTEMPTS; i++) {
     good = file != NULL && copy_files_read (file, contents);
     if (good && contents->meta.count.own != META_UNKNOWN)

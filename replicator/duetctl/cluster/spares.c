@@ -7,6 +7,8 @@
 #include <fnmatch.h>
 #include <time.h>
 
+#include "duetctl/host/pool-health.h"
+#include "duetctl/host/pool.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
 
@@ -45,12 +47,11 @@ static json_t *
 find_files (const struct cluster *cluster, const char *pattern)
 {
   json_t *files = json_object ();
-  char pool[POOL_NAME];
+  json_auto_t *pools = pool_list (cluster->pair);
 
-  add_files (cluster, POOL_DEFAULT, pattern, files);
-  for (size_t i = 0; i < cluster->pair->count; i++)
-    if (pools_get_name (&cluster->pair->lines[i], pool))
-      add_files (cluster, pool, pattern, files);
+  list_foreach (pool, pools)
+    if (!pool_health_is_down (cluster->pair, json_string_value (pool), NULL))
+      add_files (cluster, json_string_value (pool), pattern, files);
   return files;
 }
 

@@ -9,6 +9,9 @@
 #include "cluster.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/backup/snapshot.h"
+#include "duetctl/host/left-files.h"
+#include "duetctl/host/metadata.h"
+#include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
@@ -26,9 +29,8 @@ sync_lock (void)
   return task_lock (".cluster", true);
 }
 
-/* Stores the collected messages as the error of the volume KEY. */
-static void
-note_error (const struct cluster *cluster, json_t *errors, const char *key)
+void
+sync_note_error (const struct cluster *cluster, json_t *errors, const char *key)
 {
   json_auto_t *problem = complain_take_problem ();
 
@@ -151,16 +153,44 @@ sync_awaits_files (const char *name, const struct volume_conf *conf)
     conf, entry, id_text (conf->key, key), conf->serial, COPY_NEW));
 }
 
+/* Can this host not reach the files of the volume with CONF? */
+static bool
+must_leave_files (const struct volume_conf *conf)
+{
+  return left_files_has (conf) ||
+    pool_return_must_wait (conf, pools_of_volume (conf));
+}
+
+/* If the pool of NAME is down, the volume continues without its node here.  A
+ * node that serves keeps running, because it may have the only current copy.
+ */
+static bool
+leave_staying_copy (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+  if (conf == NULL || conf_is_elsewhere (conf) || !must_leave_files (conf))
+    return true;
+  json_auto_t *status = volume_ask_status (name, conf), *task = json_object ();
+
+  if (format_is_in_charge (status))
+    return true;
+  return task_write (name, TASK_PLACE, task) && units_halt_node (name) &&
+    left_files_note (name, conf, true);
+}
+
+/* If a rename fails, a later run finds the files as stray ones. */
 static bool
 set_aside (const struct own *own)
 {
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (own->name);
   const char *spare = copy_spare_path (own->cluster->pair, own->entry, own->key,
                                        own->local.conf_serial, COPY_SUPERSEDED);
 
-  if (files_exists (own->file) && files_exists (spare))
-    return fail_with (false, "%s cannot be renamed, because %s exists.",
-                      own->file, spare);
-  return copy_files_rename (own->file, spare);
+  if (conf != NULL && must_leave_files (conf))
+    return left_files_note (own->name, conf, false);
+  copy_files_rename_new (own->file, spare);
+  return true;
 }
 
 static bool
@@ -170,6 +200,16 @@ has_own_files (const struct own *own)
 
   return existing_volume_id (NULL, own->file, id) &&
     text_is (own->entry, "id", id);
+}
+
+static bool
+check_pool (const struct own *own)
+{
+  char why[POOL_WHY];
+
+  return !pool_health_is_down (own->cluster->pair, text_at (own->entry, "pool"),
+                               why) ||
+    fail_with (false, "%s.", why);
 }
 
 /* Makes sure that a new node finds only what belongs to it.  Without
@@ -182,7 +222,7 @@ check_place (const struct own *own)
 
   if (!local->is_host || (local->is_node && local->conf_serial >= local->since))
     return true;
-  if (!pool_check_mounted (own->cluster->pair, text_at (own->entry, "pool")))
+  if (!check_pool (own))
     return false;
   if (!copy_files_exist (own->file) || local->since == 0 ||
       (!local->has_conf && has_own_files (own)))
@@ -196,7 +236,7 @@ confirm_only_copy (const struct own *own)
 {
   json_auto_t *status = volume_ask_status (own->name, NULL);
   struct gen_record meta;
-  bool is_complete = existing_read_metadata (NULL, own->file, &meta) &&
+  bool is_complete = metadata_read (NULL, own->file, &meta) &&
     meta.data == DATA_CURRENT;
 
   if (!place_needs_promotion (is_true (status, "serving"), is_complete))
@@ -233,11 +273,16 @@ start_units (const struct own *own)
   /* An invalid file does not show whether this host needs a node. */
   if (conf == NULL)
     return false;
-  if (own->local.is_host &&
-      !take_arrived_files (own->cluster, own->key, own->file))
+  if (!leave_staying_copy (own->name))
+    return false;
+  bool has_node = own->local.is_host && !left_files_has (conf);
+
+  if (has_node &&
+      (!check_pool (own) ||
+       !take_arrived_files (own->cluster, own->key, own->file)))
     return false;
   /* A blank node without a peer would begin an empty volume. */
-  if (own->local.is_host && is_single && !has_last_copy (own))
+  if (has_node && is_single && !has_last_copy (own))
     return fail_with (false,
                       "%s: its last copy is missing on this host, or was never "
                       "complete.  If duetctl list shows a superseded copy, "
@@ -246,7 +291,7 @@ start_units (const struct own *own)
   if (units_start (own->name) != EXIT_OK)
     return false;
   restart_end (own->name);
-  if ((own->local.is_host && is_single && !confirm_only_copy (own)) ||
+  if ((has_node && is_single && !confirm_only_copy (own)) ||
       (own->local.has_conf && !units_reload_proxy (own->name)))
     return false;
   task_end (own->name, TASK_PLACE);
@@ -305,15 +350,19 @@ carry_out (const struct own *own, unsigned steps)
   if (!own->local.has_conf ||
       (steps == 0 && !task_exists (own->name, TASK_PLACE)))
     restart_end (own->name);
+  if (steps == (PLACE_STOP | PLACE_CONFIGURE) &&
+      !leave_staying_copy (own->name))
+    return false;
   if (steps == (PLACE_STOP | PLACE_CONFIGURE) && !awaits_pair_conf (own) &&
       !sync_prepare_restart (own->cluster, own->key, entry_hosts (own->entry),
                              own->local.serial))
     return false;
   if ((steps & PLACE_STOP) != 0 && !units_stop_node (own->name))
     return false;
-  /* After a failure, a later run finds the files as stray ones. */
-  if ((steps & PLACE_SET_ASIDE) != 0)
-    set_aside (own);
+  if ((steps & PLACE_SET_ASIDE) != 0 && !set_aside (own))
+    return false;
+  if (!own->local.has_conf && !metadata_forget (own->name))
+    return false;
   if ((steps & PLACE_CONFIGURE) != 0 &&
       (!check_place (own) ||
        !sync_write_conf (own->cluster, own->key, own->name,
@@ -350,6 +399,7 @@ describe (const struct own *own, const struct volume_conf *conf)
     .has_conf = conf != NULL,
     .is_node = conf != NULL && !conf_is_elsewhere (conf),
     .has_stray_files = conf != NULL && conf_is_elsewhere (conf) &&
+      !pool_health_is_down (conf, pools_of_volume (conf), NULL) &&
       has_own_files (own),
     .conf_serial = conf != NULL ? conf->serial : 0,
     .next_serial = number_at (next, "serial"),
@@ -402,15 +452,18 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
                const char *key)
 {
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
-  bool erases = spares_may_erase (cluster, key, volume->conf, file);
+  bool has_copy = !conf_is_elsewhere (volume->conf);
 
   task_end (volume->name, TASK_PLACE);
   restart_end (volume->name);
-  if (!conf_is_elsewhere (volume->conf))
-    return delete_here (volume->name, file, erases) == EXIT_OK;
+  if (has_copy && !must_leave_files (volume->conf))
+    return delete_here (volume->name, file,
+                        spares_may_erase (cluster, key, volume->conf, file)) ==
+      EXIT_OK;
   return units_stop (volume->name) &&
+    (!has_copy || left_files_note (volume->name, volume->conf, false)) &&
     delete_default_proxy_state (volume->name) &&
-    files_save (volume->conf->path, NULL);
+    metadata_forget (volume->name) && files_save (volume->conf->path, NULL);
 }
 
 /* A client that waits for the proxy means the volume that has the name now.
@@ -433,7 +486,8 @@ check_new_name (const struct volume *volume, const char *name)
   CLEANUP_FREE char *next = volume_file (name, volume->conf);
 
   if (file == NULL || next == NULL || strcmp (file, next) == 0 ||
-      is_volume (name) || conf_is_elsewhere (volume->conf))
+      is_volume (name) || conf_is_elsewhere (volume->conf) ||
+      left_files_has (volume->conf))
     return true;
   if (files_exists (file) && files_exists (files_text ("%s.duet", file)) &&
       copy_files_exist (next))
@@ -451,7 +505,8 @@ finish_arrival (const struct cluster *cluster, const struct volume *volume,
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
 
   if (!task_exists (volume->name, TASK_PLACE) ||
-      conf_is_elsewhere (volume->conf) || volume->conf->serial < since)
+      conf_is_elsewhere (volume->conf) || volume->conf->serial < since ||
+      left_files_has (volume->conf))
     return true;
   return take_arrived_files (cluster, key, file);
 }
@@ -502,6 +557,8 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
   if (cluster_entry (cluster, key) == NULL)
     return remove_volume (cluster, volume, key);
   if (!give_up_superseded (cluster, volume, key))
+    return false;
+  if (!leave_staying_copy (volume->name))
     return false;
   if (!finish_arrival (cluster, volume, key))
     return false;
@@ -556,7 +613,8 @@ finish_renames (const struct cluster *cluster, json_t *errors)
       is_volume (name) ? name : new_name);
 
     if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
-      note_error (cluster, errors, id_text (conf->key, (char[ID_TEXT]){ "" }));
+      sync_note_error (cluster, errors,
+                       id_text (conf->key, (char[ID_TEXT]){ "" }));
   }
 }
 
@@ -593,7 +651,7 @@ hold_back_rename (const struct cluster *cluster, const char *name,
     complain ("%s cannot get its new name %s, because %s is invalid.  See: "
               "duetctl check %s",
               name, text_at (entry, "name"), path, name);
-    note_error (cluster, errors, key);
+    sync_note_error (cluster, errors, key);
   }
 }
 
@@ -617,7 +675,7 @@ follow_names (struct cluster *cluster, json_t *errors)
       continue;
     any = true;
     if (!follow_name (cluster, volume, key))
-      note_error (cluster, errors, key);
+      sync_note_error (cluster, errors, key);
   }
   return any;
 }
@@ -652,10 +710,11 @@ follow_record (struct cluster *cluster, json_t *errors)
       json_decref (complain_take ());
       complain_advise (ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
                        "%s cannot be saved.", CLUSTER_COPY);
-      note_error (cluster, errors, key);
+      sync_note_error (cluster, errors, key);
     }
     return true;
   }
+  pool_return_files (cluster, errors);
   finish_renames (cluster, errors);
   if (follow_names (cluster, errors))
     follow_names (cluster, errors);
@@ -665,7 +724,7 @@ follow_record (struct cluster *cluster, json_t *errors)
       continue;
     json_decref (complain_take ());
     if (!has_key (errors, key) && !follow_volume (cluster, key))
-      note_error (cluster, errors, key);
+      sync_note_error (cluster, errors, key);
     if (cluster->record != record)
       return false;
   }

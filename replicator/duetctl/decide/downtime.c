@@ -29,7 +29,8 @@ downtime_check (const struct downtime_copy *copy)
 {
   if (!copy->is_in_sync && copy->serves)
     return DOWNTIME_ONLY_COPY;
-  if (!copy->is_in_sync && !copy->peer_serves)
+  /* A copy in a pool that is down could not serve anyway. */
+  if (!copy->is_in_sync && !copy->peer_serves && !copy->is_pool_down)
     return DOWNTIME_NOT_SERVED;
   if (copy->is_moving)
     return DOWNTIME_MOVING;

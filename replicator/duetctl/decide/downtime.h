@@ -38,7 +38,8 @@ struct downtime_copy {
   bool is_in_sync;
   bool is_candidate; /* it was in sync, and serves alone when a client comes */
   bool is_moving;    /* the volume changes one of its hosts */
-  bool has_arbiter;  /* it needs no etcd, or its etcd works */
+  bool is_pool_down;
+  bool has_arbiter; /* it needs no etcd, or its etcd works */
 };
 
 enum downtime_obstacle {

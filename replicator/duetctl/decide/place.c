@@ -74,10 +74,10 @@ place_check (const struct place_view *view, const struct place_volume *volume,
     return PLACE_LEAVING;
   if (view->hosts[host].is_in_maintenance)
     return PLACE_MAINTENANCE;
-  if (view->hosts[host].total_bytes[volume->pool] == 0)
-    return PLACE_NO_POOL;
   if (view->hosts[host].is_read_only[volume->pool])
     return PLACE_READ_ONLY;
+  if (view->hosts[host].total_bytes[volume->pool] == 0)
+    return PLACE_NO_POOL;
   if (volume->is_blocked[host])
     return PLACE_BLOCKED;
   return fits (view, volume, host, freed) ? PLACE_OK : PLACE_FULL;

@@ -126,6 +126,9 @@ bool units_stop (const char *name);
  */
 bool units_stop_node (const char *name);
 bool units_reload_proxy (const char *name);
+/* Stops the node, which stays enabled.  Returns false after printing an error.
+ */
+bool units_halt_node (const char *name);
 /* Enables or disables up to four UNITS durably.  The list may begin with an
  * option of systemctl, and ends with NULL.  No other code may run "systemctl
  * enable" or "disable".  Returns false after printing an error.

@@ -19,12 +19,15 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 
 #include "base/fileio.h"
 #include "base/free-space.h"
 #include "files.h"
+#include "health/pool-state.h"
 #include "pool.h"
 
+#define LABEL          "user.duet.pool"
 #define UNITS          "/etc/systemd/system"
 #define DROP_IN_FOLDER UNITS "/duet@%s.service.d"
 #define DROP_IN        DROP_IN_FOLDER "/pool.conf"
@@ -40,6 +43,29 @@ pool_check_mounted (const struct volume_conf *conf, const char *pool)
   char why[POOL_WHY];
 
   return !pools_is_missing (conf, pool, why) || fail_with (false, "%s.", why);
+}
+
+json_t *
+pool_list (const struct volume_conf *conf)
+{
+  json_t *names = json_pack ("[s]", POOL_DEFAULT);
+  char name[POOL_NAME];
+
+  for (size_t i = 0; conf != NULL && i < conf->count; i++)
+    if (pools_get_name (&conf->lines[i], name))
+      json_array_append_new (names, json_string (name));
+  return names;
+}
+
+const char *
+pool_root (const struct volume_conf *conf, const char *pool,
+           char path[POOL_PATH])
+{
+  if (!pools_mount_point (conf, pool, path))
+    snprintf (path, POOL_PATH, "%s",
+              files_exists (DATA_FOLDER) || errno != ENOENT ? DATA_FOLDER
+                                                            : "/var/lib");
+  return path;
 }
 
 /* After an error, ext4 of a newer kernel refuses writes, but stays mounted for
@@ -72,10 +98,23 @@ has_failed_file_system (const char *folder)
   return has_failed;
 }
 
-static bool
-is_writable (const char *folder)
+bool
+pool_folder_is_writable (const char *folder)
 {
-  return access (folder, W_OK) == 0 && !has_failed_file_system (folder);
+  if (access (folder, W_OK) == -1)
+    return false;
+  bool has_failed = has_failed_file_system (folder);
+
+  errno = EROFS;
+  return !has_failed;
+}
+
+static bool
+has_failed_check (const char *pool)
+{
+  enum pool_state state = pool_state_of (pool);
+
+  return state == POOL_IS_FAILED || state == POOL_IS_HUNG;
 }
 
 /* The folder of the data does not exist before the first volume. */
@@ -84,10 +123,12 @@ pool_is_writable (const struct volume_conf *conf, const char *pool)
 {
   char folder[POOL_PATH];
 
+  if (has_failed_check (pool))
+    return false;
   if (access (pools_data_folder (conf, pool, folder), F_OK) == 0)
-    return is_writable (folder);
+    return pool_folder_is_writable (folder);
   return errno == ENOENT &&
-    is_writable (pools_mount_point (conf, pool, folder) ? folder : "/var/lib");
+    pool_folder_is_writable (pool_root (conf, pool, folder));
 }
 
 json_t *
@@ -100,13 +141,15 @@ pool_measure (const struct volume_conf *conf, const char *pool,
   struct free_space space;
 
   /* The default folder does not exist before the first volume. */
-  known = mounted &&
+  known = mounted && !has_failed_check (pool) &&
     (free_space_of_path (folder, &space) ||
      (is_default && free_space_of_path ("/var/lib", &space)));
   return json_pack (
-    "{s:s, s:s, s:b, s:o?, s:o?}", "host", host, "folder", folder, "mounted",
-    mounted, "free_bytes", known ? number_json (space.free_bytes) : NULL,
-    "total_bytes", known ? number_json (space.total_bytes) : NULL);
+    "{s:s, s:s, s:b, s:s, s:o?, s:o?}", "host", host, "folder", folder,
+    "mounted", mounted, "state",
+    pool_state_name (mounted ? pool_state_of (pool) : POOL_IS_MISSING),
+    "free_bytes", known ? number_json (space.free_bytes) : NULL, "total_bytes",
+    known ? number_json (space.total_bytes) : NULL);
 }
 
 bool
@@ -157,6 +200,53 @@ pool_restore_folder (const char *name)
     return true;
   return mount_for (pid, "bind", folder) &&
     mount_for (pid, "remount,bind,rw", folder);
+}
+
+/* ------------------------------------------------------------------- label */
+
+/* Returns false if the file system has no label, or cannot store one. */
+static bool
+read_label (const char *mount, char label[POOL_NAME])
+{
+  ssize_t length = getxattr (mount, LABEL, label, POOL_NAME - 1);
+
+  label[length > 0 ? length : 0] = '\0';
+  return length > 0;
+}
+
+/* A pool that was removed leaves its label.  Two pools may share a mount. */
+bool
+pool_has_other_label (const struct volume_conf *conf, const char *pool,
+                      char *why)
+{
+  json_auto_t *pools = pool_list (conf);
+  char mount[POOL_PATH], other[POOL_PATH], label[POOL_NAME];
+  struct stat here, there;
+
+  if (!read_label (pool_root (conf, pool, mount), label) ||
+      strcmp (label, pool) == 0 || !list_has_text (pools, label) ||
+      stat (mount, &here) == -1)
+    return false;
+  if (stat (pool_root (conf, label, other), &there) == 0 &&
+      here.st_dev == there.st_dev && here.st_ino == there.st_ino)
+    return false;
+  if (why != NULL)
+    snprintf (why, POOL_WHY,
+              "pool %s: the file system at %s belongs to the pool %s.  Mount "
+              "the right one, or a new one",
+              pool, mount, label);
+  return true;
+}
+
+void
+pool_set_label (const struct volume_conf *conf, const char *pool)
+{
+  json_auto_t *pools = pool_list (conf);
+  char mount[POOL_PATH], label[POOL_NAME];
+
+  if (pools_is_mount_point (pool_root (conf, pool, mount)) &&
+      (!read_label (mount, label) || !list_has_text (pools, label)))
+    setxattr (mount, LABEL, pool, strlen (pool), 0);
 }
 
 /* -------------------------------------------------------------------- unit */
@@ -242,7 +332,7 @@ format_own_drop_in (const struct volume_conf *conf, const char *mount)
   const char *service = files_text (
     "# A new disk does not have the folder yet.\n"
     "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
-    "ReadWritePaths=%s\n"
+    "ReadWritePaths=-%s\n"
     "%s%s%s",
     folder, folder, is_home ? "ProtectHome=read-only\n" : "",
     uses_default ? ""
@@ -290,8 +380,8 @@ pool_guard_default_if_mounted (void)
      pool_guard_named_all (&volumes));
 }
 
-static bool
-guard_named (const char *volume, const struct volume_conf *conf)
+bool
+pool_guard_named (const char *volume, const struct volume_conf *conf)
 {
   char mount[POOL_PATH];
   CLEANUP_FREE char *text = NULL;
@@ -314,7 +404,7 @@ pool_guard_named_all (const struct volumes *volumes)
     const struct volume *volume = &volumes->list[i];
 
     if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1)
-      done &= guard_named (volume->name, volume->conf);
+      done &= pool_guard_named (volume->name, volume->conf);
   }
   return done;
 }
@@ -327,7 +417,7 @@ pool_prepare_unit (const char *volume)
 
   return strcmp (pool, POOL_DEFAULT) == 0
     ? pool_check_mounted (conf, pool) && pool_guard_default_if_mounted ()
-    : pool_prepare_folder (conf, pool) && guard_named (volume, conf);
+    : pool_prepare_folder (conf, pool) && pool_guard_named (volume, conf);
 }
 
 void
@@ -354,6 +444,17 @@ pool_forget (const struct volume_conf *conf, const char *pool)
 }
 
 bool
+pool_has_node (const char *mount, const struct volume *volume)
+{
+  char own[POOL_PATH] = DATA_FOLDER;
+  bool uses_default = volume->conf != NULL && names_default_pool (volume->conf);
+
+  pools_mount_point (volume->conf, pools_of_volume (volume->conf), own);
+  return strcmp (own, mount) == 0 ||
+    (uses_default && strcmp (DATA_FOLDER, mount) == 0);
+}
+
+bool
 pool_start_nodes (const char *mount)
 {
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
@@ -361,14 +462,8 @@ pool_start_nodes (const char *mount)
 
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
-    char own[POOL_PATH] = DATA_FOLDER;
-    bool uses_default = volume->conf != NULL &&
-      names_default_pool (volume->conf);
 
-    pools_mount_point (volume->conf, pools_of_volume (volume->conf), own);
-    if ((strcmp (own, mount) == 0 ||
-         (uses_default && strcmp (DATA_FOLDER, mount) == 0)) &&
-        nodes_is_enabled (volume->name))
+    if (pool_has_node (mount, volume) && nodes_is_enabled (volume->name))
       done &= run_program (WORDS ("systemctl", "start", "--no-block",
                                   NODE_UNIT (volume->name))) == 0;
   }

@@ -10,6 +10,9 @@
 
 #include "files.h"
 #include "base/fileio.h"
+#include "health/pool-state.h"
+#include "left-files.h"
+#include "metadata.h"
 #include "pool.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
@@ -268,10 +271,19 @@ units_start (const char *name)
         run_and_report ("start", SOCKET_UNIT (name))
       ? EXIT_OK
       : EXIT_REFUSED;
+  if (left_files_has (conf))
+    return pool_guard_named (name, conf) &&
+        enable_instances (NODE_UNIT (name), SOCKET_UNIT (name)) &&
+        run_and_report ("start", SOCKET_UNIT (name))
+      ? EXIT_OK
+      : EXIT_REFUSED;
   if (!commit_configuration (name) || !pool_prepare_unit (name))
     return EXIT_REFUSED;
-  if (enable_and_start (name))
+  /* If the system disk is full, the check of the pool remembers it later. */
+  if (enable_and_start (name)) {
+    metadata_remember (name, conf);
     return EXIT_OK;
+  }
   if (is_disk_full (name, folder))
     complain ("%s: its units do not start, and %s is full.  Make room there.",
               name, folder);
@@ -297,13 +309,33 @@ disable_node (const char *name)
     (unlink (files_text (NODES_UNIT_LINK ("%s"), name)) != 0 || sync_links ());
 }
 
+/* A node cannot end while its disk hangs, so duetctl does not wait for it. */
+static int
+stop_node (const char *name)
+{
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+
+  return pool_state_of (pools_of_volume (conf)) == POOL_IS_HUNG
+    ? run_job ("stop", "--no-block", NODE_UNIT (name))
+    : run_job ("stop", NODE_UNIT (name));
+}
+
+bool
+units_halt_node (const char *name)
+{
+  if (stop_node (name) == 0)
+    return true;
+  return fail_with (false,
+                    "systemctl stop %s has failed: journalctl -u %s shows why.",
+                    NODE_UNIT (name), NODE_UNIT (name));
+}
+
 bool
 units_stop (const char *name)
 {
   enum { NOT_INSTALLED = 5 }; /* an exit status of systemctl */
   const char *units[] = { ATTACH_UNIT (name), SOCKET_UNIT (name),
                           PROXY_UNIT (name), NODE_UNIT (name), NULL };
-  int status = -1;
 
   /* Without the proxy, programs that use the device would wait forever. */
   nbd_device_detach (name, true);
@@ -317,8 +349,11 @@ units_stop (const char *name)
                       "%s: systemd did not disable the node.  Check systemctl "
                       "status duet@%s, and run the same command again.",
                       name, name);
-  for (size_t i = 0; units[i] != NULL; i++)
-    status = run_job ("stop", units[i]);
+  /* The node is last. */
+  for (size_t i = 0; units[i + 1] != NULL; i++)
+    run_job ("stop", units[i]);
+  int status = stop_node (name);
+
   if (status != 0 && status != NOT_INSTALLED && units_has_systemd ())
     return fail_with (
       false,
@@ -337,7 +372,7 @@ units_stop_node (const char *name)
   if (!disable_node (name))
     return fail_with (false, "systemctl disable %s has failed.",
                       NODE_UNIT (name));
-  if (!run_and_report ("stop", NODE_UNIT (name)))
+  if (!units_halt_node (name))
     return false;
   pool_remove_from_unit (name);
   return true;

@@ -3,9 +3,28 @@
  * expected.c: no mail reports that a host in maintenance is down, or that its
  * volumes have one copy.  Each host judges the problems of its own nodes before
  * it passes them on to the host that sends the mails.
+ *
+ * Likewise, a mail names a failed pool once, and not each volume that its peer
+ * now serves alone.
  */
+#include "duetctl/host/pool-health.h"
 #include "duetctl/pair/service.h"
+#include "duetctl/run/reach.h"
 #include "monitor.h"
+
+static bool
+lacks_node (const json_t *problem)
+{
+  return text_is (problem, "kind", PROBLEM_DOWN) ||
+    text_is (problem, "kind", PROBLEM_DEGRADED);
+}
+
+static bool
+lacks_snapshots (const json_t *problem)
+{
+  return text_is (problem, "kind", PROBLEM_ONE_COPY) ||
+    text_is (problem, "kind", PROBLEM_LOST);
+}
 
 /* ENTRY is from volumes_json, or NULL. */
 static bool
@@ -23,32 +42,82 @@ explains_volume (const json_t *state, const json_t *entry)
 }
 
 static bool
-is_explained (const json_t *state, const json_t *list, const json_t *problem)
+is_in_maintenance (const json_t *state, const json_t *list,
+                   const json_t *problem)
 {
   const char *subject = text_at (problem, "subject");
   const json_t *entry = list_find (list, "volume", subject);
-  bool is_down = text_is (problem, "kind", PROBLEM_DOWN);
 
   /* A volume may have the name of a host. */
   if (entry == NULL && maintenance_has_host (state, subject))
-    return is_down || text_is (problem, "kind", PROBLEM_ETCD);
-  return (is_down || text_is (problem, "kind", PROBLEM_DEGRADED)) &&
-    explains_volume (state, entry);
+    return text_is (problem, "kind", PROBLEM_DOWN) ||
+      text_is (problem, "kind", PROBLEM_ETCD);
+  return lacks_node (problem) && explains_volume (state, entry);
+}
+
+/* Does the node of ENTRY serve without its peer, or when a client comes? */
+static bool
+can_serve (const json_t *entry)
+{
+  return format_status_is (entry, "solo") ||
+    format_status_is (entry, "candidate");
+}
+
+/* A node that has failed has no link, so only the host of its peer can tell.
+ * LISTS keeps the answer of each host.
+ */
+static bool
+is_served_by (const struct volume_conf *conf, const struct conf_node *peer,
+              const char *name, json_t *lists)
+{
+  if (!has_key (lists, peer->name)) {
+    json_t *list = reach_has_ssh (peer)
+      ? remote_ask_quietly (volume_via (conf), peer, WORDS ("list", "--json"))
+      : NULL;
+
+    json_object_set_new (lists, peer->name, list != NULL ? list : json_null ());
+  }
+  return can_serve (
+    list_find (json_object_get (lists, peer->name), "volume", name));
+}
+
+/* Is a pool among the PROBLEMS of the host the cause of PROBLEM? */
+static bool
+is_in_failed_pool (const json_t *problems, const json_t *list,
+                   const json_t *problem, json_t *lists)
+{
+  const char *name = text_at (problem, "subject");
+  const json_t *entry = list_find (list, "volume", name);
+  CLEANUP_CONF struct volume_conf *conf = entry != NULL &&
+      (lacks_node (problem) || lacks_snapshots (problem))
+    ? volume_read_conf (name)
+    : NULL;
+  const struct conf_node *peer = volume_other_node (conf);
+
+  if (peer == NULL)
+    return false;
+  const struct conf_node *me = &conf->nodes[peer == &conf->nodes[0]];
+  const char *pool = pools_of_volume (conf);
+
+  if (problems_find (problems, PROBLEM_POOL, POOL_SUBJECT (pool, me->name)))
+    return is_served_by (conf, peer, name, lists);
+  return lacks_node (problem) && can_serve (entry) &&
+    problems_find (problems, PROBLEM_POOL, POOL_SUBJECT (pool, peer->name));
 }
 
 void
 expected_remove (json_t *problems, const json_t *list, json_t *alerts)
 {
-  json_auto_t *state = maintenance_load ();
+  json_auto_t *state = maintenance_load (), *lists = json_object ();
 
-  if (!maintenance_is_active (state))
-    return;
   for (size_t i = json_array_size (problems); i-- > 0;) {
     const json_t *problem = json_array_get (problems, i);
+    bool is_explained = is_in_failed_pool (problems, list, problem, lists) ||
+      (maintenance_is_active (state) &&
+       is_in_maintenance (state, list, problem));
 
     /* The next mail would call a listed problem resolved. */
-    if (is_explained (state, list, problem) &&
-        !alerts_have_listed (alerts, problem))
+    if (is_explained && !alerts_have_listed (alerts, problem))
       json_array_remove (problems, i);
   }
 }

@@ -11,6 +11,7 @@
 #include "base/fileio.h"
 #include "base/free-space.h"
 #include "health/mirrors.h"
+#include "duetctl/host/pool-health.h"
 #include "duetctl/host/proxy-stalls.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
@@ -140,7 +141,7 @@ check_pool (struct search *search, char *file)
   free (file);
 }
 
-/* Returns false if POOL is missing. */
+/* Returns false if POOL is down.  Other causes are problems of their own. */
 static bool
 check_mounted (struct search *search, const struct volume_conf *conf,
                const char *pool)
@@ -148,7 +149,7 @@ check_mounted (struct search *search, const struct volume_conf *conf,
   char folder[POOL_PATH], why[POOL_WHY];
 
   if (!pools_is_missing (conf, pool, why))
-    return true;
+    return !pool_health_is_down (conf, pool, NULL);
   problems_add (search->problems, PROBLEM_UNREADABLE,
                 pools_data_folder (conf, pool, folder), "%s", why);
   return false;
@@ -382,8 +383,11 @@ problems_of_host (const struct settings *settings,
   check_cluster (&search);
   /* The units belong to the default folder. */
   if (getenv ("DUET_CONF_DIR") == NULL) {
+    CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+
     check_units (&search);
     check_mounted (&search, NULL, POOL_DEFAULT);
+    pool_health_add_problems (search.problems, pair);
   }
   problems_add_mirrors (search.problems, mirrors);
   return search.problems;

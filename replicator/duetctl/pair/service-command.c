@@ -5,6 +5,7 @@
  */
 #include "base/clock.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/pool-health.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
 #include "service.h"
@@ -86,6 +87,8 @@ check_volume (const struct service *service, const struct volume *volume)
   if (!copy.serves && !copy.peer_serves && !copy.is_in_sync)
     copy.peer_serves = is_served_elsewhere (service, volume);
   copy.is_moving = is_moving (service, volume);
+  copy.is_pool_down = pool_health_is_down (
+    volume->conf, pools_of_volume (volume->conf), NULL);
   enum downtime_obstacle obstacle = downtime_check (&copy);
 
   return obstacle == DOWNTIME_FREE ||

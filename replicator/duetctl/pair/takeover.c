@@ -17,6 +17,8 @@
 #include <stdarg.h>
 #include <unistd.h>
 
+#include "duetctl/host/metadata.h"
+#include "duetctl/host/pool-health.h"
 #include "base/clock.h"
 #include "health/problems.h"
 #include "duetctl/backup/snapshot.h"
@@ -72,7 +74,7 @@ has_generation (const char *name, const struct volume_conf *conf,
   struct gen_record record;
   bool has = false;
 
-  if (file != NULL && existing_read_metadata (conf, file, &record))
+  if (file != NULL && metadata_read (conf, file, &record))
     for (uint32_t i = 0; i < record.history_count; i++)
       has |= strcmp (id_text (record.history[i].gen.id, id), generation) == 0;
   return has;
@@ -266,6 +268,13 @@ read_record (struct takeover *takeover, const char *host, const char *given,
             given != NULL ? given : text_at (all, takeover->name));
 }
 
+static bool
+is_pool_down (const struct takeover *takeover, char *why)
+{
+  return pool_health_is_down (takeover->conf, pools_of_volume (takeover->conf),
+                              why);
+}
+
 /* Without its pool, this host can use only the other host's copy. */
 static enum action
 decide_without_pool (struct takeover *takeover)
@@ -273,7 +282,7 @@ decide_without_pool (struct takeover *takeover)
   const char *other = takeover->other_name;
   char why[POOL_WHY] = "";
 
-  pools_is_missing_for (takeover->conf, why);
+  is_pool_down (takeover, why);
   if (takeover->request->need != NEED_DATA)
     return refuse (takeover, "unusable", "%s, or move the guest to %s.", why,
                    other);
@@ -521,7 +530,7 @@ find_problems (const struct takeover *takeover)
   size_t count = request->snapshot != NULL ? 2 : sizeof kinds / sizeof *kinds;
   char why[POOL_WHY];
 
-  if (pools_is_missing_for (takeover->conf, why)) {
+  if (is_pool_down (takeover, why)) {
     json_t *problems = json_array ();
 
     problems_add (problems, PROBLEM_DEGRADED, "", "%s", why);
@@ -566,7 +575,7 @@ begin (struct takeover *takeover)
   takeover->own_name =
     takeover->conf->nodes[conf_this_node (takeover->conf, host)].name;
   takeover->socket = volume_control (takeover->name, takeover->conf);
-  takeover->is_pool_missing = pools_is_missing_for (takeover->conf, NULL) &&
+  takeover->is_pool_missing = is_pool_down (takeover, NULL) &&
     access (takeover->socket, F_OK) == -1;
   return EXIT_OK;
 }

@@ -67,11 +67,6 @@ bool existing_check_free (const struct creation *creation);
 enum existing_data_use existing_data_use (const struct volume_conf *conf,
                                           const char *file);
 
-struct gen_record;
-
-/* Reads the metadata of the volume with the data FILE.  CONF may be NULL. */
-bool existing_read_metadata (const struct volume_conf *conf, const char *file,
-                             struct gen_record *record);
 /* Reads the volume's id from its metadata.  Returns false if there is none yet,
  * because the nodes have never connected.
  */

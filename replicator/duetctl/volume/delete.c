@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "duetctl/host/files.h"
+#include "duetctl/host/metadata.h"
 #include "base/fileio.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/record/record.h"
@@ -133,7 +134,8 @@ delete_copy (const struct volume_conf *conf, const char *file)
 bool
 delete_data (const char *name, const char *file)
 {
-  return delete_copy (NULL, file) && delete_default_proxy_state (name);
+  return delete_copy (NULL, file) && delete_default_proxy_state (name) &&
+    metadata_forget (name);
 }
 
 static bool
@@ -161,7 +163,7 @@ delete_here (const char *name, const char *file, bool with_data)
       (!delete_copy (conf, file) || !delete_default_proxy_state (name) ||
        !delete_proxy_state (conf_value (conf, "proxy-state"))))
     return EXIT_REFUSED;
-  if (path != NULL && !files_save (path, NULL))
+  if ((path != NULL && !files_save (path, NULL)) || !metadata_forget (name))
     return EXIT_REFUSED;
   task_end (name, TASK_CREATE);
   printf ("%s: deleted%s\n", name,

@@ -9,12 +9,10 @@
 #include <unistd.h>
 
 #include "duetctl/host/files.h"
-#include "format/meta.h"
+#include "duetctl/host/metadata.h"
 #include "create.h"
 #include "duetctl/host/task.h"
 #include "duetctl/record/record.h"
-#include "base/fileio.h"
-#include "store/metafile.h"
 
 /* Returns the volume on this node whose data is FILE, or NULL.  The caller
  * frees the result.
@@ -92,35 +90,13 @@ use_of_record (const struct gen_record *record)
     : USE_SERVED;
 }
 
-/* Sets errno after an error.  It is ENOENT if no node was ever started. */
-bool
-existing_read_metadata (const struct volume_conf *conf, const char *file,
-                        struct gen_record *record)
-{
-  const char *meta = conf != NULL ? conf_value (conf, "meta") : NULL;
-  CLEANUP_CLOSE int fd = open (
-    meta != NULL ? meta : files_text ("%s.duet", file), O_RDONLY | O_CLOEXEC);
-  uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
-  uint64_t sequence;
-  unsigned newest;
-
-  if (fd == -1 || fileio_read_up_to (fd, slots, sizeof slots, 0) == -1)
-    return false;
-  enum meta_reason reason = meta_newest (slots, record, &sequence, &newest);
-  /* Treat empty metadata as missing.  It is left by a node that was stopped
-   * during its first start, and the node will create it again.
-   */
-  errno = reason == META_EMPTY ? ENOENT : EINVAL;
-  return reason == META_OK;
-}
-
 enum existing_data_use
 existing_data_use (const struct volume_conf *conf, const char *file)
 {
   enum existing_data_use use = USE_NONE;
   struct gen_record record;
 
-  if (existing_read_metadata (conf, file, &record))
+  if (metadata_read (conf, file, &record))
     use = use_of_record (&record);
   else if (errno != ENOENT)
     use = USE_SERVED;
@@ -135,7 +111,7 @@ existing_volume_id (const struct volume_conf *conf, const char *file,
 {
   struct gen_record record;
 
-  if (!existing_read_metadata (conf, file, &record) || record.volume == 0)
+  if (!metadata_read (conf, file, &record) || record.volume == 0)
     return false;
   id_text (record.volume, id);
   return true;

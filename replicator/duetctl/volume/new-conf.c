@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "duetctl/host/metadata.h"
 #include "conf/inherit.h"
 #include "create.h"
 
@@ -79,7 +80,8 @@ write_conf (const struct creation *creation)
 {
   CLEANUP_FREE char *text = new_conf_text (creation);
 
-  return conf_files_write (creation->path, text);
+  return metadata_forget (creation->request->name) &&
+    conf_files_write (creation->path, text);
 }
 
 void

@@ -10,6 +10,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/host/thin-status.h"
 #include "duetctl/status/status.h"
+#include "health/pool-state.h"
 #include "pool-hosts.h"
 #include "volumes.h"
 #include "duetctl/cluster/cluster.h"
@@ -26,8 +27,8 @@ find_state (const json_t *list, const char *pool, const char *host)
 
   if (entry != NULL)
     return json_incref (json_array_get (json_object_get (entry, "hosts"), 0));
-  return json_pack ("{s:s, s:n, s:n, s:n, s:n}", "host", host, "folder",
-                    "mounted", "free_bytes", "total_bytes");
+  return json_pack ("{s:s, s:n, s:n, s:s, s:n, s:n}", "host", host, "folder",
+                    "mounted", "state", "unknown", "free_bytes", "total_bytes");
 }
 
 static json_t *
@@ -55,13 +56,26 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
   json_auto_t *peer_list = peer != NULL && peer_via != NULL
     ? remote_ask (peer_via, peer, words)
     : NULL;
-  json_t *list = json_pack ("[o]", describe (pair, POOL_DEFAULT, peer_list));
-  char name[POOL_NAME];
+  json_auto_t *pools = pool_list (pair);
+  json_t *list = json_array ();
 
-  for (size_t i = 0; i < pair->count; i++)
-    if (pools_get_name (&pair->lines[i], name))
-      json_array_append_new (list, describe (pair, name, peer_list));
+  list_foreach (pool, pools)
+    json_array_append_new (
+      list, describe (pair, json_string_value (pool), peer_list));
   return list;
+}
+
+/* Returns what follows the folder of a pool on HOST, unless the pool works. */
+static const char *
+state_note (const json_t *host, char text[PATH_MAX])
+{
+  enum pool_state state = pool_state_parse (text_at (host, "state"));
+
+  if (json_is_false (json_object_get (host, "mounted")))
+    return " (not mounted)";
+  return state == POOL_IS_UNKNOWN || state == POOL_IS_WORKING
+    ? ""
+    : files_format (text, " (%s)", pool_state_name (state));
 }
 
 static void
@@ -75,8 +89,7 @@ show_pools (const json_t *list)
         "%-16s  %-16s  %10s  %10s  %s%s\n", format_get_text (pool, "pool"),
         format_get_text (host, "host"), SIZE_IF_KNOWN (host, "free_bytes"),
         SIZE_IF_KNOWN (host, "total_bytes"), format_get_text (host, "folder"),
-        json_is_false (json_object_get (host, "mounted")) ? " (not mounted)"
-                                                          : "");
+        state_note (host, (char[PATH_MAX]){ "" }));
   }
 }
 

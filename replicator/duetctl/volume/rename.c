@@ -14,6 +14,8 @@
 
 #include "duetctl/status/clients.h"
 #include "delete.h"
+#include "duetctl/host/left-files.h"
+#include "duetctl/host/metadata.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/files.h"
@@ -32,7 +34,8 @@ move (const char *folder, const char *end, const struct volume_request *request)
   const char *from = files_text ("%s/%s%s", folder, request->name, end);
   const char *to = files_text ("%s/%s%s", folder, request->new_name, end);
 
-  if (access (from, F_OK) == -1 ||
+  /* On a disk that has failed, a file may exist although access fails. */
+  if ((access (from, F_OK) == -1 && errno == ENOENT) ||
       (access (to, F_OK) == -1 && fileio_rename (from, to) == 0))
     return true;
   return fail_with (false, "cannot rename %s to %s: %s", from, to,
@@ -71,7 +74,8 @@ for_each_file (const struct volume_request *request,
 
   pools_data_folder (conf, pools_of_volume (conf), pool);
   /* On a host without a copy, such files are left from a deleted volume. */
-  if (conf_find (conf, "file") == NULL && !conf_is_elsewhere (conf)) {
+  if (conf_find (conf, "file") == NULL && !conf_is_elsewhere (conf) &&
+      !left_files_has (conf)) {
     if (conf_find (conf, "meta") == NULL)
       ok = action (pool, ".img.duet", request) &&
         action (pool, ".img.snapshots", request);
@@ -95,7 +99,16 @@ move_volume (const struct volume_request *request,
    */
   if (conf_find (conf, "proxy-state") == NULL)
     delete_default_proxy_state (request->name);
-  return move (conf_folder (), ".conf", request);
+  return metadata_rename (request->name, request->new_name) &&
+    move (conf_folder (), ".conf", request);
+}
+
+/* Returns false after printing an error. */
+static bool
+check_pool (const struct volume_conf *conf)
+{
+  return left_files_has (conf) ||
+    pool_check_mounted (conf, pools_of_volume (conf));
 }
 
 /* Refuses the rename if a task of KIND is pending for NAME, because "duetctl
@@ -139,8 +152,7 @@ check_here (const struct volume_request *request,
     return fail_with (false,
                       "%s: there is a volume of this name: choose another one.",
                       request->new_name);
-  return check_no_tasks (request) &&
-    pool_check_mounted (conf, pools_of_volume (conf)) &&
+  return check_no_tasks (request) && check_pool (conf) &&
     for_each_file (request, conf, check_target);
 }
 
@@ -183,9 +195,8 @@ undo_here (const char *name, json_t *task)
       "%s: its rename to %s cannot be undone.  Exactly one of these "
       "names must have a valid configuration: duetctl check",
       name, back.name);
-  done = pool_check_mounted (conf, pools_of_volume (conf)) &&
-    units_stop (back.name) && move_volume (&back, conf) &&
-    restore_units (name, task);
+  done = check_pool (conf) && units_stop (back.name) &&
+    move_volume (&back, conf) && restore_units (name, task);
   json_object_del (task, "here");
   return done && task_write (name, TASK_RENAME, task);
 }

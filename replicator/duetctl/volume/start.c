@@ -14,6 +14,8 @@
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/left-files.h"
+#include "duetctl/host/metadata.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/record/record.h"
 #include "conf/server-command.h"
@@ -43,8 +45,14 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
     server_command_print (stdout, command);
   else if (!proxy && conf->pair != NULL && record_retires_this_host ())
     status = refuse_start (RECORD_RETIRED);
-  else if (!proxy && pools_is_missing_for (conf, why))
+  else if (!proxy &&
+           (pools_is_missing_for (conf, why) ||
+            pool_has_other_label (conf, pools_of_volume (conf), why)))
     status = refuse_start (why);
+  else if (!proxy && left_files_blocks (volume, conf))
+    status = refuse_start (
+      "the volumes have changed while the pool was down.  The node starts "
+      "automatically when its files have their new name.");
   else if (!proxy && sync_awaits_files (volume, conf))
     status = refuse_start (
       "the new copy is not in its place yet.  duetctl list "
@@ -54,6 +62,8 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
     /* With DUET_CONF, the plugin can report the line of an invalid parameter.
      */
     setenv ("DUET_CONF", conf->path, 1);
+    if (!proxy && metadata_has_existed (volume, conf))
+      setenv ("DUET_HAS_EXISTED", "1", 1);
     execvp (command->words[0], command->words);
     fprintf (stderr, "duet-start: %s: %s\n", command->words[0],
              strerror (errno));

@@ -7,6 +7,7 @@
  * node then takes over as after any failure.  If the lost node returns, it
  * finds an unknown generation in the key, and does not serve.
  */
+#include "duetctl/host/metadata.h"
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
 #include "duetctl/apply/apply.h"
@@ -63,7 +64,7 @@ write_key (struct arbiter *arbiter, const struct volume_conf *conf,
   struct arbiter_value value;
   struct gen_record record;
 
-  if (!existing_read_metadata (conf, file, &record))
+  if (!metadata_read (conf, file, &record))
     return "the metadata cannot be read";
   arbiter_read (arbiter, record.volume, &answer);
   if (answer.result != ARBITER_DONE)
@@ -71,7 +72,7 @@ write_key (struct arbiter *arbiter, const struct volume_conf *conf,
   /* After an interrupted command, the node may be taking over right now.  So
    * the record must be at least as new as the key.
    */
-  if (!existing_read_metadata (conf, file, &record))
+  if (!metadata_read (conf, file, &record))
     return "the metadata cannot be read";
   value = core_arbiter_value_of (&record);
   if (answer.understood &&

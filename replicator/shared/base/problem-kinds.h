@@ -23,6 +23,7 @@
 #define PROBLEM_MTU        "wrong MTU"
 #define PROBLEM_ONE_COPY   "snapshots with one copy"
 #define PROBLEM_PATH       "path down"
+#define PROBLEM_POOL       "pool failed"
 #define PROBLEM_RETIRED    "retired"
 #define PROBLEM_STALLED    "requests stall"
 #define PROBLEM_SUPERSEDED "superseded copy"

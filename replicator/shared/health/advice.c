@@ -79,6 +79,13 @@ static const struct {
                            "If no volume was renamed or deleted while this "
                            "host was away, you can run",
                            "touch $" },
+  [ADVICE_REPLACE_DISK] = { "replace-disk",
+                            "If its disk is broken, run on that host",
+                            "duetctl pool replace $" },
+  [ADVICE_CONTINUE_REPLACEMENT] = { "continue-replacement",
+                                    "When the new file system is mounted, run "
+                                    "on that host",
+                                    "duetctl pool replace $" },
   [ADVICE_REPEAT] = { "repeat", "Fix the cause, and run the command again",
                       NULL },
 };

@@ -39,6 +39,18 @@ put_pools (struct metrics *m, const json_t *hosts, const char *key)
 }
 
 static void
+put_pool_states (struct metrics *m, const json_t *hosts)
+{
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_state",
+                  "1 for the result of the last check of a pool on a host.");
+  list_foreach (host, hosts)
+    object_foreach (name, pool, json_object_get (host, "pools"))
+      if (string_at (pool, "state") != NULL)
+        metrics_number (m, 1, "host", text_at (host, "host"), "pool", name,
+                        "state", text_at (pool, "state"), NULL);
+}
+
+static void
 put_hosts (struct metrics *m, const json_t *hosts)
 {
   metrics_family (m, METRICS_GAUGE, "duet_cluster_host_up",
@@ -53,6 +65,7 @@ put_hosts (struct metrics *m, const json_t *hosts)
   metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_size_bytes",
                   "Size of a pool on a host.");
   put_pools (m, hosts, "total_bytes");
+  put_pool_states (m, hosts);
 }
 
 static void

@@ -17,6 +17,7 @@
 #include "format/reasons.h"
 #include "net/control-query.h"
 #include "conf/nodes.h"
+#include "pool-state.h"
 #include "problems.h"
 #include "conf/volumes.h"
 
@@ -40,20 +41,30 @@ is_busy (const struct query *query)
   return query->failed == EAGAIN || query->failed == EMFILE;
 }
 
+/* Returns false unless the volume's data is a file on a disk that answers. */
+static bool
+measure_file (const struct volume *volume, struct stat *found)
+{
+  char *file = volume_file (volume->name, volume->conf);
+  bool is_file = file != NULL &&
+    pool_state_of (pools_of_volume (volume->conf)) != POOL_IS_HUNG &&
+    stat (file, found) == 0 && S_ISREG (found->st_mode);
+
+  free (file);
+  return is_file;
+}
+
 /* Returns the space that the volume uses on the disk.  For a sparse file, this
  * is less than its size.
  */
 static json_t *
 used_json (const struct volume *volume)
 {
-  char *file = volume_file (volume->name, volume->conf);
   struct stat found;
-  json_t *used = NULL;
 
-  if (file != NULL && stat (file, &found) == 0 && S_ISREG (found.st_mode))
-    used = json_integer ((json_int_t) found.st_blocks * 512);
-  free (file);
-  return used != NULL ? used : json_null ();
+  return measure_file (volume, &found)
+    ? json_integer ((json_int_t) found.st_blocks * 512)
+    : json_null ();
 }
 
 /* Returns the size of a volume whose node does not run.  For a device, this is
@@ -62,17 +73,15 @@ used_json (const struct volume *volume)
 static json_t *
 size_json (const struct volume *volume)
 {
-  char *file = volume_file (volume->name, volume->conf);
   const char *given = volume->conf != NULL ? conf_value (volume->conf, "size")
                                            : NULL;
   struct stat found;
   uint64_t size = 0;
 
-  if (file != NULL && stat (file, &found) == 0 && S_ISREG (found.st_mode))
+  if (measure_file (volume, &found))
     size = (uint64_t) found.st_size;
   else if (given == NULL || values_size (given, &size) != NULL)
     size = 0;
-  free (file);
   return size > 0 ? json_integer ((json_int_t) size) : json_null ();
 }
 

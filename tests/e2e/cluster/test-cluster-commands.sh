@@ -323,6 +323,8 @@ try_hosts ()
 {
   needs_all_hosts pool add extra /srv/extra
   needs_all_hosts pool remove extra
+  works pool --scheduled
+  works pool replace default --stop
   needs_all_hosts apply --yes
   needs_all_hosts host maintenance beta
   works host maintenance --stop

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * left-files.h: the copies of a cluster that this host has left in a pool that
+ * is down.
+ *
+ * Such a host still follows the record.  It cannot rename or delete the files,
+ * so it notes whose they are.  cluster/pool-return.c does that work when the
+ * pool is back.  Until then, no node starts on these files.
+ *
+ * The notes are an object, with one of these for each key of a volume:
+ *
+ *   pool, file  where the copy is; "file" is missing once it was set aside
+ *   serial      of the copy
+ *   stays       this host still has that copy, perhaps under another name
+ */
+#ifndef DUET_DUETCTL_LEFT_FILES_H
+#define DUET_DUETCTL_LEFT_FILES_H
+
+#include <jansson.h>
+
+#include "conf/conf.h"
+
+/* Returns the notes, or an empty object. */
+json_t *left_files_load (void);
+/* These two return false after printing an error. */
+bool left_files_save (const json_t *notes);
+/* Notes the copy of the volume NAME, or updates its note. */
+bool left_files_note (const char *name, const struct volume_conf *conf,
+                      bool stays);
+/* Has the volume of CONF a note?  CONF may be NULL. */
+bool left_files_has (const struct volume_conf *conf);
+/* Must the node of NAME wait, because its file may be that of another copy? */
+bool left_files_blocks (const char *name, const struct volume_conf *conf);
+
+#endif /* DUET_DUETCTL_LEFT_FILES_H */

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-health.c: turns probes into stored states, and these into problems.
+ */
+#include "pool-health.h"
+
+#include "base/clock.h"
+#include "files.h"
+#include "health/problems.h"
+#include "pool.h"
+
+/* Returns NULL if the result is no problem.  A pool of a cluster need not be
+ * mounted on each host, so its volumes report a missing mount.
+ */
+static json_t *
+describe_cause (const struct volume_conf *conf, const char *pool,
+                const struct pool_probe *probe)
+{
+  static const char *const steps[] = {
+    [POOL_STEP_WRITE] = "a write",
+    [POOL_STEP_SYNC] = "a sync",
+    [POOL_STEP_READ] = "a read",
+  };
+  char mount[POOL_PATH];
+
+  pool_root (conf, pool, mount);
+  if (pool_judge (probe) == POOL_IS_HUNG)
+    return json_sprintf ("the disk of %s does not answer", mount);
+  if (pool_judge (probe) == POOL_IS_FAILED)
+    return json_sprintf ("%s in %s has failed: %s", steps[probe->step], mount,
+                         probe->error == EBADMSG ? "the data is wrong"
+                                                 : strerror (probe->error));
+  if (probe->error != 0 && probe->step == POOL_STEP_LABEL)
+    return json_sprintf ("%s has the file system of another pool", mount);
+  return NULL;
+}
+
+static bool
+store (const struct volume_conf *conf, const char *pool,
+       const struct pool_probe *probe)
+{
+  json_auto_t *before = pool_state_load (pool);
+  json_auto_t *now = json_pack ("{s:s, s:o, s:o*}", "state",
+                                pool_state_name (pool_judge (probe)),
+                                "clock_ms", number_json (clock_ms ()), "cause",
+                                describe_cause (conf, pool, probe));
+
+  if (!text_is (now, "cause", text_at (before, "cause")))
+    complain ("pool %s: its new state is %s%s%s.", pool, text_at (now, "state"),
+              has_key (now, "cause") ? ": " : "", text_at (now, "cause"));
+  return files_publish (files_text (POOL_STATE_FOLDER "/%s.json", pool), now);
+}
+
+bool
+pool_health_check (const struct volume_conf *conf, const json_t *pools,
+                   struct pool_probe *probes)
+{
+  bool done = true;
+
+  pool_probe_all (conf, pools, probes);
+  list_foreach (pool, pools)
+    done &= store (conf, json_string_value (pool), &probes[pool_i]);
+  return done;
+}
+
+bool
+pool_health_awaits_disk (const char *pool)
+{
+  const char *path = POOL_REPLACEMENT (pool);
+  json_auto_t *replacement = files_exists (path) ? files_load (path) : NULL;
+
+  return replacement != NULL && !is_true (replacement, "refills");
+}
+
+bool
+pool_health_is_down (const struct volume_conf *conf, const char *pool,
+                     char *why)
+{
+  json_auto_t *stored = pool_state_load (pool);
+  const char *cause = pool_health_awaits_disk (pool)
+    ? "its disk is being replaced"
+    : string_at (stored, "cause");
+
+  if (cause == NULL)
+    return pools_is_missing (conf, pool, why);
+  if (why != NULL && !pools_is_missing (conf, pool, why))
+    snprintf (why, POOL_WHY, "pool %s: %s.  See duetctl list", pool, cause);
+  return true;
+}
+
+void
+pool_health_add_problems (json_t *problems, const struct volume_conf *conf)
+{
+  json_auto_t *pools = pool_list (conf);
+  char host[CONF_HOST];
+  int me = conf_this_node (
+    conf != NULL ? conf : &(struct volume_conf){ .node_count = 0 }, host);
+
+  list_foreach (one, pools) {
+    const char *pool = json_string_value (one);
+    const char *subject = POOL_SUBJECT (
+      pool, conf != NULL && me != -1 ? conf->nodes[me].name : host);
+    json_auto_t *stored = pool_state_load (pool);
+
+    if (files_exists (POOL_REPLACEMENT (pool)))
+      problems_advise (problems, PROBLEM_UNFINISHED, subject,
+                       ADVISE ({ ADVICE_CONTINUE_REPLACEMENT, pool }),
+                       "the replacement of its disk is not complete");
+    else if (has_key (stored, "cause"))
+      problems_advise (
+        problems, PROBLEM_POOL, subject, ADVISE ({ ADVICE_REPLACE_DISK, pool }),
+        "%s.  Check the mount, and journalctl -k", text_at (stored, "cause"));
+  }
+}

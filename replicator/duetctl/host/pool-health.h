@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-health.h: checks the pools of this host, and says which ones work.
+ * In all functions, CONF is pair.conf or a volume's configuration, or NULL.
+ */
+#ifndef DUET_DUETCTL_POOL_HEALTH_H
+#define DUET_DUETCTL_POOL_HEALTH_H
+
+#include "pool-probe.h"
+
+/* "duetctl pool replace" keeps its progress in this file. */
+#define POOL_REPLACEMENT(pool) \
+  files_text ("%s/pool-%s.replacing", conf_folder (), pool)
+
+/* The subject of a pool's problem.  HOST is its name in pair.conf. */
+#define POOL_SUBJECT(pool, host) files_text ("pool %s on %s", pool, host)
+
+/* Like pool_probe_all, and stores the states.  Returns false after printing an
+ * error.
+ */
+bool pool_health_check (const struct volume_conf *conf, const json_t *pools,
+                        struct pool_probe *probes);
+/* Has "duetctl pool replace" stopped the nodes, and not seen the new disk? */
+bool pool_health_awaits_disk (const char *pool);
+/* Must duetctl leave the files of POOL alone?  This function does not wait for
+ * the disk.  WHY may be NULL, and gets a message for the user.
+ */
+bool pool_health_is_down (const struct volume_conf *conf, const char *pool,
+                          char *why);
+/* Adds one problem for each pool that has failed, or is being replaced. */
+void pool_health_add_problems (json_t *problems,
+                               const struct volume_conf *conf);
+
+#endif /* DUET_DUETCTL_POOL_HEALTH_H */

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-probe.h: tests whether the pools of this host can store data.
+ */
+#ifndef DUET_DUETCTL_POOL_PROBE_H
+#define DUET_DUETCTL_POOL_PROBE_H
+
+#include "conf/conf.h"
+#include "duetctl/decide/pool.h"
+
+/* Probes all POOLS, an array of names, at the same time.  Returns after at most
+ * POOL_WAIT_MS, with one of PROBES for each name.  PAIR may be NULL.
+ */
+void pool_probe_all (const struct volume_conf *pair, const json_t *pools,
+                     struct pool_probe *probes);
+
+#endif /* DUET_DUETCTL_POOL_PROBE_H */

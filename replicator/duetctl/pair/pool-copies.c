@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-copies.c: collects the facts for pool_weigh_loss.  The host of the other
+ * copy describes it in the same way as this one.
+ */
+#include "pool-copies.h"
+
+#include "base/temporary-snapshots.h"
+#include "duetctl/cluster/spares.h"
+#include "duetctl/host/files.h"
+#include "duetctl/host/metadata.h"
+#include "duetctl/host/pool-health.h"
+#include "duetctl/host/pool.h"
+#include "snapshot/snapshot.h"
+
+bool
+pool_copies_list (const struct volume_conf *pair, const char *pool,
+                  char mount[POOL_PATH], struct volumes *volumes)
+{
+  size_t count = 0;
+
+  if (!pools_mount_point (pair, pool, mount))
+    snprintf (mount, POOL_PATH, "%s",
+              strcmp (pool, POOL_DEFAULT) == 0 ? DATA_FOLDER : "");
+  if (!volumes_list (volumes))
+    return false;
+  for (size_t i = 0; i < volumes->count; i++) {
+    struct volume *volume = &volumes->list[i];
+
+    if (volume->conf != NULL && pool_has_node (mount, volume) &&
+        conf_this_node (volume->conf, (char[CONF_HOST]){ "" }) != -1)
+      volumes->list[count++] = *volume;
+    else {
+      free (volume->name);
+      conf_free (volume->conf);
+    }
+  }
+  volumes->count = count;
+  return true;
+}
+
+bool
+pool_copies_is_stored_in (const char *mount, const struct volume *volume)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  size_t length = strlen (mount);
+
+  return file != NULL && strncmp (file, mount, length) == 0 &&
+    file[length] == '/';
+}
+
+/* If the switchover fails, the clients fail over when the node stops. */
+bool
+pool_copies_stop_node (const struct volume *volume)
+{
+  CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
+  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+
+  if (format_status_is (status, "insync") && format_is_in_charge (status))
+    json_decref (switchover_ask (control, "peer", false));
+  return units_halt_node (volume->name);
+}
+
+/* ----------------------------------------------------------------- one copy */
+
+static void
+add_snapshots (json_t *copy, const char *beside)
+{
+  json_t *kept = child_at (copy, "kept", json_array ());
+  json_t *ended = child_at (copy, "ended", json_array ());
+  struct snapshot_summary snapshots;
+
+  if (snapshots_summarize (beside, &snapshots) == -1)
+    return;
+  for (uint32_t i = 0; i < snapshots.kept_count; i++)
+    if (!snapshot_is_temporary (snapshots.kept[i].name))
+      json_array_append_new (kept, id_json (snapshots.kept[i].id));
+  for (uint32_t i = 0; i < snapshots.ended_count; i++)
+    json_array_append_new (ended, id_json (snapshots.ended[i]));
+}
+
+/* Returns false with an empty RECORD if the metadata has no generation. */
+static bool
+read_files (const struct volume *volume, const char *pool, json_t *copy,
+            struct gen_record *record)
+{
+  CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
+  const char *meta = conf_value (volume->conf, "meta");
+  enum pool_state state = pool_state_of (pool);
+
+  *record = (struct gen_record){ .node = 0 };
+  if (file == NULL || state == POOL_IS_HUNG ||
+      pools_is_missing (volume->conf, pool, NULL))
+    return false;
+  bool is_read = metadata_read (volume->conf, file, record);
+
+  if (is_read && record->history_count > 0) {
+    add_snapshots (copy, meta != NULL ? meta : file);
+    return true;
+  }
+  /* The first resync into a new disk leaves the history empty. */
+  if (is_read ? !record->has_data
+              : state < POOL_IS_HUNG && !files_exists (file) && errno == ENOENT)
+    json_object_set_new (copy, "blank", json_true ());
+  *record = (struct gen_record){ .node = 0 };
+  return false;
+}
+
+static json_t *
+describe_copy (const struct volume *volume, const char *pool,
+               struct gen_record *record)
+{
+  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+  json_t *copy = json_pack (
+    "{s:s*, s:b, s:b}", "state", string_at (status, "state"), "pool_down",
+    pool_health_is_down (volume->conf, pool, NULL), "unreadable",
+    number_at (json_object_get (status, "unreadable"), "bytes") > 0);
+
+  json_object_set (
+    copy, "generation",
+    json_object_get (json_object_get (status, "generation"), "id"));
+  if (!read_files (volume, pool, copy, record))
+    return copy;
+  json_t *history = child_at (copy, "history", json_array ());
+
+  json_object_set_new (copy, "node", id_json (record->node));
+  for (uint32_t i = 0; i < record->history_count; i++)
+    json_array_append_new (history, id_json (record->history[i].gen.id));
+  return copy;
+}
+
+json_t *
+pool_copies_describe (const struct volume_conf *pair, const char *pool)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  char mount[POOL_PATH];
+  struct gen_record record;
+
+  if (!pool_copies_list (pair, pool, mount, &volumes))
+    return NULL;
+  json_t *copies = json_object ();
+
+  for (size_t i = 0; i < volumes.count; i++)
+    if (pool_copies_is_stored_in (mount, &volumes.list[i]))
+      json_object_set_new (copies, volumes.list[i].name,
+                           describe_copy (&volumes.list[i], pool, &record));
+  return copies;
+}
+
+/* ------------------------------------------------------------------- losses */
+
+/* ANSWERS keeps the description of each host, so that it is asked only once. */
+static const json_t *
+ask_peer (const struct volume *volume, const struct conf_node *peer,
+          const char *pool, json_t *answers)
+{
+  const char *via = volume_via (volume->conf);
+
+  if (!has_key (answers, peer->name)) {
+    json_t *answer = remote_reach (via, peer) == PEER_READY
+      ? remote_ask (via, peer, WORDS ("pool", "replace", "--second", pool))
+      : NULL;
+
+    json_object_set_new (answers, peer->name,
+                         answer != NULL ? answer : json_null ());
+  }
+  return json_object_get (json_object_get (answers, peer->name), volume->name);
+}
+
+static enum pool_peer
+judge_peer (const json_t *other)
+{
+  if (string_at (other, "state") == NULL)
+    return POOL_PEER_UNKNOWN;
+  if (!has_key (other, "history") || is_true (other, "pool_down"))
+    return POOL_PEER_STALE;
+  if (text_is (other, "state", "candidate"))
+    return POOL_PEER_CANDIDATE;
+  return text_is (other, "state", "solo") ||
+      text_is (other, "state", "primary") || text_is (other, "state", "backup")
+    ? POOL_PEER_CURRENT
+    : POOL_PEER_STALE;
+}
+
+static bool
+has_own_writes (const struct gen_record *record, const json_t *other)
+{
+  uint64_t ids[GEN_HISTORY];
+  uint32_t count = 0;
+
+  list_foreach (id, json_object_get (other, "history"))
+    if (count < GEN_HISTORY && json_is_string (id))
+      ids[count++] = strtoull (json_string_value (id), NULL, 16);
+  return spare_has_forked (record, ids, count);
+}
+
+static bool
+has_own_snapshots (const json_t *own, const json_t *other)
+{
+  list_foreach (id, json_object_get (own, "kept"))
+    if (!list_has_text (json_object_get (other, "kept"),
+                        json_string_value (id)) &&
+        !list_has_text (json_object_get (other, "ended"),
+                        json_string_value (id)))
+      return true;
+  return false;
+}
+
+static json_t *
+describe_loss (enum pool_loss loss, const char *peer)
+{
+  switch (loss) {
+  case POOL_LOSES_NOTHING: break;
+  case POOL_LOSES_VOLUME:
+    return json_string ("this pool has its only current copy");
+  case POOL_MAY_LOSE_VOLUME:
+    return json_sprintf ("its node on %s does not answer, so this pool may "
+                         "have its only current copy",
+                         peer);
+  case POOL_MAY_LOSE_WRITES:
+    return json_sprintf ("the old disk may have writes that %s lacks", peer);
+  case POOL_MAY_LOSE_BLOCKS:
+    return json_sprintf ("the old disk may have blocks that %s cannot read",
+                         peer);
+  case POOL_LOSES_SNAPSHOTS:
+    return json_sprintf ("the old disk has snapshots that %s lacks", peer);
+  }
+  return NULL;
+}
+
+/* Returns NULL if VOLUME loses nothing.  GENERATION may be "". */
+static json_t *
+find_loss (const struct volume *volume, const char *pool,
+           const char *generation, json_t *answers)
+{
+  const struct conf_node *peer = volume_other_node (volume->conf);
+  const json_t *other = peer != NULL ? ask_peer (volume, peer, pool, answers)
+                                     : NULL;
+  struct gen_record record;
+  json_auto_t *own = describe_copy (volume, pool, &record);
+  struct pool_copy copy = {
+    .peer = peer != NULL ? judge_peer (other) : POOL_PEER_NONE,
+    .is_blank = is_true (own, "blank"),
+    .is_readable = has_key (own, "history"),
+    .is_known_to_peer = list_has_text (json_object_get (other, "history"),
+                                       generation),
+    .has_own_writes = has_own_writes (&record, other),
+    .has_own_snapshots = has_own_snapshots (own, other),
+    .has_own_blocks = is_true (other, "unreadable"),
+  };
+
+  return describe_loss (pool_weigh_loss (&copy),
+                        peer != NULL ? peer->name : "");
+}
+
+/* A superseded copy counts until it is known to have nothing of its own. */
+static void
+add_spares (const struct volume_conf *pair, const char *pool, json_t *losses)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  char folder[POOL_PATH];
+  const char *start = files_text ("%s/",
+                                  pools_data_folder (pair, pool, folder));
+
+  if (!conf_is_cluster (pair) ||
+      !cluster_connect (&cluster, conf_files_read_pair (), NULL))
+    return;
+  if (!cluster_read (&cluster))
+    cluster.record = files_load (CLUSTER_COPY);
+  json_auto_t *spares = spares_describe (&cluster);
+
+  list_foreach (spare, spares)
+    if (!text_is (spare, "key", "") && string_at (spare, "name") != NULL &&
+        !is_true (spare, "redundant") &&
+        strncmp (text_at (spare, "file"), start, strlen (start)) == 0)
+      json_object_set_new (
+        losses, text_at (spare, "name"),
+        json_sprintf ("its superseded copy %s is kept, because %s",
+                      text_at (spare, "file"), text_at (spare, "reason")));
+}
+
+json_t *
+pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
+                         const json_t *generations)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  json_auto_t *answers = json_object ();
+  char mount[POOL_PATH];
+
+  if (!pool_copies_list (pair, pool, mount, &volumes))
+    return NULL;
+  json_t *losses = json_object ();
+
+  add_spares (pair, pool, losses);
+  for (size_t i = 0; i < volumes.count; i++)
+    if (pool_copies_is_stored_in (mount, &volumes.list[i]))
+      json_object_set_new (
+        losses, volumes.list[i].name,
+        find_loss (&volumes.list[i], pool,
+                   text_at (generations, volumes.list[i].name), answers));
+  return losses;
+}

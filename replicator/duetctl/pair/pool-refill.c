@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-refill.c: the nodes do the work, so this command can end at any time.
+ */
+#include "pool-refill.h"
+
+#include "base/clock.h"
+#include "duetctl/host/files.h"
+#include "duetctl/host/pool.h"
+#include "pool-copies.h"
+
+enum {
+  POLL_MS = 500,
+  CONNECT_MS = 60000, /* the longest wait for a node without a link */
+};
+
+bool
+pool_refill_start (const struct volumes *volumes)
+{
+  bool done = true;
+
+  for (size_t i = 0; i < volumes->count; i++) {
+    const char *name = volumes->list[i].name;
+    json_auto_t *status = volume_ask_status (name, volumes->list[i].conf);
+
+    if (nodes_is_enabled (name))
+      done &= pool_prepare_unit (name) &&
+        units_run_job (format_status_is (status, "failed") ? "restart"
+                                                           : "start",
+                       "duet", name);
+  }
+  return done;
+}
+
+struct refill {
+  const json_t *lost;
+  json_t *linked_ms; /* by name: when the node last had a link */
+  json_t *ended;     /* by name: true if the copy is complete */
+  struct progress progress;
+};
+
+/* Without an arbiter, an idle peer waits for a client to choose its copy.  The
+ * command has checked that the old disk is not newer, or the user has given
+ * that disk up.
+ */
+static void
+promote_peer (const struct volume *volume)
+{
+  remote_run_quietly (volume_via (volume->conf),
+                      volume_other_node (volume->conf),
+                      WORDS ("promote", "--force", volume->name));
+}
+
+static void
+end_volume (struct refill *refill, const char *name, const json_t *status,
+            bool is_complete)
+{
+  terminal_clear_line ();
+  if (is_complete)
+    printf ("%s: both copies are in sync, with all snapshots\n", name);
+  else
+    complain ("%s is not refilled: %s.", name,
+              status != NULL ? text_at (status, "reason")
+                             : "its node does not answer");
+  json_object_set_new (refill->ended, name, json_boolean (is_complete));
+}
+
+/* Returns the bytes that the volume of STATUS still has to get. */
+static uint64_t
+bytes_left (const json_t *status)
+{
+  uint64_t done, total;
+
+  if (format_get_resync (status, &done, &total))
+    return total - done;
+  return format_status_is (status, "insync") ? 0
+                                             : number_at (status, "size_bytes");
+}
+
+static void
+poll_volume (struct refill *refill, const struct volume *volume)
+{
+  const char *name = volume->name;
+  json_auto_t *status = volume_ask_status (name, volume->conf);
+  bool is_linked = format_status_is (status, "insync") ||
+    (format_status_is (status, "syncing") && peer_is (status, "connected"));
+
+  refill->progress.total_bytes += number_at (status, "size_bytes");
+  if (has_key (refill->ended, name))
+    return;
+  refill->progress.left_bytes += bytes_left (status);
+  if (is_linked || !has_key (refill->linked_ms, name))
+    set_number (refill->linked_ms, name, clock_ms ());
+  if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN) &&
+      conf_find (volume->conf, "etcd") == NULL)
+    promote_peer (volume);
+  if (format_status_is (status, "insync") &&
+      number_at (json_object_get (status, "snapshots"), "one_copy") == 0)
+    end_volume (refill, name, status, true);
+  else if (format_has_reason (status, REASON_VOLUME_LOST) ||
+           clock_ms () > number_at (refill->linked_ms, name) + CONNECT_MS)
+    end_volume (refill, name, status, false);
+}
+
+/* Returns the exit status, or -1 while a copy is being filled.  The volumes are
+ * listed each time, because a cluster can rename or move them meanwhile.
+ */
+static int
+poll_pool (struct refill *refill, const struct volume_conf *pair,
+           const char *pool)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  char mount[POOL_PATH];
+  bool waits = false, has_failed = false;
+
+  if (!pool_copies_list (pair, pool, mount, &volumes))
+    return EXIT_REFUSED;
+  refill->progress.total_bytes = refill->progress.left_bytes = 0;
+  for (size_t i = 0; i < volumes.count; i++) {
+    const char *name = volumes.list[i].name;
+
+    if (volumes.list[i].conf->node_count < CONF_NODES ||
+        !nodes_is_enabled (name))
+      continue;
+    poll_volume (refill, &volumes.list[i]);
+    waits |= !has_key (refill->ended, name);
+    has_failed |= !is_true (refill->ended, name) &&
+      !list_has_text (refill->lost, name);
+  }
+  return waits ? -1 : has_failed ? EXIT_REFUSED : EXIT_OK;
+}
+
+int
+pool_refill_await (const struct volume_conf *pair, const char *pool,
+                   const json_t *lost)
+{
+  json_auto_t *linked_ms = json_object (), *ended = json_object ();
+  struct refill refill = { lost, linked_ms, ended, { .since_ms = 0 } };
+  int status;
+
+  printf ("pool %s: the nodes refill the new disk.\n", pool);
+  progress_watch_interrupt ();
+  while ((status = poll_pool (&refill, pair, pool)) == -1 &&
+         !run_timed_out ()) {
+    progress_show (&refill.progress,
+                   refill.progress.left_bytes > 0 ? "refill" : "snapshots");
+    progress_check_interrupt ("the nodes continue in the background.  To wait "
+                              "for them, run the command again.");
+    run_sleep_ms (POLL_MS);
+  }
+  terminal_clear_line ();
+  return status != -1 ? status : EXIT_TIMEOUT;
+}

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-replace.c: "duetctl pool replace".  The first call stops the nodes of
+ * the old disk.  A call that finds a new file system refills it.  No step
+ * deletes a file, so each one can be repeated or cancelled.
+ *
+ * POOL_REPLACEMENT has these keys:
+ *
+ *   old_nodes    the ids in the metadata on the old disk, as far as readable
+ *   generations  by volume: that of its node, before the command stopped it
+ *   lose         the volumes whose loss the administrator has confirmed
+ *   refills      the new file system was found
+ */
+#include "base/clock.h"
+#include "duetctl/cluster/cluster.h"
+#include "duetctl/commands.h"
+#include "duetctl/host/pool-health.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
+#include "pool-copies.h"
+#include "pool-refill.h"
+
+enum { TAKEOVER_MS = 30000, POLL_MS = 500 };
+
+struct work {
+  const struct volume_conf *pair;
+  const char *pool;
+  char mount[POOL_PATH];
+  struct volumes volumes;
+  json_t *progress; /* the content of POOL_REPLACEMENT */
+  bool has_begun;   /* that file exists */
+};
+
+static bool
+save_progress (const struct work *work)
+{
+  return files_publish (POOL_REPLACEMENT (work->pool), work->progress);
+}
+
+/* Returns false after printing what the volumes would lose. */
+static bool
+check_losses (const struct work *work)
+{
+  json_auto_t *losses = pool_copies_find_losses (
+    work->pair, work->pool, json_object_get (work->progress, "generations"));
+  const json_t *confirmed = json_object_get (work->progress, "lose");
+  CLEANUP_FREE char *names = NULL;
+  bool is_confirmed = true;
+
+  object_foreach (name, text, losses) {
+    format_append (&names, "%s%s", names != NULL ? "," : "", name);
+    if (!list_has_text (confirmed, name))
+      is_confirmed = fail_with (false, "%s: %s.", name,
+                                json_string_value (text));
+  }
+  if (!is_confirmed)
+    complain ("pool %s: its disk cannot be replaced now.  Start the other "
+              "hosts, and wait until duetctl list shows the copies in sync.  "
+              "To give that data up instead, run: duetctl pool replace %s "
+              "--lose=%s",
+              work->pool, work->pool, names);
+  return losses != NULL && is_confirmed;
+}
+
+/* The peers need a moment to continue alone. */
+static bool
+await_peers (const struct work *work)
+{
+  bool was_silent = complain_silence (true), are_safe;
+
+  for (uint64_t until_ms = clock_ms () + TAKEOVER_MS;
+       !(are_safe = check_losses (work)) && clock_ms () < until_ms;)
+    run_sleep_ms (POLL_MS);
+  complain_silence (was_silent);
+  return are_safe || check_losses (work);
+}
+
+/* In a cluster, volumes may have been renamed or deleted meanwhile. */
+static bool
+start_nodes (struct work *work)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (cluster_exists () && cluster_open (&cluster))
+    json_decref (sync_host (&cluster));
+  volumes_free (&work->volumes);
+  work->volumes = (struct volumes){ .count = 0 };
+  return pool_copies_list (work->pair, work->pool, work->mount,
+                           &work->volumes) &&
+    pool_refill_start (&work->volumes);
+}
+
+static int
+cancel (struct work *work)
+{
+  if (!files_save (POOL_REPLACEMENT (work->pool), NULL) || !start_nodes (work))
+    return EXIT_REFUSED;
+  printf ("pool %s: no replacement is pending, and its nodes are started.\n",
+          work->pool);
+  return EXIT_OK;
+}
+
+/* The check is repeated, because a peer may have failed just after it. */
+static int
+release_old_disk (struct work *work, json_t *copies)
+{
+  json_t *old_nodes = child_at (work->progress, "old_nodes", json_array ());
+  json_t *generations = child_at (work->progress, "generations",
+                                  json_object ());
+  bool are_stopped = true;
+
+  object_foreach (name, copy, copies) {
+    if (has_key (copy, "node") &&
+        !list_has_text (old_nodes, text_at (copy, "node")))
+      json_array_append (old_nodes, json_object_get (copy, "node"));
+    json_object_set (generations, name, json_object_get (copy, "generation"));
+  }
+  json_object_del (work->progress, "refills");
+  if (!check_losses (work) || !save_progress (work))
+    return EXIT_REFUSED;
+  for (size_t i = 0; i < work->volumes.count; i++)
+    are_stopped &= pool_copies_stop_node (&work->volumes.list[i]);
+  if (!are_stopped)
+    return fail_with (EXIT_REFUSED,
+                      "pool %s: a node may still run.  Fix the cause, and run "
+                      "the command again.",
+                      work->pool);
+  if (!await_peers (work)) {
+    cancel (work);
+    return EXIT_REFUSED;
+  }
+  printf ("pool %s: its nodes on this host are stopped.  Unmount %s, and mount "
+          "a new file system there.  Then run: duetctl pool replace %s\n"
+          "To use the files that are mounted there instead, add --stop.\n",
+          work->pool, work->mount, work->pool);
+  return EXIT_OK;
+}
+
+static int
+refill (struct work *work)
+{
+  json_object_set_new (work->progress, "refills", json_true ());
+  if ((!work->has_begun && !check_losses (work)) || !save_progress (work) ||
+      !start_nodes (work))
+    return EXIT_REFUSED;
+  int status = pool_refill_await (work->pair, work->pool,
+                                  json_object_get (work->progress, "lose"));
+
+  if (status != EXIT_OK)
+    return fail_with (status,
+                      "pool %s: the new disk does not have all copies yet.  "
+                      "The nodes continue.  To wait again, repeat the command.",
+                      work->pool);
+  if (!files_save (POOL_REPLACEMENT (work->pool), NULL))
+    return EXIT_REFUSED;
+  printf ("pool %s: the replacement is complete.\n", work->pool);
+  return EXIT_OK;
+}
+
+/* A mount of the new disk starts its nodes, so it may have copies already. */
+static bool
+has_old_copy (const struct work *work, json_t *copies)
+{
+  object_foreach (name, copy, copies) {
+    bool is_old = work->has_begun
+      ? list_has_text (json_object_get (work->progress, "old_nodes"),
+                       text_at (copy, "node"))
+      : !is_true (copy, "blank");
+
+    if (is_old)
+      return true;
+  }
+  return false;
+}
+
+static int
+replace (struct work *work)
+{
+  json_auto_t *pools = json_pack ("[s]", work->pool);
+  struct pool_probe probe;
+
+  if (!pool_health_check (work->pair, pools, &probe))
+    return EXIT_REFUSED;
+  json_auto_t *copies = pool_copies_describe (work->pair, work->pool);
+
+  if (copies == NULL)
+    return EXIT_REFUSED;
+  return probe.has_ended && probe.error == 0 && !has_old_copy (work, copies)
+    ? refill (work)
+    : release_old_disk (work, copies);
+}
+
+static int
+replace_locked (const struct command_line *line, struct work *work)
+{
+  json_auto_t *stored = files_load (POOL_REPLACEMENT (work->pool));
+  json_auto_t *progress = json_is_object (stored) ? json_incref (stored)
+                                                  : json_object ();
+  json_auto_t *lose = is_given (line, OPTION_LOSE)
+    ? list_split (line->options[OPTION_LOSE])
+    : json_array ();
+
+  work->progress = progress;
+  work->has_begun = stored != NULL;
+  json_array_extend (child_at (progress, "lose", json_array ()), lose);
+  return is_given (line, OPTION_STOP) ? cancel (work) : replace (work);
+}
+
+int
+run_pool_replace (const struct command_line *line)
+{
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  struct work work = { .pair = pair, .pool = line->words[0] };
+  json_auto_t *pools = pool_list (pair);
+
+  if (pair == NULL)
+    return EXIT_REFUSED;
+  if (!list_has_text (pools, work.pool))
+    return fail_with (EXIT_REFUSED,
+                      "pool %s: %s has no such pool.  See: duetctl pool list",
+                      work.pool, pair->path);
+  if (is_given (line, OPTION_SECOND)) {
+    json_auto_t *copies = pool_copies_describe (pair, work.pool);
+
+    if (copies != NULL)
+      terminal_show_json (copies);
+    return copies != NULL ? EXIT_OK : EXIT_REFUSED;
+  }
+  setlinebuf (stdout);
+  run_set_timeout (line->timeout_ms);
+  CLEANUP_CLOSE int lock = task_lock (files_text (".pool-%s", work.pool),
+                                      false);
+  int status = lock != -1 &&
+      pool_copies_list (pair, work.pool, work.mount, &work.volumes)
+    ? replace_locked (line, &work)
+    : EXIT_REFUSED;
+
+  volumes_free (&work.volumes);
+  return status;
+}

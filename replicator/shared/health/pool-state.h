@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-state.h: the result of the last check of a pool on this host.
+ *
+ * "duetctl pool --scheduled" stores it in POOL_STATE_FOLDER/NAME.json, with the
+ * keys "state", "clock_ms" and, if the state is a problem, "cause".  Other code
+ * reads that file instead of touching a disk that may hang.
+ */
+#ifndef DUET_POOL_STATE_H
+#define DUET_POOL_STATE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#define POOL_STATE_FOLDER "/run/duet-pools"
+
+/* The states from POOL_IS_HUNG on cannot store a copy. */
+enum pool_state {
+  POOL_IS_UNKNOWN, /* no recent check */
+  POOL_IS_WORKING,
+  POOL_IS_FULL,
+  POOL_IS_SLOW,
+  POOL_IS_HUNG,
+  POOL_IS_MISSING,
+  POOL_IS_FAILED,
+  POOL_STATES
+};
+
+/* Returns a word such as "working", which appears in JSON and in metrics. */
+const char *pool_state_name (enum pool_state state);
+enum pool_state pool_state_parse (const char *name);
+/* Returns the stored result, or NULL if it is missing or outdated. */
+json_t *pool_state_load (const char *pool);
+enum pool_state pool_state_of (const char *pool);
+
+#endif /* DUET_POOL_STATE_H */
