@@ -26,6 +26,12 @@ any_used_name (void)
 
 #define maybe(option, odds) (pick (odds) != 0 ? (option) : "")
 
+static const char *
+any_pool_option (void)
+{
+  return pick (3) == 0 ? "--pool=" NAMED_POOL : "";
+}
+
 static void
 create_volume_somewhere (void)
 {
@@ -34,7 +40,9 @@ create_volume_somewhere (void)
   const char *options[] = { "", "", "--from=/root/image", "--keep", to };
   const char *name = any_name (), *option = options[pick (5)];
 
-  command (any_running_host (), "create %s 1M %s", name, option);
+  const char *pool = any_pool_option ();
+
+  command (any_running_host (), "create %s 1M %s %s", name, option, pool);
 }
 
 static void
@@ -221,6 +229,32 @@ begin_trouble (void)
     world_stop_nodes (host);
 }
 
+static void
+break_disk (void)
+{
+  const struct node *node = any_node ();
+  unsigned fault = pick (DISK_DEAD + 1);
+
+  if (node == NULL)
+    return;
+  int pool = pools_index (node->file);
+
+  /* The default pool of a modelled host is no mount point. */
+  if (fault == DISK_UNMOUNTED && pool == 0)
+    fault = DISK_FAILS;
+  node->volume->is_idle = pick (2);
+  pools_break (node->host, pool, fault, any_duration ());
+}
+
+static void
+replace_disk (void)
+{
+  const struct node *node = any_node ();
+
+  if (node != NULL)
+    recovery_replace_disk (node->host, pools_index (node->file));
+}
+
 /* A rebuild is due while few hosts have room for it. */
 static void
 crowd_pools (void)
@@ -359,6 +393,8 @@ static const struct action {
   { damage_block, 5, true },
   { lose_snapshots, 4, true },
   { admin_edit_without_apply, 2, true },
+  { break_disk, 8, true },
+  { replace_disk, 3, false },
 };
 
 enum { ACTIONS = sizeof actions / sizeof actions[0] };
@@ -436,8 +472,10 @@ begin_cluster (void)
   for (unsigned i = 0, count = 1 + pick (2 + pick (2)); i < count; i++) {
     while ((host = any_host ()) == full)
       ;
-    command_expect_success (command (host, "create %s 1M %s", names[i],
-                                     maybe ("--from=/root/image", 2)));
+    const char *from = maybe ("--from=/root/image", 2);
+
+    command_expect_success (
+      command (host, "create %s 1M %s %s", names[i], from, any_pool_option ()));
   }
 }
 
@@ -463,7 +501,8 @@ use_healthy_cluster (void)
   recovery_follow_advice ();
   host_foreach (host)
     require (!is_recorded_host (host) ||
-               disk_find (host->disk, DATA_FOLDER "/last.img") == NULL,
+               (disk_find (host->disk, DATA_FOLDER "/last.img") == NULL &&
+                disk_find (host->disk, NAMED_MOUNT "/duet/last.img") == NULL),
              "status: %s keeps the data of a deleted volume", host->name);
 }
 

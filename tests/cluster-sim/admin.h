@@ -56,9 +56,18 @@ extern const char *drills_wanted;
 const char *drills_name (unsigned index);
 void drills_run_one (void);
 
+/* ------------------------------------------------------------ disk-drills.c */
+
+void break_idle_disk (struct node *node);
+void change_volumes_without_pool (struct node *node);
+void lose_both_disks (struct node *node);
+void replace_working_disk (struct node *node);
+
 /* --------------------------------------------------------------- recovery.c */
 
 void recovery_end_faults (void);
+/* Follows "duetctl pool replace".  Returns true if the disk is exchanged. */
+bool recovery_replace_disk (struct host *host, int pool);
 /* Returns the problem that is left after at most MS, or NULL. */
 char *recovery_wait (char *(*find_problem) (void), uint64_t ms);
 /* Returns when the cluster is healthy. */

@@ -61,6 +61,17 @@ descriptor_find_lock (const struct process *owner)
   return NULL;
 }
 
+bool
+descriptor_uses_pool (const struct host *host, int pool)
+{
+  for (int i = 0; i < used; i++)
+    if (descriptors[i].owner != NULL && descriptors[i].owner->host == host &&
+        descriptors[i].path != NULL &&
+        pools_index (descriptors[i].path) == pool)
+      return true;
+  return false;
+}
+
 void
 descriptor_close_all (const struct process *owner)
 {
@@ -100,6 +111,8 @@ WRAP (ssize_t, pread, int fd, void *bytes, size_t size, off_t offset)
   const struct inode *inode = descriptor_at (fd)->inode;
   size_t at = (size_t) offset;
 
+  if (pools_access (descriptor_at (fd)->path, false) == -1)
+    return -1;
   if (at >= inode->size)
     return 0;
   size = MIN (size, inode->size - at);

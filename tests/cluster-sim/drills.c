@@ -661,6 +661,10 @@ static const struct {
   DRILL (interrupt_change),
   DRILL (change_addresses),
   DRILL (change_keys),
+  DRILL (break_idle_disk),
+  DRILL (change_volumes_without_pool),
+  DRILL (lose_both_disks),
+  DRILL (replace_working_disk),
 };
 
 const char *

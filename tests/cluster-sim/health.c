@@ -2,6 +2,7 @@
 /*
  * health.c: the state that a cluster must reach once all faults have ended.
  */
+#include "health/pool-state.h"
 #include "world.h"
 
 static bool
@@ -115,7 +116,9 @@ static bool
 is_left_over (const char *path)
 {
   if (ends_with (path, ".conf"))
-    return !is_recorded_conf (path);
+    return starts_with (path, "/etc/duet/") && !is_recorded_conf (path);
+  if (ends_with (path, ".replacing") || ends_with (path, "/cluster-left.json"))
+    return true;
   return (ends_with (path, ".placing") || ends_with (path, ".renaming") ||
           ends_with (path, ".applying") || ends_with (path, "." COPY_NEW) ||
           ends_with (path, "." COPY_SUPERSEDED)) &&
@@ -172,6 +175,13 @@ check_host (struct host *host)
 {
   char *problem = NULL;
 
+  for (int pool = 0; pool < POOLS; pool++) {
+    json_auto_t *checked = disk_load (
+      host->disk, files_text (POOL_STATE_FOLDER "/%s.json", pools_name (pool)));
+
+    if (pools_is_broken (host, pool) || has_key (checked, "cause"))
+      return format_text ("a pool of %s is down", host->name);
+  }
   model_volume_foreach (volume)
     if (problem == NULL && volume->is_recorded &&
         health_has_current_copy (volume))

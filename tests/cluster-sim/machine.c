@@ -122,9 +122,6 @@ FAILS (socket, int domain UNUSED, int type UNUSED, int protocol UNUSED)
 FAILS (fork, void)
 FAILS (dup, int fd UNUSED)
 FAILS (dup2, int fd UNUSED, int other UNUSED)
-/* No folder is a mount point. */
-FAILS (statx, int folder UNUSED, const char *path UNUSED, int flags UNUSED,
-       unsigned mask UNUSED, struct statx *status UNUSED)
 
 WRAP (struct passwd *, getpwnam, const char *name UNUSED)
 {

@@ -15,6 +15,8 @@ state_of (const struct node *node)
 {
   if (node->state == NODE_IN_SYNC)
     return node_serves (node) ? "primary" : "backup";
+  if (node->state == NODE_FAILED || node->state == NODE_HUNG)
+    return "failed";
   return node->state == NODE_SOLO ? "solo"
     : node->state == NODE_TARGET  ? "syncing"
                                   : "waiting";
@@ -170,6 +172,8 @@ WRAP (int, snapshots_summarize, const char *beside,
     running->host->disk, files_text ("%s.snapshots/index", beside));
   struct model_snapshots snapshots = { .count = 0 };
 
+  if (pools_access (beside, false) == -1)
+    return -1;
   if (index != NULL && index->size != sizeof snapshots)
     return system_fail (EINVAL);
   if (index != NULL)
@@ -207,6 +211,10 @@ carry_out (struct node *node, const json_t *request)
 
   trace ("node %s on %s: %s %s %s", node->name, node->host->name, command,
          text_at (request, "do"), text_at (request, "name"));
+  if (strcmp (command, "save") == 0)
+    return node_use_disk (node);
+  if (strcmp (command, "resume") != 0 && !node_use_disks (node))
+    return false;
   if (strcmp (command, "snapshot") == 0)
     return change_snapshot (node, request);
   if (strcmp (command, "verify") == 0)
@@ -299,6 +307,8 @@ WRAP (void, create_use_once, const char *name UNUSED)
 
 WRAP (bool, create_import, struct creation *creation)
 {
+  if (pools_access (creation->file, true) == -1)
+    return fail_with (false, "the image cannot be stored.");
   struct inode *data = disk_create (running->host->disk, creation->file);
 
   disk_resize (data, BLOCKS * BLOCK);

@@ -6,6 +6,7 @@
  * As in the real core, a resync of a known peer sends only the dirty blocks.
  * So a move that has sent wrong data leaves two different copies.
  */
+#include "duetctl/host/metadata.h"
 #include "world.h"
 
 #define nodes_foreach(one, host)                             \
@@ -112,6 +113,7 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
   int slot = 0;
 
   if (has_trouble (host, POOL_READ_ONLY) ||
+      pools_is_broken (host, pools_index (file)) ||
       (is_new ? has_trouble (host, POOL_FULL)
               : disk_find (host->disk, file) == NULL))
     return false;
@@ -137,6 +139,7 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
   node->key = conf->key;
   node->serial = conf->serial;
   node->pid = pid;
+  node->has_existed = metadata_has_existed (name, conf);
   node->acts_ms = world.now_ms + pick (DEAD_MS);
   node->data = disk_create (host->disk, file);
   node->meta = disk_create (host->disk, meta);
@@ -174,6 +177,44 @@ disconnect (struct node *node)
   if (node->peer != NULL)
     forget_peer (node->peer);
   forget_peer (node);
+}
+
+static bool
+has_broken_disk (const struct node *node)
+{
+  return pools_is_broken (node->host, pools_index (node->file));
+}
+
+static bool
+is_failed (const struct node *node)
+{
+  return node->state == NODE_FAILED || node->state == NODE_HUNG;
+}
+
+/* A solo node has the only current copy, and gives its guest the error. */
+bool
+node_use_disk (struct node *node)
+{
+  if (is_failed (node) || !has_broken_disk (node))
+    return !is_failed (node);
+  disconnect (node);
+  if (node->state != NODE_SOLO) {
+    trace ("node %s on %s fails", node->name, node->host->name);
+    node->state = node->host->pools[pools_index (node->file)].fault ==
+        DISK_HANGS
+      ? NODE_HUNG
+      : NODE_FAILED;
+  }
+  return false;
+}
+
+bool
+node_use_disks (struct node *node)
+{
+  struct node *peer = node->peer;
+  bool works = node_use_disk (node);
+
+  return (peer == NULL || node_use_disk (peer)) && works;
 }
 
 void
@@ -335,7 +376,8 @@ node_pause (struct node *node)
 bool
 node_switch_over (struct node *to)
 {
-  if (to == NULL || to->state != NODE_IN_SYNC || !may_replace_key (to))
+  if (to == NULL || !node_use_disks (to) || to->state != NODE_IN_SYNC ||
+      !may_replace_key (to))
     return false;
   if (!node_serves (to)) {
     json_decrefp (&to->peer->verify);
@@ -406,7 +448,8 @@ node_snapshot_create (struct node *node, const char *name, uint64_t id)
 {
   struct model_snapshot snapshot = { .id = id };
 
-  if (node->state != NODE_IN_SYNC && node->state != NODE_SOLO)
+  if (!node_use_disks (node) ||
+      (node->state != NODE_IN_SYNC && node->state != NODE_SOLO))
     return false;
   snprintf (snapshot.name, sizeof snapshot.name, "%s", name);
   for (unsigned block = 0; block < BLOCKS; block++)
@@ -565,7 +608,7 @@ find_peer (const struct node *node)
   nodes_foreach (peer, node->peer_host)
     if (peer->key == node->key && peer->serial == node->serial &&
         accepts (node, peer) && accepts (peer, node) && !peer->is_paused &&
-        !node->is_paused)
+        !node->is_paused && !is_failed (peer) && !has_broken_disk (peer))
       return peer;
   return NULL;
 }
@@ -585,6 +628,11 @@ node_has_diverged (const struct node *node)
 static void
 begin_volume (struct node *node, struct node *peer)
 {
+  if (!node->record.has_data &&
+      (node->has_existed || (peer != NULL && peer->has_existed)))
+    return;
+  require (node->volume->gen.epoch == 0 || world.has_restored,
+           "data: %s begins again as an empty volume", node->name);
   node->record.volume = new_id ();
   begin_generation (node, node->record.has_data ? NULL : peer, GEN_CREATE);
 }
@@ -608,6 +656,12 @@ shake_hands (struct node *node, struct node *peer)
   if (state == KEY_AHEAD ||
       (state != KEY_MINE && is_current &&
        !gen_holds (&node->record, gen_current (&peer->record))))
+    return false;
+  /* A blank node cannot confirm that this copy is still a member.  After a
+   * restore, the model skips the "witness recover" that real nodes then need.
+   */
+  if (state != KEY_MINE && node->record.both &&
+      peer->record.data == DATA_BLANK && !world.has_restored)
     return false;
   if (is_restored (node, peer)) {
     if (!may_replace_key (node) || !etcd_model_takes_writes (peer->etcd))
@@ -648,6 +702,12 @@ act_without_link (struct node *node)
 static void
 act (struct node *node)
 {
+  if (node->state == NODE_HUNG && !has_broken_disk (node))
+    node->state = NODE_WAITING;
+  /* Only idle nodes in sync leave their disks alone. */
+  if ((node->state != NODE_IN_SYNC || is_true (node->verify, "active")) &&
+      !node_use_disks (node))
+    return;
   if (node->peer != NULL &&
       (!world_connects (node->host, node->peer->host) ||
        !is_word (node->peer_address, node->peer->host->address)))
@@ -668,6 +728,8 @@ act (struct node *node)
     node->volume->in_sync_ms = world.now_ms;
   }
   else if (node->state == NODE_IN_SYNC) {
+    if (has_broken_disk (node) || has_broken_disk (node->peer))
+      return;
     node->volume->in_sync_ms = world.now_ms;
     if (world.now_ms >= node->fetches_ms)
       fetch_snapshots (node);

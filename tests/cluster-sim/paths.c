@@ -26,7 +26,7 @@ system_fail (int error)
 static bool
 is_in_pool (const char *path)
 {
-  return starts_with (path, DATA_FOLDER "/") || strcmp (path, DATA_FOLDER) == 0;
+  return pools_index (path) != -1;
 }
 
 static bool
@@ -49,6 +49,8 @@ system_begin_change (const char *path, enum change_kind kind)
     return 0;
   running->has_changed = true;
   world_may_crash ();
+  if (pools_access (path, true) == -1)
+    return -1;
   if (is_read_only (path))
     return system_fail (EROFS);
   if (kind == CHANGE_NEEDS_ROOM && is_full (path))
@@ -108,12 +110,16 @@ resolve (int folder, const char *path, char whole[PATH_MAX])
   return whole;
 }
 
+/* Sets errno if it returns NULL. */
 static struct inode *
 find (const char *path)
 {
   char whole[PATH_MAX];
 
-  return disk_find (own_disk (), resolve (AT_FDCWD, path, whole));
+  if (pools_access (resolve (AT_FDCWD, path, whole), false) == -1)
+    return NULL;
+  errno = ENOENT;
+  return disk_find (own_disk (), whole);
 }
 
 /* ----------------------------------------------------------------- creating */
@@ -138,6 +144,8 @@ WRAP (int, openat, int folder, const char *path, int flags, ...)
   char whole[PATH_MAX];
   struct inode *inode = disk_find (own_disk (), resolve (folder, path, whole));
 
+  if (pools_access (whole, false) == -1)
+    return -1;
   if (inode != NULL && (flags & O_EXCL) != 0)
     return system_fail (EEXIST);
   if (inode == NULL && (flags & O_CREAT) == 0)
@@ -223,6 +231,8 @@ WRAP (int, unlinkat, int folder, const char *path, int flags UNUSED)
   const struct inode *inode = disk_find (own_disk (),
                                          resolve (folder, path, whole));
 
+  if (pools_access (whole, false) == -1)
+    return -1;
   if (inode == NULL)
     return system_fail (is_read_only (whole) ? EROFS : ENOENT);
   if (has_files (whole))
@@ -258,13 +268,14 @@ WRAP (int, rmdir, const char *path)
 WRAP (int, access, const char *path, int mode)
 {
   if (find (path) == NULL)
-    return system_fail (ENOENT);
+    return -1;
   return (mode & W_OK) != 0 && is_read_only (path) ? system_fail (EROFS) : 0;
 }
 
 WRAP (int, stat, const char *path, struct stat *status)
 {
-  int result = system_describe (find (path), status);
+  const struct inode *inode = find (path);
+  int result = inode != NULL ? system_describe (inode, status) : -1;
 
   if (result == 0 && ends_with (path, "/control"))
     status->st_mode = S_IFSOCK;
@@ -280,6 +291,8 @@ WRAP (int, statvfs, const char *path, struct statvfs *status)
 {
   fsblkcnt_t blocks = POOL_BYTES / BLOCK, left = blocks / 2;
 
+  if (pools_access (path, false) == -1)
+    return -1;
   /* The hosts differ, so that each has its own rank for a new copy. */
   left += splitmix_hash (world.pool_seed + (uint64_t) running->host->name[1]) %
     1000;
@@ -387,7 +400,8 @@ WRAP (int, glob, const char *pattern, int flags UNUSED,
   static char *paths[FILES_MAX];
 
   *found = (glob_t){ .gl_pathv = paths };
-  add_matches (pattern, found);
+  if (pools_access (pattern, false) == 0)
+    add_matches (pattern, found);
   return found->gl_pathc > 0 ? 0 : GLOB_NOMATCH;
 }
 

@@ -41,11 +41,47 @@ recovery_end_faults (void)
   host_foreach (host) {
     memset (host->trouble_ends_ms, 0, sizeof host->trouble_ends_ms);
     undo_edits (host);
+    pools_end_faults (host);
   }
   command_await_all ();
-  host_foreach (host)
+  host_foreach (host) {
+    for (int i = 0; i < NODES_MAX; i++)
+      if (host->nodes[i] != NULL && host->nodes[i]->state == NODE_FAILED)
+        node_stop (host->nodes[i]);
     if (host->is_on)
       process_start (host, systemctl_start_nodes, NULL);
+  }
+}
+
+/* Returns true if the command has asked for the new disk.  The administrator
+ * confirms a loss only if the old disk is dead.
+ */
+static bool
+call_replace (struct host *host, int pool, const char *option)
+{
+  if (!host->is_on)
+    return false;
+  struct process *process = command (host, "pool replace %s --timeout=100 %s",
+                                     pools_name (pool), option);
+  bool is_done = command_await (process) == EXIT_OK;
+  CLEANUP_FREE char *output = pipe_take (process->output);
+  const char *errors = process->job->output.bytes;
+  const char *lose = errors != NULL ? strstr (errors, "--lose=") : NULL;
+
+  if (lose != NULL && option[0] == '\0' && pools_is_broken (host, pool) &&
+      host->pools[pool].fault == DISK_DEAD)
+    return call_replace (host, pool,
+                         files_text ("%.*s", (int) strcspn (lose, "\n"), lose));
+  return is_done && strstr (output, "Unmount") != NULL;
+}
+
+bool
+recovery_replace_disk (struct host *host, int pool)
+{
+  if (!call_replace (host, pool, "") || !pools_exchange_disk (host, pool))
+    return false;
+  call_replace (host, pool, "");
+  return true;
 }
 
 /* The administrator has saved these files, or does not need them. */
@@ -110,7 +146,7 @@ format_command (const struct host *host, const json_t *step)
   const char *line = text_at (step, "command");
 
   if (!starts_with (line, "duetctl ") || text_is (step, "id", "verify") ||
-      !applies (step))
+      starts_with (line, "duetctl pool ") || !applies (step))
     return NULL;
   if (text_is (step, "id", "repair-elsewhere") &&
       text_is (step, "about", host->name))
@@ -205,6 +241,22 @@ act_by_hand (const json_t *problem, const json_t *step)
     host->trouble_ends_ms[PORTS_CLOSED] = 0;
 }
 
+/* The subject of PROBLEM is "pool NAME on HOST".  If the old disk works, the
+ * administrator keeps it.
+ */
+static void
+follow_pool_advice (const json_t *problem, const json_t *step)
+{
+  struct host *host = world_find_host (
+    strrchr (text_at (problem, "subject"), ' ') + 1);
+  int pool = text_is (step, "about", NAMED_POOL);
+
+  if (pools_is_broken (host, pool))
+    recovery_replace_disk (host, pool);
+  else if (text_is (step, "id", "continue-replacement"))
+    call_replace (host, pool, "--stop");
+}
+
 /* PLACE is HOST:FILE.  The advice applies only if no volume uses that file. */
 static void
 move_leftover (const char *place)
@@ -232,6 +284,8 @@ follow_problems (struct host *host)
            text_at (problem, "text"));
     list_foreach (step, json_object_get (problem, "advice")) {
       act_by_hand (problem, step);
+      if (starts_with (text_at (step, "command"), "duetctl pool "))
+        follow_pool_advice (problem, step);
       if (text_is (step, "id", "move-leftover"))
         move_leftover (text_at (step, "about"));
       json_array_append (advice, step);

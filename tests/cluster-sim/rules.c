@@ -113,15 +113,30 @@ check_content (const struct model_volume *volume, unsigned block,
   *content = 0;
 }
 
+static void
+check_volume_content (struct model_volume *volume, const char *path)
+{
+  for (unsigned i = 0; i < BLOCKS; i++)
+    check_content (volume, i, &volume->writes[i], path);
+  for (unsigned i = 0; i < MODEL_SNAPSHOTS; i++)
+    check_content (volume, BLOCKS, &volume->snapshots[i], path);
+}
+
 void
 rules_check_removed (const char *path)
 {
-  model_volume_foreach (volume) {
-    for (unsigned i = 0; i < BLOCKS; i++)
-      check_content (volume, i, &volume->writes[i], path);
-    for (unsigned i = 0; i < MODEL_SNAPSHOTS; i++)
-      check_content (volume, BLOCKS, &volume->snapshots[i], path);
-  }
+  model_volume_foreach (volume)
+    check_volume_content (volume, path);
+}
+
+/* The files of a deleted volume are the administrator's matter. */
+void
+rules_check_exchanged (const char *mount)
+{
+  model_volume_foreach (volume)
+    if (volume->is_recorded)
+      check_volume_content (volume, mount);
+  rules_note_damage ();
 }
 
 void
@@ -421,7 +436,7 @@ rules_check_status (const struct job *job, int status)
            "status: %s %s fails without a message", job->verb, job->name);
   if (job->changes_hosts)
     check_host_status (job, status);
-  else
+  else if (!is_word (job->verb, "pool"))
     check_volume_status (job, status);
 }
 

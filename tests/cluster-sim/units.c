@@ -4,6 +4,7 @@
  * backup of the host includes that state.
  */
 #include "conf/server-command.h"
+#include "duetctl/host/left-files.h"
 #include "world.h"
 
 #define LINKS             "/etc/systemd/system/multi-user.target.wants/"
@@ -41,7 +42,7 @@ start_node (const char *name, bool *is_bad)
   if (node_find (running->host, name) != NULL)
     return true;
   if (conf == NULL || conf_is_elsewhere (conf) || record_retires_this_host () ||
-      sync_awaits_files (name, conf))
+      left_files_blocks (name, conf) || sync_awaits_files (name, conf))
     return false;
   struct command *command = server_command_new (conf, name, false);
 

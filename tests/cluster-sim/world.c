@@ -8,7 +8,7 @@
 
 #define FIRST_KEY "duet:00112233445566778899aabbccddeeff\n"
 
-enum { TIMER_MS = 10 * SECOND };
+enum { TIMER_MS = 10 * SECOND, CHECK_MS = 30 * SECOND };
 
 struct world world;
 
@@ -79,6 +79,7 @@ world_add_host (void)
   host->disk = world_allocate (sizeof *host->disk);
   disk_create (host->disk, "/etc/duet")->is_folder = true;
   disk_create (host->disk, DATA_FOLDER)->is_folder = true;
+  disk_create (host->disk, NAMED_MOUNT)->is_folder = true;
   disk_create (host->disk, "/run")->is_folder = true;
   return host;
 }
@@ -88,7 +89,8 @@ world_create (void)
 {
   static const char pair[] =
     "node=h1 192.0.2.1\nnode=h2 192.0.2.2\npeer-via=ssh\nrebuild-after=20s\n"
-    "tls-psk=" LINK_KEY_FILE "\nnbd-tls-psk=" NBD_KEY_FILE "\n";
+    "tls-psk=" LINK_KEY_FILE "\nnbd-tls-psk=" NBD_KEY_FILE "\n"
+    "pool=" NAMED_POOL " " NAMED_MOUNT "\n";
 
   world = (struct world){ .seed = world.seed,
                           .is_traced = world.is_traced,
@@ -147,7 +149,8 @@ world_lose_host (struct host *host)
   trace ("LOST: %s", host->name);
   world_cut_power (host, 0);
   host->is_lost = true;
-  disk_remove_all (host->disk, DATA_FOLDER "/");
+  for (int pool = 0; pool < POOLS; pool++)
+    pools_erase (host, pool);
   rules_note_damage ();
 }
 
@@ -236,6 +239,19 @@ run_timer (struct process *process)
   return status;
 }
 
+/* Does the work of duet-pool-check.timer. */
+static void
+tick_check (struct host *host)
+{
+  if (host->check != NULL && host->check->is_done) {
+    host->check = NULL;
+    host->check_ms = world.now_ms + CHECK_MS;
+  }
+  if (host->is_on && host->check == NULL && world.now_ms >= host->check_ms)
+    host->check = process_start (host, program_duetctl,
+                                 WORDS ("duetctl", "pool", "--scheduled"));
+}
+
 /* Boots HOST, and does the work of duet-cluster.timer. */
 static void
 tick_host (struct host *host)
@@ -245,7 +261,8 @@ tick_host (struct host *host)
     host->is_on = true;
     host->has_missed_etcd = false;
     host->booted_ms = world.now_ms;
-    host->timer = NULL;
+    host->timer = host->check = NULL;
+    host->check_ms = world.now_ms + 5 * SECOND;
     host->timer_ms = world.now_ms + SECOND + pick (SECOND);
     process_start (host, systemctl_boot, NULL);
   }
@@ -265,7 +282,7 @@ world_write (struct model_volume *volume)
   struct node *server = node_find_server (volume->key);
   unsigned block = pick (BLOCKS - volume->is_shrunk);
 
-  if (server != NULL) {
+  if (server != NULL && node_use_disks (server)) {
     volume->writes[block] = ++last_write;
     node_write (server, block, last_write);
   }
@@ -276,12 +293,14 @@ void
 world_tick (void)
 {
   etcd_model_tick ();
-  host_foreach (host)
+  host_foreach (host) {
     tick_host (host);
+    tick_check (host);
+  }
   nodes_tick ();
   /* Guests are most active while their volume has a change of hosts. */
   model_volume_foreach (volume)
-    if (volume->is_recorded && volume->is_created &&
+    if (volume->is_recorded && volume->is_created && !volume->is_idle &&
         pick (volume->is_moving ? 2 : 150) == 0)
       world_write (volume);
 }

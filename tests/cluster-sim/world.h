@@ -25,6 +25,8 @@
 #define LINK_KEY_FILE  "/etc/duet/pair.psk"
 #define NBD_KEY_FILE   "/etc/duet/pair.nbd.psk"
 #define MEMBER_FOLDERS "/var/lib/duet-witness/"
+#define NAMED_POOL     "slow"
+#define NAMED_MOUNT    "/srv/slow"
 #define TIMER_UNIT     "duet-cluster.timer"
 /* A host accepts the ssh key of each host that has a file here. */
 #define LOGINS         "/root/logins/"
@@ -46,6 +48,7 @@ enum {
   ETCD_FIRST_PORT = 2390,
   ETCD_LAST_PORT = 2419,
   MODEL_SNAPSHOTS = 24,
+  POOLS = 2, /* the default one, and NAMED_POOL */
   POOL_BYTES = 64 << 20,
   IMPORTED_WRITE = 1, /* the first block of each imported image */
 };
@@ -174,17 +177,24 @@ enum trouble {
   TROUBLES
 };
 
+/* The disk of a pool.  A dead one has lost its files, and never returns. */
+struct pool_disk {
+  enum { DISK_FAILS, DISK_HANGS, DISK_UNMOUNTED, DISK_DEAD } fault;
+  uint64_t fault_ends_ms;
+};
+
 struct host {
   char name[8], id[ID_TEXT], address[ADDRESS_TEXT];
   struct disk *disk, *backup;
   struct node *nodes[NODES_MAX];
   uint64_t trouble_ends_ms[TROUBLES];
+  struct pool_disk pools[POOLS];
   bool is_on, is_lost;
   bool is_unwanted;     /* the administrator has tried to remove it */
   bool has_missed_etcd; /* a call has failed since the boot */
-  uint64_t booted_ms, timer_ms;
+  uint64_t booted_ms, timer_ms, check_ms;
   uint64_t followed; /* the revision of its copy of the record */
-  struct process *timer, *finisher;
+  struct process *timer, *check, *finisher;
 };
 
 extern struct world {
@@ -250,6 +260,26 @@ void world_may_crash (void);
  */
 enum fault world_begin_call (void);
 void world_end_call (void);
+
+/* ------------------------------------------------------------------ pools.c */
+
+/* Returns the index of the pool that has PATH, or -1. */
+int pools_index (const char *path);
+const char *pools_name (int pool);
+#define pools_is_broken(host, pool) \
+  ((host)->pools[pool].fault_ends_ms > world.now_ms)
+/* The running process uses PATH.  Returns -1 with errno set if its disk fails.
+ * If IS_CHANGE is true, waits while the disk hangs.
+ */
+int pools_access (const char *path, bool is_change);
+/* FAULT is one of struct pool_disk. */
+void pools_break (struct host *host, int pool, unsigned fault, uint64_t for_ms);
+/* Removes all files of POOL. */
+void pools_erase (struct host *host, int pool);
+/* Mounts an empty disk instead.  Returns false if the old one is in use. */
+bool pools_exchange_disk (struct host *host, int pool);
+/* Ends all faults but those of dead disks. */
+void pools_end_faults (struct host *host);
 
 /* ---------------------------------------------------------------- process.c */
 
@@ -349,6 +379,7 @@ int descriptor_open (void);
 struct descriptor *descriptor_at (int fd);
 /* Returns a file that OWNER has locked, or NULL. */
 const char *descriptor_find_lock (const struct process *owner);
+bool descriptor_uses_pool (const struct host *host, int pool);
 void descriptor_close_all (const struct process *owner);
 
 /* ------------------------------------------------ nodes.c, node-control.c */
@@ -364,7 +395,14 @@ struct model_snapshots {
   unsigned count, ended_count;
 };
 
-enum node_state { NODE_WAITING, NODE_SOLO, NODE_TARGET, NODE_IN_SYNC };
+enum node_state {
+  NODE_WAITING,
+  NODE_SOLO,
+  NODE_TARGET,
+  NODE_IN_SYNC,
+  NODE_FAILED, /* until its restart */
+  NODE_HUNG,   /* until its disk answers */
+};
 
 struct node {
   struct host *host, *peer_host; /* no peer host: the volume has one copy */
@@ -383,6 +421,7 @@ struct node {
   /* In memory. */
   enum node_state state;
   struct node *peer; /* NULL: not connected */
+  bool has_existed;  /* as duet-start has told it */
   bool is_paused, has_met_peer, needs_full_resync, was_incomplete,
     snapshots_fill_pool;
   uint64_t acts_ms, fetches_ms;
@@ -403,6 +442,10 @@ struct node *node_find_server (uint64_t key);
 /* Starts the node of CONF on the host of the running process. */
 bool node_start (const char *name, const struct volume_conf *conf, pid_t pid);
 void node_stop (struct node *node);
+/* NODE writes to its disk.  Returns false if that disk is broken. */
+bool node_use_disk (struct node *node);
+/* The same for NODE and its peer. */
+bool node_use_disks (struct node *node);
 bool node_read_record (const struct inode *meta, struct gen_record *record);
 /* These functions return false if the node refuses. */
 bool node_promote (struct node *node);
@@ -444,6 +487,7 @@ struct model_volume {
   bool is_recorded, is_created, is_moving;
   /* For drills: it has lost its last block; a verify finds a difference. */
   bool is_shrunk, copies_differ;
+  bool is_idle; /* no guest writes */
   uint64_t renamed_ms, in_sync_ms;
   uint64_t revision; /* of the record with its last change */
 };
@@ -465,6 +509,8 @@ struct model_volume *rules_volume (uint64_t key);
 /* Call this after the simulator itself has destroyed data. */
 void rules_note_damage (void);
 void rules_check_removed (const char *path);
+/* The administrator has taken out the disk at MOUNT, as duetctl has allowed. */
+void rules_check_exchanged (const char *mount);
 void rules_check_unused (const struct host *host, const char *path);
 /* Call this after the running process has replaced the file PATH. */
 void rules_note_change (const char *path);
