@@ -72,6 +72,8 @@ enum {
    * multiples of dead_ms.
    */
   CORE_STALL_FACTOR = 10,
+  /* The timeout for one operation on a disk that completes other requests. */
+  CORE_BUSY_FACTOR = 50,
   /* A backup with missing files counts for this long, and a primary twice as
    * long.  A small copy is saved sooner, and needs no failover.
    */
@@ -378,6 +380,10 @@ enum core_event_type {
    * Fields: version (for how many ms the file has been missing).
    */
   EV_STORE_MISSING,
+  /* The disk has completed requests, perhaps only those of other volumes.  This
+   * event is needed only while core_disk_is_late returns true.
+   */
+  EV_STORE_BUSY,
 };
 
 /* Commands of the administrator. */
@@ -757,6 +763,9 @@ bool core_takes_data (const struct core *core);
  */
 enum core_setback { SETBACK_NONE, SETBACK_FULL, SETBACK_SLOW, SETBACK_MISSING };
 enum core_setback core_awaits_store (const struct core *core);
+
+/* Has an operation on the store been running for longer than dead_ms? */
+bool core_disk_is_late (const struct core *core);
 
 /* Could the data in REGION be old or torn, because this copy has failed or its
  * resync has not finished?

@@ -232,8 +232,21 @@ strike_wander (struct sim *sim, const struct fault *fault)
   repair_after (sim, length_us, forget_and_turn, (uint32_t) fault->node, 0);
 }
 
+/* The disk of node EVENT->a works for other volumes until the time EVENT->c. */
+static void
+work_for_others (struct sim *sim, const struct sim_event *event)
+{
+  struct node *node = &sim->nodes[event->a];
+
+  if (node->alive && node->pause_until <= sim->now_us &&
+      core_disk_is_late (node->core))
+    node_step (sim, node, &(struct core_event){ .type = EV_STORE_BUSY });
+  if (sim->now_us < event->c)
+    sim_after (sim, sim->dead_ms * SIM_MS / 2, *event);
+}
+
 /* As good as hanging: the node gives its role away, and returns when the
- * last operation must have ended.
+ * last operation must have ended.  A disk that is only busy keeps its role.
  */
 static void
 strike_hang (struct sim *sim, const struct fault *fault)
@@ -242,6 +255,13 @@ strike_hang (struct sim *sim, const struct fault *fault)
 
   sim->disk_hung = true;
   sim->nodes[fault->node].disk.slow_us = slow_us;
+  if (fault->nth % 3 == 0)
+    sim_after (
+      sim, 0,
+      (struct sim_event){ .run = work_for_others,
+                          .node = -1,
+                          .a = (uint32_t) fault->node,
+                          .c = sim->now_us + fault->length_us + 2 * slow_us });
   repair_after (sim, fault->length_us + 2 * slow_us, restart_failed,
                 (uint32_t) fault->node, 0);
 }

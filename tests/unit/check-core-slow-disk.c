@@ -123,6 +123,74 @@ START_TEST (a_backup_reports_its_progress)
 }
 END_TEST
 
+/* Lets MS pass, while the disk completes only the requests of other volumes. */
+static void
+pass_busy (uint64_t ms)
+{
+  uint64_t frames = 0;
+
+  for (uint64_t end_ms = w.now + ms; w.now < end_ms && view ().linked;) {
+    pass_linked (DEAD / 2, true, false);
+    step ((struct core_event){ .type = EV_STORE_BUSY });
+    frames |= w.frames;
+  }
+  w.frames = frames;
+}
+
+START_TEST (a_busy_disk_has_an_upper_limit)
+{
+  start_pair (ME);
+  write_block ();
+  pass_busy ((CORE_BUSY_FACTOR - 2) * DEAD);
+  ck_assert (view ().linked && view ().state == STATE_PRIMARY);
+  ck_assert_uint_gt (view ().disk_late_ms, LIMIT);
+  pass_busy (4 * DEAD);
+  ck_assert_int_eq (reason (), REASON_DISK_HANGS);
+  end ();
+}
+END_TEST
+
+START_TEST (a_busy_disk_that_stops_is_given_up_in_the_usual_time)
+{
+  start_pair (ME);
+  write_block ();
+  pass_busy (2 * LIMIT);
+  pass_linked (LIMIT - DEAD, true, false);
+  ck_assert_int_eq (view ().state, STATE_PRIMARY);
+  pass_linked (2 * DEAD, true, false);
+  ck_assert_int_eq (reason (), REASON_DISK_HANGS);
+  end ();
+}
+END_TEST
+
+START_TEST (a_backup_reports_a_busy_disk_only_while_it_waits_for_it)
+{
+  start_pair (PEER);
+  pass_busy (LIMIT);
+  ck_assert (!sent (WIRE_PROGRESS));
+  frame (WIRE_FLUSH, 1);
+  pass_busy ((CORE_BUSY_FACTOR - 2) * DEAD);
+  ck_assert (view ().linked && sent (WIRE_PROGRESS));
+  pass_busy (4 * DEAD);
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
+START_TEST (a_busy_disk_does_not_hide_a_silent_peer)
+{
+  start_pair (ME);
+  write_block ();
+  pass_busy (2 * LIMIT);
+  for (int i = 0; i < 3; i++) {
+    pass (DEAD / 2);
+    step ((struct core_event){ .type = EV_STORE_BUSY });
+  }
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
 /* In the second run, the late flush fails. */
 START_TEST (a_slow_primary_returns_unless_its_disk_fails)
 {
@@ -220,6 +288,35 @@ START_TEST (a_busy_peer_gets_time_to_record_a_generation)
 }
 END_TEST
 
+START_TEST (a_switchover_continues_while_the_new_primary_advances)
+{
+  start_pair (ME);
+  write_block ();
+  frame (WIRE_SWITCH_REQUEST, 0);
+  end_flush ();
+  pass (1);
+  ck_assert_uint_eq (w.granted, core_write_verifier (w.core));
+  pass_linked (3 * LIMIT, true, false);
+  ck_assert (view ().linked);
+  pass_linked (LIMIT + DEAD, false, false);
+  ck_assert (!view ().linked);
+  end ();
+}
+END_TEST
+
+START_TEST (a_switchover_continues_while_the_former_primary_advances)
+{
+  start_pair (PEER);
+  frame (WIRE_SWITCH_OFFER, 0);
+  pass_linked (3 * LIMIT, true, false);
+  frame (WIRE_SWITCH_GRANT, 0);
+  pass_linked (3 * LIMIT, true, false);
+  frame (WIRE_ADOPTED, 0);
+  ck_assert (view ().linked && view ().state == STATE_PRIMARY);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -238,6 +335,14 @@ main (void)
   tcase_add_test (tests, a_slow_first_flush_denies_the_switchover);
   tcase_add_test (tests, the_new_primary_knows_which_writes_are_flushed);
   tcase_add_test (tests, a_busy_peer_gets_time_to_record_a_generation);
+  tcase_add_test (tests, a_busy_disk_has_an_upper_limit);
+  tcase_add_test (tests, a_busy_disk_that_stops_is_given_up_in_the_usual_time);
+  tcase_add_test (tests,
+                  a_backup_reports_a_busy_disk_only_while_it_waits_for_it);
+  tcase_add_test (tests, a_busy_disk_does_not_hide_a_silent_peer);
+  tcase_add_test (tests, a_switchover_continues_while_the_new_primary_advances);
+  tcase_add_test (tests,
+                  a_switchover_continues_while_the_former_primary_advances);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -147,7 +147,10 @@ on_decided_frame (struct core *core, const struct core_event *event)
     if (flush_on_done (core, frame->arg))
       client_requests_flushed (core, frame->arg);
     break;
-  case WIRE_PROGRESS: heartbeat_progress (core); break;
+  case WIRE_PROGRESS:
+    liveness_on_progress (core);
+    switchover_note_progress (core);
+    break;
   case WIRE_PREPARE: peer_bits_on_prepare (core, frame); break;
   case WIRE_PREPARED: peer_bits_on_prepared (core, frame->arg); break;
   case WIRE_COUNT: write_counter_on_frame (core, frame); break;

@@ -6,6 +6,7 @@
 #include "core/clients/client-requests.h"
 #include "core/clients/flush.h"
 #include "core/commands/resize.h"
+#include "core/commands/switchover.h"
 #include "core/pair/disk-failure.h"
 #include "core/state/alone.h"
 #include "core/state/disk.h"
@@ -77,13 +78,26 @@ store_events_on_superblock (struct core *core, const struct core_event *event)
 }
 
 /* The peer may be waiting for this disk, and has a time limit of its own. */
+static void
+report_progress (struct core *core)
+{
+  if (core->phase == LINK_DECIDED && peering_can (core, WIRE_CAN_PROGRESS))
+    link_send (core, WIRE_PROGRESS);
+  switchover_note_progress (core);
+}
+
 void
 store_events_on_progress (struct core *core)
 {
   disk_note_awake (core, core->now_ms);
-  if (core->phase == LINK_DECIDED && !role_is_source (core) &&
-      peering_can (core, WIRE_CAN_PROGRESS))
-    link_send (core, WIRE_PROGRESS);
+  report_progress (core);
+}
+
+void
+store_events_on_busy (struct core *core)
+{
+  if (disk_note_busy (core))
+    report_progress (core);
 }
 
 enum core_setback

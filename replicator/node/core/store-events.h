@@ -16,6 +16,7 @@ void store_events_on_map (struct core *core, const struct core_event *event);
 void store_events_on_superblock (struct core *core,
                                  const struct core_event *event);
 void store_events_on_progress (struct core *core);
+void store_events_on_busy (struct core *core);
 void store_events_on_back (struct core *core);
 
 #endif /* DUET_CORE_STORE_EVENTS_H */

@@ -273,6 +273,27 @@ report_progress_locked (struct engine *engine, uint64_t *seen)
   pthread_mutex_lock (&engine->lock);
 }
 
+/* While an operation is late, tells the core if the disk works for other
+ * requests.  *POLLED_MS is the time of the last poll; 0: nothing was late.
+ */
+static void
+report_busy_locked (struct engine *engine, uint64_t *polled_ms)
+{
+  uint64_t now_ms = engine_now_ms (), last_ms = *polled_ms;
+
+  if (!core_disk_is_late (engine->core)) {
+    *polled_ms = 0;
+    return;
+  }
+  if (last_ms != 0 && now_ms < last_ms + engine->config.core.dead_ms / 2)
+    return;
+  *polled_ms = now_ms;
+  pthread_mutex_unlock (&engine->lock);
+  if (store_disk_is_busy (engine->store) && last_ms != 0)
+    engine_step (engine, &(struct core_event){ .type = EV_STORE_BUSY });
+  pthread_mutex_lock (&engine->lock);
+}
+
 static void
 retry_jobs_locked (struct engine *engine)
 {
@@ -285,11 +306,12 @@ engine_timer (void *opaque)
 {
   enum { LONGEST_MS = 1000, POLL_MS = 1000 };
   struct engine *engine = opaque;
-  uint64_t poll_ms = 0, paused_ms = 0, progress = 0, queue_ms;
+  uint64_t poll_ms = 0, paused_ms = 0, progress = 0, busy_ms = 0, queue_ms;
 
   pthread_mutex_lock (&engine->lock);
   while (engine->running) {
     report_progress_locked (engine, &progress);
+    report_busy_locked (engine, &busy_ms);
     uint64_t now = engine_now_ms ();
     uint64_t deadline = core_deadline (engine->core);
     struct core_event tick = { .type = EV_TICK };

@@ -233,6 +233,12 @@ metafile_is_new (const struct metafile *meta)
   return meta->is_new;
 }
 
+int
+metafile_descriptor (const struct metafile *meta)
+{
+  return meta->fd;
+}
+
 bool
 metafile_is (const struct metafile *meta, int fd)
 {

@@ -34,6 +34,7 @@ void metafile_close (struct metafile *meta);
 /* Is there no superblock yet?  Then call metafile_format next. */
 bool metafile_is_new (const struct metafile *meta);
 
+int metafile_descriptor (const struct metafile *meta);
 /* Is FD open on the metadata file?  FD may be -1. */
 bool metafile_is (const struct metafile *meta, int fd);
 

@@ -12,6 +12,7 @@
 
 #include "allocation.h"
 #include "commit-fdatasync.h"
+#include "device-progress.h"
 #include "metafile.h"
 #include "rescue.h"
 #include "sampler.h"
@@ -94,6 +95,7 @@ struct store {
   struct store_guard guard;
   struct disk_identity known;
   struct sampler sampler;
+  struct device_progress devices;
   struct change_detector *detector; /* NULL while the store is being opened */
   /* Why the data counts as changed by another program, or "". */
   char changed_why[STORE_WHY];

@@ -513,6 +513,8 @@ open_volume (struct store *store, const struct store_config *config,
   store->progress = sync_progress_new (store->fd);
   if (store->progress == NULL)
     return store_refuse (message, ENOMEM, "out of memory");
+  device_progress_start (&store->devices, store->fd,
+                         metafile_descriptor (store->meta));
   if (config->cache == STORE_CACHE_NONE)
     open_uncached (store);
   store_fill_reserve (store, store_space (store));

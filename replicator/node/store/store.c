@@ -461,6 +461,12 @@ store_sync_progress (struct store *store, uint64_t late_ms)
                              late_ms);
 }
 
+bool
+store_disk_is_busy (struct store *store)
+{
+  return device_progress_poll (&store->devices);
+}
+
 void
 store_sync_counts (struct store *store, uint64_t *syncs, uint64_t *served)
 {

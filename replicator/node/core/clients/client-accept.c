@@ -419,8 +419,10 @@ client_accept_advance (struct core *core)
     if (answer.verdict == OPEN_WAIT &&
         core->now_ms >= core->conns.list[i].deadline_ms)
       answer.verdict = OPEN_NO;
-    if (answer.verdict == OPEN_YES)
+    if (answer.verdict == OPEN_YES) {
+      holder_note_accepted (core, &core->conns.list[i]);
       conns_accept (core, i);
+    }
     else if (answer.verdict == OPEN_NO)
       conns_refuse (core, i, answer.reason);
   }

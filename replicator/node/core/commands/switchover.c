@@ -195,6 +195,16 @@ switchover_on_deny (struct core *core)
     peering_switch (core, SWITCH_NONE, 0);
 }
 
+/* A slow disk of either node works, so the time limit begins again.  The first
+ * flush keeps its limit, because a denial at that step costs the clients nothing.
+ */
+void
+switchover_note_progress (struct core *core)
+{
+  if (core->peering.switching != SWITCH_NONE && !flush_prepares_switch (core))
+    peering_extend_switch (core, core->now_ms + flush_timeout_ms (core));
+}
+
 /* Ends a switchover that takes too long. */
 void
 switchover_tick (struct core *core)

@@ -28,6 +28,7 @@ void switchover_advance (struct core *core);
 void switchover_cancel (struct core *core);
 void switchover_on_grant (struct core *core, const struct wire_frame *grant);
 void switchover_on_deny (struct core *core);
+void switchover_note_progress (struct core *core);
 void switchover_tick (struct core *core);
 uint64_t switchover_deadline (const struct core *core);
 void switchover_on_offer (struct core *core, uint64_t how);

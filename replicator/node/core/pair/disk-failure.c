@@ -6,7 +6,8 @@
  * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary treats
  * its own disk as failed and hands its role over, provided that the backup is
  * in sync.  The reason is that a hung system call can neither be cancelled nor
- * waited for.  These times begin again whenever the disk shows progress.
+ * waited for.  That time begins again whenever the disk completes a request of
+ * any volume, but an operation has at most CORE_BUSY_FACTOR times dead_ms.
  *
  * The former primary's copy needs a resync even if all its system calls return
  * a moment later.  Those calls may have changed the data after the peer took
@@ -160,7 +161,8 @@ disk_failure_advance_hung (struct core *core)
   if (core->requests.local > 0 && core->now_ms >= disk_late_at (core, 1))
     client_requests_find_oldest (core);
   disk_update_late (core);
-  if (!core->disk.late || core->now_ms < disk_late_at (core, CORE_STALL_FACTOR))
+  if (!core->disk.late ||
+      core->now_ms < disk_stalled_at (core, CORE_STALL_FACTOR))
     return;
   if (disk_may_fail_over (core))
     disk_failure_begin (core, EIO, REASON_DISK_HANGS);

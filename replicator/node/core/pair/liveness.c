@@ -99,6 +99,15 @@ ping_due_ms (const struct core *core)
                         core->config.heartbeat_ms);
 }
 
+/* The peer's disk is slow, but works.  The peer limits how long it says so. */
+void
+liveness_on_progress (struct core *core)
+{
+  heartbeat_progress (core);
+  if (!core->disk.failed && core->pause.resigning != RESIGN_REPORTED)
+    heartbeat_await_answer (core);
+}
+
 void
 liveness_check_answer (struct core *core)
 {

@@ -10,6 +10,7 @@
 uint64_t liveness_ping (struct core *core);
 void liveness_on_ping (struct core *core, uint64_t token);
 void liveness_on_pong (struct core *core, uint64_t token);
+void liveness_on_progress (struct core *core);
 void liveness_check_answer (struct core *core);
 void liveness_tick (struct core *core);
 uint64_t liveness_deadline (const struct core *core);

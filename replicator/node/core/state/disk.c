@@ -179,6 +179,35 @@ disk_late_at (const struct core *core, uint64_t factor)
   return since_ms > UINT64_MAX - wait_ms ? UINT64_MAX : since_ms + wait_ms;
 }
 
+/* Like disk_late_at, but the time begins again when the disk was last busy. */
+uint64_t
+disk_stalled_at (const struct core *core, uint64_t factor)
+{
+  uint64_t late_ms = disk_late_at (core, factor);
+  uint64_t idle_ms = core->disk.worked_ms + core->config.dead_ms * factor;
+
+  return late_ms > idle_ms ? late_ms : idle_ms;
+}
+
+/* Records that the disk completes requests.  Returns false if that does not
+ * count, because no operation is late, or one will reach its upper limit.
+ */
+bool
+disk_note_busy (struct core *core)
+{
+  if (!core->disk.late ||
+      core->now_ms >= disk_late_at (core, CORE_BUSY_FACTOR - CORE_STALL_FACTOR))
+    return false;
+  own (core)->worked_ms = core->now_ms;
+  return true;
+}
+
+bool
+core_disk_is_late (const struct core *core)
+{
+  return core->disk.late;
+}
+
 /* Must this node refuse new links, so that its peer can serve without waiting
  * for this disk?  The limit is half of the peer's timeout, because the peer's
  * timer starts before the operation.
@@ -186,7 +215,7 @@ disk_late_at (const struct core *core, uint64_t factor)
 bool
 disk_hangs (const struct core *core)
 {
-  return core->now_ms >= disk_late_at (core, CORE_STALL_FACTOR / 2);
+  return core->now_ms >= disk_stalled_at (core, CORE_STALL_FACTOR / 2);
 }
 
 /* Is there a backup that has all acknowledged writes? */
@@ -230,7 +259,7 @@ disk_deadline (const struct core *core)
   if (!core->disk.late)
     return disk_late_at (core, 1);
   return disk_may_fail_over (core) || disk_may_delay_peer (core)
-    ? disk_late_at (core, CORE_STALL_FACTOR)
+    ? disk_stalled_at (core, CORE_STALL_FACTOR)
     : UINT64_MAX;
 }
 

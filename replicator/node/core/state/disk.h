@@ -16,8 +16,9 @@ struct disk {
   /* Start times of the pending map write and of the oldest pending fdatasync.
    */
   uint64_t map_ms, sync_ms;
-  uint64_t awake_ms; /* the disk is known not to have hung before this */
-  bool late;         /* an operation has taken longer than dead_ms */
+  uint64_t awake_ms;  /* the disk is known not to have hung before this */
+  uint64_t worked_ms; /* when the disk last completed a request of any volume */
+  bool late;          /* an operation has taken longer than dead_ms */
   /* The errno with which a write of the metadata waits for room, or 0. */
   int metadata_full;
   /* The store has failed since this process started. */
@@ -49,6 +50,8 @@ void disk_superblock_written (struct core *core);
 
 void disk_note_awake (struct core *core, uint64_t now_ms);
 uint64_t disk_late_at (const struct core *core, uint64_t factor);
+uint64_t disk_stalled_at (const struct core *core, uint64_t factor);
+bool disk_note_busy (struct core *core);
 bool disk_hangs (const struct core *core);
 bool disk_may_fail_over (const struct core *core);
 bool disk_may_delay_peer (const struct core *core);

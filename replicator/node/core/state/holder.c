@@ -19,7 +19,9 @@
  * This order ensures that the new holder is replicated like an acknowledged
  * write.  So each node that may serve knows the holder.  That is true with any
  * arbiter and after any failure.  A new turn is made durable in the same way
- * before its client is accepted.  Only that client waits for it.
+ * before its client is accepted.  Only that client waits for it.  On a slow
+ * disk, its proxy may have to connect again.  It then gets the same turn,
+ * unless a client has been accepted with that turn or a higher one.
  *
  * If the link is lost while one holder replaces another, this node cannot tell
  * which of the two the peer has recorded.  The old holder might still make the
@@ -200,6 +202,8 @@ on_correction (struct core *core, const struct gen_holder *reported)
 {
   struct gen_holder next = core->record.holder;
 
+  if (reported->turns > core->holder.used_turn)
+    own (core)->used_turn = reported->turns;
   if (core->peering.relation == REL_SYNC && is_newer (reported, &next))
     set_holder (core, reported, true);
   else if (reported->turns > next.turns) {
@@ -462,6 +466,45 @@ find_plain (const struct core *core, const struct conn *conn, uint64_t newest)
   return found;
 }
 
+/* Returns the offer to CLIENT, or else the oldest one. */
+static struct offer *
+find_offer (struct core *core, uint64_t client)
+{
+  struct offer *offers = own (core)->offers, *oldest = offers;
+
+  for (struct offer *offer = offers; offer < offers + HOLDER_OFFERS; offer++)
+    if (offer->client == client)
+      return offer;
+    else if (offer->turn < oldest->turn)
+      oldest = offer;
+  return oldest;
+}
+
+/* Lets CONN continue to wait for the turn of its proxy's previous attempt. */
+static bool
+renew_offer (struct core *core, struct conn *conn)
+{
+  const struct offer *offer = find_offer (core, conn->open.client);
+
+  if (offer->client != conn->open.client ||
+      offer->turn <= core->holder.used_turn ||
+      !gen_id_equal (offer->gen, gen_current (&core->record)) ||
+      fences (&core->record.holder, &conn->open, offer->turn))
+    return false;
+  if (conn->turn != 0)
+    conn->open.turn = offer->turn;
+  conn->turn = offer->turn;
+  conn->known = offer->known;
+  return true;
+}
+
+void
+holder_note_accepted (struct core *core, const struct conn *conn)
+{
+  if (conn->has_turn && conn->turn > core->holder.used_turn)
+    own (core)->used_turn = conn->turn;
+}
+
 static void
 assign_turn (struct core *core, struct conn *conn)
 {
@@ -474,6 +517,11 @@ assign_turn (struct core *core, struct conn *conn)
    * attached clients.
    */
   if (conn->turn != 0 && !conn->open.take)
+    return;
+  bool may_retry = conn->state == CONN_OPENING && conn->open.counts_turns &&
+    conn->open.rollback == 0;
+
+  if (may_retry && renew_offer (core, conn))
     return;
   if (next.turns == 0)
     next.turns = 1;
@@ -491,6 +539,12 @@ assign_turn (struct core *core, struct conn *conn)
   if (conn->turn != 0)
     conn->open.turn = next.turns;
   conn->turn = next.turns;
+  if (may_retry)
+    *find_offer (core, conn->open.client) = (struct offer){
+      conn->open.client, conn->turn, conn->known, gen_current (&core->record)
+    };
+  else
+    holder_note_accepted (core, conn);
 }
 
 static bool

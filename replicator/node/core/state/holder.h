@@ -9,6 +9,15 @@
 
 struct conn;
 
+enum { HOLDER_OFFERS = 4 };
+
+/* A turn that was assigned to a proxy, which was then not accepted in time. */
+struct offer {
+  uint64_t client, turn;
+  uint64_t known;    /* as in struct conn */
+  struct gen_id gen; /* in which the turn was assigned */
+};
+
 /* Replication state of core->record.holder, which says which client may write.
  * The changes of that field are numbered from 1.
  */
@@ -27,6 +36,8 @@ struct holder {
   /* The peer sent an outdated record.holder: reply with this node's own. */
   bool corrects;
   struct gen_holder reported; /* payload of the HOLDER frame */
+  struct offer offers[HOLDER_OFFERS];
+  uint64_t used_turn; /* no client is known to have a higher turn */
 };
 
 bool holder_is_enforced (const struct core *core);
@@ -54,6 +65,7 @@ bool holder_may_write (struct core *core, struct conn *conn,
 void holder_take (struct core *core, const struct gen_holder *next);
 void holder_release (struct core *core, const struct conn *conn);
 bool holder_assign_turn (struct core *core, struct conn *conn);
+void holder_note_accepted (struct core *core, const struct conn *conn);
 bool holder_is_saved (const struct core *core, const struct conn *conn);
 void holder_check (const struct core *core);
 

@@ -152,6 +152,13 @@ peering_switch (struct core *core, enum switch_phase next, uint64_t deadline_ms)
   peering->switch_deadline_ms = deadline_ms;
 }
 
+void
+peering_extend_switch (struct core *core, uint64_t deadline_ms)
+{
+  assert (core->peering.switching != SWITCH_NONE);
+  own (core)->switch_deadline_ms = deadline_ms;
+}
+
 /* Records whether the peer has granted a switchover that etcd still has to
  * approve (arbiter=etcd).
  */

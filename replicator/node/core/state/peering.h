@@ -77,6 +77,7 @@ void peering_await_adoption (struct core *core);
 void peering_joined (struct core *core);
 void peering_switch (struct core *core, enum switch_phase next,
                      uint64_t deadline_ms);
+void peering_extend_switch (struct core *core, uint64_t deadline_ms);
 void peering_switch_granted (struct core *core, bool granted);
 void peering_lost (struct core *core, enum reason reason);
 enum reason peering_out_of_sync (const struct core *core);
