@@ -24,14 +24,16 @@ enum {
   STOP_POLL_MS = 1000,
 };
 
+/* While files are being saved, the check of the snapshots would wait. */
 static const char *
-find_missing (struct engine *engine, bool *is_copy)
+find_missing (struct engine *engine, bool is_saving, bool *is_copy)
 {
   const char *path = store_missing_file (engine->store);
 
   *is_copy = path != NULL;
-  return path != NULL ? path
-                      : snapshots_missing_files (engine->snapshots.store);
+  return path != NULL || is_saving
+    ? path
+    : snapshots_missing_files (engine->snapshots.store);
 }
 
 static const char *
@@ -172,12 +174,16 @@ engine_poll_missing (struct engine *engine)
 
   if (now_ms < missing->check_ms)
     return;
-  const char *path = find_missing (engine, &is_copy);
+  pthread_mutex_lock (&engine->lock);
+  bool was_saving = missing->is_saving;
+
+  pthread_mutex_unlock (&engine->lock);
+  const char *path = find_missing (engine, was_saving, &is_copy);
 
   pthread_mutex_lock (&engine->lock);
   if (path != NULL)
     note_missing_locked (engine, path, now_ms);
-  else if (!missing->is_saving)
+  else if (!was_saving)
     note_found_locked (engine, now_ms);
   missing->check_ms = missing->since_ms == 0 ? now_ms + CHECK_MS : 0;
   missing->is_copy = is_copy;
@@ -216,7 +222,7 @@ engine_rescue_at_stop (struct engine *engine)
   pthread_mutex_lock (&engine->lock);
   wait_for_rescue_locked (engine);
   pthread_mutex_unlock (&engine->lock);
-  const char *path = find_missing (engine, &is_copy);
+  const char *path = find_missing (engine, false, &is_copy);
 
   pthread_mutex_lock (&engine->lock);
   if (path != NULL) {

@@ -63,8 +63,8 @@ is_index_missing (const struct snapshots *snapshots)
   return is_missing;
 }
 
-const char *
-snapshots_missing_files (struct snapshots *snapshots)
+static bool
+is_any_missing (struct snapshots *snapshots)
 {
   pthread_mutex_lock (&snapshots->index_lock);
   bool is_missing = is_index_missing (snapshots), is_end = false;
@@ -78,6 +78,19 @@ snapshots_missing_files (struct snapshots *snapshots)
        is_limit_missing (snapshots, snapshot));
     chain_put (snapshot);
   }
+  return is_missing;
+}
+
+/* A command renames or deletes a file before the chain shows that. */
+const char *
+snapshots_missing_files (struct snapshots *snapshots)
+{
+  if (!is_any_missing (snapshots))
+    return NULL;
+  chain_lock_command (snapshots);
+  bool is_missing = is_any_missing (snapshots);
+
+  chain_unlock_command (snapshots);
   return is_missing ? snapshots->folder : NULL;
 }
 
@@ -178,7 +191,7 @@ snapshots_rescue (struct snapshots *snapshots)
   bool is_end = false;
   int r = 0;
 
-  if (snapshots_missing_files (snapshots) == NULL)
+  if (!is_any_missing (snapshots))
     return 0;
   chain_lock_command (snapshots);
   for (uint32_t i = 0; r == 0 && !is_end; i++) {

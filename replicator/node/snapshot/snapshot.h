@@ -92,8 +92,8 @@ struct snapshots *snapshots_open (struct store *store,
 void snapshots_close (struct snapshots *snapshots);
 
 /* Returns the folder of the snapshots if one of its files was deleted or
- * replaced, and otherwise NULL.  This writes nothing.  A deletion of a snapshot
- * can cause a false result for a moment.
+ * replaced, and otherwise NULL.  This writes nothing, but it may wait for
+ * snapshots_rescue.
  */
 const char *snapshots_missing_files (struct snapshots *snapshots);
 /* Copies such files to their paths, and continues with the copies.  Returns 0,
