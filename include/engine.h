@@ -140,6 +140,11 @@ void engine_close (struct engine_conn *conn);
  * then shows a warning for a minute.
  */
 void engine_note_fd_limit (struct engine *engine);
+/* Records that large packets did not reach the client at ADDRESS, and that all
+ * clients now get at most LIMIT bytes in one.  The status then has a problem.
+ */
+void engine_note_client_mtu (struct engine *engine, const char *address,
+                             int limit);
 /* Return the size of the export that CONN has opened, and whether the export is
  * writable.  A snapshot is read-only, and has the size that the volume had when
  * the snapshot was made.
@@ -366,7 +371,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 18 + PATHS_MAX,
+  ENGINE_WARNINGS = 19 + PATHS_MAX,
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
 };

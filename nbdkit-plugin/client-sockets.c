@@ -109,8 +109,9 @@ add_listener (int fd, bool server)
   listener_count++;
 }
 
+/* Is FD a listening socket of nbdkit, or a connection that it has accepted? */
 static bool
-is_client (int fd)
+is_server_socket (int fd, bool listens)
 {
   const struct listener *listener;
   union address address;
@@ -119,7 +120,7 @@ is_client (int fd)
   if (!get_address (fd, &address, &length))
     return false;
   listener = find (&address, length);
-  return listener != NULL && listener->server && !is_listening (fd);
+  return listener != NULL && listener->server && is_listening (fd) == listens;
 }
 
 /* Returns the next descriptor in /proc/self/fd, or -1 at the end. */
@@ -159,10 +160,10 @@ client_sockets_listeners (void (*call) (const struct sockaddr *address,
 
 /* nbdkit may close a descriptor at any time, and its number may be reused for
  * another file.  So duplicate the descriptor, check that the duplicate is still
- * a client's socket, and pass that to CALL.
+ * such a socket, and pass that to CALL.
  */
-unsigned
-client_sockets_each (void (*call) (int fd, int argument), int argument)
+static unsigned
+for_each (bool listens, void (*call) (int fd, int argument), int argument)
 {
   DIR *folder = opendir ("/proc/self/fd");
   unsigned count = 0;
@@ -171,16 +172,28 @@ client_sockets_each (void (*call) (int fd, int argument), int argument)
   if (folder == NULL)
     return 0;
   while ((fd = next_descriptor (folder)) != -1) {
-    if (!is_client (fd))
+    if (!is_server_socket (fd, listens))
       continue;
     count++;
     copy = fcntl (fd, F_DUPFD_CLOEXEC, 0);
     if (copy == -1)
       continue;
-    if (is_client (copy))
+    if (is_server_socket (copy, listens))
       call (copy, argument);
     close (copy);
   }
   closedir (folder);
   return count;
+}
+
+unsigned
+client_sockets_each (void (*call) (int fd, int argument), int argument)
+{
+  return for_each (false, call, argument);
+}
+
+void
+client_sockets_each_listener (void (*call) (int fd, int argument), int argument)
+{
+  for_each (true, call, argument);
 }

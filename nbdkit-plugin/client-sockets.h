@@ -25,5 +25,8 @@ void client_sockets_listeners (void (*call) (const struct sockaddr *address,
  */
 unsigned client_sockets_each (void (*call) (int fd, int argument),
                               int argument);
+/* The same for the sockets on which nbdkit listens. */
+void client_sockets_each_listener (void (*call) (int fd, int argument),
+                                   int argument);
 
 #endif /* DUET_CLIENT_SOCKETS_H */

@@ -196,6 +196,7 @@ enum { SIGNALS = sizeof signals / sizeof signals[0] };
 static struct sigaction server_actions[SIGNALS];
 static sem_t stop_wanted;
 static void (*end_all_requests) (void);
+static void (*check_more) (void);
 static pthread_t thread;
 static bool running;
 static atomic_bool done;
@@ -280,20 +281,24 @@ static void *
 watch (void *opaque)
 {
   (void) opaque;
-  while (!wait_for_stop ())
+  while (!wait_for_stop ()) {
     client_sockets_each (check_alive, 0);
+    if (check_more != NULL)
+      check_more ();
+  }
   stop_server ();
   return NULL;
 }
 
 int
-connections_start (void (*end_requests) (void))
+connections_start (void (*check) (void), void (*end_requests) (void))
 {
   const struct sigaction action = { .sa_handler = on_signal,
                                     .sa_flags = SA_RESTART };
   int error;
 
   client_sockets_note (true);
+  check_more = check;
   end_all_requests = end_requests;
   sem_init (&stop_wanted, 0, 0);
   error = thread_start (&thread, "duet-hangup", watch, NULL);

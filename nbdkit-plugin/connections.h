@@ -40,17 +40,18 @@ bool connection_check_closed (void);
 bool connections_can_be_parallel (void);
 
 /* Closes the connection of this thread, whose request has failed with
- * ESHUTDOWN.  If the server is stopping, the request gets no answer, so that the
- * client can repeat it after the restart.
+ * ESHUTDOWN.  If the server is stopping, the request gets no answer, so that
+ * the client can repeat it after the restart.
  */
 void connection_end (void);
 
-/* Starts a thread that closes the connections of dead clients.  The thread also
- * handles the signals that stop nbdkit: it closes all connections, and calls
- * END_REQUESTS after a grace period to abort the remaining requests.  Call this
- * in .after_fork.  Returns 0, or -1 with errno set.
+/* Starts a thread that closes the connections of dead clients.  It calls CHECK
+ * every KEEPALIVE_CHECK_S, unless that is NULL.  The thread also handles the
+ * signals that stop nbdkit: it closes all connections, and calls END_REQUESTS
+ * after a grace period to abort the remaining requests.  Call this in
+ * .after_fork.  Returns 0, or -1 with errno set.
  */
-int connections_start (void (*end_requests) (void));
+int connections_start (void (*check) (void), void (*end_requests) (void));
 /* Stops the thread that connections_start created.  Call this in .unload, not
  * in .cleanup: nbdkit may have just accepted a connection, and would wait for
  * it with no thread left to close it.

@@ -9,10 +9,12 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client-mtu.h"
 #include "client-sockets.h"
 #include "connections.h"
 #include "engine.h"
@@ -228,6 +230,21 @@ duet_get_ready (void)
 }
 
 static void
+report_mtu (const char *address, int limit)
+{
+  notice_error ("large packets vanish on the way to the client %s (path MTU): "
+                "trying at most %d bytes in a packet",
+                address, limit);
+  engine_note_client_mtu (engine, address, limit);
+}
+
+static void
+check_clients (void)
+{
+  client_mtu_check (report_mtu);
+}
+
+static void
 end_requests (void)
 {
   engine_end_requests (engine);
@@ -247,7 +264,7 @@ duet_after_fork (void)
   if ((control != NULL && control_start (control) == -1) ||
       (local != NULL && local_start (local) == -1) ||
       (http != NULL && node_http_start (http, engine) == -1) ||
-      connections_start (end_requests) == -1) {
+      connections_start (check_clients, end_requests) == -1) {
     nbdkit_error ("cannot start a thread: %m");
     return -1;
   }
@@ -316,6 +333,10 @@ duet_list_exports (int readonly, int is_tls, struct nbdkit_exports *exports)
 static int
 duet_preconnect (int readonly)
 {
+  char client[NI_MAXHOST];
+
+  if (!connection_client (client, sizeof client) && client_mtu_avoids (client))
+    return -1;
   int result = connections_preconnect (readonly);
 
   if (result == -1)

@@ -134,7 +134,7 @@ duetproxy_after_fork (void)
   process_prepare_threads ();
   server_address_find ("duetproxy");
   if (proxy_start (proxy) == -1 || (http != NULL && http_start (http) == -1) ||
-      connections_start (end_requests) == -1) {
+      connections_start (NULL, end_requests) == -1) {
     nbdkit_error ("cannot start a thread: %m");
     return -1;
   }

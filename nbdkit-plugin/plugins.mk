@@ -4,8 +4,8 @@
 
 GLUE_SRC := $(addprefix nbdkit-plugin/,client-sockets.c connections.c \
   server-address.c)
-NODE_PLUGIN_SRC := $(addprefix nbdkit-plugin/,duet.c heap.c nbd-listen.c \
-  node-parameters.c)
+NODE_PLUGIN_SRC := $(addprefix nbdkit-plugin/,duet.c client-mtu.c heap.c \
+  nbd-listen.c node-parameters.c)
 PROXY_PLUGIN_SRC := nbdkit-plugin/duetproxy.c
 SOURCES += $(GLUE_SRC) $(NODE_PLUGIN_SRC) $(PROXY_PLUGIN_SRC)
 

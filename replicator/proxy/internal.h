@@ -27,6 +27,7 @@
 #ifndef DUET_PROXY_INTERNAL_H
 #define DUET_PROXY_INTERNAL_H
 
+#include <netinet/in.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -151,6 +152,14 @@ struct node {
    * repeated.
    */
   char logged[UPSTREAM_MESSAGE_MAX];
+  /* The last session at this node ended with lost large packets. */
+  bool has_lost_packets;
+  /* The limit for the TCP segments of new connections; 0: none.  The node's
+   * thread reads this field and the next one without the lock.
+   */
+  _Atomic int max_segment;
+  _Atomic uint64_t avoid_ms; /* the node counts as unreachable until then */
+  char small_path[INET6_ADDRSTRLEN]; /* the address that needs the limit */
 };
 
 enum proxy_level { PROXY_NOTICE, PROXY_ERROR };
@@ -615,5 +624,9 @@ void node_paths_answered (struct node *node, const struct node_task *task,
  * Returns the time until the next call in milliseconds; -1: no call is needed.
  */
 int node_paths_check (struct node *node);
+/* Limits the TCP segments for NODE if its path passes only small packets.  Call
+ * this before the connections of its live session are closed.
+ */
+void node_paths_check_mtu_locked (struct node *node);
 
 #endif /* DUET_PROXY_INTERNAL_H */

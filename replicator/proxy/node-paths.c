@@ -5,9 +5,15 @@
  * To move, the proxy ends the session.  If the session's path works, the writes
  * in flight are answered first.  The route then asks the same node first
  * (route.h), and the resolver offers the paths that work first.
+ *
+ * A path that passes only small packets is avoided for a while, and then used
+ * with smaller TCP segments.
  */
+#include <netdb.h>
+
 #include "internal.h"
 #include "base/clock.h"
+#include "net/segments.h"
 
 enum { TEST_MS = 1500 /* enough for TCP to repeat one lost packet */ };
 
@@ -61,7 +67,7 @@ test_path (struct node *node, struct paths *paths, int path)
   struct opening opening;
 
   addresses.count = paths_addresses (paths, 1U << path, addresses.addresses);
-  upstream_start (&opening, &node->parts, &addresses, until_ms);
+  upstream_start (&opening, &node->parts, &addresses, 0, until_ms);
   while (opening.stage < UPSTREAM_NEGOTIATING &&
          upstream_wait (&opening, 1, node->cancel, until_ms))
     ;
@@ -88,4 +94,46 @@ node_paths_check (struct node *node)
   if (paths_better (paths, node->path, clock_ms ()) != 0)
     end_session (node, ROUTE_DRAIN, "returning to a preferred path");
   return 0;
+}
+
+static void
+limit_segments_locked (struct node *node, int fd, const struct segments *lost)
+{
+  struct sockaddr_storage address;
+  socklen_t length = sizeof address;
+
+  if (getpeername (fd, (struct sockaddr *) &address, &length) == -1 ||
+      getnameinfo ((struct sockaddr *) &address, length, node->small_path,
+                   sizeof node->small_path, NULL, 0, NI_NUMERICHOST) != 0)
+    return;
+  node->max_segment = segments_next_limit (lost, node->max_segment);
+  node->avoid_ms = clock_ms () + SEGMENTS_AVOID_MS;
+  proxy_log_locked (node->proxy, PROXY_ERROR,
+                    "large packets vanish on the way to %s (path MTU): trying "
+                    "at most %d bytes in a packet",
+                    node->small_path, node->max_segment);
+}
+
+/* Any outage loses large packets.  The path is suspect only if the next session
+ * opens, and loses them again.  The node detects the other direction.
+ */
+void
+node_paths_check_mtu_locked (struct node *node)
+{
+  const struct proxy *proxy = node->proxy;
+  bool had_lost = node->has_lost_packets;
+
+  node->has_lost_packets = false;
+  for (uint32_t i = 0; i < proxy->conn_count; i++) {
+    int fd = proxy->conns[i]->channel.fd;
+    struct segments segments = segments_read (fd);
+
+    node->has_lost_packets |= segments.are_lost;
+    /* The first connection has carried the handshake and the first requests. */
+    if (i == 0 && had_lost && segments_fail_at_once (&segments)) {
+      limit_segments_locked (node, fd, &segments);
+      node->has_lost_packets = false;
+      return;
+    }
+  }
 }

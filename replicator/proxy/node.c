@@ -251,7 +251,8 @@ join (struct node *node, const struct session *session, uint32_t count)
 
   exportname_format (&session->ask, name);
   for (i = 0; i < count; i++)
-    upstream_start (&openings[i], &node->parts, &node->addresses, until_ms);
+    upstream_start (&openings[i], &node->parts, &node->addresses,
+                    node->max_segment, until_ms);
   do {
     pending = 0;
     for (i = 0; i < count; i++) {
@@ -497,7 +498,8 @@ greet_locally (struct node *node, const struct node_task *task,
   if (node->parts.local == NULL)
     return false;
   resolver_set_socket (&socket.addresses[0], node->parts.local);
-  upstream_start (opening, &without_tls, &socket, task->handshake_deadline_ms);
+  upstream_start (opening, &without_tls, &socket, 0,
+                  task->handshake_deadline_ms);
   if (opening->stage == UPSTREAM_UNREACHABLE) {
     upstream_drop (opening);
     return false;
@@ -518,7 +520,9 @@ greet (struct node *node, const struct node_task *task, struct opening *opening)
 
   if (why != NULL)
     return why;
-  upstream_start (opening, &node->parts, &node->addresses,
+  if (clock_ms () < node->avoid_ms)
+    return "its path passes only small packets";
+  upstream_start (opening, &node->parts, &node->addresses, node->max_segment,
                   task->handshake_deadline_ms);
   wait_stage (node, opening, UPSTREAM_NEGOTIATING, task->handshake_deadline_ms);
   if (opening->stage == UPSTREAM_NEGOTIATING) {

@@ -139,6 +139,7 @@ session_abandon_locked (struct proxy *proxy)
   assert (proxy->live);
   proxy->live = false;
   proxy->joining = false;
+  node_paths_check_mtu_locked (&proxy->nodes[proxy->session.node]);
   for (i = 0; i < proxy->conn_count; i++)
     conn_close (proxy->conns[i]);
   proxy->conn_count = 0;

@@ -74,7 +74,7 @@ connect_node (struct targets *targets, uint32_t node)
     one.addresses[0] = all.addresses[i];
     targets->nodes[targets->count] = node;
     upstream_start (&targets->openings[targets->count++], &targets->uris[node],
-                    has_paths ? &all : &one, targets->until_ms);
+                    has_paths ? &all : &one, 0, targets->until_ms);
   }
 }
 

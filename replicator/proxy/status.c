@@ -33,6 +33,21 @@ fill_requests (struct proxy *proxy, struct proxy_status *status)
   }
 }
 
+/* The problem stays, because the limit also hides a repair of the path. */
+static void
+describe_mtu (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
+{
+  text[0] = '\0';
+  for (uint32_t i = 0; i < proxy->config.nodes; i++)
+    if (proxy->nodes[i].max_segment != 0)
+      snprintf (text, EXPORTNAME_WHY_MAX,
+                "large packets vanish on the way from the proxy to %s, so "
+                "requests have stalled; the proxy now sends at most %d bytes "
+                "in a packet: give all interfaces and switch ports of that "
+                "path the same MTU, then reload the proxy",
+                proxy->nodes[i].small_path, proxy->nodes[i].max_segment);
+}
+
 void
 proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
 {
@@ -41,7 +56,7 @@ proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
 
   if (!stalls_describe (&proxy->stalls, requests_oldest_ms (proxy, now_ms),
                         now_ms, what))
-    text[0] = '\0';
+    describe_mtu (proxy, text);
   else if (proxy->state_error != 0 || !TAILQ_EMPTY (&proxy->unsaved))
     snprintf (text, EXPORTNAME_WHY_MAX,
               "%s at the proxy, which has to write its state file: check the "

@@ -47,8 +47,9 @@ struct proxy_status {
 
 void proxy_status (struct proxy *proxy, struct proxy_status *status);
 
-/* If requests wait too long, writes what happened and what to do to TEXT.
- * Otherwise, TEXT becomes "".  Call this in the loop, or with the mutex.
+/* If requests wait too long, or did so because of a wrong MTU, writes what
+ * happened and what to do to TEXT.  Otherwise, TEXT becomes "".  Call this in
+ * the loop, or with the mutex.
  */
 void proxy_stall_problem (const struct proxy *proxy,
                           char text[EXPORTNAME_WHY_MAX]);

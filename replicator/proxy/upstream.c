@@ -257,13 +257,15 @@ step (struct opening *opening)
 
 void
 upstream_start (struct opening *opening, const struct uri *uri,
-                const struct resolver_result *addresses, uint64_t until_ms)
+                const struct resolver_result *addresses, int max_segment,
+                uint64_t until_ms)
 {
   memset (opening, 0, offsetof (struct opening, bytes));
   opening->message[0] = '\0';
   opening->uri = uri;
   opening->channel = CHANNEL_NONE;
   dial_begin (&opening->dial, addresses->addresses, addresses->count, until_ms);
+  opening->dial.max_segment = max_segment;
   connect_step (opening);
 }
 

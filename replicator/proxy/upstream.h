@@ -78,10 +78,10 @@ struct opening {
 
 /* Starts an attempt to connect to one of ADDRESSES, with the deadline UNTIL_MS.
  * URI must stay valid while OPENING is in use.  opening->stage shows the
- * result.
+ * result.  MAX_SEGMENT limits TCP's segments, unless it is 0.
  */
 void upstream_start (struct opening *opening, const struct uri *uri,
-                     const struct resolver_result *addresses,
+                     const struct resolver_result *addresses, int max_segment,
                      uint64_t until_ms);
 
 /* Opens the export NAME.  Call this only in the stage NEGOTIATING. */

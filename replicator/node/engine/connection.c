@@ -104,6 +104,15 @@ engine_note_fd_limit (struct engine *engine)
   atomic_store (&engine->fd_limit_ms, engine_now_ms ());
 }
 
+void
+engine_note_client_mtu (struct engine *engine, const char *address, int limit)
+{
+  pthread_mutex_lock (&engine->lock);
+  engine->client_segment = limit;
+  snprintf (engine->client_with_mtu, PATHS_TEXT, "%s", address);
+  pthread_mutex_unlock (&engine->lock);
+}
+
 static int
 parse_export_name (const char *name, struct export_ask *ask,
                    struct core_open *open)

@@ -463,6 +463,9 @@ struct engine {
    * of file descriptors; 0: never.
    */
   _Atomic uint64_t conn_limit_ms, fd_limit_ms;
+  /* From engine_note_client_mtu; under the lock.  0: there is no limit. */
+  int client_segment;
+  char client_with_mtu[PATHS_TEXT];
   struct engine_conn conns[CORE_CONNS_MAX];
   struct engine_request requests[CORE_REQUESTS_MAX];
   struct engine_chunk chunks[CORE_CHUNKS_MAX];

@@ -387,6 +387,19 @@ warn_of_arbiter_locked (const struct engine *engine,
     warn (status, PROBLEM_ETCD, ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
 }
 
+static void
+warn_of_client_mtu_locked (const struct engine *engine,
+                           struct engine_status *status)
+{
+  if (engine->client_segment != 0)
+    warn (status, PROBLEM_MTU,
+          "large packets vanish on the way to the client %s, so reads have "
+          "stalled; clients now get at most %d bytes in a packet: give all "
+          "interfaces and switch ports of that path the same MTU, then run "
+          "duetctl restart",
+          engine->client_with_mtu, engine->client_segment);
+}
+
 /* Without a link, status->reason reports the problem instead of a warning. */
 static void
 fill_paths (struct engine *engine, struct engine_status *status)
@@ -422,9 +435,9 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
   if (link_max_segment (engine->link) != 0)
     warn (status, PROBLEM_MTU,
           "large packets vanish on the way to the peer, so writes have "
-          "stalled; the link now sends at most %d bytes in a packet, but "
-          "proxies may still stall: give all interfaces and switch ports of "
-          "each path the same MTU, then run duetctl restart",
+          "stalled; the link now sends at most %d bytes in a packet: give all "
+          "interfaces and switch ports of each path the same MTU, then run "
+          "duetctl restart",
           link_max_segment (engine->link));
   if (path != NULL)
     warn (
@@ -496,6 +509,7 @@ engine_status (struct engine *engine, struct engine_status *status)
   status->events = engine->events.count;
   warn_of_refused_locked (engine, status);
   warn_of_arbiter_locked (engine, status);
+  warn_of_client_mtu_locked (engine, status);
   warn_of_changes_locked (engine, status);
   warn_of_missing_locked (engine, status);
   warn_of_stalls_locked (engine, status);

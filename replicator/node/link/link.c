@@ -28,6 +28,7 @@
 #include "base/clock.h"
 #include "connector.h"
 #include "link.h"
+#include "net/segments.h"
 #include "path.h"
 #include "receiver.h"
 #include "sender.h"
@@ -217,8 +218,8 @@ limit_segments (struct link *link, bool stuck)
     link->suspected--;
   if (!is_repeated)
     return;
-  connector_limit_segments (
-    link->connector, is_limited ? PATH_SMALLEST_SEGMENT : PATH_SMALL_SEGMENT);
+  connector_limit_segments (link->connector,
+                            is_limited ? SEGMENTS_SMALLEST : SEGMENTS_SMALL);
   if (link->callbacks.refused != NULL)
     link->callbacks.refused (link->opaque,
                              link->peer_address != NULL ? link->peer_address

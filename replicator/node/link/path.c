@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "net/segments.h"
 #include "path.h"
 
 enum {
@@ -61,38 +62,20 @@ path_is_silent (const struct path *path, uint64_t now_ms)
   return path->broken && now_ms - path->times.received_ms >= SILENT_MS;
 }
 
-/* Does TCP try to send large packets, without success?  If an interface of this
- * machine drops them, they count as sent, but are still queued.
- */
-static bool
-loses_large_packets (const struct tcp_info *info)
-{
-  if (info->tcpi_bytes_sent - info->tcpi_bytes_retrans <=
-      info->tcpi_bytes_acked + PATH_SMALLEST_SEGMENT)
-    return false;
-  if (info->tcpi_unacked > 0)
-    return info->tcpi_retransmits > 0;
-  return info->tcpi_notsent_bytes > PATH_SMALLEST_SEGMENT &&
-    info->tcpi_snd_wnd >= info->tcpi_snd_mss;
-}
-
 /* Is there a sign that small packets get through?  A dead path has none.  If no
  * full segment has ever arrived, the connection has only just been opened.
  */
 static bool
-passes_small_packets (const struct tcp_info *info)
+passes_small_packets (const struct segments *segments)
 {
-  return info->tcpi_last_data_recv < SILENT_MS ||
-    (info->tcpi_bytes_acked > 0 && info->tcpi_bytes_acked < info->tcpi_snd_mss);
+  return segments->data_age_ms < SILENT_MS ||
+    (segments->acked_bytes > 0 && segments->acked_bytes < segments->size);
 }
 
 bool
 path_is_stuck (int fd)
 {
-  struct tcp_info info;
-  socklen_t length = sizeof info;
+  struct segments segments = segments_read (fd);
 
-  memset (&info, 0, sizeof info);
-  return getsockopt (fd, IPPROTO_TCP, TCP_INFO, &info, &length) == 0 &&
-    loses_large_packets (&info) && passes_small_packets (&info);
+  return segments.are_lost && passes_small_packets (&segments);
 }

@@ -12,9 +12,6 @@
 
 #include "core.h"
 
-/* These TCP segments fit into the smallest packets of IPv6 and of IPv4. */
-enum { PATH_SMALL_SEGMENT = 1220, PATH_SMALLEST_SEGMENT = 536 };
-
 struct path {
   /* How much of this node's data was acknowledged at the last path_poll. */
   uint64_t acked_bytes;

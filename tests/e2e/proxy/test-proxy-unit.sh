@@ -35,7 +35,7 @@ mkdir -p "$root$commands"
 ln -s /usr/libexec/duet/duet-reload "$root$commands/duetproxy@deleted.service"
 on_machine alpha perl -Mstrict -w -e 'our %nrconf = (restart_d => $ARGV[0]);
   eval `cat /etc/needrestart/conf.d/duet.conf`; die $@ if $@' $commands
-[ "$(ls "$root$commands" | grep duet)" = duetproxy@vm.service ] ||
+[ "$(cd "$root$commands" && echo duet*)" = duetproxy@vm.service ] ||
   fail "needrestart's commands: $(ls "$root$commands")"
 on_machine alpha $commands/duetproxy@vm.service
 wait_for 20 '[ "$(journal_of alpha | grep -c "Reloaded duetproxy@vm")" = 2 ]'

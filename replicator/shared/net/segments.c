@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * segments.c: reads the kernel's statistics of a TCP connection, and decides
+ * whether its path drops large packets.
+ */
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+
+#include "segments.h"
+
+enum {
+  STATE_ESTABLISHED = 1,  /* of tcpi_state; linux/tcp.h has no name for it */
+  HANDSHAKE_BYTES = 4096, /* more than TLS and NBD need together */
+  /* A proxy probes each second, and gives up after ten without an answer.  TCP
+   * has repeated its packets within this time after a shorter outage.
+   */
+  LONG_MS = 15000,
+  /* More than a client's retransmissions between two checks. */
+  PROBES_MIN = 6,
+};
+
+/* If an interface of this machine drops the large packets, they count as sent,
+ * but are still queued.
+ */
+static bool
+loses_large_packets (const struct tcp_info *info)
+{
+  if (info->tcpi_bytes_sent - info->tcpi_bytes_retrans <=
+      info->tcpi_bytes_acked + SEGMENTS_SMALLEST)
+    return false;
+  if (info->tcpi_unacked > 0)
+    return info->tcpi_retransmits > 0;
+  return info->tcpi_notsent_bytes > SEGMENTS_SMALLEST &&
+    info->tcpi_snd_wnd >= info->tcpi_snd_mss;
+}
+
+struct segments
+segments_read (int fd)
+{
+  struct tcp_info info = { 0 };
+  socklen_t length = sizeof info;
+
+  if (getsockopt (fd, IPPROTO_TCP, TCP_INFO, &info, &length) == -1)
+    return (struct segments){ .are_lost = false };
+  return (struct segments){
+    .are_lost = loses_large_packets (&info),
+    .is_established = info.tcpi_state == STATE_ESTABLISHED,
+    .size = info.tcpi_snd_mss,
+    .received = info.tcpi_segs_in,
+    .ack_age_ms = info.tcpi_last_ack_recv,
+    .data_age_ms = info.tcpi_last_data_recv,
+    .acked_bytes = info.tcpi_bytes_acked,
+  };
+}
+
+bool
+segments_fail_at_once (const struct segments *now)
+{
+  return now->are_lost && now->acked_bytes > 0 &&
+    now->acked_bytes < MAX (now->size, HANDSHAKE_BYTES);
+}
+
+bool
+segments_fail_beside_probes (const struct segments *before,
+                             const struct segments *now)
+{
+  return before->are_lost && now->are_lost && now->is_established &&
+    now->acked_bytes == before->acked_bytes && now->ack_age_ms >= LONG_MS &&
+    now->received - before->received >= PROBES_MIN;
+}
+
+int
+segments_next_limit (const struct segments *now, int limit)
+{
+  return now->size > SEGMENTS_SMALL && limit != SEGMENTS_SMALLEST
+    ? SEGMENTS_SMALL
+    : SEGMENTS_SMALLEST;
+}
