@@ -363,8 +363,9 @@ enum core_event_type {
    */
   EV_METADATA_FULL,
   /* The slow disk has finished all operations.  Or the full disk has room
-   * again, and the page cache has only data that is on the disk.  Or the missing
-   * files are saved.  Ignored if core_awaits_store returns SETBACK_NONE.
+   * again, and the page cache has only data that is on the disk.  Or the
+   * missing files are saved.  Ignored if core_awaits_store returns
+   * SETBACK_NONE.
    */
   EV_STORE_BACK,
   /* The disk has finished a part of a long fdatasync, or of long work for the

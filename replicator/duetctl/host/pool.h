@@ -33,8 +33,9 @@ json_t *pool_measure (const struct volume_conf *conf, const char *pool,
  * false after printing an error.
  */
 bool pool_prepare_folder (const struct volume_conf *conf, const char *pool);
-/* If the pool's folder was deleted under the node of the volume NAME, creates it
- * again, and lets that node write there.  Returns false after printing an error.
+/* If the pool's folder was deleted under the node of the volume NAME, creates
+ * it again, and lets that node write there.  Returns false after printing an
+ * error.
  */
 bool pool_restore_folder (const char *name);
 

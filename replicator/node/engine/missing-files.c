@@ -17,7 +17,7 @@
 
 enum {
   CHECK_MS = 3000,
-  /* After a failed attempt, the pause is this plus PAUSES times its duration. */
+  /* A failed attempt is repeated after this plus PAUSES times its duration. */
   RETRY_MS = 2000,
   PAUSES = 4,
   REPORT_MS = 60000, /* how long the status reports a saved file */
@@ -46,8 +46,8 @@ explain (int error)
   case EDQUOT: return "there is no room for a second copy: make room";
   case EROFS:
   case EACCES:
-    return "the node cannot write to its folder: run duetctl monitor, or create "
-           "the folder";
+    return "the node cannot write to its folder: run duetctl monitor, or "
+           "create the folder";
   default: return strerror (error);
   }
 }

@@ -14,8 +14,8 @@
 #include "internal.h"
 #include "store/rescue.h"
 
-/* Returns entry I with a reference, unless it is lost.  Sets *IS_END if there is
- * no such entry.
+/* Returns entry I with a reference, unless it is lost.  Sets *IS_END if there
+ * is no such entry.
  */
 static struct snapshot *
 hold_entry (struct snapshots *snapshots, uint32_t i, bool *is_end)

@@ -27,8 +27,8 @@ device_of (int fd)
   return S_ISBLK (st.st_mode) ? st.st_rdev : st.st_dev;
 }
 
-/* The kernel's Documentation/block/stat.rst lists the fields.  A flush counts as
- * a write.  Returns zeros if DEVICE has no counters.
+/* The kernel's Documentation/block/stat.rst lists the fields.  A flush counts
+ * as a write.  Returns zeros if DEVICE has no counters.
  */
 static struct counters
 read_counters (dev_t device)

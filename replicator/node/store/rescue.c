@@ -184,7 +184,8 @@ rescue_end (struct rescue *rescue)
 
 /* ----------------------------------------------------------------- copying */
 
-/* Returns the end of the run from AT on whose blocks are all, or all not, zeros.
+/* Returns the end of the run from AT on whose blocks are all, or all not,
+ * zeros.
  */
 static uint64_t
 end_of_run (const uint8_t *bytes, uint64_t at, uint64_t length, bool zeros)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * sampler.c: does the I/O and the locking for the samples of recent writes.
- * A sample is hashed from the buffer of its write, so only a start reads blocks.
+ * A sample is hashed from the buffer of its write, so only a start reads
+ * blocks.
  */
 #include "sampler.h"
 
@@ -19,7 +20,8 @@ hash_block (const void *block)
   return hash != 0 ? hash : 1;
 }
 
-/* Returns the hash of SAMPLE's block, or 0 if there is none or it is unreadable.
+/* Returns the hash of SAMPLE's block, or 0 if there is none or it is
+ * unreadable.
  */
 static uint32_t
 read_hash (const struct store *store, const struct fingerprint_sample *sample,

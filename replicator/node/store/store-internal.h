@@ -102,8 +102,8 @@ struct store {
   bool is_distrusted;
   struct unreadable unreadable;
 
-  /* See store-rescue.c.  The gate guards "rescue", and is taken before the locks
-   * of the detector and the metadata.
+  /* See store-rescue.c.  The gate guards "rescue", and is taken before the
+   * locks of the detector and the metadata.
    */
   pthread_rwlock_t gate;
   struct rescue *rescue;        /* NULL unless the data is being copied */
@@ -134,8 +134,9 @@ int store_overwrite (struct store *store, const void *buffer, uint64_t offset,
                      uint64_t length);
 
 /* From store-rescue.c, for store.c: */
-/* Call these around each change of the data file.  RESULT is that of the change,
- * which has written BUFFER, or zeros if that is NULL.  Both preserve errno.
+/* Call these around each change of the data file.  RESULT is that of the
+ * change, which has written BUFFER, or zeros if that is NULL.  Both preserve
+ * errno.
  */
 void store_begin_change (struct store *store);
 void store_end_change (struct store *store, int result, const void *buffer,

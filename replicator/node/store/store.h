@@ -302,8 +302,8 @@ int store_sync (struct store *store);
  * sync_progress_poll.
  */
 uint64_t store_sync_progress (struct store *store, uint64_t late_ms);
-/* Has the disk completed a request of any program since the last call?  Only one
- * thread may call this.  It does not wait for the disk.
+/* Has the disk completed a request of any program since the last call?  Only
+ * one thread may call this.  It does not wait for the disk.
  */
 bool store_disk_is_busy (struct store *store);
 /* Begins a sync.  Does not wait for an fdatasync of another caller, see

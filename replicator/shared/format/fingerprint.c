@@ -169,8 +169,8 @@ is_before (struct moment a, struct moment b)
  * earlier mtime, but only together with the ctime of that moment.  A program
  * that restores an old mtime gives the file a new ctime.
  *
- * Another file is accepted if it has the saved mtime, or a later one from before
- * its creation: cp -a or rsync -a has then copied the node's file.
+ * Another file is accepted if it has the saved mtime, or a later one from
+ * before its creation: cp -a or rsync -a has then copied the node's file.
  */
 bool
 fingerprint_is_replaced (const struct file_times *saved,

@@ -29,8 +29,8 @@ struct write_samples {
   uint32_t pause;
 };
 
-/* Call this at the start for entry I of the last fingerprint.  FOUND is the hash
- * that its block has now.  The caller saves a fingerprint with the list of
+/* Call this at the start for entry I of the last fingerprint.  FOUND is the
+ * hash that its block has now.  The caller saves a fingerprint with the list of
  * "saved" before the first write.
  */
 void write_samples_load (struct write_samples *samples, unsigned i,

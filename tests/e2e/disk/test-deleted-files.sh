@@ -24,7 +24,7 @@ comes_back ()
 # Would the proxy read stale data from a deleted file?
 has_deleted_file ()
 {
-  ls -l "/proc/${pid[$1]}/fd" | grep -q 'img.* (deleted)'
+  [ -n "$(find "/proc/${pid[$1]}/fd" -lname '*img* (deleted)')" ]
 }
 
 start_nodes

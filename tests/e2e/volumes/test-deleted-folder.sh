@@ -31,7 +31,7 @@ use vm1 'write -P 2 0 1M'
 before=$(node_pid)
 
 on_machine alpha rm -r /srv/fast/duet
-wait_for 30 'status_is ".warnings | any(test(\"cannot write to its folder\"))"' ||
+wait_for 30 'status_is ".warnings | any(test(\"write to its folder\"))"' ||
   fail "$(cat "$dir/says")"
 refused_at 1 'may have its last copy open' alpha restart vm1
 use vm1 'write -P 3 1M 1M'

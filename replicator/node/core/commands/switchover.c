@@ -196,7 +196,8 @@ switchover_on_deny (struct core *core)
 }
 
 /* A slow disk of either node works, so the time limit begins again.  The first
- * flush keeps its limit, because a denial at that step costs the clients nothing.
+ * flush keeps its limit, because a denial at that step costs the clients
+ * nothing.
  */
 void
 switchover_note_progress (struct core *core)
