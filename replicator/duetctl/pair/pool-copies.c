@@ -119,7 +119,12 @@ describe_copy (const struct volume *volume, const char *pool,
   json_object_set (
     copy, "generation",
     json_object_get (json_object_get (status, "generation"), "id"));
-  if (!read_files (volume, pool, copy, record))
+  bool is_read = read_files (volume, pool, copy, record);
+
+  /* The node still has the deleted file open. */
+  if (string_at (status, "missing_file") != NULL)
+    json_object_del (copy, "blank");
+  if (!is_read)
     return copy;
   json_t *history = child_at (copy, "history", json_array ());
 

@@ -34,6 +34,7 @@ on_machine alpha rm -r /srv/fast/duet
 wait_for 30 'status_is ".warnings | any(test(\"write to its folder\"))"' ||
   fail "$(cat "$dir/says")"
 refused_at 1 'may have its last copy open' alpha restart vm1
+refused_at 1 'may have its only current copy' alpha pool replace fast
 use vm1 'write -P 3 1M 1M'
 
 duetctl_at alpha monitor || true
