@@ -50,10 +50,16 @@ succeeds alpha create base-1-disk-0 8M --to=beta,gamma
 succeeds beta create shared 8M --to=beta,gamma
 on_machine alpha systemctl disable -q --now duet-cluster.timer
 sync_disks alpha
+on_machine beta systemctl stop duet-cluster.timer duet-cluster.service
+cut_power alpha
+await beta snapped '.state == "solo"'
+# A running node would save the deleted snapshot again.
+on_machine beta sh -ec 'systemctl stop duet@snapped
+  rm -r /var/lib/duet/snapped.img.snapshots; systemctl start duet@snapped'
+await beta snapped '.state == "solo"'
 cp "$(root_of beta)/etc/duet/pair.conf" "$dir/pair.conf"
 echo beat=1h | tee -a "$(root_of beta)"/etc/duet/{pair,plain}.conf
-rm -r "$(root_of beta)/var/lib/duet/snapped.img.snapshots"
-cut_power alpha
+on_machine beta systemctl start duet-cluster.timer
 for name in snapped plain differs; do
   is_on $name beta,gamma
 done
