@@ -51,6 +51,13 @@ static const struct {
     DOWNTIME_MOVING,
     false,
     false },
+  { { .runs = true,
+      .is_in_sync = true,
+      .has_own_snapshots = true,
+      .has_arbiter = true },
+    DOWNTIME_ONLY_SNAPSHOT,
+    false,
+    false },
 };
 
 START_TEST (a_volume_must_continue_without_the_host)
@@ -61,6 +68,39 @@ START_TEST (a_volume_must_continue_without_the_host)
   ck_assert (downtime_explains (copy, true) == copies[_i].is_explained_here);
   ck_assert (downtime_explains (copy, false) ==
              copies[_i].is_explained_by_peer);
+}
+END_TEST
+
+START_TEST (the_members_that_stay_must_reach_each_other)
+{
+  struct downtime_members members = {
+    .count = 3,
+    .stays = { false, true, true },
+    .reaches = { { true, true, true },
+                 { true, true, true },
+                 { true, true, true } },
+  };
+
+  ck_assert (downtime_keeps_quorum (&members));
+  members.reaches[1][2] = false;
+  ck_assert (!downtime_keeps_quorum (&members));
+  /* The host that goes is no member. */
+  members.stays[0] = true;
+  ck_assert (downtime_keeps_quorum (&members));
+  members.stays[1] = members.stays[2] = false;
+  ck_assert (!downtime_keeps_quorum (&members));
+}
+END_TEST
+
+START_TEST (each_host_uses_its_own_clock)
+{
+  json_auto_t *state = json_pack ("{s:i, s:i, s:{s:i}}", "since", NOW, "until",
+                                  NOW + HOUR, "offsets", "alpha", -2 * HOUR);
+
+  setenv ("DUET_NODE", "alpha.example.org", 1);
+  ck_assert_uint_eq (maintenance_time (state).until_s, NOW - HOUR);
+  setenv ("DUET_NODE", "beta", 1);
+  ck_assert_uint_eq (maintenance_time (state).until_s, NOW + HOUR);
 }
 END_TEST
 
@@ -135,6 +175,8 @@ main (void)
                        sizeof copies / sizeof copies[0]);
   tcase_add_loop_test (tcase, a_solo_node_has_the_only_copy_at_each_moment, 0,
                        2);
+  tcase_add_test (tcase, the_members_that_stay_must_reach_each_other);
+  tcase_add_test (tcase, each_host_uses_its_own_clock);
   tcase_add_test (tcase, a_wrong_clock_does_not_extend_it_much);
   tcase_add_test (tcase, only_a_stated_time_shortens_it);
   tcase_add_loop_test (tcase, etcd_stops_first_only_after_the_last_guest, 0,

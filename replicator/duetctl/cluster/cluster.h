@@ -148,6 +148,8 @@ void report_show_spares (void);
  */
 void etcd_check_members (const struct cluster *cluster, bool is_writable,
                          json_t *problems);
+/* Returns the names of the members that this host cannot reach on any path. */
+json_t *etcd_check_list_unreachable (const struct cluster *cluster);
 /* Adds to PROBLEMS if etcd answers reads but refuses writes. */
 void etcd_check_writes (const struct cluster *cluster, json_t *problems);
 
@@ -366,9 +368,8 @@ int etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up);
  */
 json_t *etcd_hosts_find_record (struct apply *apply);
 bool etcd_hosts_is_member (const struct cluster *cluster, const char *host);
-/* Do enough members of etcd answer on hosts other than HOST? */
-bool etcd_hosts_has_quorum_without (const struct cluster *cluster,
-                                    const char *host);
+/* Is HOST a member of etcd that answers? */
+bool etcd_hosts_is_working (const struct cluster *cluster, const char *host);
 /* Does this host's member of etcd answer, if there is one? */
 bool etcd_hosts_is_back (const struct cluster *cluster);
 /* Adds to PROBLEMS if etcd would not survive the loss of a host. */

@@ -123,11 +123,12 @@ list_voters (const struct cluster *cluster)
   return voters;
 }
 
-void
-etcd_check_members (const struct cluster *cluster, bool is_writable,
-                    json_t *problems)
+/* Returns the "members" of overview.h. */
+static json_t *
+check_voters (const struct cluster *cluster, json_t *problems)
 {
-  json_auto_t *voters = list_voters (cluster), *states = json_array ();
+  json_auto_t *voters = list_voters (cluster);
+  json_t *states = json_array ();
   struct ports ports = { .count = 0 };
 
   list_foreach (member, voters) {
@@ -140,6 +141,27 @@ etcd_check_members (const struct cluster *cluster, bool is_writable,
       states,
       json_pack ("{s:s, s:s}", "host", text_at (member, "name"), "state",
                  check_member (cluster, member, &ports, problems)));
+  return states;
+}
+
+json_t *
+etcd_check_list_unreachable (const struct cluster *cluster)
+{
+  json_auto_t *problems = json_array ();
+  json_auto_t *states = check_voters (cluster, problems);
+  json_t *names = json_array ();
+
+  list_foreach (member, states)
+    if (text_is (member, "state", "unreachable"))
+      json_array_append (names, json_object_get (member, "host"));
+  return names;
+}
+
+void
+etcd_check_members (const struct cluster *cluster, bool is_writable,
+                    json_t *problems)
+{
+  json_auto_t *states = check_voters (cluster, problems);
   json_auto_t *result = json_pack ("{s:o, s:b, s:O}", "clock_ms",
                                    number_json (clock_ms ()), "writable",
                                    is_writable, "members", states);

@@ -50,25 +50,16 @@ is_working (const struct volume_conf *pair, const struct conf_node *node)
 }
 
 bool
-etcd_hosts_has_quorum_without (const struct cluster *cluster, const char *host)
+etcd_hosts_is_working (const struct cluster *cluster, const char *host)
 {
-  size_t members = 0, working = 0;
-
-  object_foreach (id, value, cluster_hosts (cluster)) {
-    if (!etcd_hosts_is_member (cluster, id))
-      continue;
-    members++;
-    working += strcmp (id, host) != 0 &&
-      is_working (cluster->pair, calls_node (cluster, id));
-  }
-  return working > members / 2;
+  return is_working (cluster->pair, calls_node (cluster, host));
 }
 
 bool
 etcd_hosts_is_back (const struct cluster *cluster)
 {
   return !etcd_hosts_is_member (cluster, cluster->me) ||
-    is_working (cluster->pair, calls_node (cluster, cluster->me));
+    etcd_hosts_is_working (cluster, cluster->me);
 }
 
 void

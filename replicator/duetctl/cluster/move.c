@@ -43,15 +43,6 @@ struct move {
 
 /* --------------------------------------------- on the host that is emptied */
 
-static json_t *
-list_quietly (const char *control)
-{
-  json_auto_t *answer = ask_quietly (
-    control, json_pack ("{s:s}", "command", "snapshots"));
-
-  return json_incref (json_object_get (answer, "snapshots"));
-}
-
 static bool
 reach_keeper (struct move *move)
 {
@@ -68,7 +59,7 @@ check_source (void *opaque)
 {
   struct move *move = opaque;
   json_auto_t *own = ask_status_quietly (move->control);
-  json_auto_t *snapshots = list_quietly (move->control);
+  json_auto_t *snapshots = ask_snapshots_quietly (move->control);
   json_auto_t *other = peer_is (own, "connected")
     ? ask_status_quietly (move->other_control)
     : NULL;
@@ -172,7 +163,7 @@ await_rollback (struct move *move)
 static bool
 fill (struct move *move)
 {
-  json_auto_t *snapshots = list_quietly (move->control);
+  json_auto_t *snapshots = ask_snapshots_quietly (move->control);
   unsigned rounds = move_check_rounds (snapshots);
   uint64_t left = UINT64_MAX;
 
@@ -329,7 +320,7 @@ check_keeper (const struct move *move)
 {
   json_auto_t *own = ask_status_quietly (move->control);
   json_auto_t *other = ask_status_quietly (move->other_control);
-  json_auto_t *snapshots = list_quietly (move->control);
+  json_auto_t *snapshots = ask_snapshots_quietly (move->control);
   const struct move_state state = { .leaving = own, .keeper = other };
   const char *missing = move_check_missing (snapshots, false);
 
@@ -363,7 +354,8 @@ rebuild_from_keeper (struct move *move)
 static void
 delete_snapshots (const struct move *move, const char *control)
 {
-  json_auto_t *snapshots = control != NULL ? list_quietly (control) : NULL;
+  json_auto_t *snapshots = control != NULL ? ask_snapshots_quietly (control)
+                                           : NULL;
   char start[CONF_HOST];
 
   snprintf (start, sizeof start, MOVE_SNAPSHOT "%" PRIu64 "-",
@@ -457,7 +449,7 @@ has_sent_all (const char *control, const json_t *status)
 {
   if (!format_status_is (status, "insync"))
     return false;
-  json_auto_t *snapshots = list_quietly (control);
+  json_auto_t *snapshots = ask_snapshots_quietly (control);
 
   return snapshots != NULL && move_check_missing (snapshots, true) == NULL;
 }

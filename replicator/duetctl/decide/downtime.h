@@ -7,6 +7,7 @@
 #define DUET_DUETCTL_DOWNTIME_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum {
@@ -15,9 +16,10 @@ enum {
   DOWNTIME_SKEW_S = 3600, /* between the clocks of two hosts */
   /* A UPS does not signal all hosts at the same moment. */
   DOWNTIME_JOIN_MS = 20000,
+  DOWNTIME_MEMBERS = 8,
 };
 
-/* Unix times, from the clock of the host that is in maintenance. */
+/* Unix times, by the clock of this host. */
 struct downtime {
   uint64_t since_s, until_s;
 };
@@ -39,13 +41,15 @@ struct downtime_copy {
   bool is_candidate; /* it was in sync, and serves alone when a client comes */
   bool is_moving;    /* the volume changes one of its hosts */
   bool is_pool_down;
-  bool has_arbiter; /* it needs no etcd, or its etcd works */
+  bool has_own_snapshots; /* the connected peer lacks them */
+  bool has_arbiter;       /* it needs no etcd, or its etcd works */
 };
 
 enum downtime_obstacle {
   DOWNTIME_FREE,
   DOWNTIME_ONLY_COPY,
   DOWNTIME_NOT_SERVED,
+  DOWNTIME_ONLY_SNAPSHOT,
   DOWNTIME_MOVING,
   DOWNTIME_NO_ARBITER,
 };
@@ -56,6 +60,16 @@ enum downtime_obstacle downtime_check (const struct downtime_copy *copy);
  * volume lacks a node?  A second failure is never explained.
  */
 bool downtime_explains (const struct downtime_copy *copy, bool is_here);
+
+/* The members of etcd. */
+struct downtime_members {
+  size_t count;
+  bool stays[DOWNTIME_MEMBERS]; /* it works, and is not on the host that goes */
+  bool reaches[DOWNTIME_MEMBERS][DOWNTIME_MEMBERS]; /* from, to */
+};
+
+/* Can one of the members that stay get the votes of a majority? */
+bool downtime_keeps_quorum (const struct downtime_members *members);
 
 /* The hosts of a cluster, including this one, while this one shuts down. */
 struct downtime_hosts {

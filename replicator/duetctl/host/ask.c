@@ -272,3 +272,12 @@ ask_report_primary (const char *path)
               format_node_name (status, format_get_text (peer, "node")),
               format_get_text (peer, "address"));
 }
+
+json_t *
+ask_snapshots_quietly (const char *control)
+{
+  json_auto_t *answer = ask_quietly (
+    control, json_pack ("{s:s}", "command", "snapshots"));
+
+  return json_incref (json_object_get (answer, "snapshots"));
+}

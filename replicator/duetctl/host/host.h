@@ -96,6 +96,13 @@ bool conf_files_write (const char *path, const char *text);
 /* The same for each path and text of the object FILES, in their order. */
 bool conf_files_write_all (json_t *files);
 
+/* ------------------------------------------------------------ conf-access.c */
+
+/* Can the user duet read CONF, its pair.conf and its keys?  IGNORED is an object
+ * with paths as keys, or NULL.  Returns false after printing an error.
+ */
+bool conf_access_check (const struct volume_conf *conf, const json_t *ignored);
+
 /* ------------------------------------------------------------------ ports.c */
 
 enum { NUMBER_MAX = 999 };
@@ -243,6 +250,8 @@ json_t *ask_promote (const char *path, bool any_copy, int *status);
 /* Like ask_and_check and ask_quietly, for the node's status. */
 json_t *ask_for_status (const char *path, int *status);
 json_t *ask_status_quietly (const char *path);
+/* Returns the node's list of snapshots, or NULL.  Prints no message. */
+json_t *ask_snapshots_quietly (const char *control);
 /* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
 json_t *ask_check_answer (json_t *answer, int *status);
 /* Returns the node's status, even if the node is slow.  Use this to follow a

@@ -16,6 +16,20 @@ maintenance_load (void)
                         : files_load (MAINTENANCE_FILE);
 }
 
+struct downtime
+maintenance_time (const json_t *state)
+{
+  char here[CONF_HOST];
+  uint64_t offset_s = 0;
+
+  conf_this_node (&(struct volume_conf){ .node_count = 0 }, here);
+  object_foreach (host, offset, json_object_get (state, "offsets"))
+    if (names_is_host (host, here))
+      offset_s = (uint64_t) json_integer_value (offset);
+  return (struct downtime){ number_at (state, "since") + offset_s,
+                            number_at (state, "until") + offset_s };
+}
+
 bool
 maintenance_is_active (const json_t *state)
 {

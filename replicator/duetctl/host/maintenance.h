@@ -3,6 +3,9 @@
  * maintenance.h: at most one host of a pair or cluster is in maintenance.  An
  * object with the keys "host", "since" and "until" says which one, and for how
  * long.  A cluster has it in its record.  A pair has it in a file on each host.
+ *
+ * The times are from the clock of that host.  If other clocks differed at the
+ * beginning, "offsets" has the seconds that each of these hosts adds.
  */
 #ifndef DUET_DUETCTL_MAINTENANCE_H
 #define DUET_DUETCTL_MAINTENANCE_H
@@ -13,15 +16,14 @@
 #define MAINTENANCE_FILE files_text ("%s/maintenance.json", conf_folder ())
 
 #define maintenance_of(record) json_object_get (record, "maintenance")
-#define maintenance_time(state) \
-  ((struct downtime){ number_at (state, "since"), number_at (state, "until") })
 /* The text is valid until the end of the enclosing block. */
 #define maintenance_end(state) \
-  format_date (number_at (state, "until"), (char[SIZE_TEXT]){ "" })
+  format_date (maintenance_time (state).until_s, (char[SIZE_TEXT]){ "" })
 
 /* Returns what this host has stored, or NULL.  Its time may be over. */
 json_t *maintenance_load (void);
 /* STATE may be NULL. */
+struct downtime maintenance_time (const json_t *state);
 bool maintenance_is_active (const json_t *state);
 /* Is STATE active, and about the host NAME? */
 bool maintenance_has_host (const json_t *state, const char *name);

@@ -4,6 +4,7 @@
  * switchovers run on the host that is to go.  --stop and --wait run anywhere.
  */
 #include "base/clock.h"
+#include "duetctl/cluster/move.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/run/reach.h"
@@ -60,12 +61,27 @@ is_moving (const struct service *service, const struct volume *volume)
   return entry_next (cluster_entry (&service->cluster, key)) != NULL;
 }
 
+/* Without a link, the node does not know which snapshots its peer has. */
+static bool
+has_own_snapshots (const char *control, const json_t *status)
+{
+  if (!peer_is (status, "connected") ||
+      number_at (json_object_get (status, "snapshots"), "one_copy") == 0)
+    return false;
+  json_auto_t *snapshots = ask_snapshots_quietly (control);
+
+  return snapshots == NULL || move_check_missing (snapshots, false) != NULL;
+}
+
 static bool
 check_volume (const struct service *service, const struct volume *volume)
 {
   static const char *const texts[] = {
     [DOWNTIME_ONLY_COPY] = "this host has its only current copy",
     [DOWNTIME_NOT_SERVED] = "no other host is known to serve it",
+    [DOWNTIME_ONLY_SNAPSHOT] =
+      "this host has the only copy of a snapshot.  Let "
+      "the peer receive it, or delete it",
     [DOWNTIME_MOVING] = "one of its copies is being moved",
     [DOWNTIME_NO_ARBITER] = "it needs etcd to continue, and etcd does not work",
   };
@@ -87,6 +103,7 @@ check_volume (const struct service *service, const struct volume *volume)
   if (!copy.serves && !copy.peer_serves && !copy.is_in_sync)
     copy.peer_serves = is_served_elsewhere (service, volume);
   copy.is_moving = is_moving (service, volume);
+  copy.has_own_snapshots = has_own_snapshots (control, status);
   copy.is_pool_down = pool_health_is_down (
     volume->conf, pools_of_volume (volume->conf), NULL);
   enum downtime_obstacle obstacle = downtime_check (&copy);
@@ -101,9 +118,12 @@ check_host (const struct service *service, const struct volumes *volumes)
   const struct cluster *cluster = &service->cluster;
   bool good = true;
 
-  if (conf_is_cluster (cluster->pair) &&
-      !etcd_hosts_has_quorum_without (cluster, cluster->me))
+  if (conf_is_cluster (cluster->pair) && !service_keeps_quorum (service))
     good = fail_with (false, "etcd would have no quorum without this host.");
+  object_foreach (key, entry, cluster_volumes (cluster))
+    if (text_is (entry_next (entry), "to", cluster->me))
+      good = fail_with (false, "%s: a copy is on its way to this host.",
+                        text_at (entry, "name"));
   for (size_t i = 0; i < volumes->count; i++)
     good &= check_volume (service, &volumes->list[i]);
   return good ||
@@ -170,6 +190,7 @@ begin_here (struct service *service, const struct command_line *line)
   /* The other host may be back, and its timer may not have run yet. */
   if (!is_renewed && maintenance_is_active (service->state))
     request_review (service);
+  service_ask_hosts (service);
   if (!volumes_list (&volumes) || !check_host (service, &volumes))
     return EXIT_REFUSED;
   if (!service_begin (service, line->timeout_ms / 1000))
@@ -312,7 +333,9 @@ run_host_maintenance (const struct command_line *line)
 
   setlinebuf (stdout);
   if (is_given (line, OPTION_SECOND))
-    return service_follow (name) ? EXIT_OK : EXIT_REFUSED;
+    return (name != NULL ? service_follow (name) : service_answer ())
+      ? EXIT_OK
+      : EXIT_REFUSED;
   if (is_given (line, OPTION_SCHEDULED)) {
     service_review ();
     return EXIT_OK;

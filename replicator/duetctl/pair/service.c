@@ -44,6 +44,8 @@ service_close (struct service *service)
 {
   cluster_close (&service->cluster);
   json_decrefp (&service->state);
+  json_decrefp (&service->unreachable);
+  json_decrefp (&service->offsets);
 }
 
 /* ---------------------------------------------------------------- the state */
@@ -107,7 +109,7 @@ bool
 service_follow (const char *change)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_auto_t *parsed = json_loads (change != NULL ? change : "", 0, NULL);
+  json_auto_t *parsed = json_loads (change, 0, NULL);
 
   if (!has_key (parsed, "host"))
     return fail_with (false, "--second is only for calls between the hosts.");
@@ -176,6 +178,9 @@ service_begin (struct service *service, uint64_t wanted_s)
     "{s:s, s:{s:s, s:o, s:o}}", "host", me, "state", "host", me, "since",
     number_json (next.since_s), "until", number_json (next.until_s));
 
+  if (json_object_size (service->offsets) > 0)
+    json_object_set (json_object_get (change, "state"), "offsets",
+                     service->offsets);
   if (!files_save_text (SAME_BOOT_FILE, "", 0600))
     return false;
   if (conf_is_cluster (pair)) {
@@ -246,6 +251,8 @@ are_copies_in_sync (void)
       continue;
     json_auto_t *status = volume_ask_status (volume->name, volume->conf);
 
+    if (number_at (json_object_get (status, "snapshots"), "one_copy") > 0)
+      return false;
     if (!format_status_is (status, "insync") &&
         (status != NULL || units_is_enabled (NODE_UNIT (volume->name))))
       return false;

@@ -13,6 +13,9 @@ struct service {
   struct cluster cluster; /* for a pair, only its pair.conf is set */
   const struct conf_node *me;
   json_t *state; /* may be over; NULL: no host is in maintenance */
+  /* By the names of the hosts that have answered service_ask_hosts: */
+  json_t *unreachable; /* members of etcd */
+  json_t *offsets;     /* as in maintenance.h */
 };
 
 #define CLEANUP_SERVICE __attribute__ ((cleanup (service_close)))
@@ -20,6 +23,12 @@ struct service {
 /* Reads pair.conf and the state.  Returns the exit status. */
 int service_open (struct service *service);
 void service_close (struct service *service);
+/* Call this once, before service_keeps_quorum and service_begin. */
+void service_ask_hosts (struct service *service);
+/* Prints the answer to that question of another host. */
+bool service_answer (void);
+/* Would the cluster's etcd have a quorum without this host? */
+bool service_keeps_quorum (const struct service *service);
 /* Puts this host into maintenance for WANTED_S; see downtime_renew. */
 bool service_begin (struct service *service, uint64_t wanted_s);
 /* Ends the maintenance in service->state, and no other one. */
@@ -32,7 +41,7 @@ bool service_follow (const char *change);
  */
 struct downtime_copy service_describe (const json_t *status);
 /* Ends the maintenance of this host if it has restarted or its time is over,
- * and if all its copies are in sync.
+ * and if all its copies are in sync, with their snapshots.
  */
 void service_review (void);
 
