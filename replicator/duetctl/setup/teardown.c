@@ -5,6 +5,8 @@
  */
 #include "duetctl/commands.h"
 #include "duetctl/apply/instance.h"
+#include "duetctl/cluster/cluster.h"
+#include "duetctl/status/clients.h"
 
 struct teardown {
   const struct command_line *line;
@@ -24,12 +26,46 @@ load (struct change *change)
   return teardown->pair != NULL ? EXIT_OK : EXIT_REFUSED;
 }
 
+static bool
+is_confirmed_member (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  complain_silence (true);
+  bool is_member = cluster_exists () && cluster_open (&cluster);
+
+  complain_silence (false);
+  return is_member;
+}
+
+/* A host without a copy can still have guests, and a member of etcd. */
+static bool
+may_leave_alone (void)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+
+  if (!volumes_list (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (clients_exist_here (volumes.list[i].name))
+      return fail_with (false,
+                        "%s is in use on this host.  Migrate or stop its guest "
+                        "first.",
+                        volumes.list[i].name);
+  return !is_confirmed_member () ||
+    fail_with (false,
+               "this host is still a member of its cluster.  First run on "
+               "another host: duetctl host remove THIS-HOST");
+}
+
 static int
 preview (struct change *change)
 {
   const struct teardown *teardown = change->context;
   struct instance witness;
 
+  if (change->request.is_local && !may_leave_alone ())
+    return EXIT_REFUSED;
   for (size_t i = 0; i < change->facts.count; i++)
     printf (
       "On %s, delete pair.conf, the keys, and root's login from the other "
