@@ -71,6 +71,15 @@ install_etcd ()
   return $status
 }
 
+# The package takes a service that was masked during its installation for an
+# enabled one, and would start it at the next update.
+record_disabled_etcd ()
+{
+  [ "$(systemctl is-enabled etcd.service 2> /dev/null)" != disabled ] ||
+    DPKG_MAINTSCRIPT_PACKAGE=etcd-server \
+      deb-systemd-helper update-state etcd.service
+}
+
 # certify NAME OPTION...: creates NAME.key and NAME.pem.  The dates allow any
 # clock, because a small machine may start without the correct time.
 certify ()
@@ -182,6 +191,8 @@ $3
 User=etcd
 WorkingDirectory=$folder
 Environment=GOGC=50 ETCD_UNSUPPORTED_ARCH=$architecture
+# The members reach each other without the host's web proxy.
+UnsetEnvironment=http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
 ExecStart=/usr/bin/etcd $2 --data-dir=data \\
   --listen-client-urls=https://0.0.0.0:${1##*:} --advertise-client-urls=$1 \\
   --trusted-ca-file=authority.pem \\
@@ -219,6 +230,7 @@ install_programs ()
   ! lslocks -nro PATH 2> /dev/null | grep -qx /var/lib/dpkg/lock-frontend ||
     echo "$HOSTNAME may have to wait for dpkg, which another program uses" >&2
   [ -x /usr/bin/etcd ] || quietly install_etcd
+  (umask 022; quietly record_disabled_etcd)
   command -v openssl > /dev/null || quietly apt_install openssl
   command -v ss > /dev/null || quietly apt_install iproute2
 }
