@@ -122,6 +122,37 @@ START_TEST (a_spare_gives_its_room_only_to_a_rebuild)
 }
 END_TEST
 
+static const uint64_t new_sizes[] = { 200, 100000 };
+
+/* The first size fits only if the copies are spread.  The second never does. */
+START_TEST (empty_volumes_are_spread)
+{
+  struct place_volume volumes[6];
+  struct place_host host = { .is_up = true,
+                             .free_bytes = { 990 },
+                             .total_bytes = { 1000 } };
+  struct place_view view = { { host, host, host }, 3, volumes, 0 };
+  int copies[3] = { 0 };
+
+  view.hosts[2].free_bytes[0] = 970;
+  for (; view.count < 6; view.count++) {
+    struct place_volume *volume = &volumes[view.count];
+
+    *volume = (struct place_volume){ .hosts = { NO_HOST, NO_HOST },
+                                     .target = NO_HOST,
+                                     .full_bytes = new_sizes[_i],
+                                     .size_bytes = new_sizes[_i],
+                                     .is_wanted = { _i == 0 } };
+    for (int i = 0; i < 2; i++) {
+      volume->hosts[i] = place_choose (&view, volume);
+      ck_assert_int_ne (volume->hosts[i], NO_HOST);
+      copies[volume->hosts[i]]++;
+    }
+  }
+  ck_assert (copies[0] == 4 && copies[1] == 4 && copies[2] == 4);
+}
+END_TEST
+
 START_TEST (etcd_must_confirm_the_members)
 {
   struct place_volume volume = { .is_in_sync = true };
@@ -189,6 +220,7 @@ main (void)
   tcase_add_test (plans, a_thousand_volumes_are_planned);
   tcase_add_test (plans, rebuilds_wait_and_have_an_order);
   tcase_add_test (plans, a_spare_gives_its_room_only_to_a_rebuild);
+  tcase_add_loop_test (plans, empty_volumes_are_spread, 0, 2);
   tcase_add_test (plans, etcd_must_confirm_the_members);
   tcase_add_test (plans, a_copy_that_has_left_its_host_is_set_aside);
   tcase_add_test (plans, the_files_of_a_returned_disk_are_set_aside);

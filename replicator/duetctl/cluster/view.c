@@ -134,6 +134,8 @@ static void
 add_copy (struct place_volume *volume, int host, const json_t *copy)
 {
   volume->bytes[host] = number_at (copy, "bytes");
+  if (number_at (copy, "size_bytes") > volume->size_bytes)
+    volume->size_bytes = number_at (copy, "size_bytes");
   volume->is_in_use |= is_true (copy, "in_use");
   volume->is_paused |= is_true (copy, "paused");
   volume->is_in_sync &= is_true (copy, "in_sync");
@@ -154,6 +156,7 @@ describe_volume (const struct cluster *cluster, const char *key)
   int count = 0;
 
   volume.key = key;
+  volume.size_bytes = number_at (entry, "first_size");
   volume.target = view_index (cluster, text_at (entry_next (entry), "to"));
   volume.is_in_sync = json_object_size (entry_hosts (entry)) == CONF_NODES;
   volume.has_two_members = volume.is_in_sync;

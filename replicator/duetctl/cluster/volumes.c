@@ -380,13 +380,17 @@ add_entry (struct cluster *cluster, void *argument)
   if (hosts == NULL || !choose_number (cluster, &work->creation))
     return false;
   CLEANUP_FREE char *text = new_conf_text (&work->creation);
+  uint64_t size = 0;
 
+  /* The next placement may come before the first report. */
+  values_size (work->request->size, &size);
   return json_object_set_new (
            cluster_volumes (cluster), work->key,
-           json_pack ("{s:s, s:s, s:s, s:i, s:i, s:O, s:b}", "name", name,
+           json_pack ("{s:s, s:s, s:s, s:i, s:i, s:O, s:b, s:o}", "name", name,
                       "pool", work->creation.pool, "text", text, "number",
                       (int) work->creation.number, "serial", FIRST_SERIAL,
-                      "hosts", hosts, "filling", true)) == 0;
+                      "hosts", hosts, "filling", true, "first_size",
+                      number_json (size))) == 0;
 }
 
 /* The image is complete and durable before the record names the volume. */

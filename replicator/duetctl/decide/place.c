@@ -96,16 +96,46 @@ has_sibling (const struct place_view *view, const struct place_volume *volume,
   return false;
 }
 
-/* Among the hosts with the highest rank, the one with the most room is best. */
+/* Returns what the guests of the other volumes can still add to the pool. */
+static uint64_t
+growth_on (const struct place_view *view, const struct place_volume *volume,
+           int host)
+{
+  uint64_t growth = 0;
+
+  view_foreach (one, view)
+    if (one != volume && one->pool == volume->pool &&
+        (one->target == host || place_has_copy (one, host)) &&
+        one->size_bytes > size_of (one))
+      growth += one->size_bytes - size_of (one);
+  return growth;
+}
+
+/* Thin volumes rarely fill up, and can promise many times the pool.  So the
+ * result is near the room less a small growth, but never falls below zero.
+ */
+static double
+weigh_room (const struct place_view *view, const struct place_volume *volume,
+            int host)
+{
+  double room = (double) room_for (view, volume, host, 0);
+
+  return room * room / (room + (double) growth_on (view, volume, host) + 1);
+}
+
+/* Among the hosts with the highest rank, weigh_room decides. */
 static unsigned
 rank_of (const struct place_view *view, const struct place_volume *volume,
          int host)
 {
-  enum { NEAR = 1, WANTED = 2, CAN_GROW = 4 };
+  enum { NEAR = 1, WANTED = 2, CAN_GROW = 4, ALL_CAN_GROW = 8 };
   uint64_t total = view->hosts[host].total_bytes[volume->pool];
   uint64_t room = room_for (view, volume, host, 0);
   unsigned rank = room >= volume->full_bytes ? CAN_GROW : 0;
 
+  if (volume->full_bytes > 0 &&
+      room >= volume->full_bytes + growth_on (view, volume, host))
+    rank += ALL_CAN_GROW;
   if (!fits (view, volume, host, 0) ||
       room - volume->incoming_bytes <= total / 100 * PLACE_RESERVE_PERCENT)
     return rank;
@@ -116,14 +146,14 @@ rank_of (const struct place_view *view, const struct place_volume *volume,
 int
 place_choose (const struct place_view *view, const struct place_volume *volume)
 {
-  uint64_t best_room = 0;
+  double best_room = 0;
   unsigned best_rank = 0;
   int best = NO_HOST;
 
   for (int i = 0; i < view->host_count; i++) {
     if (place_check (view, volume, i) != PLACE_OK)
       continue;
-    uint64_t room = room_for (view, volume, i, 0);
+    double room = weigh_room (view, volume, i);
     unsigned rank = rank_of (view, volume, i);
 
     if (best == NO_HOST ||

@@ -37,6 +37,7 @@ struct place_volume {
   uint64_t spare_bytes[HOSTS_MAX];
   uint64_t incoming_bytes;    /* a mirror is about to add them to each copy */
   uint64_t full_bytes;        /* a new volume can grow to this size; else 0 */
+  uint64_t size_bytes;        /* the same for an existing one; 0: unknown */
   bool is_wanted[HOSTS_MAX];  /* the host that creates it */
   bool is_blocked[HOSTS_MAX]; /* other data has its name there */
   bool is_in_use, is_in_sync, is_paused;
