@@ -11,7 +11,9 @@
  * The jobs take turns, and other groups start again when they are due.  So the
  * first transfer of a large volume does not delay all others for days.
  */
+#include "duetctl/record/record.h"
 #include "round.h"
+#include "sender.h"
 
 /* Pause between reports during a long round.  An attempt to reach a host that
  * is away stops the round for some seconds, so it is repeated less often.
@@ -300,6 +302,10 @@ survey (struct round *round)
       (is_true (catalog, "unconfirmed") &&
        !catalog_check_pair (round->mirror, volumes)))
     return false;
+  round->is_retired = !sender_admit (catalog,
+                                     json_object_get (answer, "sender"));
+  if (round->is_retired)
+    return false;
   json_object_del (catalog, "unconfirmed");
   json_object_del (catalog, "error");
   snprintf (round->peer, sizeof round->peer, "%s", text_at (answer, "peer"));
@@ -424,7 +430,7 @@ run_line (struct round *round, struct line *line)
 
   round->line = line;
   round->tried = tried;
-  round->has_failed = false;
+  round->has_failed = round->is_retired = false;
   line_set_guard (line, delays_command, round->mirror);
   complain_collect (true);
   is_listed = (!round->connects ||
@@ -433,7 +439,8 @@ run_line (struct round *round, struct line *line)
   if (is_listed)
     round_add_jobs (round);
   is_listed = is_listed && round_run_jobs (round);
-  if (!is_listed || round->has_failed || line_is_lost (line))
+  if (!round->is_retired &&
+      (!is_listed || round->has_failed || line_is_lost (line)))
     json_object_set_new (round->mirror->catalog, "error", complain_take ());
   round_end_jobs (round);
   /* Missing checksums get at most one interval of each round. */
@@ -535,6 +542,14 @@ result_of (const struct round *round)
                     "idle", json_array_size (round->done) == 0);
 }
 
+static json_t *
+result_for_sender (const struct round *round)
+{
+  return round->is_retired
+    ? json_pack ("{s:s, s:[s]}", "do", "end", "errors", RECORD_RETIRED)
+    : result_of (round);
+}
+
 /* Asks each host in turn.  Usually the first one has all volumes, and the other
  * only gets the report.
  */
@@ -551,7 +566,7 @@ fetch_all (struct round *round)
     line_auto_t *line = access_connect (mirror, round->host);
 
     run_line (round, line);
-    line_send (line, result_of (round), NULL);
+    line_send (line, result_for_sender (round), NULL);
     if (json_array_size (round->done) > count)
       newest = round->host;
   }
@@ -574,5 +589,5 @@ round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
     fetch_all (&round);
   else
     run_line (&round, line);
-  return result_of (&round);
+  return line == NULL ? result_of (&round) : result_for_sender (&round);
 }

@@ -42,6 +42,7 @@ struct round {
   json_t *tried;        /* for each group, the time of its last job */
   uint64_t pair_time;   /* from the last survey */
   char peer[CONF_HOST]; /* the same: the pair's other host, or empty */
+  bool is_retired;      /* the host has no right to speak for the pair */
   bool has_failed;      /* the catalog cannot be saved */
 };
 

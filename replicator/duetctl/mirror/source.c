@@ -5,6 +5,7 @@
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/thin-status.h"
+#include "sender.h"
 #include "source.h"
 
 enum { REPORT_MAX = 256 * 1024, GUEST_MAX = 256 * 1024 };
@@ -274,9 +275,9 @@ answer_survey (struct source *source, const json_t *request)
   thin_status_renew ();
   if (source->sendings != NULL && clock_ms () >= source->query_ms)
     query_other_hosts (source);
-  return json_pack ("{s:O, s:s*, s:I}", "volumes", source->volumes, "peer",
-                    peer != NULL ? peer->name : NULL, "time",
-                    (json_int_t) time (NULL));
+  return json_pack ("{s:O, s:s*, s:I, s:o*}", "volumes", source->volumes,
+                    "peer", peer != NULL ? peer->name : NULL, "time",
+                    (json_int_t) time (NULL), "sender", sender_describe ());
 }
 
 /* A snapshot that cannot be released or deleted does not stop the rounds.  For

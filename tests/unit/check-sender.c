@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-sender.c: a mirror refuses the hosts that the newest record retires.
+ */
+#include "check-suite.h"
+
+#include "base/json-values.h"
+#include "duetctl/mirror/sender.h"
+
+enum { ALPHA = 1, BETA, DELTA, PAIR, OTHER_PAIR };
+
+static bool
+admits (json_t *catalog, uint64_t pair, int revision, uint64_t host,
+        uint64_t retired)
+{
+  json_auto_t *sender = json_pack (
+    "{s:o, s:i, s:o, s:[o*]}", "pair", id_json (pair), "revision", revision,
+    "host", id_json (host), "retired", retired != 0 ? id_json (retired) : NULL);
+
+  return sender_admit (catalog, sender);
+}
+
+START_TEST (the_newest_record_decides)
+{
+  json_auto_t *catalog = json_object ();
+
+  ck_assert (admits (catalog, PAIR, 1, BETA, 0));
+  ck_assert (admits (catalog, PAIR, 2, DELTA, BETA));
+  ck_assert (!admits (catalog, PAIR, 1, BETA, 0));
+  /* A member that lags, or has an older release, does not undo that. */
+  ck_assert (admits (catalog, PAIR, 1, ALPHA, 0));
+  ck_assert (sender_admit (catalog, NULL));
+  ck_assert (!admits (catalog, PAIR, 2, BETA, 0));
+  /* After the loss of the site, a new pair gets the volumes. */
+  ck_assert (admits (catalog, OTHER_PAIR, 1, BETA, 0));
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("sender");
+  TCase *tests = tcase_create ("records");
+
+  tcase_add_test (tests, the_newest_record_decides);
+  suite_add_tcase (suite, tests);
+  return run_suite (suite);
+}
