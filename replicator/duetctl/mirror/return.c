@@ -13,14 +13,13 @@
  */
 #include <sys/param.h>
 
+#include "base/temporary-snapshots.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
 #include "room.h"
 #include "round.h"
 #include "source.h"
-
-#define OLD "before-return."
 
 /* ------------------------------------------------------------- the mirror */
 
@@ -235,7 +234,7 @@ describe_found (const struct mirror *mirror, json_t *entry, const char *found,
       conf_find (conf, "file") == NULL ? pools_of_volume (conf) : "",
       "old_size", json_object_get (status, "size_bytes"), "used_bytes",
       json_object_get (json_object_get (status, "space"), "used_bytes")));
-  if (strncmp (running, OLD, strlen (OLD)) == 0)
+  if (strncmp (running, RETURN_SNAPSHOT, strlen (RETURN_SNAPSHOT)) == 0)
     json_object_update_new (
       entry, json_pack ("{s:s, s:b}", "rollback", running, "resumes", true));
   if (strcmp (last, own_return_name (mirror, text_at (entry, "id"), time)) != 0)
@@ -372,7 +371,8 @@ begin_arrival (const struct job *job, json_t *entry, const char *via)
 {
   const char *name = text_at (entry, "copy");
   const char *old = json_string_value (child_at (
-    entry, "rollback", json_sprintf (OLD "%s", mirror_time_text (job->time))));
+    entry, "rollback",
+    json_sprintf (RETURN_SNAPSHOT "%s", mirror_time_text (job->time))));
   uint64_t size = number_at (job_taken (job, entry), "size");
 
   if (!provide_volume (entry, size, via) || !take_over (name, via))

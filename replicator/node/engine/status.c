@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/temporary-snapshots.h"
 #include "internal.h"
 #include "exportname.h"
 #include "base/clock.h"
@@ -107,6 +108,11 @@ engine_reason_locked (const struct engine *engine, const struct core_view *view,
     snprintf (text, ENGINE_REASON, "%s (%s here, %s there)", reason,
               values_human_size (view->record.size, true, here),
               values_human_size (view->peer_size_bytes, true, there));
+  else if (view->reason == REASON_ROLLBACK_INTERRUPTED && snapshot != NULL &&
+           strncmp (snapshot->name, RETURN_SNAPSHOT,
+                    strlen (RETURN_SNAPSHOT)) == 0)
+    snprintf (text, ENGINE_REASON, "%s",
+              reason_text (REASON_RETURN_INTERRUPTED));
   else if (view->rolling_back && snapshot != NULL)
     snprintf (text, ENGINE_REASON, "%s (to %s)", reason, snapshot->name);
   else if (view->queue_ms >= ENGINE_SLOW_MS)

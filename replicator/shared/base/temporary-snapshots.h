@@ -11,6 +11,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* "duetctl mirror return" writes a volume as a rollback to this snapshot, which
+ * has the old content.  The time follows.  It is not temporary.
+ */
+#define RETURN_SNAPSHOT "before-return."
+
 /* The names are move.round-SERIAL-ROUND and mirror.NAME.TIME. */
 static inline bool
 snapshot_is_temporary (const char *name)

@@ -388,6 +388,12 @@ ADVICE (ROLLBACK_INTERRUPTED,
         "complete",
         "run duetctl snapshot rollback again")
 
+/* A rollback instead would serve the content from before the return. */
+ADVICE (RETURN_INTERRUPTED,
+        "a return from the mirror was interrupted, and clients are refused "
+        "until it is complete",
+        "run duetctl mirror return again at the mirror")
+
 /* An old `duetctl` process continued after a newer rollback had started.
  * Nothing has to be done.
  */

@@ -88,6 +88,8 @@ jq -nc '{ command: "snapshot", "do": "rollback", name: "before-return.killed",
           size: 33554432 }' > "$(root_of beta)/root/request"
 on_machine beta bash -c \
   'socat -t 30 - UNIX-CONNECT:/run/duet/data2/control < request'
+wait_for 20 '{ on_machine alpha duetctl list; on_machine beta duetctl list; } |
+  grep "run duetctl mirror return again"' || fail 'the list gives other advice'
 succeeds beta mirror return offsite --from=gamma --yes
 says 'data2: the snapshot before-return.killed has its old content'
 
