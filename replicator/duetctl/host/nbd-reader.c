@@ -4,6 +4,7 @@
  * them.
  * Also determines which parts of an export must be copied.
  */
+#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +27,35 @@ enum {
   RETRY_MS = 200,
 };
 
+/* libnbd sends the host of a URI as the server's name, and GnuTLS refuses an
+ * IPv6 address there.  A pre-shared key needs no name.
+ */
+static int
+begin_connection (struct nbd_handle *nbd, const char *uri)
+{
+  const struct addrinfo hints = { .ai_family = AF_INET6,
+                                  .ai_socktype = SOCK_STREAM,
+                                  .ai_flags = AI_NUMERICHOST };
+  struct addrinfo *found = NULL;
+  struct uri parts;
+  int result = -1;
+
+  if (uri_parse (uri, &parts) != NULL)
+    return nbd_aio_connect_uri (nbd, uri);
+  if (!parts.has_tls || parts.psk == NULL || parts.socket != NULL ||
+      strchr (parts.host, ':') == NULL ||
+      getaddrinfo (parts.host, parts.port, &hints, &found) != 0)
+    result = nbd_aio_connect_uri (nbd, uri);
+  else if (nbd_set_tls (nbd, LIBNBD_TLS_REQUIRE) == 0 &&
+           nbd_set_tls_psk_file (nbd, parts.psk) == 0 &&
+           (parts.user == NULL || nbd_set_tls_username (nbd, parts.user) == 0))
+    result = nbd_aio_connect (nbd, found->ai_addr, found->ai_addrlen);
+  if (found != NULL)
+    freeaddrinfo (found);
+  uri_free (&parts);
+  return result;
+}
+
 /* Connects with a short time limit.  If a machine is off, TCP would wait for
  * minutes.  If IS_LAST is false, the caller will try another path.
  */
@@ -35,7 +65,7 @@ connect_with_timeout (struct nbd_handle *nbd, const char *uri, bool is_last)
   uint64_t limit_ms = is_last ? LIMIT_NBD_CONNECT_MS : LIMIT_NBD_PATH_MS;
   uint64_t began_ms = clock_ms (), passed_ms;
 
-  if (nbd_aio_connect_uri (nbd, uri) == -1)
+  if (begin_connection (nbd, uri) == -1)
     return false;
   while (nbd_aio_is_connecting (nbd)) {
     passed_ms = clock_ms () - began_ms;

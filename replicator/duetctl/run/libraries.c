@@ -92,6 +92,9 @@ FORWARD (NBD, int, nbd_add_meta_context, (connection h, const char *name),
          (h, name))
 FORWARD (NBD, int, nbd_aio_command_completed, (connection h, uint64_t cookie),
          (h, cookie))
+FORWARD (NBD, int, nbd_aio_connect,
+         (connection h, const struct sockaddr *addr, socklen_t addrlen),
+         (h, addr, addrlen))
 FORWARD (NBD, int, nbd_aio_connect_unix, (connection h, const char *unixsocket),
          (h, unixsocket))
 FORWARD (NBD, int, nbd_aio_connect_uri, (connection h, const char *uri),
@@ -164,6 +167,11 @@ FORWARD (NBD, int, nbd_set_request_extended_headers,
 #endif
 FORWARD (NBD, int, nbd_set_request_structured_replies,
          (connection h, bool request), (h, request))
+FORWARD (NBD, int, nbd_set_tls, (connection h, int tls), (h, tls))
+FORWARD (NBD, int, nbd_set_tls_psk_file, (connection h, const char *filename),
+         (h, filename))
+FORWARD (NBD, int, nbd_set_tls_username, (connection h, const char *username),
+         (h, username))
 FORWARD (NBD, int, nbd_set_uri_allow_local_file, (connection h, bool allow),
          (h, allow))
 FORWARD_WATCHED (nbd_shutdown, (connection h, uint32_t flags), (h, flags))

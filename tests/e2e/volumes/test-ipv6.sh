@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The daily commands of a pair whose hosts have only IPv6 addresses.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+start_blank_hosts alpha beta
+on_machine alpha ip address add fd00::1/64 dev eth0 nodad
+on_machine beta ip address add fd00::2/64 dev eth0 nodad
+for name in alpha beta; do
+  printf '%s\n' '127.0.0.1 localhost' 'fd00::1 alpha' 'fd00::2 beta' \
+    > "$(root_of $name)/etc/hosts"
+done
+succeeds alpha setup root@beta --yes
+on_machine alpha grep '^node=beta fd00::2$' /etc/duet/pair.conf
+succeeds alpha create vm1 8M
+does alpha vm1 'write -P 1 0 1M'
+succeeds alpha snapshot create monday vm1
+does alpha vm1 'write -P 2 0 1M'
+succeeds beta backup monday /root/monday.qcow2 vm1
+on_machine beta qemu-io -r -c 'read -P 1 0 1M' /root/monday.qcow2
+succeeds alpha snapshot rollback monday vm1
+succeeds alpha create copy --from=snapshot/monday@vm1
+succeeds alpha resize 16M vm1
+succeeds alpha switchover vm1
+succeeds alpha verify vm1
+does beta vm1 'read -P 1 0 1M'
+does beta copy 'read -P 1 0 1M'
+succeeds beta health
