@@ -489,6 +489,22 @@ changed_files (json_t *files)
   return changed;
 }
 
+/* The files that change get their mode when they are written. */
+static bool
+can_services_read (const struct volume_conf *pair, const json_t *changed)
+{
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  bool good = conf_access_check (pair, changed);
+  bool was_silent = complain_silence (true);
+
+  volumes_list (&volumes);
+  complain_silence (was_silent);
+  for (size_t i = 0; good && i < volumes.count; i++)
+    good = volumes.list[i].conf == NULL ||
+      conf_access_check (volumes.list[i].conf, changed);
+  return good;
+}
+
 json_t *
 survey_host (const json_t *request)
 {
@@ -501,7 +517,7 @@ survey_host (const json_t *request)
                            is_true (request, "etcd_moves") };
   const struct conf_node *node = pair != NULL ? check_host (&wanted) : NULL;
 
-  if (node == NULL)
+  if (node == NULL || !can_services_read (pair, changed))
     return NULL;
   return json_pack (
     "{s:O, s:s, s:b, s:O, s:o}", "proxies", proxies, "node", node->name,
