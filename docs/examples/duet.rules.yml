@@ -12,13 +12,18 @@
 #       static_configs: [{targets: ['client:7181']}]
 #   rule_files: [duet.rules.yml]
 #
+# A cluster needs only one target for each host, as job "duet-cluster":
+#
+#     - job_name: duet-cluster
+#       static_configs: [{targets: ['alpha:17099', 'beta:17099', 'gamma:17099']}]
+#
 # docs/metrics.md describes the metrics, and duetctl(1) the states.  An alert is
 # critical if clients are affected or an operator has to act.
 groups:
   - name: duet
     rules:
       - alert: DuetDown
-        expr: up{job=~"duet|duetproxy"} == 0
+        expr: up{job=~"duet|duetproxy|duet-cluster"} == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -224,6 +229,27 @@ groups:
           description: >-
             The volume stops if a node or the link fails now. Most often the
             space quota of etcd is used up: the node's status has the reason.
+
+  # Each host reports the same problems, so these rules omit the instance.
+  - name: duet-cluster
+    rules:
+      - alert: DuetClusterCritical
+        expr: >-
+          max by (job, kind, subject) (duet_cluster_problem{severity="critical"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.subject }}: {{ $labels.kind }}'
+          description: Run duetctl health on any host.
+
+      - alert: DuetClusterWarning
+        expr: >-
+          max by (job, kind, subject) (duet_cluster_problem{severity="warning"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.subject }}: {{ $labels.kind }}'
+          description: Run duetctl health on any host.
 
   - name: duetproxy
     rules:

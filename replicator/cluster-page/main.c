@@ -63,7 +63,7 @@ static void
 say_health (struct http_answer *answer, int stop)
 {
   json_auto_t *overview = read_overview (answer, stop);
-  const json_t *first = json_array_get (json_object_get (overview, "problems"),
+  const json_t *first = json_array_get (json_object_get (overview, "causes"),
                                         0);
 
   if (first != NULL)

@@ -8,6 +8,8 @@
 #include <string.h>
 
 const struct duetctl_command duetctl_commands[] = {
+  { "health", "", "say whether all hosts and volumes are well", GROUP_DAILY,
+    SCOPE_ANY, "json second", run_health },
   { "status", "[VOLUME]", "show the state of a node, and the reason for it",
     GROUP_DAILY, SCOPE_NODE, "watch json", run_status },
   { "list", "", "show all volumes of this machine, and their problems",

@@ -216,6 +216,7 @@ int help_refuse_command (const char *typed, const char *next);
 
 int run_status (const struct command_line *line);
 int run_events (const struct command_line *line);
+int run_health (const struct command_line *line);
 int run_monitor (const struct command_line *line);
 int run_wait (const struct command_line *line);
 int run_switchover (const struct command_line *line);

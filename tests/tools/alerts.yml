@@ -253,3 +253,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="DuetSnapshotsLost"}', value: 1}
           - {labels: '{alertname="DuetSnapshotsOneCopy"}', value: 1}
+
+  # Two hosts of a cluster report a dead host and a stopped volume.
+  - interval: 15s
+    input_series:
+      - {series: 'duet_cluster_problem{job="duet-cluster",instance="a",severity="warning",kind="node down",subject="gamma"}', values: '1x40'}
+      - {series: 'duet_cluster_problem{job="duet-cluster",instance="b",severity="warning",kind="node down",subject="gamma"}', values: '1x40'}
+      - {series: 'duet_cluster_problem{job="duet-cluster",instance="a",severity="critical",kind="stopped",subject="vm2"}', values: '1x40'}
+      - {series: 'duet_cluster_problem{job="duet-cluster",instance="b",severity="critical",kind="stopped",subject="vm2"}', values: '1x40'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: DuetClusterWarning, exp_alerts: []}
+      - eval_time: 2m
+        alertname: DuetClusterCritical
+        exp_alerts:
+          - exp_labels: {job: duet-cluster, severity: critical, kind: stopped, subject: vm2}
+            exp_annotations: {summary: 'vm2: stopped', description: Run duetctl health on any host.}
+      - eval_time: 6m
+        alertname: DuetClusterWarning
+        exp_alerts:
+          - exp_labels: {job: duet-cluster, severity: warning, kind: node down, subject: gamma}
+            exp_annotations: {summary: 'gamma: node down', description: Run duetctl health on any host.}

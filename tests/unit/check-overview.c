@@ -88,6 +88,8 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
   json_auto_t *overview = overview_build (&(struct overview_sources){
     .pair = pair, .view = view, .monitor = monitor, .volumes = volumes });
 
+  list_foreach (problem, json_object_get (overview, "problems"))
+    json_object_del (problem, "severity");
   expect (json_object_get (overview, "problems"),
           "[{'kind': 'degraded', 'subject': 'new', 'text': 'e'}, {'kind': 'not "
           "verified', 'subject': 'vm', 'text': 'd'}, {'kind': 'nearly full', "

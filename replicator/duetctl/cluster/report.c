@@ -16,6 +16,7 @@
 #include "health/problems.h"
 #include "shutdown.h"
 #include "spares.h"
+#include "version.h"
 
 /* The previous report.  It is in /run, so the wait for a rebuild begins again
  * after a boot.
@@ -187,6 +188,8 @@ report_send (struct cluster *cluster)
   json_auto_t *pools = pool_list (cluster->pair);
 
   json_object_set_new (report, "knows_maintenance", json_true ());
+  json_object_set_new (report, "version", json_string (duet_version));
+  set_number (report, "time_s", (uint64_t) time (NULL));
   if (files_exists (SHUTDOWN_FILE)) {
     json_object_set_new (report, "shutdown", files_load (SHUTDOWN_FILE));
     /* The timers have stopped, so they would not withdraw a solved problem. */
@@ -428,15 +431,21 @@ report_publish (const struct cluster *cluster)
     "{s:o, s:{}, s:{}, s:o, s:[]}", "clock_ms", number_json (clock_ms ()),
     "volumes", "pools", "problems", list_problems (cluster), "monitor");
 
-  object_foreach (key, entry, cluster_volumes (cluster))
+  object_foreach (key, entry, cluster_volumes (cluster)) {
     json_object_set (json_object_get (view, "volumes"), text_at (entry, "name"),
                      best_copy (cluster, key));
+    object_foreach (host, since, entry_hosts (entry))
+      cluster_view_add_node (view, text_at (entry, "name"),
+                             cluster_host_name (cluster, host),
+                             view_copy (cluster, key, host));
+  }
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
     bool is_me = strcmp (id, cluster->me) == 0;
 
     json_object_set (json_object_get (view, "pools"), text_at (host, "name"),
                      json_object_get (report, "pools"));
+    cluster_view_add_system (view, text_at (host, "name"), report);
     if (has_key (report, "monitor"))
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)

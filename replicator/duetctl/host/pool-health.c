@@ -6,7 +6,6 @@
 
 #include "base/clock.h"
 #include "files.h"
-#include "health/problems.h"
 #include "pool.h"
 
 /* Returns NULL if the result is no problem.  A pool of a cluster need not be

@@ -6,6 +6,7 @@
 #ifndef DUET_DUETCTL_POOL_HEALTH_H
 #define DUET_DUETCTL_POOL_HEALTH_H
 
+#include "health/problems.h"
 #include "pool-probe.h"
 
 /* "duetctl pool replace" keeps its progress in this file. */
@@ -13,7 +14,7 @@
   files_text ("%s/pool-%s.replacing", conf_folder (), pool)
 
 /* The subject of a pool's problem.  HOST is its name in pair.conf. */
-#define POOL_SUBJECT(pool, host) files_text ("pool %s on %s", pool, host)
+#define POOL_SUBJECT(pool, host) files_text (PROBLEMS_POOL_SUBJECT, pool, host)
 
 /* Like pool_probe_all, and stores the states.  Returns false after printing an
  * error.

@@ -15,6 +15,7 @@
 #include "status.h"
 #include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
+#include "health/overview.h"
 
 static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
@@ -219,6 +220,23 @@ show_problems (const json_t *list, const json_t *problems)
               format_get_text (problem, "text"));
 }
 
+/* Adds what only the other hosts, or the whole cluster, show. */
+static void
+add_cluster_problems (json_t *problems, json_t *list)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  json_auto_t *view = conf_is_cluster (pair) ? cluster_view_load () : NULL;
+  json_auto_t *overview = view != NULL
+    ? overview_build (&(struct overview_sources){
+        .pair = pair, .view = view, .volumes = list })
+    : NULL;
+
+  list_foreach (one, json_object_get (overview, "problems"))
+    if (!overview_is_current (text_at (one, "kind")))
+      problems_add (problems, text_at (one, "kind"), text_at (one, "subject"),
+                    "%s", text_at (one, "text"));
+}
+
 /* Prints one warning for all volumes that it applies to. */
 static void
 show_exposure_warning (const struct volumes *volumes)
@@ -258,6 +276,7 @@ list_volumes (const char *peer_via, bool json)
   mirror_show_ages ();
   report_show_spares ();
   maintenance_show ();
+  add_cluster_problems (problems, list);
   show_problems (list, problems);
   show_exposure_warning (&volumes);
   return EXIT_OK;

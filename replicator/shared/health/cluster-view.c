@@ -37,7 +37,8 @@ copy_keys (json_t *to, const json_t *from)
 {
   static const char *const keys[] = { "state",     "size_bytes", "used_bytes",
                                       "served_by", "holder",     "healthy",
-                                      "problem",   "problems",   "serving" };
+                                      "problem",   "problems",   "serving",
+                                      "available" };
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
     json_object_set (to, keys[i], json_object_get (from, keys[i]));
@@ -48,6 +49,37 @@ cluster_view_copy_keys (json_t *to, const json_t *from)
 {
   copy_keys (to, from);
   json_object_set_new (to, "reported_s", json_integer (time (NULL)));
+}
+
+void
+cluster_view_add_node (json_t *view, const char *volume, const char *host,
+                       const json_t *report)
+{
+  if (report == NULL)
+    return;
+  json_t *nodes = child_at (child_at (view, "nodes", json_object ()), volume,
+                            json_object ());
+  json_t *node = child_at (nodes, host, json_object ());
+
+  copy_keys (node, report);
+  json_object_set (node, "bytes", json_object_get (report, "bytes"));
+}
+
+void
+cluster_view_add_system (json_t *view, const char *host, const json_t *report)
+{
+  if (report == NULL)
+    return;
+  json_t *system = json_pack (
+    "{s:s}", "version",
+    has_key (report, "version") ? text_at (report, "version") : "0.7 or older");
+
+  if (has_key (report, "time_s"))
+    json_object_set_new (
+      system, "clock_offset_s",
+      json_integer ((json_int_t) number_at (report, "time_s") - time (NULL)));
+  json_object_set_new (child_at (view, "systems", json_object ()), host,
+                       system);
 }
 
 /* -------------------------------------------------- volumes of other hosts */

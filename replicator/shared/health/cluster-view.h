@@ -5,6 +5,8 @@
  *
  *   clock_ms         when it was saved
  *   volumes          by name: the state of the node that serves
+ *   nodes            by volume and host: the state of each node
+ *   systems          by host: its "version", and its "clock_offset_s"
  *   hosts            as "duetctl host --json" prints them
  *   jobs             the moves, rebuilds and resyncs, as in overview.h
  *   pools            by host and pool: the result of pool_measure
@@ -35,6 +37,11 @@ void cluster_view_complete (json_t *list, const struct volumes *volumes);
 json_t *cluster_view_list (int stop, char error[CONF_ERROR]);
 /* Copies the part of such an entry that other hosts show, and adds the time. */
 void cluster_view_copy_keys (json_t *to, const json_t *from);
+/* Add the REPORT of a node, or of a host, to VIEW.  REPORT may be NULL. */
+void cluster_view_add_node (json_t *view, const char *volume, const char *host,
+                            const json_t *report);
+void cluster_view_add_system (json_t *view, const char *host,
+                              const json_t *report);
 /* Adds the problems of VIEW.  It is a problem too if VIEW is NULL. */
 void cluster_view_add_problems (json_t *problems, const json_t *view);
 /* Adds the problems in MORE.  If HOST is not NULL, their texts name it. */

@@ -5,6 +5,8 @@
 #include "list-metrics.h"
 
 #include "base/json-lists.h"
+#include "problems.h"
+#include "verdict.h"
 
 void
 list_metrics_of_volumes (struct metrics *m, const json_t *list)
@@ -66,6 +68,12 @@ put_hosts (struct metrics *m, const json_t *hosts)
                   "Size of a pool on a host.");
   put_pools (m, hosts, "total_bytes");
   put_pool_states (m, hosts);
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_rebuild_fits",
+                  "1 if the other hosts have room for the copies of a host.");
+  list_foreach (host, hosts)
+    if (json_is_boolean (json_object_get (host, "rebuild_fits")))
+      metrics_number (m, is_true (host, "rebuild_fits"), "host",
+                      text_at (host, "host"), NULL);
 }
 
 static void
@@ -91,6 +99,28 @@ put_jobs (struct metrics *m, const json_t *jobs, const char *key)
                     "kind", text_at (job, "kind"), NULL);
 }
 
+static void
+put_verdict (struct metrics *m, const json_t *overview)
+{
+  const json_t *causes = json_object_get (overview, "causes");
+
+  metrics_gauge (m, "duet_cluster_health", "The exit status of duetctl health.",
+                 verdict_status (causes));
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_problem",
+                  "1 for each problem that duetctl health shows.");
+  list_foreach (one, causes)
+    metrics_number (m, 1, "severity", text_at (one, "severity"), "kind",
+                    text_at (one, "kind"), "subject", text_at (one, "subject"),
+                    NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_volume_stopped",
+                  "1 if no node serves the volume.");
+  list_foreach (one, json_object_get (overview, "volumes"))
+    metrics_number (
+      m,
+      problems_find (causes, PROBLEM_STOPPED, text_at (one, "volume")) != NULL,
+      "name", text_at (one, "volume"), NULL);
+}
+
 void
 list_metrics_of_cluster (struct metrics *m, const json_t *overview)
 {
@@ -99,6 +129,7 @@ list_metrics_of_cluster (struct metrics *m, const json_t *overview)
   metrics_gauge (m, "duet_cluster_problems",
                  "Problems of all hosts and volumes.",
                  json_array_size (json_object_get (overview, "problems")));
+  put_verdict (m, overview);
   put_hosts (m, json_object_get (overview, "hosts"));
   put_etcd (m, json_object_get (overview, "etcd"));
   metrics_family (m, METRICS_GAUGE, "duet_cluster_job_done_bytes",

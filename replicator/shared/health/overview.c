@@ -12,6 +12,7 @@
 #include "net/probe.h"
 #include "net/time-limits.h"
 #include "problems.h"
+#include "verdict.h"
 
 /* -------------------------------------------------------------------- hosts */
 
@@ -22,7 +23,7 @@ find_host (const json_t *view, const char *name)
   size_t length = strcspn (name, ".");
 
   list_foreach (host, json_object_get (view, "hosts"))
-    if (strlen (text_at (host, "host")) == length &&
+    if (strcspn (text_at (host, "host"), ".") == length &&
         strncasecmp (text_at (host, "host"), name, length) == 0)
       return host;
   return NULL;
@@ -46,13 +47,20 @@ describe_host (const struct overview_sources *sources,
     else
       problems_advise (
         problems, PROBLEM_DOWN, name,
-        ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name }),
+        conf_is_cluster (sources->pair)
+          ? ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name })
+          : ADVISE ({ ADVICE_START_HOST, name }),
         "this host does not answer.  Check its network");
   }
-  return json_pack ("{s:s, s:o, s:s, s:O?, s:o}", "host", name, "addresses",
-                    list_split (node->address), "state", state, "copies",
-                    json_object_get (saved, "copies"), "pools",
-                    pools != NULL ? json_incref (pools) : json_object ());
+  json_t *host = json_pack (
+    "{s:s, s:o, s:s, s:O?, s:o}", "host", name, "addresses",
+    list_split (node->address), "state", state, "copies",
+    json_object_get (saved, "copies"), "pools",
+    pools != NULL ? json_incref (pools) : json_object ());
+
+  json_object_update (
+    host, json_object_get (json_object_get (sources->view, "systems"), name));
+  return host;
 }
 
 /* A closed port also shows that its host runs.  Each firewall allows this one.
@@ -107,22 +115,82 @@ add_volume_problems (json_t *problems, const json_t *volume)
                   text_at (volume, "problem"));
 }
 
-/* The result of a monitor can be a minute old.  So this omits the kinds for
- * which the overview has newer sources.
+/* A node that does not run on another host is the cause of what VOLUME shows
+ * here.  If VOLUME shows no problem, such a report is outdated.
  */
+static void
+add_other_nodes (json_t *problems, const json_t *volume, const json_t *view,
+                 const json_t *hosts)
+{
+  const char *name = text_at (volume, "volume");
+  const json_t *nodes = json_object_get (json_object_get (view, "nodes"), name);
+
+  if (is_true (volume, "healthy"))
+    return;
+  list_foreach (host, hosts) {
+    const json_t *node = json_object_get (nodes, text_at (host, "host"));
+    const json_t *down = problems_find (json_object_get (node, "problems"),
+                                        PROBLEM_DOWN, NULL);
+
+    if (down != NULL && !is_true (host, "this") &&
+        !text_is (host, "state", "away"))
+      problems_add (problems, PROBLEM_DOWN, name, "%s reports: %s",
+                    text_at (host, "host"), text_at (down, "text"));
+  }
+}
+
+bool
+overview_is_current (const char *kind)
+{
+  static const char *const kinds[] = { PROBLEM_DOWN,     PROBLEM_DEGRADED,
+                                       PROBLEM_ETCD,     PROBLEM_DIVERGED,
+                                       PROBLEM_ONE_COPY, NULL };
+
+  for (size_t i = 0; kinds[i] != NULL; i++)
+    if (strcmp (kind, kinds[i]) == 0)
+      return true;
+  return false;
+}
+
+/* The result of a monitor can be a minute old. */
 static void
 add_monitor_problems (json_t *problems, const json_t *found)
 {
   list_foreach (one, found)
-    if (!text_is (one, "kind", PROBLEM_DOWN) &&
-        !text_is (one, "kind", PROBLEM_DEGRADED) &&
-        !text_is (one, "kind", PROBLEM_ETCD))
+    if (!overview_is_current (text_at (one, "kind")))
       problems_advise (problems, text_at (one, "kind"),
                        text_at (one, "subject"), problems_get_advice (one),
                        "%s", text_at (one, "text"));
 }
 
 /* ---------------------------------------------------------------- the whole */
+
+/* Returns false if there is no memory. */
+static bool
+add_verdict (json_t *overview, const json_t *nodes)
+{
+  json_t *problems = json_object_get (overview, "problems");
+  struct health_view view;
+
+  if (overview == NULL || !health_view_parse (&view, overview, nodes))
+    return false;
+  verdict_judge (&view, problems);
+  list_foreach (host, json_object_get (overview, "hosts")) {
+    enum fact fits = verdict_can_rebuild (&view, host_i);
+
+    json_object_set_new (
+      host, "rebuild_fits",
+      fits == FACT_UNKNOWN ? json_null () : json_boolean (fits == FACT_YES));
+  }
+  json_object_update_new (
+    overview,
+    json_pack ("{s:s, s:o, s:o}", "status",
+               verdict_severity_name (verdict_status (problems)), "causes",
+               verdict_list_causes (problems), "notes",
+               verdict_list_notes (&view)));
+  free (view.volumes);
+  return true;
+}
 
 json_t *
 overview_build (const struct overview_sources *sources)
@@ -131,21 +199,31 @@ overview_build (const struct overview_sources *sources)
   json_t *problems = json_array (), *hosts = json_array ();
   json_t *jobs = json_object_get (sources->view, "jobs");
   char here[CONF_HOST] = "";
+  int me = conf_this_node (pair, here);
 
-  conf_this_node (pair, here);
   for (int i = 0; i < pair->node_count; i++)
     json_array_append_new (hosts,
                            describe_host (sources, &pair->nodes[i], problems));
+  if (me != -1)
+    json_object_set_new (json_array_get (hosts, (size_t) me), "this",
+                         json_true ());
   cluster_view_add_problems (problems, sources->view);
-  list_foreach (volume, sources->volumes)
+  list_foreach (volume, sources->volumes) {
     add_volume_problems (problems, volume);
+    add_other_nodes (problems, volume, sources->view, hosts);
+  }
   add_monitor_problems (problems, sources->monitor);
   add_monitor_problems (problems, json_object_get (sources->view, "monitor"));
-  return json_pack ("{s:o, s:o, s:o, s:O?, s:o, s:O?}", "host",
-                    text_json (here), "problems", problems, "hosts", hosts,
-                    "etcd", sources->etcd, "jobs",
-                    jobs != NULL ? json_incref (jobs) : json_array (),
-                    "volumes", sources->volumes);
+  json_auto_t *overview = json_pack (
+    "{s:o, s:b, s:o, s:o, s:O?, s:o, s:O?}", "host", text_json (here),
+    "cluster", conf_is_cluster (pair), "problems", problems, "hosts", hosts,
+    "etcd", sources->etcd, "jobs",
+    jobs != NULL ? json_incref (jobs) : json_array (), "volumes",
+    sources->volumes);
+
+  return add_verdict (overview, json_object_get (sources->view, "nodes"))
+    ? json_incref (overview)
+    : NULL;
 }
 
 struct volume_conf *

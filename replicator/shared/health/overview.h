@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * overview.h: the state of a whole cluster as one host sees it, for the page
- * and the metrics of duet-status.  It has these keys:
+ * overview.h: the state of a whole pair or cluster as one host sees it, for
+ * "duetctl health", the list, and the page and the metrics of duet-status.  It
+ * has these keys:
  *
  *   host      the name of this host
- *   problems  all that needs attention, as in problems.h
- *   hosts     for each one: "host", "addresses", "copies", "pools", and the
- *             "state" up, leaving, away or unknown
+ *   cluster   false for a pair
+ *   status    the worst severity, or "ok"
+ *   problems  all that needs attention, after verdict_judge
+ *   causes    the result of verdict_list_causes
+ *   notes     the result of verdict_list_notes
+ *   hosts     for each one: "host", "addresses", "copies", "pools",
+ *             "rebuild_fits", and the "state" up, leaving, away or unknown.  If
+ *             they apply, also "this", "version" and "clock_offset_s"
  *   etcd      "writable", and "members", each with its "host", and the "state"
  *             up, unreachable or "no quorum".  null: it was not tested lately
  *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";
@@ -33,7 +39,11 @@ struct overview_sources {
   json_t *volumes;       /* from cluster_view_list */
 };
 
-/* Returns the overview.  Asks nobody. */
+/* Do the nodes and hosts show problems of KIND at once?  The overview then
+ * ignores what a monitor has found.
+ */
+bool overview_is_current (const char *kind);
+/* Returns the overview, or NULL if there is no memory.  Asks nobody. */
 json_t *overview_build (const struct overview_sources *sources);
 /* Reads the sources, and calls overview_build.  Takes up to some seconds, or
  * less if STOP becomes readable.  Returns NULL with a message in ERROR.

@@ -90,6 +90,60 @@ problems_reason (const json_t *status)
   return reason_of_text (text_at (status, is_refusal ? "error" : "reason"));
 }
 
+/* With etcd, a node without its peer soon takes over for these reasons. */
+static bool
+can_take_over (const json_t *status)
+{
+  const json_t *arbiter = json_object_get (status, "arbiter");
+
+  switch (problems_reason (status)) {
+  case REASON_LINK_LOST:
+  case REASON_PEER_SILENT:
+  case REASON_PEER_STOPPED:
+  case REASON_PEER_ENDED_LINK:
+  case REASON_PEER_FAILED:
+  case REASON_PEER_STALLS:
+  case REASON_ETCD_TOOK_OVER:
+  case REASON_ETCD_LEASE_WAITS:
+  case REASON_ETCD_ATTEMPT:
+    return is_true (arbiter, "reached") &&
+      string_at (arbiter, "reason") == NULL;
+  default: return false;
+  }
+}
+
+/* Without etcd, such a node waits until a client comes. */
+static bool
+awaits_client (const json_t *status)
+{
+  const char *reason = text_at (status, "reason");
+
+  return strstr (reason, reason_text (REASON_SERVE_PROXY)) != NULL ||
+    strstr (reason, reason_text (REASON_SERVE_HOLDER)) != NULL ||
+    strstr (reason, reason_text (REASON_SERVE_ANY)) != NULL;
+}
+
+static bool
+is_member (const json_t *node)
+{
+  const char *state = text_at (node, "state");
+
+  return is_true (node, "serving") || strcmp (state, "primary") == 0 ||
+    strcmp (state, "solo") == 0 || strcmp (state, "backup") == 0;
+}
+
+bool
+problems_is_available (const json_t *status)
+{
+  const json_t *peer = json_object_get (status, "peer");
+
+  if (problems_reason (status) == REASON_ROLLBACK_INTERRUPTED)
+    return false;
+  return is_member (status) ||
+    (is_true (peer, "connected") && is_member (peer)) ||
+    can_take_over (status) || awaits_client (status);
+}
+
 /* A stall makes a node unhealthy, but is a problem of its own kind. */
 static bool
 is_unhealthy (const json_t *status)

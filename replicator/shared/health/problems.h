@@ -16,10 +16,14 @@
 #define DUET_PROBLEMS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "advice.h"
 #include "base/problem-kinds.h"
 #include "format/reasons.h"
+
+/* The subject of a pool's problem, from the names of the pool and its host. */
+#define PROBLEMS_POOL_SUBJECT "pool %s on %s"
 
 /* Adds a problem, unless PROBLEMS has one of this KIND and SUBJECT.  Its text
  * ends with ADVICE, which may be NULL, and is freed.
@@ -51,6 +55,8 @@ json_t *problems_of_status (const json_t *status);
 /* Returns a new list from that file, or NULL if it is missing or outdated. */
 json_t *problems_of_monitor (void);
 
+/* Would a client be served now, by the node with STATUS or by its peer? */
+bool problems_is_available (const json_t *status);
 /* Returns the reason in a node's STATUS, or in its refusal of a request. */
 enum reason problems_reason (const json_t *status);
 

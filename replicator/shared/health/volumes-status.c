@@ -184,7 +184,7 @@ volume_json (const struct query *query, const json_t *status)
     state = text_at (status, "state");
   json_t *entry = json_pack (
     "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
-    " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b}",
+    " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b, s:b}",
     "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
@@ -198,7 +198,7 @@ volume_json (const struct query *query, const json_t *status)
     "peer_is_blank", reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
     json_object_get (status, "peer"), "compared",
     json_object_get (status, "compared"), "serving",
-    is_true (status, "serving"));
+    is_true (status, "serving"), "available", problems_is_available (status));
 
   return with_placement (entry, volume->conf, status);
 }

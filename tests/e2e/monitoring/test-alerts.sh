@@ -48,6 +48,8 @@ start_proxy "$(http_of proxy)"
   http_get proxy metrics
 } | sed -n 's/^\([a-z_]*\)[ {].*/\1/p' | sort -u > "$dir/there"
 documented duet | grep '^duet_\(arbiter\|lease\|mirror\|path\)_' >> "$dir/there"
+# test-health reads this one from a cluster.
+echo duet_cluster_problem >> "$dir/there"
 {
   sed 's/#.*//' "$rules"
   jq -r '.panels[].targets[]?.expr, .annotations.list[].expr,

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * health-view.c: parses the overview and the reports of nodes.
+ */
+#include "health-view.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#include "base/json-lists.h"
+
+static void
+parse_host (struct health_host *host, const json_t *json)
+{
+  const json_t *offset = json_object_get (json, "clock_offset_s");
+
+  *host = (struct health_host){
+    .name = text_at (json, "host"),
+    .version = string_at (json, "version"),
+    .is_up = text_is (json, "state", "away") ? FACT_NO
+      : text_is (json, "state", "unknown")   ? FACT_UNKNOWN
+                                             : FACT_YES,
+    .has_clock = json_is_integer (offset),
+    .clock_offset_s = json_integer_value (offset),
+  };
+  object_foreach (name, pool, json_object_get (json, "pools"))
+    if (host->pool_count < HEALTH_POOLS && number_at (pool, "total_bytes") > 0)
+      host->pools[host->pool_count++] = (struct health_pool){
+        name, number_at (pool, "free_bytes"), number_at (pool, "total_bytes")
+      };
+}
+
+/* NODE is an entry of the list of volumes, or the reported part of one. */
+static enum fact
+parse_node (const json_t *node)
+{
+  if (has_key (node, "available"))
+    return is_true (node, "available") ? FACT_YES : FACT_NO;
+  /* A host with an older release reports only the state. */
+  if (node != NULL &&
+      (string_at (node, "state") == NULL || text_is (node, "state", "failed")))
+    return FACT_NO;
+  return FACT_UNKNOWN;
+}
+
+/* Each host of a pair has a copy.  Only one of two names may have a domain. */
+static bool
+has_copy (const json_t *entry, const char *host)
+{
+  size_t length = strcspn (host, ".");
+
+  list_foreach (one, json_object_get (entry, "placement"))
+    if (strcspn (json_string_value (one), ".") == length &&
+        strncasecmp (json_string_value (one), host, length) == 0)
+      return true;
+  return !has_key (entry, "placement") && !text_is (entry, "state", "client");
+}
+
+static void
+parse_volume (const struct health_view *view, struct health_volume *volume,
+              const json_t *entry, const json_t *nodes, size_t me)
+{
+  const json_t *first = json_array_get (json_object_get (entry, "problems"), 0);
+
+  *volume = (struct health_volume){
+    .name = text_at (entry, "volume"),
+    .pool = text_at (entry, "pool"),
+    .problem = string_at (first, "text"),
+    .bytes = number_at (entry, "used_bytes"),
+  };
+  for (size_t i = 0; i < view->host_count; i++) {
+    const json_t *node = json_object_get (nodes, view->hosts[i].name);
+
+    if (volume->copy_count == CONF_NODES ||
+        !has_copy (entry, view->hosts[i].name))
+      continue;
+    if (number_at (node, "bytes") > volume->bytes)
+      volume->bytes = number_at (node, "bytes");
+    volume->copies[volume->copy_count++] = (struct health_copy){
+      .host = i, .is_available = parse_node (i == me ? entry : node)
+    };
+  }
+}
+
+bool
+health_view_parse (struct health_view *view, const json_t *overview,
+                   const json_t *nodes)
+{
+  const json_t *volumes = json_object_get (overview, "volumes");
+  size_t me = CONF_HOSTS;
+
+  *view = (struct health_view){
+    .is_cluster = is_true (overview, "cluster"),
+    .volumes = calloc (json_array_size (volumes) + 1, sizeof *view->volumes),
+  };
+  if (view->volumes == NULL)
+    return false;
+  list_foreach (host, json_object_get (overview, "hosts")) {
+    if (host_i >= CONF_HOSTS)
+      continue;
+    me = is_true (host, "this") ? host_i : me;
+    parse_host (&view->hosts[view->host_count++], host);
+  }
+  list_foreach (entry, volumes)
+    parse_volume (view, &view->volumes[view->volume_count++], entry,
+                  json_object_get (nodes, text_at (entry, "volume")), me);
+  return true;
+}

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * health-view.h: the facts from which the verdict is made.  A pair is the same
+ * view with two hosts.  The texts belong to the JSON values that were parsed.
+ */
+#ifndef DUET_HEALTH_VIEW_H
+#define DUET_HEALTH_VIEW_H
+
+#include <jansson.h>
+
+#include "conf/conf.h"
+
+enum { HEALTH_POOLS = 32 };
+
+enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
+
+struct health_pool {
+  const char *name;
+  uint64_t free_bytes, total_bytes;
+};
+
+struct health_host {
+  const char *name;
+  const char *version; /* NULL: unknown */
+  enum fact is_up;
+  bool has_clock;
+  int64_t clock_offset_s; /* from the clock of this host */
+  /* The pools whose size is known. */
+  struct health_pool pools[HEALTH_POOLS];
+  size_t pool_count;
+};
+
+struct health_copy {
+  size_t host; /* an index of the hosts */
+  /* Would a client be served, as far as the node of this copy knows? */
+  enum fact is_available;
+};
+
+struct health_volume {
+  const char *name, *pool;
+  /* Its first problem.  NULL: it has none, or only one that is expected. */
+  const char *problem;
+  uint64_t bytes; /* of one copy, with the snapshots */
+  struct health_copy copies[CONF_NODES];
+  size_t copy_count;
+};
+
+struct health_view {
+  bool is_cluster;
+  struct health_host hosts[CONF_HOSTS];
+  size_t host_count;
+  struct health_volume *volumes;
+  size_t volume_count;
+};
+
+/* OVERVIEW is described in overview.h, and NODES in cluster-view.h.  Returns
+ * false if there is no memory.  Otherwise the caller frees view->volumes.
+ */
+bool health_view_parse (struct health_view *view, const json_t *overview,
+                        const json_t *nodes);
+
+#endif /* DUET_HEALTH_VIEW_H */

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * verdict.c: finds stopped volumes and wrong clocks, and names each cause once.
+ */
+#include "verdict.h"
+
+#include "base/json-lists.h"
+#include "problems.h"
+
+static const enum severity worst_first[] = { SEVERITY_CRITICAL,
+                                             SEVERITY_WARNING,
+                                             SEVERITY_UNKNOWN };
+
+#define COUNT(array) (sizeof (array) / sizeof (array)[0])
+
+static bool
+is_among (const char *kind, const char *const *kinds)
+{
+  while (*kinds != NULL && strcmp (*kinds, kind) != 0)
+    kinds++;
+  return *kinds != NULL;
+}
+
+#define IS_AMONG(kind, ...) \
+  is_among (kind, (const char *const[]){ __VA_ARGS__, NULL })
+
+const char *
+verdict_severity_name (enum severity severity)
+{
+  static const char *const names[] = { "ok", "warning", "critical", "unknown" };
+
+  return names[severity];
+}
+
+/* A problem is critical if it affects clients now, or if data is damaged. */
+enum severity
+verdict_severity_of (const char *kind)
+{
+  if (IS_AMONG (kind, PROBLEM_STOPPED, PROBLEM_STALLED, PROBLEM_CLIENTS,
+                PROBLEM_DIVERGED, PROBLEM_DIFFERENT, PROBLEM_UNREADABLE,
+                PROBLEM_FILES))
+    return SEVERITY_CRITICAL;
+  return IS_AMONG (kind, PROBLEM_UNKNOWN) ? SEVERITY_UNKNOWN : SEVERITY_WARNING;
+}
+
+/* ------------------------------------------------------------- new problems */
+
+/* A node that reaches its peer knows more than a test of the peer's host. */
+static bool
+has_stopped (const struct health_view *view, const struct health_volume *volume)
+{
+  for (size_t i = 0; i < volume->copy_count; i++)
+    if (view->hosts[volume->copies[i].host].is_up != FACT_NO &&
+        volume->copies[i].is_available != FACT_NO)
+      return false;
+  return volume->copy_count > 0 && volume->problem != NULL;
+}
+
+static bool
+has_clock (const struct health_host *host)
+{
+  return host->has_clock && host->is_up == FACT_YES;
+}
+
+/* Returns the host with the median of the clocks, which is the same from each
+ * host.  Returns NULL if no clock is known.
+ */
+static const struct health_host *
+find_median (const struct health_view *view)
+{
+  const struct health_host *sorted[CONF_HOSTS];
+  size_t count = 0;
+
+  for (size_t i = 0; i < view->host_count; i++) {
+    const struct health_host *host = &view->hosts[i];
+
+    if (!has_clock (host))
+      continue;
+    size_t at = count++;
+
+    for (; at > 0 && sorted[at - 1]->clock_offset_s > host->clock_offset_s;
+         at--)
+      sorted[at] = sorted[at - 1];
+    sorted[at] = host;
+  }
+  return count > 0 ? sorted[(count - 1) / 2] : NULL;
+}
+
+static void
+check_clocks (const struct health_view *view, json_t *problems)
+{
+  const struct health_host *median = find_median (view);
+
+  for (size_t i = 0; median != NULL && i < view->host_count; i++) {
+    const struct health_host *host = &view->hosts[i];
+    int64_t ahead_s = host->clock_offset_s - median->clock_offset_s;
+
+    if (has_clock (host) && imaxabs (ahead_s) > VERDICT_SKEW_S)
+      problems_add (problems, PROBLEM_CLOCK, host->name,
+                    "its clock is %jd minutes %s that of %s.  Check the time "
+                    "server on both: timedatectl",
+                    (imaxabs (ahead_s) + 30) / 60,
+                    ahead_s > 0 ? "ahead of" : "behind", median->name);
+  }
+}
+
+/* ------------------------------------------------------------------- causes */
+
+static const struct health_volume *
+find_volume (const struct health_view *view, const char *name)
+{
+  for (size_t i = 0; i < view->volume_count; i++)
+    if (strcmp (view->volumes[i].name, name) == 0)
+      return &view->volumes[i];
+  return NULL;
+}
+
+/* Returns the problem of the host or the pool that has COPY, or NULL. */
+static const json_t *
+explain_copy (const struct health_view *view, const json_t *problems,
+              const struct health_volume *volume,
+              const struct health_copy *copy)
+{
+  const struct health_host *host = &view->hosts[copy->host];
+  json_auto_t *pool = json_sprintf (PROBLEMS_POOL_SUBJECT, volume->pool,
+                                    host->name);
+
+  if (host->is_up == FACT_NO)
+    return problems_find (problems, PROBLEM_DOWN, host->name);
+  if (pool == NULL)
+    return NULL;
+  const json_t *failure = problems_find (problems, PROBLEM_POOL,
+                                         json_string_value (pool));
+
+  return failure != NULL
+    ? failure
+    : problems_find (problems, PROBLEM_UNFINISHED, json_string_value (pool));
+}
+
+/* Why does VOLUME have a problem of KIND, which means that it lacks a copy? */
+static const json_t *
+explain_lack (const struct health_view *view, const json_t *problems,
+              const struct health_volume *volume, const char *kind)
+{
+  const json_t *cause = problems_find (problems, PROBLEM_STOPPED, volume->name);
+
+  for (size_t i = 0; cause == NULL && i < volume->copy_count; i++)
+    cause = explain_copy (view, problems, volume, &volume->copies[i]);
+  if (cause == NULL && strcmp (kind, PROBLEM_DOWN) != 0)
+    cause = problems_find (problems, PROBLEM_DOWN, volume->name);
+  return cause;
+}
+
+static const json_t *
+find_cause (const struct health_view *view, const json_t *problems,
+            const json_t *problem)
+{
+  const char *kind = text_at (problem, "kind");
+  const char *subject = text_at (problem, "subject");
+  const struct health_volume *volume = find_volume (view, subject);
+
+  if (volume != NULL &&
+      IS_AMONG (kind, PROBLEM_DEGRADED, PROBLEM_DOWN, PROBLEM_ONE_COPY))
+    return explain_lack (view, problems, volume, kind);
+  if (!IS_AMONG (kind, PROBLEM_ETCD))
+    return NULL;
+  return volume != NULL ? problems_find (problems, PROBLEM_ETCD, "cluster")
+                        : problems_find (problems, PROBLEM_DOWN, subject);
+}
+
+void
+verdict_judge (const struct health_view *view, json_t *problems)
+{
+  for (size_t i = 0; i < view->volume_count; i++)
+    if (has_stopped (view, &view->volumes[i]))
+      problems_add (problems, PROBLEM_STOPPED, view->volumes[i].name,
+                    "no node serves it (%s).  See \"No node serves\" in "
+                    "docs/recovery.md",
+                    view->volumes[i].problem);
+  check_clocks (view, problems);
+  list_foreach (problem, problems) {
+    const json_t *cause = find_cause (view, problems, problem);
+
+    json_object_set_new (problem, "severity",
+                         json_string (verdict_severity_name (
+                           verdict_severity_of (text_at (problem, "kind")))));
+    /* A volume may have the name of a host. */
+    if (cause != NULL && cause != problem)
+      json_object_set_new (problem, "cause",
+                           json_pack ("{s:s, s:s}", "kind",
+                                      text_at (cause, "kind"), "subject",
+                                      text_at (cause, "subject")));
+  }
+}
+
+/* ---------------------------------------------------------------- the whole */
+
+static void
+add_affected (json_t *cause, const json_t *problem)
+{
+  json_t *affected = json_object_get (cause, "affects");
+  const char *subject = text_at (problem, "subject");
+
+  if (!text_is (cause, "subject", subject) &&
+      !list_has_text (affected, subject))
+    json_array_append_new (affected, json_string (subject));
+}
+
+/* A dead witness or cable gives each volume a problem with the same text. */
+static json_t *
+find_twin (const json_t *causes, const json_t *problem)
+{
+  const char *kind = text_at (problem, "kind");
+
+  list_foreach (cause, causes)
+    if (IS_AMONG (kind, PROBLEM_ETCD, PROBLEM_PATH, PROBLEM_MTU) &&
+        text_is (cause, "kind", kind) &&
+        text_is (cause, "text", text_at (problem, "text")))
+      return cause;
+  return NULL;
+}
+
+static void
+add_cause (json_t *causes, const json_t *problem)
+{
+  json_t *twin = find_twin (causes, problem);
+
+  if (twin != NULL) {
+    add_affected (twin, problem);
+    return;
+  }
+  json_t *cause = json_deep_copy (problem);
+
+  json_object_set_new (cause, "affects", json_array ());
+  json_array_append_new (causes, cause);
+}
+
+json_t *
+verdict_list_causes (const json_t *problems)
+{
+  json_t *causes = json_array ();
+
+  for (size_t i = 0; i < COUNT (worst_first); i++)
+    list_foreach (problem, problems)
+      if (!has_key (problem, "cause") &&
+          verdict_severity_of (text_at (problem, "kind")) == worst_first[i])
+        add_cause (causes, problem);
+  list_foreach (problem, problems) {
+    const json_t *wanted = json_object_get (problem, "cause");
+
+    list_foreach (cause, wanted != NULL ? causes : NULL)
+      if (text_is (cause, "kind", text_at (wanted, "kind")) &&
+          text_is (cause, "subject", text_at (wanted, "subject")))
+        add_affected (cause, problem);
+  }
+  return causes;
+}
+
+enum severity
+verdict_status (const json_t *problems)
+{
+  for (size_t i = 0; i < COUNT (worst_first); i++)
+    list_foreach (problem, problems)
+      if (verdict_severity_of (text_at (problem, "kind")) == worst_first[i])
+        return worst_first[i];
+  return SEVERITY_OK;
+}

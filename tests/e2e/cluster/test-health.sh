@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Each host of a pair, and then of a cluster, gives the same verdict.  A dead
+# host is one problem, and a volume that has stopped is one of its own.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+# has_verdict HOST STATUS PROBLEMS
+has_verdict ()
+{
+  local status=0
+  duetctl_at "$1" health --json || status=$?
+  [ $status = "$2" ] && [ "$3" = "$(jq -r '[.problems[] | .kind + " " +
+    ([.subject] + .affects | join("+"))] | sort | join("; ")' "$dir/says")" ]
+}
+
+# verdict_is STATUS PROBLEMS HOST...
+verdict_is ()
+{
+  local name
+  for name in "${@:3}"; do
+    wait_for 20 "has_verdict $name $1 '$2' || ! sleep 1" ||
+      fail "$name: $(cat "$dir/says")"
+  done
+  on_machine "$3" duetctl health || true
+}
+
+# monitor_with HOST SETTING
+monitor_with ()
+{
+  on_machine "$1" sh -ec "echo $2 > /etc/duet/monitor.rc; duetctl monitor"
+}
+
+start_blank_hosts alpha beta gamma
+succeeds alpha setup root@beta --yes
+for name in vm1 vm2; do
+  succeeds alpha create $name 8M
+done
+does alpha vm1 'write -P 1 0 1M'
+
+echo 'A pair'
+verdict_is 0 '' alpha beta
+succeeds beta health
+[ "$(wc -l < "$dir/says")" = 1 ] || fail "$(cat "$dir/says")"
+said '^OK: 2 volumes on 2 hosts'
+on_machine beta sh -c 'echo wrong > /etc/duet/monitor.rc'
+verdict_is 1 'configuration error monitor.rc' alpha beta
+on_machine beta rm /etc/duet/monitor.rc
+on_machine beta systemctl stop duet@vm1
+verdict_is 1 'node down vm1' alpha beta
+on_machine alpha systemctl stop duet@vm1
+verdict_is 2 'stopped vm1' alpha beta
+for name in alpha beta; do
+  on_machine $name systemctl start duet@vm1
+done
+verdict_is 0 '' alpha
+
+echo 'A host that cannot be asked'
+on_machine beta systemctl stop ssh
+verdict_is 3 'unknown beta' alpha
+on_machine beta systemctl start ssh
+
+echo 'The idle volume of a dead host has not stopped'
+cut_power beta
+verdict_is 1 'node down beta+vm1+vm2' alpha
+give_power beta
+verdict_is 0 '' alpha
+
+echo 'A cluster'
+succeeds alpha host add root@gamma --yes
+succeeds alpha create vm3 8M --to=alpha,gamma
+verdict_is 0 '' alpha beta gamma
+monitor_with gamma wrong
+verdict_is 1 'configuration error monitor.rc' alpha beta gamma
+lists alpha '^warning: monitor.rc: gamma reports'
+monitor_with gamma ''
+
+cut_power beta
+verdict_is 1 'node down beta+vm1+vm2' alpha gamma
+does gamma vm1 'read -P 1 0 1M'
+does gamma vm2 'read -P 0 0 1M'
+cut_power gamma
+verdict_is 2 'etcd down cluster+vm1+vm2+vm3; node down beta+vm1+vm2; node down gamma; stopped vm3' alpha
+on_machine alpha curl -s 127.0.0.1:17099/metrics > "$dir/says"
+said '^duet_cluster_health 2$'
+said '^duet_volume_stopped{name="vm1"} 0$'
+said '^duet_cluster_problem{severity="critical",kind="stopped",subject="vm3"} 1$'

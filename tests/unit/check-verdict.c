@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-verdict.c: tables of views, and the verdict on each.
+ */
+#include "check-suite.h"
+
+#include "base/json-lists.h"
+#include "health/problems.h"
+#include "health/verdict.h"
+
+#define COUNT(array) ((int) (sizeof (array) / sizeof (array)[0]))
+
+enum { ALPHA, BETA, GAMMA, PROBLEMS_MAX = 6 };
+
+/* vm1 is on alpha and beta, and vm2 is on alpha and gamma.  In HOSTS and
+ * COPIES, each letter is a fact: y, n or ?.
+ */
+static struct health_view
+make_view (const char *hosts, const char *copies,
+           struct health_volume volumes[2])
+{
+  static const char *const names[] = { "alpha", "beta", "gamma" };
+  static const enum fact facts[128] = { ['y'] = FACT_YES, ['n'] = FACT_NO };
+  struct health_view view = {
+    .is_cluster = true, .host_count = 3, .volumes = volumes, .volume_count = 2
+  };
+
+  for (size_t i = 0; i < view.host_count; i++)
+    view.hosts[i] = (struct health_host){
+      .name = names[i],
+      .is_up = facts[(size_t) hosts[i]],
+      .has_clock = true,
+      .pools = { { "default", 500, 1000 } },
+      .pool_count = 1,
+    };
+  for (size_t i = 0; i < view.volume_count; i++)
+    volumes[i] = (struct health_volume){
+      .name = i == 0 ? "vm1" : "vm2",
+      .pool = "default",
+      .copies = { { ALPHA, facts[(size_t) copies[2 * i]] },
+                  { BETA + i, facts[(size_t) copies[2 * i + 1]] } },
+      .copy_count = 2,
+    };
+  return view;
+}
+
+/* Expects "KIND SUBJECT+AFFECTED...;" for each cause. */
+static void
+expect (const struct health_view *view, json_t *problems, const char *wanted)
+{
+  char *text = NULL;
+  size_t length;
+  FILE *out = open_memstream (&text, &length);
+
+  verdict_judge (view, problems);
+  json_auto_t *causes = verdict_list_causes (problems);
+
+  list_foreach (cause, causes) {
+    fprintf (out, "%s %s", text_at (cause, "kind"), text_at (cause, "subject"));
+    list_foreach (name, json_object_get (cause, "affects"))
+      fprintf (out, "+%s", json_string_value (name));
+    fputc (';', out);
+  }
+  fclose (out);
+  ck_assert_str_eq (text, wanted);
+  free (text);
+}
+
+static const struct {
+  const char *hosts, *copies;
+  const char *problems[PROBLEMS_MAX][2];
+  const char *causes;
+  enum severity status;
+} views[] = {
+  { "yyy", "yyyy", { { NULL } }, "", SEVERITY_OK },
+  /* A dead host is one problem.  Its last report does not count. */
+  { "nyy",
+    "yyyy",
+    { { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_DOWN, "vm2" },
+      { PROBLEM_ETCD, "alpha" },
+      { PROBLEM_DOWN, "alpha" } },
+    "node down alpha+vm1+vm2;",
+    SEVERITY_WARNING },
+  { "ynn",
+    "yyny",
+    { { PROBLEM_DOWN, "beta" },
+      { PROBLEM_DOWN, "gamma" },
+      { PROBLEM_ETCD, "cluster" },
+      { PROBLEM_ETCD, "vm1" },
+      { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "stopped vm2;node down beta+vm1;node down gamma;etcd down cluster+vm1;",
+    SEVERITY_CRITICAL },
+  /* The other node may serve. */
+  { "y?y",
+    "n?yy",
+    { { PROBLEM_DEGRADED, "vm1" } },
+    "degraded vm1;",
+    SEVERITY_WARNING },
+  /* A command has stopped both nodes, so the volume has no problem. */
+  { "yyy", "nnyy", { { NULL } }, "", SEVERITY_OK },
+  { "yyy",
+    "nnyy",
+    { { PROBLEM_DOWN, "vm1" } },
+    "stopped vm1;",
+    SEVERITY_CRITICAL },
+  { "yyy",
+    "ynyy",
+    { { PROBLEM_DEGRADED, "vm1" }, { PROBLEM_DOWN, "vm1" } },
+    "node down vm1;",
+    SEVERITY_WARNING },
+  /* A pool explains only its own volumes, and never damaged data. */
+  { "yyy",
+    "ynyy",
+    { { PROBLEM_POOL, "pool default on beta" },
+      { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_UNREADABLE, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "unreadable vm1;pool failed pool default on beta+vm1;degraded vm2;",
+    SEVERITY_CRITICAL },
+  { "yyy",
+    "yyyy",
+    { { PROBLEM_PATH, "vm1" }, { PROBLEM_PATH, "vm2" } },
+    "path down vm1+vm2;",
+    SEVERITY_WARNING },
+  { "y?y",
+    "y?yy",
+    { { PROBLEM_UNKNOWN, "beta" } },
+    "unknown beta;",
+    SEVERITY_UNKNOWN },
+  { "y?y",
+    "y?yy",
+    { { PROBLEM_UNKNOWN, "beta" }, { PROBLEM_FULL, "/srv" } },
+    "nearly full /srv;unknown beta;",
+    SEVERITY_WARNING },
+};
+
+START_TEST (each_cause_is_named_once)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view (views[_i].hosts, views[_i].copies,
+                                       volumes);
+  json_auto_t *problems = json_array ();
+
+  for (int i = 0; i < PROBLEMS_MAX && views[_i].problems[i][0] != NULL; i++) {
+    const char *subject = views[_i].problems[i][1];
+
+    problems_add (problems, views[_i].problems[i][0], subject, "text");
+    for (size_t j = 0; j < view.volume_count; j++)
+      if (strcmp (volumes[j].name, subject) == 0)
+        volumes[j].problem = "text";
+  }
+  expect (&view, problems, views[_i].causes);
+  ck_assert_int_eq (verdict_status (problems), views[_i].status);
+}
+END_TEST
+
+static const struct {
+  const char *hosts;
+  int64_t offsets_s[3];
+  const char *causes;
+} clocks[] = {
+  { "yyy", { 0, -45, VERDICT_SKEW_S }, "" },
+  /* The same clocks, from alpha and from beta. */
+  { "yyy", { 0, 7200, -10 }, "clocks differ beta;" },
+  { "yyy", { -7200, 0, -7210 }, "clocks differ beta;" },
+  { "yyy", { 0, -7200, -10 }, "clocks differ beta;" },
+  { "yyn", { 0, 7200, -7200 }, "clocks differ beta;" },
+  { "yyn", { -7200, 0, -7200 }, "clocks differ beta;" },
+};
+
+START_TEST (each_host_names_the_same_wrong_clock)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view (clocks[_i].hosts, "yyyy", volumes);
+  json_auto_t *problems = json_array ();
+
+  for (size_t i = 0; i < view.host_count; i++)
+    view.hosts[i].clock_offset_s = clocks[_i].offsets_s[i];
+  expect (&view, problems, clocks[_i].causes);
+}
+END_TEST
+
+START_TEST (a_rebuild_needs_room_on_a_third_host)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("yyy", "yyyy", volumes);
+
+  volumes[0].bytes = volumes[1].bytes = 400;
+  for (size_t i = 0; i < view.host_count; i++)
+    ck_assert_int_eq (verdict_can_rebuild (&view, i), FACT_YES);
+  volumes[0].bytes = 401;
+  ck_assert_int_eq (verdict_can_rebuild (&view, BETA), FACT_NO);
+  ck_assert_int_eq (verdict_can_rebuild (&view, GAMMA), FACT_YES);
+  /* Both volumes then need the same room. */
+  volumes[0].bytes = 1;
+  volumes[1].copies[1].host = BETA;
+  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_NO);
+  volumes[1].bytes = 1;
+  view.hosts[GAMMA].pools[0].name = "other";
+  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_NO);
+  view.hosts[GAMMA].is_up = FACT_NO;
+  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_UNKNOWN);
+}
+END_TEST
+
+START_TEST (another_release_is_a_note)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("yyy", "yyyy", volumes);
+
+  view.hosts[ALPHA].version = view.hosts[BETA].version = "1";
+  json_auto_t *none = verdict_list_notes (&view);
+
+  view.hosts[GAMMA].version = "2";
+  json_auto_t *one = verdict_list_notes (&view);
+
+  ck_assert_uint_eq (json_array_size (none), 0);
+  ck_assert_uint_eq (json_array_size (one), 1);
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("verdict");
+  TCase *tests = tcase_create ("views");
+
+  tcase_add_loop_test (tests, each_cause_is_named_once, 0, COUNT (views));
+  tcase_add_loop_test (tests, each_host_names_the_same_wrong_clock, 0,
+                       COUNT (clocks));
+  tcase_add_test (tests, a_rebuild_needs_room_on_a_third_host);
+  tcase_add_test (tests, another_release_is_a_note);
+  suite_add_tcase (suite, tests);
+  return run_suite (suite);
+}
