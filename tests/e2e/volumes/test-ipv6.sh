@@ -20,7 +20,7 @@ does alpha vm1 'write -P 2 0 1M'
 succeeds beta backup monday /root/monday.qcow2 vm1
 on_machine beta qemu-io -r -c 'read -P 1 0 1M' /root/monday.qcow2
 succeeds alpha snapshot rollback monday vm1
-succeeds alpha create copy --from=snapshot/monday@vm1
+succeeds alpha create copy 8M --from=snapshot/monday@vm1
 succeeds alpha resize 16M vm1
 succeeds alpha switchover vm1
 succeeds alpha verify vm1
