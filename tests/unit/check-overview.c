@@ -82,7 +82,8 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
     "'a'}, {'kind': 'degraded', 'subject': 'vm', 'text': 'b'}]}");
   json_auto_t *monitor = parse (
     "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
-    "'not verified', 'subject': 'vm', 'text': 'd'}]");
+    "'not verified', 'subject': 'vm', 'text': 'd'}, {'kind': 'not finished', "
+    "'subject': 'beta', 'text': 'f', 'from_view': true}]");
   json_auto_t *volumes = parse (
     "[{'volume': 'new', 'problem': 'e', 'problems': []}]");
   json_auto_t *overview = overview_build (&(struct overview_sources){

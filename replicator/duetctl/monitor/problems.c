@@ -337,7 +337,12 @@ check_cluster (struct search *search)
 
   if (!cluster_exists () || record_retires_this_host ())
     return;
+  size_t own = json_array_size (search->problems);
+
   cluster_view_add_problems (search->problems, view);
+  list_foreach (problem, search->problems)
+    if (problem_i >= own)
+      json_object_set_new (problem, "from_view", json_true ());
 }
 
 /* Finds the enabled nodes that have lost their configuration file. */

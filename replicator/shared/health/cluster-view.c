@@ -247,6 +247,7 @@ cluster_view_merge (json_t *problems, const json_t *more, const char *host)
 {
   list_foreach (one, more) {
     const char *subject = text_at (one, "subject");
+    size_t count = json_array_size (problems);
     /* Each host has its own file of a given path. */
     json_auto_t *place = host != NULL && subject[0] == '/'
       ? json_sprintf ("%s:%s", host, subject)
@@ -257,5 +258,8 @@ cluster_view_merge (json_t *problems, const json_t *more, const char *host)
                      problems_get_advice (one), "%s%s%s",
                      host != NULL ? host : "", host != NULL ? " reports: " : "",
                      text_at (one, "text"));
+    if (json_array_size (problems) > count)
+      json_object_set (json_array_get (problems, count), "from_view",
+                       json_object_get (one, "from_view"));
   }
 }

@@ -152,12 +152,16 @@ overview_is_current (const char *kind)
   return false;
 }
 
-/* The result of a monitor can be a minute old. */
+/* The result of a monitor can be a minute old.  The view of a cluster has newer
+ * facts about itself, and about the pools.
+ */
 static void
-add_monitor_problems (json_t *problems, const json_t *found)
+add_monitor_problems (json_t *problems, const json_t *found, bool is_cluster)
 {
   list_foreach (one, found)
-    if (!overview_is_current (text_at (one, "kind")))
+    if (!overview_is_current (text_at (one, "kind")) &&
+        !is_true (one, "from_view") &&
+        !(is_cluster && text_is (one, "kind", PROBLEM_POOL)))
       problems_advise (problems, text_at (one, "kind"),
                        text_at (one, "subject"), problems_get_advice (one),
                        "%s", text_at (one, "text"));
@@ -212,8 +216,9 @@ overview_build (const struct overview_sources *sources)
     add_volume_problems (problems, volume);
     add_other_nodes (problems, volume, sources->view, hosts);
   }
-  add_monitor_problems (problems, sources->monitor);
-  add_monitor_problems (problems, json_object_get (sources->view, "monitor"));
+  add_monitor_problems (problems, sources->monitor, conf_is_cluster (pair));
+  add_monitor_problems (problems, json_object_get (sources->view, "monitor"),
+                        conf_is_cluster (pair));
   json_auto_t *overview = json_pack (
     "{s:o, s:b, s:o, s:o, s:O?, s:o, s:O?}", "host", text_json (here),
     "cluster", conf_is_cluster (pair), "problems", problems, "hosts", hosts,

@@ -9,6 +9,7 @@
  *   subject  "VOLUME at MIRROR", or a path; "": the volume that has the list
  *   text     what is wrong, and what to do
  *   advice   in a cluster, what to do as data (advice.h); can be missing
+ *   from_view  true if a monitor only repeats the cluster's view; or missing
  *
  * Subject and text are one line of UTF-8 each.
  */
