@@ -98,8 +98,8 @@ bool conf_files_write_all (json_t *files);
 
 /* ------------------------------------------------------------ conf-access.c */
 
-/* Can the user duet read CONF, its pair.conf and its keys?  IGNORED is an object
- * with paths as keys, or NULL.  Returns false after printing an error.
+/* Can the user duet read CONF, its pair.conf and its keys?  IGNORED is NULL, or
+ * an object with paths as keys.  Returns false after printing an error.
  */
 bool conf_access_check (const struct volume_conf *conf, const json_t *ignored);
 

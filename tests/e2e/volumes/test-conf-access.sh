@@ -4,10 +4,16 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
+node_pids ()
+{
+  on_machine alpha pgrep nbdkit
+  on_machine beta pgrep nbdkit
+}
+
 start_blank_hosts alpha beta
 succeeds alpha setup root@beta --yes
 succeeds alpha create vm1 8M
-nodes=$(on_machine alpha pgrep nbdkit; on_machine beta pgrep nbdkit)
+before=$(node_pids)
 on_machine alpha sed -i s/cache=none/cache=default/ /etc/duet/pair.conf
 
 for place in alpha:pair.conf beta:vm1.conf beta:pair.nbd.psk; do
@@ -19,7 +25,6 @@ for place in alpha:pair.conf beta:vm1.conf beta:pair.nbd.psk; do
   said "duet cannot read $file"
   on_machine "$host" sh -ec "$repair"
 done
-[ "$nodes" = "$(on_machine alpha pgrep nbdkit; on_machine beta pgrep nbdkit)" ] ||
-  fail 'a node was restarted'
+[ "$(node_pids)" = "$before" ] || fail 'a node was restarted'
 succeeds alpha apply --yes
 succeeds alpha wait insync vm1 --timeout=60
