@@ -4,6 +4,7 @@
  * which duetctl uses a volume's content.
  */
 #include "duetctl/volume/create.h"
+#include "format/reasons.h"
 #include "net/control-query.h"
 #include "snapshot/snapshot.h"
 #include "system.h"
@@ -53,7 +54,7 @@ count_missing (const struct node *node)
 }
 
 static json_t *
-describe (const struct node *node)
+describe (struct node *node)
 {
   const struct node *peer = node->peer;
   struct gen_id gen = gen_current (&node->record);
@@ -66,8 +67,10 @@ describe (const struct node *node)
   return json_pack (
     "{s:s, s:s, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
     " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*, s:O*}",
-    "state", state_of (node), "reason", state_of (node), "serving",
-    node_serves (node), "healthy",
+    "state", state_of (node), "reason",
+    node_needs_recovery (node) ? reason_text (REASON_ETCD_UNKNOWN_GENERATION)
+                               : state_of (node),
+    "serving", node_serves (node), "healthy",
     node->state == NODE_IN_SYNC || node->state == NODE_SOLO, "unconfirmed",
     gen_is_unconfirmed (&node->record), "paused",
     node->is_paused ? "here" : NULL, "volume", id_json (node->record.volume),

@@ -614,6 +614,16 @@ find_peer (const struct node *node)
 }
 
 bool
+node_needs_recovery (struct node *node)
+{
+  const struct node *peer = find_peer (node);
+
+  return node->state == NODE_WAITING && node->record.data == DATA_CURRENT &&
+    node->record.both && peer != NULL && peer->record.data == DATA_BLANK &&
+    read_key (node) == KEY_ABSENT;
+}
+
+bool
 node_has_diverged (const struct node *node)
 {
   const struct node *peer = find_peer (node);

@@ -294,6 +294,19 @@ follow_problems (struct host *host)
   run_advised (host, advice);
 }
 
+/* The status of such a node advises this command if the other copy is lost. */
+static void
+recover_keys (struct host *host)
+{
+  for (int i = 0; i < NODES_MAX && host->is_on; i++) {
+    struct node *node = host->nodes[i];
+
+    if (node != NULL && node_needs_recovery (node) &&
+        health_has_current_copy (node->volume))
+      command_await (command (host, "witness recover %s --yes", node->name));
+  }
+}
+
 /* Such a volume needs a decision that no advice can make.  Until then, it holds
  * back each change of the hosts.
  */
@@ -341,6 +354,7 @@ recovery_follow_advice (void)
     if (last_refusal != NULL &&
         strstr (last_refusal->output.bytes, "Repair that first") != NULL)
       delete_volumes_without_current_copy (host);
+    recover_keys (host);
     follow_problems (host);
   }
 }

@@ -436,7 +436,7 @@ rules_check_status (const struct job *job, int status)
            "status: %s %s fails without a message", job->verb, job->name);
   if (job->changes_hosts)
     check_host_status (job, status);
-  else if (!is_word (job->verb, "pool"))
+  else if (!is_word (job->verb, "pool") && !is_word (job->verb, "witness"))
     check_volume_status (job, status);
 }
 

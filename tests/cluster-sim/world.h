@@ -460,6 +460,8 @@ void node_write (struct node *server, unsigned block, uint64_t write);
 bool node_has_diverged (const struct node *node);
 /* Does its etcd answer, and name its generation? */
 bool node_is_confirmed (struct node *node);
+/* Has etcd lost its key, while its peer has lost its disk? */
+bool node_needs_recovery (struct node *node);
 void nodes_tick (void);
 
 /* ------------------------------------------------------------------ units.c */
