@@ -478,6 +478,20 @@ drop_waiting_clients (const char *name)
      units_run_job ("stop", "duetproxy", name));
 }
 
+/* A node in charge keeps its files, also in a pool that is down. */
+static bool
+can_rename_files (const struct volume *volume)
+{
+  const struct volume_conf *conf = volume->conf;
+
+  return conf_is_elsewhere (conf) || left_files_has (conf) ||
+    !pool_health_is_down (conf, pools_of_volume (conf), NULL) ||
+    fail_with (false,
+               "%s keeps its former name here, because its pool is down, and "
+               "its node is in charge.  See duetctl list.",
+               volume->name);
+}
+
 /* If VOLUME has its data and metadata, the files of NAME are not its own. */
 static bool
 check_new_name (const struct volume *volume, const char *name)
@@ -558,7 +572,7 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
     return remove_volume (cluster, volume, key);
   if (!give_up_superseded (cluster, volume, key))
     return false;
-  if (!leave_staying_copy (volume->name))
+  if (!leave_staying_copy (volume->name) || !can_rename_files (volume))
     return false;
   if (!finish_arrival (cluster, volume, key))
     return false;

@@ -20,9 +20,10 @@ lacks_node (const json_t *problem)
 }
 
 static bool
-lacks_snapshots (const json_t *problem)
+lacks_data (const json_t *problem)
 {
   return text_is (problem, "kind", PROBLEM_ONE_COPY) ||
+    text_is (problem, "kind", PROBLEM_UNREADABLE) ||
     text_is (problem, "kind", PROBLEM_LOST);
 }
 
@@ -89,7 +90,7 @@ is_in_failed_pool (const json_t *problems, const json_t *list,
   const char *name = text_at (problem, "subject");
   const json_t *entry = list_find (list, "volume", name);
   CLEANUP_CONF struct volume_conf *conf = entry != NULL &&
-      (lacks_node (problem) || lacks_snapshots (problem))
+      (lacks_node (problem) || lacks_data (problem))
     ? volume_read_conf (name)
     : NULL;
   const struct conf_node *peer = volume_other_node (conf);

@@ -85,9 +85,13 @@ start_nodes (struct work *work)
     json_decref (sync_host (&cluster));
   volumes_free (&work->volumes);
   work->volumes = (struct volumes){ .count = 0 };
-  return pool_copies_list (work->pair, work->pool, work->mount,
-                           &work->volumes) &&
-    pool_refill_start (&work->volumes);
+  if (pool_copies_list (work->pair, work->pool, work->mount, &work->volumes) &&
+      pool_refill_start (&work->volumes))
+    return true;
+  return fail_with (false,
+                    "pool %s: not all its nodes have started.  Fix the cause, "
+                    "and run the command again.",
+                    work->pool);
 }
 
 static int
