@@ -180,6 +180,9 @@ try_queries ()
   works finish
   works dump-meta /root/sample.duet
   works monitor
+  run health
+  [[ $state = healthy || $result = [12] ]] || wrong "status $result"
+  shows '^[A-Z]*: .* volumes\? on 3 hosts'
 }
 
 try_snapshots ()
