@@ -2,6 +2,7 @@
 /*
  * pools.c: reads the lines pool=NAME [HOST:]FOLDER... and in-pool=NAME.
  */
+#include <errno.h>
 #include <ctype.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -127,8 +128,10 @@ pools_is_mount_point (const char *path)
 {
   struct statx found;
 
-  return statx (AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &found) == 0 &&
-    (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  /* After its disk has failed, XFS gives this error, and stays mounted. */
+  if (statx (AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &found) == -1)
+    return errno == EIO;
+  return (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 bool

@@ -126,6 +126,9 @@ replace_dead_disk ()
   wait_for 20 '[ "$(alone_on alpha)" = ${#volumes[@]} ]' ||
     fail "$(on_machine alpha duetctl list)"
   echo "no copy counts after $((SECONDS - began)) s"
+  # By now, the file system may have shut down.
+  check_pools beta
+  pool_is beta "$pool" failed
   succeeds beta list
   [ "$(grep -c "^warning: pool $pool on beta: " "$dir/says")" = 1 ] ||
     fail "$(cat "$dir/says")"
