@@ -33,7 +33,8 @@ health_has_current_copy (const struct model_volume *volume)
 
     if (node != NULL && node_has_diverged (node))
       return false;
-    has_lost_host |= host->is_lost;
+    /* After a new disk, the nodes cannot know that there was no data yet. */
+    has_lost_host |= host->is_lost || (node != NULL && node->has_existed);
     has_copy |= has_member (host, volume);
   }
   /* The nodes of a new volume may have yet to meet. */
