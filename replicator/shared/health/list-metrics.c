@@ -112,7 +112,7 @@ put_verdict (struct metrics *m, const json_t *overview)
     metrics_number (m, 1, "severity", text_at (one, "severity"), "kind",
                     text_at (one, "kind"), "subject", text_at (one, "subject"),
                     NULL);
-  metrics_family (m, METRICS_GAUGE, "duet_volume_stopped",
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_volume_stopped",
                   "1 if no node serves the volume.");
   list_foreach (one, json_object_get (overview, "volumes"))
     metrics_number (

@@ -84,5 +84,5 @@ dead='node down beta+vm1+vm2; node down gamma'
 verdict_is 2 "etcd down cluster+vm1+vm2+vm3; $dead; stopped vm3" alpha
 on_machine alpha curl -s 127.0.0.1:17099/metrics > "$dir/says"
 said '^duet_cluster_health 2$'
-said '^duet_volume_stopped{name="vm1"} 0$'
+said '^duet_cluster_volume_stopped{name="vm1"} 0$'
 said '^duet_cluster_problem{severity="critical",kind="stopped",subject="vm3"} 1'

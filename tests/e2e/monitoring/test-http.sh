@@ -37,7 +37,6 @@ health_says b '^backup: '
 # those of arbiter=etcd, the monitor, a cluster, and a comparison.
 diff <(documented 'duet\|process' | grep -v '^duet_host_\|^duet_cluster_' |
        grep -v '^duet_arbiter_\|^duet_lease_left_seconds$' |
-       grep -v '^duet_volume_stopped$' |
        grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
      <(metric_names a | grep -v ^duet_host_) ||
   fail 'the manual has other names'
