@@ -33,7 +33,7 @@ for _ in 1 2 3; do
 done
 [ "$(on_all cat mails | grep -c ^Subject:)" = 1 ] &&
   on_machine alpha grep 'gamma reports' mails || fail "$(on_all cat mails)"
-on_all rm /etc/duet/monitor.rc
+on_all sh -c 'rm /etc/duet/monitor.rc; duetctl monitor'
 
 echo 'A member of etcd loses its data, and is replaced without a restart'
 node=$(on_machine gamma systemctl show -P MainPID duet@data)
