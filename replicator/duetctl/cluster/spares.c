@@ -93,8 +93,8 @@ is_ahead_of (const struct spare *spare, const json_t *node)
   return node != NULL && spare_is_ahead (&spare->contents.meta, &keeper);
 }
 
-static bool
-has_forked_from (const struct spare *spare, const json_t *answer)
+bool
+spares_has_forked (const struct gen_record *record, const json_t *answer)
 {
   uint64_t ids[GEN_HISTORY];
   uint32_t count = 0;
@@ -102,7 +102,7 @@ has_forked_from (const struct spare *spare, const json_t *answer)
   list_foreach (id, json_object_get (answer, "history"))
     if (count < GEN_HISTORY && json_is_string (id))
       ids[count++] = strtoull (json_string_value (id), NULL, 16);
-  return spare_has_forked (&spare->contents.meta.record, ids, count);
+  return spare_has_forked (record, ids, count);
 }
 
 static void
@@ -166,7 +166,7 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
       continue;
     json_array_append (answers, answer);
     facts->has_own_writes |= is_ahead_of (spare, answer) ||
-      has_forked_from (spare, answer);
+      spares_has_forked (&spare->contents.meta.record, answer);
     weigh_blocks (spare, answer);
     if (text_is (answer, "comparison", "different"))
       facts->comparison = SPARE_DIFFERENT;

@@ -56,6 +56,8 @@ bool spares_may_erase (const struct cluster *cluster, const char *key,
                        const struct volume_conf *conf, const char *file);
 /* Returns this host's spares for its report.  The record may be NULL. */
 json_t *spares_describe (struct cluster *cluster);
+/* Like spare_has_forked, for the "history" in the ANSWER of another host. */
+bool spares_has_forked (const struct gen_record *record, const json_t *answer);
 /* Returns the spares in the reports of all hosts, each with its "host". */
 json_t *spares_of_cluster (const struct cluster *cluster);
 /* Describes SPARE in a line: its host, size and age.  The caller frees it. */

@@ -188,18 +188,6 @@ judge_peer (const json_t *other)
 }
 
 static bool
-has_own_writes (const struct gen_record *record, const json_t *other)
-{
-  uint64_t ids[GEN_HISTORY];
-  uint32_t count = 0;
-
-  list_foreach (id, json_object_get (other, "history"))
-    if (count < GEN_HISTORY && json_is_string (id))
-      ids[count++] = strtoull (json_string_value (id), NULL, 16);
-  return spare_has_forked (record, ids, count);
-}
-
-static bool
 has_own_snapshots (const json_t *own, const json_t *other)
 {
   list_foreach (id, json_object_get (own, "kept"))
@@ -249,7 +237,7 @@ find_loss (const struct volume *volume, const char *pool,
     .is_readable = has_key (own, "history"),
     .is_known_to_peer = list_has_text (json_object_get (other, "history"),
                                        generation),
-    .has_own_writes = has_own_writes (&record, other),
+    .has_own_writes = spares_has_forked (&record, other),
     .has_own_snapshots = has_own_snapshots (own, other),
     .has_own_blocks = is_true (other, "unreadable"),
   };
