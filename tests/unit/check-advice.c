@@ -61,6 +61,32 @@ START_TEST (a_long_cause_never_cuts_a_command)
 }
 END_TEST
 
+/* An inner step must not end the collection or the silence of its caller. */
+START_TEST (collected_errors_nest)
+{
+  complain_collect (true);
+  complain ("first");
+  complain_silence (true);
+  complain_silence (true);
+  complain_silence (false);
+  complain ("dropped");
+  complain_collect (true);
+  complain_advise (ADVISE ({ ADVICE_REPAIR, "" }), "inner.");
+  json_auto_t *inner = complain_take_problem ();
+
+  complain_collect (false);
+  complain ("dropped too");
+  complain_silence (false);
+  complain ("second");
+  json_auto_t *outer = complain_take_problem ();
+
+  complain_collect (false);
+  ck_assert_mem_eq (text_at (inner, "text"), "inner.", strlen ("inner."));
+  ck_assert (has_key (inner, "advice") && !has_key (outer, "advice"));
+  ck_assert_str_eq (text_at (outer, "text"), "first. second");
+}
+END_TEST
+
 int
 main (void)
 {
@@ -70,6 +96,7 @@ main (void)
   tcase_add_loop_test (tcase, each_step_shows_its_command, 0, ADVICE_COUNT);
   tcase_add_test (tcase, a_refusal_becomes_the_problem_of_another_host);
   tcase_add_loop_test (tcase, a_long_cause_never_cuts_a_command, 0, 2);
+  tcase_add_test (tcase, collected_errors_nest);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -73,11 +73,12 @@ forget_instance (const char *id, bool keeps_file)
 static bool
 reload_proxy (const char *name)
 {
-  bool was_silent = complain_silence (true), is_done = false;
+  bool is_done = false;
 
+  complain_silence (true);
   for (int i = 1; i < RELOAD_ATTEMPTS && !is_done; i++)
     is_done = units_reload_proxy (name);
-  complain_silence (was_silent);
+  complain_silence (false);
   return is_done || units_reload_proxy (name);
 }
 

@@ -495,10 +495,10 @@ can_services_read (const struct volume_conf *pair, const json_t *changed)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool good = conf_access_check (pair, changed);
-  bool was_silent = complain_silence (true);
+  complain_silence (true);
 
   volumes_list (&volumes);
-  complain_silence (was_silent);
+  complain_silence (false);
   for (size_t i = 0; good && i < volumes.count; i++)
     good = volumes.list[i].conf == NULL ||
       conf_access_check (volumes.list[i].conf, changed);

@@ -257,10 +257,10 @@ etcd_hosts_find_record (struct apply *apply)
 {
   json_auto_t *record = cluster_exists () ? newest_record (apply)
                                           : record_of_pair (apply);
-  bool was_silent = complain_silence (true);
+  complain_silence (true);
   bool is_connected = check_all_connected (apply, record);
 
-  complain_silence (was_silent);
+  complain_silence (false);
   /* Unconnected nodes may be what the command repairs. */
   if (is_connected || (only_repairs (apply) && can_keep_etcd (apply)))
     return json_incref (record);

@@ -483,12 +483,14 @@ empty_hosts (struct removal *removal)
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
   /* A repeated command may find the record frozen, and the hosts empty. */
-  complain_silence (!removal->needs_moves);
+  if (!removal->needs_moves)
+    complain_silence (true);
   bool is_marked = cluster_open (&cluster) &&
     cluster_update (&cluster, mark_hosts, removal);
   json_auto_t *record = json_incref (cluster.record);
 
-  complain_silence (false);
+  if (!removal->needs_moves)
+    complain_silence (false);
   if (!is_marked)
     return !removal->needs_moves;
   object_foreach (key, entry, json_object_get (record, "volumes"))

@@ -110,9 +110,11 @@ create_snapshot (struct move *move, unsigned round)
   snprintf (name, sizeof name, MOVE_SNAPSHOT "%" PRIu64 "-%u",
             move->change.serial, round);
   for (int tries = 1; !done && tries <= ATTEMPTS; tries++) {
-    complain_silence (tries < ATTEMPTS);
+    if (tries < ATTEMPTS)
+      complain_silence (true);
     done = ask_to (move->control, snapshot_request ("create", name)) == EXIT_OK;
-    complain_silence (false);
+    if (tries < ATTEMPTS)
+      complain_silence (false);
     if (!done)
       run_sleep_ms (RETRY_MS);
     if (!done && !check_source (move))

@@ -755,7 +755,6 @@ sync_volumes (struct cluster *cluster)
   complain_collect (true);
   while (cluster->record != NULL && !follow_record (cluster, errors))
     ;
-  json_decref (complain_take ());
   complain_collect (false);
   return errors;
 }

@@ -173,9 +173,9 @@ ask_quietly (const char *path, json_t *request)
 {
   json_t *answer;
 
-  bool was_silent = complain_silence (true);
+  complain_silence (true);
   answer = ask (path, request);
-  complain_silence (was_silent);
+  complain_silence (false);
   return answer;
 }
 

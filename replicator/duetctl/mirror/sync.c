@@ -142,6 +142,8 @@ serve_pair (struct mirror *mirror, struct line *line)
   complain_collect (true);
   int status = mode == ROUND_VERIFY ? sums_verify (mirror, line) : EXIT_OK;
   json_auto_t *error = complain_take ();
+
+  complain_collect (false);
   json_t *result = lock_and_run (mirror, mode, line);
 
   if (status != EXIT_OK) {

@@ -2,6 +2,7 @@
 /*
  * complain.c: prints error messages for the user.
  */
+#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,11 +15,22 @@
 
 enum { COMPLAIN_TEXT = 600, ADVISED_TEXT = 2000 };
 
-static bool silent;
+/* One for each open complain_collect, and the first one for stderr. */
+struct level {
+  struct level *outer;
+  unsigned silences;
+  char text[COMPLAIN_TEXT];
+  json_t *advice;
+};
+
+static struct level printing, *collecting;
 static const char *subject;
-static bool collects;
-static char collected[COMPLAIN_TEXT];
-static json_t *collected_advice;
+
+static struct level *
+present_level (void)
+{
+  return collecting != NULL ? collecting : &printing;
+}
 
 void
 complain_about (const char *volume)
@@ -26,40 +38,56 @@ complain_about (const char *volume)
   subject = volume;
 }
 
-bool
+void
 complain_silence (bool on)
 {
-  bool before = silent;
+  struct level *level = present_level ();
 
-  silent = on;
-  return before;
+  assert (on || level->silences > 0);
+  level->silences = on ? level->silences + 1 : level->silences - 1;
 }
 
 void
 complain_collect (bool on)
 {
-  collects = on;
-  json_decrefp (&collected_advice);
-  collected[0] = '\0';
+  struct level *level = on ? calloc (1, sizeof *level) : collecting;
+
+  if (level == NULL)
+    abort ();
+  if (on) {
+    level->outer = collecting;
+    collecting = level;
+    return;
+  }
+  collecting = level->outer;
+  json_decref (level->advice);
+  free (level);
+}
+
+void
+complain_stop_collecting (void)
+{
+  collecting = NULL;
 }
 
 json_t *
 complain_take (void)
 {
+  struct level *level = present_level ();
   json_t *text;
 
-  for (char *at = collected; (at = strchr (at, '\n')) != NULL;)
+  for (char *at = level->text; (at = strchr (at, '\n')) != NULL;)
     *at = ' ';
-  text = text_json (textfile_trim (collected));
-  collected[0] = '\0';
-  json_decrefp (&collected_advice);
+  text = text_json (textfile_trim (level->text));
+  level->text[0] = '\0';
+  json_decrefp (&level->advice);
   return text;
 }
 
 json_t *
 complain_take_problem (void)
 {
-  json_t *advice = json_incref (collected_advice);
+  json_t *advice = json_incref (present_level ()->advice);
 
   return json_pack ("{s:o, s:o*}", "text", complain_take (), "advice", advice);
 }
@@ -67,19 +95,20 @@ complain_take_problem (void)
 void
 complain (const char *format, ...)
 {
-  size_t length = strlen (collected);
+  struct level *level = present_level ();
+  size_t length = strlen (level->text);
   va_list arguments;
 
-  if (silent)
+  if (level->silences > 0)
     return;
-  if (collects) {
-    if (length > 0 && length + 2 < sizeof collected) {
-      if (collected[length - 1] != '.')
-        collected[length++] = '.';
-      collected[length++] = ' ';
+  if (level != &printing) {
+    if (length > 0 && length + 2 < sizeof level->text) {
+      if (level->text[length - 1] != '.')
+        level->text[length++] = '.';
+      level->text[length++] = ' ';
     }
     va_start (arguments, format);
-    vsnprintf (collected + length, sizeof collected - length, format,
+    vsnprintf (level->text + length, sizeof level->text - length, format,
                arguments);
     va_end (arguments);
     return;
@@ -97,27 +126,28 @@ complain (const char *format, ...)
 void
 complain_advise (json_t *advice, const char *format, ...)
 {
+  struct level *level = present_level ();
   json_auto_t *steps = advice;
   char text[ADVISED_TEXT];
   va_list arguments;
 
-  if (silent)
+  if (level->silences > 0)
     return;
   va_start (arguments, format);
   vsnprintf (text, sizeof text, format, arguments);
   va_end (arguments);
-  if (!collects) {
+  if (level == &printing) {
     advice_append (text, sizeof text, steps);
     complain ("%s", text);
     return;
   }
   complain ("%s", text);
-  if (collected_advice == NULL)
-    collected_advice = json_array ();
+  if (level->advice == NULL)
+    level->advice = json_array ();
   list_foreach (step, steps)
-    if (list_find (collected_advice, "text", text_at (step, "text")) == NULL)
-      json_array_append (collected_advice, step);
-  advice_append (collected, sizeof collected, collected_advice);
+    if (list_find (level->advice, "text", text_at (step, "text")) == NULL)
+      json_array_append (level->advice, step);
+  advice_append (level->text, sizeof level->text, level->advice);
 }
 
 /* If PATH exists but is not a socket, prints an error and returns true. */

@@ -46,12 +46,16 @@ void complain_advise (json_t *advice, const char *format, ...)
 
 /* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
 void complain_about (const char *volume);
-/* While ON is true, no message is printed. */
-bool complain_silence (bool on); /* returns the previous setting */
-/* While ON is true, messages are collected instead of printed.  complain_take
- * returns those since its last call, as a JSON string of one line.
+/* Between a call with true and its call with false, messages are dropped, or
+ * collected.  These pairs of calls nest, and the innermost one decides.
  */
+void complain_silence (bool on);
 void complain_collect (bool on);
+/* For a child process, whose collected messages would be lost. */
+void complain_stop_collecting (void);
+/* Returns the messages that the innermost complain_collect has got since the
+ * last call, as a JSON string of one line.
+ */
 json_t *complain_take (void);
 /* The same as an object: "text", and "advice" if the messages had any. */
 json_t *complain_take_problem (void);

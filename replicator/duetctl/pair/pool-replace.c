@@ -66,12 +66,13 @@ check_losses (const struct work *work)
 static bool
 await_peers (const struct work *work)
 {
-  bool was_silent = complain_silence (true), are_safe;
+  bool are_safe;
 
+  complain_silence (true);
   for (uint64_t until_ms = clock_ms () + TAKEOVER_MS;
        !(are_safe = check_losses (work)) && clock_ms () < until_ms;)
     run_sleep_ms (POLL_MS);
-  complain_silence (was_silent);
+  complain_silence (false);
   return are_safe || check_losses (work);
 }
 

@@ -131,7 +131,7 @@ exec_child (const struct program *program, pid_t parent)
     dup2 (*program->errors, STDERR_FILENO);
   /* The cast is safe, because execvp does not modify its arguments. */
   execvp (program->words[0], (char *const *) (uintptr_t) program->words);
-  complain_collect (false);
+  complain_stop_collecting ();
   complain ("%s: %s", program->words[0], strerror (errno));
   _exit (RUN_FAILED);
 }

@@ -272,9 +272,9 @@ check_new_login (const struct setup *setup, size_t from, size_t to)
 bool
 prepare_confirm_logins (const struct setup *setup)
 {
-  bool was_silent = complain_silence (true);
+  complain_silence (true);
   bool can_log_in = for_each_direction (setup, check_new_login);
 
-  complain_silence (was_silent);
+  complain_silence (false);
   return can_log_in || prepare_logins (setup);
 }

@@ -135,10 +135,10 @@ report_failure (const char *volume)
 static bool
 start_unit (const char *volume)
 {
-  bool was_silent = complain_silence (true);
+  complain_silence (true);
   bool has_started = units_start_if_inactive (ATTACH_UNIT (volume));
 
-  complain_silence (was_silent);
+  complain_silence (false);
   if (!has_started)
     report_failure (volume);
   return has_started;
