@@ -877,6 +877,7 @@ struct core_view {
   bool paused;      /* this node's operator has paused the link */
   bool peer_paused; /* the peer has paused the link, as far as known */
   bool serving;     /* client requests are carried out */
+  bool ready;       /* the same, but also during a save or a handshake */
   bool linked;      /* connected, and the handshake is finished */
   /* This node is the source of a resync.  That includes a reconcile, which
    * repairs differences between two up-to-date copies, as after a crash.

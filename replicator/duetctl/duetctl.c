@@ -28,15 +28,15 @@ forward_to_primary (const struct command_line *line)
   json_auto_t *node = ask_status_quietly (line->socket);
   int copy = location_copy_of (&location, node), status;
 
-  if (copy == -1 || location.count < CONF_NODES || is_true (node, "serving") ||
-      !peer_is (node, "serving"))
+  if (copy == -1 || location.count < CONF_NODES ||
+      node_state_of (node).is_ready || !node_state_of (node).peer_is_in_charge)
     return -1;
   const struct conf_node *peer = location.hosts[1 - copy];
 
   node = present_confirm (line->socket, node, &status);
   if (node == NULL)
     return status;
-  if (!peer_is (node, "serving"))
+  if (!node_state_of (node).peer_is_in_charge)
     return -1;
   /* A tunnel lets the command follow the role even if the peer is older. */
   if (location.is_in_cluster &&

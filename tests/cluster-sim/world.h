@@ -395,7 +395,7 @@ struct model_snapshots {
   unsigned count, ended_count;
 };
 
-enum node_state {
+enum model_state {
   NODE_WAITING,
   NODE_SOLO,
   NODE_TARGET,
@@ -419,7 +419,7 @@ struct node {
   struct meta_count count;
   unsigned dirty_blocks, unreadable_blocks;
   /* In memory. */
-  enum node_state state;
+  enum model_state state;
   struct node *peer; /* NULL: not connected */
   bool has_existed;  /* as duet-start has told it */
   bool is_paused, has_met_peer, needs_full_resync, was_incomplete,

@@ -121,7 +121,7 @@ START_TEST (status_has_the_keys_and_values)
     "{\"version\": \"" DUET_VERSION "\", \"replaced\": false,"
     " \"volume\": \"0000000000000abc\", \"node\": \"0000000000001111\","
     " \"state\": \"primary\", \"reason\": \"the peer is in sync\","
-    " \"serving\": true,"
+    " \"serving\": true, \"ready\": true,"
     " \"generation\": {\"epoch\": 7, \"id\": \"0000000000000077\"},"
     " \"members\": [\"0000000000001111\", \"fedcba9876543210\"],"
     " \"peer\": {\"node\": \"fedcba9876543210\","

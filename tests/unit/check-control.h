@@ -83,6 +83,7 @@ set_fake (void)
     .view = {
       .state = STATE_PRIMARY,
       .serving = true,
+      .ready = true,
       .linked = true,
       .resyncing = true,
       .peer_state = STATE_BACKUP,

@@ -275,7 +275,7 @@ describe (struct command *command, size_t i, enum role role)
         .node = box->data[v].node,
         .peer = box->data[v].peer,
         .is_connected = linked_to (box, v) != NULL,
-        .is_serving = box->data[v].is_ahead,
+        .is_ready = box->data[v].is_ahead,
       };
   if (!box->has_pair)
     return;

@@ -4,91 +4,31 @@
  */
 #include "check-suite.h"
 #include "duetctl/decide/downtime.h"
-#include "duetctl/pair/service.h"
+#include "duetctl/host/maintenance.h"
 
 enum { NOW = 1000000, HOUR = 3600 };
 
 static const struct {
-  struct downtime_copy copy;
-  enum downtime_obstacle obstacle;
+  struct node_state node;
   bool is_explained_here, is_explained_by_peer;
-} copies[] = {
-  /* Primary, backup, and in sync before the first client. */
-  { { .runs = true, .serves = true, .is_in_sync = true, .has_arbiter = true },
-    DOWNTIME_FREE,
-    false,
-    true },
-  { { .runs = true,
-      .peer_serves = true,
-      .is_in_sync = true,
-      .has_arbiter = true },
-    DOWNTIME_FREE,
-    true,
-    false },
-  { { .runs = true, .is_in_sync = true, .has_arbiter = true },
-    DOWNTIME_FREE,
-    false,
-    false },
-  /* Solo, the target of a resync, waiting, and stopped. */
-  { { .runs = true, .serves = true, .has_arbiter = true },
-    DOWNTIME_ONLY_COPY,
-    false,
-    true },
-  { { .runs = true, .peer_serves = true }, DOWNTIME_FREE, true, false },
-  { { .runs = true, .has_arbiter = true }, DOWNTIME_NOT_SERVED, false, false },
-  { { .has_arbiter = true }, DOWNTIME_NOT_SERVED, true, false },
+} nodes[] = {
+  { { true, STATE_PRIMARY, .is_in_charge = true }, false, true },
+  { { true, STATE_BACKUP, .peer_is_in_charge = true }, true, false },
+  { { true, .state = STATE_BACKUP }, false, false },
+  { { true, STATE_SOLO, .is_in_charge = true }, false, true },
+  { { true, STATE_SYNCING, .peer_is_in_charge = true }, true, false },
+  { { true, .state = STATE_WAITING }, false, false },
+  { { .answers = false }, true, false },
   /* Without a client, a node of a pair does not begin to serve alone. */
-  { { .runs = true, .is_candidate = true }, DOWNTIME_NOT_SERVED, false, true },
-  /* In sync, but the peer could not continue alone, or would lose its move. */
-  { { .runs = true, .peer_serves = true, .is_in_sync = true },
-    DOWNTIME_NO_ARBITER,
-    true,
-    false },
-  { { .runs = true,
-      .is_in_sync = true,
-      .is_moving = true,
-      .has_arbiter = true },
-    DOWNTIME_MOVING,
-    false,
-    false },
-  { { .runs = true,
-      .is_in_sync = true,
-      .has_own_snapshots = true,
-      .has_arbiter = true },
-    DOWNTIME_ONLY_SNAPSHOT,
-    false,
-    false },
+  { { true, .state = STATE_CANDIDATE }, false, true },
 };
 
-START_TEST (a_volume_must_continue_without_the_host)
+START_TEST (a_second_failure_is_not_expected)
 {
-  const struct downtime_copy *copy = &copies[_i].copy;
+  const struct node_state *node = &nodes[_i].node;
 
-  ck_assert_int_eq (downtime_check (copy), copies[_i].obstacle);
-  ck_assert (downtime_explains (copy, true) == copies[_i].is_explained_here);
-  ck_assert (downtime_explains (copy, false) ==
-             copies[_i].is_explained_by_peer);
-}
-END_TEST
-
-START_TEST (the_members_that_stay_must_reach_each_other)
-{
-  struct downtime_members members = {
-    .count = 3,
-    .stays = { false, true, true },
-    .reaches = { { true, true, true },
-                 { true, true, true },
-                 { true, true, true } },
-  };
-
-  ck_assert (downtime_keeps_quorum (&members));
-  members.reaches[1][2] = false;
-  ck_assert (!downtime_keeps_quorum (&members));
-  /* The host that goes is no member. */
-  members.stays[0] = true;
-  ck_assert (downtime_keeps_quorum (&members));
-  members.stays[1] = members.stays[2] = false;
-  ck_assert (!downtime_keeps_quorum (&members));
+  ck_assert (downtime_explains (node, true) == nodes[_i].is_explained_here);
+  ck_assert (downtime_explains (node, false) == nodes[_i].is_explained_by_peer);
 }
 END_TEST
 
@@ -153,29 +93,14 @@ START_TEST (etcd_stops_first_only_after_the_last_guest)
 }
 END_TEST
 
-/* A solo node does not serve while it greets its paused peer. */
-START_TEST (a_solo_node_has_the_only_copy_at_each_moment)
-{
-  json_auto_t *status = json_pack ("{s:s, s:b}", "state", "solo", "serving",
-                                   _i);
-  struct downtime_copy copy = service_describe (status);
-
-  ck_assert_int_eq (downtime_check (&copy), DOWNTIME_ONLY_COPY);
-  ck_assert (downtime_explains (&copy, false));
-}
-END_TEST
-
 int
 main (void)
 {
   Suite *suite = suite_create ("downtime");
   TCase *tcase = tcase_create ("downtime");
 
-  tcase_add_loop_test (tcase, a_volume_must_continue_without_the_host, 0,
-                       sizeof copies / sizeof copies[0]);
-  tcase_add_loop_test (tcase, a_solo_node_has_the_only_copy_at_each_moment, 0,
-                       2);
-  tcase_add_test (tcase, the_members_that_stay_must_reach_each_other);
+  tcase_add_loop_test (tcase, a_second_failure_is_not_expected, 0,
+                       sizeof nodes / sizeof nodes[0]);
   tcase_add_test (tcase, each_host_uses_its_own_clock);
   tcase_add_test (tcase, a_wrong_clock_does_not_extend_it_much);
   tcase_add_test (tcase, only_a_stated_time_shortens_it);

@@ -34,7 +34,7 @@ static const struct {
   { { VALID, .keeps = true, .use = USE_SERVED }, 0 },
   { { VALID, .keeps = true, .has_same_port = true, .use = USE_SERVED },
     SECOND },
-  { { VALID, .keeps = true, .has_same_port = true, .is_serving = true,
+  { { VALID, .keeps = true, .has_same_port = true, .is_in_charge = true,
       .use = USE_SERVED },
     0 },
 };

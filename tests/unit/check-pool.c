@@ -44,41 +44,6 @@ START_TEST (a_probe_gives_a_state_and_spares_an_only_copy)
 }
 END_TEST
 
-static const struct {
-  struct pool_copy copy;
-  enum pool_loss loss;
-} copies[] = {
-  /* The old disk works. */
-  { { POOL_PEER_CURRENT, .is_readable = true }, POOL_LOSES_NOTHING },
-  { { POOL_PEER_CANDIDATE, .is_readable = true }, POOL_LOSES_NOTHING },
-  { { POOL_PEER_NONE, .is_readable = true }, POOL_LOSES_VOLUME },
-  { { POOL_PEER_STALE, .is_readable = true }, POOL_LOSES_VOLUME },
-  { { POOL_PEER_UNKNOWN, .is_readable = true }, POOL_MAY_LOSE_VOLUME },
-  { { POOL_PEER_CANDIDATE, .is_readable = true, .has_own_writes = true },
-    POOL_MAY_LOSE_WRITES },
-  { { POOL_PEER_CURRENT, .is_readable = true, .has_own_writes = true },
-    POOL_MAY_LOSE_WRITES },
-  { { POOL_PEER_CURRENT, .is_readable = true, .has_own_snapshots = true },
-    POOL_LOSES_SNAPSHOTS },
-  { { POOL_PEER_CURRENT, .is_readable = true, .has_own_blocks = true },
-    POOL_MAY_LOSE_BLOCKS },
-  /* It cannot be read. */
-  { { .peer = POOL_PEER_CURRENT }, POOL_LOSES_NOTHING },
-  { { POOL_PEER_CURRENT, .has_own_blocks = true }, POOL_LOSES_NOTHING },
-  { { POOL_PEER_CANDIDATE, .is_known_to_peer = true }, POOL_LOSES_NOTHING },
-  { { .peer = POOL_PEER_CANDIDATE }, POOL_MAY_LOSE_WRITES },
-  { { .peer = POOL_PEER_STALE }, POOL_LOSES_VOLUME },
-  /* The new disk is mounted already. */
-  { { POOL_PEER_UNKNOWN, .is_blank = true }, POOL_LOSES_NOTHING },
-  { { POOL_PEER_CANDIDATE, .is_blank = true }, POOL_MAY_LOSE_WRITES },
-};
-
-START_TEST (a_replacement_names_what_it_would_lose)
-{
-  ck_assert_int_eq (pool_weigh_loss (&copies[_i].copy), copies[_i].loss);
-}
-END_TEST
-
 int
 main (void)
 {
@@ -87,8 +52,6 @@ main (void)
 
   tcase_add_loop_test (tcase, a_probe_gives_a_state_and_spares_an_only_copy, 0,
                        sizeof probes / sizeof probes[0]);
-  tcase_add_loop_test (tcase, a_replacement_names_what_it_would_lose, 0,
-                       sizeof copies / sizeof copies[0]);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

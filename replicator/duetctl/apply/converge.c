@@ -10,6 +10,7 @@
 #include "apply.h"
 #include "base/clock.h"
 #include "duetctl/duetctl.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/task.h"
 
 enum {
@@ -73,19 +74,18 @@ free_surveys (struct apply *copy)
 static bool
 needs_operator (const json_t *status)
 {
-  return format_status_is (status, "diverged") ||
-    format_status_is (status, "failed") ||
-    json_is_object (json_object_get (status, "diverged")) ||
-    is_true (status, "paused");
+  struct node_state node = node_state_of (status);
+
+  return node.state == STATE_DIVERGED || node.state == STATE_FAILED ||
+    node.has_diverged;
 }
 
 static bool
 is_resyncing (const json_t *status)
 {
-  return peer_is (status, "connected") &&
-    !format_has_arbiter_problem (status) &&
-    (json_is_object (json_object_get (status, "resync")) ||
-     format_status_is (status, "syncing"));
+  struct node_state node = node_state_of (status);
+
+  return await_resync_runs (&node);
 }
 
 /* A volume without a client does not resync a blank node, because the lost copy
@@ -109,7 +109,7 @@ static uint64_t
 missing_snapshots (const struct work *work, const json_t *status)
 {
   return is_true (work->apply->confirmed, work->name)
-    ? number_at (json_object_get (status, "snapshots"), "one_copy")
+    ? node_state_of (status).single_snapshots
     : 0;
 }
 
@@ -176,7 +176,7 @@ wait_in_sync (const struct work *work)
     uint64_t before = snapshots;
 
     status = ask_status_quietly (work->control);
-    in_sync = format_status_is (status, "insync");
+    in_sync = node_state_of (status).is_in_sync;
     snapshots = in_sync ? missing_snapshots (work, status) : 0;
     if (snapshots != before)
       until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
@@ -264,8 +264,8 @@ reload_proxies (const struct work *work)
 static int
 serving_node (const struct work *work)
 {
-  return format_is_in_charge (status_of (work, PEER_NODE)) ? PEER_NODE
-                                                           : OWN_NODE;
+  return node_state_of (status_of (work, PEER_NODE)).is_in_charge ? PEER_NODE
+                                                                  : OWN_NODE;
 }
 
 static bool
@@ -291,9 +291,9 @@ static bool
 is_primary (const struct work *work, int node)
 {
   json_auto_t *own = ask_status_quietly (work->control);
+  struct node_state state = node_state_of (own);
 
-  return format_status_is (
-    node == OWN_NODE ? own : json_object_get (own, "peer"), "primary");
+  return (node == OWN_NODE ? state.state : state.peer_state) == STATE_PRIMARY;
 }
 
 /* Makes NODE the primary, if its peer is.  Just after a restart, a node
@@ -407,7 +407,7 @@ resync_needs_change (const struct work *work)
         json_is_false (json_object_get (arbiter, "reached")))
       return true;
   }
-  return !format_status_is (status_of (work, OWN_NODE), "insync") &&
+  return !node_state_of (status_of (work, OWN_NODE)).is_in_sync &&
     new_etcd_previous_lacks_key (work->apply, &work->volume);
 }
 
@@ -430,7 +430,7 @@ is_only_rebuilding (const struct work *work)
     if (!is_true (volume, "runs") || survey_needs_restart (volume) ||
         !is_resyncing (status))
       return false;
-    if (number_at (json_object_get (status, "generation"), "epoch") == 0)
+    if (node_state_of (status).epoch == 0)
       has_new_copy = true;
   }
   return has_new_copy;
@@ -451,7 +451,6 @@ converge_only_node (const struct work *work)
 static enum converge_result
 converge (struct work *work)
 {
-  const json_t *peer = json_object_get (status_of (work, OWN_NODE), "peer");
   CLEANUP_CONF struct volume_conf *conf = NULL;
   const char *primary;
   bool done;
@@ -480,8 +479,8 @@ converge (struct work *work)
   }
   else if (converge_stops_both (work->apply, &work->volume)) {
     /* Let a resync finish first: its source has the only current copy. */
-    if (is_true (peer, "connected") && !resync_needs_change (work) &&
-        !wait_in_sync (work))
+    if (node_state_of (status_of (work, OWN_NODE)).is_connected &&
+        !resync_needs_change (work) && !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     if (!restart_together (work))
       return CONVERGE_FAILED;

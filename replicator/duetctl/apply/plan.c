@@ -174,7 +174,7 @@ plan_check_connected (const struct apply *apply)
       const json_t *status = json_object_get (
         survey_volume (host->survey, name), "status");
 
-      if (json_is_object (status) && !peer_is (status, "connected"))
+      if (json_is_object (status) && !node_state_of (status).is_connected)
         return fail_with (false,
                           "%s: the witness can change only while the nodes are "
                           "connected.  See: duetctl status %s",

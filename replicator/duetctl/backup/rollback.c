@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
 #include "exportname.h"
@@ -116,7 +117,7 @@ ask_without_clients (const struct rollback *rollback, int *status)
   for (uint64_t until_ms = clock_ms () + LEAVE_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *node = ask_for_status (rollback->socket, status);
 
-    if (rollback->force || format_get_connections (node) == 0 ||
+    if (rollback->force || node_state_of (node).connections == 0 ||
         clock_ms () >= until_ms)
       return json_incref (node);
   }
@@ -130,7 +131,7 @@ check_idle (struct rollback *rollback, int *status)
   /* Nodes of earlier releases report only "clients", or no list. */
   const char *key = has_key (node, "active_clients") ? "active_clients"
                                                      : "clients";
-  bool has_clients = format_get_connections (node) > 0;
+  bool has_clients = node_state_of (node).connections > 0;
   CLEANUP_FREE char *text = format_text ("clients are connected");
 
   if (node == NULL)
@@ -140,13 +141,13 @@ check_idle (struct rollback *rollback, int *status)
   if (rollback->size == 0)
     rollback->size = number_at (node, "size_bytes");
   *status = EXIT_REFUSED;
-  if (!format_is_in_charge (node) && ask_allows_role_change ()) {
+  if (!node_state_of (node).is_in_charge && ask_allows_role_change ()) {
     *status = ASK_NOT_PRIMARY;
     return false;
   }
   /* After the first check, a change of roles is an error of this rollback. */
   ask_allow_role_change (false);
-  if (!format_is_in_charge (node))
+  if (!node_state_of (node).is_in_charge)
     return fail_with (
       false, "run the command on the node that serves.  This one is %s: %s.",
       format_get_text (node, "state"), format_get_text (node, "reason"));
@@ -383,21 +384,16 @@ rollback_run (struct rollback_request *request)
 static int
 resume (struct rollback_request *request, const json_t *task)
 {
-  uint64_t until_ms = clock_ms () + START_MS;
-  json_auto_t *node = NULL;
+  json_auto_t *node = AWAIT (.control = request->socket,
+                             .is_over = await_current, .limit_ms = START_MS);
+  struct node_state state = node_state_of (node);
   int status;
 
-  while (!format_status_is (node, "insync") &&
-         !format_status_is (node, "solo")) {
-    if (clock_ms () > until_ms)
-      return fail_with (EXIT_UNREACHABLE,
-                        "%s: the rollback waits until this copy is known to be "
-                        "current.  See: duetctl status %s",
-                        request->volume, request->volume);
-    run_sleep_ms (POLL_MS);
-    json_decref (node);
-    node = ask_status_quietly (request->socket);
-  }
+  if (!await_current (&state))
+    return fail_with (EXIT_UNREACHABLE,
+                      "%s: the rollback waits until this copy is known to be "
+                      "current.  See: duetctl status %s",
+                      request->volume, request->volume);
   request->no_undo = is_true (task, "no_undo");
   request->options.name = pending_name (node);
   if (request->options.name == NULL)
@@ -517,7 +513,7 @@ check_room (const struct rollback_request *request, const json_t *node,
       needed_bytes (json_string_value (socket), request->options.name));
   for (int i = 0; i < location.count; i++) {
     bool is_written = i == location_copy_of (&location, node) ||
-      peer_is (node, "connected");
+      node_state_of (node).is_connected;
     uint64_t free_bytes;
 
     if (is_written && location_read_room (&location, i, via, &free_bytes))
@@ -537,7 +533,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
   int status;
   json_auto_t *node = ask_status_quietly (request->socket);
   json_auto_t *all = snapshot_list (request->socket, NULL, &status);
-  bool connected = peer_is (node, "connected");
+  bool connected = node_state_of (node).is_connected;
   size_t here = 0, there = 0;
   char id[SIZE_TEXT];
 
@@ -545,7 +541,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
     status = snapshot_check_readable (request->socket, volume, name);
   if (status != EXIT_OK)
     return status;
-  if (format_status_is (node, "syncing")) {
+  if (node_state_of (node).state == STATE_SYNCING) {
     complain ("%s: the copy of this host is being resynced.  Repeat the "
               "rollback after: duetctl wait insync %s",
               volume, volume);

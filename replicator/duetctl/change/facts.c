@@ -242,9 +242,9 @@ read_copies (json_t *answer, const json_t *list, struct machine *machine)
       .node = id_at (entry, "node"),
       .peer = id_at (entry, "peer_node"),
       .epoch = number_at (entry, "epoch"),
-      .is_connected = peer_is (entry, "connected"),
+      .is_connected = node_state_of (entry).is_connected,
       .is_outdated = is_true (entry, "outdated"),
-      .is_serving = is_true (entry, "serving"),
+      .is_ready = node_state_of (entry).is_ready,
     };
     if (peer[0] != '\0')
       machine->peer_name = keep_name (answer, "names", peer);

@@ -2,6 +2,7 @@
 /*
  * calls.c: sends requests to the other hosts.  host-commands.c answers them.
  */
+#include "duetctl/host/await.h"
 #include "duetctl/run/reach.h"
 #include "spares.h"
 
@@ -127,19 +128,10 @@ calls_sync_all (struct cluster *cluster, const char *key)
   return good;
 }
 
-/* Waits while the primary compares the copies.  Returns its last status. */
-static json_t *
-await_comparison (const char *name)
+static bool
+has_compared (const struct node_state *node)
 {
-  enum { POLL_MS = 500 };
-
-  for (;; run_sleep_ms (POLL_MS)) {
-    json_t *status = find_node_status (name);
-
-    if (!is_true (json_object_get (status, "verify"), "active"))
-      return status;
-    json_decref (status);
-  }
+  return !node->is_verifying;
 }
 
 static bool
@@ -166,7 +158,8 @@ calls_await_spares (struct cluster *cluster, const char *key)
     if (!calls_sync_all (cluster, key))
       return false;
     json_decref (status);
-    status = await_comparison (name);
+    status = AWAIT (.volume = name, .is_on_any_host = true,
+                    .is_over = has_compared, .limit_ms = AWAIT_NO_LIMIT);
     if (!has_waiting_spare (cluster, key))
       break;
   }

@@ -113,6 +113,9 @@ bool view_find_volume (const struct cluster *cluster, const char *name,
  */
 json_t *view_copy (const struct cluster *cluster, const char *key,
                    const char *host);
+/* Checks with the gate that the copy of VOLUME may leave the host FROM. */
+bool view_check_move (const struct cluster *cluster,
+                      const struct place_volume *volume, int from);
 /* Checks the host WANTED for a copy of VOLUME, or chooses one if it is NO_HOST.
  * Returns the host, or NO_HOST after printing the reasons.
  */

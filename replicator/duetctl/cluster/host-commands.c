@@ -232,7 +232,7 @@ list_used (void)
   json_t *names = is_host && volumes_list (&volumes) ? json_array () : NULL;
 
   for (size_t i = 0; i < volumes.count; i++)
-    if (clients_count_here (volumes.list[i].name) > 0)
+    if (clients_exist_here (volumes.list[i].name))
       json_array_append_new (names, json_string (volumes.list[i].name));
   return names;
 }

@@ -168,7 +168,8 @@ check_host (struct removal *removal, const char *name)
     return fail_advising (false,
                           ADVISE ({ ADVICE_REMOVE_RUNNING, removal->words }),
                           "%s runs, and --force is for lost hosts.", name);
-  return json_array_size (used) == 0 ||
+  return GATE_ASK (GATE_RETIRE, .is_in_use = json_array_size (used) > 0) ==
+    GATE_OPEN ||
     fail_advising (false, ADVISE ({ ADVICE_MOVE_GUESTS, name }), "%s uses %s.",
                    name, json_string_value (json_array_get (used, 0)));
 }
@@ -331,7 +332,7 @@ has_current_copy (const struct change *change, const json_t *entry)
       &change->facts.machines[i], id_at (entry, "id"), text_at (entry, "name"));
 
     if (copy != NULL && !copy->is_outdated &&
-        (copy->is_serving || copy->is_connected) &&
+        (copy->is_ready || copy->is_connected) &&
         has_key (entry_hosts (entry), id_text (change->plan.ids[i], id)))
       return true;
   }
@@ -392,6 +393,8 @@ show_moves (struct removal *removal)
       continue;
     if (can_drop)
       return show_dropped_copies (removal, &cluster);
+    if (place_ask_gate (view, stuck, i) == GATE_OTHER_IN_MAINTENANCE)
+      return view_check_move (&cluster, stuck, i);
     complain_about (text_at (cluster_entry (&cluster, stuck->key), "name"));
     if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
       complain_advise (

@@ -37,10 +37,9 @@ unreadable_ranges (const json_t *status)
 static bool
 has_stayed_in_sync (const struct move_state *state)
 {
-  uint64_t epoch = number_at (json_object_get (state->leaving, "generation"),
-                              "epoch");
+  uint64_t epoch = node_state_of (state->leaving).epoch;
 
-  return format_status_is (state->leaving, "insync") &&
+  return node_state_of (state->leaving).is_in_sync &&
     (state->epoch == 0 || epoch == state->epoch || epoch == state->epoch + 1);
 }
 

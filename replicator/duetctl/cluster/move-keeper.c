@@ -10,10 +10,10 @@
 #include "base/clock.h"
 #include "move.h"
 #include "spares.h"
+#include "duetctl/host/await.h"
 
 enum {
   PART_MS = 30000, /* well within the time limit of a call */
-  POLL_MS = 200,
 };
 
 json_t *
@@ -52,6 +52,13 @@ reads_all (const struct cluster *cluster, const char *key,
   return true;
 }
 
+static bool
+has_compared (const struct node_state *node)
+{
+  return !node->is_connected ||
+    (!node->is_verifying && (node->is_in_sync || !await_resync_runs (node)));
+}
+
 /* Returns true if the primary at CONTROL has compared both copies to the end.
  */
 static bool
@@ -59,17 +66,12 @@ verify_copies (const char *control)
 {
   if (ask_to (control, json_pack ("{s:s}", "command", "verify")) != EXIT_OK)
     return false;
-  for (;; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = ask_status_quietly (control);
-    const json_t *verify = json_object_get (status, "verify");
+  json_auto_t *status = AWAIT (.control = control, .is_over = has_compared,
+                               .limit_ms = AWAIT_NO_LIMIT);
+  const json_t *verify = json_object_get (status, "verify");
 
-    if (!json_is_object (verify) || string_at (verify, "ended") != NULL)
-      return false;
-    if (!is_true (verify, "active") && format_status_is (status, "insync"))
-      return true;
-    if (!peer_is (status, "connected"))
-      return false;
-  }
+  return json_is_object (verify) && string_at (verify, "ended") == NULL &&
+    node_state_of (status).is_in_sync;
 }
 
 bool
@@ -88,7 +90,8 @@ move_keeper_repair (const struct cluster *cluster, const char *key,
           name, keeper->name);
   json_auto_t *own = ask_status_quietly (own_control);
 
-  if (verify_copies (format_is_in_charge (own) ? own_control : keeper_control))
+  if (verify_copies (node_state_of (own).is_in_charge ? own_control
+                                                      : keeper_control))
     return true;
   return fail_advising (
     false, ADVISE ({ ADVICE_VERIFY, name }),

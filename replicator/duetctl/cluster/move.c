@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/duetctl.h"
+#include "duetctl/host/await.h"
 
 enum {
   ATTEMPTS = 3,
@@ -60,14 +61,14 @@ check_source (void *opaque)
   struct move *move = opaque;
   json_auto_t *own = ask_status_quietly (move->control);
   json_auto_t *snapshots = ask_snapshots_quietly (move->control);
-  json_auto_t *other = peer_is (own, "connected")
+  json_auto_t *other = node_state_of (own).is_connected
     ? ask_status_quietly (move->other_control)
     : NULL;
   const struct move_state state = { own, other, snapshots, move->epoch,
                                     move->snapshot };
 
   move->verdict = move_check_source (&state, &move->why);
-  move->epoch = number_at (json_object_get (own, "generation"), "epoch");
+  move->epoch = node_state_of (own).epoch;
   return move->verdict == MOVE_CONTINUE;
 }
 
@@ -153,10 +154,9 @@ await_rollback (struct move *move)
     json_auto_t *own = ask_status_quietly (move->control);
     json_auto_t *other = ask_status_quietly (move->other_control);
 
-    if (format_get_connections (own) + format_get_connections (other) > 0)
+    if (node_state_of (own).connections + node_state_of (other).connections > 0)
       until_ms = clock_ms () + SWITCH_MS;
-    if (string_at (json_object_get (own, "snapshots"), "rollback") == NULL ||
-        clock_ms () >= until_ms)
+    if (!node_state_of (own).is_rolling_back || clock_ms () >= until_ms)
       return true;
   }
   return false;
@@ -207,6 +207,12 @@ ask_until_accepted (const struct move *move, bool pauses)
   return false;
 }
 
+static bool
+serves_alone (const struct node_state *node)
+{
+  return node->state == STATE_SOLO && node->is_serving;
+}
+
 /* Lets the peer continue alone.  The pause marks this copy as outdated, so that
  * neither it nor its successor can take over before a resync.
  */
@@ -215,21 +221,21 @@ pause_link (struct move *move)
 {
   json_auto_t *own = ask_status_quietly (move->control);
 
-  if (!format_status_is (own, "insync"))
+  if (!node_state_of (own).is_in_sync)
     return fail_with (false, "%s is no longer in sync: %s.", move->name,
                       format_get_text (own, "reason"));
   ask_until_accepted (move, false);
-  json_auto_t *before = ask_status_quietly (move->other_control), *after = NULL;
+  json_auto_t *before = ask_status_quietly (move->other_control);
 
-  if (format_is_in_charge (before) && ask_until_accepted (move, true))
-    for (uint64_t until_ms = clock_ms () + SWITCH_MS; clock_ms () < until_ms;
-         run_sleep_ms (POLL_MS)) {
-      json_decref (after);
-      after = ask_status_quietly (move->other_control);
-      move->change.paused = id_at (json_object_get (after, "generation"), "id");
-      if (format_status_is (after, "solo") && is_true (after, "serving"))
-        return true;
-    }
+  if (node_state_of (before).is_in_charge && ask_until_accepted (move, true)) {
+    json_auto_t *after = AWAIT (.control = move->other_control,
+                                .is_over = serves_alone, .limit_ms = SWITCH_MS);
+    struct node_state keeper = node_state_of (after);
+
+    move->change.paused = keeper.generation;
+    if (serves_alone (&keeper))
+      return true;
+  }
   return fail_with (false,
                     "%s: %s does not serve it alone.  This shows why: duetctl "
                     "switchover %s --to=%s",
@@ -325,13 +331,16 @@ check_keeper (const struct move *move)
   json_auto_t *snapshots = ask_snapshots_quietly (move->control);
   const struct move_state state = { .leaving = own, .keeper = other };
   const char *missing = move_check_missing (snapshots, false);
+  enum gate_answer answer = GATE_ASK (
+    GATE_MOVE, GATE_CURRENT, GATE_CURRENT, .has_own_snapshots = missing != NULL,
+    .has_own_blocks = move_check_keeper_is_damaged (&state));
 
-  if (missing != NULL)
+  if (answer == GATE_LAST_SNAPSHOT)
     return fail_with (false,
                       "%s: the copy on %s lacks the snapshot %s.  Make room "
                       "there, or delete that snapshot.",
                       move->name, move->keeper->name, missing);
-  if (move_check_keeper_is_damaged (&state))
+  if (answer != GATE_OPEN)
     return fail_advising (false, ADVISE ({ ADVICE_VERIFY, move->name }),
                           "%s: the copy on %s has blocks that cannot be read.",
                           move->name, move->keeper->name);
@@ -406,22 +415,6 @@ move_from_here (struct move *move)
   return calls_sync_all (move->cluster, move->change.key) && done;
 }
 
-/* Waits until the nodes are in sync again, or no resync has run for a while. */
-static void
-await_nodes (const struct move *move)
-{
-  for (uint64_t until_ms = clock_ms () + SWITCH_MS; clock_ms () < until_ms;
-       run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = volume_ask_status (move->name, NULL);
-
-    if (format_status_is (status, "insync"))
-      return;
-    if (json_is_object (json_object_get (status, "resync")) &&
-        !format_has_arbiter_problem (status))
-      until_ms = clock_ms () + SWITCH_MS;
-  }
-}
-
 /* Returns true if another attempt follows the one that has failed. */
 static bool
 prepare_next (struct move *move, int attempt)
@@ -439,7 +432,9 @@ prepare_next (struct move *move, int attempt)
             cluster_host_name (move->cluster, move->cluster->me), move->why);
   else
     printf ("%s: the move begins again, because %s\n", move->name, move->why);
-  await_nodes (move);
+  json_decref (AWAIT (.volume = move->name, .is_over = await_in_sync,
+                      .limit_ms = SWITCH_MS,
+                      .has_progress = await_resync_runs));
   return true;
 }
 
@@ -449,7 +444,7 @@ prepare_next (struct move *move, int attempt)
 static bool
 has_sent_all (const char *control, const json_t *status)
 {
-  if (!format_status_is (status, "insync"))
+  if (!node_state_of (status).is_in_sync)
     return false;
   json_auto_t *snapshots = ask_snapshots_quietly (control);
 
@@ -458,7 +453,7 @@ has_sent_all (const char *control, const json_t *status)
 
 /* Waits for as long as the nodes are connected. */
 static bool
-await_two_copies (struct move *move)
+await_new_copy (struct move *move)
 {
   uint64_t until_ms = clock_ms () + CONNECT_MS;
   struct progress progress = { .since_ms = 0 };
@@ -472,7 +467,8 @@ await_two_copies (struct move *move)
       terminal_clear_line ();
       return true;
     }
-    if (peer_is (status, "connected") && !format_has_arbiter_problem (status))
+    if (node_state_of (status).is_connected &&
+        !node_state_of (status).lacks_etcd)
       until_ms = clock_ms () + CONNECT_MS;
     progress_show_waiting (&progress, status);
     run_sleep_ms (POLL_MS);
@@ -494,8 +490,9 @@ choose_hosts (struct move *move, const struct place_volume *volume,
   const json_t *second = view_copy (cluster, change->key,
                                     view_host (cluster, volume->hosts[1]));
 
-  change->from = from != NULL ? view_find_host (cluster, from)
-                              : volume->hosts[!format_is_in_charge (second)];
+  change->from = from != NULL
+    ? view_find_host (cluster, from)
+    : volume->hosts[!node_state_of (second).is_in_charge];
   change->to = to != NULL ? view_find_host (cluster, to)
     : from == NULL        ? view_index (cluster, cluster->me)
                           : NO_HOST;
@@ -505,12 +502,8 @@ choose_hosts (struct move *move, const struct place_volume *volume,
   if (!place_has_copy (volume, change->from))
     return fail_with (false, "%s has no copy on %s: duetctl list.", move->name,
                       from);
-  if (!volume->has_two_members &&
-      (volume->source == NO_HOST || volume->source == change->from))
-    return fail_with (false,
-                      "%s: its other copy is not known to be current.  See: "
-                      "duetctl status %s",
-                      move->name, move->name);
+  if (!view_check_move (cluster, volume, change->from))
+    return false;
   move->keeper = calls_node (
     cluster, view_host (cluster, place_peer (volume, change->from)));
   change->to = view_choose (cluster, volume, change->to);
@@ -558,6 +551,19 @@ plan (struct move *move, const char *from, const char *to)
   return volume;
 }
 
+/* A rebuild may have replaced the new copy while the command has waited. */
+static bool
+check_result (const struct move *move, const char *to)
+{
+  const struct place_volume *volume = view_volume (move->cluster,
+                                                   move->change.key);
+  int host = view_find_host (move->cluster, to);
+
+  return (volume != NULL && host != NO_HOST && place_has_copy (volume, host)) ||
+    fail_with (false, "%s: its copy has left %s again.  See: duetctl list",
+               move->name, to);
+}
+
 bool
 move_copy (struct cluster *cluster, const char *name, const char *from,
            const char *to)
@@ -590,9 +596,10 @@ move_copy (struct cluster *cluster, const char *name, const char *from,
     if (!prepare_next (&move, attempt))
       return fail_incomplete (&move);
   }
-  if (!await_two_copies (&move) || !calls_await_spares (cluster, key))
+  if (!await_new_copy (&move) || !calls_await_spares (cluster, key) ||
+      !check_result (&move, to))
     return false;
   printf ("%s: its copies on %s and %s are in sync.\n", name, move.keeper->name,
-          view_name (cluster, move.change.to));
+          to);
   return true;
 }

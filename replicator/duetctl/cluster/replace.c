@@ -76,6 +76,10 @@ reserve (struct cluster *cluster, void *argument)
   /* A rebuild takes the place of a move whose host is lost. */
   if (change->from == me && entry_next (entry) != NULL)
     return fail_with (false, "one of its copies is being moved.  Try later.");
+  /* A maintenance may have begun since the command has asked the gate. */
+  if (change->from == me &&
+      place_ask_gate (&cluster->view, volume, me) == GATE_OTHER_IN_MAINTENANCE)
+    return view_check_move (cluster, volume, me);
   change->to = view_choose (cluster, volume, change->to);
   change->serial = number_at (cluster->record, "revision");
   json_object_update_new (
@@ -142,11 +146,10 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
   for (uint64_t until_ms = clock_ms () + SERVE_MS; clock_ms () < until_ms;
        run_sleep_ms (POLL_MS)) {
     json_auto_t *status = volume_ask_status (text_at (entry, "name"), NULL);
-    struct place_generation now = {
-      .of_node = id_at (json_object_get (status, "generation"), "id")
-    };
+    struct node_state node = node_state_of (status);
+    struct place_generation now = { .of_node = node.generation };
 
-    if (!is_true (status, "serving"))
+    if (!node.is_serving)
       continue;
     cluster_read_generation (cluster, text_at (status, "volume"), &now);
     /* A volume with one host has no key, and no other copy. */

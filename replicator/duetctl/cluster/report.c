@@ -35,17 +35,18 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
     number_json (number_at (entry, "used_bytes") +
                  number_at (snapshots, "disk_bytes")),
     "in_sync",
-    format_status_is (entry, "insync") &&
-      number_at (snapshots, "one_copy") == 0,
-    "in_use", is_true (entry, "in_use"), "paused", is_true (entry, "paused"));
+    node_state_of (entry).is_in_sync && number_at (snapshots, "one_copy") == 0,
+    "in_use", is_true (entry, "in_use"), "paused",
+    node_state_of (entry).is_paused);
   uint64_t now_ms = clock_ms (), since_ms = number_at (last, "since_ms");
 
   cluster_view_copy_keys (copy, entry);
   if (json_is_object (json_object_get (entry, "resync")))
     json_object_set (copy, "resync", json_object_get (entry, "resync"));
-  if (format_status_is (entry, "solo") && !is_true (entry, "paused") &&
-      (!peer_is (entry, "connected") ||
-       text_is (json_object_get (entry, "peer"), "state", "failed"))) {
+  if (node_state_of (entry).state == STATE_SOLO &&
+      !node_state_of (entry).is_paused &&
+      (!node_state_of (entry).is_connected ||
+       node_state_of (entry).peer_state == STATE_FAILED)) {
     if (since_ms == 0 || number_at (last, "serial") != conf->serial)
       since_ms = now_ms;
     set_number (copy, "since_ms", since_ms);
@@ -221,8 +222,8 @@ report_problems (const struct cluster *cluster, json_t *problems)
 static bool
 is_newer_server (const json_t *copy, const json_t *other)
 {
-  return format_is_in_charge (copy) &&
-    (!format_is_in_charge (other) ||
+  return node_state_of (copy).is_in_charge &&
+    (!node_state_of (other).is_in_charge ||
      number_at (copy, "reported_s") >= number_at (other, "reported_s"));
 }
 

@@ -161,7 +161,7 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
     json_t *answer = json_object_get (copy, "answer");
 
     if (answer == NULL ||
-        !(is_true (copy, "serving") || is_true (copy, "in_sync")) ||
+        !(node_state_of (copy).is_ready || is_true (copy, "in_sync")) ||
         number_at (copy, "serial") < (uint64_t) json_integer_value (since))
       continue;
     json_array_append (answers, answer);

@@ -9,6 +9,7 @@
 #include "cluster.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/backup/snapshot.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/left-files.h"
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool-health.h"
@@ -21,7 +22,7 @@
 #include "spares.h"
 #include "volume-text.h"
 
-enum { CONNECT_MS = 3000, POLL_MS = 20 };
+enum { CONNECT_MS = 3000 };
 
 int
 sync_lock (void)
@@ -173,7 +174,7 @@ leave_staying_copy (const char *name)
     return true;
   json_auto_t *status = volume_ask_status (name, conf), *task = json_object ();
 
-  if (format_is_in_charge (status))
+  if (node_state_of (status).is_in_charge)
     return true;
   return task_write (name, TASK_PLACE, task) && units_halt_node (name) &&
     left_files_note (name, conf, true);
@@ -239,7 +240,7 @@ confirm_only_copy (const struct own *own)
   bool is_complete = metadata_read (NULL, own->file, &meta) &&
     meta.data == DATA_CURRENT;
 
-  if (!place_needs_promotion (is_true (status, "serving"), is_complete))
+  if (!place_needs_promotion (node_state_of (status).is_ready, is_complete))
     return true;
   return ask_volume_promote (own->name);
 }
@@ -761,11 +762,18 @@ sync_volumes (struct cluster *cluster)
 
 /* ------------------------------------------------------ when nodes are done */
 
+static bool
+is_solo (const struct node_state *node)
+{
+  return node->state == STATE_SOLO;
+}
+
 /* Deletes the snapshots that a move has used.  Returns false if the peer may
  * have missed that, because the node has left the state COMPLETE.
  */
 static bool
-delete_snapshots (const char *name, const char *complete)
+delete_snapshots (const char *name,
+                  bool (*complete) (const struct node_state *))
 {
   json_auto_t *list = ask_volume (name,
                                   json_pack ("{s:s}", "command", "snapshots"));
@@ -783,8 +791,9 @@ delete_snapshots (const char *name, const char *complete)
     return false;
   /* The list has the peer's snapshots only while the peer is connected. */
   json_auto_t *status = volume_ask_status (name, NULL);
+  struct node_state node = node_state_of (status);
 
-  return format_status_is (status, complete);
+  return complete (&node);
 }
 
 /* IDS has the id in the metadata for each volume that is complete. */
@@ -815,21 +824,23 @@ complete_volumes (struct cluster *cluster)
 
   object_foreach (key, entry, cluster_volumes (cluster)) {
     const char *name = text_at (entry, "name");
-    const char *complete = begins_alone (entry) ? "solo" : "insync";
-    json_auto_t *status = NULL;
+    bool (*complete) (const struct node_state *) = begins_alone (entry)
+      ? is_solo
+      : await_in_sync;
 
     if (!is_true (entry, "filling") || entry_next (entry) != NULL ||
         !has_key (entry_hosts (entry), cluster->me) ||
         cluster_skips (cluster, key))
       continue;
-    while (
-      !format_status_is (status = volume_ask_status (name, NULL), complete) &&
-      !has_key (entry, "id") && clock_ms () < until_ms) {
-      json_decref (status);
-      run_sleep_ms (POLL_MS);
-    }
-    if (format_status_is (status, complete) &&
-        string_at (status, "volume") != NULL &&
+    uint64_t now_ms = clock_ms ();
+    json_auto_t *status = AWAIT (.volume = name, .is_over = complete,
+                                 .limit_ms = has_key (entry, "id") ||
+                                     now_ms > until_ms
+                                   ? 0
+                                   : until_ms - now_ms);
+    struct node_state node = node_state_of (status);
+
+    if (complete (&node) && string_at (status, "volume") != NULL &&
         strcmp (json_object_iter_key (json_object_iter (entry_hosts (entry))),
                 cluster->me) == 0 &&
         delete_snapshots (name, complete))

@@ -41,7 +41,7 @@ read_status (const char *name, bool doubts_peer)
 {
   json_auto_t *status = find_node_status (name);
 
-  if (!doubts_peer || !format_status_is (status, "insync"))
+  if (!doubts_peer || !node_state_of (status).is_in_sync)
     return json_incref (status);
 
   CLEANUP_FREE char *path = find_node_current (name, (char[CONF_VOLUME]){ "" });
@@ -55,8 +55,8 @@ await_server (const char *name, bool doubts_peer)
     json_auto_t *status = read_status (name, doubts_peer);
     uint64_t waited_ms = clock_ms () - began_ms;
 
-    if (format_status_is (status, "insync") ||
-        (is_true (status, "serving") && waited_ms > PROBLEM_MS))
+    if (node_state_of (status).is_in_sync ||
+        (node_state_of (status).is_serving && waited_ms > PROBLEM_MS))
       return json_incref (status);
     if (waited_ms > SERVE_MS)
       return fail_with (

@@ -133,15 +133,17 @@ view_new_volume (const struct cluster *cluster, const char *name,
 static void
 add_copy (struct place_volume *volume, int host, const json_t *copy)
 {
+  struct node_state node = node_state_of (copy);
+
   volume->bytes[host] = number_at (copy, "bytes");
   if (number_at (copy, "size_bytes") > volume->size_bytes)
     volume->size_bytes = number_at (copy, "size_bytes");
   volume->is_in_use |= is_true (copy, "in_use");
-  volume->is_paused |= is_true (copy, "paused");
+  volume->is_paused |= node.is_paused;
   volume->is_in_sync &= is_true (copy, "in_sync");
-  volume->has_two_members &= text_is (copy, "state", "primary") ||
-    text_is (copy, "state", "backup");
-  if (text_is (copy, "state", "solo") && is_true (copy, "serving")) {
+  volume->has_two_members &= node.state == STATE_PRIMARY ||
+    node.state == STATE_BACKUP;
+  if (node.state == STATE_SOLO && node.is_ready) {
     volume->source = host;
     volume->alone_ms = number_at (copy, "alone_ms");
   }
@@ -166,7 +168,7 @@ describe_volume (const struct cluster *cluster, const char *key)
     if (index != NO_HOST && count < CONF_NODES) {
       volume.hosts[count++] = index;
       volume.is_paused |= cluster->view.hosts[index].is_in_maintenance &&
-        !text_is (view_copy (cluster, key, host), "state", "solo");
+        node_state_of (view_copy (cluster, key, host)).state != STATE_SOLO;
       add_copy (&volume, index, view_copy (cluster, key, host));
     }
   }
@@ -233,6 +235,26 @@ view_volume (struct cluster *cluster, const char *key)
     if (strcmp (view->volumes[i].key, key) == 0)
       return &view->volumes[i];
   return NULL;
+}
+
+bool
+view_check_move (const struct cluster *cluster,
+                 const struct place_volume *volume, int from)
+{
+  const char *name = text_at (cluster_entry (cluster, volume->key), "name");
+  enum gate_answer answer = place_ask_gate (&cluster->view, volume, from);
+
+  if (answer == GATE_OTHER_IN_MAINTENANCE)
+    return fail_with (
+      false,
+      "%s: %s would have its only current copy, and is in "
+      "maintenance.  First run: duetctl host maintenance --wait",
+      name, view_name (cluster, place_peer (volume, from)));
+  return answer == GATE_OPEN ||
+    fail_with (false,
+               "%s: its other copy is not known to be current.  See: "
+               "duetctl status %s",
+               name, name);
 }
 
 static const char *

@@ -5,14 +5,14 @@
  */
 #include <sys/stat.h>
 
-#include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/change/change.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 
-enum { SERVE_MS = 60000, POLL_MS = 50 };
+enum { SERVE_MS = 60000 };
 
 struct work {
   const struct volume_request *request;
@@ -189,20 +189,6 @@ rename_entry (struct cluster *cluster, void *argument)
     json_object_set_new (entry, "name", json_string (name)) == 0;
 }
 
-/* Waits until the nodes of NAME are in sync, and returns the last status. */
-static json_t *
-await_nodes (const char *name, uint64_t limit_ms)
-{
-  for (uint64_t until_ms = clock_ms () + limit_ms;; run_sleep_ms (POLL_MS)) {
-    json_t *status = find_node_status (name);
-
-    if (format_status_is (status, "insync") || run_timed_out () ||
-        clock_ms () > until_ms)
-      return status;
-    json_decref (status);
-  }
-}
-
 static bool
 rename_in_cluster (struct cluster *cluster, struct work *work,
                    const struct client_query *clients)
@@ -215,7 +201,9 @@ rename_in_cluster (struct cluster *cluster, struct work *work,
     return false;
   /* The reports were sent while the nodes restarted. */
   if (was_in_sync) {
-    json_decref (await_nodes (request->new_name, SERVE_MS / 6));
+    json_decref (AWAIT (.volume = request->new_name, .is_on_any_host = true,
+                        .is_over = await_in_sync, .limit_ms = SERVE_MS / 6,
+                        .obeys_timeout = true));
     calls_sync_all (cluster, work->key);
   }
   printf ("%s: its name is %s now\n", request->name, request->new_name);
@@ -303,6 +291,35 @@ must_begin_alone (struct cluster *cluster, const struct place_volume *volume,
   return has_absent_host (cluster, pool);
 }
 
+/* With --keep, an empty copy must not take the place of one with data.  NAMES
+ * are the hosts that the user has chosen.
+ */
+static bool
+check_kept_copies (const struct cluster *cluster, const char *name,
+                   const struct place_volume *volume, const json_t *names)
+{
+  int left_out = NO_HOST, kept = 0;
+
+  for (int i = 0; i < cluster->view.host_count; i++) {
+    bool is_named = false;
+
+    list_foreach (one, names)
+      is_named |= names_is_host (json_string_value (one),
+                                 view_name (cluster, i));
+    if (volume->is_blocked[i] && !is_named)
+      left_out = i;
+    kept += volume->is_blocked[i] && is_named;
+  }
+  return GATE_ASK (GATE_RETIRE,
+                   .own = left_out != NO_HOST ? GATE_UNKNOWN : GATE_NO_COPY,
+                   .other = kept == CONF_NODES ? GATE_CURRENT : GATE_UNKNOWN) ==
+    GATE_OPEN ||
+    fail_with (
+           false,
+           "%s may have the newest data of %s.  Name that host in --to, or move the file away there.",
+           view_name (cluster, left_out), name);
+}
+
 /* With --keep, the hosts that have the old data get the volume. */
 static json_t *
 wanted_hosts (const struct cluster *cluster, const struct work *work,
@@ -312,6 +329,9 @@ wanted_hosts (const struct cluster *cluster, const struct work *work,
   json_auto_t *names = request->hosts != NULL ? list_split (request->hosts)
                                               : json_array ();
 
+  if (request->keep && request->hosts != NULL &&
+      !check_kept_copies (cluster, request->name, volume, names))
+    return NULL;
   for (int i = 0; i < cluster->view.host_count; i++) {
     if (volume->is_blocked[i] && !request->keep)
       return fail_with (NULL,
@@ -419,19 +439,20 @@ static bool
 start_volume (struct cluster *cluster, const struct work *work)
 {
   const struct volume_request *request = work->request;
-  uint64_t until_ms = clock_ms () + SERVE_MS;
 
   if (!calls_sync_all (cluster, work->key))
     return false;
-  for (;; run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = find_node_status (request->name);
+  json_auto_t *status = AWAIT (.volume = request->name, .is_on_any_host = true,
+                               .is_over = await_usable,
+                               .limit_ms = request->timeout_ms != 0
+                                 ? AWAIT_NO_LIMIT
+                                 : SERVE_MS,
+                               .obeys_timeout = true);
+  struct node_state node = node_state_of (status);
 
-    if (format_status_is (status, "insync") || is_true (status, "serving"))
-      break;
-    if (request->timeout_ms != 0 ? run_timed_out () : clock_ms () > until_ms)
-      return fail_with (false, "%s: its nodes do not serve: %s.", request->name,
-                        format_get_text (status, "reason"));
-  }
+  if (!await_usable (&node))
+    return fail_with (false, "%s: its nodes do not serve: %s.", request->name,
+                      format_get_text (status, "reason"));
   create_use_once (request->name);
   return true;
 }

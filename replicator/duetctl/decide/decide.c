@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "decide.h"
+#include "gate.h"
 
 #define for_each_machine(i, facts) for (size_t i = 0; i < (facts)->count; i++)
 
@@ -94,11 +95,22 @@ is_kept (const struct facts *facts, const struct decision *plan,
                                                       theirs->id, theirs->name);
 
     if (is_host (plan, i) && own != NULL && own->id != 0 && !own->is_outdated &&
-        (own->is_serving ||
-         (!theirs->is_serving && own->epoch >= theirs->epoch)))
+        (own->is_ready || (!theirs->is_ready && own->epoch >= theirs->epoch)))
       return true;
   }
   return false;
+}
+
+static bool
+may_retire (const struct facts *facts, const struct decision *plan,
+            const struct volume_copy *theirs)
+{
+  bool has_data = (theirs->id != 0 || theirs->is_ready) && !theirs->is_outdated;
+
+  return GATE_ASK (GATE_RETIRE, .own = has_data ? GATE_CURRENT : GATE_NO_COPY,
+                   .other = is_kept (facts, plan, theirs)
+                     ? GATE_CURRENT
+                     : GATE_OUTDATED) == GATE_OPEN;
 }
 
 /* Does RECORD have ID among its present or retired hosts? */
@@ -148,9 +160,7 @@ check_former (const struct facts *facts, size_t i, struct decision *plan)
     if (former->id != 0 && plan->ids[j] == former->id)
       standing_refuse (plan, REFUSAL_CLONE, j, NULL);
   for (size_t j = 0; j < former->copy_count; j++)
-    if ((former->copies[j].id != 0 || former->copies[j].is_serving) &&
-        !former->copies[j].is_outdated &&
-        !is_kept (facts, plan, &former->copies[j]))
+    if (!may_retire (facts, plan, &former->copies[j]))
       standing_refuse (plan, REFUSAL_LAST_COPY, i, former->copies[j].name);
 }
 
@@ -241,6 +251,17 @@ is_allowed_if_retired (const struct change_request *request)
     request->kind >= REQUEST_TEARDOWN;
 }
 
+/* A teardown keeps no host, so each copy counts as the last one. */
+static bool
+may_clear (const struct machine *machine)
+{
+  enum gate_copy own = machine->copy_count > 0 ? GATE_CURRENT : GATE_NO_COPY;
+
+  if (machine->conf != 0 && !machine->knows_copies)
+    own = GATE_UNKNOWN;
+  return GATE_ASK (GATE_CLEAR, .own = own, .other = GATE_NO_COPY) == GATE_OPEN;
+}
+
 /* A blank host has nothing to lose, and each command has its own answer to it.
  */
 static void
@@ -260,8 +281,7 @@ check_members (const struct facts *facts, const struct change_request *request,
       continue;
     if (!machine->answers)
       standing_refuse (plan, REFUSAL_AWAY, i, NULL);
-    else if (machine->copy_count > 0 ||
-             (machine->conf != 0 && !machine->knows_copies))
+    else if (!may_clear (machine))
       standing_refuse (plan, REFUSAL_HAS_VOLUMES, i,
                        machine->copy_count > 0 ? machine->copies[0].name : "");
   }

@@ -35,7 +35,7 @@ struct volume_copy {
   uint64_t id, node, peer;
   uint64_t epoch; /* of its generation */
   bool is_connected, is_outdated;
-  bool is_serving;
+  bool is_ready;
 };
 
 /* A line of root's authorized_keys. */

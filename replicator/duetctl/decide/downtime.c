@@ -24,45 +24,13 @@ downtime_renew (struct downtime present, uint64_t wanted_s, uint64_t now_s)
   return next;
 }
 
-enum downtime_obstacle
-downtime_check (const struct downtime_copy *copy)
-{
-  if (!copy->is_in_sync && copy->serves)
-    return DOWNTIME_ONLY_COPY;
-  /* A copy in a pool that is down could not serve anyway. */
-  if (!copy->is_in_sync && !copy->peer_serves && !copy->is_pool_down)
-    return DOWNTIME_NOT_SERVED;
-  if (copy->has_own_snapshots && !copy->is_pool_down)
-    return DOWNTIME_ONLY_SNAPSHOT;
-  if (copy->is_moving)
-    return DOWNTIME_MOVING;
-  /* Without etcd, the peer cannot continue alone. */
-  if (copy->is_in_sync && !copy->has_arbiter)
-    return DOWNTIME_NO_ARBITER;
-  return DOWNTIME_FREE;
-}
-
 bool
-downtime_explains (const struct downtime_copy *copy, bool is_here)
+downtime_explains (const struct node_state *node, bool is_here)
 {
   if (is_here)
-    return !copy->runs || copy->peer_serves;
-  return copy->serves || copy->is_candidate;
-}
-
-bool
-downtime_keeps_quorum (const struct downtime_members *members)
-{
-  for (size_t i = 0; i < members->count; i++) {
-    size_t votes = 0;
-
-    for (size_t j = 0; j < members->count; j++)
-      votes += members->stays[j] &&
-        (i == j || (members->reaches[i][j] && members->reaches[j][i]));
-    if (members->stays[i] && votes > members->count / 2)
-      return true;
-  }
-  return false;
+    return !node->answers || node->peer_is_in_charge;
+  /* A candidate serves alone when a client comes. */
+  return node->is_in_charge || node->state == STATE_CANDIDATE;
 }
 
 enum downtime_step

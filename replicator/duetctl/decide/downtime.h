@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * downtime.h: decides whether a host can go into maintenance, which problems
- * are expected meanwhile, and how a host shuts down.  These functions are pure.
+ * downtime.h: decides how long a maintenance lasts, which problems are
+ * expected meanwhile, and how a host shuts down.  These functions are pure.
  */
 #ifndef DUET_DUETCTL_DOWNTIME_H
 #define DUET_DUETCTL_DOWNTIME_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "health/node-state.h"
 
 enum {
   DOWNTIME_DEFAULT_S = 2 * 3600,
@@ -16,7 +14,6 @@ enum {
   DOWNTIME_SKEW_S = 3600, /* between the clocks of two hosts */
   /* A UPS does not signal all hosts at the same moment. */
   DOWNTIME_JOIN_MS = 20000,
-  DOWNTIME_MEMBERS = 8,
 };
 
 /* Unix times, by the clock of this host. */
@@ -34,42 +31,10 @@ bool downtime_is_active (struct downtime time, uint64_t now_s);
 struct downtime downtime_renew (struct downtime present, uint64_t wanted_s,
                                 uint64_t now_s);
 
-/* What this host knows about a volume that has a copy here. */
-struct downtime_copy {
-  bool runs, serves, peer_serves;
-  bool is_in_sync;
-  bool is_candidate; /* it was in sync, and serves alone when a client comes */
-  bool is_moving;    /* the volume changes one of its hosts */
-  bool is_pool_down;
-  bool has_own_snapshots; /* the connected peer lacks them */
-  bool has_arbiter;       /* it needs no etcd, or its etcd works */
-};
-
-enum downtime_obstacle {
-  DOWNTIME_FREE,
-  DOWNTIME_ONLY_COPY,
-  DOWNTIME_NOT_SERVED,
-  DOWNTIME_ONLY_SNAPSHOT,
-  DOWNTIME_MOVING,
-  DOWNTIME_NO_ARBITER,
-};
-
-/* Why would the volume of COPY not continue without this host? */
-enum downtime_obstacle downtime_check (const struct downtime_copy *copy);
 /* Does the maintenance of this host, or else of the peer's, explain why the
- * volume lacks a node?  A second failure is never explained.
+ * volume of this host's NODE lacks a copy?  A second failure is never explained.
  */
-bool downtime_explains (const struct downtime_copy *copy, bool is_here);
-
-/* The members of etcd. */
-struct downtime_members {
-  size_t count;
-  bool stays[DOWNTIME_MEMBERS]; /* it works, and is not on the host that goes */
-  bool reaches[DOWNTIME_MEMBERS][DOWNTIME_MEMBERS]; /* from, to */
-};
-
-/* Can one of the members that stay get the votes of a majority? */
-bool downtime_keeps_quorum (const struct downtime_members *members);
+bool downtime_explains (const struct node_state *node, bool is_here);
 
 /* The hosts of a cluster, including this one, while this one shuts down. */
 struct downtime_hosts {

@@ -27,7 +27,7 @@ leftover_is_unfinished (const struct leftover *found, bool is_second)
     return false;
   if (found->keeps)
     return found->is_begun ||
-      (is_second && !found->is_serving && found->has_same_port);
+      (is_second && !found->is_in_charge && found->has_same_port);
   if (found->is_begun)
     return is_fresh (found);
   /* The copy of a complete volume is blank after its disk was replaced. */

@@ -24,7 +24,7 @@ struct leftover {
   bool is_begun;         /* an interrupted create has left its task */
   bool keeps;            /* that create, or the present one, has --keep */
   bool is_recorded;      /* the pair's record lists it as complete */
-  bool is_serving, is_connected;
+  bool is_in_charge, is_connected;
   bool has_same_port; /* as the volume that is being created */
   enum existing_data_use use;
 };

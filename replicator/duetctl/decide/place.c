@@ -232,6 +232,26 @@ place_next_rebuild (const struct place_view *view, int host, uint64_t after_ms,
   return NULL;
 }
 
+enum gate_answer
+place_ask_gate (const struct place_view *view,
+                const struct place_volume *volume, int host)
+{
+  int keeper = place_peer (volume, host);
+  struct gate_question question = {
+    .step = GATE_MOVE,
+    .own = GATE_UNKNOWN,
+    .other = GATE_UNKNOWN,
+    .other_is_in_maintenance = keeper != NO_HOST &&
+      view->hosts[keeper].is_in_maintenance,
+  };
+
+  if (volume->is_in_sync || volume->has_two_members)
+    question.own = question.other = GATE_CURRENT;
+  else if (volume->source != NO_HOST)
+    question.other = volume->source == host ? GATE_OUTDATED : GATE_CURRENT;
+  return gate_ask (&question);
+}
+
 const struct place_volume *
 place_empty (struct place_view *view, int host)
 {
@@ -239,8 +259,7 @@ place_empty (struct place_view *view, int host)
     if (place_has_copy (one, host)) {
       one->target = place_choose (view, one);
       if (one->target == NO_HOST ||
-          !(one->is_in_sync || one->has_two_members ||
-            (one->source != NO_HOST && one->source != host)))
+          place_ask_gate (view, one, host) != GATE_OPEN)
         return one;
     }
   return NULL;
@@ -281,9 +300,9 @@ place_steps (const struct place_local *local)
 }
 
 bool
-place_needs_promotion (bool is_serving, bool is_complete)
+place_needs_promotion (bool is_ready, bool is_complete)
 {
-  return !is_serving && is_complete;
+  return !is_ready && is_complete;
 }
 
 enum place_fate

@@ -7,6 +7,7 @@
 #define DUET_DUETCTL_PLACE_H
 
 #include "duetctl/record/record.h"
+#include "gate.h"
 
 enum {
   NO_HOST = -1,
@@ -91,6 +92,11 @@ bool place_is_lost (const struct place_volume *volume, int host,
 const struct place_volume *place_next_rebuild (const struct place_view *view,
                                                int host, uint64_t after_ms,
                                                int *target);
+/* Asks the gate whether the copy of VOLUME may leave HOST, as far as the view
+ * knows.
+ */
+enum gate_answer place_ask_gate (const struct place_view *view,
+                                 const struct place_volume *volume, int host);
 /* Sets the target of each volume that has a copy on HOST.  Returns NULL, or a
  * volume that would not get two current copies.
  */
@@ -123,7 +129,7 @@ unsigned place_steps (const struct place_local *local);
 /* A forced removal has left this node as the only host of its volume.  Must it
  * be promoted by force?  Only the user may choose a copy that is incomplete.
  */
-bool place_needs_promotion (bool is_serving, bool is_complete);
+bool place_needs_promotion (bool is_ready, bool is_complete);
 
 /* What the removal of hosts means for a volume. */
 enum place_fate {

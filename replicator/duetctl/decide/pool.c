@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool.c: the rules for a pool whose disk fails or is replaced.
+ * pool.c: the rules for a pool whose disk fails.
  */
 #include "pool.h"
 
@@ -33,27 +33,4 @@ pool_choose_action (const struct pool_probe *probe, bool is_in_sync)
   return state == POOL_IS_FAILED && probe->step == POOL_STEP_READ
     ? POOL_STOP_NODE
     : POOL_TEST_NODE;
-}
-
-/* A candidate cannot know whether the other node has served alone since.  Only
- * that node or its metadata can show it.
- */
-enum pool_loss
-pool_weigh_loss (const struct pool_copy *copy)
-{
-  if (copy->peer == POOL_PEER_CANDIDATE && !copy->is_readable &&
-      !copy->is_known_to_peer)
-    return POOL_MAY_LOSE_WRITES;
-  if (copy->is_blank)
-    return POOL_LOSES_NOTHING;
-  if (copy->peer == POOL_PEER_UNKNOWN)
-    return POOL_MAY_LOSE_VOLUME;
-  if (copy->peer == POOL_PEER_NONE || copy->peer == POOL_PEER_STALE)
-    return POOL_LOSES_VOLUME;
-  if (copy->has_own_writes)
-    return POOL_MAY_LOSE_WRITES;
-  if (copy->has_own_snapshots)
-    return POOL_LOSES_SNAPSHOTS;
-  return copy->has_own_blocks && copy->is_readable ? POOL_MAY_LOSE_BLOCKS
-                                                   : POOL_LOSES_NOTHING;
 }

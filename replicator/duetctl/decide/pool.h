@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool.h: judges the check of a pool, and what the loss of its disk would cost.
+ * pool.h: judges the check of a pool.
  * These functions are pure; tests/unit/check-pool.c has their tables.
  */
 #ifndef DUET_DUETCTL_DECIDE_POOL_H
@@ -9,8 +9,6 @@
 #include <stdint.h>
 
 #include "health/pool-state.h"
-
-/* ---------------------------------------------------------------- the check */
 
 enum {
   POOL_SLOW_MS = 3000,
@@ -47,36 +45,5 @@ enum pool_action {
  */
 enum pool_action pool_choose_action (const struct pool_probe *probe,
                                      bool is_in_sync);
-
-/* ---------------------------------------------------------- the replacement */
-
-enum pool_peer {
-  POOL_PEER_NONE,    /* the volume has no other node */
-  POOL_PEER_UNKNOWN, /* it does not answer */
-  POOL_PEER_STALE,
-  POOL_PEER_CANDIDATE, /* it was in sync when it lost the link */
-  POOL_PEER_CURRENT,
-};
-
-/* A copy in the pool, compared with the other one. */
-struct pool_copy {
-  enum pool_peer peer;
-  bool is_blank;         /* the pool works, and has no data of the volume */
-  bool is_readable;      /* its metadata was read, and has a generation */
-  bool is_known_to_peer; /* the last generation that its node has reported */
-  bool has_own_writes, has_own_snapshots;
-  bool has_own_blocks; /* the peer cannot read some of its copy */
-};
-
-enum pool_loss {
-  POOL_LOSES_NOTHING,
-  POOL_LOSES_VOLUME,
-  POOL_MAY_LOSE_VOLUME,
-  POOL_MAY_LOSE_WRITES,
-  POOL_MAY_LOSE_BLOCKS,
-  POOL_LOSES_SNAPSHOTS,
-};
-
-enum pool_loss pool_weigh_loss (const struct pool_copy *copy);
 
 #endif /* DUET_DUETCTL_DECIDE_POOL_H */

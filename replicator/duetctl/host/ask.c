@@ -265,9 +265,9 @@ ask_report_primary (const char *path)
 {
   json_auto_t *status = ask_status_quietly (path);
   const json_t *peer = json_object_get (status, "peer");
+  struct node_state node = node_state_of (status);
 
-  if (json_is_false (json_object_get (status, "serving")) &&
-      is_true (peer, "serving"))
+  if (!node.is_ready && node.peer_is_in_charge)
     complain ("the node that serves is %s, at %s: run the command there.",
               format_node_name (status, format_get_text (peer, "node")),
               format_get_text (peer, "address"));

@@ -83,15 +83,15 @@ location_choose (const struct location *location, json_t **status)
                                               location->hosts[i]);
     json_auto_t *answer = path != NULL ? ask_status_quietly (path) : NULL;
 
-    if (answer != NULL && (best == NULL || format_is_in_charge (answer))) {
+    if (answer != NULL &&
+        (best == NULL || node_state_of (answer).is_in_charge)) {
       free (best);
       json_decref (*status);
       best = format_text ("%s", path);
       *status = json_incref (answer);
     }
-    if (format_is_in_charge (answer) ||
-        (location_is_local (location, i) &&
-         format_status_is (answer, "insync")))
+    if (node_state_of (answer).is_in_charge ||
+        (location_is_local (location, i) && node_state_of (answer).is_in_sync))
       break;
   }
   return best;

@@ -28,7 +28,7 @@ present_confirm (const char *path, json_t *node, int *status)
 {
   uint64_t frames = count_frames (node), until_ms = clock_ms () + PROOF_MS;
 
-  while (peer_is (node, "connected") && count_frames (node) == frames) {
+  while (node_state_of (node).is_connected && count_frames (node) == frames) {
     json_decref (node);
     if (clock_ms () > until_ms) {
       *status = EXIT_TIMEOUT;

@@ -96,15 +96,6 @@ progress_show_waiting (struct progress *progress, const json_t *status)
   fflush (stdout);
 }
 
-static bool
-is_in_sync (const json_t *status)
-{
-  const char *state = format_get_text (status, "state");
-
-  return !json_is_object (json_object_get (status, "resync")) &&
-    (strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0);
-}
-
 void
 progress_follow_resync (const char *path)
 {
@@ -117,13 +108,14 @@ progress_follow_resync (const char *path)
     json_auto_t *status = ask_status_quietly (path);
 
     progress_show_waiting (&progress, status);
-    if (peer_is (status, "connected"))
+    if (node_state_of (status).is_connected)
       linked_ms = clock_ms ();
-    over = is_in_sync (status) || clock_ms () > linked_ms + TIMEOUT_MS;
+    over = node_state_of (status).is_in_sync ||
+      clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {
       terminal_clear_line ();
       printf ("%s\n",
-              is_in_sync (status)
+              node_state_of (status).is_in_sync
                 ? "both copies are the same"
                 : "the resync waits for the peer: see duetctl status");
     }

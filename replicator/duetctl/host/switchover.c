@@ -2,13 +2,10 @@
 /*
  * switchover.c: moves the primary role, and waits for the result.
  */
+#include "await.h"
 #include "base/clock.h"
-#include "host.h"
 
-enum {
-  RESULT_POLL_MS = 100,
-  RESULT_MS = 20000, /* how long to wait for a late result */
-};
+enum { RESULT_MS = 20000 }; /* how long to wait for a late result */
 
 const char *
 switchover_target (const char *to, const json_t *node)
@@ -30,6 +27,19 @@ switchover_target (const char *to, const json_t *node)
   return NULL;
 }
 
+/* If the old primary continues alone, a switchover has failed. */
+static bool
+has_ended_here (const struct node_state *node)
+{
+  return node->is_serving || node->peer_state == STATE_SOLO;
+}
+
+static bool
+has_ended_there (const struct node_state *node)
+{
+  return node->peer_is_in_charge || node->state == STATE_SOLO;
+}
+
 /* The node has stopped waiting for a switchover that can still complete.  Waits
  * until this node serves ("here"), or its peer, and then changes ANSWER
  * to a success.
@@ -37,23 +47,20 @@ switchover_target (const char *to, const json_t *node)
 static void
 await_result (const char *path, bool here, json_t *answer)
 {
-  for (uint64_t until_ms = clock_ms () + RESULT_MS; clock_ms () < until_ms;
-       run_sleep_ms (RESULT_POLL_MS)) {
-    json_auto_t *node = ask_status_quietly (path);
-    const json_t *peer = json_object_get (node, "peer");
-    bool has_succeeded = is_true (here ? node : peer, "serving");
+  const struct await wait = { .control = path,
+                              .is_over = here ? has_ended_here
+                                              : has_ended_there,
+                              .limit_ms = RESULT_MS };
+  json_auto_t *status = await_node (&wait);
+  struct node_state node = node_state_of (status);
 
-    if (has_succeeded) {
-      json_object_del (answer, "error");
-      json_object_del (answer, "error_id");
-      json_object_set (answer, "status", node);
-    }
-    /* If the old primary continues alone, the switchover has failed. */
-    if (has_succeeded || format_status_is (here ? peer : node, "solo")) {
-      json_object_del (answer, "undecided");
-      return;
-    }
+  if (here ? node.is_serving : node.peer_is_in_charge) {
+    json_object_del (answer, "error");
+    json_object_del (answer, "error_id");
+    json_object_set (answer, "status", status);
   }
+  if (wait.is_over (&node))
+    json_object_del (answer, "undecided");
 }
 
 json_t *
@@ -62,10 +69,10 @@ switchover_ask (const char *path, const char *to, bool end_plain)
   uint64_t began_us = clock_us ();
   json_t *answer, *node = ask (path, json_pack ("{s:s}", "command", "status"));
   bool here = strcmp (to, "this") == 0 ||
-    (strcmp (to, "other") == 0 && !format_status_is (node, "primary"));
+    (strcmp (to, "other") == 0 && node_state_of (node).state != STATE_PRIMARY);
 
   /* If the roles are right already, the node agrees without asking its peer. */
-  if (!here && peer_is (node, "serving"))
+  if (!here && node_state_of (node).peer_is_in_charge)
     node = present_confirm (path, node, &(int){ 0 });
   if (node == NULL)
     return NULL;
@@ -86,7 +93,8 @@ switchover_here (const char *path, const json_t *node)
 {
   int status = EXIT_OK;
 
-  if (!is_true (node, "serving") || format_status_is (node, "primary"))
+  if (!node_state_of (node).is_ready ||
+      node_state_of (node).state == STATE_PRIMARY)
     json_decref (
       ask_check_answer (switchover_ask (path, "this", false), &status));
   return status;

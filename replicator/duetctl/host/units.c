@@ -298,7 +298,7 @@ units_is_connected (const char *name)
 {
   json_auto_t *status = find_node_status (name);
 
-  return peer_is (status, "connected");
+  return node_state_of (status).is_connected;
 }
 
 /* systemctl reports success for a masked unit, but leaves it enabled. */

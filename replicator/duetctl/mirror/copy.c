@@ -97,8 +97,8 @@ copy_check_peer (const char *name)
   json_auto_t *status = volume_ask_status (name, conf);
 
   if (peer == NULL ||
-      (format_status_is (status, "insync") &&
-       number_at (json_object_get (status, "snapshots"), "one_copy") == 0) ||
+      (node_state_of (status).is_in_sync &&
+       node_state_of (status).single_snapshots == 0) ||
       !volume_is_on_peer (mirror_via (), peer, name, true))
     return true;
   return fail_with (false,

@@ -42,7 +42,7 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
   nbd_reader_find_nodes (&sending->nodes, NULL, volume);
   /* Each attempt to reach a host without power would take seconds. */
-  if (!peer_is (status, "connected") && asked != -1 &&
+  if (!node_state_of (status).is_connected && asked != -1 &&
       sending->nodes.from_count == CONF_NODES)
     sending->nodes.from[1 - asked] = sending->nodes.from[asked];
   sending->source.nodes = &sending->nodes;

@@ -7,8 +7,8 @@
  * Likewise, a mail names a failed pool once, and not each volume that its peer
  * now serves alone.
  */
+#include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool-health.h"
-#include "duetctl/pair/service.h"
 #include "duetctl/run/reach.h"
 #include "monitor.h"
 
@@ -35,11 +35,11 @@ explains_volume (const json_t *state, const json_t *entry)
     ? volume_read_conf (text_at (entry, "volume"))
     : NULL;
   const struct conf_node *peer = volume_other_node (conf);
-  struct downtime_copy copy = service_describe (entry);
+  struct node_state node = node_state_of (entry);
 
   if (peer == NULL || volume_find_node (conf, text_at (state, "host")) == NULL)
     return false;
-  return downtime_explains (&copy, !maintenance_has_host (state, peer->name));
+  return downtime_explains (&node, !maintenance_has_host (state, peer->name));
 }
 
 static bool
@@ -60,8 +60,8 @@ is_in_maintenance (const json_t *state, const json_t *list,
 static bool
 can_serve (const json_t *entry)
 {
-  return format_status_is (entry, "solo") ||
-    format_status_is (entry, "candidate");
+  return node_state_of (entry).state == STATE_SOLO ||
+    node_state_of (entry).state == STATE_CANDIDATE;
 }
 
 /* A node that has failed has no link, so only the host of its peer can tell.

@@ -74,7 +74,7 @@ static void
 check_verify (json_t *problems, const struct volume *volume,
               const json_t *entry)
 {
-  if (format_is_in_charge (entry) &&
+  if (node_state_of (entry).is_in_charge &&
       modified_s (failure_path (volume)) > problems_compared_s (volume, entry))
     problems_add (
       problems, PROBLEM_UNVERIFIED, "",
@@ -217,7 +217,7 @@ can_check (const json_t *entry, const char *kind)
       strcmp (kind, PROBLEM_UNFINISHED) == 0)
     return true;
   if (strcmp (kind, PROBLEM_DIVERGED) == 0 || strcmp (kind, PROBLEM_PATH) == 0)
-    return peer_is (entry, "connected");
+    return node_state_of (entry).is_connected;
   return json_is_string (json_object_get (entry, "state"));
 }
 
@@ -270,7 +270,7 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
     problems_add (problems, PROBLEM_DEGRADED, "", "%s",
                   text_at (entry, "problem"));
   /* "degraded" may have been reported while this node still served. */
-  if (search->previous != NULL && text_is (entry, "state", "failed"))
+  if (search->previous != NULL && node_state_of (entry).state == STATE_FAILED)
     problems_add (
       problems, PROBLEM_DOWN, "",
       "it has failed.  Check that the other host serves the volume");

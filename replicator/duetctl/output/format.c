@@ -37,13 +37,6 @@ format_append (char **text, const char *format, ...)
   *text = format_text ("%s%s", begin != NULL ? begin : "", end);
 }
 
-uint64_t
-format_get_connections (const json_t *status)
-{
-  return number_at (status, "connections") -
-    number_at (status, "idle_connections");
-}
-
 const char *
 format_get_text (const json_t *object, const char *key)
 {
@@ -167,32 +160,4 @@ bool
 format_has_reason (const json_t *status, enum reason reason)
 {
   return problems_reason (status) == reason;
-}
-
-bool
-format_is_in_charge (const json_t *status)
-{
-  return is_true (status, "serving") || text_is (status, "state", "primary") ||
-    text_is (status, "state", "solo");
-}
-
-bool
-format_has_arbiter_problem (const json_t *status)
-{
-  return string_at (json_object_get (status, "arbiter"), "reason") != NULL;
-}
-
-bool
-format_status_is (const json_t *status, const char *word)
-{
-  const char *state = format_get_text (status, "state");
-  const json_t *peer = json_object_get (status, "peer");
-  bool member = strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0;
-
-  if (strcmp (word, "serving") == 0)
-    return is_true (status, "serving");
-  if (strcmp (word, "insync") == 0)
-    return member && is_true (peer, "connected") &&
-      !json_is_object (json_object_get (status, "resync"));
-  return strcmp (state, word) == 0;
 }

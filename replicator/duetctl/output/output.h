@@ -13,6 +13,7 @@
 #include "duetctl/cleanup.h"
 #include "format/reasons.h"
 #include "health/advice.h"
+#include "health/node-state.h"
 
 /* Exit status; see duetctl(1). */
 enum {
@@ -62,11 +63,6 @@ json_t *complain_take_problem (void);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 
-/* Returns the number of connections of clients in a node's status.  Does not
- * count proxies that have no client.
- */
-uint64_t format_get_connections (const json_t *status);
-
 /* Returns the string at KEY, or "-" if KEY is missing. */
 const char *format_get_text (const json_t *object, const char *key);
 /* Does a node's STATUS, or its refusal, have this REASON? */
@@ -99,18 +95,6 @@ const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
  * Also names the fenced host, if there is one.
  */
 const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
-
-/* Is KEY true for the peer in a node's STATUS? */
-#define peer_is(status, key) is_true (json_object_get (status, "peer"), key)
-/* Does STATUS fulfil the condition WORD of `duetctl wait`? */
-bool format_status_is (const json_t *status, const char *word);
-/* Does the node serve, or is it primary or solo?  Such a node briefly stops
- * serving whenever it saves its metadata or greets its peer, and requests wait
- * for that.
- */
-bool format_is_in_charge (const json_t *status);
-/* If so, a resync does not end. */
-bool format_has_arbiter_problem (const json_t *status);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "duetctl/commands.h"
+#include "duetctl/decide/gate.h"
 #include "duetctl/host/location.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
@@ -85,7 +86,8 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
 static bool
 needs_no_take (const struct volume_conf *conf, const json_t *node)
 {
-  return (is_true (node, "serving") || peer_is (node, "serving")) &&
+  return (node_state_of (node).is_ready ||
+          node_state_of (node).peer_is_in_charge) &&
     take_is_held_here (conf, node);
 }
 
@@ -125,9 +127,9 @@ run_take_all (const struct command_line *line)
 static bool
 serves_already (const json_t *node, const char *to)
 {
-  bool here = is_true (node, "serving");
+  bool here = node_state_of (node).is_ready;
 
-  return here != peer_is (node, "serving") &&
+  return here != node_state_of (node).peer_is_in_charge &&
     strcmp (to, here ? "this" : "peer") == 0;
 }
 
@@ -176,7 +178,7 @@ switch_one (const struct target *target)
   /* Nodes in sync always get the command, because their roles may be about to
    * change.  Other nodes would refuse it.
    */
-  if (!serves_already (node, to) || format_status_is (node, "insync"))
+  if (!serves_already (node, to) || node_state_of (node).is_in_sync)
     return switch_to (target, to, node);
   node = present_confirm (target->socket, node, &status);
   if (node == NULL)
@@ -193,27 +195,25 @@ run_switchover_all (const struct command_line *line)
 
 /* ----------------------------------------------------------------- discard */
 
-/* Do clients use the diverged copy of NODE?  Only the single member of a
- * generation accepts them.  They stay connected while it briefly stops serving
- * to save its metadata.
+/* Returns why the diverged copy of the node with STATUS must stay, or NULL.
+ * After a split brain, each host may have the newer copy of some volumes.  Only
+ * the single member of a generation accepts clients.
  */
-static bool
-is_in_use (const json_t *node)
-{
-  return json_array_size (json_object_get (node, "members")) == 1 &&
-    format_get_connections (node) > 0;
-}
-
-/* Returns why the diverged copy of NODE must stay, or NULL. */
 static const char *
-discard_refusal (const json_t *node)
+discard_refusal (const json_t *status)
 {
-  if (!json_is_object (json_object_get (node, "diverged")))
-    return "the peer is not connected.  Start the peer, or repair the link";
-  /* After a split brain, each host may have the newer copy of some volumes. */
-  if (is_in_use (node))
+  struct node_state node = node_state_of (status);
+
+  switch (GATE_ASK (GATE_DISCARD, .own = GATE_CURRENT,
+                    .other = node.has_diverged ? GATE_CURRENT : GATE_UNKNOWN,
+                    .is_in_use = node.has_diverged && node.members == 1 &&
+                      node.connections > 0)) {
+  case GATE_OPEN: return NULL;
+  case GATE_IN_USE:
     return "clients use this copy.  Stop them, or discard the peer's copy";
-  return NULL;
+  default:
+    return "the peer is not connected.  Start the peer, or repair the link";
+  }
 }
 
 /* Shows what the volume would lose.  discard_one reports any error. */
@@ -245,7 +245,8 @@ discard_one (const struct target *target)
 
   if (node == NULL)
     return status;
-  if (!format_status_is (node, "diverged") && !json_is_object (diverged))
+  if (node_state_of (node).state != STATE_DIVERGED &&
+      !json_is_object (diverged))
     return skip (target, "it has not diverged");
   if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
     why = "its state has changed meanwhile.  Run the command again";
@@ -283,7 +284,8 @@ verify_skip_reason (const struct target *target, const json_t *node)
   uint64_t compared_s = problems_compared_s (target->volume, node);
   uint64_t now_s = (uint64_t) time (NULL);
 
-  if (peer_is (node, "serving") || format_status_is (node, "backup"))
+  if (node_state_of (node).peer_is_in_charge ||
+      node_state_of (node).state == STATE_BACKUP)
     return "this node is not primary";
   if (is_given (target->line, OPTION_SCHEDULED) && compared_s <= now_s &&
       now_s - compared_s < RECENT_S)

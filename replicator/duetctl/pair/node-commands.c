@@ -173,7 +173,7 @@ run_discard (const struct command_line *line)
 
   if (answer == NULL)
     return status;
-  if (!json_is_object (json_object_get (answer, "diverged"))) {
+  if (!node_state_of (answer).has_diverged) {
     complain ("this node is %s, not diverged: there is nothing to discard.",
               format_get_text (answer, "state"));
     return EXIT_REFUSED;
@@ -225,9 +225,9 @@ run_resync (const struct command_line *line)
 
     if (node == NULL)
       return status;
-    if (!format_is_in_charge (node) && ask_allows_role_change ())
+    if (!node_state_of (node).is_in_charge && ask_allows_role_change ())
       return ASK_NOT_PRIMARY;
-    if (!format_is_in_charge (node))
+    if (!node_state_of (node).is_in_charge)
       return fail_with (
         EXIT_REFUSED, "this node is %s, and cannot be the source of a resync.",
         format_get_text (node, "state"));
@@ -261,6 +261,18 @@ node_commands_is_wait_condition (const char *word)
     if (strcmp (word, wait_conditions[i]) == 0)
       return true;
   return false;
+}
+
+static bool
+fulfils (const json_t *status, const char *word)
+{
+  struct node_state node = node_state_of (status);
+
+  if (strcmp (word, "serving") == 0)
+    return node.is_serving;
+  if (strcmp (word, "insync") == 0)
+    return node.is_in_sync;
+  return node.answers && strcmp (wait_conditions[node.state], word) == 0;
 }
 
 static int
@@ -299,7 +311,7 @@ report_timeout (const json_t *status, const char *word)
 
   if (status == NULL)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
-  else if (!format_status_is (status, word))
+  else if (!fulfils (status, word))
     complain ("gave up waiting for %s: the node is %s: %s.", word,
               format_get_text (status, "state"),
               format_get_text (status, "reason"));
@@ -323,8 +335,7 @@ run_wait (const struct command_line *line)
     json_auto_t *status = is_elsewhere (line)
       ? find_node_status (line->volume)
       : ask_status_quietly (line->socket);
-    bool reached = status != NULL &&
-      format_status_is (status, line->words[0]) &&
+    bool reached = fulfils (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&

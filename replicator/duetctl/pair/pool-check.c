@@ -19,7 +19,7 @@ act_on_node (const struct volume *volume, const char *mount,
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
   json_auto_t *status = volume_ask_status (volume->name, volume->conf);
 
-  switch (pool_choose_action (probe, format_status_is (status, "insync"))) {
+  switch (pool_choose_action (probe, node_state_of (status).is_in_sync)) {
   case POOL_LEAVE_NODE: break;
   case POOL_TEST_NODE:
     json_decref (ask_quietly (control, json_pack ("{s:s}", "command", "save")));

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool-copies.c: collects the facts for pool_weigh_loss.  The host of the other
- * copy describes it in the same way as this one.
+ * pool-copies.c: collects the facts for the gate.  The host of the other copy
+ * describes it in the same way as this one.
  */
 #include "pool-copies.h"
 
 #include "base/temporary-snapshots.h"
 #include "duetctl/cluster/spares.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/gate-facts.h"
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
@@ -56,7 +57,7 @@ pool_copies_stop_node (const struct volume *volume)
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
   json_auto_t *status = volume_ask_status (volume->name, volume->conf);
 
-  if (format_status_is (status, "insync") && format_is_in_charge (status))
+  if (node_state_of (status).is_in_sync && node_state_of (status).is_in_charge)
     json_decref (switchover_ask (control, "peer", false));
   return units_halt_node (volume->name);
 }
@@ -172,19 +173,19 @@ ask_peer (const struct volume *volume, const struct conf_node *peer,
   return json_object_get (json_object_get (answers, peer->name), volume->name);
 }
 
-static enum pool_peer
-judge_peer (const json_t *other)
+static enum gate_copy
+judge_copy (const json_t *copy)
 {
-  if (string_at (other, "state") == NULL)
-    return POOL_PEER_UNKNOWN;
-  if (!has_key (other, "history") || is_true (other, "pool_down"))
-    return POOL_PEER_STALE;
-  if (text_is (other, "state", "candidate"))
-    return POOL_PEER_CANDIDATE;
-  return text_is (other, "state", "solo") ||
-      text_is (other, "state", "primary") || text_is (other, "state", "backup")
-    ? POOL_PEER_CURRENT
-    : POOL_PEER_STALE;
+  struct node_state node = node_state_of (copy);
+
+  if (!node.answers)
+    return GATE_UNKNOWN;
+  if (!has_key (copy, "history") || is_true (copy, "pool_down"))
+    return GATE_OUTDATED;
+  if (node.state == STATE_CANDIDATE)
+    return GATE_CANDIDATE;
+  return node.is_in_charge || node.state == STATE_BACKUP ? GATE_CURRENT
+                                                         : GATE_OUTDATED;
 }
 
 static bool
@@ -200,25 +201,25 @@ has_own_snapshots (const json_t *own, const json_t *other)
 }
 
 static json_t *
-describe_loss (enum pool_loss loss, const char *peer)
+describe_loss (enum gate_answer loss, const char *peer)
 {
   switch (loss) {
-  case POOL_LOSES_NOTHING: break;
-  case POOL_LOSES_VOLUME:
+  case GATE_OPEN: return NULL;
+  case GATE_LAST_COPY:
     return json_string ("this pool has its only current copy");
-  case POOL_MAY_LOSE_VOLUME:
+  case GATE_MAYBE_LAST_COPY:
     return json_sprintf ("its node on %s does not answer, so this pool may "
                          "have its only current copy",
                          peer);
-  case POOL_MAY_LOSE_WRITES:
+  case GATE_LAST_WRITES:
     return json_sprintf ("the old disk may have writes that %s lacks", peer);
-  case POOL_MAY_LOSE_BLOCKS:
+  case GATE_LAST_BLOCKS:
     return json_sprintf ("the old disk may have blocks that %s cannot read",
                          peer);
-  case POOL_LOSES_SNAPSHOTS:
+  case GATE_LAST_SNAPSHOT:
     return json_sprintf ("the old disk has snapshots that %s lacks", peer);
+  default: return json_string (gate_explain (loss));
   }
-  return NULL;
 }
 
 /* Returns NULL if VOLUME loses nothing.  GENERATION may be "". */
@@ -231,19 +232,20 @@ find_loss (const struct volume *volume, const char *pool,
                                      : NULL;
   struct gen_record record;
   json_auto_t *own = describe_copy (volume, pool, &record);
-  struct pool_copy copy = {
-    .peer = peer != NULL ? judge_peer (other) : POOL_PEER_NONE,
-    .is_blank = is_true (own, "blank"),
-    .is_readable = has_key (own, "history"),
-    .is_known_to_peer = list_has_text (json_object_get (other, "history"),
-                                       generation),
+  struct gate_question question = {
+    .step = GATE_REPLACE,
+    .own = is_true (own, "blank") ? GATE_NO_COPY : judge_copy (own),
+    .other = peer != NULL ? judge_copy (other) : GATE_NO_COPY,
+    .is_broken = !has_key (own, "history"),
+    .is_known_to_other = list_has_text (json_object_get (other, "history"),
+                                        generation),
     .has_own_writes = spares_has_forked (&record, other),
     .has_own_snapshots = has_own_snapshots (own, other),
     .has_own_blocks = is_true (other, "unreadable"),
   };
 
-  return describe_loss (pool_weigh_loss (&copy),
-                        peer != NULL ? peer->name : "");
+  gate_facts_add_jobs (&question, volume->conf);
+  return describe_loss (gate_ask (&question), peer != NULL ? peer->name : "");
 }
 
 /* A superseded copy counts until it is known to have nothing of its own. */

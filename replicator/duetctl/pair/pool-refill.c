@@ -25,8 +25,8 @@ pool_refill_start (const struct volumes *volumes)
 
     if (nodes_is_enabled (name))
       done &= pool_prepare_unit (name) &&
-        units_run_job (format_status_is (status, "failed") ? "restart"
-                                                           : "start",
+        units_run_job (node_state_of (status).state == STATE_FAILED ? "restart"
+                                                                    : "start",
                        "duet", name);
   }
   return done;
@@ -73,8 +73,8 @@ bytes_left (const json_t *status)
 
   if (format_get_resync (status, &done, &total))
     return total - done;
-  return format_status_is (status, "insync") ? 0
-                                             : number_at (status, "size_bytes");
+  return node_state_of (status).is_in_sync ? 0
+                                           : number_at (status, "size_bytes");
 }
 
 static void
@@ -82,8 +82,9 @@ poll_volume (struct refill *refill, const struct volume *volume)
 {
   const char *name = volume->name;
   json_auto_t *status = volume_ask_status (name, volume->conf);
-  bool is_linked = format_status_is (status, "insync") ||
-    (format_status_is (status, "syncing") && peer_is (status, "connected"));
+  bool is_linked = node_state_of (status).is_in_sync ||
+    (node_state_of (status).state == STATE_SYNCING &&
+     node_state_of (status).is_connected);
 
   refill->progress.total_bytes += number_at (status, "size_bytes");
   if (has_key (refill->ended, name))
@@ -94,8 +95,8 @@ poll_volume (struct refill *refill, const struct volume *volume)
   if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN) &&
       conf_find (volume->conf, "etcd") == NULL)
     promote_peer (volume);
-  if (format_status_is (status, "insync") &&
-      number_at (json_object_get (status, "snapshots"), "one_copy") == 0)
+  if (node_state_of (status).is_in_sync &&
+      node_state_of (status).single_snapshots == 0)
     end_volume (refill, name, status, true);
   else if (format_has_reason (status, REASON_VOLUME_LOST) ||
            clock_ms () > number_at (refill->linked_ms, name) + CONNECT_MS)

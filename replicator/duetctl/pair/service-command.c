@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "duetctl/cluster/move.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/gate-facts.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
@@ -49,24 +50,14 @@ is_served_elsewhere (const struct service *service, const struct volume *volume)
                           WORDS ("status", "--json", volume->name))
     : NULL;
 
-  return format_status_is (status, "solo");
-}
-
-static bool
-is_moving (const struct service *service, const struct volume *volume)
-{
-  char key[ID_TEXT];
-
-  id_text (volume->conf->key, key);
-  return entry_next (cluster_entry (&service->cluster, key)) != NULL;
+  return node_state_of (status).state == STATE_SOLO;
 }
 
 /* Without a link, the node does not know which snapshots its peer has. */
 static bool
-has_own_snapshots (const char *control, const json_t *status)
+has_own_snapshots (const char *control, const struct node_state *node)
 {
-  if (!peer_is (status, "connected") ||
-      number_at (json_object_get (status, "snapshots"), "one_copy") == 0)
+  if (!node->is_connected || node->single_snapshots == 0)
     return false;
   json_auto_t *snapshots = ask_snapshots_quietly (control);
 
@@ -76,16 +67,6 @@ has_own_snapshots (const char *control, const json_t *status)
 static bool
 check_volume (const struct service *service, const struct volume *volume)
 {
-  static const char *const texts[] = {
-    [DOWNTIME_ONLY_COPY] = "this host has its only current copy",
-    [DOWNTIME_NOT_SERVED] = "no other host is known to serve it",
-    [DOWNTIME_ONLY_SNAPSHOT] =
-      "this host has the only copy of a snapshot.  Let "
-      "the peer receive it, or delete it",
-    [DOWNTIME_MOVING] = "one of its copies is being moved",
-    [DOWNTIME_NO_ARBITER] = "it needs etcd to continue, and etcd does not work",
-  };
-
   if (volume->conf == NULL)
     return fail_with (false, "%s.", volume->error);
   if (!has_copy_here (volume))
@@ -98,18 +79,18 @@ check_volume (const struct service *service, const struct volume *volume)
 
   if (status != NULL)
     status = present_confirm (control, status, &(int){ 0 });
-  struct downtime_copy copy = service_describe (status);
+  struct node_state node = node_state_of (status);
+  struct gate_question question = gate_facts_of_node (GATE_MAINTENANCE, &node);
 
-  if (!copy.serves && !copy.peer_serves && !copy.is_in_sync)
-    copy.peer_serves = is_served_elsewhere (service, volume);
-  copy.is_moving = is_moving (service, volume);
-  copy.has_own_snapshots = has_own_snapshots (control, status);
-  copy.is_pool_down = pool_health_is_down (
+  if (question.other == GATE_UNKNOWN && is_served_elsewhere (service, volume))
+    question.other = GATE_CURRENT;
+  question.has_own_snapshots = has_own_snapshots (control, &node);
+  question.is_broken = pool_health_is_down (
     volume->conf, pools_of_volume (volume->conf), NULL);
-  enum downtime_obstacle obstacle = downtime_check (&copy);
+  enum gate_answer answer = gate_ask (&question);
 
-  return obstacle == DOWNTIME_FREE ||
-    fail_with (false, "%s: %s.", volume->name, texts[obstacle]);
+  return answer == GATE_OPEN ||
+    fail_with (false, "%s: %s.", volume->name, gate_explain (answer));
 }
 
 static bool
@@ -118,18 +99,20 @@ check_host (const struct service *service, const struct volumes *volumes)
   const struct cluster *cluster = &service->cluster;
   bool good = true;
 
-  if (conf_is_cluster (cluster->pair) && !service_keeps_quorum (service))
-    good = fail_with (false, "etcd would have no quorum without this host.");
-  object_foreach (key, entry, cluster_volumes (cluster))
-    if (text_is (entry_next (entry), "to", cluster->me))
-      good = fail_with (false, "%s: a copy is on its way to this host.",
-                        text_at (entry, "name"));
+  if (conf_is_cluster (cluster->pair)) {
+    struct gate_members members = service_find_members (service);
+    enum gate_answer answer = GATE_ASK (GATE_MAINTENANCE, .members = &members);
+
+    if (answer != GATE_OPEN)
+      good = fail_with (false, "%s.", gate_explain (answer));
+    good &= service_check_moves (cluster);
+  }
   for (size_t i = 0; i < volumes->count; i++)
     good &= check_volume (service, &volumes->list[i]);
   return good ||
     fail_with (false,
                "%s cannot go now, and nothing was changed.  Try again when "
-               "duetctl list shows no problems.",
+               "duetctl health shows no problems.",
                service->me->name);
 }
 
@@ -143,7 +126,7 @@ move_primary (const struct volume *volume, bool end_plain)
     : NULL;
   int status;
 
-  if (!format_is_in_charge (node) || volume->conf->node_count == 1)
+  if (!node_state_of (node).is_in_charge || volume->conf->node_count == 1)
     return true;
   CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
 
@@ -155,6 +138,20 @@ move_primary (const struct volume *volume, bool end_plain)
     printf ("%s: %s serves it now\n", volume->name,
             volume_other_node (volume->conf)->name);
   return status == EXIT_OK;
+}
+
+/* A peer may have failed since the checks, or a node may have taken its role
+ * back.
+ */
+static bool
+has_given_up_role (const struct volume *volume)
+{
+  json_auto_t *node = has_copy_here (volume) && volume->conf->node_count > 1
+    ? volume_ask_status (volume->name, volume->conf)
+    : NULL;
+
+  return !node_state_of (node).is_in_charge ||
+    fail_with (false, "%s: this host serves it again.", volume->name);
 }
 
 static void
@@ -197,6 +194,8 @@ begin_here (struct service *service, const struct command_line *line)
     return EXIT_REFUSED;
   for (size_t i = 0; i < volumes.count; i++)
     good &= move_primary (&volumes.list[i], is_given (line, OPTION_END_PLAIN));
+  for (size_t i = 0; good && i < volumes.count; i++)
+    good = has_given_up_role (&volumes.list[i]);
   if (!good && !is_renewed)
     service_end (service);
   if (!good)

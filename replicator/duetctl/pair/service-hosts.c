@@ -77,15 +77,15 @@ reaches (const struct service *service, const char *from, const char *to)
     NULL;
 }
 
-bool
-service_keeps_quorum (const struct service *service)
+struct gate_members
+service_find_members (const struct service *service)
 {
   const struct cluster *cluster = &service->cluster;
-  struct downtime_members members = { .count = 0 };
-  const char *ids[DOWNTIME_MEMBERS];
+  struct gate_members members = { .count = 0 };
+  const char *ids[GATE_MEMBERS];
 
   object_foreach (id, host, cluster_hosts (cluster))
-    if (members.count < DOWNTIME_MEMBERS && etcd_hosts_is_member (cluster, id))
+    if (members.count < GATE_MEMBERS && etcd_hosts_is_member (cluster, id))
       ids[members.count++] = id;
   for (size_t i = 0; i < members.count; i++) {
     members.stays[i] = strcmp (ids[i], cluster->me) != 0 &&
@@ -93,5 +93,5 @@ service_keeps_quorum (const struct service *service)
     for (size_t j = 0; j < members.count; j++)
       members.reaches[i][j] = reaches (service, ids[i], ids[j]);
   }
-  return downtime_keeps_quorum (&members);
+  return members;
 }

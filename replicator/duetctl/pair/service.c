@@ -8,8 +8,6 @@
 #include <sys/file.h>
 #include <time.h>
 
-#include "health/problems.h"
-
 /* This file is missing once the host in maintenance has restarted. */
 #define SAME_BOOT_FILE "/run/duet-maintenance"
 #define LOCK_FILE      "/run/duet-maintenance.lock"
@@ -73,11 +71,37 @@ apply_change (const struct volume_conf *pair, json_t *present,
   return true;
 }
 
+bool
+service_check_moves (const struct cluster *cluster)
+{
+  bool good = true;
+
+  object_foreach (key, entry, cluster_volumes (cluster)) {
+    bool arrives = text_is (entry_next (entry), "to", cluster->me);
+    enum gate_answer answer = GATE_ASK (
+      GATE_MAINTENANCE,
+      .is_moving = arrives ||
+        (entry_next (entry) != NULL &&
+         has_key (entry_hosts (entry), cluster->me)));
+
+    if (answer != GATE_OPEN)
+      good = fail_with (
+        false, "%s: %s.", text_at (entry, "name"),
+        arrives
+          ? "a copy is on its way to this host.  Wait until the move has ended"
+          : gate_explain (answer));
+  }
+  return good;
+}
+
+/* A move may have begun since the command has checked the record. */
 static bool
 edit_record (struct cluster *cluster, void *change)
 {
   json_t *next;
 
+  if (has_key (change, "state") && !service_check_moves (cluster))
+    return false;
   if (!apply_change (cluster->pair, maintenance_of (cluster->record), change,
                      &next))
     return false;
@@ -220,22 +244,6 @@ service_end (struct service *service)
 
 /* ------------------------------------------------------------------ the end */
 
-struct downtime_copy
-service_describe (const json_t *status)
-{
-  json_auto_t *problems = problems_of_status (status);
-
-  return (struct downtime_copy){
-    .runs = string_at (status, "state") != NULL,
-    .serves = format_is_in_charge (status),
-    .peer_serves = peer_is (status, "connected") &&
-      format_is_in_charge (json_object_get (status, "peer")),
-    .is_in_sync = format_status_is (status, "insync"),
-    .is_candidate = format_status_is (status, "candidate"),
-    .has_arbiter = problems_find (problems, PROBLEM_ETCD, NULL) == NULL,
-  };
-}
-
 /* A node whose unit the administrator has disabled will not come back. */
 static bool
 are_copies_in_sync (void)
@@ -251,9 +259,9 @@ are_copies_in_sync (void)
       continue;
     json_auto_t *status = volume_ask_status (volume->name, volume->conf);
 
-    if (number_at (json_object_get (status, "snapshots"), "one_copy") > 0)
+    if (node_state_of (status).single_snapshots > 0)
       return false;
-    if (!format_status_is (status, "insync") &&
+    if (!node_state_of (status).is_in_sync &&
         (status != NULL || units_is_enabled (NODE_UNIT (volume->name))))
       return false;
   }

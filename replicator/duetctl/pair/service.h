@@ -7,6 +7,7 @@
 #define DUET_DUETCTL_SERVICE_H
 
 #include "duetctl/cluster/cluster.h"
+#include "duetctl/decide/gate.h"
 #include "duetctl/host/maintenance.h"
 
 struct service {
@@ -23,12 +24,14 @@ struct service {
 /* Reads pair.conf and the state.  Returns the exit status. */
 int service_open (struct service *service);
 void service_close (struct service *service);
-/* Call this once, before service_keeps_quorum and service_begin. */
+/* Call this once, before service_find_members and service_begin. */
 void service_ask_hosts (struct service *service);
 /* Prints the answer to that question of another host. */
 bool service_answer (void);
-/* Would the cluster's etcd have a quorum without this host? */
-bool service_keeps_quorum (const struct service *service);
+/* Describes the cluster's etcd without this host. */
+struct gate_members service_find_members (const struct service *service);
+/* Checks that no move in the record begins or ends on this host. */
+bool service_check_moves (const struct cluster *cluster);
 /* Puts this host into maintenance for WANTED_S; see downtime_renew. */
 bool service_begin (struct service *service, uint64_t wanted_s);
 /* Ends the maintenance in service->state, and no other one. */
@@ -36,10 +39,6 @@ bool service_end (struct service *service);
 /* For the other host of a pair.  CHANGE is the text of its request. */
 bool service_follow (const char *change);
 
-/* Describes the copy of a node of this host.  STATUS is NULL if the node does
- * not answer.
- */
-struct downtime_copy service_describe (const json_t *status);
 /* Ends the maintenance of this host if it has restarted or its time is over,
  * and if all its copies are in sync, with their snapshots.
  */

@@ -95,12 +95,6 @@ is_outdated (const struct takeover *takeover)
      !has_generation (takeover->name, takeover->conf, generation));
 }
 
-static bool
-is_state (const struct takeover *takeover, const char *state)
-{
-  return format_status_is (takeover->status, state);
-}
-
 /* Returns the record that this host needs now, or NULL for none. */
 static json_t *
 own_record (const struct takeover *takeover)
@@ -113,11 +107,12 @@ own_record (const struct takeover *takeover)
     !json_is_false (json_object_get (status, "written_alone")) ||
     (old[0] != '\0' && takeover->is_held_here);
 
-  if (members > 1 || is_state (takeover, "syncing"))
+  if (members > 1 || node_state_of (takeover->status).state == STATE_SYNCING)
     return NULL;
   /* If this copy is lost and has no members, the other one stays outdated. */
   if (members == 0 ||
-      (!is_state (takeover, "solo") && !is_true (status, "overrules")))
+      (node_state_of (takeover->status).state != STATE_SOLO &&
+       !is_true (status, "overrules")))
     return old[0] != '\0' ? text_json (old) : NULL;
   if (!is_newer)
     return NULL;
@@ -143,7 +138,7 @@ refuse (struct takeover *takeover, const char *cause, const char *format, ...)
 static enum action
 use_own_copy (const struct takeover *takeover)
 {
-  bool serves = is_state (takeover, "serving");
+  bool serves = node_state_of (takeover->status).is_ready;
 
   if (takeover->request->other == OTHER_FENCED && !takeover->is_connected &&
       (!serves || takeover->is_held_there))
@@ -160,7 +155,7 @@ decide_diverged (struct takeover *takeover)
                    "outdated.  Run the guest on %s, or give up this copy: "
                    "duetctl discard %s",
                    takeover->other_name, takeover->name);
-  if (is_state (takeover, "serving") &&
+  if (node_state_of (takeover->status).is_ready &&
       (is_true (takeover->status, "overrules") ||
        takeover->own_record[0] != '\0'))
     return use_own_copy (takeover);
@@ -193,7 +188,7 @@ decide_disconnected (struct takeover *takeover)
 {
   const char *records = takeover->request->records;
   const char *other = takeover->other_name;
-  bool serves = is_state (takeover, "serving");
+  bool serves = node_state_of (takeover->status).is_ready;
   /* If the other host has lost the newer copy, the link is not the cause. */
   bool is_online = takeover->request->other == OTHER_ONLINE &&
     !(takeover->is_outdated &&
@@ -225,8 +220,8 @@ static enum action
 decide (struct takeover *takeover)
 {
   const char *other = takeover->other_name;
-  bool has_failed = is_state (takeover, "failed");
-  bool has_diverged = is_state (takeover, "diverged");
+  bool has_failed = node_state_of (takeover->status).state == STATE_FAILED;
+  bool has_diverged = node_state_of (takeover->status).state == STATE_DIVERGED;
 
   if (has_failed && takeover->request->need != NEED_DATA)
     return refuse (takeover, "unusable",
@@ -239,7 +234,7 @@ decide (struct takeover *takeover)
   if ((takeover->is_connected && !has_diverged) ||
       (has_failed && takeover->request->other == OTHER_ONLINE))
     return ACTION_NONE;
-  if (has_failed || is_state (takeover, "syncing"))
+  if (has_failed || node_state_of (takeover->status).state == STATE_SYNCING)
     return refuse (takeover, "unusable",
                    "the copy of this host is unusable (%s), and there is no "
                    "connection to %s.  Start %s, or repair the replication "
@@ -309,7 +304,7 @@ examine (struct takeover *takeover)
     ? json_pack ("{s:b}", "exclusive", take_is_exclusive (takeover->conf, NULL))
     : ask_for_status (takeover->socket, &status);
   holder = text_at (json_object_get (takeover->status, "holder"), "host");
-  takeover->is_connected = peer_is (takeover->status, "connected");
+  takeover->is_connected = node_state_of (takeover->status).is_connected;
   takeover->is_free = holder[0] == '\0';
   takeover->is_held_here = take_is_held_here (takeover->conf, takeover->status);
   takeover->is_held_there = names_is_holder (takeover->other_name, holder);
@@ -355,7 +350,8 @@ examine_patiently (struct takeover *takeover)
 
   while ((status = examine (takeover)) == EXIT_OK &&
          (takeover->request->records != NULL || !is_online) &&
-         clock_ms () < until_ms && !is_state (takeover, "failed") &&
+         clock_ms () < until_ms &&
+         node_state_of (takeover->status).state != STATE_FAILED &&
          !takeover->is_pool_missing &&
          (is_online ? takeover->action != ACTION_NONE : takeover->is_connected))
     run_sleep_ms (POLL_MS);
@@ -401,7 +397,8 @@ static bool
 is_taking_over (const struct takeover *takeover)
 {
   return strcmp (takeover->own_record, takeover->name) == 0 &&
-    !takeover->is_connected && is_state (takeover, "candidate");
+    !takeover->is_connected &&
+    node_state_of (takeover->status).state == STATE_CANDIDATE;
 }
 
 /* Examines the volume again, and stores its records.  A healthy volume, or a
@@ -415,7 +412,8 @@ update (struct takeover *takeover, bool takes_over)
 
   if (status != EXIT_OK || takeover->request->records == NULL ||
       takeover->request->no_quorum || takeover->is_pool_missing ||
-      (is_state (takeover, "insync") && takeover->own_record[0] == '\0'))
+      (node_state_of (takeover->status).is_in_sync &&
+       takeover->own_record[0] == '\0'))
     return status;
   lock = task_lock (RECORDS_LOCK, false);
   status = lock != -1 ? examine (takeover) : EXIT_REFUSED;

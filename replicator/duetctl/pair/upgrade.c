@@ -5,18 +5,16 @@
  * and both copies are in sync, so that clients see no more than a switchover.
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
-#include "base/clock.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/gate-facts.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
 
-enum {
-  POLL_MS = 100,
-  /* How long to wait for a node to answer and to connect to its peer. */
-  START_MS = 60000,
-};
+/* How long to wait for a node to answer and to connect to its peer. */
+enum { START_MS = 60000 };
 
 struct restarts {
   bool is_done;       /* a node was restarted, and is in sync again */
@@ -39,57 +37,66 @@ restart_unit (const char *volume, const char *note)
 static int
 wait_insync (const char *path, const char *volume)
 {
-  for (uint64_t until_ms = clock_ms () + START_MS;; run_sleep_ms (POLL_MS)) {
-    json_auto_t *node = ask_status_quietly (path);
+  json_auto_t *node = AWAIT (.control = path, .is_over = await_in_sync,
+                             .limit_ms = START_MS,
+                             .has_progress = await_resync_runs);
 
-    if (format_status_is (node, "insync")) {
-      printf ("%s: runs %s, in sync\n", volume,
-              format_get_text (node, "version"));
-      return EXIT_OK;
-    }
-    /* A resync may take hours, so the time limit does not apply to it. */
-    if (format_status_is (node, "syncing") && peer_is (node, "connected"))
-      until_ms = clock_ms () + START_MS;
-    if (clock_ms () > until_ms)
-      return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
-                        volume, format_get_text (node, "state"),
-                        format_get_text (node, "reason"));
-  }
+  if (!node_state_of (node).is_in_sync)
+    return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
+                      volume, format_get_text (node, "state"),
+                      format_get_text (node, "reason"));
+  printf ("%s: runs %s, in sync\n", volume, format_get_text (node, "version"));
+  return EXIT_OK;
 }
 
-/* With durability=flush, a restarted node needs a resync.  That needs a new
- * generation, and no node serves until etcd has stored it.
- */
+/* Is the node out of service, so that a restart disturbs no client? */
 static bool
-needs_missing_etcd (const json_t *node)
+is_out_of_service (const struct node_state *node)
 {
-  const json_t *arbiter = json_object_get (node, "arbiter");
-
-  return text_is (node, "durability", "flush") &&
-    (json_is_string (json_object_get (arbiter, "reason")) ||
-     (is_true (arbiter, "reached") &&
-      json_is_false (json_object_get (arbiter, "writable"))));
+  return node->state == STATE_FAILED || node->state == STATE_WAITING ||
+    node->state == STATE_CANDIDATE;
 }
 
-static int
-restart_member (const char *path, const char *volume, const json_t *node)
+/* Only "duetctl restart" touches a node that is out of service. */
+static bool
+may_restart (const char *volume, const struct volume_conf *conf,
+             const json_t *status, bool always)
 {
-  int status = EXIT_OK;
+  struct node_state node = node_state_of (status);
+  struct gate_question question = gate_facts_of_node (GATE_RESTART, &node);
 
-  if (!format_status_is (node, "insync")) {
-    complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
-              "When it is (duetctl wait insync), run this command again.",
-              volume, format_get_text (node, "state"),
-              format_get_text (node, "reason"));
-    return EXIT_REFUSED;
-  }
-  if (needs_missing_etcd (node))
-    return fail_with (EXIT_REFUSED,
+  gate_facts_add_jobs (&question, conf);
+  question.is_broken = always && is_out_of_service (&node);
+  /* A resync needs a new generation, and no node serves until etcd has it. */
+  question.lacks_etcd &= node.resyncs_after_restart;
+  enum gate_answer answer = gate_ask (&question);
+
+  if (answer == GATE_OPEN)
+    return true;
+  if (!node.is_in_sync)
+    return fail_with (
+      false,
+      "%s: not restarted, because the pair is not in sync: %s: %s.\n"
+      "When it is (duetctl wait insync), run this command again.",
+      volume, format_get_text (status, "state"),
+      format_get_text (status, "reason"));
+  if (answer == GATE_NO_ETCD)
+    return fail_with (false,
                       "%s: not restarted, because the volume would stop until "
                       "etcd works again.\nRepair or replace the witness "
                       "(duetctl witness), and run this command again.",
                       volume);
-  if (format_status_is (node, "primary"))
+  return fail_with (false, "%s: not restarted, because %s.", volume,
+                    gate_explain (answer));
+}
+
+static int
+restart_member (const char *path, const char *volume,
+                const struct node_state *node)
+{
+  int status = EXIT_OK;
+
+  if (node->state == STATE_PRIMARY)
     status = ask_to (
       path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"));
   if (status != EXIT_OK)
@@ -100,14 +107,6 @@ restart_member (const char *path, const char *volume, const json_t *node)
                                                     : EXIT_REFUSED;
 }
 
-/* Is the node out of service, so that a restart disturbs no client? */
-static bool
-is_out_of_service (const json_t *node)
-{
-  return format_status_is (node, "failed") ||
-    format_status_is (node, "waiting") || format_status_is (node, "candidate");
-}
-
 static int
 upgrade_node (const char *path, const char *volume, bool always,
               struct restarts *restarts)
@@ -115,6 +114,7 @@ upgrade_node (const char *path, const char *volume, bool always,
   int status;
   json_auto_t *node = ask_for_status (path, &status);
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
+  struct node_state state = node_state_of (node);
 
   if (node == NULL)
     return status;
@@ -132,10 +132,11 @@ upgrade_node (const char *path, const char *volume, bool always,
   if (!always && has_key (node, "version") && !is_true (node, "replaced"))
     printf ("%s: runs the installed version, %s\n", volume,
             format_get_text (node, "version"));
-  else if (!units_may_stop_node (volume))
+  else if (!units_may_stop_node (volume) ||
+           !may_restart (volume, conf, node, always))
     status = EXIT_REFUSED;
-  else if (!always || !is_out_of_service (node)) {
-    status = restart_member (path, volume, node);
+  else if (state.is_in_sync) {
+    status = restart_member (path, volume, &state);
     restarts->is_done = status == EXIT_OK;
   }
   else if (restart_unit (volume, ""))

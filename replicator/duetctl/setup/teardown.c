@@ -47,15 +47,17 @@ may_leave_alone (void)
   if (!volumes_list (&volumes))
     return false;
   for (size_t i = 0; i < volumes.count; i++)
-    if (clients_exist_here (volumes.list[i].name))
+    if (GATE_ASK (GATE_CLEAR,
+                  .is_in_use = clients_exist_here (volumes.list[i].name)) !=
+        GATE_OPEN)
       return fail_with (false,
                         "%s is in use on this host.  Migrate or stop its guest "
                         "first.",
                         volumes.list[i].name);
-  return !is_confirmed_member () ||
-    fail_with (false,
-               "this host is still a member of its cluster.  First run on "
-               "another host: duetctl host remove THIS-HOST");
+  enum gate_answer answer = GATE_ASK (GATE_CLEAR,
+                                      .is_recorded = is_confirmed_member ());
+
+  return answer == GATE_OPEN || fail_with (false, "%s", gate_explain (answer));
 }
 
 static int

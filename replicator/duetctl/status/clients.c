@@ -102,7 +102,7 @@ host_json (const char *name, json_t *proxy, const json_t *status)
   return json_pack (
     "{s:s, s:o?, s:o?, s:O?, s:O?}", "host", name, "proxy_connections", proxy,
     "node_connections",
-    names != NULL ? number_json (format_get_connections (status)) : NULL,
+    names != NULL ? number_json (node_state_of (status).connections) : NULL,
     "node_clients", names, "holder",
     json_object_get (json_object_get (status, "holder"), "host"));
 }

@@ -99,17 +99,17 @@ show_space (FILE *out, const json_t *status)
 static void
 show_dirty (FILE *out, const json_t *status)
 {
-  const json_t *peer = json_object_get (status, "peer");
   uint64_t stale_bytes = number_at (status, "filling_total_bytes");
 
-  if (format_status_is (status, "failed") || format_status_is (peer, "failed"))
+  if (node_state_of (status).state == STATE_FAILED ||
+      node_state_of (status).peer_state == STATE_FAILED)
     fprintf (out,
              "dirty       not known: a copy that has failed is compared as "
              "a whole\n");
   else if (stale_bytes > 0)
     fprintf (out, "dirty       this copy is behind by %s\n",
              SIZE_OF (stale_bytes - number_at (status, "filling_done_bytes")));
-  else if (format_status_is (status, "syncing") &&
+  else if (node_state_of (status).state == STATE_SYNCING &&
            number_at (status, "dirty_bytes") == 0)
     fprintf (out, "dirty       the peer knows how far this copy is behind\n");
   else
@@ -171,8 +171,9 @@ show_resync (FILE *out, const json_t *status)
 
   if (!format_get_resync (status, &done, &total) && !json_is_object (resync)) {
     fprintf (out, "resync      %s\n",
-             format_status_is (status, "syncing") ? "waits for the peer"
-                                                  : "none");
+             node_state_of (status).state == STATE_SYNCING
+               ? "waits for the peer"
+               : "none");
     return;
   }
   if (total == 0) {

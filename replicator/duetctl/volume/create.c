@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "duetctl/host/await.h"
 #include "duetctl/host/files.h"
 #include "base/clock.h"
 #include "base/fileio.h"
@@ -128,21 +129,13 @@ static int
 await_peer (const struct creation *creation)
 {
   const char *name = creation->request->name;
-  uint64_t until_ms = clock_ms () + SERVE_MS;
-  json_t *status = NULL;
-  bool ready = false;
   bool own_limit = creation->request->timeout_ms != 0;
+  json_t *status = AWAIT (.volume = name, .is_over = await_current,
+                          .limit_ms = own_limit ? AWAIT_NO_LIMIT : SERVE_MS,
+                          .obeys_timeout = true);
+  struct node_state node = node_state_of (status);
+  bool ready = await_current (&node);
 
-  while (!ready && !run_was_interrupted () &&
-         (own_limit || clock_ms () < until_ms)) {
-    json_decref (status);
-    status = volume_ask_status (name, NULL);
-    ready = status != NULL &&
-      (format_status_is (status, "insync") ||
-       format_status_is (status, "solo"));
-    if (!ready)
-      run_sleep_ms (POLL_MS);
-  }
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     create_use_once (name);
     json_decref (status);

@@ -144,11 +144,11 @@ existing_find_volume (const struct creation *creation)
 }
 
 static bool
-is_serving (const char *name, const struct volume_conf *conf)
+is_in_charge (const char *name, const struct volume_conf *conf)
 {
   json_auto_t *status = volume_ask_status (name, conf);
 
-  return is_true (status, "serving");
+  return node_state_of (status).is_in_charge;
 }
 
 static bool
@@ -178,7 +178,8 @@ existing_is_unfinished (const struct creation *creation,
 
   /* A node can be slow to answer, so it is asked only if that matters. */
   if (facts.is_valid && !facts.is_begun && request->second) {
-    facts.is_serving = facts.keeps && is_serving (request->name, found->conf);
+    facts.is_in_charge = facts.keeps &&
+      is_in_charge (request->name, found->conf);
     facts.is_connected = facts.use == USE_CONNECTED &&
       units_is_connected (request->name);
     facts.has_same_port = found->conf->link_port ==

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "duetctl/host/await.h"
 #include "duetctl/status/clients.h"
 #include "delete.h"
 #include "duetctl/host/left-files.h"
@@ -19,10 +20,9 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/host/files.h"
-#include "base/clock.h"
 #include "base/fileio.h"
 
-enum { CONNECT_MS = 10000, POLL_MS = 50 };
+enum { CONNECT_MS = 10000 };
 
 /* Renames one of the volume's files in FOLDER from request->name to
  * request->new_name.  END is the suffix of both names, for example ".conf".
@@ -390,10 +390,10 @@ rename_both (const struct volume_request *request,
 static bool
 has_two_copies (const char *name)
 {
-  json_auto_t *node = volume_ask_status (name, NULL);
+  json_auto_t *status = volume_ask_status (name, NULL);
+  struct node_state node = node_state_of (status);
 
-  return format_status_is (node, "insync") &&
-    number_at (json_object_get (node, "snapshots"), "one_copy") == 0;
+  return await_two_copies (&node);
 }
 
 /* If this node has the new name already, renames the volume only on the other
@@ -418,10 +418,9 @@ rename_checked (const struct volume_request *request,
   else if (peer != NULL)
     status = rename_there (request, peer);
   /* Until the nodes have reconnected, the volume would count as degraded. */
-  for (uint64_t until_ms = clock_ms () + CONNECT_MS; status == EXIT_OK &&
-       was_healthy && clock_ms () < until_ms &&
-       !has_two_copies (request->new_name);)
-    run_sleep_ms (POLL_MS);
+  if (status == EXIT_OK && was_healthy)
+    json_decref (AWAIT (.volume = request->new_name,
+                        .is_over = await_two_copies, .limit_ms = CONNECT_MS));
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (other != NULL && peer == NULL)

@@ -16,7 +16,7 @@ wait_for_end (const char *path, int *status)
     run_sleep_ms (RESIZE_POLL_MS);
 
     json_auto_t *node = ask_for_status (path, status);
-    if (!is_true (json_object_get (node, "resize"), "active"))
+    if (!node_state_of (node).is_resizing)
       return json_incref (node);
   }
 }
@@ -24,7 +24,7 @@ wait_for_end (const char *path, int *status)
 static void
 show_next_steps (const json_t *node, const json_t *resize)
 {
-  bool alone = strcmp (format_get_text (node, "state"), "solo") == 0;
+  bool alone = node_state_of (node).state == STATE_SOLO;
 
   printf (
     "the volume has %s now, %s; it had %s\n%s"

@@ -105,7 +105,8 @@ take_release_if_held (const char *volume)
               "duetctl status %s",
               volume, volume);
   else if (take_is_held_here (conf, status) &&
-           (is_true (status, "serving") || peer_is (status, "connected")))
+           (node_state_of (status).is_ready ||
+            node_state_of (status).is_connected))
     take_ask (volume, EXPORTNAME_RELEASE, &holder);
 }
 
@@ -134,6 +135,6 @@ take_is_abandoned (const char *volume, const char *other_host)
   if (conf_is_cluster (conf))
     return false;
   status = present_confirm (socket, status, &(int){ 0 });
-  return status != NULL && !peer_is (status, "connected") &&
+  return status != NULL && !node_state_of (status).is_connected &&
     clients_count_here (volume) == 0;
 }

@@ -7,16 +7,16 @@
  * node then takes over as after any failure.  If the lost node returns, it
  * finds an unknown generation in the key, and does not serve.
  */
+#include "duetctl/host/await.h"
 #include "duetctl/host/metadata.h"
 #include "arbiter/arbiter.h"
-#include "base/clock.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
 
-enum { POLL_MS = 100, TAKEOVER_MS = 30000 };
+enum { TAKEOVER_MS = 30000 };
 
 /* Does the key in etcd keep the node with STATUS from continuing alone? */
 static bool
@@ -32,7 +32,9 @@ is_blocked (const json_t *status)
 static bool
 is_available (const json_t *status)
 {
-  return is_true (status, "serving") || format_status_is (status, "insync");
+  struct node_state node = node_state_of (status);
+
+  return node.is_ready || node.is_in_sync;
 }
 
 /* The proxy refuses a copy that is older than the data that it has seen.  Its
@@ -107,15 +109,11 @@ reset_key (const char *name, const struct volume_conf *conf)
 static bool
 wait_available (const char *name, const struct volume_conf *conf)
 {
-  uint64_t until_ms = clock_ms () + TAKEOVER_MS;
-  json_auto_t *status = volume_ask_status (name, conf);
-  bool available;
+  CLEANUP_FREE char *control = volume_control (name, conf);
+  json_auto_t *status = AWAIT (.control = control, .is_over = await_usable,
+                               .limit_ms = TAKEOVER_MS);
+  bool available = is_available (status);
 
-  while (!(available = is_available (status)) && clock_ms () < until_ms) {
-    json_decref (status);
-    run_sleep_ms (POLL_MS);
-    status = volume_ask_status (name, conf);
-  }
   if (available)
     printf ("%s: this copy is current.\n", name);
   else

@@ -254,9 +254,9 @@ is_healthy (const struct core_view *view)
     return false;
   switch (view->state) {
   case STATE_PRIMARY:
-    return view->serving && view->disk_late_ms == 0 &&
+    return view->ready && view->disk_late_ms == 0 &&
       view->record.compared.different_blocks == 0;
-  case STATE_SOLO: return view->serving && view->disk_late_ms == 0;
+  case STATE_SOLO: return view->ready && view->disk_late_ms == 0;
   case STATE_BACKUP: return view->linked && view->disk_late_ms == 0;
   default: return false;
   }

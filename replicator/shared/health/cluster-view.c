@@ -38,7 +38,7 @@ copy_keys (json_t *to, const json_t *from)
   static const char *const keys[] = { "state",     "size_bytes", "used_bytes",
                                       "served_by", "holder",     "healthy",
                                       "problem",   "problems",   "serving",
-                                      "available" };
+                                      "ready",     "available" };
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
     json_object_set (to, keys[i], json_object_get (from, keys[i]));
@@ -137,8 +137,8 @@ set_problem (json_t *entry, const char *text)
 static void
 add_report (json_t *entry, const json_t *copy)
 {
-  json_auto_t *own = json_pack ("{s:s, s:b, s:O}", "state", "client", "serving",
-                                false, "problems",
+  json_auto_t *own = json_pack ("{s:s, s:b, s:b, s:O}", "state", "client",
+                                "serving", false, "ready", false, "problems",
                                 json_object_get (entry, "problems"));
   uint64_t now_s = (uint64_t) time (NULL),
            then_s = number_at (copy, "reported_s");

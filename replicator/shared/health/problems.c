@@ -10,6 +10,7 @@
 #include "base/values.h"
 #include "engine.h"
 #include "format/reasons.h"
+#include "node-state.h"
 #include "problems.h"
 
 enum { TEXT_MAX = 900 }; /* a line of a mail has at most 998 bytes */
@@ -123,24 +124,15 @@ awaits_client (const json_t *status)
     strstr (reason, reason_text (REASON_SERVE_ANY)) != NULL;
 }
 
-static bool
-is_member (const json_t *node)
-{
-  const char *state = text_at (node, "state");
-
-  return is_true (node, "serving") || strcmp (state, "primary") == 0 ||
-    strcmp (state, "solo") == 0 || strcmp (state, "backup") == 0;
-}
-
 bool
 problems_is_available (const json_t *status)
 {
-  const json_t *peer = json_object_get (status, "peer");
+  struct node_state node = node_state_of (status);
 
   if (problems_reason (status) == REASON_ROLLBACK_INTERRUPTED)
     return false;
-  return is_member (status) ||
-    (is_true (peer, "connected") && is_member (peer)) ||
+  return node.is_in_charge || node.peer_is_in_charge ||
+    node.state == STATE_BACKUP || node.peer_state == STATE_BACKUP ||
     can_take_over (status) || awaits_client (status);
 }
 

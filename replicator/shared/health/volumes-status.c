@@ -17,6 +17,7 @@
 #include "format/reasons.h"
 #include "net/control-query.h"
 #include "conf/nodes.h"
+#include "node-state.h"
 #include "pool-state.h"
 #include "problems.h"
 #include "conf/volumes.h"
@@ -91,16 +92,13 @@ size_json (const struct volume *volume)
 static const char *
 server_of (const struct query *query, const json_t *status)
 {
-  const json_t *peer = json_object_get (status, "peer");
   const struct volume_conf *conf = query->volume->conf;
-  const char *peer_state = text_at (peer, "state");
+  struct node_state node = node_state_of (status);
 
-  if (status == NULL)
-    return NULL;
-  if (is_true (status, "serving"))
+  if (node.is_ready)
     return conf->nodes[query->me].name;
-  if (is_true (peer, "connected") && conf->node_count == CONF_NODES &&
-      (strcmp (peer_state, "primary") == 0 || strcmp (peer_state, "solo") == 0))
+  if (node.peer_is_in_charge && node.peer_state != STATE_DIVERGED &&
+      conf->node_count == CONF_NODES)
     return conf->nodes[1 - query->me].name;
   return NULL;
 }
@@ -175,6 +173,7 @@ volume_json (const struct query *query, const json_t *status)
                                     : problems_without_node (query);
   const char *problem = main_problem (volume, status, problems);
   enum reason reason = problems_reason (status);
+  struct node_state node = node_state_of (status);
 
   if (volume->conf != NULL) {
     state = query->me == -1 && problem == NULL ? "client" : NULL;
@@ -184,7 +183,7 @@ volume_json (const struct query *query, const json_t *status)
     state = text_at (status, "state");
   json_t *entry = json_pack (
     "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
-    " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b, s:b}",
+    " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b, s:b, s:b}",
     "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
@@ -197,8 +196,8 @@ volume_json (const struct query *query, const json_t *status)
     "mirrors", json_object_get (status, "mirrors"), "problems", problems,
     "peer_is_blank", reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
     json_object_get (status, "peer"), "compared",
-    json_object_get (status, "compared"), "serving",
-    is_true (status, "serving"), "available", problems_is_available (status));
+    json_object_get (status, "compared"), "serving", node.is_serving, "ready",
+    node.is_ready, "available", problems_is_available (status));
 
   return with_placement (entry, volume->conf, status);
 }

@@ -269,6 +269,24 @@ peer_serves (const struct core *core)
     (state == STATE_DIVERGED && diverged_serves (&core->peer.hello.record));
 }
 
+/* A node in charge holds requests back for a moment whenever it saves its
+ * metadata, or a peer connects.  A wait for the lease, for etcd or for room on
+ * the disk can last.
+ */
+static bool
+is_ready (const struct core *core, enum core_state state)
+{
+  bool is_in_charge = state == STATE_PRIMARY || state == STATE_SOLO ||
+    (state == STATE_DIVERGED && diverged_serves (&core->record));
+
+  if (!is_in_charge || !core_is_primary (core) || core->stopping ||
+      core->peering.switching == SWITCH_GRANTED)
+    return false;
+  return !core->record.possibly_outdated && core->disk.metadata_full == 0 &&
+    lease_holds (core) && !alone_searching (core) &&
+    !etcd_key_is_undecided (core) && !etcd_key_is_ahead (core);
+}
+
 void
 core_view (const struct core *core, struct core_view *view)
 {
@@ -312,6 +330,7 @@ core_view (const struct core *core, struct core_view *view)
   if (view->diverged)
     view->fork = gen_fork (&core->record, &core->peer.hello.record);
   view->state = status_view_state (core, &view->reason);
+  view->ready = view->serving || is_ready (core, view->state);
   /* The link keeps these figures after the resync has finished. */
   if (view->state == STATE_SYNCING) {
     view->missing_max_bytes = core->this_link.missing_max_bytes;

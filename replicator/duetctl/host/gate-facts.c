@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * gate-facts.c: converts the state of a node to a question for the gate.
+ */
+#include "gate-facts.h"
+
+#include "maintenance.h"
+
+struct gate_question
+gate_facts_of_node (enum gate_step step, const struct node_state *node)
+{
+  struct gate_question question = {
+    .step = step,
+    .own = GATE_UNKNOWN,
+    .other = GATE_UNKNOWN,
+    .lacks_etcd = node->lacks_etcd || node->has_read_only_etcd,
+  };
+
+  if (node->is_in_sync)
+    question.own = question.other = GATE_CURRENT;
+  else if (node->is_in_charge) {
+    question.own = GATE_CURRENT;
+    question.other = GATE_OUTDATED;
+  }
+  else if (node->peer_is_in_charge) {
+    question.own = GATE_OUTDATED;
+    question.other = GATE_CURRENT;
+  }
+  return question;
+}
+
+void
+gate_facts_add_jobs (struct gate_question *question,
+                     const struct volume_conf *conf)
+{
+  const struct conf_node *peer = volume_other_node (conf);
+  json_auto_t *maintenance = maintenance_load ();
+  json_auto_t *record = conf->key != 0 ? files_load (CLUSTER_COPY) : NULL;
+  const json_t *entry = json_object_get (
+    json_object_get (record, "volumes"),
+    id_text (conf->key, (char[ID_TEXT]){ "" }));
+
+  question->is_moving = has_key (entry, "next");
+  question->other_is_in_maintenance = peer != NULL &&
+    maintenance_has_host (maintenance, peer->name);
+}

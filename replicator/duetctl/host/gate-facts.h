@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * gate-facts.h: collects the facts for decide/gate.h about a node of this host.
+ */
+#ifndef DUET_DUETCTL_GATE_FACTS_H
+#define DUET_DUETCTL_GATE_FACTS_H
+
+#include "duetctl/decide/gate.h"
+#include "host.h"
+
+/* Returns what NODE knows about the two copies, and about etcd. */
+struct gate_question gate_facts_of_node (enum gate_step step,
+                                         const struct node_state *node);
+/* Adds the moves and the maintenance that this host has stored for the volume
+ * with CONF.
+ */
+void gate_facts_add_jobs (struct gate_question *question,
+                          const struct volume_conf *conf);
+
+#endif /* DUET_DUETCTL_GATE_FACTS_H */
