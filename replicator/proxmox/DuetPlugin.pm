@@ -12,7 +12,7 @@ use v5.36;
 use File::Temp;
 use IO::Socket::UNIX;
 use JSON;
-use List::Util qw(any first max min);
+use List::Util qw(all any first max min);
 use POSIX qw(ceil);
 use PVE::Cluster;
 use PVE::INotify;
@@ -199,32 +199,35 @@ sub via_if_online() {
 
 # Only the administrator, or the cluster after fencing, moves a guest away from
 # a failed host.  So an offline host that has lost the guest counts as fenced.
-sub other_host($vmid) {
+sub other_host($disk) {
     my @offline = grep { !is_online($_) } others();
 
     return '--other-host=online' if !@offline;
-    return '--other-host=fenced'
-        if $vmid && !any { belongs_to($vmid, $_) } @offline;
-    return '--other-host=offline';
+    return '--other-host=offline' if !$disk;
+    for my $vmid (users_of($disk)) {
+        return '--other-host=offline'
+            if any { belongs_to($vmid, $_) } @offline;
+    }
+    return '--other-host=fenced';
 }
 
-sub cluster_state($vmid = undef) {
-    return (other_host($vmid), '--records=' . RECORDS,
+sub cluster_state($disk = undef) {
+    return (other_host($disk), '--records=' . RECORDS,
         PVE::Cluster::check_cfs_quorum(1) ? () : '--no-quorum');
 }
 
-# True if the guest runs on this host, or is about to.  A migrating guest
-# belongs to the source.  Without a quorum, the list of guests may be outdated.
-sub is_local_guest($vmid) {
+# True if the guests of DISK run on this host, or are about to.  A migrating
+# guest belongs to the source.  Without a quorum, the list may be outdated.
+sub has_local_guest($disk) {
     PVE::Cluster::cfs_update(1);
     return !$ENV{PVE_MIGRATED_FROM} && PVE::Cluster::check_cfs_quorum(1)
-        && belongs_to($vmid, PVE::INotify::nodename());
+        && all { belongs_to($_, PVE::INotify::nodename()) } users_of($disk);
 }
 
 # Dies unless this host can use DISK, or the snapshot among WORDS.
 sub take($disk, @words) {
     my $result = duetctl_json('take', $disk->{volume}, @words,
-        cluster_state($disk->{vmid}), via_if_online());
+        cluster_state($disk), via_if_online());
     die "$disk->{volume}: $result->{message}\n" if $result->{cause};
     # log_warn also changes the result of a task to "WARNINGS".
     my $is_task = eval { PVE::RESTEnvironment->is_worker() };
@@ -292,10 +295,7 @@ sub detach_on_peer($volume) {
 my $name_re = qr/(?:vm|base)-(\d+)-[A-Za-z0-9_-]+/;
 my $base_re = qr/base-(\d+)-[A-Za-z0-9_-]+/;
 
-# A disk is the volume of the same name.  But the linked clone
-# base-100-disk-0/vm-101-disk-0 is the volume vm-101-disk-0.base-100-disk-0.  It
-# contains a qcow2 image with the differences to its template.
-sub disk($volname) {
+sub parse($volname) {
     my %disk;
     @disk{qw(base base_vmid name vmid)} =
         $volname =~ m!^(?:($base_re)/)?($name_re)$!
@@ -303,36 +303,83 @@ sub disk($volname) {
         . "vm-100-disk-0\n";
     $disk{is_base} = 1 if $disk{name} =~ /^base-/;
     $disk{format} = $disk{base} ? 'qcow2' : 'raw';
-    $disk{volume} = join('.', $disk{name}, $disk{base} // ());
-    $disk{socket} = "/run/duetproxy/$disk{volume}.sock";
     return \%disk;
 }
 
-sub volume($volname) { return disk($volname)->{volume} }
+sub content_of($path) {
+    open(my $file, '<', $path) or return undef;
+    local $/;
+    return <$file> // '';
+}
+
+# Returns the pool of the volume NAME, or undef if this host does not know it.
+sub pool_with($name) {
+    my $text = content_of("/etc/duet/$name.conf") // return undef;
+    $text .= "\n" . (content_of('/etc/duet/pair.conf') // '');
+    return $text =~ /^\h*in-pool\h*=\h*([\w-]+)/m ? $1 : 'default';
+}
+
+# A disk is the volume of the same name.  If another pool had that name first,
+# it is the volume NAME.in-POOL.
+sub volume_named($scfg, $name) {
+    my ($pool) = pool_of($scfg) =~ /^([\w-]*)/; # untainted
+    return defined(pool_with("$name.in-$pool"))
+        || (pool_with($name) // $pool) ne $pool ? "$name.in-$pool" : $name;
+}
+
+# The linked clone base-100-disk-0/vm-101-disk-0 is the volume
+# vm-101-disk-0.base-100-disk-0.  It contains a qcow2 image with the differences
+# to its template.
+sub disk($scfg, $volname) {
+    my $disk = parse($volname);
+    $disk->{volume} = join('.', $disk->{base} ? $disk->{name} : (),
+        volume_named($scfg, $disk->{base} // $disk->{name}));
+    $disk->{socket} = "/run/duetproxy/$disk->{volume}.sock";
+    return { %$disk, volname => $volname, pool => pool_of($scfg) };
+}
+
+sub volume($scfg, $volname) { return disk($scfg, $volname)->{volume} }
+
+# Returns the guests that use DISK.  The number in its name is only its owner,
+# which counts if no guest has the disk yet.
+sub users_of($disk) {
+    my $storages = PVE::Storage::config()->{ids};
+    my $ids = join('|', map { quotemeta } grep {
+        $storages->{$_}->{type} eq type()
+            && pool_of($storages->{$_}) eq $disk->{pool}
+    } keys %$storages);
+    my $line = qr/^(?!unused)\w+:\h*(?:(?:.*,)?(?:file|volume)=)?
+        (?:$ids):\Q$disk->{volname}\E(?:,|\h*$)/mx;
+    my @users = map { m!/(\d+)\.conf$! } grep {
+        any { (!/\A\[/ || /\A\[(pve:)?pending\]/i) && /$line/ }
+            split(/^(?=\[)/m, content_of($_) // '');
+    } glob('/etc/pve/nodes/*/{qemu-server,lxc}/*.conf');
+    return @users ? @users : $disk->{vmid};
+}
 
 sub parse_volname($class, $volname, @) {
-    my $disk = disk($volname);
+    my $disk = parse($volname);
     return ('images', @$disk{qw(name vmid base base_vmid is_base format)});
 }
 
 sub filesystem_path($class, $scfg, $volname, $snap = undef, @) {
-    my $path = 'nbd:unix:' . disk($volname)->{socket};
+    my $path = 'nbd:unix:' . disk($scfg, $volname)->{socket};
     $path .= ":exportname=snapshot/$snap" if defined($snap);
-    return wantarray ? ($path, disk($volname)->{vmid}, 'images') : $path;
+    return wantarray ? ($path, parse($volname)->{vmid}, 'images') : $path;
 }
 
 sub qemu_blockdev_options($class, $scfg, $storeid, $volname, $, $options, @) {
     my $snap = $options->{'snapshot-name'};
     return {
         driver => 'nbd',
-        server => { type => 'unix', path => disk($volname)->{socket} },
+        server => { type => 'unix', path => disk($scfg, $volname)->{socket} },
         export => defined($snap) ? "snapshot/$snap" : '',
         'reconnect-delay' => int(RECONNECT),
         'open-timeout' => int(RECONNECT),
     };
 }
 
-# The name of a volume is unique across all pools.
+# A name that no pool has can be the name of the volume too.
 sub find_free_diskname($class, $storeid, $scfg, @more) {
     return $class->SUPER::find_free_diskname($storeid,
         { %$scfg, pool => ALL_POOLS }, @more);
@@ -353,24 +400,26 @@ sub disk_bytes($disk, $bytes) {
 # Returns the entries of "duetctl list" for a pool.  Disks get a "volname".
 sub volumes_in($pool) {
     my $volumes = duetctl_json('list');
-    for (grep { $_->{volume} =~ /^$name_re(\.$base_re)?$/ } @$volumes) {
-        $_->{volname} = join('/', reverse split(/\./, $_->{volume}));
+    for my $one (@$volumes) {
+        my $name = $one->{volume} =~ s/\.in-\Q$one->{pool}\E$//r;
+        $one->{volname} = join('/', reverse split(/\./, $name))
+            if $name =~ /^$name_re(\.$base_re)?$/;
     }
     return grep { $pool eq ALL_POOLS || $_->{pool} eq $pool } @$volumes;
 }
 
 sub check_pool($scfg, $volname) {
-    my $name = volume($volname);
-    my $found = first { $_->{volume} eq $name } volumes_in(ALL_POOLS);
-    die "$volname is in the pool '$found->{pool}', and not in this storage.  "
+    my @pools = map { $_->{pool} }
+        grep { ($_->{volname} // '') eq $volname } volumes_in(ALL_POOLS);
+    die "$volname is in the pool '$pools[0]', and not in this storage.  "
         . "Use the storage of that pool.\n"
-        if $found && $found->{pool} ne pool_of($scfg);
+        if @pools && !any { $_ eq pool_of($scfg) } @pools;
 }
 
 sub list_images($class, $storeid, $scfg, $vmid = undef, $volids = undef, @) {
     my @images;
     for my $volume (grep { $_->{volname} } volumes_in(pool_of($scfg))) {
-        my $disk = disk($volume->{volname});
+        my $disk = parse($volume->{volname});
         my $volid = "$storeid:$volume->{volname}";
         next if $volids && !grep { $_ eq $volid } @$volids;
         next if !$volids && defined($vmid) && $disk->{vmid} ne $vmid;
@@ -397,10 +446,16 @@ sub volume_status($scfg, $disk) {
     return $status // die $error;
 }
 
+# The snapshot of each volume that this task has activated.  A task that clones
+# a snapshot allocates the size that volume_size_info returns.
+my %activated_snapshot;
+
 sub volume_size_info($class, $scfg, $storeid, $volname, @) {
-    my $disk = disk($volname);
+    my $disk = disk($scfg, $volname);
     my $status = volume_status($scfg, $disk);
-    my $size = disk_bytes($disk, $status->{size_bytes});
+    my $snap = $activated_snapshot{ $disk->{volume} };
+    my $size = defined($snap) ? snapshot_bytes($disk, $snap)
+        : disk_bytes($disk, $status->{size_bytes});
     my $used = int($status->{space}->{used_bytes} // 0);
     return wantarray ? ($size, $disk->{format}, $used, $disk->{base}) : $size;
 }
@@ -417,8 +472,8 @@ sub alloc_image($class, $storeid, $scfg, $vmid, $format, $name, $kib, @) {
     die "'$name' is not the name of a disk of guest $vmid\n"
         if $name !~ /^vm-\Q$vmid\E-/;
     # QEMU moves the disk of a running machine only to a volume of equal size.
-    create($scfg, disk($name), SECTOR * ceil($kib * 1024 / SECTOR));
-    return volume($name);
+    create($scfg, disk($scfg, $name), SECTOR * ceil($kib * 1024 / SECTOR));
+    return parse($name)->{name};
 }
 
 # Proxmox VE checks only the clones that this host has.  The other host may have
@@ -435,28 +490,28 @@ sub check_no_clones($base) {
 
 sub free_image($class, $storeid, $scfg, $volname, @) {
     check_pool($scfg, $volname);
-    check_no_clones(volume($volname)) if disk($volname)->{is_base};
+    check_no_clones(volume($scfg, $volname)) if parse($volname)->{is_base};
     $class->deactivate_volume($storeid, $scfg, $volname);
-    detach_on_peer(volume($volname));
-    duetctl('delete', volume($volname), qw(--data --yes --if-unused),
-        other_host(disk($volname)->{vmid}), peer_via());
-    refresh_records(volume($volname));
+    detach_on_peer(volume($scfg, $volname));
+    duetctl('delete', volume($scfg, $volname), qw(--data --yes --if-unused),
+        other_host(disk($scfg, $volname)), peer_via());
+    refresh_records(volume($scfg, $volname));
     return undef;
 }
 
 sub rename_volume($class, $scfg, $storeid, $volname, $vmid, $new = undef, @) {
     check_pool($scfg, $volname);
     $new ||= $class->find_free_diskname($storeid, $scfg, $vmid);
-    $new = join('/', disk($volname)->{base} // (), $new);
+    $new = join('/', parse($volname)->{base} // (), $new);
     $class->deactivate_volume($storeid, $scfg, $volname);
-    detach_on_peer(volume($volname));
-    duetctl('rename', volume($volname), volume($new), peer_via());
+    detach_on_peer(volume($scfg, $volname));
+    duetctl('rename', volume($scfg, $volname), volume($scfg, $new), peer_via());
     return "$storeid:$new";
 }
 
 sub volume_has_feature($class, $scfg, $feature, $storeid, $volname,
     $snap = undef, $running = undef, $options = {}, @) {
-    my ($base, $is_base) = @{ disk($volname) }{qw(base is_base)};
+    my ($base, $is_base) = @{ parse($volname) }{qw(base is_base)};
     my $formats = $options->{valid_target_formats} // ['qcow2'];
     my %has = (
         snapshot => $snap || !$is_base,
@@ -473,43 +528,44 @@ sub volume_has_feature($class, $scfg, $feature, $storeid, $volname,
 # ------------------------------------------------------------------ templates
 
 # Deletes the snapshot that an interrupted create_base has left on a disk.
-sub undo_create_base($volname) {
-    duetctl('snapshot', 'delete', BASE, volume($volname), via_if_online())
-        if grep { $_->{name} eq BASE } snapshots_of($volname);
+sub undo_create_base($disk) {
+    duetctl('snapshot', 'delete', BASE, $disk->{volume}, via_if_online())
+        if grep { $_->{name} eq BASE } snapshots_of($disk);
 }
 
 # The rename is last, so that each template has its snapshot.
 sub create_base($class, $storeid, $scfg, $volname, @) {
-    die "$volname is a template already\n" if disk($volname)->{is_base};
-    my $base = disk($volname)->{name} =~ s/^vm-/base-/r;
+    die "$volname is a template already\n" if parse($volname)->{is_base};
+    my $base = parse($volname)->{name} =~ s/^vm-/base-/r;
     check_pool($scfg, $volname);
-    undo_create_base($volname);
+    undo_create_base(disk($scfg, $volname));
     $class->volume_snapshot($scfg, $storeid, $volname, BASE);
     do_or_undo(
         sub { $class->rename_volume($scfg, $storeid, $volname, undef, $base) },
-        sub { undo_create_base($volname) });
+        sub { undo_create_base(disk($scfg, $volname)) });
     return $base;
 }
 
-sub take_template($base) {
-    eval { take(disk($base), BASE); 1 }
+sub take_template($scfg, $volname) {
+    my $base = disk($scfg, $volname);
+    eval { take($base, BASE); 1 }
         or die $@, "Linked clones read this snapshot.  If both hosts have lost "
         . "it and the template is unchanged, delete what is left of it, and "
-        . "run: duetctl snapshot create " . BASE . " $base\n";
+        . "run: duetctl snapshot create " . BASE . " $base->{volume}\n";
 }
 
 sub clone_image($class, $scfg, $storeid, $base, $vmid, $snap = undef, @) {
     die "only a template can have linked clones\n"
-        if !disk($base)->{is_base} || $snap;
-    take_template($base);
+        if !parse($base)->{is_base} || $snap;
+    take_template($scfg, $base);
     my $clone = "$base/" . $class->find_free_diskname($storeid, $scfg, $vmid);
-    my $size = $class->volume_size_info($scfg, $storeid, $base);
+    my $size = snapshot_bytes(disk($scfg, $base), BASE);
     my $file = $class->qemu_blockdev_options($scfg, $storeid, $base, '',
         { 'snapshot-name' => BASE });
     my $below = to_json({ driver => 'raw', file => $file }, { canonical => 1 });
     my @command = (qw(qemu-img create -q -f qcow2 -F raw -b), "json:$below",
         scalar($class->path($scfg, $clone)), $size);
-    create($scfg, disk($clone), $size);
+    create($scfg, disk($scfg, $clone), $size);
     do_or_undo(
         sub { run_command(\@command, errmsg => $clone, timeout => CREATE) },
         sub { $class->free_image($storeid, $scfg, $clone) });
@@ -523,53 +579,58 @@ sub activate_storage($class, $storeid, $scfg, @) { return !!pool_hosts($scfg) }
 # A guest holds its disks from its start, so that only its host can continue if
 # the link breaks.  Any other activation leaves the holder alone.
 sub activate_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
-    my $disk = disk($volname);
-    my $starts = !$snap && !$disk->{is_base} && is_local_guest($disk->{vmid});
+    my $disk = disk($scfg, $volname);
+    my $starts = !$snap && !$disk->{is_base} && has_local_guest($disk);
     my $status = take($disk, $snap || (), $starts ? '--writing' : ());
-    take_template($disk->{base}) if $disk->{base};
+    $activated_snapshot{ $disk->{volume} } = $snap || undef;
+    take_template($scfg, $disk->{base}) if $disk->{base};
     # The guest may have moved while duetctl has waited.
-    return 1 if !$starts || !is_local_guest($disk->{vmid});
+    return 1 if !$starts || !has_local_guest($disk);
     # The last holder's device would be fenced, and fail when the guest returns.
     my ($holder) = ($status->{holder}->{host} // '') =~ /^([^.]+)/;
     detach_on_peer($disk->{volume})
         if $holder && $holder ne PVE::INotify::nodename();
     duetctl('take', $disk->{volume}, qw(--writing --if-needed),
-        cluster_state($disk->{vmid}), via_if_online());
-    eval { undo_create_base($volname); 1 } or warn $@
+        cluster_state($disk), via_if_online());
+    eval { undo_create_base($disk); 1 } or warn $@
         if $status->{snapshots}->{count};
     return 1;
 }
 
 sub deactivate_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
+    delete $activated_snapshot{ volume($scfg, $volname) };
     return $class->unmap_volume($storeid, $scfg, $volname, $snap) if $snap;
-    detach_nbd(volume($volname));
-    duetctl('detach', '--all', volume($volname));
+    detach_nbd(volume($scfg, $volname));
+    duetctl('detach', '--all', volume($scfg, $volname));
     # The guest may start on the other host before pvestatd's next poll.
-    refresh_records(volume($volname));
+    refresh_records(volume($scfg, $volname));
     return 1;
 }
 
 # Returns a block device, which containers and TPM states need.
 sub map_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
     die "$volname is a linked clone, and has no block device\n"
-        if disk($volname)->{base};
-    return duetctl('attach', '--loop', volume($volname), $snap // ())
+        if parse($volname)->{base};
+    return duetctl('attach', '--loop', volume($scfg, $volname), $snap // ())
         if $snap || system('modprobe -q nbd') != 0;
-    duetctl('attach', volume($volname));
-    return nbd_device(volume($volname)) // die "$volname was detached again\n";
+    duetctl('attach', volume($scfg, $volname));
+    return nbd_device(volume($scfg, $volname))
+        // die "$volname was detached again\n";
 }
 
 sub unmap_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
-    detach_nbd(volume($volname)) if !$snap;
-    duetctl('detach', '--loop', volume($volname), $snap // ());
+    detach_nbd(volume($scfg, $volname)) if !$snap;
+    duetctl('detach', '--loop', volume($scfg, $volname), $snap // ());
     return 1;
 }
 
 # --------------------------------------------------------------------- resize
 
 sub volume_resize($class, $scfg, $storeid, $volname, $size, $running = 0, @) {
-    my $disk = disk($volname);
+    my $disk = disk($scfg, $volname);
     my $name = $disk->{volume};
+    my @users = users_of($disk);
+    $disk->{guest} = (first { -S qmp_socket($_) } @users) // $users[0];
     my $node = $running && qemu_node($disk);
     # qemu-img writes to a linked clone, which would fence a running guest.
     take($disk, '--need=primary', $disk->{base} && !$node ? '--if-unused' : ());
@@ -579,7 +640,7 @@ sub volume_resize($class, $scfg, $storeid, $volname, $size, $running = 0, @) {
         if $disk->{base} && ($here->{free_bytes} // 1 << 20) < 1 << 20;
     eval { duetctl('detach', '--loop', $name); 1 }
         or die "$name cannot grow while it is mounted, because the kernel has "
-        . "no module nbd.  Shut guest $disk->{vmid} down.\n$@";
+        . "no module nbd.  Shut guest $disk->{guest} down.\n$@";
     duetctl('resize', volume_bytes($disk, $size), $name);
     $node ? resize_in_qemu($disk, $node, $size) : resize_outside($disk, $size);
     return undef;
@@ -601,9 +662,11 @@ sub resize_outside($disk, $size) {
             . "the disk once more, after you have removed this cause");
 }
 
+sub qmp_socket($vmid) { return "/var/run/qemu-server/$vmid.qmp" }
+
 # Connects for each command, because QEMU's monitor serves only one client.
 sub qmp($disk, $command, %arguments) {
-    my $path = "/var/run/qemu-server/$disk->{vmid}.qmp";
+    my $path = qmp_socket($disk->{guest});
     my $answer;
     PVE::Tools::run_with_timeout(20, sub {
         my $monitor = IO::Socket::UNIX->new(Peer => $path) or die "$path: $!\n";
@@ -622,7 +685,7 @@ sub qmp($disk, $command, %arguments) {
 sub qemu_node($disk) {
     my $node = first { $_->{drv} eq 'nbd' && $_->{file} =~ /\Q$disk->{socket}/ }
         @{ qmp($disk, 'query-named-block-nodes', flat => JSON::true) }
-        or die "guest $disk->{vmid} does not use the volume $disk->{volume}\n";
+        or die "guest $disk->{guest} does not use the volume $disk->{volume}\n";
     return $node->{'node-name'};
 }
 
@@ -642,7 +705,7 @@ sub resize_drive($disk, $node, $size) {
         return $hosts->[0]->{proxy_connections} && eval {
             qmp($disk, 'block_resize', %$drive{device}, size => int($size));
         };
-    }) or die $@, "Guest $disk->{vmid} does not see the new size of "
+    }) or die $@, "Guest $disk->{guest} does not see the new size of "
         . "$disk->{volume}.  Shut it down, and enlarge the disk once more.\n";
 }
 
@@ -667,29 +730,41 @@ sub resize_in_qemu($disk, $node, $size) {
 sub volume_snapshot_needs_fsfreeze { return 1 }
 sub volume_qemu_snapshot_method { return 'storage' }
 
-sub snapshots_of($volname) {
-    return @{ duetctl_json('snapshot', 'list', volume($volname))->{snapshots} };
+sub snapshots_of($disk) {
+    return @{ duetctl_json('snapshot', 'list', $disk->{volume})->{snapshots} };
+}
+
+sub snapshot_bytes($disk, $snap) {
+    my $found = first { $_->{name} eq $snap } snapshots_of($disk)
+        or die "$disk->{volume} has no snapshot '$snap'\n";
+    return disk_bytes($disk, $found->{size_bytes});
 }
 
 # Names with a dot are duet's own snapshots, such as BASE.
 sub volume_snapshot_info($class, $scfg, $storeid, $volname, @) {
+    my $disk = disk($scfg, $volname);
     my %info = map {
-        $_->{name} => { id => $_->{id}, timestamp => int($_->{time_ms} / 1000) }
-    } grep { $_->{name} !~ /\./ } snapshots_of($volname);
+        $_->{name} => {
+            id => $_->{id},
+            timestamp => int($_->{time_ms} / 1000),
+            'virtual-size' => disk_bytes($disk, $_->{size_bytes}),
+        }
+    } grep { $_->{name} !~ /\./ } snapshots_of($disk);
     return \%info;
 }
 
 sub volume_snapshot($class, $scfg, $storeid, $volname, $snap, @) {
-    take(disk($volname), '--need=copy');
-    duetctl('snapshot', 'create', $snap, volume($volname));
+    take(disk($scfg, $volname), '--need=copy');
+    duetctl('snapshot', 'create', $snap, volume($scfg, $volname));
     return undef;
 }
 
 sub volume_snapshot_delete($class, $scfg, $storeid, $volname, $snap, @) {
     # vzdump leaves the snapshot of a container mapped.
     $class->unmap_volume($storeid, $scfg, $volname, $snap);
-    try_on_peer('duetctl detach --snapshots ' . volume($volname));
-    duetctl('snapshot', 'delete', $snap, volume($volname), via_if_online());
+    try_on_peer('duetctl detach --snapshots ' . volume($scfg, $volname));
+    duetctl('snapshot', 'delete', $snap, volume($scfg, $volname),
+        via_if_online());
     return undef;
 }
 
@@ -698,20 +773,20 @@ my %checked;
 
 # Proxmox VE calls this for all disks before it stops the guest.
 sub volume_rollback_is_possible($class, $scfg, $storeid, $volname, $snap, @) {
-    take(disk($volname), '--need=copy', '--dry-run');
-    $checked{$storeid}->{ volume($volname) } = 1;
-    duetctl(qw(snapshot rollback --dry-run), $snap, volume($volname),
+    take(disk($scfg, $volname), '--need=copy', '--dry-run');
+    $checked{$storeid}->{ volume($scfg, $volname) } = 1;
+    duetctl(qw(snapshot rollback --dry-run), $snap, volume($scfg, $volname),
         via_if_online(), map { "--volumes=$_" } keys %{ $checked{$storeid} });
     return 1;
 }
 
 sub volume_snapshot_rollback($class, $scfg, $storeid, $volname, $snap, @) {
     $class->deactivate_volume($storeid, $scfg, $volname);
-    detach_on_peer(volume($volname));
-    take(disk($volname), '--need=primary', '--if-unused');
-    duetctl(qw(snapshot rollback --no-undo), $snap, volume($volname),
-        other_host(disk($volname)->{vmid}));
-    delete $checked{$storeid}->{ volume($volname) };
+    detach_on_peer(volume($scfg, $volname));
+    take(disk($scfg, $volname), '--need=primary', '--if-unused');
+    duetctl(qw(snapshot rollback --no-undo), $snap, volume($scfg, $volname),
+        other_host(disk($scfg, $volname)));
+    delete $checked{$storeid}->{ volume($scfg, $volname) };
     $class->deactivate_volume($storeid, $scfg, $volname);
     return undef;
 }
@@ -798,10 +873,11 @@ sub volume_export($class, $scfg, $storeid, $handle, $volname, $format,
     $snap = undef, @more) {
     check_stream($format, @more);
     # "pvesm export" does not activate the volume.
-    my $disk = disk($volname);
+    my $disk = disk($scfg, $volname);
     take($disk, $snap || ());
-    take_template($disk->{base}) if $disk->{base};
-    my $size = $class->volume_size_info($scfg, $storeid, $volname);
+    take_template($scfg, $disk->{base}) if $disk->{base};
+    my $size = $snap ? snapshot_bytes($disk, $snap)
+        : disk_bytes($disk, volume_status($scfg, $disk)->{size_bytes});
     my $path = $class->path($scfg, $volname, $storeid, $snap);
     my @server = (qw(qemu-nbd -r -f), $disk->{format}, $path);
     PVE::Storage::Plugin::write_common_header($handle, $size);
@@ -827,17 +903,20 @@ sub copy_stream($handle, $size, $socket) {
 sub volume_import($class, $scfg, $storeid, $handle, $volname, $format,
     $snap = undef, $since = undef, $with_snapshots = 0, $may_rename = 0, @) {
     check_stream($format, $since, $with_snapshots);
-    my $disk = disk($volname);
+    my $disk = disk($scfg, $volname);
     # The disk of a template is first written like any other disk.
     my $name = $disk->{name} =~ s/^base-/vm-/r;
-    if (grep { -e "/etc/duet/$_.conf" } $name, $name =~ s/^vm-/base-/r) {
+    if (any { defined(pool_with(volume_named($scfg, $_))) }
+        $name, $name =~ s/^vm-/base-/r)
+    {
         die "the volume $volname exists\n" if !$may_rename;
         $name = undef;
     }
     my ($size) = PVE::Storage::Plugin::read_common_header($handle) =~ /^(\d+)$/;
     $name = $class->alloc_image($storeid, $scfg, $disk->{vmid}, 'raw', $name,
         $size / 1024);
-    do_or_undo(sub { copy_stream($handle, $size, disk($name)->{socket}) },
+    do_or_undo(
+        sub { copy_stream($handle, $size, disk($scfg, $name)->{socket}) },
         sub { $class->free_image($storeid, $scfg, $name) });
     $name = $class->create_base($storeid, $scfg, $name) if $disk->{is_base};
     return "$storeid:$name";

@@ -67,11 +67,20 @@ const char *volume_via (const struct volume_conf *conf);
 bool volume_is_on_peer (const char *via, const struct conf_node *peer,
                         const char *name, bool fallback);
 
+/* ----------------------------------------------------------------- guests.c */
+
+#define GUESTS_FOLDERS "/etc/pve/nodes/*/{qemu-server,lxc}"
+
+/* Reads the configurations of Proxmox VE's guests, for guests_user_of. */
+json_t *guests_read (void);
+/* Returns the guest that uses VOLUME, or else its owner, or 0. */
+unsigned guests_user_of (const json_t *guests, const char *volume);
+
 /* ------------------------------------------------------------------ names.c */
 
 /* Can a volume get this name?  Returns false after printing an error. */
 bool names_check_new (const char *name);
-/* Returns the number of the Proxmox VE guest that has the disk NAME, or 0. */
+/* Returns the number of the Proxmox VE guest that owns the disk NAME, or 0. */
 unsigned names_guest (const char *name);
 /* Do A and B name the same host?  Their domains are ignored. */
 bool names_is_host (const char *a, const char *b);

@@ -168,8 +168,10 @@ show_clients (const struct volumes *volumes, const char *host)
       printf ("These volumes are still in use on %s.  Migrate or stop their "
               "guests:\n",
               host);
-    if (names_guest (name) != 0)
-      printf ("  %s (guest %u)\n", name, names_guest (name));
+    json_auto_t *guests = guests_read ();
+
+    if (guests_user_of (guests, name) != 0)
+      printf ("  %s (guest %u)\n", name, guests_user_of (guests, name));
     else
       printf ("  %s\n", name);
   }

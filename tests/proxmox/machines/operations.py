@@ -126,6 +126,56 @@ def moves(center: Datacenter) -> None:
     other.destroy()
 
 
+def second_storage(center: Datacenter) -> None:
+    """a cloud-init disk moves to a second storage and back, with its name"""
+    alpha = center.nodes["alpha"]
+    for node in center.nodes.values():
+        node.output("mount -t tmpfs -o X-mount.mkdir,size=1G tmpfs /srv/slow")
+    alpha.output("duet-proxmox setup --yes --storage=slow --folder=/srv/slow")
+    guest = create(center, alpha, 150, "--ciuser ada --ide2 duet:cloudinit")
+    for storage, volume in (("slow", "vm-150-cloudinit.in-slow"),
+                            ("duet", "vm-150-cloudinit")):
+        guest.qm("disk move", "ide2 %s --delete" % storage)
+        assert "ide2: %s:vm-150-cloudinit," % storage in guest.qm("config")
+        assert [one for one in alpha.volumes() if "cloud" in one] == [volume]
+        guest.start()
+        migrate(guest, "beta" if storage == "slow" else "alpha")
+        guest.node().task("nbdcopy nbd+unix:///?socket=/run/duetproxy/%s.sock "
+                          "/tmp/disk; grep -qa 'user: ada' /tmp/disk" % volume)
+        guest.stop()
+    guest.destroy()
+    alpha.output("duet-proxmox remove --yes --storage=slow")
+
+
+def borrowed_disk(center: Datacenter) -> None:
+    """a disk of another owner grows, and its snapshots keep their sizes"""
+    alpha = center.nodes["alpha"]
+    guest = create(center, alpha, 160)
+    guest.qm("disk move", "virtio0 --target-vmid %d --target-disk virtio1"
+             % create(center, alpha, 161).vmid)
+    guest.qm("set", "--virtio0 duet:vm-161-disk-1,cache=directsync "
+             "--boot order=virtio0")
+    Guest(center, 161).qm("set", "--delete virtio1")
+    guest.start()
+    assert alpha.volumes()["vm-161-disk-1"]["holder"] == "alpha"
+    guest.qm("snapshot", "small")
+    enlarge(guest, 12)
+    guest.qm("snapshot", "large")
+    guest.stop()
+    alpha.task("pvesm export duet:vm-161-disk-1 raw+size /tmp/export "
+               "--snapshot small")
+    with open(alpha.path("/tmp/export"), "rb") as file:
+        assert int.from_bytes(file.read(8), "little") == len(file.read()) \
+            == 8 << 20
+    for present, cloned, mib in ("large", "small", 8), ("small", "large", 12):
+        guest.qm("rollback", present)
+        guest.qm("clone", "162 --full --snapname " + cloned)
+        assert alpha.volumes()["vm-162-disk-0"]["size_bytes"] == mib << 20
+        alpha.task("qm destroy 162")
+    guest.destroy()
+    alpha.task("qm destroy 161 --destroy-unreferenced-disks")
+
+
 def backup(center: Datacenter) -> None:
     """QEMU's backup job copies a running guest, and qm imports the result"""
     guest = started(center, 130)

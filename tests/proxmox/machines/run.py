@@ -24,8 +24,9 @@ from guest import Guest, create, verify  # noqa: E402
 LOCK_SECONDS = 60       # then Proxmox VE aborts the task
 STEPS = {step.__name__: step for step in (
     operations.migration, operations.clones, operations.moves,
-    operations.backup, operations.firmware, failures.hung_host,
-    failures.maintenance, failures.power_cut, failures.cold_start)}
+    operations.second_storage, operations.borrowed_disk, operations.backup,
+    operations.firmware, failures.hung_host, failures.maintenance,
+    failures.power_cut, failures.cold_start)}
 
 
 def set_up(center: Datacenter, packages: str) -> None:
