@@ -343,6 +343,15 @@ struct engine_snapshot {
  */
 uint32_t engine_snapshots (struct engine *engine, struct engine_snapshot *list);
 
+/* See snapshots_damage. */
+uint32_t engine_snapshot_damage (struct engine *engine, uint64_t id,
+                                 struct snapshot_range *list, uint32_t most);
+/* Records that a rollback cannot restore RANGE, so that reads of it fail until
+ * it is written.  Fails with EPERM unless a rollback runs on a node without a
+ * peer, and with EINVAL if RANGE is not within the volume.
+ */
+int engine_invalidate (struct engine *engine, struct snapshot_range range);
+
 /* The period between two snapshots, for engine_changes. */
 struct engine_interval {
   /* Names of snapshots.  If "to" is NULL, the period lasts until now. */
@@ -401,6 +410,7 @@ struct engine_status {
   uint32_t idle_connections; /* of idle proxies, or ended by the node */
   /* Number of snapshots on this node, and how many of them are lost. */
   uint32_t snapshots, snapshots_lost;
+  uint32_t snapshots_damaged; /* see snapshots_count_damaged */
   /* Snapshots that still need their second copy, and the newest of them. */
   uint32_t snapshots_single;
   char snapshots_single_names[4 * SNAPSHOT_NAME];

@@ -95,6 +95,26 @@ engine_group_cancel (struct engine *engine, struct engine_group *group,
 }
 
 /* Reports more changed ranges than fit into one reply. */
+uint32_t
+engine_snapshot_damage (struct engine *engine, uint64_t id,
+                        struct snapshot_range *list, uint32_t most)
+{
+  (void) engine;
+  (void) id;
+  (void) list;
+  (void) most;
+  return 0;
+}
+
+int
+engine_invalidate (struct engine *engine, struct snapshot_range range)
+{
+  (void) engine;
+  (void) range;
+  errno = EPERM;
+  return -1;
+}
+
 int
 engine_changes (struct engine *engine, struct engine_interval *interval,
                 uint64_t offset,

@@ -197,7 +197,7 @@ hosts-built: all deb $(BUILD)/tests/tool-slow-disk
 	  --logs $(BUILD)/hosts $(HOSTS_FLAGS)
 
 .PHONY: mirror-built
-mirror-built: all
+mirror-built: all $(TOOLS)
 	@BUILD=$(BUILD) tests/mirror/run.py --seconds $(or $(SECONDS),600) \
 	  $(if $(SEED),--seed $(SEED))
 

@@ -20,10 +20,12 @@ import administrator
 import disasters
 import faults
 import placement
+import sectors
 from world import World
 
 FILE_SYSTEMS = ["ext4", "xfs"]
-STEPS = faults.STEPS + administrator.STEPS + disasters.STEPS + placement.STEPS
+STEPS = faults.STEPS + administrator.STEPS + disasters.STEPS + \
+    placement.STEPS + sectors.STEPS
 
 
 @contextlib.contextmanager

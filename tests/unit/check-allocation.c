@@ -261,7 +261,8 @@ START_TEST (a_snapshot_does_not_grow_into_the_margin)
   fill (0, 3 * PIECE, 1);
   memset (then, 1, 3 * PIECE);
   struct snapshots *snapshots = snapshots_open (
-    store, &(struct snapshots_config){ file, record.node, SNAPSHOT_FULL_KEEP },
+    store,
+    &(struct snapshots_config){ file, record.node, SNAPSHOT_FULL_KEEP, false },
     message, sizeof message);
 
   ck_assert_int_eq (snapshots_make (snapshots, &label), 0);

@@ -85,7 +85,7 @@ open_all (uint64_t size)
 {
   must_open (size);
   const struct snapshots_config config = { file, record.node,
-                                           SNAPSHOT_FULL_KEEP };
+                                           SNAPSHOT_FULL_KEEP, false };
 
   snapshots = snapshots_open (store, &config, message, sizeof message);
   ck_assert_str_eq (message, "");

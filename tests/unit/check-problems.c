@@ -30,6 +30,7 @@ static const struct {
   { REASON_SYNC_BACKUP, "{'healthy': false, 'unreadable': {'bytes': 1}}",
     PROBLEM_UNREADABLE },
   { REASON_SYNC_BACKUP, "{'snapshots': {'lost': 1}}", PROBLEM_LOST },
+  { REASON_SYNC_BACKUP, "{'snapshots': {'damaged': 1}}", PROBLEM_LOST },
   { REASON_SYNC_BACKUP, "{'snapshots': {'one_copy': 1}}", PROBLEM_ONE_COPY },
   { REASON_SYNC_BACKUP, "{'peer': {'connected': true, " DEAD_PATH "}}",
     PROBLEM_PATH },

@@ -14,6 +14,8 @@
  * the parts are collected in a batch, and all writes of a batch are in flight
  * at once.  A node runs only a few requests per connection, so a large batch
  * uses several connections.
+ *
+ * If either side cannot read a part, the part is restored in steps of 64 KiB.
  */
 #include <errno.h>
 #include <poll.h>
@@ -37,11 +39,13 @@ enum {
 struct request {
   struct nbd_handle *nbd;
   int64_t cookie;
+  bool *is_unreadable; /* is set if a read ends with EIO; NULL for a write */
 };
 
 struct part {
   uint64_t offset, length;
   uint8_t *old, *now; /* buffers for the snapshot and the volume; NULL: hole */
+  bool is_unreadable;
 };
 
 struct restore {
@@ -66,10 +70,10 @@ complain_of_nbd (void)
 /* ----------------------------------------------------- in-flight requests */
 
 static bool
-add_request (struct restore *restore, struct nbd_handle *nbd, int64_t cookie)
+add_request (struct restore *restore, struct request request)
 {
-  restore->requests[restore->request_count++] = (struct request){ nbd, cookie };
-  return cookie != -1 || complain_of_nbd ();
+  restore->requests[restore->request_count++] = request;
+  return request.cookie != -1 || complain_of_nbd ();
 }
 
 static struct pollfd
@@ -115,8 +119,11 @@ await_requests (struct restore *restore)
                                               (uint64_t) request->cookie)) == 0)
       if (!serve_connections (restore))
         return false;
-    if (done == -1)
+    if (done == -1 &&
+        (request->is_unreadable == NULL || nbd_get_errno () != EIO))
       return complain_of_nbd ();
+    if (done == -1)
+      *request->is_unreadable = true;
   }
   restore->request_count = 0;
   return true;
@@ -141,13 +148,16 @@ connect_for_batch (struct restore *restore)
 }
 
 static bool
-start_read (struct restore *restore, struct nbd_handle *nbd,
-            const struct part *part, uint8_t *buffer)
+start_read (struct restore *restore, struct nbd_handle *nbd, struct part *part,
+            uint8_t *buffer)
 {
-  return buffer == NULL ||
-    add_request (restore, nbd,
-                 nbd_aio_pread (nbd, buffer, part->length, part->offset,
-                                NBD_NULL_COMPLETION, 0));
+  if (buffer == NULL)
+    return true;
+  int64_t cookie = nbd_aio_pread (nbd, buffer, part->length, part->offset,
+                                  NBD_NULL_COMPLETION, 0);
+
+  return add_request (restore,
+                      (struct request){ nbd, cookie, &part->is_unreadable });
 }
 
 static bool
@@ -156,17 +166,51 @@ start_write (struct restore *restore, struct nbd_handle *nbd,
 {
   bool zero = part->old == NULL || is_zeros (part->old, part->length);
 
-  if (part->old != NULL &&
-      (part->now != NULL ? memcmp (part->old, part->now, part->length) == 0
-                         : zero))
+  if (part->is_unreadable ||
+      (part->old != NULL &&
+       (part->now != NULL ? memcmp (part->old, part->now, part->length) == 0
+                          : zero)))
     return true;
   restore->job->written += part->length;
-  return add_request (
-    restore, nbd,
-    zero
-      ? nbd_aio_zero (nbd, part->length, part->offset, NBD_NULL_COMPLETION, 0)
-      : nbd_aio_pwrite (nbd, part->old, part->length, part->offset,
-                        NBD_NULL_COMPLETION, 0));
+  int64_t cookie = zero
+    ? nbd_aio_zero (nbd, part->length, part->offset, NBD_NULL_COMPLETION, 0)
+    : nbd_aio_pwrite (nbd, part->old, part->length, part->offset,
+                      NBD_NULL_COMPLETION, 0);
+
+  return add_request (restore, (struct request){ nbd, cookie, NULL });
+}
+
+/* The volume is read first, because its node may then repair a block that it
+ * shares with the snapshot.
+ */
+static bool
+restore_grain (struct restore_job *job, uint64_t offset, uint64_t length)
+{
+  static uint8_t old[GRAIN], now[GRAIN];
+  bool has_now = nbd_pread (job->volume, now, length, offset, 0) == 0;
+  int has_old = nbd_pread (job->snapshot, old, length, offset, 0) == 0;
+
+  if (!has_old && nbd_get_errno () != EIO)
+    return complain_of_nbd ();
+  if (!has_old &&
+      (has_old = job->replace (job->opaque, old, length, offset)) != 1)
+    return has_old == 0;
+  if (has_now && memcmp (old, now, length) == 0)
+    return true;
+  job->written += length;
+  return nbd_pwrite (job->volume, old, length, offset, 0) == 0 ||
+    complain_of_nbd ();
+}
+
+static bool
+restore_unreadable (struct restore_job *job, const struct part *part)
+{
+  uint64_t end = part->offset + part->length;
+
+  for (uint64_t at = part->offset; part->is_unreadable && at < end; at += GRAIN)
+    if (!restore_grain (job, at, least (GRAIN, end - at)))
+      return false;
+  return true;
 }
 
 static bool
@@ -176,13 +220,15 @@ run_batch (struct restore *restore)
 
   connect_for_batch (restore);
   for (unsigned i = 0; ok && i < restore->part_count; i++) {
-    const struct part *part = &restore->parts[i];
+    struct part *part = &restore->parts[i];
 
     ok = start_read (restore, restore->job->snapshot, part, part->old) &&
       start_read (restore, restore->volume[i % restore->connections], part,
                   part->now);
   }
   ok = ok && await_requests (restore);
+  for (unsigned i = 0; ok && i < restore->part_count; i++)
+    ok = restore_unreadable (restore->job, &restore->parts[i]);
   for (unsigned i = 0; ok && i < restore->part_count; i++)
     ok = start_write (restore, restore->volume[i % restore->connections],
                       &restore->parts[i]);

@@ -11,6 +11,13 @@ struct restore_job {
   struct nbd_handle *snapshot, *volume;
   /* The node and the snapshot's name, for more connections to the volume. */
   const char *uri, *name;
+  /* Called for up to 64 KiB that "snapshot" cannot read.  Returns 1 if it has
+   * filled BUFFER from another node, 0 if it has made the range of the volume
+   * unreadable too, or -1 after printing an error.
+   */
+  int (*replace) (void *opaque, uint8_t *buffer, uint64_t length,
+                  uint64_t offset);
+  void *opaque;
   uint64_t written; /* bytes that were written or zeroed */
 };
 

@@ -43,6 +43,7 @@ struct rollback {
   bool force;         /* run even if other clients are connected */
   char id[SIZE_TEXT]; /* id of the snapshot at the node on SOCKET */
   struct restore_job job;
+  json_t *left_out; /* the ranges that no node could read */
   /* Name of the safety snapshot, with which the rollback can be undone; "":
    * none.
    */
@@ -279,6 +280,49 @@ final_size (const struct rollback *rollback)
 }
 
 static bool
+read_at_any_node (const struct rollback *rollback, uint8_t *buffer,
+                  uint64_t length, uint64_t offset)
+{
+  const struct nbd_reader_backup_options *options = rollback->options;
+  bool is_read = false;
+
+  for (unsigned i = 0; i < options->from_count && !is_read; i++) {
+    struct nbd_handle *nbd = snapshot_open_at (
+      options->from[i], EXPORTNAME_SNAPSHOT, options->name);
+
+    is_read = nbd != NULL && nbd_reader_is_snapshot (nbd, rollback->id) &&
+      nbd_pread (nbd, buffer, length, offset, 0) == 0;
+    if (nbd != NULL)
+      nbd_shutdown (nbd, 0);
+    nbd_close (nbd);
+  }
+  return is_read;
+}
+
+/* See struct restore_job.  A node that has a peer refuses "invalidate". */
+static int
+replace_damaged (void *opaque, uint8_t *buffer, uint64_t length,
+                 uint64_t offset)
+{
+  struct rollback *rollback = opaque;
+
+  if (read_at_any_node (rollback, buffer, length, offset))
+    return 1;
+  if (ask_to (rollback->socket,
+              json_pack ("{s:s, s:o, s:o}", "command", "invalidate", "offset",
+                         number_json (offset), "length",
+                         number_json (length))) != EXIT_OK)
+    return fail_with (-1,
+                      "no node can read the snapshot at offset %" PRIu64
+                      ".  Start both nodes, or choose another snapshot.",
+                      offset);
+  json_array_append_new (
+    rollback->left_out,
+    json_pack ("[o, o]", number_json (offset), number_json (length)));
+  return 0;
+}
+
+static bool
 restore_changes (struct rollback *rollback, int *status)
 {
   json_auto_t *changes = snapshot_ask_changes (
@@ -286,6 +330,8 @@ restore_changes (struct rollback *rollback, int *status)
 
   if (changes == NULL)
     complain ("the changes are unknown: comparing the whole volume.");
+  rollback->job.replace = replace_damaged;
+  rollback->job.opaque = rollback;
   if (!restore_run (&rollback->job, json_object_get (changes, "ranges")))
     return false;
   nbd_shutdown (rollback->job.volume, 0);
@@ -310,9 +356,15 @@ static void
 report_done (const struct rollback *rollback, bool can_undo)
 {
   const char *name = rollback->options->name;
+  CLEANUP_FREE char *ranges = snapshot_ranges_text (rollback->left_out,
+                                                    SIZE_MAX);
 
   printf ("the volume is as it was at %s; %s were written back.\n", name,
           SIZE_OF (rollback->job.written));
+  if (json_array_size (rollback->left_out) > 0)
+    complain ("the snapshot %s is damaged: %s.  Reads of these ranges of the "
+              "volume fail until they are written.",
+              name, ranges);
   if (final_size (rollback) < rollback->size)
     printf ("It has %s again, as at that time.\n",
             SIZE_OF (final_size (rollback)));
@@ -330,7 +382,9 @@ report_done (const struct rollback *rollback, bool can_undo)
 static int
 run_locked (struct rollback_request *request, const json_t *task)
 {
+  json_auto_t *left_out = json_array ();
   struct rollback rollback = { .socket = request->socket,
+                               .left_out = left_out,
                                .options = &request->options,
                                .job.name = request->options.name,
                                .force = request->force };

@@ -80,6 +80,11 @@ show_snapshot (const json_t *all, const json_t *snapshot)
           copies != NULL ? copies : "-", format_get_text (snapshot, "name"),
           duplicate ? "  id " : "",
           duplicate ? format_get_text (snapshot, "id") : "", beside);
+  const json_t *damaged = json_object_get (snapshot, "damaged");
+  CLEANUP_FREE char *ranges = snapshot_ranges_text (damaged, SIZE_MAX);
+
+  if (json_array_size (damaged) > 0)
+    printf ("  damaged on this node: %s\n", ranges);
 }
 
 int

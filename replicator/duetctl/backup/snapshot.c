@@ -177,3 +177,18 @@ snapshot_delete (const char *path, const char *volume, json_t *request,
   json_object_set_new (answer, "name", text_json (name));
   return answer;
 }
+
+char *
+snapshot_ranges_text (const json_t *ranges, size_t most)
+{
+  char *text = format_text ("%s", "");
+
+  list_foreach (range, ranges)
+    if (range_i < most)
+      format_append (&text, "%s%s at offset %" PRIu64, range_i > 0 ? ", " : "",
+                     SIZE_OF (list_number_at (range, 1)),
+                     list_number_at (range, 0));
+  if (json_array_size (ranges) > most)
+    format_append (&text, ", and %zu more", json_array_size (ranges) - most);
+  return text;
+}

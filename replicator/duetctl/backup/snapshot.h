@@ -20,6 +20,10 @@ json_t *snapshot_list (const char *path, const char *name, int *status);
 json_t *snapshot_ask_changes (const char *path, const char *from,
                               const char *to, int *status);
 uint64_t snapshot_changed_bytes (const json_t *changes);
+/* Describes the first MOST of RANGES, which are pairs of offset and length.
+ * The caller frees the text.
+ */
+char *snapshot_ranges_text (const json_t *ranges, size_t most);
 /* Open the export START + NAME at the node URI, or the snapshot NAME at any
  * node of VOLUME.  Both print no error.
  */

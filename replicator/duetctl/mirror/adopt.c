@@ -26,9 +26,6 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
       missing--;
     else if (disk_has (mirror, entry, time, DISK_SUM))
       summed = time;
-    if (!text_is (one, "state", "kept") &&
-        !disk_has (mirror, entry, time, DISK_DAMAGED))
-      disk_write (mirror, entry, time, DISK_DAMAGED, json_true ());
   }
   if (!json_equal (states, listed)) {
     /* The newest adopted state knows the names of those that have expired. */
@@ -42,6 +39,7 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
   if (missing > 0)
     json_object_set_new (entry, "missing", json_true ());
   json_object_set_new (entry, "states", states);
+  damage_adopt (mirror, entry, snapshots);
 }
 
 bool
@@ -60,8 +58,12 @@ adopt_states (const struct mirror *mirror, json_t *entry)
     return false;
   adopt_snapshots (mirror, entry, snapshots);
   set_number (entry, "damaged", catalog_count (mirror, entry, DISK_DAMAGED));
-  /* Without segments, the next transfer compares all data. */
+  /* Without segments, the next transfer compares all data.  It also fetches the
+   * pieces that cannot be read.
+   */
   if (number_at (entry, "damaged") > damaged ||
+      (!is_true (entry, "compares") &&
+       disk_has (mirror, entry, catalog_newest (entry), DISK_DAMAGED)) ||
       (known != NULL && !json_equal (known, node)) ||
       (!is_true (entry, "writing") && catalog_newest (entry) != 0 &&
        !mirror_is_unchanged (copy, mirror_time_text (catalog_newest (entry)))))

@@ -93,6 +93,7 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
   uint64_t run_s = catalog_run_s (mirror);
   uint64_t expires_s = number_at (entry, "expires_run_s");
   uint64_t late = number_at (entry, "late_state");
+  json_t *damage;
 
   if (expires_s != 0 && catalog_newest (entry) != 0 &&
       life_allows (entry, LIFE_EXPIRE))
@@ -105,8 +106,9 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
     return json_string ("the pair has written it too, so the sites differ.  "
                         "Stop its guest at one site.  Then run duetctl mirror "
                         "return, or duetctl mirror promote --undo");
-  if (number_at (entry, "damaged") > 0)
-    return json_string ("states are damaged: see duetctl mirror states");
+  if (number_at (entry, "damaged") > 0 &&
+      (damage = damage_warning (mirror, entry)) != NULL)
+    return damage;
   if (is_true (entry, "missing"))
     return json_string ("states are missing on the data disk of the mirror.  "
                         "To accept that, run duetctl mirror add again");

@@ -35,6 +35,7 @@
 #ifndef DUET_DUETCTL_CATALOG_H
 #define DUET_DUETCTL_CATALOG_H
 
+#include "base/piece-set.h"
 #include "life.h"
 #include "line.h"
 
@@ -147,6 +148,28 @@ bool adopt_for_reading (struct mirror *mirror, bool always);
  * the segments unless the copy is what they describe.
  */
 bool adopt_states (const struct mirror *mirror, json_t *entry);
+
+/* ---------------------------------------------------------------- damage.c */
+
+/* Returns the unreadable ranges of the state TIME.  SNAPSHOT is NULL, or the
+ * node's description of that state, which may have more ranges.
+ */
+json_t *damage_ranges (const struct mirror *mirror, const json_t *entry,
+                       uint64_t time, const json_t *snapshot);
+/* Marks the state TIME as damaged, with these pieces, which may be none.  This
+ * function and the next one return true if they have changed a file.
+ */
+bool damage_mark (const struct mirror *mirror, const json_t *entry,
+                  uint64_t time, const struct piece_set *unreadable);
+/* Marks the states that are damaged according to the node's SNAPSHOTS. */
+bool damage_adopt (const struct mirror *mirror, const json_t *entry,
+                   const json_t *snapshots);
+/* Returns what follows the word "damaged" in a message: the first MOST RANGES,
+ * or "".  The text is valid until the next call.
+ */
+const char *damage_text (const json_t *ranges, size_t most);
+/* Names the damaged states of ENTRY and their ranges.  NULL: there are none. */
+json_t *damage_warning (const struct mirror *mirror, const json_t *entry);
 
 /* ---------------------------------------------------------------- expire.c */
 

@@ -46,6 +46,10 @@ save_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
                                                               : "qemu-server",
                                  number_at (guest, "number"));
 
+  if (guest == NULL && disk_has (mirror, entry, time, DISK_GUEST))
+    complain ("%s: the configuration of its guest cannot be read.  Take that "
+              "of another state from " DATA_FOLDER "/%s" DISK_END "/guests.",
+              text_at (entry, "volume"), mirror->name);
   return guest == NULL ||
     files_save_text (mirror_path (mirror->name, file), text_at (guest, "text"),
                      0600);
@@ -335,6 +339,7 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
   bool is_taken = is_volume (name) ||
     list_find (chosen, "volume", name) != entry;
   bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
+  json_auto_t *ranges = damage_ranges (mirror, entry, time, NULL);
   json_auto_t *warning = catalog_warning (mirror, entry);
   const char *state = mirror_time_text (time);
 
@@ -349,7 +354,8 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
               "select other volumes with --volumes.",
               name);
   if (is_damaged)
-    complain ("%s: the state %s is damaged.%s", name, state,
+    complain ("%s: the state %s is damaged%s.%s", name, state,
+              damage_text (ranges, SIZE_MAX),
               is_given (line, OPTION_FORCE)
                 ? ""
                 : "  Select another with --state, or use --force.");

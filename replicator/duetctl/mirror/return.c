@@ -179,7 +179,7 @@ note_returns (const struct source *source, const json_t *returned,
 static bool
 send_volumes (struct mirror *mirror, struct line *line)
 {
-  struct source source = { mirror, line, list_promoted, .volumes = NULL };
+  struct source source = { mirror, line, list_promoted, .is_return = true };
   json_auto_t *result = source_serve (&source, ROUND_NOW);
   json_t *staying = json_array ();
 

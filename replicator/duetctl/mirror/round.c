@@ -169,13 +169,27 @@ step_job (struct round *round, struct job *job)
   return result;
 }
 
+/* The writes of a job may have met a bad sector. */
+static void
+note_damage (const struct round *round, json_t *entry)
+{
+  json_auto_t *snapshots = catalog_newest (entry) != 0
+    ? mirror_snapshots (text_at (entry, "copy"))
+    : NULL;
+
+  if (damage_adopt (round->mirror, entry, snapshots))
+    adopt_states (round->mirror, entry);
+}
+
 /* Rounds that fail also do this, because a full disk needs the room. */
 static void
 thin_out (struct round *round, const json_t *group)
 {
-  list_foreach (entry, group)
+  list_foreach (entry, group) {
     if (catalog_newest (entry) != 0 && !mirror_is_wanted (round->mirror))
       sums_step (round->mirror, entry);
+    note_damage (round, entry);
+  }
   expire_states (round->mirror, group);
   if (save (round))
     list_foreach (entry, group)

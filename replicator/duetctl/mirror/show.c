@@ -59,18 +59,22 @@ add_states (const struct mirror *mirror, json_t *list, const json_t *entry)
     const char *name = text_at (snapshot, "name");
     uint64_t time = mirror_time_of (name);
 
-    if (list_has_number (json_object_get (entry, "states"), time))
-      json_array_append_new (
-        list,
-        json_pack ("{s:O, s:s, s:O, s:b, s:b, s:s, s:o}", "volume",
-                   json_object_get (entry, "volume"), "state", name,
-                   "size_bytes", json_object_get (snapshot, "size_bytes"),
-                   "held", disk_has (mirror, entry, time, DISK_HELD), "damaged",
-                   disk_has (mirror, entry, time, DISK_DAMAGED) ||
-                     !text_is (snapshot, "state", "kept"),
-                   "copy", local, "uri",
-                   json_sprintf ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
-                                 name, local)));
+    if (!list_has_number (json_object_get (entry, "states"), time))
+      continue;
+    json_t *ranges = damage_ranges (mirror, entry, time, snapshot);
+
+    json_array_append_new (
+      list,
+      json_pack ("{s:O, s:s, s:O, s:b, s:b, s:o, s:s, s:o}", "volume",
+                 json_object_get (entry, "volume"), "state", name, "size_bytes",
+                 json_object_get (snapshot, "size_bytes"), "held",
+                 disk_has (mirror, entry, time, DISK_HELD), "damaged",
+                 disk_has (mirror, entry, time, DISK_DAMAGED) ||
+                   !text_is (snapshot, "state", "kept") ||
+                   json_array_size (ranges) > 0,
+                 "damaged_ranges", ranges, "copy", local, "uri",
+                 json_sprintf ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
+                               name, local)));
   }
   return snapshots != NULL;
 }
@@ -89,6 +93,13 @@ show_states (const json_t *list)
               : is_true (row, "held") ? "held"
                                       : "-",
             text_at (row, "uri"));
+  list_foreach (row, list) {
+    const json_t *ranges = json_object_get (row, "damaged_ranges");
+
+    if (json_array_size (ranges) > 0)
+      complain ("%s: the state %s is damaged%s.", text_at (row, "volume"),
+                text_at (row, "state"), damage_text (ranges, SIZE_MAX));
+  }
 }
 
 int

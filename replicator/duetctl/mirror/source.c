@@ -28,7 +28,7 @@ only_host (const struct volume_conf *conf, const struct volume_conf *pair)
 }
 
 static json_t *
-source_volume (const char *name, const char *group)
+source_volume (const char *name, const char *group, unsigned guest)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
@@ -38,10 +38,9 @@ source_volume (const char *name, const char *group)
                     only_host (conf, pair), "settings",
                     conf != NULL ? settings_of (conf, false) : NULL, "id",
                     json_object_get (status, "volume"), "group",
-                    group != NULL ? json_string (group)
-                      : names_guest (name) != 0
-                      ? json_sprintf ("guest %u", names_guest (name))
-                      : json_sprintf ("volume %s", name));
+                    group != NULL  ? json_string (group)
+                      : guest != 0 ? json_sprintf ("guest %u", guest)
+                                   : json_sprintf ("volume %s", name));
 }
 
 /* With --volumes, the ids of the volumes are remembered, so that the mirror
@@ -78,11 +77,14 @@ source_list_pair (struct mirror *mirror)
     return fail_with (NULL, "the pair has removed this mirror.");
   if (!volumes_list (&volumes))
     return NULL;
+  json_auto_t *guests = guests_read ();
+
   list = json_array ();
   for (size_t i = 0; i < volumes.count; i++)
     if (mirrors_can_cover (volumes.list[i].conf)) {
-      json_auto_t *volume = source_volume (volumes.list[i].name,
-                                           all ? NULL : "all");
+      json_auto_t *volume = source_volume (
+        volumes.list[i].name, all ? NULL : "all",
+        guests_user_of (guests, volumes.list[i].name));
 
       if (all || is_chosen (mirror, volume))
         json_array_append (list, volume);
@@ -90,19 +92,21 @@ source_list_pair (struct mirror *mirror)
   return list;
 }
 
-/* Returns the configuration of the guest that has the disk VOLUME, or NULL.
+/* Returns the configuration of the guest that uses VOLUME, or NULL.
  * If it cannot be sent, returns a string with the reason.
  */
 static json_t *
 guest_json (const char *volume)
 {
-  json_auto_t *paths = files_glob (files_text (
-    "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", names_guest (volume)));
+  json_auto_t *guests = guests_read ();
+  unsigned number = guests_user_of (guests, volume);
+  json_auto_t *paths = files_glob (
+    files_text (GUESTS_FOLDERS "/%u.conf", number));
   const char *path = json_string_value (json_array_get (paths, 0));
   struct textfile file = { .text = NULL };
   json_t *guest;
 
-  if (names_guest (volume) == 0 || path == NULL)
+  if (number == 0 || path == NULL)
     return NULL;
   const char *error = textfile_read (path, &file);
 
@@ -111,8 +115,8 @@ guest_json (const char *volume)
       "%s is not mirrored: %s", path,
       error != NULL ? error : "it is larger than 256 KiB.  Shorten it"));
   else
-    guest = json_pack ("{s:i, s:b, s:o}", "number", (int) names_guest (volume),
-                       "container", strstr (path, "/lxc/") != NULL, "text",
+    guest = json_pack ("{s:i, s:b, s:o}", "number", (int) number, "container",
+                       strstr (path, "/lxc/") != NULL, "text",
                        text_json (file.text));
   textfile_free (&file);
   return guest;
@@ -339,6 +343,31 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
   return result != NULL;
 }
 
+/* A return must not begin if it cannot read all data.  The node knows the
+ * ranges that a promotion has left out.
+ */
+static bool
+check_readable (struct sending *sending)
+{
+  json_auto_t *all = mirror_snapshots (sending->volume);
+  const json_t *ranges = json_object_get (
+    list_find (all, "name", sending->snapshot), "damaged");
+  CLEANUP_FREE char *text = snapshot_ranges_text (ranges, SIZE_MAX);
+  static uint8_t piece[PIECE];
+
+  list_foreach (range, ranges)
+    if (!snapshot_source_read (&sending->source, piece,
+                               least (PIECE, list_number_at (range, 1)),
+                               list_number_at (range, 0))) {
+      json_decref (complain_take ());
+      return fail_with (false,
+                        "%s is damaged at the mirror: %s.  First overwrite "
+                        "these ranges: see \"A bad sector\" in docs/mirror.md.",
+                        sending->volume, text);
+    }
+  return true;
+}
+
 /* Opens the new snapshot NAME of the volume ID, and describes it. */
 static json_t *
 open_snapshot (struct source *source, const char *id, const char *name)
@@ -352,6 +381,8 @@ open_snapshot (struct source *source, const char *id, const char *name)
   if (sending == NULL)
     return NULL;
   *find_sending (source, id) = sending;
+  if (source->is_return && !check_readable (sending))
+    return NULL;
   return json_pack ("{s:o, s:o?}", "size", number_json (sending->size), "guest",
                     guest_json (sending->volume));
 }

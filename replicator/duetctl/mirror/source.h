@@ -17,6 +17,7 @@ struct source {
   /* Returns the volumes that the other side may read. */
   json_t *(*list) (struct mirror *mirror);
   json_t *volumes; /* the last result of "list" */
+  bool is_return;
   struct sending *sendings;
   uint64_t query_ms; /* when the other hosts are next asked for their space */
 };

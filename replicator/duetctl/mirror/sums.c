@@ -4,6 +4,9 @@
  * seeded with its offset.  So it follows from the checksum of an older state,
  * the "base", and from the pieces that have changed.  A round therefore reads
  * only its changes, and verify reads the shared data only once.
+ *
+ * A piece that cannot be read counts as 0.  So verify finds all such pieces, and
+ * a later state that has replaced them matches its checksum.
  */
 #include <errno.h>
 #include <xxhash.h>
@@ -15,6 +18,8 @@
 struct sum {
   uint64_t time, base;    /* a base of 0 means that all data is read */
   uint64_t offset, value; /* the progress */
+  /* The pieces that count as 0.  From "offset" on, they are those of the base. */
+  struct piece_set *unreadable;
 };
 
 enum sum_result { SUM_FAILED, SUM_UNREADABLE, SUM_CONTINUES, SUM_DONE };
@@ -33,7 +38,25 @@ add_piece (struct sum *sum, struct nbd_handle *nbd, uint64_t length, int sign)
   return true;
 }
 
-/* OLD is the base, or NULL. */
+/* Replaces the base's piece at sum->offset.  OLD is the base, or NULL. */
+static bool
+replace_piece (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
+               uint64_t length)
+{
+  uint64_t piece = sum->offset / PIECE;
+
+  if (old != NULL && !piece_set_has (sum->unreadable, piece) &&
+      !add_piece (sum, old, length, -1))
+    return false;
+  piece_set_remove_range (sum->unreadable, piece, piece + 1);
+  if (add_piece (sum, new, length, 1))
+    return true;
+  if (nbd_get_errno () != EIO)
+    return false;
+  piece_set_add (sum->unreadable, piece);
+  return true;
+}
+
 static enum sum_result
 add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
             uint64_t until_ms)
@@ -50,8 +73,7 @@ add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
     sum->offset = next.offset / PIECE * PIECE;
     uint64_t length = least (PIECE, size - sum->offset);
 
-    read = add_piece (sum, new, length, 1) &&
-      (old == NULL || add_piece (sum, old, length, -1));
+    read = replace_piece (sum, new, old, length);
     sum->offset += length;
   }
   free (plan.list);
@@ -87,7 +109,8 @@ advance (struct sum *sum, const char *volume)
   if (result >= SUM_CONTINUES || sum->base == 0)
     return result;
   /* The base may have expired, be unreadable, or have another size. */
-  *sum = (struct sum){ .time = sum->time };
+  piece_set_clear (sum->unreadable);
+  *sum = (struct sum){ .time = sum->time, .unreadable = sum->unreadable };
   return SUM_CONTINUES;
 }
 
@@ -148,7 +171,9 @@ sums_step (const struct mirror *mirror, json_t *entry)
 {
   const json_t *saved = json_object_get (entry, "summing");
   struct sum sum = { list_number_at (saved, 0), list_number_at (saved, 1),
-                     list_number_at (saved, 2), list_number_at (saved, 3) };
+                     list_number_at (saved, 2), list_number_at (saved, 3),
+                     NULL };
+  struct piece_set unreadable = { 0 };
   enum sum_result result;
 
   json_object_del (entry, "summing");
@@ -158,14 +183,19 @@ sums_step (const struct mirror *mirror, json_t *entry)
     json_object_del (entry, "compared");
     return false;
   }
+  sum.unreadable = &unreadable;
   result = advance (&sum, text_at (entry, "copy"));
+  if (result == SUM_UNREADABLE || unreadable.count > 0) {
+    bool is_marked = damage_mark (mirror, entry, sum.time, &unreadable);
+
+    piece_set_clear (&unreadable);
+    return is_marked && adopt_states (mirror, entry);
+  }
   if (result == SUM_CONTINUES)
     json_object_set_new (
       entry, "summing",
       json_pack ("[I, I, I, I]", (json_int_t) sum.time, (json_int_t) sum.base,
                  (json_int_t) sum.offset, (json_int_t) sum.value));
-  if (result == SUM_UNREADABLE)
-    return disk_write (mirror, entry, sum.time, DISK_DAMAGED, json_true ());
   if (result != SUM_DONE || !save_sum (mirror, entry, &sum))
     return result == SUM_CONTINUES;
   if (sum.time == catalog_newest (entry))
@@ -175,44 +205,72 @@ sums_step (const struct mirror *mirror, json_t *entry)
 
 /* ----------------------------------------------------------------- verify */
 
+enum { SHOWN_RANGES = 16 }; /* of one state */
+
 struct check {
   const struct mirror *mirror;
   struct line *line;
-  struct sum last; /* of the previous state, as it was read */
+  struct sum last;             /* of the previous state, as it was read */
+  struct piece_set unreadable; /* of the same state */
   unsigned good;
   int status;
   bool has_changed; /* a state has got or lost its mark */
 };
 
+/* Reads the state TIME into check->last. */
+static enum sum_result
+read_state (struct check *check, const json_t *entry, uint64_t time)
+{
+  struct sum sum = { time, check->last.time, 0, check->last.value,
+                     &check->unreadable };
+  enum sum_result result;
+
+  if (sum.base == 0)
+    piece_set_clear (&check->unreadable);
+  while ((result = advance (&sum, catalog_local_name (entry))) ==
+           SUM_CONTINUES &&
+         !run_was_interrupted ())
+    if (check->line != NULL) /* a request restarts the other side's limit */
+      json_decref (line_call (check->line, json_pack ("{s:s}", "do", "tidy")));
+  check->last = result == SUM_DONE ? sum : (struct sum){ .time = 0 };
+  return result;
+}
+
 static void
 check_state (struct check *check, const json_t *entry, uint64_t time)
 {
   const struct mirror *mirror = check->mirror;
-  struct sum sum = { time, check->last.time, 0, check->last.value };
   bool was_damaged = disk_has (mirror, entry, time, DISK_DAMAGED), is_damaged;
-  enum sum_result result = SUM_FAILED;
   uint64_t expected;
+  bool has_sum = load_sum (mirror, entry, time, &expected);
+  bool has_file = disk_has (mirror, entry, time, DISK_SUM);
+  enum sum_result result = has_file || was_damaged
+    ? read_state (check, entry, time)
+    : SUM_FAILED;
+  bool is_read = result == SUM_DONE || result == SUM_UNREADABLE;
 
-  if (load_sum (mirror, entry, time, &expected))
-    while ((result = advance (&sum, catalog_local_name (entry))) ==
-             SUM_CONTINUES &&
-           !run_was_interrupted ())
-      if (check->line != NULL) /* a request restarts the other side's limit */
-        json_decref (
-          line_call (check->line, json_pack ("{s:s}", "do", "tidy")));
-  if (result == SUM_DONE)
-    check->last = sum;
-  is_damaged = result == SUM_DONE ? sum.value != expected
-                                  : result == SUM_UNREADABLE || was_damaged;
-  if (is_damaged != was_damaged)
-    check->has_changed |= disk_write (mirror, entry, time, DISK_DAMAGED,
-                                      is_damaged ? json_true () : NULL);
-  check->good += !is_damaged && result == SUM_DONE;
+  is_damaged = result == SUM_UNREADABLE ||
+    (is_read && check->unreadable.count > 0) ||
+    (is_read && has_sum ? check->last.value != expected : was_damaged);
+  if (is_damaged && is_read)
+    check->has_changed |= damage_mark (mirror, entry, time, &check->unreadable);
+  else if (!is_damaged && was_damaged)
+    check->has_changed |= disk_write (mirror, entry, time, DISK_DAMAGED, NULL);
+  check->good += !is_damaged && is_read && has_sum;
+  json_auto_t *ranges = damage_ranges (mirror, entry, time, NULL);
+
   if (is_damaged)
     check->status = fail_with (
       EXIT_DIFFERENT,
-      "%s: the state %s is damaged.  Check the disks of the mirror.",
-      text_at (entry, "volume"), mirror_time_text (time));
+      "%s: the state %s is damaged%s.  Check the disks of the mirror.",
+      text_at (entry, "volume"), mirror_time_text (time),
+      damage_text (ranges, SHOWN_RANGES));
+  else if (is_read && !has_sum && save_sum (mirror, entry, &check->last)) {
+    complain ("%s: the checksum of the state %s could not be read, and was "
+              "computed again.  Check the disks of the mirror.",
+              text_at (entry, "volume"), mirror_time_text (time));
+    check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
+  }
   /* A state without this file is new, or has just expired. */
   else if (result != SUM_DONE && disk_has (mirror, entry, time, DISK_SUM)) {
     complain ("%s: the state %s cannot be checked: see duetctl status %s.",
@@ -237,6 +295,7 @@ sums_verify (struct mirror *mirror, struct line *line)
       if (!run_was_interrupted ())
         check_state (&check, entry, (uint64_t) json_integer_value (state));
   }
+  piece_set_clear (&check.unreadable);
   if (check.has_changed)
     adopt_for_reading (mirror, true);
   if (line == NULL)

@@ -191,7 +191,8 @@ add_message (struct transfer *transfer, struct batch *batch,
 /* ------------------------------------------------------------ one request */
 
 /* Lists the hashes of the next pieces that have data.  Lowers *END to the end
- * of the range that the list covers.
+ * of the range that the list covers.  A piece that cannot be read gets the hash
+ * of no bytes, so the source sends it again.
  */
 static bool
 list_hashes (struct transfer *transfer, struct line_payload *hashes,
@@ -208,10 +209,12 @@ list_hashes (struct transfer *transfer, struct line_payload *hashes,
       return true;
     at = next.offset / PIECE * PIECE;
     length = least (PIECE, *end - at);
-    if (nbd_pread (transfer->nbd, piece, length, at, 0) == -1)
+    bool is_read = nbd_pread (transfer->nbd, piece, length, at, 0) == 0;
+
+    if (!is_read && nbd_get_errno () != EIO)
       return complain_of_volume (transfer, nbd_get_errno ());
-    if (!is_zeros (piece, length)) {
-      sending_hash (list + hashes->length, at, piece, length);
+    if (!is_read || !is_zeros (piece, length)) {
+      sending_hash (list + hashes->length, at, piece, is_read ? length : 0);
       hashes->length += PIECE_HASH;
     }
   }

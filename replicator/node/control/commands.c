@@ -239,13 +239,21 @@ static const struct {
   const char *name;
   json_t *(*handle) (struct engine *engine, json_t *request);
 } commands[] = {
-  { "status", on_status },         { "events", on_events },
-  { "switchover", on_switchover }, { "promote", on_promote },
-  { "discard", on_discard },       { "verify", on_verify },
-  { "pause", on_pause },           { "resume", on_resume },
-  { "resync", on_resync },         { "resize", on_resize },
-  { "snapshot", answer_snapshot }, { "snapshots", answer_snapshots },
-  { "changes", answer_changes },   { "save", on_save },
+  { "status", on_status },
+  { "events", on_events },
+  { "switchover", on_switchover },
+  { "promote", on_promote },
+  { "discard", on_discard },
+  { "verify", on_verify },
+  { "pause", on_pause },
+  { "resume", on_resume },
+  { "resync", on_resync },
+  { "resize", on_resize },
+  { "snapshot", answer_snapshot },
+  { "snapshots", answer_snapshots },
+  { "changes", answer_changes },
+  { "invalidate", answer_invalidate },
+  { "save", on_save },
 };
 
 static json_t *

@@ -15,7 +15,8 @@
 
 enum {
   REASON = 512,
-  RANGES = 10000, /* maximum number of changed ranges in one answer */
+  RANGES = 10000,      /* maximum number of changed ranges in one answer */
+  DAMAGED_RANGES = 64, /* the same for the damaged ranges of one snapshot */
 };
 
 static const char *
@@ -26,16 +27,30 @@ state_word (enum snapshot_state state)
                                  : "lost";
 }
 
+static json_t *
+damage_json (struct engine *engine, uint64_t id)
+{
+  struct snapshot_range list[DAMAGED_RANGES];
+  uint32_t count = engine_snapshot_damage (engine, id, list, DAMAGED_RANGES);
+  json_t *ranges = json_array ();
+
+  for (uint32_t i = 0; i < count; i++)
+    json_array_append_new (ranges,
+                           json_pack ("[o, o]", number_json (list[i].offset),
+                                      number_json (list[i].length)));
+  return ranges;
+}
+
 /* Describes a snapshot as JSON.  The details are those of this node's copy, or
  * of the peer's if this node has none.
  */
 static json_t *
-snapshot_json (const struct engine_snapshot *snapshot)
+snapshot_json (struct engine *engine, const struct engine_snapshot *snapshot)
 {
   const struct snapshot_info *info = &snapshot->info;
 
   return json_pack (
-    "{s:s, s:o, s:I, s:I, s:s, s:b, s:o, s:I, s:I, s:o, s:I, s:b}", "name",
+    "{s:s, s:o, s:I, s:I, s:s, s:b, s:o, s:I, s:I, s:o, s:I, s:b, s:o}", "name",
     info->label.name, "id", id_json (info->label.id), "time_ms",
     (json_int_t) info->label.made_ms, "size_bytes", (json_int_t) info->size,
     "state", state_word (info->state), "here", snapshot->here, "peer",
@@ -44,7 +59,8 @@ snapshot_json (const struct engine_snapshot *snapshot)
     "changed_bytes", (json_int_t) info->changed_bytes, "disk_bytes",
     (json_int_t) info->disk_bytes, "error",
     info->error != 0 ? json_string (strerror (info->error)) : json_null (),
-    "copies", (json_int_t) snapshot->copies, "void", info->is_void);
+    "copies", (json_int_t) snapshot->copies, "void", info->is_void, "damaged",
+    damage_json (engine, info->label.id));
 }
 
 json_t *
@@ -66,7 +82,7 @@ answer_snapshots (struct engine *engine, json_t *request)
   uint32_t count = engine_snapshots (engine, list);
 
   for (uint32_t i = 0; i < count; i++)
-    json_array_append_new (snapshots, snapshot_json (&list[i]));
+    json_array_append_new (snapshots, snapshot_json (engine, &list[i]));
   free (list);
   return json_pack ("{s:o}", "snapshots", snapshots);
 }
@@ -109,6 +125,27 @@ answer_snapshot (struct engine *engine, json_t *request)
   return json_pack ("{s:s, s:I, s:I}", "name", name, "took_us",
                     (json_int_t) (clock_us () - began_us), "held_ms",
                     (json_int_t) status.view.held_ms);
+}
+
+json_t *
+answer_invalidate (struct engine *engine, json_t *request)
+{
+  json_int_t offset, length;
+  const char *command;
+
+  if (json_unpack (request, "{s:s, s:I, s:I !}", "command", &command, "offset",
+                   &offset, "length", &length) == -1)
+    return commands_refusal ("invalidate takes \"offset\" and \"length\"");
+  if (engine_invalidate (
+        engine,
+        (struct snapshot_range){ (uint64_t) offset, (uint64_t) length }) == 0)
+    return json_object ();
+  return commands_refusal (
+    errno == EPERM ? "only the rollback of a volume with one node can leave "
+                     "out a damaged range"
+      : errno == EINVAL ? "the range is not within the volume"
+                        : "the node cannot record another damaged range: "
+                          "check its disk");
 }
 
 /* -------------------------------------------------------------- changes */

@@ -12,6 +12,7 @@ struct engine;
 
 json_t *answer_snapshot (struct engine *engine, json_t *request);
 json_t *answer_snapshots (struct engine *engine, json_t *request);
+json_t *answer_invalidate (struct engine *engine, json_t *request);
 json_t *answer_changes (struct engine *engine, json_t *request);
 
 #endif /* DUET_SNAPSHOTS_H */

@@ -363,8 +363,9 @@ holder_json (const struct engine_status *status)
 static json_t *
 snapshots_json (const struct engine_status *status)
 {
-  return json_pack ("{s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:s?}", "count",
-                    number_json (status->snapshots), "lost",
+  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:s?}", "count",
+                    number_json (status->snapshots), "damaged",
+                    number_json (status->snapshots_damaged), "lost",
                     number_json (status->snapshots_lost), "one_copy",
                     number_json (status->snapshots_single), "one_copy_names",
                     text_json (status->snapshots_single_names), "awaits_peer",

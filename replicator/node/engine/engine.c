@@ -75,6 +75,7 @@ open_snapshots (struct engine *engine, uint64_t node)
     .beside = config->meta != NULL ? config->meta : config->file,
     .node = node,
     .when_full = config->when_full,
+    .is_alone = config->core.alone,
   };
 
   all->store = snapshots_open (engine->store, &snapshots_config, all->why,

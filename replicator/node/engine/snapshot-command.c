@@ -267,6 +267,38 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
   return count;
 }
 
+uint32_t
+engine_snapshot_damage (struct engine *engine, uint64_t id,
+                        struct snapshot_range *list, uint32_t most)
+{
+  return snapshots_damage (engine->snapshots.store, id, list, most);
+}
+
+/* The core is not involved, because no peer must follow, and only the rollback
+ * writes.
+ */
+int
+engine_invalidate (struct engine *engine, struct snapshot_range range)
+{
+  uint64_t size = engine_size (engine);
+  int r = -1;
+
+  engine_begin_turn (engine);
+  if (!engine->config.core.alone ||
+      snapshots_rollback (engine->snapshots.store) == 0)
+    errno = EPERM;
+  else if (range.length == 0 || range.offset > size ||
+           range.length > size - range.offset)
+    errno = EINVAL;
+  else
+    r = store_invalidate (engine->store, range.offset, range.length);
+  int error = errno;
+
+  engine_end_turn (engine);
+  errno = error;
+  return r;
+}
+
 int
 engine_changes (struct engine *engine, struct engine_interval *interval,
                 uint64_t offset,

@@ -95,6 +95,7 @@ engine_snapshot_status_locked (const struct engine *engine,
     engine, all->rollback);
 
   status->snapshots = all->local.count;
+  status->snapshots_damaged = all->damaged_count;
   status->snapshot_bytes = all->disk_bytes;
   for (uint32_t i = 0; i < all->local.count; i++)
     status->snapshots_lost += all->local.list[i].state == SNAPSHOT_LOST;

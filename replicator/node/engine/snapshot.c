@@ -214,7 +214,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
   struct engine_snapshot_list *local = &engine->snapshots.local;
   struct snapshot_missed missed[SNAPSHOTS_MISSED];
   uint64_t disk_bytes, free_bytes, rollback, limit;
-  uint32_t missed_count;
+  uint32_t missed_count, damaged_count;
   bool nearly_full;
 
   if (now == NULL)
@@ -227,6 +227,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
   pthread_mutex_lock (&engine->snapshots.polling);
   disk_bytes = read_list (engine, now);
   missed_count = snapshots_missed (engine->snapshots.store, missed);
+  damaged_count = snapshots_count_damaged (engine->snapshots.store);
   rollback = snapshots_rollback (engine->snapshots.store);
   limit = snapshots_limit (engine->snapshots.store);
   nearly_full = snapshots_nearly_full (engine->snapshots.store, &free_bytes);
@@ -236,6 +237,11 @@ engine_poll_snapshots (struct engine *engine, bool send)
   if (nearly_full && !engine->snapshots.nearly_full)
     engine_log (engine, "%s", engine_snapshots_full_text (engine));
   engine->snapshots.nearly_full = nearly_full;
+  if (damaged_count > engine->snapshots.damaged_count)
+    engine_log (engine,
+                "old content could not be read, so snapshots of this node are "
+                "damaged: duetctl snapshot list shows the ranges");
+  engine->snapshots.damaged_count = damaged_count;
   engine_note_missed_locked (engine, missed, missed_count);
   if (rollback != engine->snapshots.rollback ||
       limit != engine->snapshots.limit || !is_same_list (now, local)) {

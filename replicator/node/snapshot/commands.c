@@ -60,10 +60,12 @@ commands_prepare (struct snapshots *snapshots, uint64_t id)
   if (prepared == NULL)
     return -1;
   char *path = folder_path (snapshots, id, FOLDER_OLD);
+  char *twin = folder_twin (snapshots, id);
 
   prepared->limit = limit;
   prepared->has_content = true;
-  prepared->file = piece_file_new (path, id, size);
+  prepared->file = piece_file_new (path, twin, id, size);
+  free (twin);
   free (path);
   snapshots->progress++;
   if (prepared->file == NULL ||

@@ -42,7 +42,6 @@ struct batch {
   struct snapshots *snapshots;
   struct snapshot *target;
   bool content;
-  bool is_unreadable; /* the volume's old content cannot be read */
   uint32_t reads_left;
   uint64_t share_unit; /* in pieces; 0: the file system does not share */
   struct piece_set added;
@@ -152,15 +151,28 @@ read_volume (struct batch *batch, uint64_t piece)
     : 0;
 }
 
+/* Adds a piece that read_volume could not read.  The write must continue,
+ * because only a write repairs a bad sector.
+ */
+static int
+add_damaged (struct batch *batch, uint64_t piece)
+{
+  struct piece_file *file = batch->target->file;
+
+  if (!damage_is_local (batch->snapshots, errno))
+    return -1;
+  piece_set_add (&batch->added, piece);
+  return batch->content ? piece_file_put_damaged (file, piece)
+                        : piece_file_put (file, piece, NULL);
+}
+
 static int
 add_piece (struct batch *batch, uint64_t piece, bool zeros)
 {
   if (piece_set_has (&batch->added, piece))
     return 0;
-  batch->is_unreadable = (batch->content || zeros) &&
-    read_volume (batch, piece) == -1;
-  if (batch->is_unreadable)
-    return -1;
+  if ((batch->content || zeros) && read_volume (batch, piece) == -1)
+    return add_damaged (batch, piece);
   if (zeros && is_zeros (batch->buffer, SNAPSHOT_PIECE))
     return 0;
   /* Zeroing frees as much space as its copy takes. */
@@ -199,9 +211,14 @@ add_unread (struct batch *batch, const struct copy_waiter *waiter)
   struct store *store = batch->snapshots->store;
   uint64_t first = waiter->left.first, count;
   uint64_t unit = batch->content ? batch->share_unit : !store_is_device (store);
+  struct store_unreadable unreadable;
 
   if (unit == 0 || first % unit != 0 || first < waiter->whole.first ||
       first >= waiter->whole.end)
+    return 0;
+  /* A shared block would not fail where the store has marked it as invalid. */
+  store_unreadable (store, &unreadable);
+  if (batch->content && unreadable.bytes > 0)
     return 0;
   count = (run_end (batch, waiter) - first) / unit * unit;
   for (uint64_t i = 0; i < count && !batch->content; i++)
@@ -262,18 +279,16 @@ add_waiter (struct batch *batch, struct copy_waiter *waiter)
  * true, ERESTART asks the writes to call temporary_make_room first.
  *
  * A full thin pool may also cause EIO or EROFS, so each failed write counts as
- * a full disk.  But content that IS_UNREADABLE will not return, and only a
- * write repairs it.
+ * a full disk.
  */
 static int
-handle_error (struct snapshots *snapshots, int error, bool is_unreadable,
-              bool may_retry)
+handle_error (struct snapshots *snapshots, int error, bool may_retry)
 {
   if (store_check (snapshots->store) == -1)
     return errno;
-  if (may_retry && !is_unreadable && temporary_may_make_room (snapshots))
+  if (may_retry && temporary_may_make_room (snapshots))
     return ERESTART;
-  if (space_must_keep (snapshots) && !is_unreadable)
+  if (space_must_keep (snapshots))
     return error;
   space_lose_all (snapshots, error);
   return 0;
@@ -324,7 +339,7 @@ run_batch (struct batch *batch, bool *unfinished, int *error)
   piece_set_clear (&batch->added);
   *unfinished = r == 0 && *error == 0;
   if (*error != 0)
-    *error = handle_error (snapshots, *error, batch->is_unreadable, may_retry);
+    *error = handle_error (snapshots, *error, may_retry);
   snapshots->progress++;
   return served;
 }
@@ -403,7 +418,7 @@ repair_index (struct snapshots *snapshots)
   pthread_mutex_unlock (&snapshots->lock);
   return !is_unsure || index_ensure (snapshots) == 0
     ? 0
-    : result_of (handle_error (snapshots, errno, false, false));
+    : result_of (handle_error (snapshots, errno, false));
 }
 
 static int

@@ -28,7 +28,9 @@
  *    32  state    enum snapshot_state of "from"
  *    40  inexact  id of the answering node if its list is inexact, else 0
  *    48  for each changed piece, in ascending order: twice its number, plus 1
- *        if 64 KiB of content follow.  Zeros are not sent.
+ *        if 64 KiB of content follow.  Zeros are not sent.  A piece that
+ *        cannot be read has the highest bit set, which releases before 0.8
+ *        refuse.
  */
 #include "difference.h"
 
@@ -42,7 +44,11 @@ enum {
   HEAD = 48,
   RECORD = 8,
   RECORDS_MAX = 4096, /* limits the time for one answer */
+  /* With more read errors in one answer, the disk has more than bad sectors. */
+  ERRORS_MAX = 16,
 };
+
+#define DAMAGED (UINT64_C (1) << 63)
 
 enum result { RESULT_OK, RESULT_STALE, RESULT_NO_CONTENT, RESULT_ERROR };
 
@@ -55,7 +61,7 @@ struct writer {
   struct snapshots *snapshots;
   uint64_t content;
   uint8_t *at, *end;
-  uint32_t records;
+  uint32_t records, errors;
   uint64_t next; /* NO_PIECE until the answer is full */
 };
 
@@ -72,14 +78,19 @@ write_run (void *opaque, struct piece_range run)
       return -1;
     }
     uint8_t *content = writer->at + RECORD;
+    bool is_damaged = writer->content != 0 &&
+      read_piece (writer->snapshots, writer->content, READ_RELEASED, piece,
+                  content) == -1;
 
-    if (writer->content != 0 &&
-        read_piece (writer->snapshots, writer->content, READ_RELEASED, piece,
-                    content) == -1)
+    /* read_piece reports missing content with ENODATA. */
+    if (is_damaged &&
+        (errno == ENODATA || !damage_is_local (writer->snapshots, errno) ||
+         (errno != PIECE_FILE_DAMAGED && ++writer->errors > ERRORS_MAX)))
       return -1;
-    bool has_data = writer->content != 0 && !is_zeros (content, SNAPSHOT_PIECE);
+    bool has_data = writer->content != 0 && !is_damaged &&
+      !is_zeros (content, SNAPSHOT_PIECE);
 
-    put_u64 (writer->at, 2 * piece + has_data);
+    put_u64 (writer->at, 2 * piece + has_data + (is_damaged ? DAMAGED : 0));
     writer->at += has_data ? room : RECORD;
   }
   return 0;
@@ -132,9 +143,8 @@ size_t
 snapshots_answer (struct snapshots *snapshots, const uint8_t *request,
                   uint8_t *answer, size_t room)
 {
-  struct writer writer = {
-    snapshots, get_u64 (request + 24), answer + HEAD, answer + room, 0, NO_PIECE
-  };
+  struct writer writer = { snapshots, get_u64 (request + 24), answer + HEAD,
+                           answer + room, .next = NO_PIECE };
   const struct changes changes = {
     .interval = { get_u64 (request), get_u64 (request + 8) },
     .newest = get_u64 (request + 16),
@@ -214,10 +224,13 @@ difference_next (struct difference *answer, uint64_t *piece,
     return 0;
   if (left < RECORD)
     return result_of (EPROTO);
-  bool has_data = get_u64 (answer->at) % 2 == 1;
+  uint64_t record = get_u64 (answer->at);
+  bool has_data = record % 2 == 1;
 
-  *piece = get_u64 (answer->at) / 2;
-  *content = has_data ? answer->at + RECORD : piece_file_zeros;
+  *piece = (record & ~DAMAGED) / 2;
+  *content = (record & DAMAGED) != 0 ? NULL
+    : has_data                       ? answer->at + RECORD
+                                     : piece_file_zeros;
   if (*piece < answer->allowed.first || *piece >= answer->allowed.end ||
       (has_data && left < RECORD + SNAPSHOT_PIECE))
     return result_of (EPROTO);

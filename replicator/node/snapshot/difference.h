@@ -37,7 +37,7 @@ int difference_ask (const struct snapshot_peer *peer,
                     const struct difference_request *request,
                     struct difference *answer);
 /* Returns 1 and the next piece, 0 at the end, or -1 with EPROTO.  *CONTENT has
- * zeros if no content was requested.
+ * zeros if no content was requested, and is NULL if the piece is damaged.
  */
 int difference_next (struct difference *answer, uint64_t *piece,
                      const uint8_t **content);

@@ -33,6 +33,12 @@ folder_path (const struct snapshots *snapshots, uint64_t id, const char *suffix)
   return path;
 }
 
+char *
+folder_twin (const struct snapshots *snapshots, uint64_t id)
+{
+  return snapshots->has_twins ? folder_path (snapshots, id, FOLDER_TWIN) : NULL;
+}
+
 int
 folder_make (const struct snapshots *snapshots)
 {
@@ -102,6 +108,7 @@ folder_remove_all (const struct snapshots *snapshots, uint64_t id)
   folder_remove (snapshots, id, FOLDER_OLD);
   folder_remove (snapshots, id, FOLDER_NEW);
   folder_remove (snapshots, id, FOLDER_LIMIT);
+  folder_remove (snapshots, id, FOLDER_TWIN);
 }
 
 void

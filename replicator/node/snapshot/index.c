@@ -51,6 +51,7 @@
 #include "internal.h"
 #include "store/reserve.h"
 #include "store/store.h"
+#include "twin.h"
 #include "wire.h"
 
 enum {
@@ -222,9 +223,18 @@ decode (struct snapshots *snapshots, const uint8_t *slot)
   return 0;
 }
 
-static int
-read_newest (struct snapshots *snapshots, uint8_t *slots)
+static uint64_t
+file_size (const struct snapshots *snapshots)
 {
+  struct stat st;
+
+  return fstat (snapshots->index, &st) == 0 ? (uint64_t) st.st_size : 0;
+}
+
+static int
+read_newest (struct snapshots *snapshots, const char *twin, uint8_t *slots)
+{
+  twin_repair (snapshots->index, twin, 0, file_size (snapshots));
   int64_t first = read_slot (snapshots->index, 0, slots);
   int64_t second = read_slot (snapshots->index, 1, slots + EXTENDED);
 
@@ -234,6 +244,7 @@ read_newest (struct snapshots *snapshots, uint8_t *slots)
     return result_of (EINVAL);
   /* A killed process may have written the slot without syncing it. */
   snapshots->index_is_unsure = fileio_sync (snapshots->index) == -1;
+  twin_renew (snapshots->index, twin, file_size (snapshots));
   reserve_fill (snapshots->index);
   return decode (snapshots, second > first ? slots + EXTENDED : slots);
 }
@@ -242,10 +253,12 @@ int
 index_open (struct snapshots *snapshots)
 {
   uint8_t *slots = calloc (2, EXTENDED);
+  char *twin = folder_twin (snapshots, 0);
   int r = -1;
 
   if (slots != NULL && open_file (snapshots, 0) == 0)
-    r = read_newest (snapshots, slots);
+    r = read_newest (snapshots, twin, slots);
+  free (twin);
   free (slots);
   return r;
 }
@@ -262,6 +275,7 @@ index_forget (struct snapshots *snapshots)
   snapshots->index_is_unsure = false;
   close_file (snapshots);
   unlink (path);
+  folder_remove (snapshots, 0, FOLDER_TWIN);
   folder_sync (snapshots);
   free (path);
 }
@@ -407,6 +421,13 @@ write_slot (struct snapshots *snapshots, uint8_t *slot)
       fileio_sync (fd) == -1)
     return -1;
   batch_note_sync (snapshots, began_us);
+  char *twin = folder_twin (snapshots, 0);
+
+  if (snapshots->sequence == 0 || extended)
+    twin_renew (fd, twin, file_size (snapshots));
+  else
+    twin_update (fd, twin, number * SLOT, SLOT);
+  free (twin);
   snapshots->sequence++;
   return 0;
 }

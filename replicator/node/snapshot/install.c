@@ -159,11 +159,15 @@ fill_batch (struct install *install)
       space_measure (install->snapshots).spare_bytes == 0)
     return result_of (ENOSPC);
   for (; install->next != NO_PIECE && most > 0; most--) {
-    if ((install->older_content &&
-         read_piece (install->snapshots, older->label.id, READ_UNCHECKED,
-                     install->next, buffer) == -1) ||
-        piece_file_put (older->file, install->next,
-                        install->older_content ? buffer : NULL) == -1)
+    if (install->older_content &&
+        read_piece (install->snapshots, older->label.id, READ_UNCHECKED,
+                    install->next, buffer) == -1) {
+      if (!damage_is_local (install->snapshots, errno) ||
+          piece_file_put_damaged (older->file, install->next) == -1)
+        return -1;
+    }
+    else if (piece_file_put (older->file, install->next,
+                             install->older_content ? buffer : NULL) == -1)
       return -1;
     install->next = next_uncovered (install, install->next + 1);
   }

@@ -103,6 +103,7 @@ struct snapshots {
   char *folder;
   uint64_t node;
   enum snapshot_when_full when_full;
+  bool has_twins; /* see twin.h */
 
   /* Held by a command, or for one step of background work.  The order of the
    * entries changes only while this mutex is held.  See chain_lock_command.
@@ -239,9 +240,12 @@ int batch_end (struct snapshots *snapshots, struct snapshot *snapshot, int r);
 #define FOLDER_OLD   "old"   /* file of a snapshot */
 #define FOLDER_NEW   "new"   /* file that is being received */
 #define FOLDER_LIMIT "limit" /* snapshot->limit */
+#define FOLDER_TWIN  "twin"  /* of a journal; with the id 0, of the index */
 /* Returns the path of a file.  The caller frees it. */
 char *folder_path (const struct snapshots *snapshots, uint64_t id,
                    const char *suffix);
+/* The same for the twin of ID.  Returns NULL if this node has no twins. */
+char *folder_twin (const struct snapshots *snapshots, uint64_t id);
 int folder_make (const struct snapshots *snapshots);
 int folder_sync (const struct snapshots *snapshots);
 bool folder_has (const struct snapshots *snapshots, uint64_t id,
@@ -333,9 +337,15 @@ enum read_rule {
   READ_RELEASED,  /* also a released snapshot whose content still exists */
   READ_UNCHECKED, /* any snapshot that is not lost */
 };
-/* Reads one piece of snapshot ID into BUFFER, padded with zeros. */
+/* Reads one piece of snapshot ID into BUFFER, padded with zeros.  Fails with
+ * ESTALE if the snapshot is lost.
+ */
 int read_piece (struct snapshots *snapshots, uint64_t id, enum read_rule rule,
                 uint64_t piece, uint8_t *buffer);
+
+/* damage.c */
+/* A piece could not be read because of ERROR.  Is only that piece affected? */
+bool damage_is_local (const struct snapshots *snapshots, int error);
 
 /* changes.c */
 struct changes {

@@ -23,6 +23,12 @@ is_in_chain (struct snapshots *snapshots, uint64_t id)
 }
 
 static bool
+needs_twin (struct snapshots *snapshots, uint64_t id)
+{
+  return snapshots->has_twins && (id == 0 || is_in_chain (snapshots, id));
+}
+
+static bool
 is_never_needed (struct snapshots *snapshots, uint64_t id)
 {
   (void) snapshots;
@@ -39,6 +45,7 @@ open_file (struct snapshots *snapshots, const struct chain *chain, uint32_t i,
 {
   struct snapshot *snapshot = chain->entries[i].snapshot;
   char *path = folder_path (snapshots, snapshot->label.id, FOLDER_OLD);
+  char *twin = folder_twin (snapshots, snapshot->label.id);
 
   snapshot->is_inexact = folder_has (snapshots, snapshot->label.id, FOLDER_NEW);
   const struct piece_file_opening opening = {
@@ -49,9 +56,11 @@ open_file (struct snapshots *snapshots, const struct chain *chain, uint32_t i,
     /* These are the files to which pieces may have been added last. */
     .sync = i + 1 == chain->count || !chain_is_head (chain, i + 1) ||
       snapshot->is_inexact,
+    .twin = twin,
   };
 
   snapshot->file = piece_file_open (path, &opening, &snapshot->pieces);
+  free (twin);
   free (path);
   if (snapshot->file == NULL)
     return -1;
@@ -149,6 +158,7 @@ snapshots_open (struct store *store, const struct snapshots_config *config,
   snapshots->store = store;
   snapshots->node = config->node;
   snapshots->when_full = config->when_full;
+  snapshots->has_twins = config->is_alone;
   snapshots->index = -1;
   snapshots->last_waiter = &snapshots->first_waiter;
   pthread_mutex_init (&snapshots->turnstile, NULL);
@@ -167,6 +177,7 @@ snapshots_open (struct store *store, const struct snapshots_config *config,
   /* A crash can leave files that the index does not list. */
   folder_clean (snapshots, FOLDER_OLD, is_in_chain);
   folder_clean (snapshots, FOLDER_LIMIT, is_in_chain);
+  folder_clean (snapshots, FOLDER_TWIN, needs_twin);
   snapshots->may_have_partial = true;
   store_set_guard (store,
                    &(struct store_guard){ before_write, make_room, snapshots });

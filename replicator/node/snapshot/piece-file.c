@@ -12,7 +12,8 @@
  *     0  u64 id          of the snapshot
  *     8  u64 piece       its number in the volume
  *    16  u32 batch       number of the piece's batch, starting at 1
- *    20  u32 kind        0: content, 1: zeros, 2: content was not needed
+ *    20  u32 kind        0: content, 1: zeros, 2: content was not needed,
+ *                        3: content could not be read
  *    24  u32 content_crc CRC32C of the content if kind is 0, otherwise 0
  *    28  u32 crc         CRC32C of bytes 0..27
  *
@@ -27,6 +28,10 @@
  * have the content_crc 0.  Such a batch must not stay the newest one, because
  * it would fail the check.  When it is durable, its last record is written as a
  * batch of its own, with the right content_crc.  That record is the "seal".
+ *
+ * Releases before 0.8 would take a record of kind 3 for the end of the journal,
+ * and serve wrong data.  So a file with such a record is one byte longer, which
+ * makes these releases refuse it.
  */
 #include "piece-file.h"
 
@@ -34,8 +39,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/falloc.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -45,6 +52,7 @@
 #include "snapshot.h"
 #include "store/allocation.h"
 #include "store/store.h"
+#include "twin.h"
 #include "wire.h"
 
 enum {
@@ -53,7 +61,7 @@ enum {
   PAGE = 4096,
 };
 
-enum kind { KIND_CONTENT, KIND_ZEROS, KIND_NOTHING };
+enum kind { KIND_CONTENT, KIND_ZEROS, KIND_NOTHING, KIND_DAMAGED };
 
 struct record {
   uint64_t piece;
@@ -68,7 +76,13 @@ struct piece_file {
   uint64_t content_at; /* file offset of the content area */
   bool seek_is_slow;
   _Atomic uint64_t disk_bytes;
-  struct allocation *content; /* the pieces of the kind KIND_CONTENT */
+  /* The pieces with content.  Damaged ones count, so that they are no holes. */
+  struct allocation *content;
+  char *twin; /* or NULL */
+
+  atomic_bool has_damage;
+  pthread_mutex_t lock; /* guards "damaged" */
+  struct piece_set damaged;
 
   /* Only the thread that adds pieces uses the following fields. */
   uint64_t count; /* durable records */
@@ -106,7 +120,7 @@ decode (const struct piece_file *file, const uint8_t *from,
   };
   return get_u32 (from + 28) == wire_crc32c (from, RECORD - 4) &&
     get_u64 (from) == file->id && record->piece < file->pieces &&
-    record->kind <= KIND_NOTHING;
+    record->kind <= KIND_DAMAGED;
 }
 
 static uint64_t
@@ -182,12 +196,34 @@ static void
 accept_record (struct piece_file *file, const struct record *record,
                struct piece_set *pieces)
 {
-  if (record->kind == KIND_CONTENT)
+  if (record->kind == KIND_DAMAGED) {
+    pthread_mutex_lock (&file->lock);
+    piece_set_add (&file->damaged, record->piece);
+    pthread_mutex_unlock (&file->lock);
+    file->has_damage = true;
+  }
+  if (record->kind == KIND_CONTENT || record->kind == KIND_DAMAGED)
     allocation_add (file->content, record->piece * SNAPSHOT_PIECE,
                     SNAPSHOT_PIECE);
   piece_set_add (pieces, record->piece);
   file->lacks_content |= record->kind == KIND_NOTHING;
   file->count++;
+}
+
+static int
+read_journal (const struct piece_file *file, uint8_t *buffer, uint64_t length,
+              uint64_t at)
+{
+  return fileio_read_only_this (file->fd, buffer, length, at) == 0 ? 0
+    : twin_repair (file->fd, file->twin, at, length)
+    ? fileio_read_only_this (file->fd, buffer, length, at)
+    : -1;
+}
+
+static int
+lengthen_for_damage (const struct piece_file *file)
+{
+  return ftruncate (file->fd, (off_t) (file->content_at + file->size + 1));
 }
 
 /* Clears what an incomplete batch has left after the last valid record.  Only
@@ -203,7 +239,7 @@ clear_leftovers (struct piece_file *file, bool sync)
     end = file->content_at;
   for (; at < end; at += length) {
     length = PAGE - at % PAGE;
-    if (fileio_read (file->fd, page, length, at) == -1)
+    if (read_journal (file, page, length, at) == -1)
       return -1;
     if (is_zeros (page, length))
       continue;
@@ -217,19 +253,23 @@ clear_leftovers (struct piece_file *file, bool sync)
 /* ------------------------------------------------------- open and close */
 
 static struct piece_file *
-allocate (const char *path, int flags, uint64_t id, uint64_t size)
+allocate (const char *path, const char *twin, int flags, uint64_t id,
+          uint64_t size)
 {
   struct piece_file *file = calloc (1, sizeof *file);
 
   if (file == NULL)
     return NULL;
+  pthread_mutex_init (&file->lock, NULL);
   file->id = id;
   file->size = size;
   file->pieces = (size + SNAPSHOT_PIECE - 1) / SNAPSHOT_PIECE;
   file->content_at = (file->pieces * RECORD + SNAPSHOT_PIECE - 1) /
     SNAPSHOT_PIECE * SNAPSHOT_PIECE;
   file->fd = open (path, flags | O_RDWR | O_CLOEXEC | O_NOCTTY, 0600);
-  if (file->fd != -1 && (file->content = allocation_new ()) != NULL) {
+  if (file->fd != -1 &&
+      (twin == NULL || (file->twin = strdup (twin)) != NULL) &&
+      (file->content = allocation_new ()) != NULL) {
     file->seek_is_slow = allocation_seek_is_slow (file->fd);
     return file;
   }
@@ -247,25 +287,43 @@ piece_file_close (struct piece_file *file)
   if (file->fd != -1)
     close (file->fd);
   allocation_free (file->content);
+  piece_set_clear (&file->damaged);
+  pthread_mutex_destroy (&file->lock);
+  free (file->twin);
   free (file->records);
   free (file);
   errno = saved;
 }
 
 struct piece_file *
-piece_file_new (const char *path, uint64_t id, uint64_t size)
+piece_file_new (const char *path, const char *twin, uint64_t id, uint64_t size)
 {
-  struct piece_file *file = allocate (path, O_CREAT | O_TRUNC, id, size);
+  struct piece_file *file = allocate (path, twin, O_CREAT | O_TRUNC, id, size);
 
   if (file == NULL)
     return NULL;
   errno = EFBIG;
   if (file->content_at + size <= INT64_MAX &&
       ftruncate (file->fd, (off_t) (file->content_at + size)) == 0 &&
-      fsync (file->fd) == 0)
+      fsync (file->fd) == 0) {
+    twin_renew (file->fd, twin, 0);
     return file;
+  }
   piece_file_close (file);
   return NULL;
+}
+
+/* Is the content of RECORD known to be wrong?  A piece that cannot be read must
+ * stay in the file.  Otherwise the snapshot would show newer data in its place.
+ */
+static bool
+is_torn (struct piece_file *file, const struct record *record, uint8_t *buffer)
+{
+  uint64_t length = piece_bytes (file, record->piece);
+
+  return piece_file_read (file, buffer, length,
+                          record->piece * SNAPSHOT_PIECE) == 0 &&
+    wire_crc32c (buffer, length) != record->content_crc;
 }
 
 /* Adds the batch that was read to PIECES, up to the first piece that is there
@@ -281,15 +339,12 @@ accept_batch (struct piece_file *file, const struct piece_set *unused,
   file->batched = 0;
   for (uint32_t i = 0; i < count; i++) {
     const struct record *record = &file->records[i];
-    uint64_t length = piece_bytes (file, record->piece);
 
     if (piece_set_has (pieces, record->piece))
       return false;
     if (buffer != NULL && record->kind == KIND_CONTENT &&
         (unused == NULL || !piece_set_has (unused, record->piece)) &&
-        (piece_file_read (file, buffer, length,
-                          record->piece * SNAPSHOT_PIECE) == -1 ||
-         wire_crc32c (buffer, length) != record->content_crc))
+        is_torn (file, record, buffer))
       return false;
     accept_record (file, record, pieces);
   }
@@ -305,7 +360,7 @@ load (struct piece_file *file, const struct piece_file_opening *opening,
 
   for (uint64_t at = 0; at < file->pieces * RECORD; at += RECORD) {
     if (at % SNAPSHOT_PIECE == 0 &&
-        fileio_read (file->fd, buffer, SNAPSHOT_PIECE, at) == -1)
+        read_journal (file, buffer, SNAPSHOT_PIECE, at) == -1)
       return -1;
     if (!decode (file, buffer + at % SNAPSHOT_PIECE, &record) ||
         record.batch < file->batch ||
@@ -320,7 +375,12 @@ load (struct piece_file *file, const struct piece_file_opening *opening,
   accept_batch (file, opening->unused, opening->content ? buffer : NULL,
                 pieces);
   end_batch (file);
-  return clear_leftovers (file, opening->sync);
+  /* After a crash, the record may be on the disk without the new length. */
+  if ((file->has_damage && lengthen_for_damage (file) == -1) ||
+      clear_leftovers (file, opening->sync) == -1)
+    return -1;
+  twin_renew (file->fd, file->twin, file->count * RECORD);
+  return 0;
 }
 
 /* A file that was truncated belongs to a lost snapshot. */
@@ -331,8 +391,11 @@ check_length (const struct piece_file *file)
 
   if (fstat (file->fd, &st) == -1)
     return -1;
+  uint64_t length = (uint64_t) st.st_size,
+           least = file->content_at + file->size;
+
   errno = EIO;
-  return (uint64_t) st.st_size == file->content_at + file->size ? 0 : -1;
+  return length == least || length == least + 1 ? 0 : -1;
 }
 
 struct piece_file *
@@ -341,7 +404,7 @@ piece_file_open (const char *path, const struct piece_file_opening *opening,
 {
   uint8_t *buffer = malloc (SNAPSHOT_PIECE);
   struct piece_file *file = buffer != NULL
-    ? allocate (path, 0, opening->id, opening->size)
+    ? allocate (path, opening->twin, 0, opening->id, opening->size)
     : NULL;
 
   if (file != NULL &&
@@ -388,7 +451,7 @@ note_failure (struct piece_file *file)
 
 /* Returns true if the range of the volume certainly has zeros in the file. */
 static bool
-is_clear (const struct piece_file *file, uint64_t offset, uint64_t length)
+is_clear (struct piece_file *file, uint64_t offset, uint64_t length)
 {
   uint8_t buffer[SNAPSHOT_PIECE];
   off_t at = (off_t) (file->content_at + offset), data;
@@ -404,7 +467,7 @@ is_clear (const struct piece_file *file, uint64_t offset, uint64_t length)
  * crash may have left content there.
  */
 static int
-put_zeros (const struct piece_file *file, uint64_t offset, uint64_t length)
+put_zeros (struct piece_file *file, uint64_t offset, uint64_t length)
 {
   if (is_clear (file, offset, length) || punch (file, offset, length) == 0)
     return 0;
@@ -453,6 +516,17 @@ piece_file_put (struct piece_file *file, uint64_t piece, const uint8_t *content)
 }
 
 int
+piece_file_put_damaged (struct piece_file *file, uint64_t piece)
+{
+  const struct record record = { piece, file->batch + 1, KIND_DAMAGED, 0 };
+
+  assert (piece < file->pieces);
+  return prepare_to_add (file, 1) == 0 && lengthen_for_damage (file) == 0
+    ? add_record (file, &record)
+    : -1;
+}
+
+int
 piece_file_share (struct piece_file *file, struct store *store, uint64_t first,
                   uint64_t end)
 {
@@ -484,6 +558,7 @@ static int
 save_records (struct piece_file *file, uint32_t first, uint32_t end)
 {
   size_t length = (size_t) (end - first) * RECORD;
+  uint64_t at = (file->count + first) * RECORD;
   uint8_t *journal = malloc (length + 1);
   int r;
 
@@ -491,7 +566,11 @@ save_records (struct piece_file *file, uint32_t first, uint32_t end)
     return -1;
   for (uint32_t i = first; i < end; i++)
     encode (file, &file->records[i], journal + (size_t) (i - first) * RECORD);
-  r = fileio_write (file->fd, journal, length, (file->count + first) * RECORD);
+  r = fileio_write (file->fd, journal, length, at);
+  /* The kernel must read the rest of a block that is written in part. */
+  if (r == -1 && store_is_medium_error (errno) &&
+      twin_repair (file->fd, file->twin, at, length))
+    r = fileio_write (file->fd, journal, length, at);
   free (journal);
   return r == 0 ? fileio_sync (file->fd) : -1;
 }
@@ -505,9 +584,12 @@ seal (struct piece_file *file)
 
   if (last->kind == KIND_CONTENT) {
     if (piece_file_read (file, buffer, length, last->piece * SNAPSHOT_PIECE) ==
-        -1)
+        0)
+      last->content_crc = wire_crc32c (buffer, length);
+    else if (store_is_medium_error (errno) && lengthen_for_damage (file) == 0)
+      last->kind = KIND_DAMAGED;
+    else
       return -1;
-    last->content_crc = wire_crc32c (buffer, length);
   }
   last->batch++;
   return save_records (file, file->batched - 1, file->batched);
@@ -528,6 +610,8 @@ piece_file_commit (struct piece_file *file)
     end_batch (file);
     return -1;
   }
+  twin_update (file->fd, file->twin, file->count * RECORD,
+               (uint64_t) file->batched * RECORD);
   file->batch = file->records[file->batched - 1].batch;
   measure (file);
   return 0;
@@ -555,11 +639,28 @@ piece_file_abort (struct piece_file *file)
 
 /* -------------------------------------------------------------- reading */
 
+uint64_t
+piece_file_next_damaged (struct piece_file *file, uint64_t piece)
+{
+  if (!file->has_damage)
+    return NO_PIECE;
+  pthread_mutex_lock (&file->lock);
+  piece = piece_set_next (&file->damaged, piece);
+  pthread_mutex_unlock (&file->lock);
+  return piece;
+}
+
 int
-piece_file_read (const struct piece_file *file, void *buffer, uint64_t length,
+piece_file_read (struct piece_file *file, void *buffer, uint64_t length,
                  uint64_t offset)
 {
-  return fileio_read (file->fd, buffer, length, file->content_at + offset);
+  if (piece_file_next_damaged (file, offset / SNAPSHOT_PIECE) <
+      (offset + length + SNAPSHOT_PIECE - 1) / SNAPSHOT_PIECE) {
+    errno = PIECE_FILE_DAMAGED;
+    return -1;
+  }
+  return fileio_read_only_this (file->fd, buffer, length,
+                                file->content_at + offset);
 }
 
 uint64_t

@@ -6,6 +6,7 @@
 #ifndef DUET_PIECE_FILE_H
 #define DUET_PIECE_FILE_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,11 +20,15 @@ enum { PIECE_FILE_BATCH = 4096 }; /* most pieces that a new batch may have */
 /* A piece of zeros, for piece_file_put. */
 extern const uint8_t piece_file_zeros[];
 
+/* The errno of a read that touches a piece which is recorded as damaged. */
+#define PIECE_FILE_DAMAGED ENOTRECOVERABLE
+
 /* Creates the file for a volume of SIZE bytes.  The caller syncs the folder.
- * Returns NULL with errno set if it fails.
+ * TWIN is NULL, or the path for a twin of the journal (twin.h).  Returns NULL
+ * with errno set if it fails.
  */
-struct piece_file *piece_file_new (const char *path, uint64_t id,
-                                   uint64_t size);
+struct piece_file *piece_file_new (const char *path, const char *twin,
+                                   uint64_t id, uint64_t size);
 
 /* What piece_file_open needs to know about a file. */
 struct piece_file_opening {
@@ -36,6 +41,7 @@ struct piece_file_opening {
   const struct piece_set *unused;
   /* A killed process may have left a complete batch that is not durable. */
   bool sync;
+  const char *twin; /* as for piece_file_new */
 };
 /* Opens an existing file, and adds its pieces to the empty set PIECES. */
 struct piece_file *piece_file_open (const char *path,
@@ -58,6 +64,8 @@ uint64_t piece_file_disk_bytes (const struct piece_file *file);
  */
 int piece_file_put (struct piece_file *file, uint64_t piece,
                     const uint8_t *content);
+/* Like piece_file_put, for a piece whose content cannot be read. */
+int piece_file_put_damaged (struct piece_file *file, uint64_t piece);
 /* Like piece_file_put for the pieces from FIRST up to END, but shares their
  * blocks with the data file of STORE.  Returns 1, or 0 if the file system has
  * refused and nothing was added, or -1 with errno set.
@@ -78,8 +86,10 @@ void piece_file_abort (struct piece_file *file);
 /* Reads the old content of a range of the volume.  The file must contain every
  * piece that the range touches.
  */
-int piece_file_read (const struct piece_file *file, void *buffer,
-                     uint64_t length, uint64_t offset);
+int piece_file_read (struct piece_file *file, void *buffer, uint64_t length,
+                     uint64_t offset);
+/* Returns the first damaged piece from PIECE on, or NO_PIECE. */
+uint64_t piece_file_next_damaged (struct piece_file *file, uint64_t piece);
 /* Returns the first offset at or after OFFSET that may have data, or END.  This
  * function and the next one make no system call.
  */

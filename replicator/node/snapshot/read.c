@@ -38,7 +38,7 @@ refusal (const struct chain *chain, uint32_t i, enum read_rule rule)
   if (i == chain->count)
     return ENOENT;
   if (chain->entries[i].state == SNAPSHOT_LOST)
-    return EIO;
+    return rule == READ_KEPT ? EIO : ESTALE;
   return chain->entries[i].state == SNAPSHOT_KEPT || rule == READ_UNCHECKED ||
       (rule == READ_RELEASED && chain_has_content (chain, i))
     ? 0
@@ -122,6 +122,29 @@ confirm (struct snapshots *snapshots, struct run *run, int r)
   return result_of (error);
 }
 
+/* Reads RUN from the volume.  After an error, lets the store record the bad
+ * blocks, so that the status shows them.
+ */
+static int
+read_volume (struct store *store, const struct run *run, uint8_t *buffer)
+{
+  uint64_t bad;
+
+  if (store_read (store, buffer, run->offset, run->length) == 0)
+    return 0;
+  int error = errno;
+  uint64_t end = run->offset + run->length;
+  uint8_t piece[SNAPSHOT_PIECE];
+
+  for (uint64_t at = run->offset - run->offset % STORE_BLOCK; at < end;
+       at += SNAPSHOT_PIECE)
+    if (store_read_blocks (store, piece, at,
+                           least (SNAPSHOT_PIECE, store_size (store) - at),
+                           &bad) == -1)
+      break;
+  return result_of (error);
+}
+
 static int
 read_range (struct snapshots *snapshots, struct run run, uint8_t *to)
 {
@@ -132,7 +155,7 @@ read_range (struct snapshots *snapshots, struct run run, uint8_t *to)
       return -1;
     int r = run.source != NULL
       ? piece_file_read (run.source->file, to, run.length, run.offset)
-      : store_read (snapshots->store, to, run.offset, run.length);
+      : read_volume (snapshots->store, &run, to);
 
     if (confirm (snapshots, &run, r) == -1)
       return -1;
@@ -144,8 +167,10 @@ int
 snapshots_read (struct snapshots *snapshots, uint64_t id, void *buffer,
                 uint64_t length, uint64_t offset)
 {
-  return read_range (
+  int r = read_range (
     snapshots, (struct run){ id, READ_KEPT, offset, length, NULL }, buffer);
+
+  return r == -1 && errno == PIECE_FILE_DAMAGED ? result_of (EIO) : r;
 }
 
 int

@@ -104,8 +104,9 @@ store_answer (struct receive *receive, struct difference *answer)
       (size_t) (answer->end - answer->at))
     return result_of (ENOSPC);
   while ((r = difference_next (answer, &piece, &content)) == 1) {
-    if (piece_file_put (file, piece, receive->plan.content ? content : NULL) ==
-        -1)
+    if ((!receive->plan.content ? piece_file_put (file, piece, NULL)
+           : content != NULL    ? piece_file_put (file, piece, content)
+                                : piece_file_put_damaged (file, piece)) == -1)
       return batch_end (receive->snapshots, receive->snapshot, -1);
     receive->batch_data += content != piece_file_zeros;
     if ((piece_file_batched (file) == PIECE_FILE_BATCH ||
@@ -177,7 +178,7 @@ open_partial (struct receive *receive, uint64_t size)
       (plan->content && piece_file_lacks_content (snapshot->file))) {
     piece_file_close (snapshot->file);
     piece_set_clear (&snapshot->pieces);
-    snapshot->file = piece_file_new (path, opening.id, size);
+    snapshot->file = piece_file_new (path, NULL, opening.id, size);
   }
   free (path);
   return snapshot->file != NULL ? 0 : -1;

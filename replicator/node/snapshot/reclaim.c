@@ -104,7 +104,7 @@ static int
 fill_batch (const struct step *step, uint64_t most, uint8_t *buffer,
             uint64_t *next)
 {
-  const struct piece_file *from = step->snapshot->file;
+  struct piece_file *from = step->snapshot->file;
   struct piece_file *to = step->target->file;
 
   for (; *next != NO_PIECE && most > 0 &&
@@ -116,12 +116,16 @@ fill_batch (const struct step *step, uint64_t most, uint8_t *buffer,
       piece_file_next_data (from, offset, end) < end;
 
     most -= has_data;
-    if ((has_data &&
-         piece_file_read (from, buffer, end - offset, offset) == -1) ||
-        piece_file_put (to, *next,
-                        has_data          ? buffer
-                          : step->content ? piece_file_zeros
-                                          : NULL) == -1)
+    if (has_data &&
+        piece_file_read (from, buffer, end - offset, offset) == -1) {
+      if (!damage_is_local (step->snapshots, errno) ||
+          piece_file_put_damaged (to, *next) == -1)
+        return -1;
+    }
+    else if (piece_file_put (to, *next,
+                             has_data          ? buffer
+                               : step->content ? piece_file_zeros
+                                               : NULL) == -1)
       return -1;
   }
   return 0;

@@ -8,8 +8,8 @@
  * a snapshot is read from its own file, from those of all newer ones, and from
  * the volume.  docs/disk-format.md describes the files.
  *
- * If the old content cannot be read, all snapshots are lost, and writes
- * continue.  If it cannot be stored, enum snapshot_when_full decides.
+ * If the old content cannot be read, the piece is recorded as damaged, and the
+ * write continues.  If it cannot be stored, enum snapshot_when_full decides.
  *
  * The functions return 0, or -1 with errno set.  They may block.  Any thread
  * may call them, unless their comment says otherwise.
@@ -79,6 +79,7 @@ struct snapshots_config {
   const char *beside; /* the first snapshot creates BESIDE.snapshots */
   uint64_t node;      /* id of this copy */
   enum snapshot_when_full when_full;
+  bool is_alone; /* the volume has no second node: see twin.h */
 };
 
 /* Reads the snapshots of this copy, and ignores those of another one.  Until
@@ -200,7 +201,9 @@ int snapshots_find (struct snapshots *snapshots, const char *name,
 int snapshots_add_reader (struct snapshots *snapshots, uint64_t id);
 void snapshots_remove_reader (struct snapshots *snapshots, uint64_t id);
 
-/* Reads a part of a snapshot, after snapshots_add_reader. */
+/* Reads a part of a snapshot, after snapshots_add_reader.  Fails with EIO if
+ * the part has a damaged piece.
+ */
 int snapshots_read (struct snapshots *snapshots, uint64_t id, void *buffer,
                     uint64_t length, uint64_t offset);
 /* Like store_extents, but may report only the first extents of the range.
@@ -211,6 +214,14 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
                        int (*extent) (void *opaque, uint64_t offset,
                                       uint64_t length, bool hole),
                        void *opaque);
+
+/* Stores the first MOST ranges of snapshot ID that are known to be unreadable
+ * in LIST, and returns their number.  They are aligned like the changes.
+ */
+uint32_t snapshots_damage (struct snapshots *snapshots, uint64_t id,
+                           struct snapshot_range *list, uint32_t most);
+/* Counts the kept snapshots that have permanently lost a piece. */
+uint32_t snapshots_count_damaged (struct snapshots *snapshots);
 
 /* Calls CHANGED for each part of RANGE that was written in INTERVAL, in
  * ascending order, and stops if CHANGED returns -1.  The parts are aligned to

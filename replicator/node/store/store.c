@@ -234,7 +234,7 @@ store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
     errno = EIO;
     return -1;
   }
-  if (fileio_read (store->fd, buffer, length, offset) == -1)
+  if (fileio_read_only_this (store->fd, buffer, length, offset) == -1)
     return -1;
   if (may_be_old (store))
     return -1;

@@ -136,6 +136,24 @@ fileio_drop_cache (int fd, uint64_t offset, uint64_t length)
 }
 
 int
+fileio_read_only_this (int fd, void *buffer, uint64_t length, uint64_t offset)
+{
+  enum { LARGEST_UNIT = 2 << 20 };
+  uint64_t first = offset / LARGEST_UNIT,
+           last = (offset + length) / LARGEST_UNIT;
+
+  if (fileio_read (fd, buffer, length, offset) == 0)
+    return 0;
+  if (errno != EIO)
+    return -1;
+  /* The kernel fills the cache with single pages if a program asks for them. */
+  fileio_drop_cache (fd, first * LARGEST_UNIT,
+                     (last - first + 1) * LARGEST_UNIT);
+  posix_fadvise (fd, (off_t) offset, (off_t) length, POSIX_FADV_WILLNEED);
+  return fileio_read (fd, buffer, length, offset);
+}
+
+int
 fileio_open_folder (const char *path, int flags)
 {
   const char *slash = strrchr (path, '/');

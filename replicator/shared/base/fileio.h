@@ -29,6 +29,11 @@ int64_t fileio_read_up_to (int fd, void *buffer, uint64_t length,
 int fileio_read (int fd, void *buffer, uint64_t length, uint64_t offset);
 int fileio_write (int fd, const void *buffer, uint64_t length, uint64_t offset);
 int fileio_write_zeros (int fd, uint64_t length, uint64_t offset);
+/* Like fileio_read, but a bad sector outside the range causes no error.  The
+ * kernel reads up to 2 MiB of a file as one unit, which fails as a whole.
+ */
+int fileio_read_only_this (int fd, void *buffer, uint64_t length,
+                           uint64_t offset);
 
 /* Takes a write lock on LENGTH bytes at OFFSET.  If LENGTH is 0, the lock
  * extends to the end of the file.  The lock belongs to the open file and not to

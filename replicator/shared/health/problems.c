@@ -205,6 +205,11 @@ check_snapshots (json_t *problems, const char *name, const json_t *snapshots)
     problems_add (problems, PROBLEM_LOST, "",
                   "lost snapshots: %" PRIu64 "; see: duetctl snapshot list %s",
                   number_at (snapshots, "lost"), name);
+  else if (number_at (snapshots, "damaged") > 0)
+    problems_add (problems, PROBLEM_LOST, "",
+                  "damaged snapshots: %" PRIu64
+                  "; see: duetctl snapshot list %s",
+                  number_at (snapshots, "damaged"), name);
 }
 
 /* Without a link, all paths are down, and the volume is degraded. */
