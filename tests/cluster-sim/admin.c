@@ -85,6 +85,22 @@ show_lists (void)
   process_start (host, program_duetctl, WORDS ("duetctl", "pool", "list"));
 }
 
+static int
+run_health (struct process *process)
+{
+  int status = program_duetctl (process);
+
+  if (status == EXIT_OK && is_recorded_host (process->host))
+    rules_check_silence (process->host, process->began_ms);
+  return status;
+}
+
+void
+admin_ask_health (void)
+{
+  process_start (any_running_host (), run_health, WORDS ("duetctl", "health"));
+}
+
 static void
 add_host (void)
 {
@@ -122,11 +138,20 @@ static void
 begin_maintenance (void)
 {
   struct host *host = any_busy_host ();
+  const char *need = rules_find_need (host);
   struct process *process = command (
     any_running_host (), "host maintenance %s --timeout=120", host->name);
 
+  /* A need that arises meanwhile is a new fault. */
+  while (need != NULL && !process->is_done) {
+    process_await (process, 20);
+    if (rules_find_need (host) != need)
+      need = NULL;
+  }
   if (command_await (process) != EXIT_OK)
     return;
+  require (need == NULL, "gate: the maintenance of %s loses %s", host->name,
+           need);
   const char *option = pick (2) ? "--wait" : "--stop";
 
   world_cut_power (host, pick (60 * SECOND));
@@ -379,7 +404,7 @@ static const struct action {
   { show_lists, 1, false },
   { add_host, 3, false },
   { remove_host, 4, false },
-  { begin_maintenance, 2, false },
+  { begin_maintenance, 6, false },
   { take_snapshot, 5, false },
   { reboot_with_guests, 2, false },
   { switch_over, 2, true },
@@ -541,6 +566,7 @@ act_among_faults (void)
 
   world.fault_odds = odds[pick (4)];
   for (unsigned count = 4 + pick (12); count > 0; count--) {
+    admin_ask_health ();
     act_at_random (false);
     pass_time (pick (pick (2) ? 2 * SECOND : 25 * SECOND));
   }

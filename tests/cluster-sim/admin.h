@@ -18,6 +18,8 @@ int admin_set_up (struct process *process);
 int admin_run (struct process *process);
 /* Returns a machine that has never been a host of the cluster. */
 struct host *admin_spare_host (void);
+/* Starts "duetctl health" on any host, and checks the rule for its silence. */
+void admin_ask_health (void);
 /* Adds BAD_SETTING to the VOLUME.conf of any running node. */
 void admin_edit_without_apply (void);
 

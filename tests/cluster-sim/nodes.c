@@ -430,6 +430,19 @@ node_snapshot_find (struct model_snapshots *snapshots, uint64_t id)
   return NULL;
 }
 
+bool
+node_has_own_snapshot (const struct node *node)
+{
+  for (unsigned i = 0; i < MODEL_SNAPSHOTS && node->peer != NULL; i++) {
+    uint64_t id = node->volume->snapshots[i];
+
+    if (id != 0 && node_snapshot_find (node_snapshots (node), id) != NULL &&
+        node_snapshot_find (node_snapshots (node->peer), id) == NULL)
+      return true;
+  }
+  return false;
+}
+
 static void
 add_snapshot (struct node *node, const struct model_snapshot *snapshot)
 {
@@ -741,6 +754,8 @@ act (struct node *node)
     if (has_broken_disk (node) || has_broken_disk (node->peer))
       return;
     node->volume->in_sync_ms = world.now_ms;
+    if (!node_has_own_snapshot (node) && !node_has_own_snapshot (node->peer))
+      node->volume->complete_ms = world.now_ms;
     if (world.now_ms >= node->fetches_ms)
       fetch_snapshots (node);
     if (is_true (node->verify, "active") &&

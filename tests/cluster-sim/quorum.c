@@ -53,6 +53,17 @@ quorum_exists (struct model_etcd *etcd)
   return world.now_ms >= world.etcd_down_until_ms && has_majority (etcd, NULL);
 }
 
+bool
+quorum_survives (struct model_etcd *etcd, const struct host *lost)
+{
+  int balance = 0;
+
+  member_foreach (member, etcd)
+    if (!member->is_learner)
+      balance += quorum_is_connected (member) && member->host != lost ? 1 : -1;
+  return balance > 0;
+}
+
 static bool
 accepts (const struct member *member, const struct host *from)
 {

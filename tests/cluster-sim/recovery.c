@@ -354,6 +354,7 @@ recovery_follow_advice (void)
     if (last_refusal != NULL &&
         strstr (last_refusal->output.bytes, "Repair that first") != NULL)
       delete_volumes_without_current_copy (host);
+    admin_ask_health ();
     recover_keys (host);
     follow_problems (host);
   }

@@ -2,6 +2,7 @@
 /*
  * rules.c: the rules that hold at any time.  README.md lists them.
  */
+#include "duetctl/host/maintenance.h"
 #include "health/cluster-view.h"
 #include "world.h"
 
@@ -185,7 +186,7 @@ note_added (struct job *job, struct model_volume *volume, const char *name)
   job->volume = volume;
   volume->creator = job;
   volume->is_recorded = true;
-  volume->in_sync_ms = world.now_ms;
+  volume->in_sync_ms = volume->complete_ms = world.now_ms;
 }
 
 static void
@@ -256,6 +257,33 @@ check_entry (struct job *job, const char *key, const json_t *before,
   check_hosts (volume, after);
   if (job != NULL)
     job->moved++;
+}
+
+/* Only a move gives up a current copy, and its owner is the host that it leaves.
+ */
+static void
+check_maintenance (const json_t *before, const json_t *after)
+{
+  const json_t *state = json_object_get (after, "maintenance");
+  const struct host *host = world_find_host (text_at (state, "host"));
+  bool begins = !json_equal (state, json_object_get (before, "maintenance"));
+
+  if (host == NULL || !maintenance_is_active (state))
+    return;
+  object_foreach (key, entry, json_object_get (after, "volumes")) {
+    const json_t *next = entry_next (entry);
+    const json_t *old = json_object_get (json_object_get (before, "volumes"),
+                                         key);
+    bool keeps = has_key (entry_hosts (entry), host->id) &&
+      !text_is (next, "from", host->id);
+
+    if (next == NULL || (!begins && json_equal (next, entry_next (old))))
+      continue;
+    require (!text_is (next, "to", host->id) &&
+               !(keeps && text_is (next, "owner", text_at (next, "from"))),
+             "gate: the move of %s needs %s, which is in maintenance",
+             text_at (entry, "name"), host->name);
+  }
 }
 
 static void
@@ -348,6 +376,7 @@ rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
   world.etcd = etcd;
   if (!is_first) {
     check_transaction (job, before, after);
+    check_maintenance (before, after);
     return;
   }
   trace ("NEW ETCD %s", etcd->id);
@@ -475,4 +504,35 @@ rules_check_reported (const struct process *timer)
              "report: %s shows no problem of %s, which has one copy",
              timer->host->name, volume->name);
   }
+}
+
+/* ------------------------------------------------- the verdict and the gate */
+
+void
+rules_check_silence (const struct host *host, uint64_t began_ms)
+{
+  model_volume_foreach (volume)
+    require (!volume->is_recorded ||
+               volume->complete_ms + REPORT_AGE_MS >= began_ms,
+             "verdict: %s finds no problem, but %s or a snapshot has one copy",
+             host->name, volume->name);
+}
+
+const char *
+rules_find_need (const struct host *host)
+{
+  model_volume_foreach (volume) {
+    const struct node *node = volume->is_recorded
+      ? node_find (host, volume->name)
+      : NULL;
+
+    if (node == NULL || node->volume != volume)
+      continue;
+    if (node == node_find_server (volume->key) && node->state == NODE_SOLO)
+      return "a current copy";
+    if (node->state == NODE_IN_SYNC && node_has_own_snapshot (node) &&
+        !pools_is_broken (host, pools_index (node->file)))
+      return "a snapshot";
+  }
+  return quorum_survives (world.etcd, host) ? NULL : "the quorum";
 }

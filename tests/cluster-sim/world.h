@@ -151,6 +151,7 @@ void etcd_model_tick (void);
 /* Returns the instance whose id is a part of TEXT, or NULL. */
 struct model_etcd *quorum_find (const char *text);
 bool quorum_exists (struct model_etcd *etcd);
+bool quorum_survives (struct model_etcd *etcd, const struct host *lost);
 bool quorum_is_connected (const struct member *member);
 /* Returns a member that accepts a connection of CLIENT, or NULL. */
 const struct member *quorum_reach (const struct etcd *client);
@@ -462,6 +463,8 @@ bool node_has_diverged (const struct node *node);
 bool node_is_confirmed (struct node *node);
 /* Has etcd lost its key, while its peer has lost its disk? */
 bool node_needs_recovery (struct node *node);
+/* Has NODE a snapshot of a user that its connected peer lacks? */
+bool node_has_own_snapshot (const struct node *node);
 void nodes_tick (void);
 
 /* ------------------------------------------------------------------ units.c */
@@ -491,7 +494,8 @@ struct model_volume {
   bool is_shrunk, copies_differ;
   bool is_idle; /* no guest writes */
   uint64_t renamed_ms, in_sync_ms;
-  uint64_t revision; /* of the record with its last change */
+  uint64_t complete_ms; /* like in_sync_ms, and both nodes had all snapshots */
+  uint64_t revision;    /* of the record with its last change */
 };
 
 extern struct model_volumes {
@@ -522,6 +526,10 @@ void rules_check_record (struct job *job, struct model_etcd *etcd,
 void rules_check_status (const struct job *job, int status);
 void rules_check_name (const char *name);
 void rules_check_reported (const struct process *timer);
+/* "duetctl health" has begun at BEGAN_MS, and has found no problem. */
+void rules_check_silence (const struct host *host, uint64_t began_ms);
+/* Returns what would be lost or stop if HOST went off now, or NULL. */
+const char *rules_find_need (const struct host *host);
 
 /* ----------------------------------------------------------------- health.c */
 

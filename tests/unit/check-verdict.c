@@ -13,14 +13,17 @@
 enum { ALPHA, BETA, GAMMA, PROBLEMS_MAX = 6 };
 
 /* vm1 is on alpha and beta, and vm2 is on alpha and gamma.  In HOSTS and
- * COPIES, each letter is a fact: y, n or ?.
+ * COPIES, each letter is a fact: y, n or ?.  A copy with u has blocks that
+ * cannot be read.
  */
 static struct health_view
 make_view (const char *hosts, const char *copies,
            struct health_volume volumes[2])
 {
   static const char *const names[] = { "alpha", "beta", "gamma" };
-  static const enum fact facts[128] = { ['y'] = FACT_YES, ['n'] = FACT_NO };
+  static const enum fact facts[128] = {
+    ['y'] = FACT_YES, ['n'] = FACT_NO, ['u'] = FACT_NO
+  };
   struct health_view view = {
     .is_cluster = true, .host_count = 3, .volumes = volumes, .volume_count = 2
   };
@@ -30,15 +33,17 @@ make_view (const char *hosts, const char *copies,
       .name = names[i],
       .is_up = facts[(size_t) hosts[i]],
       .has_clock = true,
-      .pools = { { "default", 500, 1000 } },
+      .pools = { { "default", "/var/lib/duet", 500, 1000 } },
       .pool_count = 1,
     };
   for (size_t i = 0; i < view.volume_count; i++)
     volumes[i] = (struct health_volume){
       .name = i == 0 ? "vm1" : "vm2",
       .pool = "default",
-      .copies = { { ALPHA, facts[(size_t) copies[2 * i]] },
-                  { BETA + i, facts[(size_t) copies[2 * i + 1]] } },
+      .copies = { { ALPHA, facts[(size_t) copies[2 * i]],
+                    copies[2 * i] == 'u' },
+                  { BETA + i, facts[(size_t) copies[2 * i + 1]],
+                    copies[2 * i + 1] == 'u' } },
       .copy_count = 2,
     };
   return view;
@@ -110,7 +115,7 @@ static const struct {
     { { PROBLEM_DEGRADED, "vm1" }, { PROBLEM_DOWN, "vm1" } },
     "node down vm1;",
     SEVERITY_WARNING },
-  /* A pool explains only its own volumes, and never damaged data. */
+  /* A pool explains only its own volumes, and no damage of the other copy. */
   { "yyy",
     "ynyy",
     { { PROBLEM_POOL, "pool default on beta" },
@@ -119,6 +124,21 @@ static const struct {
       { PROBLEM_DEGRADED, "vm2" } },
     "unreadable vm1;pool failed pool default on beta+vm1;degraded vm2;",
     SEVERITY_CRITICAL },
+  /* A dead disk is one warning, on its own host and on the others. */
+  { "yyy",
+    "yuyy",
+    { { PROBLEM_POOL, "pool default on beta" },
+      { PROBLEM_UNREADABLE, "beta:/var/lib/duet" },
+      { PROBLEM_UNREADABLE, "vm1" } },
+    "pool failed pool default on beta+beta:/var/lib/duet+vm1;",
+    SEVERITY_WARNING },
+  { "yyy",
+    "nyny",
+    { { PROBLEM_POOL, "pool default on alpha" },
+      { PROBLEM_UNREADABLE, "/var/lib/duet" },
+      { PROBLEM_UNREADABLE, "beta:/var/lib/duet" } },
+    "pool failed pool default on alpha+/var/lib/duet;unreadable beta:/var/lib/duet;",
+    SEVERITY_WARNING },
   { "yyy",
     "yyyy",
     { { PROBLEM_PATH, "vm1" }, { PROBLEM_PATH, "vm2" } },
@@ -209,12 +229,13 @@ START_TEST (another_release_is_a_note)
 {
   struct health_volume volumes[2];
   struct health_view view = make_view ("yyy", "yyyy", volumes);
+  const enum fact fits[] = { FACT_YES, FACT_YES, FACT_UNKNOWN };
 
   view.hosts[ALPHA].version = view.hosts[BETA].version = "1";
-  json_auto_t *none = verdict_list_notes (&view);
+  json_auto_t *none = verdict_list_notes (&view, fits);
 
   view.hosts[GAMMA].version = "2";
-  json_auto_t *one = verdict_list_notes (&view);
+  json_auto_t *one = verdict_list_notes (&view, fits);
 
   ck_assert_uint_eq (json_array_size (none), 0);
   ck_assert_uint_eq (json_array_size (one), 1);

@@ -5,6 +5,7 @@
 #ifndef DUET_DUETCTL_HOST_H
 #define DUET_DUETCTL_HOST_H
 
+#include "base/host-names.h"
 #include "conf/nodes.h"
 #include "duetctl/output/output.h"
 #include "duetctl/run/remote.h"
@@ -82,8 +83,6 @@ unsigned guests_user_of (const json_t *guests, const char *volume);
 bool names_check_new (const char *name);
 /* Returns the number of the Proxmox VE guest that owns the disk NAME, or 0. */
 unsigned names_guest (const char *name);
-/* Do A and B name the same host?  Their domains are ignored. */
-bool names_is_host (const char *a, const char *b);
 /* Is HOST the HOLDER that a node reports?  Nodes shorten long names. */
 bool names_is_holder (const char *host, const char *holder);
 

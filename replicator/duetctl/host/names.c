@@ -33,14 +33,6 @@ names_check_new (const char *name)
 }
 
 bool
-names_is_host (const char *a, const char *b)
-{
-  size_t length = strcspn (a, ".");
-
-  return length == strcspn (b, ".") && strncasecmp (a, b, length) == 0;
-}
-
-bool
 names_is_holder (const char *host, const char *holder)
 {
   char stored[EXPORTNAME_HOST_MAX];

@@ -82,6 +82,7 @@ on_found (json_t *alerts, json_t *problem, int64_t now_ms)
   }
   set (alert, "seen_ms", now_ms);
   json_object_set_new (alert, "found", json_true ());
+  json_object_del (alert, "affects");
   json_object_update (alert, problem);
 }
 

@@ -61,8 +61,8 @@ send_mail (const struct settings *settings, const char *subject,
                  "MIME-Version: 1.0\n"
                  "Content-Type: text/plain; charset=UTF-8\n"
                  "Content-Transfer-Encoding: 8bit\n\n%s"
-                 "\"duetctl list\" shows all volumes, and "
-                 "\"duetctl status VOLUME\" shows one.\n"
+                 "\"duetctl health\" shows the present problems, and "
+                 "\"duetctl list\" all volumes.\n"
                  "To configure these mails, see \"monitor\" in duetctl(1).\n",
                  settings->mail_to, host, subject, body);
   sent = run_sendmail (settings, mail);
@@ -90,6 +90,22 @@ summarize (json_t *alerts)
   return subject != NULL ? subject : format_text ("all problems are resolved");
 }
 
+static void
+add_alert (char **body, const char *name, const json_t *alert)
+{
+  enum { NAMES_PER_LINE = 4 };
+
+  format_append (body, "%s  %s\n    %s", *body == NULL ? "Problems:\n\n" : "",
+                 name, format_get_text (alert, "text"));
+  list_foreach (one, json_object_get (alert, "affects"))
+    format_append (body, "%s%s",
+                   one_i == 0                      ? "\n    affects "
+                     : one_i % NAMES_PER_LINE == 0 ? ",\n      "
+                                                   : ", ",
+                   json_string_value (one));
+  format_append (body, "\n\n");
+}
+
 bool
 mail_send_alerts (const struct settings *settings, json_t *alerts)
 {
@@ -98,9 +114,7 @@ mail_send_alerts (const struct settings *settings, json_t *alerts)
 
   object_foreach (name, alert, alerts) {
     if (alert_is_open (alert))
-      format_append (&body, "%s  %s\n    %s\n\n",
-                     body == NULL ? "Problems:\n\n" : "", name,
-                     format_get_text (alert, "text"));
+      add_alert (&body, name, alert);
     if (alert_is_resolved (alert))
       format_append (&resolved, "  %s\n", name);
   }

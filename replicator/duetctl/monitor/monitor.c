@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * monitor.c: duetctl monitor checks this host once, and sends a mail if one is
- * due.  Its state is a JSON object with the keys "alerts" and "mail_ms", which
- * is the time of the last attempt to send a mail.
+ * due.  Its state is a JSON object with the keys "alerts", "mail_ms" and
+ * "judged_ms".  These are the times of the last attempt to send a mail, and of
+ * the last verdict.
  *
  * Each run saves the state below /run, which works even if the disks are full.
  * After each attempt, the state is also saved on disk, for the next boot.
@@ -44,6 +45,7 @@ load_state (int64_t now_ms)
   if (state == NULL)
     return json_pack ("{s:{}}", "alerts");
   json_object_del (state, "mail_ms");
+  json_object_del (state, "judged_ms");
   alerts_reset_times (json_object_get (state, "alerts"), now_ms);
   return state;
 }
@@ -88,18 +90,32 @@ report (const struct settings *settings, json_t *state, int64_t now_ms,
 }
 
 static json_t *
-find_problems (const struct settings *settings, json_t *alerts, json_t **list)
+find_problems (const struct settings *settings, json_t *alerts,
+               struct volumes *volumes, json_t **list)
 {
   json_auto_t *previous = alerts_problems (alerts);
-  CLEANUP_VOLUMES struct volumes volumes = { 0 };
   char error[CONF_ERROR];
 
   /* Nothing can be checked, so no problem is resolved. */
-  if (!volumes_read (&volumes, error)) {
+  if (!volumes_read (volumes, error)) {
     problems_add (previous, PROBLEM_CONF, conf_folder (), "%s", error);
     return json_incref (previous);
   }
-  return problems_of_host (settings, &volumes, list, previous);
+  return problems_of_host (settings, volumes, list, previous);
+}
+
+/* The verdict connects to the other hosts, which log that.  While all is well,
+ * it could only find clocks that differ.
+ */
+static bool
+is_verdict_due (json_t *state, const json_t *problems, int64_t now_ms)
+{
+  enum { INTERVAL_MS = 3600 * 1000 };
+  json_auto_t *previous = alerts_problems (json_object_get (state, "alerts"));
+
+  return json_array_size (problems) + json_array_size (previous) > 0 ||
+    !has_key (state, "judged_ms") ||
+    now_ms - (int64_t) number_at (state, "judged_ms") >= INTERVAL_MS;
 }
 
 static void
@@ -128,7 +144,8 @@ check_host (const struct settings *settings)
   json_auto_t *state = load_state (now_ms);
   json_t *alerts = json_object_get (state, "alerts");
   json_auto_t *list = NULL;
-  json_auto_t *problems = find_problems (settings, alerts, &list);
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
+  json_auto_t *problems = find_problems (settings, alerts, &volumes, &list);
   json_auto_t *result = json_pack ("{s:O, s:I}", "problems", problems,
                                    "clock_ms", (json_int_t) now_ms);
   json_auto_t *cluster = cluster_view_load ();
@@ -138,8 +155,15 @@ check_host (const struct settings *settings)
   show_problems (problems);
   expected_remove (problems, list, alerts);
   files_publish (PROBLEMS_FILE, result);
-  cluster_view_merge (problems, json_object_get (cluster, "monitor"), NULL);
-  alerts_update (alerts, problems, now_ms, settings->delay_ms);
+  json_auto_t *all = json_deep_copy (problems), *causes = NULL;
+
+  cluster_view_merge (all, json_object_get (cluster, "monitor"), NULL);
+  if (is_verdict_due (state, all, now_ms)) {
+    set_number (state, "judged_ms", (uint64_t) now_ms);
+    cluster_view_complete (list, &volumes);
+    causes = causes_find (problems, list, all, alerts);
+  }
+  alerts_update (alerts, causes, now_ms, settings->delay_ms);
   status = report (settings, state, now_ms, cluster);
   if (!save_state (state, RUNTIME_FOLDER))
     status = EXIT_REFUSED;

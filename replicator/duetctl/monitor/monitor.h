@@ -7,6 +7,7 @@
  *   settings.c  reads /etc/duet/monitor.rc
  *   problems.c  finds the current problems
  *   expected.c  leaves out those that a maintenance explains
+ *   causes.c    adds the verdict (all-hosts.h), and names each cause once
  *   alerts.c    decides when a mail is due
  *   mail.c      writes a mail, and passes it to sendmail
  */
@@ -72,6 +73,12 @@ void alerts_reset_times (json_t *alerts, int64_t now_ms);
  * has listed them already.  LIST is the result of problems_of_host, or NULL.
  */
 void expected_remove (json_t *problems, const json_t *list, json_t *alerts);
+
+/* Returns a new list for the mail: the causes among PROBLEMS, and among those
+ * that the verdict adds.  OWN and LIST are as in all-hosts.h; LIST may be NULL.
+ */
+json_t *causes_find (json_t *own, json_t *list, json_t *problems,
+                     json_t *alerts);
 
 /* Send a mail, and log the result.  Return true if sendmail has accepted it. */
 bool mail_send_alerts (const struct settings *settings, json_t *alerts);

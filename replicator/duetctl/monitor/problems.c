@@ -213,7 +213,7 @@ add_to_host (struct search *search, const char *name, const json_t *problem)
 static bool
 can_check (const json_t *entry, const char *kind)
 {
-  if (strcmp (kind, PROBLEM_CONF) == 0 ||
+  if (strcmp (kind, PROBLEM_CONF) == 0 || strcmp (kind, PROBLEM_STOPPED) == 0 ||
       strcmp (kind, PROBLEM_UNFINISHED) == 0)
     return true;
   if (strcmp (kind, PROBLEM_DIVERGED) == 0 || strcmp (kind, PROBLEM_PATH) == 0)

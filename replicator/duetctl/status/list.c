@@ -10,7 +10,7 @@
 #include "duetctl/host/thin-status.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/mirror/mirror.h"
-#include "duetctl/monitor/monitor.h"
+#include "duetctl/monitor/all-hosts.h"
 #include "duetctl/volume/volumes.h"
 #include "status.h"
 #include "duetctl/cluster/cluster.h"
@@ -220,21 +220,48 @@ show_problems (const json_t *list, const json_t *problems)
               format_get_text (problem, "text"));
 }
 
-/* Adds what only the other hosts, or the whole cluster, show. */
+/* A cluster has the reports, so the list need not wait for its hosts.  The other
+ * host of a pair is asked only if ASKS_PEER is true.
+ */
 static void
-add_cluster_problems (json_t *problems, json_t *list)
+judge (struct findings *findings, bool asks_peer)
 {
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *view = conf_is_cluster (pair) ? cluster_view_load () : NULL;
-  json_auto_t *overview = view != NULL
-    ? overview_build (&(struct overview_sources){
-        .pair = pair, .view = view, .volumes = list })
-    : NULL;
+  const char *via = conf_value (findings->pair, "peer-via");
 
-  list_foreach (one, json_object_get (overview, "problems"))
-    if (!overview_is_current (text_at (one, "kind")))
-      problems_add (problems, text_at (one, "kind"), text_at (one, "subject"),
-                    "%s", text_at (one, "text"));
+  if (conf_is_cluster (findings->pair)) {
+    findings->view = cluster_view_load ();
+    if (findings->view != NULL)
+      findings->overview = overview_build (
+        &(struct overview_sources){ .pair = findings->pair,
+                                    .view = findings->view,
+                                    .volumes = findings->volumes });
+  }
+  else if (asks_peer && via != NULL && strcmp (via, "none") != 0)
+    all_hosts_judge (findings);
+}
+
+/* Returns the problems of this host, and those that only the other hosts or the
+ * verdict show.  The rows have those of the volumes.
+ */
+static json_t *
+list_problems (const struct findings *findings)
+{
+  json_t *problems = json_copy (findings->problems);
+  const char *here = text_at (findings->overview, "host");
+
+  list_foreach (one, json_object_get (findings->overview, "problems")) {
+    const char *kind = text_at (one, "kind"),
+               *subject = text_at (one, "subject");
+    const char *path = strstr (subject, ":/");
+    bool is_own = path != NULL &&
+      names_is_host (here,
+                     files_text ("%.*s", (int) (path - subject), subject));
+
+    if (!is_own && !overview_is_current (kind) &&
+        strcmp (kind, PROBLEM_UNKNOWN) != 0)
+      problems_add (problems, kind, subject, "%s", text_at (one, "text"));
+  }
+  return problems;
 }
 
 /* Prints one warning for all volumes that it applies to. */
@@ -250,10 +277,11 @@ show_exposure_warning (const struct volumes *volumes)
     printf (": %s\n", exposure_warning);
 }
 
-int
-list_volumes (const char *peer_via, bool json)
+static int
+list_with (const char *peer_via, bool json, bool asks_peer)
 {
-  json_auto_t *problems = NULL, *list = NULL;
+  CLEANUP_FINDINGS struct findings findings = { .pair = volume_read_conf (
+                                                  PAIR_NAME) };
   struct settings settings;
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
 
@@ -261,13 +289,19 @@ list_volumes (const char *peer_via, bool json)
     return EXIT_REFUSED;
   settings_read (&settings);
   report_refresh ();
-  problems = problems_of_host (&settings, &volumes, &list, NULL);
+  findings.problems = problems_of_host (&settings, &volumes, &findings.volumes,
+                                        NULL);
+  json_t *list = findings.volumes;
+
   cluster_view_complete (list, &volumes);
   if (json) {
     report_add_spares (list);
     show_json (list, &volumes, peer_via);
     return EXIT_OK;
   }
+  judge (&findings, asks_peer);
+  json_auto_t *problems = list_problems (&findings);
+
   if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
   else
@@ -276,16 +310,21 @@ list_volumes (const char *peer_via, bool json)
   mirror_show_ages ();
   report_show_spares ();
   maintenance_show ();
-  add_cluster_problems (problems, list);
   show_problems (list, problems);
   show_exposure_warning (&volumes);
   return EXIT_OK;
 }
 
 int
+list_volumes (const char *peer_via, bool json)
+{
+  return list_with (peer_via, json, false);
+}
+
+int
 run_list (const struct command_line *line)
 {
-  /* Programs poll the list, so it waits for the other host only on request. */
+  /* Programs poll the JSON, so it waits for the other host only on request. */
   const char *peer_via = is_given (line, OPTION_PEER_VIA) ? line->peer_via
                                                           : NULL;
   bool json = is_given (line, OPTION_JSON);
@@ -297,6 +336,7 @@ run_list (const struct command_line *line)
     return commands_needs_text (line, copies) || copies == NULL ? EXIT_REFUSED
                                                                 : EXIT_OK;
   }
-  return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
-                                       : list_volumes (peer_via, json);
+  return is_given (line, OPTION_HOSTS)
+    ? list_hosts (line->peer_via, json)
+    : list_with (peer_via, json, line->peer_via != NULL);
 }

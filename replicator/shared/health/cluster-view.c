@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/host-names.h"
 #include "base/json-lists.h"
 #include "net/paths.h"
 #include "net/probe.h"
@@ -97,6 +98,13 @@ is_elsewhere (const json_t *entry)
   return has_key (entry, "placement") && text_is (entry, "state", "client");
 }
 
+/* Does ENTRY rely on the report of another host? */
+static bool
+has_report (const json_t *entry)
+{
+  return is_elsewhere (entry) || has_key (entry, "report_age_s");
+}
+
 /* VOLUME is an index of the list. */
 static void
 add_probes (struct batch *batch, const struct volume_conf *conf, size_t volume)
@@ -133,23 +141,48 @@ set_problem (json_t *entry, const char *text)
                 text);
 }
 
-/* COPY may be NULL.  Its time is from the clock of another host. */
+/* The time of COPY is from the clock of another host. */
+static void
+add_age (json_t *entry, const json_t *copy)
+{
+  uint64_t now_s = (uint64_t) time (NULL),
+           then_s = number_at (copy, "reported_s");
+
+  if (then_s != 0)
+    json_object_set_new (entry, "report_age_s",
+                         number_json (now_s > then_s ? now_s - then_s : 0));
+}
+
+/* If this host's node is stopped or has no link, only the report COPY can name
+ * the node that serves.
+ */
+static void
+add_server (json_t *entry, const struct volume_conf *conf, const json_t *copy)
+{
+  const char *server = string_at (copy, "served_by");
+  char here[CONF_HOST];
+
+  if (server == NULL || string_at (entry, "served_by") != NULL ||
+      is_true (entry, "healthy") || conf_this_node (conf, here) == -1 ||
+      names_is_host (server, here))
+    return;
+  json_object_set_new (entry, "served_by", json_string (server));
+  add_age (entry, copy);
+}
+
+/* COPY may be NULL. */
 static void
 add_report (json_t *entry, const json_t *copy)
 {
   json_auto_t *own = json_pack ("{s:s, s:b, s:b, s:O}", "state", "client",
                                 "serving", false, "ready", false, "problems",
                                 json_object_get (entry, "problems"));
-  uint64_t now_s = (uint64_t) time (NULL),
-           then_s = number_at (copy, "reported_s");
 
   copy_keys (entry, copy);
   json_object_update (entry, own);
   cluster_view_merge (json_object_get (own, "problems"),
                       json_object_get (copy, "problems"), NULL);
-  if (then_s != 0)
-    json_object_set_new (entry, "report_age_s",
-                         number_json (now_s > then_s ? now_s - then_s : 0));
+  add_age (entry, copy);
   if (copy == NULL)
     set_problem (entry, "none of its hosts reports: see duetctl host");
 }
@@ -171,7 +204,7 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
     if (text_is (entry, "served_by", conf->nodes[i].name))
       json_object_set_new (entry, "served_by", json_null ());
   }
-  if (count == 0)
+  if (count == 0 || !is_elsewhere (entry))
     return;
   snprintf (text, sizeof text, "no node answers on %s%s%s: see duetctl host",
             silent[0], count > 1 ? " or " : "", count > 1 ? silent[1] : "");
@@ -192,11 +225,11 @@ check_batch (json_t *list, const struct volumes *volumes, size_t first)
   for (; end < volumes->count &&
        batch->count + CONF_NODES * PATHS_MAX <= PROBES_MAX;
        end++)
-    if (is_elsewhere (json_array_get (list, end)))
+    if (has_report (json_array_get (list, end)))
       add_probes (batch, volumes->list[end].conf, end);
   probe_all (batch->probes, batch->count, LIMIT_PROBE_NODE_MS);
   for (size_t i = first; i < end; i++)
-    if (is_elsewhere (json_array_get (list, i)))
+    if (has_report (json_array_get (list, i)))
       check_nodes (json_array_get (list, i), volumes->list[i].conf, batch, i);
   free (batch);
   return end;
@@ -207,11 +240,15 @@ cluster_view_complete (json_t *list, const struct volumes *volumes)
 {
   json_auto_t *view = cluster_view_load ();
 
-  list_foreach (entry, list)
+  list_foreach (entry, list) {
+    const json_t *copy = json_object_get (json_object_get (view, "volumes"),
+                                          text_at (entry, "volume"));
+
     if (is_elsewhere (entry))
-      add_report (entry,
-                  json_object_get (json_object_get (view, "volumes"),
-                                   text_at (entry, "volume")));
+      add_report (entry, copy);
+    else if (has_key (entry, "placement"))
+      add_server (entry, volumes->list[entry_i].conf, copy);
+  }
   for (size_t next = 0; next < json_array_size (list);)
     next = check_batch (list, volumes, next);
 }

@@ -5,9 +5,11 @@
 #include "health-view.h"
 
 #include <stdlib.h>
-#include <strings.h>
 
+#include "base/host-names.h"
 #include "base/json-lists.h"
+#include "node-state.h"
+#include "problems.h"
 
 static void
 parse_host (struct health_host *host, const json_t *json)
@@ -24,9 +26,10 @@ parse_host (struct health_host *host, const json_t *json)
     .clock_offset_s = json_integer_value (offset),
   };
   object_foreach (name, pool, json_object_get (json, "pools"))
-    if (host->pool_count < HEALTH_POOLS && number_at (pool, "total_bytes") > 0)
+    if (host->pool_count < HEALTH_POOLS)
       host->pools[host->pool_count++] = (struct health_pool){
-        name, number_at (pool, "free_bytes"), number_at (pool, "total_bytes")
+        name, text_at (pool, "folder"), number_at (pool, "free_bytes"),
+        number_at (pool, "total_bytes")
       };
 }
 
@@ -37,8 +40,9 @@ parse_node (const json_t *node)
   if (has_key (node, "available"))
     return is_true (node, "available") ? FACT_YES : FACT_NO;
   /* A host with an older release reports only the state. */
-  if (node != NULL &&
-      (string_at (node, "state") == NULL || text_is (node, "state", "failed")))
+  struct node_state state = node_state_of (node);
+
+  if (node != NULL && (!state.answers || state.state == STATE_FAILED))
     return FACT_NO;
   return FACT_UNKNOWN;
 }
@@ -47,18 +51,15 @@ parse_node (const json_t *node)
 static bool
 has_copy (const json_t *entry, const char *host)
 {
-  size_t length = strcspn (host, ".");
-
   list_foreach (one, json_object_get (entry, "placement"))
-    if (strcspn (json_string_value (one), ".") == length &&
-        strncasecmp (json_string_value (one), host, length) == 0)
+    if (names_is_host (json_string_value (one), host))
       return true;
   return !has_key (entry, "placement") && !text_is (entry, "state", "client");
 }
 
 static void
 parse_volume (const struct health_view *view, struct health_volume *volume,
-              const json_t *entry, const json_t *nodes, size_t me)
+              const json_t *entry, const json_t *nodes)
 {
   const json_t *first = json_array_get (json_object_get (entry, "problems"), 0);
 
@@ -76,8 +77,14 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
       continue;
     if (number_at (node, "bytes") > volume->bytes)
       volume->bytes = number_at (node, "bytes");
+    if (i == view->me)
+      node = entry;
     volume->copies[volume->copy_count++] = (struct health_copy){
-      .host = i, .is_available = parse_node (i == me ? entry : node)
+      .host = i,
+      .is_available = parse_node (node),
+      .has_unreadable_blocks = problems_find (
+                                 json_object_get (node, "problems"),
+                                 PROBLEM_UNREADABLE, NULL) != NULL,
     };
   }
 }
@@ -87,10 +94,10 @@ health_view_parse (struct health_view *view, const json_t *overview,
                    const json_t *nodes)
 {
   const json_t *volumes = json_object_get (overview, "volumes");
-  size_t me = CONF_HOSTS;
 
   *view = (struct health_view){
     .is_cluster = is_true (overview, "cluster"),
+    .me = CONF_HOSTS,
     .volumes = calloc (json_array_size (volumes) + 1, sizeof *view->volumes),
   };
   if (view->volumes == NULL)
@@ -98,11 +105,11 @@ health_view_parse (struct health_view *view, const json_t *overview,
   list_foreach (host, json_object_get (overview, "hosts")) {
     if (host_i >= CONF_HOSTS)
       continue;
-    me = is_true (host, "this") ? host_i : me;
+    view->me = is_true (host, "this") ? host_i : view->me;
     parse_host (&view->hosts[view->host_count++], host);
   }
   list_foreach (entry, volumes)
     parse_volume (view, &view->volumes[view->volume_count++], entry,
-                  json_object_get (nodes, text_at (entry, "volume")), me);
+                  json_object_get (nodes, text_at (entry, "volume")));
   return true;
 }

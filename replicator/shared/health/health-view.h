@@ -15,8 +15,8 @@ enum { HEALTH_POOLS = 32 };
 enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
 
 struct health_pool {
-  const char *name;
-  uint64_t free_bytes, total_bytes;
+  const char *name, *folder;
+  uint64_t free_bytes, total_bytes; /* 0 if they are unknown */
 };
 
 struct health_host {
@@ -25,7 +25,6 @@ struct health_host {
   enum fact is_up;
   bool has_clock;
   int64_t clock_offset_s; /* from the clock of this host */
-  /* The pools whose size is known. */
   struct health_pool pools[HEALTH_POOLS];
   size_t pool_count;
 };
@@ -34,6 +33,7 @@ struct health_copy {
   size_t host; /* an index of the hosts */
   /* Would a client be served, as far as the node of this copy knows? */
   enum fact is_available;
+  bool has_unreadable_blocks;
 };
 
 struct health_volume {
@@ -48,7 +48,7 @@ struct health_volume {
 struct health_view {
   bool is_cluster;
   struct health_host hosts[CONF_HOSTS];
-  size_t host_count;
+  size_t host_count, me;
   struct health_volume *volumes;
   size_t volume_count;
 };

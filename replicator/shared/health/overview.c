@@ -4,8 +4,7 @@
  */
 #include "overview.h"
 
-#include <strings.h>
-
+#include "base/host-names.h"
 #include "base/json-lists.h"
 #include "cluster-view.h"
 #include "net/paths.h"
@@ -20,11 +19,8 @@
 static const json_t *
 find_host (const json_t *view, const char *name)
 {
-  size_t length = strcspn (name, ".");
-
   list_foreach (host, json_object_get (view, "hosts"))
-    if (strcspn (text_at (host, "host"), ".") == length &&
-        strncasecmp (text_at (host, "host"), name, length) == 0)
+    if (names_is_host (text_at (host, "host"), name))
       return host;
   return NULL;
 }
@@ -155,16 +151,30 @@ overview_is_current (const char *kind)
 /* The result of a monitor can be a minute old.  The view of a cluster has newer
  * facts about itself, and about the pools.
  */
-static void
-add_monitor_problems (json_t *problems, const json_t *found, bool is_cluster)
+static bool
+has_newer_source (const json_t *problem, bool is_cluster)
 {
-  list_foreach (one, found)
-    if (!overview_is_current (text_at (one, "kind")) &&
-        !is_true (one, "from_view") &&
-        !(is_cluster && text_is (one, "kind", PROBLEM_POOL)))
+  return overview_is_current (text_at (problem, "kind")) ||
+    is_true (problem, "from_view") ||
+    (is_cluster && text_is (problem, "kind", PROBLEM_POOL));
+}
+
+/* A path gets the name of the host HERE, as the other hosts show it. */
+static void
+add_monitor_problems (json_t *problems, const json_t *found, bool is_cluster,
+                      const char *here)
+{
+  list_foreach (one, found) {
+    const char *subject = text_at (one, "subject");
+    json_auto_t *place = here[0] != '\0' && subject[0] == '/'
+      ? json_sprintf ("%s:%s", here, subject)
+      : NULL;
+
+    if (!has_newer_source (one, is_cluster))
       problems_advise (problems, text_at (one, "kind"),
-                       text_at (one, "subject"), problems_get_advice (one),
-                       "%s", text_at (one, "text"));
+                       place != NULL ? json_string_value (place) : subject,
+                       problems_get_advice (one), "%s", text_at (one, "text"));
+  }
 }
 
 /* ---------------------------------------------------------------- the whole */
@@ -174,24 +184,25 @@ static bool
 add_verdict (json_t *overview, const json_t *nodes)
 {
   json_t *problems = json_object_get (overview, "problems");
+  enum fact fits[CONF_HOSTS];
   struct health_view view;
 
   if (overview == NULL || !health_view_parse (&view, overview, nodes))
     return false;
   verdict_judge (&view, problems);
-  list_foreach (host, json_object_get (overview, "hosts")) {
-    enum fact fits = verdict_can_rebuild (&view, host_i);
-
+  for (size_t i = 0; i < view.host_count; i++) {
+    fits[i] = verdict_can_rebuild (&view, i);
     json_object_set_new (
-      host, "rebuild_fits",
-      fits == FACT_UNKNOWN ? json_null () : json_boolean (fits == FACT_YES));
+      json_array_get (json_object_get (overview, "hosts"), i), "rebuild_fits",
+      fits[i] == FACT_UNKNOWN ? json_null ()
+                              : json_boolean (fits[i] == FACT_YES));
   }
   json_object_update_new (
     overview,
     json_pack ("{s:s, s:o, s:o}", "status",
                verdict_severity_name (verdict_status (problems)), "causes",
                verdict_list_causes (problems), "notes",
-               verdict_list_notes (&view)));
+               verdict_list_notes (&view, fits)));
   free (view.volumes);
   return true;
 }
@@ -216,9 +227,10 @@ overview_build (const struct overview_sources *sources)
     add_volume_problems (problems, volume);
     add_other_nodes (problems, volume, sources->view, hosts);
   }
-  add_monitor_problems (problems, sources->monitor, conf_is_cluster (pair));
+  add_monitor_problems (problems, sources->monitor, conf_is_cluster (pair),
+                        text_at (json_array_get (hosts, (size_t) me), "host"));
   add_monitor_problems (problems, json_object_get (sources->view, "monitor"),
-                        conf_is_cluster (pair));
+                        conf_is_cluster (pair), "");
   json_auto_t *overview = json_pack (
     "{s:o, s:b, s:o, s:o, s:O?, s:o, s:O?}", "host", text_json (here),
     "cluster", conf_is_cluster (pair), "problems", problems, "hosts", hosts,
@@ -229,6 +241,17 @@ overview_build (const struct overview_sources *sources)
   return add_verdict (overview, json_object_get (sources->view, "nodes"))
     ? json_incref (overview)
     : NULL;
+}
+
+void
+overview_explain (const json_t *overview, const json_t *view, json_t *problems)
+{
+  struct health_view facts;
+
+  if (!health_view_parse (&facts, overview, json_object_get (view, "nodes")))
+    return;
+  verdict_explain (&facts, problems);
+  free (facts.volumes);
 }
 
 struct volume_conf *

@@ -45,6 +45,9 @@ struct overview_sources {
 bool overview_is_current (const char *kind);
 /* Returns the overview, or NULL if there is no memory.  Asks nobody. */
 json_t *overview_build (const struct overview_sources *sources);
+/* Calls verdict_explain for other PROBLEMS.  OVERVIEW was built from VIEW. */
+void overview_explain (const json_t *overview, const json_t *view,
+                       json_t *problems);
 /* Reads the sources, and calls overview_build.  Takes up to some seconds, or
  * less if STOP becomes readable.  Returns NULL with a message in ERROR.
  */

@@ -90,12 +90,12 @@ compare_versions (const struct health_view *view, json_t *notes)
 }
 
 json_t *
-verdict_list_notes (const struct health_view *view)
+verdict_list_notes (const struct health_view *view, const enum fact *fits)
 {
   json_t *notes = json_array ();
 
   for (size_t i = 0; i < view->host_count; i++)
-    if (verdict_can_rebuild (view, i) == FACT_NO)
+    if (fits[i] == FACT_NO)
       json_array_append_new (
         notes,
         json_sprintf ("if %s is lost, the other hosts have no room for all its "

@@ -32,10 +32,25 @@ verdict_severity_name (enum severity severity)
   return names[severity];
 }
 
-/* A problem is critical if it affects clients now, or if data is damaged. */
-enum severity
-verdict_severity_of (const char *kind)
+/* Returns the path if PROBLEM is a folder that cannot be read, or else NULL. */
+static const char *
+find_unreadable_folder (const json_t *problem)
 {
+  return text_is (problem, "kind", PROBLEM_UNREADABLE)
+    ? strchr (text_at (problem, "subject"), '/')
+    : NULL;
+}
+
+/* A problem is critical if it affects clients now, or if data is damaged.  A
+ * missing folder only takes one copy of its volumes away.
+ */
+static enum severity
+severity_of (const json_t *problem)
+{
+  const char *kind = text_at (problem, "kind");
+
+  if (find_unreadable_folder (problem) != NULL)
+    return SEVERITY_WARNING;
   if (IS_AMONG (kind, PROBLEM_STOPPED, PROBLEM_STALLED, PROBLEM_CLIENTS,
                 PROBLEM_DIVERGED, PROBLEM_DIFFERENT, PROBLEM_UNREADABLE,
                 PROBLEM_FILES))
@@ -115,6 +130,23 @@ find_volume (const struct health_view *view, const char *name)
   return NULL;
 }
 
+/* Returns the failure or the replacement of POOL on HOST, or NULL. */
+static const json_t *
+find_pool_problem (const json_t *problems, const struct health_host *host,
+                   const char *pool)
+{
+  json_auto_t *subject = json_sprintf (PROBLEMS_POOL_SUBJECT, pool, host->name);
+
+  if (subject == NULL)
+    return NULL;
+  const json_t *failure = problems_find (problems, PROBLEM_POOL,
+                                         json_string_value (subject));
+
+  return failure != NULL
+    ? failure
+    : problems_find (problems, PROBLEM_UNFINISHED, json_string_value (subject));
+}
+
 /* Returns the problem of the host or the pool that has COPY, or NULL. */
 static const json_t *
 explain_copy (const struct health_view *view, const json_t *problems,
@@ -122,19 +154,58 @@ explain_copy (const struct health_view *view, const json_t *problems,
               const struct health_copy *copy)
 {
   const struct health_host *host = &view->hosts[copy->host];
-  json_auto_t *pool = json_sprintf (PROBLEMS_POOL_SUBJECT, volume->pool,
-                                    host->name);
 
-  if (host->is_up == FACT_NO)
-    return problems_find (problems, PROBLEM_DOWN, host->name);
-  if (pool == NULL)
-    return NULL;
-  const json_t *failure = problems_find (problems, PROBLEM_POOL,
-                                         json_string_value (pool));
+  return host->is_up == FACT_NO
+    ? problems_find (problems, PROBLEM_DOWN, host->name)
+    : find_pool_problem (problems, host, volume->pool);
+}
 
-  return failure != NULL
-    ? failure
-    : problems_find (problems, PROBLEM_UNFINISHED, json_string_value (pool));
+static bool
+is_below (const char *path, const char *folder)
+{
+  size_t length = strlen (folder);
+
+  return length > 0 && strncmp (path, folder, length) == 0 &&
+    (path[length] == '\0' || path[length] == '/');
+}
+
+/* SUBJECT is "HOST:PATH", or only the PATH of a folder on this host. */
+static const json_t *
+explain_folder (const struct health_view *view, const json_t *problems,
+                const char *subject, const char *path)
+{
+  for (size_t i = 0; i < view->host_count; i++) {
+    const struct health_host *host = &view->hosts[i];
+    size_t length = strlen (host->name);
+
+    if (path == subject ? i != view->me
+                        : strncmp (subject, host->name, length) != 0 ||
+            subject[length] != ':')
+      continue;
+    for (size_t j = 0; j < host->pool_count; j++)
+      if (is_below (path, host->pools[j].folder))
+        return find_pool_problem (problems, host, host->pools[j].name);
+  }
+  return NULL;
+}
+
+/* A failed pool explains the unreadable blocks of its copy, if the other copy
+ * serves and has none.
+ */
+static const json_t *
+explain_blocks (const struct health_view *view, const json_t *problems,
+                const struct health_volume *volume)
+{
+  for (size_t i = 0; i < CONF_NODES && volume->copy_count == CONF_NODES; i++) {
+    const struct health_copy *other = &volume->copies[1 - i];
+
+    if (volume->copies[i].has_unreadable_blocks &&
+        !other->has_unreadable_blocks && other->is_available == FACT_YES &&
+        view->hosts[other->host].is_up == FACT_YES)
+      return find_pool_problem (problems, &view->hosts[volume->copies[i].host],
+                                volume->pool);
+  }
+  return NULL;
 }
 
 /* Why does VOLUME have a problem of KIND, which means that it lacks a copy? */
@@ -158,10 +229,15 @@ find_cause (const struct health_view *view, const json_t *problems,
   const char *kind = text_at (problem, "kind");
   const char *subject = text_at (problem, "subject");
   const struct health_volume *volume = find_volume (view, subject);
+  const char *folder = find_unreadable_folder (problem);
 
   if (volume != NULL &&
       IS_AMONG (kind, PROBLEM_DEGRADED, PROBLEM_DOWN, PROBLEM_ONE_COPY))
     return explain_lack (view, problems, volume, kind);
+  if (volume != NULL && IS_AMONG (kind, PROBLEM_UNREADABLE))
+    return explain_blocks (view, problems, volume);
+  if (folder != NULL)
+    return explain_folder (view, problems, subject, folder);
   if (!IS_AMONG (kind, PROBLEM_ETCD))
     return NULL;
   return volume != NULL ? problems_find (problems, PROBLEM_ETCD, "cluster")
@@ -178,12 +254,18 @@ verdict_judge (const struct health_view *view, json_t *problems)
                     "docs/recovery.md",
                     view->volumes[i].problem);
   check_clocks (view, problems);
+  verdict_explain (view, problems);
+}
+
+void
+verdict_explain (const struct health_view *view, json_t *problems)
+{
   list_foreach (problem, problems) {
     const json_t *cause = find_cause (view, problems, problem);
 
-    json_object_set_new (problem, "severity",
-                         json_string (verdict_severity_name (
-                           verdict_severity_of (text_at (problem, "kind")))));
+    json_object_set_new (
+      problem, "severity",
+      json_string (verdict_severity_name (severity_of (problem))));
     /* A volume may have the name of a host. */
     if (cause != NULL && cause != problem)
       json_object_set_new (problem, "cause",
@@ -243,7 +325,7 @@ verdict_list_causes (const json_t *problems)
   for (size_t i = 0; i < COUNT (worst_first); i++)
     list_foreach (problem, problems)
       if (!has_key (problem, "cause") &&
-          verdict_severity_of (text_at (problem, "kind")) == worst_first[i])
+          severity_of (problem) == worst_first[i])
         add_cause (causes, problem);
   list_foreach (problem, problems) {
     const json_t *wanted = json_object_get (problem, "cause");
@@ -261,7 +343,8 @@ verdict_status (const json_t *problems)
 {
   for (size_t i = 0; i < COUNT (worst_first); i++)
     list_foreach (problem, problems)
-      if (verdict_severity_of (text_at (problem, "kind")) == worst_first[i])
+      if (!has_key (problem, "cause") &&
+          severity_of (problem) == worst_first[i])
         return worst_first[i];
   return SEVERITY_OK;
 }

@@ -20,23 +20,26 @@ enum severity {
 enum { VERDICT_SKEW_S = 120 };
 
 const char *verdict_severity_name (enum severity severity);
-enum severity verdict_severity_of (const char *kind);
 
-/* Adds the problems that only the whole view shows.  Gives each problem its
- * "severity".  If another problem explains it, it also gets a "cause", with the
- * kind and the subject of that one.
- */
+/* Adds the problems that only the whole view shows, and calls verdict_explain. */
 void verdict_judge (const struct health_view *view, json_t *problems);
+/* Gives each problem its "severity".  If another problem explains it, it also
+ * gets a "cause", with the kind and the subject of that one.
+ */
+void verdict_explain (const struct health_view *view, json_t *problems);
 /* Returns a new list of the judged PROBLEMS without a cause, the worst first.
  * Each one has the array "affects", with the other subjects that it explains.
  */
 json_t *verdict_list_causes (const json_t *problems);
-/* Returns the worst severity.  A known problem is worse than an unknown. */
+/* Returns the worst severity of the causes.  A known one is worse than unknown. */
 enum severity verdict_status (const json_t *problems);
 
 /* Would the other hosts have room for the copies of HOST? */
 enum fact verdict_can_rebuild (const struct health_view *view, size_t host);
-/* Returns a new list of sentences about things that are no problems. */
-json_t *verdict_list_notes (const struct health_view *view);
+/* Returns a new list of sentences about things that are no problems.  FITS
+ * has the result of verdict_can_rebuild for each host.
+ */
+json_t *verdict_list_notes (const struct health_view *view,
+                            const enum fact *fits);
 
 #endif /* DUET_VERDICT_H */

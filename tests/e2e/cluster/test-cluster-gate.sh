@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # A host cannot go while it has a guest, receives a copy, has the only copy of a
-# snapshot, or connects the other members of etcd.
+# snapshot, or connects the other members of etcd.  No step leaves the only
+# current copy on a host in maintenance, or passes over the data of a volume.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -27,6 +28,28 @@ on_machine beta ip route add blackhole 192.0.2.3
 refused_at 1 'no quorum without' alpha host maintenance
 on_machine beta ip route del blackhole 192.0.2.3
 
+echo 'An empty copy does not take the place of a kept one'
+succeeds alpha create old 8M --to=alpha,beta
+succeeds alpha delete old --yes
+refused_at 1 'beta may have the newest data' alpha create old 8M --keep \
+  --to=alpha,gamma
+succeeds alpha create old 8M --keep --to=beta,alpha
+succeeds alpha delete old --data --yes
+
+echo 'The other copy is on a host in maintenance'
+all_is_well alpha beta gamma
+succeeds beta host maintenance
+for name in alpha gamma; do
+  refused_at 1 'beta would have its only current copy' $name move vm1 \
+    --from=alpha --to=gamma
+done
+refused_at 1 'beta would have its only' gamma host remove alpha --yes
+lists alpha '^beta is in maintenance'
+refused_at 1 'other copy is in maintenance' alpha restart
+refused_at 1 'other copy is in maintenance' alpha pool replace default
+succeeds beta restart
+succeeds beta host maintenance --stop
+
 echo 'A maintenance lasts until the snapshot has two copies again'
 all_is_well alpha beta gamma
 set_in_pair alpha resync-rate=100K
@@ -46,3 +69,5 @@ all_is_well alpha beta gamma
 on_machine alpha systemd-run --unit=move duetctl move vm1 --from=beta --to=gamma
 wait_for 30 'files_of gamma | grep -q incoming'
 refused_at 1 'vm1: a copy is on its way' gamma host maintenance
+refused_at 1 'vm1: one of its copies is being moved' alpha host maintenance
+refused_at 1 'one of its copies is being moved' beta restart

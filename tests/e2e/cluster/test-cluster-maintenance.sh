@@ -5,25 +5,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
-# mails_of HOST...: their monitors run without a delay.  Prints the subjects.
-mails_of ()
-{
-  local name
-  for name in "$@" "$@"; do
-    on_machine "$name" sh -ec 'cd /root
-      printf "%s\n" "#!/bin/sh" "cat >> /root/mails" > sendmail
-      chmod +x sendmail
-      printf "%s\n" delay=0 full=100 sendmail=/root/sendmail \
-        > /etc/duet/monitor.rc
-      duetctl monitor
-      rm /etc/duet/monitor.rc
-      duetctl host --scheduled' >&2
-  done
-  for name; do
-    grep -hs ^Subject: "$(root_of "$name")/root/mails" || true
-  done
-}
-
 no_mail_from ()
 {
   [ -z "$(mails_of "$@")" ] || fail "$(cat "$(root_of "$1")/root/mails")"
@@ -113,7 +94,7 @@ no_mail_from alpha gamma
 
 echo 'A second failure is reported'
 on_machine alpha systemctl stop duet@vm-100-disk-0
-mails_of alpha gamma | grep 'node down' || fail 'there is no mail'
+mails_of alpha gamma | grep 'stopped (1)$' || fail 'there is no mail'
 on_machine alpha systemctl start duet@vm-100-disk-0
 comes_back beta
 nobody_is_in_maintenance beta

@@ -1,34 +1,25 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Each host of a pair, and then of a cluster, gives the same verdict.  A dead
-# host is one problem, and a volume that has stopped is one of its own.
+# host is one problem, and a volume that has stopped is one of its own.  The
+# list and the mail agree with it.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
-
-# has_verdict HOST STATUS PROBLEMS
-has_verdict ()
-{
-  local status=0
-  duetctl_at "$1" health --json || status=$?
-  [ $status = "$2" ] && [ "$3" = "$(jq -r '[.problems[] | .kind + " " +
-    ([.subject] + .affects | join("+"))] | sort | join("; ")' "$dir/says")" ]
-}
-
-# verdict_is STATUS PROBLEMS HOST...
-verdict_is ()
-{
-  local name
-  for name in "${@:3}"; do
-    wait_for 20 "has_verdict $name $1 '$2' || ! sleep 1" ||
-      fail "$name: $(cat "$dir/says")"
-  done
-  on_machine "$3" duetctl health || true
-}
 
 # monitor_with HOST SETTING
 monitor_with ()
 {
   on_machine "$1" sh -ec "echo $2 > /etc/duet/monitor.rc; duetctl monitor"
+}
+
+# next_mail_is HOST SUBJECT: HOST begins without a memory of earlier mails.
+next_mail_is ()
+{
+  on_machine "$1" sh -c 'rm -rf /root/mails /run/duet-monitor/* \
+    /var/lib/duet-monitor/*'
+  [ "$(mails_of "$1" | sed 's/.*: //')" = "$2" ] ||
+    fail "$(cat "$(root_of "$1")/root/mails")"
+  on_machine "$1" cat /root/mails > "$dir/says"
 }
 
 start_blank_hosts alpha beta gamma
@@ -45,9 +36,13 @@ succeeds beta health
 said '^OK: 2 volumes on 2 hosts'
 on_machine beta sh -c 'echo wrong > /etc/duet/monitor.rc'
 verdict_is 1 'configuration error monitor.rc' alpha beta
+succeeds alpha list
+said '^warning: monitor.rc: beta reports'
 on_machine beta rm /etc/duet/monitor.rc
 on_machine beta systemctl stop duet@vm1
 verdict_is 1 'node down vm1' alpha beta
+does beta vm1 'read -P 1 0 1M'
+lists beta '^vm1  *- .* alpha  '
 on_machine alpha systemctl stop duet@vm1
 verdict_is 2 'stopped vm1' alpha beta
 for name in alpha beta; do
@@ -63,6 +58,8 @@ on_machine beta systemctl start ssh
 echo 'The idle volume of a dead host has not stopped'
 cut_power beta
 verdict_is 1 'node down beta+vm1+vm2' alpha
+next_mail_is alpha 'node down (1)'
+said 'affects vm1, vm2$'
 give_power beta
 verdict_is 0 '' alpha
 
@@ -75,8 +72,23 @@ verdict_is 1 'configuration error monitor.rc' alpha beta gamma
 lists alpha '^warning: monitor.rc: gamma reports'
 monitor_with gamma ''
 
+echo 'A host whose node is stopped names the one that serves'
+on_machine gamma systemctl stop duet@vm3
+does gamma vm3 'read -P 0 0 1M'
+lists gamma '^vm3  *- .* alpha ([0-9]* s ago)'
+on_machine alpha systemctl stop duet@vm3
+succeeds gamma list --json
+jq -e '.[] | select(.volume == "vm3").served_by == null' "$dir/says"
+verdict_is 2 'stopped vm3' alpha beta gamma
+next_mail_is alpha 'stopped (1)'
+for name in alpha gamma; do
+  on_machine $name systemctl start duet@vm3
+done
+verdict_is 0 '' alpha beta gamma
+
 cut_power beta
 verdict_is 1 'node down beta+vm1+vm2' alpha gamma
+next_mail_is alpha 'node down (1)'
 does gamma vm1 'read -P 1 0 1M'
 does gamma vm2 'read -P 0 0 1M'
 cut_power gamma

@@ -75,3 +75,42 @@ all_is_well ()
       fail "$name: $(cat "$dir/says"; files_of "$name")"
   done
 }
+
+# mails_of HOST...: their monitors run without a delay.  Prints the subjects.
+mails_of ()
+{
+  local name
+  for name in "$@" "$@"; do
+    on_machine "$name" sh -ec 'cd /root
+      printf "%s\n" "#!/bin/sh" "cat >> /root/mails" > sendmail
+      chmod +x sendmail
+      printf "%s\n" delay=0 full=100 sendmail=/root/sendmail \
+        > /etc/duet/monitor.rc
+      duetctl monitor
+      rm /etc/duet/monitor.rc
+      duetctl host --scheduled' >&2
+  done
+  for name; do
+    grep -hs ^Subject: "$(root_of "$name")/root/mails" || true
+  done
+}
+
+# has_verdict HOST STATUS PROBLEMS
+has_verdict ()
+{
+  local status=0
+  duetctl_at "$1" health --json || status=$?
+  [ $status = "$2" ] && [ "$3" = "$(jq -r '[.problems[] | .kind + " " +
+    ([.subject] + .affects | join("+"))] | sort | join("; ")' "$dir/says")" ]
+}
+
+# verdict_is STATUS PROBLEMS HOST...
+verdict_is ()
+{
+  local name
+  for name in "${@:3}"; do
+    wait_for 20 "has_verdict $name $1 '$2' || ! sleep 1" ||
+      fail "$name: $(cat "$dir/says")"
+  done
+  on_machine "$3" duetctl health || true
+}

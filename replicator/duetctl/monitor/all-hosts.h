@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * all-hosts.h: the verdict on the whole pair or cluster, for "duetctl health",
+ * the list and the mail.  In a cluster, the facts about other hosts are their
+ * reports.  The other host of a pair is asked through ssh, and answers "health
+ * --second".
+ */
+#ifndef DUET_DUETCTL_ALL_HOSTS_H
+#define DUET_DUETCTL_ALL_HOSTS_H
+
+#include "monitor.h"
+
+struct findings {
+  struct volume_conf *pair; /* NULL: there is no pair.conf */
+  /* From problems_of_host, and after cluster_view_complete. */
+  json_t *problems, *volumes;
+  /* From all_hosts_judge, as in cluster-view.h and overview.h. */
+  json_t *view, *overview;
+};
+
+#define CLEANUP_FINDINGS __attribute__ ((cleanup (all_hosts_free)))
+
+void all_hosts_free (struct findings *findings);
+/* Returns the answer to the other host of a pair. */
+json_t *all_hosts_describe_this (const struct findings *findings);
+/* Tests which hosts answer, and sets the view and the overview. */
+void all_hosts_judge (struct findings *findings);
+
+#endif /* DUET_DUETCTL_ALL_HOSTS_H */

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * causes.c: applies the verdict to the problems of a mail.  So a mail has the
+ * problems that only all hosts together show, and names a dead host once.
+ */
+#include "all-hosts.h"
+#include "health/cluster-view.h"
+#include "health/overview.h"
+#include "health/verdict.h"
+
+/* Is PROBLEM of OVERVIEW one that the monitor of a host cannot find? */
+static bool
+needs_all_hosts (const json_t *overview, const json_t *problem)
+{
+  if (text_is (problem, "kind", PROBLEM_DOWN))
+    return text_is (list_find (json_object_get (overview, "hosts"), "host",
+                               text_at (problem, "subject")),
+                    "state", "away");
+  return text_is (problem, "kind", PROBLEM_STOPPED) ||
+    text_is (problem, "kind", PROBLEM_CLOCK);
+}
+
+/* The next mail would call a listed problem resolved.  And beside the report of
+ * a failed node, the other problems of its volume say why.
+ */
+static bool
+stays_in_mail (const json_t *problem, const json_t *alerts)
+{
+  const json_t *cause = json_object_get (problem, "cause");
+
+  return alerts_have_listed (alerts, problem) ||
+    (text_is (cause, "kind", PROBLEM_DOWN) &&
+     text_is (cause, "subject", text_at (problem, "subject")));
+}
+
+json_t *
+causes_find (json_t *own, json_t *list, json_t *problems, json_t *alerts)
+{
+  CLEANUP_FINDINGS struct findings findings = {
+    .pair = volume_read_conf (PAIR_NAME),
+    .problems = json_incref (own),
+    .volumes = json_incref (list),
+  };
+  json_auto_t *more = json_array ();
+
+  if (findings.pair == NULL || list == NULL)
+    return json_incref (problems);
+  all_hosts_judge (&findings);
+  list_foreach (problem, json_object_get (findings.overview, "problems"))
+    if (needs_all_hosts (findings.overview, problem))
+      json_array_append (more, problem);
+  expected_remove (more, list, alerts);
+  cluster_view_merge (problems, more, NULL);
+  overview_explain (findings.overview, findings.view, problems);
+  json_t *causes = verdict_list_causes (problems);
+
+  list_foreach (problem, problems)
+    if (stays_in_mail (problem, alerts))
+      problems_add (causes, text_at (problem, "kind"),
+                    text_at (problem, "subject"), "%s",
+                    text_at (problem, "text"));
+  return causes;
+}
