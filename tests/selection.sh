@@ -22,7 +22,7 @@ affected='
   replicator/node/*              local/* */test-hosts.*
   replicator/proxy/*             local/* proxy/* */test-hosts.*
   replicator/shared/format/*     local/* */test-hosts.*
-  replicator/shared/health/*     monitoring/* */test-cluster-volumes*
+  replicator/shared/health/*     monitoring/* */test-health* */*-cluster-vol*
   replicator/proxmox/*           proxmox/* */test-cluster-proxmox*
   nbdkit-plugin/*                local/* packages/*
   include/*                      local/* */test-hosts.*

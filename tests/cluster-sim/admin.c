@@ -134,10 +134,9 @@ remove_host (void)
   command (any_running_host (), "host remove %s %s", host->name, yes);
 }
 
-static void
-begin_maintenance (void)
+void
+admin_begin_maintenance (struct host *host)
 {
-  struct host *host = any_busy_host ();
   const char *need = rules_find_need (host);
   struct process *process = command (
     any_running_host (), "host maintenance %s --timeout=120", host->name);
@@ -156,6 +155,12 @@ begin_maintenance (void)
 
   world_cut_power (host, pick (60 * SECOND));
   command (any_running_host (), "host maintenance %s", option);
+}
+
+static void
+begin_maintenance (void)
+{
+  admin_begin_maintenance (any_busy_host ());
 }
 
 /* Like the start of a proxy, with or without a hook of Proxmox VE before it. */

@@ -20,6 +20,8 @@ int admin_run (struct process *process);
 struct host *admin_spare_host (void);
 /* Starts "duetctl health" on any host, and checks the rule for its silence. */
 void admin_ask_health (void);
+/* Announces a maintenance, checks the rule of the gate, and restarts HOST. */
+void admin_begin_maintenance (struct host *host);
 /* Adds BAD_SETTING to the VOLUME.conf of any running node. */
 void admin_edit_without_apply (void);
 
@@ -64,6 +66,7 @@ void break_idle_disk (struct node *node);
 void change_volumes_without_pool (struct node *node);
 void lose_both_disks (struct node *node);
 void replace_working_disk (struct node *node);
+void break_released_disk (struct node *node);
 
 /* --------------------------------------------------------------- recovery.c */
 

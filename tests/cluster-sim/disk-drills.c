@@ -166,3 +166,23 @@ replace_working_disk (struct node *node)
 
   require (problem == NULL, "status: after the replacement, %s", problem);
 }
+
+/* A boot starts the nodes of a disk that waits for its replacement. */
+void
+break_released_disk (struct node *node)
+{
+  struct host *host = node->host;
+  const char *name = files_text ("%s", node->name);
+  int pool = pools_index (node->file);
+
+  stop_guests ();
+  command_expect_success (command (host, "pool replace %s", pools_name (pool)));
+  world_cut_power (host, SECOND);
+  process_sleep (40 * SECOND);
+  pools_break (host, pool, DISK_DEAD, FOREVER_MS);
+  process_sleep (MINUTE);
+  node = node_find (host, name);
+  require (node == NULL || node->state != NODE_IN_SYNC,
+           "report: the copy of %s on a broken disk still counts", name);
+  recovery_end_faults ();
+}

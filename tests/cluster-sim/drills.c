@@ -296,6 +296,28 @@ service_host (struct node *node)
              "maintenance: %s has lost its member of etcd", host->name);
 }
 
+/* First the peer lacks a snapshot, and then a maintenance meets a move. */
+static void
+service_needed_host (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+  const char *name = files_text ("%s", node->name);
+
+  node->volume->snapshots[0] = splitmix_next (&world.random) | 1;
+  node_snapshot_create (node, "daily", node->volume->snapshots[0]);
+  node_snapshots (node->peer)->count = 0;
+  node->peer->fetches_ms = world.now_ms + 2 * REBUILD_MS;
+  rules_note_damage ();
+  admin_begin_maintenance (host);
+  process_sleep (2 * REBUILD_MS - 10 * SECOND);
+  admin_ask_health ();
+  process_sleep (30 * SECOND);
+  command (other, "move %s --from=%s", name, other->name);
+  process_sleep (pick (200));
+  admin_begin_maintenance (host);
+  recovery_end_faults ();
+}
+
 static void
 remove_dead_host_without_room (struct node *node)
 {
@@ -665,6 +687,8 @@ static const struct {
   DRILL (change_volumes_without_pool),
   DRILL (lose_both_disks),
   DRILL (replace_working_disk),
+  DRILL (break_released_disk),
+  DRILL (service_needed_host),
 };
 
 const char *

@@ -97,6 +97,13 @@ static const struct {
       { PROBLEM_DEGRADED, "vm2" } },
     "stopped vm2;node down beta+vm1;node down gamma;etcd down cluster+vm1;",
     SEVERITY_CRITICAL },
+  { "???",
+    "??y?",
+    { { PROBLEM_ETCD, "cluster" },
+      { PROBLEM_DOWN, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "etcd down cluster+vm1;degraded vm2;",
+    SEVERITY_WARNING },
   /* The other node may serve. */
   { "y?y",
     "n?yy",

@@ -134,6 +134,10 @@ void report_failure (json_t *problems);
 void report_publish (const struct cluster *cluster);
 /* The same with new reports, if this is a cluster.  Prints no error. */
 void report_refresh (void);
+/* Returns the record from etcd, or else this host's copy, or NULL in a pair.
+ * Prints no error.
+ */
+json_t *report_newest_record (void);
 /* Returns the name, id, state and number of copies of each host. */
 json_t *report_hosts (const struct cluster *cluster);
 /* Returns the running moves, rebuilds and resyncs, as in health/overview.h. */

@@ -472,16 +472,37 @@ report_failure (json_t *problems)
 /* Programs poll the list, so it does not wait for an etcd that the last
  * scheduled run could not reach.
  */
+static bool
+open_quietly (struct cluster *cluster)
+{
+  json_auto_t *view = cluster_view_load ();
+
+  complain_silence (true);
+  bool is_open = has_key (view, "volumes") && cluster_open (cluster);
+
+  complain_silence (false);
+  return is_open;
+}
+
 void
 report_refresh (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *view = cluster_view_load ();
 
+  if (!open_quietly (&cluster))
+    return;
   complain_silence (true);
-  if (has_key (view, "volumes") && cluster_open (&cluster))
-    report_publish (&cluster);
+  report_publish (&cluster);
   complain_silence (false);
+}
+
+json_t *
+report_newest_record (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  return open_quietly (&cluster) ? json_incref (cluster.record)
+                                 : files_load (CLUSTER_COPY);
 }
 
 json_t *

@@ -31,11 +31,12 @@ gate_facts_of_node (enum gate_step step, const struct node_state *node)
 
 void
 gate_facts_add_jobs (struct gate_question *question,
-                     const struct volume_conf *conf)
+                     const struct volume_conf *conf, const json_t *record)
 {
   const struct conf_node *peer = volume_other_node (conf);
-  json_auto_t *maintenance = maintenance_load ();
-  json_auto_t *record = conf->key != 0 ? files_load (CLUSTER_COPY) : NULL;
+  json_auto_t *maintenance = record != NULL
+    ? json_incref (maintenance_of (record))
+    : maintenance_load ();
   const json_t *entry = json_object_get (
     json_object_get (record, "volumes"),
     id_text (conf->key, (char[ID_TEXT]){ "" }));

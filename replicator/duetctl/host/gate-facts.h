@@ -11,10 +11,10 @@
 /* Returns what NODE knows about the two copies, and about etcd. */
 struct gate_question gate_facts_of_node (enum gate_step step,
                                          const struct node_state *node);
-/* Adds the moves and the maintenance that this host has stored for the volume
- * with CONF.
+/* Adds the moves and the maintenance that concern the volume with CONF.  RECORD
+ * is the cluster's, or NULL in a pair.
  */
 void gate_facts_add_jobs (struct gate_question *question,
-                          const struct volume_conf *conf);
+                          const struct volume_conf *conf, const json_t *record);
 
 #endif /* DUET_DUETCTL_GATE_FACTS_H */

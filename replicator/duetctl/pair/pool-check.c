@@ -72,9 +72,14 @@ run_pool_check (const struct command_line *line)
   (void) line;
   if (!has_pools (pair))
     return EXIT_OK;
-  /* A probe would keep the old disk from being unmounted. */
+  /* A probe would keep the old disk from being unmounted.  But a boot starts its
+   * nodes again, so these test it as if a probe had not ended.
+   */
   list_foreach (pool, all)
-    if (!pool_health_awaits_disk (json_string_value (pool)))
+    if (pool_health_awaits_disk (json_string_value (pool)))
+      act_on_pool (pair, json_string_value (pool),
+                   &(struct pool_probe){ .has_ended = false });
+    else
       json_array_append (pools, pool);
   CLEANUP_FREE struct pool_probe *probes = calloc (json_array_size (all),
                                                    sizeof *probes);

@@ -225,7 +225,8 @@ describe_loss (enum gate_answer loss, const char *peer)
 /* Returns NULL if VOLUME loses nothing.  GENERATION may be "". */
 static json_t *
 find_loss (const struct volume *volume, const char *pool,
-           const char *generation, json_t *answers)
+           const char *generation, json_t *answers,
+           const json_t *cluster_record)
 {
   const struct conf_node *peer = volume_other_node (volume->conf);
   const json_t *other = peer != NULL ? ask_peer (volume, peer, pool, answers)
@@ -244,7 +245,7 @@ find_loss (const struct volume *volume, const char *pool,
     .has_own_blocks = is_true (other, "unreadable"),
   };
 
-  gate_facts_add_jobs (&question, volume->conf);
+  gate_facts_add_jobs (&question, volume->conf, cluster_record);
   return describe_loss (gate_ask (&question), peer != NULL ? peer->name : "");
 }
 
@@ -279,7 +280,7 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
                          const json_t *generations)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *answers = json_object ();
+  json_auto_t *answers = json_object (), *record = report_newest_record ();
   char mount[POOL_PATH];
 
   if (!pool_copies_list (pair, pool, mount, &volumes))
@@ -292,6 +293,7 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
       json_object_set_new (
         losses, volumes.list[i].name,
         find_loss (&volumes.list[i], pool,
-                   text_at (generations, volumes.list[i].name), answers));
+                   text_at (generations, volumes.list[i].name), answers,
+                   record));
   return losses;
 }

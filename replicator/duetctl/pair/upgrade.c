@@ -64,8 +64,9 @@ may_restart (const char *volume, const struct volume_conf *conf,
 {
   struct node_state node = node_state_of (status);
   struct gate_question question = gate_facts_of_node (GATE_RESTART, &node);
+  json_auto_t *record = report_newest_record ();
 
-  gate_facts_add_jobs (&question, conf);
+  gate_facts_add_jobs (&question, conf, record);
   question.is_broken = always && is_out_of_service (&node);
   /* A resync needs a new generation, and no node serves until etcd has it. */
   question.lacks_etcd &= node.resyncs_after_restart;

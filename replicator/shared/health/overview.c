@@ -93,6 +93,16 @@ overview_find_silent (const struct volume_conf *pair)
 
 /* ----------------------------------------------------------------- problems */
 
+/* NODE is an entry of the list, or its report.  If the administrator has stopped
+ * the node, its "problems" are empty.
+ */
+static bool
+is_down (const json_t *node)
+{
+  return json_is_null (json_object_get (node, "state")) &&
+    string_at (node, "problem") != NULL;
+}
+
 static void
 add_volume_problems (json_t *problems, const json_t *volume)
 {
@@ -107,8 +117,8 @@ add_volume_problems (json_t *problems, const json_t *volume)
                   text_at (one, "text"));
   }
   if (json_array_size (own) == 0 && string_at (volume, "problem") != NULL)
-    problems_add (problems, PROBLEM_DEGRADED, name, "%s",
-                  text_at (volume, "problem"));
+    problems_add (problems, is_down (volume) ? PROBLEM_DOWN : PROBLEM_DEGRADED,
+                  name, "%s", text_at (volume, "problem"));
 }
 
 /* A node that does not run on another host is the cause of what VOLUME shows
@@ -125,13 +135,11 @@ add_other_nodes (json_t *problems, const json_t *volume, const json_t *view,
     return;
   list_foreach (host, hosts) {
     const json_t *node = json_object_get (nodes, text_at (host, "host"));
-    const json_t *down = problems_find (json_object_get (node, "problems"),
-                                        PROBLEM_DOWN, NULL);
 
-    if (down != NULL && !is_true (host, "this") &&
+    if (is_down (node) && !is_true (host, "this") &&
         !text_is (host, "state", "away"))
       problems_add (problems, PROBLEM_DOWN, name, "%s reports: %s",
-                    text_at (host, "host"), text_at (down, "text"));
+                    text_at (host, "host"), text_at (node, "problem"));
   }
 }
 

@@ -208,6 +208,15 @@ explain_blocks (const struct health_view *view, const json_t *problems,
   return NULL;
 }
 
+static bool
+is_unknown (const struct health_volume *volume)
+{
+  for (size_t i = 0; i < volume->copy_count; i++)
+    if (volume->copies[i].is_available != FACT_UNKNOWN)
+      return false;
+  return true;
+}
+
 /* Why does VOLUME have a problem of KIND, which means that it lacks a copy? */
 static const json_t *
 explain_lack (const struct health_view *view, const json_t *problems,
@@ -219,6 +228,9 @@ explain_lack (const struct health_view *view, const json_t *problems,
     cause = explain_copy (view, problems, volume, &volume->copies[i]);
   if (cause == NULL && strcmp (kind, PROBLEM_DOWN) != 0)
     cause = problems_find (problems, PROBLEM_DOWN, volume->name);
+  /* Without etcd, no report says anything about the nodes of other hosts. */
+  if (cause == NULL && is_unknown (volume))
+    cause = problems_find (problems, PROBLEM_ETCD, "cluster");
   return cause;
 }
 

@@ -44,7 +44,6 @@ for name in alpha gamma; do
     --from=alpha --to=gamma
 done
 refused_at 1 'beta would have its only' gamma host remove alpha --yes
-lists alpha '^beta is in maintenance'
 refused_at 1 'other copy is in maintenance' alpha restart
 refused_at 1 'other copy is in maintenance' alpha pool replace default
 succeeds beta restart

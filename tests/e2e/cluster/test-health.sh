@@ -41,7 +41,7 @@ said '^warning: monitor.rc: beta reports'
 on_machine beta rm /etc/duet/monitor.rc
 on_machine beta systemctl stop duet@vm1
 verdict_is 1 'node down vm1' alpha beta
-does beta vm1 'read -P 1 0 1M'
+does alpha vm1 'read -P 1 0 1M'
 lists beta '^vm1  *- .* alpha  '
 on_machine alpha systemctl stop duet@vm1
 verdict_is 2 'stopped vm1' alpha beta
@@ -67,6 +67,10 @@ echo 'A cluster'
 succeeds alpha host add root@gamma --yes
 succeeds alpha create vm3 8M --to=alpha,gamma
 verdict_is 0 '' alpha beta gamma
+on_machine alpha curl -s 127.0.0.1:17099/metrics > "$dir/says"
+for name in $(grep -oh 'duet_[a-z_]*' docs/examples/duet-cluster-*.json); do
+  said "^# TYPE $name "
+done
 monitor_with gamma wrong
 verdict_is 1 'configuration error monitor.rc' alpha beta gamma
 lists alpha '^warning: monitor.rc: gamma reports'

@@ -8,7 +8,8 @@
 require_command curl
 require_promtool
 rules=docs/examples/duet.rules.yml
-dashboard=docs/examples/duet-dashboard.json
+dashboards=(docs/examples/duet-dashboard.json
+            docs/examples/duet-cluster-dashboard.json)
 
 "$promtool" check rules "$rules" > "$dir/out" 2>&1 || fail "$(cat "$dir/out")"
 "$promtool" test rules tests/tools/alerts.yml > "$dir/out" 2>&1 ||
@@ -22,11 +23,13 @@ while read -r alert; do
     fail "nobody tries $alert"
 done < "$dir/alerts"
 
-# The dashboard is JSON, every panel has its own place and number, and what it
+# A dashboard is JSON, every panel has its own place and number, and what it
 # asks is PromQL.
-jq -e '.panels | length > 20 and (map (.id) | unique | length) == length' \
-  "$dashboard" > /dev/null || fail 'panels'
-jq -r '.panels[].targets[]?.expr, .annotations.list[].expr' "$dashboard" |
+jq -se '(.[0].panels | length > 20) and all (.panels;
+  length > 5 and (map (.id) | unique | length) == length)' \
+  "${dashboards[@]}" > /dev/null || fail 'panels'
+jq -r '.panels[].targets[]?.expr, .annotations.list[].expr' \
+  "${dashboards[@]}" |
   sed 's/\$__rate_interval/1m/g; s/\$[a-z]*/x/g' > "$dir/exprs"
 {
   echo 'groups: [{name: x, rules: ['
@@ -48,12 +51,12 @@ start_proxy "$(http_of proxy)"
   http_get proxy metrics
 } | sed -n 's/^\([a-z_]*\)[ {].*/\1/p' | sort -u > "$dir/there"
 documented duet | grep '^duet_\(arbiter\|lease\|mirror\|path\)_' >> "$dir/there"
-# test-health reads this one from a cluster.
+# test-health looks for this one, and for those of the cluster's dashboard.
 echo duet_cluster_problem >> "$dir/there"
 {
   sed 's/#.*//' "$rules"
   jq -r '.panels[].targets[]?.expr, .annotations.list[].expr,
-         (.templating.list[] | .definition // empty)' "$dashboard"
+         (.templating.list[] | .definition // empty)' "${dashboards[0]}"
 } | grep -oE '\b(duet|duetproxy|process)_[a-z_]+' | sort -u > "$dir/asked"
 [ "$(wc -l < "$dir/asked")" -gt 30 ] || fail "asked for: $(cat "$dir/asked")"
 sort -u -o "$dir/there" "$dir/there"
