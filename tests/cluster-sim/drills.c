@@ -312,9 +312,13 @@ service_needed_host (struct node *node)
   process_sleep (2 * REBUILD_MS - 10 * SECOND);
   admin_ask_health ();
   process_sleep (30 * SECOND);
-  command (other, "move %s --from=%s", name, other->name);
-  process_sleep (pick (200));
-  admin_begin_maintenance (host);
+  unsigned first = pick (2);
+
+  for (unsigned i = 0; i < 2; i++, process_sleep (pick (200)))
+    if (i == first)
+      command (other, "move %s --from=%s", name, other->name);
+    else
+      command (host, "host maintenance --timeout=60");
   recovery_end_faults ();
 }
 

@@ -94,10 +94,13 @@ for ((i = 1; i < count; i++)); do
 done > "$dir/creations"
 echo "figure|create, $count volumes|$(
   tail -n 5 "$dir/creations" | median) s|2 s"
-for _ in 1 2 3 4 5; do
-  seconds_of list
-done > "$dir/lists"
-echo "figure|list, $count volumes|$(median < "$dir/lists") s|2 s"
+verdict_is 0 '' alpha
+for command in list health; do
+  for _ in 1 2 3 4 5; do
+    seconds_of $command
+  done > "$dir/lists"
+  echo "figure|$command, $count volumes|$(median < "$dir/lists") s|1 s"
+done
 
 # After a creation, each host reloads systemd, which delays the next creation.
 for i in 1 2 3 4 5; do
