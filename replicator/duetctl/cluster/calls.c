@@ -140,7 +140,7 @@ has_waiting_spare (const struct cluster *cluster, const char *key)
   json_auto_t *spares = spares_of_cluster (cluster);
 
   list_foreach (spare, spares)
-    if (text_is (spare, "key", key) && is_true (spare, "waits"))
+    if (strcmp (typed_spare (spare).key, key) == 0 && typed_spare (spare).waits)
       return true;
   return false;
 }
@@ -151,7 +151,7 @@ calls_await_spares (struct cluster *cluster, const char *key)
 {
   enum { ROUNDS = 8 };
   const char *name = files_text (
-    "%s", text_at (cluster_entry (cluster, key), "name"));
+    "%s", typed_entry (cluster_entry (cluster, key)).name);
   json_auto_t *status = NULL;
 
   for (int round = 0; round < ROUNDS; round++) {
@@ -168,9 +168,9 @@ calls_await_spares (struct cluster *cluster, const char *key)
   list_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
-    if (text_is (spare, "key", key))
+    if (strcmp (typed_spare (spare).key, key) == 0)
       printf ("%s: the old copy %s stays, because %s.  See: duetctl list\n",
-              name, place, text_at (spare, "reason"));
+              name, place, typed_spare (spare).reason);
   }
   return number_at (json_object_get (status, "verify"), "different_blocks") ==
     0 ||
@@ -189,7 +189,7 @@ calls_confirm_names (const struct cluster *cluster)
       ? remote_send (volume_via (cluster->pair), node, COMMAND, request)
       : NULL;
 
-    if (number_at (record, "revision") > number_at (newest, "revision")) {
+    if (typed_record (record).revision > typed_record (newest).revision) {
       json_decref (newest);
       newest = json_incref (record);
     }
@@ -201,7 +201,7 @@ calls_confirm_names (const struct cluster *cluster)
     known_names_expire ();
   else
     known_names_save (
-      number_at (own, "revision") > number_at (newest, "revision") ? own
+      typed_record (own).revision > typed_record (newest).revision ? own
                                                                    : newest);
   cleanup_close (&lock);
 }

@@ -38,8 +38,8 @@ get_age_s (const char *path)
 bool
 catch_up_lacks_host (const struct volume_conf *pair, const json_t *record)
 {
-  object_foreach (id, host, json_object_get (record, "hosts"))
-    if (volume_find_node (pair, text_at (host, "name")) == NULL)
+  object_foreach (id, host, typed_record (record).hosts)
+    if (volume_find_node (pair, typed_host (host).name) == NULL)
       return true;
   return false;
 }
@@ -71,7 +71,8 @@ catch_up_answer (struct cluster *cluster, const json_t *request)
 
   if (json_equal (etcd, json_object_get (request, "etcd")) && !has_more_hosts)
     return json_object ();
-  if (!find_record (cluster, request) || is_true (cluster->record, "frozen") ||
+  if (!find_record (cluster, request) ||
+      typed_record (cluster->record).is_frozen ||
       record_has_retired (id_at (request, "host")) ||
       !has_key (cluster_hosts (cluster), text_at (request, "host")))
     return json_object ();
@@ -109,7 +110,7 @@ copy_without_own_changes (const json_t *record, const char *me)
   json_t *copy = json_deep_copy (record);
 
   object_foreach (key, entry, json_object_get (copy, "volumes"))
-    if (text_is (entry_next (entry), "owner", me))
+    if (strcmp (typed_next (entry).owner, me) == 0)
       json_object_del (entry, "next");
   return copy;
 }
@@ -120,12 +121,12 @@ copy_without_own_changes (const json_t *record, const char *me)
 static bool
 follow_record (struct cluster *cluster, json_t *record)
 {
-  object_foreach (key, entry, json_object_get (record, "volumes")) {
-    const char *name = text_at (entry, "name");
+  object_foreach (key, entry, typed_record (record).volumes) {
+    const char *name = typed_entry (entry).name;
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
 
     if (conf != NULL && !conf_is_elsewhere (conf) &&
-        conf->serial != number_at (entry, "serial") &&
+        conf->serial != typed_entry (entry).serial &&
         !units_run_job ("stop", "duet", name))
       return false;
   }
@@ -159,9 +160,9 @@ leave_previous_etcd (const struct cluster *cluster, const json_t *record)
   struct instance previous;
   bool is_done = true;
 
-  object_foreach (key, entry, json_object_get (record, "volumes"))
+  object_foreach (key, entry, typed_record (record).volumes)
     if (has_key (entry_hosts (entry), cluster->me))
-      is_done &= etcd_move_restart (text_at (entry, "name"));
+      is_done &= etcd_move_restart (typed_entry (entry).name);
   if (is_done &&
       instance_read (conf_value (cluster->pair, "etcd-ca"), &previous))
     instance_delete_file (previous.id);
@@ -200,7 +201,7 @@ adopt (struct cluster *cluster, const char *source, const json_t *answer)
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
   if (lock == -1 || !json_equal (before, now) ||
-      number_at (record, "revision") < number_at (stored, "revision"))
+      typed_record (record).revision < typed_record (stored).revision)
     return;
   /* A removed host must lose its login here before the new keys arrive. */
   if (!change_adopt_record (json_object_get (answer, "hosts")))

@@ -15,6 +15,7 @@
 #include "duetctl/decide/place.h"
 #include "duetctl/host/files.h"
 #include "duetctl/volume/volumes.h"
+#include "typed.h"
 
 struct cluster {
   struct volume_conf *pair;

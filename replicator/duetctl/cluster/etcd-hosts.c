@@ -102,7 +102,7 @@ can_keep_etcd (const struct apply *apply)
   bool is_open = cluster_open (&cluster);
 
   complain_silence (false);
-  if (!is_open || is_true (cluster.record, "frozen"))
+  if (!is_open || typed_record (cluster.record).is_frozen)
     return false;
   return !refuses_writes (&cluster) &&
     members_can_serve (&cluster, apply->pair);
@@ -198,12 +198,13 @@ newest_record (struct apply *apply)
 
     if (copy == NULL)
       return NULL;
-    if (number_at (copy, "revision") > number_at (newest, "revision")) {
+    if (typed_record (copy).revision > typed_record (newest).revision) {
       json_decref (newest);
       newest = json_incref (copy);
     }
   }
-  apply->has_lost_etcd = cluster.record == NULL || is_true (newest, "frozen");
+  apply->has_lost_etcd = cluster.record == NULL ||
+    typed_record (newest).is_frozen;
   return newest != NULL
     ? json_incref (newest)
     : fail_with (NULL, "neither etcd nor a host has the cluster's record.");
@@ -221,7 +222,7 @@ check_connected (const struct apply *apply, const json_t *entry)
     if (has_key (entry_hosts (entry), id_text (change->plan.ids[i], id))) {
       const struct volume_copy *copy = decide_find_copy (
         &change->facts.machines[i], id_at (entry, "id"),
-        text_at (entry, "name"));
+        typed_entry (entry).name);
 
       staying++;
       connected += copy != NULL && copy->is_connected;
@@ -230,7 +231,7 @@ check_connected (const struct apply *apply, const json_t *entry)
     fail_with (false,
                "%s: its nodes are not connected.  Repair that first: duetctl "
                "status %s",
-               text_at (entry, "name"), text_at (entry, "name"));
+               typed_entry (entry).name, typed_entry (entry).name);
 }
 
 static bool
@@ -238,7 +239,7 @@ check_all_connected (const struct apply *apply, const json_t *record)
 {
   if (apply->task != NULL || apply->has_new_addresses || apply->has_lost_etcd)
     return true;
-  object_foreach (key, entry, json_object_get (record, "volumes"))
+  object_foreach (key, entry, typed_record (record).volumes)
     if (!check_connected (apply, entry))
       return false;
   return true;
@@ -272,9 +273,9 @@ static bool
 keep_hosts (const struct apply *apply, json_t *record, bool gives_up,
             bool is_intact)
 {
-  json_auto_t *volumes = json_copy (json_object_get (record, "volumes"));
-  json_auto_t *before = json_incref (json_object_get (record, "hosts"));
-  uint64_t revision = number_at (record, "revision") + REVISION_STEP;
+  json_auto_t *volumes = json_copy (typed_record (record).volumes);
+  json_auto_t *before = json_incref (typed_record (record).hosts);
+  uint64_t revision = typed_record (record).revision + REVISION_STEP;
 
   set_number (record, "revision", revision);
   json_object_set_new (record, "hosts", list_hosts (apply));
@@ -285,7 +286,7 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up,
 
     json_object_del (entry, "next");
     object_foreach (host, since, hosts)
-      if (!has_key (json_object_get (record, "hosts"), host)) {
+      if (!has_key (typed_record (record).hosts, host)) {
         removed = text_at (json_object_get (before, host), "name");
         json_object_del (entry_hosts (entry), host);
         leaving++;
@@ -296,14 +297,14 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up,
     if (fate == PLACE_MUST_MOVE)
       return fail_advising (false, ADVISE ({ ADVICE_GIVE_UP, removed }),
                             "%s has a copy on a removed host.",
-                            text_at (entry, "name"));
+                            typed_entry (entry).name);
     /* The record may lack a move, whose snapshots sync.c then deletes. */
     if (fate == PLACE_UNTOUCHED && !is_intact)
       json_object_set_new (entry, "filling", json_true ());
     if (fate == PLACE_LOSES_COPY)
       set_number (entry, "serial", revision);
     if (fate == PLACE_FORGOTTEN)
-      json_object_del (json_object_get (record, "volumes"), key);
+      json_object_del (typed_record (record).volumes, key);
   }
   return true;
 }
@@ -357,11 +358,11 @@ fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
 
   if (arbiter == NULL)
     return fail_with (false, "%s", error);
-  object_foreach (key, entry, json_object_get (record, "volumes"))
+  object_foreach (key, entry, typed_record (record).volumes)
     if (unfenced == NULL && json_object_size (entry_hosts (entry)) == 1 &&
         has_key (entry, "id") &&
         !new_etcd_close_key (arbiter, id_at (entry, "id")))
-      unfenced = text_at (entry, "name");
+      unfenced = typed_entry (entry).name;
   arbiter_free (arbiter);
   return unfenced == NULL ||
     fail_with (false, "%s: etcd has not fenced its copy on the removed host.",
@@ -385,8 +386,8 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
   json_auto_t *record = newest_record (apply);
 
   /* An earlier command may have frozen the record, before an alarm began. */
-  *is_intact = is_true (cluster.record, "frozen") &&
-    number_at (cluster.record, "revision") == number_at (record, "revision") &&
+  *is_intact = typed_record (cluster.record).is_frozen &&
+    typed_record (cluster.record).revision == typed_record (record).revision &&
     !refuses_writes (&cluster);
   json_object_set_new (record, "frozen", json_true ());
   if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact))
@@ -402,7 +403,7 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
                            record, "pair", pair)))
     return NULL;
   json_object_del (record, "frozen");
-  set_number (record, "revision", number_at (record, "revision") + 1);
+  set_number (record, "revision", typed_record (record).revision + 1);
   return json_incref (record);
 }
 
@@ -525,6 +526,6 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
   object_foreach (id, host, cluster_hosts (&cluster))
     if (!has_key (cluster.reports, id))
       status = fail_with (EXIT_REFUSED, "%s does not report to the cluster.",
-                          text_at (host, "name"));
+                          typed_host (host).name);
   return status;
 }

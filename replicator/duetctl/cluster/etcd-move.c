@@ -42,7 +42,7 @@ etcd_move_begin (json_t *record, const char *from, const char *to,
 {
   json_t *hosts = json_object ();
 
-  object_foreach (id, host, json_object_get (record, "hosts"))
+  object_foreach (id, host, typed_record (record).hosts)
     json_object_set_new (hosts, id, json_string (NODES));
   json_object_set_new (record, "etcd_move",
                        json_pack ("{s:s*, s:s, s:b, s:O, s:o}", "from", from,
@@ -79,7 +79,7 @@ uint64_t
 etcd_move_known_revision (const json_t *record, const struct volume_conf *pair)
 {
   if (move_of (record) == NULL || is_for_this_etcd (record, pair))
-    return number_at (record, "revision");
+    return typed_record (record).revision;
   return number_at (move_of (record), "revision") - 1;
 }
 
@@ -181,7 +181,7 @@ static uint64_t
 find_id (const struct cluster *cluster, const json_t *entry)
 {
   CLEANUP_FREE char *file = volume_file_in_pool (
-    text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+    typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
   char id[ID_TEXT];
 
   if (has_key (entry, "id"))
@@ -195,7 +195,7 @@ find_id (const struct cluster *cluster, const json_t *entry)
 static enum arbiter_transfer
 transfer_key (const struct work *work, const json_t *entry, uint64_t id)
 {
-  bool is_unchanged = number_at (entry, "serial") <
+  bool is_unchanged = typed_entry (entry).serial <
     number_at (move_of (work->cluster->record), "revision");
 
   return arbiter_transfer (work->next, is_unchanged ? work->previous : NULL,
@@ -223,7 +223,7 @@ move_volume (struct work *work, const json_t *entry, uint64_t id,
              const char *peer)
 {
   const struct cluster *cluster = work->cluster;
-  const char *name = text_at (entry, "name");
+  const char *name = typed_entry (entry).name;
   enum arbiter_transfer result = transfer_key (work, entry, id);
   struct etcd_volume volume = {
     .has_key = result == KEY_TRANSFER_DONE,
@@ -272,13 +272,13 @@ move_volumes (struct work *work)
       continue;
     }
     /* A node that fails to start is reported as down. */
-    start_stopped_node (text_at (entry, "name"));
+    start_stopped_node (typed_entry (entry).name);
     uint64_t id = find_id (cluster, entry);
 
     if (id != 0)
       move_volume (work, entry, id, peer);
     else
-      work->has_nodes |= !etcd_move_restart (text_at (entry, "name"));
+      work->has_nodes |= !etcd_move_restart (typed_entry (entry).name);
   }
   if (!work->has_nodes &&
       !(work->has_keys &&

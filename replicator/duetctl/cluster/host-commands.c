@@ -92,7 +92,7 @@ run_scheduled (void)
   report_problems (&cluster, problems);
   report_publish (&cluster);
   /* If the record is frozen, the other hosts may have left this etcd. */
-  bool may_be_behind = is_true (cluster.record, "frozen") ||
+  bool may_be_behind = typed_record (cluster.record).is_frozen ||
     catch_up_lacks_host (cluster.pair, cluster.record);
 
   if (may_be_behind && !task_is_locked (PAIR_NAME)) {
@@ -158,7 +158,7 @@ list_remains (struct cluster *cluster)
   cluster->record = files_load (CLUSTER_COPY);
   object_foreach (key, entry, cluster_volumes (cluster)) {
     CLEANUP_FREE char *file = volume_file_in_pool (
-      text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+      typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
 
     if (!has_key (entry_hosts (entry), cluster->me))
       continue;
@@ -289,12 +289,12 @@ static bool
 receive (const struct cluster *cluster, const char *key, const char *number)
 {
   const json_t *entry = cluster_entry (cluster, key);
-  uint64_t serial = number_at (entry_next (entry), "serial");
+  uint64_t serial = typed_next (entry).serial;
 
   if (number == NULL || serial != strtoull (number, NULL, 10) ||
-      !text_is (entry_next (entry), "to", cluster->me))
+      strcmp (typed_next (entry).to, cluster->me) != 0)
     return fail_with (false, "the record has no such move to this host.");
-  return pool_prepare_folder (cluster->pair, text_at (entry, "pool")) &&
+  return pool_prepare_folder (cluster->pair, typed_entry (entry).pool) &&
     transfer_receive (
            copy_spare_path (cluster->pair, entry, key, serial, COPY_NEW));
 }

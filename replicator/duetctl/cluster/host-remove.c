@@ -40,14 +40,14 @@ ask_for_name (const struct volume_conf *pair, const char *name)
   json_auto_t *request = json_pack ("{s:s}", "step", "hosts");
 
   volume_foreach_other (node, pair) {
-    json_auto_t *record = reach_has_ssh (node)
+    json_auto_t *list = reach_has_ssh (node)
       ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
                      request)
       : NULL;
 
-    list_foreach (host, json_object_get (record, "hosts"))
-      if (names_is_host (text_at (host, "name"), name))
-        return json_incref (json_object_get (host, "name"));
+    list_foreach (one, json_object_get (list, "hosts"))
+      if (names_is_host (text_at (one, "name"), name))
+        return json_incref (json_object_get (one, "name"));
   }
   return NULL;
 }
@@ -180,9 +180,9 @@ count_leaving (const struct removal *removal, const json_t *record,
 {
   size_t count = 0;
 
-  object_foreach (id, host, json_object_get (record, "hosts"))
+  object_foreach (id, host, typed_record (record).hosts)
     count += has_key (entry_hosts (entry), id) &&
-      is_leaving (removal, text_at (host, "name"));
+      is_leaving (removal, typed_host (host).name);
   return count;
 }
 
@@ -217,7 +217,8 @@ show_spares (const json_t *spares, const char *key)
   list_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
-    if (text_is (spare, "key", key) && is_true (spare, "whole"))
+    if (strcmp (typed_spare (spare).key, key) == 0 &&
+        typed_spare (spare).is_whole)
       printf ("    Its superseded copy %s stays.  To get that data as a new "
               "volume, run there after the removal: %s\n",
               place, spares_import_command (spare));
@@ -230,11 +231,11 @@ show_losses (const struct removal *removal, const json_t *record)
   json_auto_t *spares = json_array (), *incomplete = json_array ();
 
   ask_for_remains (removal, spares, incomplete);
-  object_foreach (key, entry, json_object_get (record, "volumes")) {
+  object_foreach (key, entry, typed_record (record).volumes) {
     enum place_fate fate = place_after_removal (
       json_object_size (entry_hosts (entry)),
       count_leaving (removal, record, entry), true);
-    const char *name = text_at (entry, "name");
+    const char *name = typed_entry (entry).name;
 
     if (fate == PLACE_UNTOUCHED)
       continue;
@@ -257,7 +258,7 @@ static bool
 mark_hosts (struct cluster *cluster, void *removal)
 {
   object_foreach (id, host, cluster_hosts (cluster))
-    if (is_leaving (removal, text_at (host, "name")))
+    if (is_leaving (removal, typed_host (host).name))
       json_object_set_new (host, "leaving", json_true ());
   return true;
 }
@@ -301,7 +302,7 @@ show_dropped_copies (struct removal *removal, struct cluster *cluster)
     if (has_leaving_copy (removal, cluster, volume))
       printf ("  continue %s with its current copy on %s.  It has ONE COPY "
               "until a host has room\n",
-              text_at (cluster_entry (cluster, volume->key), "name"),
+              typed_entry (cluster_entry (cluster, volume->key)).name,
               view_name (cluster, volume->source));
   }
   removal->drops_copies = true;
@@ -329,7 +330,8 @@ has_current_copy (const struct change *change, const json_t *entry)
 
   for (size_t i = 0; i < change->facts.count; i++) {
     const struct volume_copy *copy = decide_find_copy (
-      &change->facts.machines[i], id_at (entry, "id"), text_at (entry, "name"));
+      &change->facts.machines[i], id_at (entry, "id"),
+      typed_entry (entry).name);
 
     if (copy != NULL && !copy->is_outdated &&
         (copy->is_ready || copy->is_connected) &&
@@ -346,9 +348,9 @@ static bool
 check_earlier_drops (const struct removal *removal, const json_t *record)
 {
   if (removal->gives_up || removal->has_running_host ||
-      !is_true (record, "frozen"))
+      !typed_record (record).is_frozen)
     return true;
-  object_foreach (key, entry, json_object_get (record, "volumes"))
+  object_foreach (key, entry, typed_record (record).volumes)
     if (json_object_size (entry_hosts (entry)) == 1 &&
         !has_current_copy (removal->apply.change, entry))
       return fail_advising (
@@ -356,7 +358,7 @@ check_earlier_drops (const struct removal *removal, const json_t *record)
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
         "%s: its remaining copy is not known to be current.  If a resync runs, "
         "wait for it.",
-        text_at (entry, "name"));
+        typed_entry (entry).name);
   return true;
 }
 
@@ -395,7 +397,7 @@ show_moves (struct removal *removal)
       return show_dropped_copies (removal, &cluster);
     if (place_ask_gate (view, stuck, i) == GATE_OTHER_IN_MAINTENANCE)
       return view_check_move (&cluster, stuck, i);
-    complain_about (text_at (cluster_entry (&cluster, stuck->key), "name"));
+    complain_about (typed_entry (cluster_entry (&cluster, stuck->key)).name);
     if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
       complain_advise (
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
@@ -415,7 +417,7 @@ show_moves (struct removal *removal)
   for (size_t i = 0; i < view->count; i++)
     if (view->volumes[i].target != NO_HOST)
       printf ("  give %s a copy on %s\n",
-              text_at (cluster_entry (&cluster, view->volumes[i].key), "name"),
+              typed_entry (cluster_entry (&cluster, view->volumes[i].key)).name,
               view_name (&cluster, view->volumes[i].target));
   return true;
 }
@@ -448,12 +450,12 @@ preview (struct change *change)
   bool good = record != NULL;
 
   removal->needs_moves = removal->has_running_host = false;
-  object_foreach (key, entry, json_object_get (record, "volumes"))
+  object_foreach (key, entry, typed_record (record).volumes)
     removal->needs_moves |= !removal->gives_up &&
       count_leaving (removal, record, entry) > 0;
   list_foreach (name, removal->names)
     good = good && check_host (removal, json_string_value (name));
-  if (good && !removal->gives_up && !is_true (record, "frozen")) {
+  if (good && !removal->gives_up && !typed_record (record).is_frozen) {
     CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
     good = cluster_open (&cluster);
@@ -461,7 +463,7 @@ preview (struct change *change)
       complain_advise (ADVISE ({ ADVICE_GIVE_UP, removal->words }),
                        "no copy can move without etcd.");
   }
-  if (good && removal->needs_moves && is_true (record, "frozen"))
+  if (good && removal->needs_moves && typed_record (record).is_frozen)
     good = fail_advising (
       false,
       ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_CONTINUE_CHANGE, "" },
@@ -496,22 +498,22 @@ empty_hosts (struct removal *removal)
     complain_silence (false);
   if (!is_marked)
     return !removal->needs_moves;
-  object_foreach (key, entry, json_object_get (record, "volumes"))
-    object_foreach (id, host, json_object_get (record, "hosts"))
-      if (is_leaving (removal, text_at (host, "name")) &&
+  object_foreach (key, entry, typed_record (record).volumes)
+    object_foreach (id, host, typed_record (record).hosts)
+      if (is_leaving (removal, typed_host (host).name) &&
           has_key (entry_hosts (cluster_entry (&cluster, key)), id) &&
-          !move_copy (&cluster, text_at (entry, "name"), text_at (host, "name"),
-                      NULL))
+          !move_copy (&cluster, typed_entry (entry).name,
+                      typed_host (host).name, NULL))
         return fail_to_move (removal);
   json_auto_t *spares = spares_of_cluster (&cluster);
 
   list_foreach (spare, spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
-    if (is_leaving (removal, text_at (spare, "host")))
+    if (is_leaving (removal, typed_spare (spare).host))
       printf ("The copy %s leaves the cluster with its host.  It was kept, "
               "because %s.\n",
-              place, text_at (spare, "reason"));
+              place, typed_spare (spare).reason);
   }
   return true;
 }

@@ -21,8 +21,8 @@ known_names_save (const json_t *record)
 {
   json_auto_t *names = json_object (), *before = files_load (NAMES_FILE);
 
-  object_foreach (key, entry, json_object_get (record, "volumes"))
-    json_object_set_new (names, text_at (entry, "name"), json_string (key));
+  object_foreach (key, entry, typed_record (record).volumes)
+    json_object_set_new (names, typed_entry (entry).name, json_string (key));
   if (!json_equal (names, before))
     files_publish (NAMES_FILE, names);
   if (files_exists (TRUST_FILE))

@@ -568,7 +568,8 @@ members_watch (struct cluster *cluster, json_t *problems)
     return;
   store_voters (&members);
   /* A command changes the members itself, or installs another etcd. */
-  if (!task_is_locked (PAIR_NAME) && !is_true (cluster->record, "frozen")) {
+  if (!task_is_locked (PAIR_NAME) &&
+      !typed_record (cluster->record).is_frozen) {
     replace_lost_member (&members);
     if (cluster->record != NULL)
       delete_former_member (&members);

@@ -25,7 +25,7 @@ move_keeper_scan (const struct cluster *cluster, const json_t *request)
   if (entry == NULL)
     return fail_with (NULL, "the volume has changed meanwhile: duetctl list.");
   CLEANUP_FREE char *file = volume_file_in_pool (
-    text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+    typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
 
   if (file == NULL || !copy_files_scan (file, &offset, clock_ms () + PART_MS))
     return NULL;
@@ -80,7 +80,7 @@ move_keeper_repair (const struct cluster *cluster, const char *key,
                     const char *keeper_control)
 {
   CLEANUP_FREE char *name = format_text (
-    "%s", text_at (cluster_entry (cluster, key), "name"));
+    "%s", typed_entry (cluster_entry (cluster, key)).name);
 
   printf ("%s: reading the copy that stays on %s\n", name, keeper->name);
   if (reads_all (cluster, key, keeper))

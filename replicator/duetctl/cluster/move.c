@@ -258,12 +258,12 @@ stop_node (struct move *move, json_t **ranges)
     return false;
   const json_t *entry = cluster_entry (move->cluster, move->change.key);
 
-  if (number_at (entry_next (entry), "serial") != move->change.serial)
+  if (typed_next (entry).serial != move->change.serial)
     return fail_with (false, "%s: its move was cancelled.", move->name);
   if (!reach_keeper (move) || (ranges != NULL && !check_source (move)))
     return false;
   if (!sync_write_conf (move->cluster, move->change.key,
-                        text_at (entry, "name"), entry_hosts (entry),
+                        typed_entry (entry).name, entry_hosts (entry),
                         move->change.serial) ||
       !pause_link (move))
     return false;

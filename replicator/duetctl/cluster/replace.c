@@ -27,9 +27,9 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
 {
   const json_t *entry = cluster_entry (cluster, key);
   CLEANUP_FREE char *file = volume_file_in_pool (
-    text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+    typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
   json_auto_t *saved = files_load (SCAN_FILE (key));
-  uint64_t serial = number_at (entry, "serial");
+  uint64_t serial = typed_entry (entry).serial;
   uint64_t offset = number_at (saved, "serial") == serial
     ? number_at (saved, "offset")
     : 0;
@@ -81,7 +81,7 @@ reserve (struct cluster *cluster, void *argument)
       place_ask_gate (&cluster->view, volume, me) == GATE_OTHER_IN_MAINTENANCE)
     return view_check_move (cluster, volume, me);
   change->to = view_choose (cluster, volume, change->to);
-  change->serial = number_at (cluster->record, "revision");
+  change->serial = typed_record (cluster->record).revision;
   json_object_update_new (
     entry,
     json_pack ("{s:b, s:o, s:{s:s, s:s, s:s, s:o}}", "filling", true, "bytes",
@@ -104,12 +104,11 @@ next_hosts (const struct cluster *cluster, const struct replacement *change)
 {
   const json_t *entry = cluster_entry (cluster, change->key);
 
-  if (number_at (entry_next (entry), "serial") != change->serial)
+  if (typed_next (entry).serial != change->serial)
     return fail_with (NULL, "another change of the volume was faster.");
   return json_pack ("{s:O, s:o}", cluster->me,
                     json_object_get (entry_hosts (entry), cluster->me),
-                    text_at (entry_next (entry), "to"),
-                    number_json (change->serial));
+                    typed_next (entry).to, number_json (change->serial));
 }
 
 struct commitment {
@@ -124,7 +123,7 @@ commit (struct cluster *cluster, void *argument)
   const struct commitment *commitment = argument;
   const struct replacement *change = commitment->change;
   json_t *entry = cluster_entry (cluster, change->key);
-  const char *from = text_at (entry_next (entry), "from");
+  const char *from = typed_next (entry).from;
 
   if (json_object_set_new (entry, "hosts", next_hosts (cluster, change)) != 0)
     return false;
@@ -133,7 +132,7 @@ commit (struct cluster *cluster, void *argument)
                      commitment->keeper);
   set_number (entry, "serial", change->serial);
   json_object_set_new (entry, "text",
-                       restart_applied_text (text_at (entry, "name")));
+                       restart_applied_text (typed_entry (entry).name));
   json_object_del (entry, "next");
   return true;
 }
@@ -145,7 +144,7 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
 
   for (uint64_t until_ms = clock_ms () + SERVE_MS; clock_ms () < until_ms;
        run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = volume_ask_status (text_at (entry, "name"), NULL);
+    json_auto_t *status = volume_ask_status (typed_entry (entry).name, NULL);
     struct node_state node = node_state_of (status);
     struct place_generation now = { .of_node = node.generation };
 
@@ -160,16 +159,16 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
   return fail_with (false,
                     "%s: etcd does not confirm that %s has the only current "
                     "copy.  See: duetctl status %s",
-                    text_at (entry, "name"),
+                    typed_entry (entry).name,
                     cluster_host_name (cluster, cluster->me),
-                    text_at (entry, "name"));
+                    typed_entry (entry).name);
 }
 
 /* The first test spares the clients a restart that would be undone. */
 bool
 replace_commit (struct cluster *cluster, struct replacement *change)
 {
-  const char *name = text_at (cluster_entry (cluster, change->key), "name");
+  const char *name = typed_entry (cluster_entry (cluster, change->key)).name;
   json_auto_t *hosts = next_hosts (cluster, change);
 
   if (!view_has_name (cluster, change->key))
@@ -230,7 +229,7 @@ check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
 
   *is_ready = false;
   if (to == NO_HOST ||
-      !restart_check (text_at (cluster_entry (cluster, volume->key), "name"),
+      !restart_check (typed_entry (cluster_entry (cluster, volume->key)).name,
                       NULL))
     return false;
   if (place_needs_eviction (&cluster->view, volume, to))
@@ -261,7 +260,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
 
     if (!good)
       problems_advise (problems, PROBLEM_UNFINISHED,
-                       text_at (cluster_entry (cluster, volume->key), "name"),
+                       typed_entry (cluster_entry (cluster, volume->key)).name,
                        problems_get_advice (why),
                        "its second copy is not rebuilt, because %s",
                        text_at (why, "text"));
@@ -294,7 +293,7 @@ rebuild_next (struct cluster *cluster, json_t *problems, json_t *failed)
   snprintf (change.key, ID_TEXT, "%s", volume->key);
   change.from = place_peer (volume, me);
   complain ("%s has lost a copy, and gets a new one on %s.",
-            text_at (cluster_entry (cluster, change.key), "name"),
+            typed_entry (cluster_entry (cluster, change.key)).name,
             view_name (cluster, change.to));
   if (!replace_rebuild (cluster, &change))
     json_object_set_new (failed, change.key, json_true ());
@@ -314,7 +313,7 @@ report_refused_copies (struct cluster *cluster, json_t *problems)
 
     if (volume->source != me || peer == NO_HOST || !view->hosts[peer].is_up)
       continue;
-    const char *name = text_at (cluster_entry (cluster, volume->key), "name");
+    const char *name = typed_entry (cluster_entry (cluster, volume->key)).name;
     const char *host = view_name (cluster, peer);
     json_auto_t *status = volume_ask_status (name, NULL);
 

@@ -47,7 +47,7 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
       !node_state_of (entry).is_paused &&
       (!node_state_of (entry).is_connected ||
        node_state_of (entry).peer_state == STATE_FAILED)) {
-    if (since_ms == 0 || number_at (last, "serial") != conf->serial)
+    if (since_ms == 0 || typed_copy (last).serial != conf->serial)
       since_ms = now_ms;
     set_number (copy, "since_ms", since_ms);
     set_number (copy, "alone_ms", now_ms - since_ms);
@@ -106,8 +106,8 @@ is_recently_in_sync (const json_t *copy)
 {
   enum { RECENT_S = 15 };
 
-  return is_true (copy, "in_sync") &&
-    (uint64_t) time (NULL) - number_at (copy, "reported_s") <= RECENT_S;
+  return typed_copy (copy).is_in_sync &&
+    (uint64_t) time (NULL) - typed_copy (copy).reported_s <= RECENT_S;
 }
 
 /* A command does not wait for the nodes of the volumes that it leaves alone. */
@@ -224,7 +224,7 @@ is_newer_server (const json_t *copy, const json_t *other)
 {
   return node_state_of (copy).is_in_charge &&
     (!node_state_of (other).is_in_charge ||
-     number_at (copy, "reported_s") >= number_at (other, "reported_s"));
+     typed_copy (copy).reported_s >= typed_copy (other).reported_s);
 }
 
 /* Returns the report of the node that knows most about the volume, or NULL. */
@@ -252,11 +252,12 @@ add_kept_spares (const struct cluster *cluster, json_t *problems)
     if (has_key (spare, "advice"))
       problems_advise (
         problems, PROBLEM_SUPERSEDED,
-        files_text ("%s:%s", text_at (spare, "host"), text_at (spare, "file")),
-        ADVISE ({ ADVICE_DELETE_FILES, text_at (spare, "file") }),
+        files_text ("%s:%s", typed_spare (spare).host,
+                    typed_spare (spare).file),
+        ADVISE ({ ADVICE_DELETE_FILES, typed_spare (spare).file }),
         "this superseded copy%s%s stays, because %s.  %s",
         string_at (spare, "name") != NULL ? " of " : "",
-        text_at (spare, "name"), text_at (spare, "reason"),
+        typed_spare (spare).name, typed_spare (spare).reason,
         text_at (spare, "advice"));
 }
 
@@ -283,7 +284,7 @@ list_problems (const struct cluster *cluster)
 {
   json_t *problems = json_array ();
 
-  if (is_true (cluster->record, "frozen"))
+  if (typed_record (cluster->record).is_frozen)
     problems_advise (problems, PROBLEM_UNFINISHED, "cluster",
                      cluster_advise_unfinished (cluster),
                      "a change of hosts is not complete");
@@ -291,7 +292,7 @@ list_problems (const struct cluster *cluster)
     add_half_added_hosts (cluster, problems);
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
-    const char *name = text_at (host, "name");
+    const char *name = typed_host (host).name;
 
     if (record_has_retired (strtoull (id, NULL, 16)))
       problems_advise (problems, PROBLEM_UNFINISHED, name,
@@ -307,7 +308,7 @@ list_problems (const struct cluster *cluster)
         ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_CHECK_TIMER, name },
                 { ADVICE_REMOVE_LOST, name }, { ADVICE_REPAIR, "" }),
         "this host does not report");
-    else if (is_true (host, "leaving"))
+    else if (typed_host (host).is_leaving)
       problems_advise (
         problems, PROBLEM_UNFINISHED, name,
         ADVISE ({ ADVICE_CONTINUE_REMOVAL, name }, { ADVICE_KEEP_HOST, name }),
@@ -324,18 +325,18 @@ report_hosts (const struct cluster *cluster)
   json_t *list = json_array ();
 
   object_foreach (id, host, cluster_hosts (cluster)) {
-    const char *state = is_true (host, "leaving") ? "leaving" : "up";
+    const char *state = typed_host (host).is_leaving ? "leaving" : "up";
     int copies = 0;
 
     object_foreach (key, entry, cluster_volumes (cluster))
       copies += has_key (entry_hosts (entry), id);
     json_array_append_new (
       list,
-      json_pack ("{s:s, s:s, s:s, s:i}", "host", text_at (host, "name"), "id",
+      json_pack ("{s:s, s:s, s:s, s:i}", "host", typed_host (host).name, "id",
                  id, "state", has_key (cluster->reports, id) ? state : "away",
                  "copies", copies));
     if (maintenance_has_host (maintenance_of (cluster->record),
-                              text_at (host, "name")))
+                              typed_host (host).name))
       json_object_set (json_array_get (list, json_array_size (list) - 1),
                        "maintenance", maintenance_of (cluster->record));
   }
@@ -346,7 +347,7 @@ static json_t *
 new_job (const struct cluster *cluster, const json_t *entry, const char *kind,
          const char *from, const char *to)
 {
-  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", text_at (entry, "name"),
+  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", typed_entry (entry).name,
                     "kind", kind, "from", cluster_host_name (cluster, from),
                     "to", cluster_host_name (cluster, to));
 }
@@ -391,7 +392,7 @@ describe_resync (const struct cluster *cluster, const char *key)
     else
       target = host;
   json_t *job = new_job (cluster, entry,
-                         is_true (entry, "filling") ? "rebuild" : "resync",
+                         typed_entry (entry).is_filling ? "rebuild" : "resync",
                          source, target);
 
   if (!is_true (resync, "waiting")) {
@@ -433,10 +434,10 @@ report_publish (const struct cluster *cluster)
     "volumes", "pools", "problems", list_problems (cluster), "monitor");
 
   object_foreach (key, entry, cluster_volumes (cluster)) {
-    json_object_set (json_object_get (view, "volumes"), text_at (entry, "name"),
-                     best_copy (cluster, key));
+    json_object_set (json_object_get (view, "volumes"),
+                     typed_entry (entry).name, best_copy (cluster, key));
     object_foreach (host, since, entry_hosts (entry))
-      cluster_view_add_node (view, text_at (entry, "name"),
+      cluster_view_add_node (view, typed_entry (entry).name,
                              cluster_host_name (cluster, host),
                              view_copy (cluster, key, host));
   }
@@ -444,15 +445,15 @@ report_publish (const struct cluster *cluster)
     const json_t *report = json_object_get (cluster->reports, id);
     bool is_me = strcmp (id, cluster->me) == 0;
 
-    json_object_set (json_object_get (view, "pools"), text_at (host, "name"),
+    json_object_set (json_object_get (view, "pools"), typed_host (host).name,
                      json_object_get (report, "pools"));
-    cluster_view_add_system (view, text_at (host, "name"), report);
+    cluster_view_add_system (view, typed_host (host).name, report);
     if (has_key (report, "monitor"))
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)
       cluster_view_merge (json_object_get (view, "monitor"),
                           json_object_get (report, "monitor"),
-                          text_at (host, "name"));
+                          typed_host (host).name);
   }
   json_object_set_new (view, "hosts", report_hosts (cluster));
   json_object_set_new (view, "jobs", report_jobs (cluster));
@@ -535,17 +536,17 @@ report_add_spares (json_t *list)
   json_auto_t *view = cluster_view_load ();
 
   list_foreach (spare, json_object_get (view, "spares")) {
-    json_t *volume = list_find (list, "volume", text_at (spare, "name"));
+    json_t *volume = list_find (list, "volume", typed_spare (spare).name);
 
-    if (volume != NULL && !text_is (spare, "key", ""))
+    if (volume != NULL && strcmp (typed_spare (spare).key, "") != 0)
       json_array_append_new (
         child_at (volume, "superseded", json_array ()),
         json_pack ("{s:s, s:s, s:o, s:o, s:b, s:s}", "host",
-                   text_at (spare, "host"), "file", text_at (spare, "file"),
-                   "bytes", number_json (number_at (spare, "bytes")), "written",
+                   typed_spare (spare).host, "file", typed_spare (spare).file,
+                   "bytes", number_json (typed_spare (spare).bytes), "written",
                    number_json (number_at (spare, "written")), "waits",
-                   is_true (spare, "waits"), "reason",
-                   text_at (spare, "reason")));
+                   typed_spare (spare).waits, "reason",
+                   typed_spare (spare).reason));
   }
 }
 
@@ -558,8 +559,8 @@ report_show_spares (void)
     CLEANUP_FREE char *place = spares_format (spare);
 
     printf ("%s copy%s%s: %s: %s\n",
-            text_is (spare, "key", "") ? "unused" : "superseded",
+            strcmp (typed_spare (spare).key, "") == 0 ? "unused" : "superseded",
             string_at (spare, "name") != NULL ? " of " : "",
-            text_at (spare, "name"), place, text_at (spare, "reason"));
+            typed_spare (spare).name, place, typed_spare (spare).reason);
   }
 }

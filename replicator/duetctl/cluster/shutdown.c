@@ -192,12 +192,12 @@ is_peer_waiting (struct cluster *cluster, const json_t *entry)
   }
   if (leaving == 0 || peer == NULL)
     return false;
-  cluster_read_generation (cluster, text_at (entry, "id"), &key);
+  cluster_read_generation (cluster, typed_entry (entry).id, &key);
   if (key.members != CONF_NODES)
     return false;
 
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    text_at (entry, "name"));
+    typed_entry (entry).name);
   return conf != NULL && reach_is_open (reach_address (peer), conf->nbd_port);
 }
 
@@ -218,7 +218,7 @@ shutdown_await_peers (void)
       return fail_with (EXIT_TIMEOUT,
                         "%s: its other host does not serve alone after %d s.  "
                         "etcd stops nevertheless.",
-                        text_at (entry, "name"), OTHERS_MS / 1000);
+                        typed_entry (entry).name, OTHERS_MS / 1000);
   }
   return EXIT_OK;
 }

@@ -106,9 +106,10 @@ answer_for (const char *key, const char *name, const json_t *spares)
   for (uint32_t i = 0; i < record->history_count; i++)
     json_array_append_new (history, id_json (record->history[i].gen.id));
   list_foreach (spare, spares)
-    list_foreach (
-      id,
-      text_is (spare, "key", key) ? json_object_get (spare, "snapshots") : NULL)
+    list_foreach (id,
+                  strcmp (typed_spare (spare).key, key) == 0
+                    ? json_object_get (spare, "snapshots")
+                    : NULL)
       json_object_set_new (
         fates, json_string_value (id),
         json_string (fate_of (&contents.snapshots,
@@ -126,7 +127,7 @@ spare_answers_add (const struct cluster *cluster, json_t *copies,
                    const json_t *spares)
 {
   object_foreach (key, copy, copies) {
-    const char *name = text_at (cluster_entry (cluster, key), "name");
+    const char *name = typed_entry (cluster_entry (cluster, key)).name;
 
     if (list_find (spares, "key", key) != NULL && view_has_name (cluster, key))
       json_object_set_new (copy, "answer", answer_for (key, name, spares));
@@ -154,11 +155,11 @@ spare_answers_compare (const struct cluster *cluster, const json_t *spares)
   json_auto_t *names = json_object ();
 
   list_foreach (spare, spares) {
-    const json_t *entry = cluster_entry (cluster, text_at (spare, "key"));
+    const json_t *entry = cluster_entry (cluster, typed_spare (spare).key);
 
-    if (is_true (spare, "waits") && entry_next (entry) == NULL &&
+    if (typed_spare (spare).waits && entry_next (entry) == NULL &&
         has_key (entry_hosts (entry), cluster->me))
-      json_object_set_new (names, text_at (entry, "name"), json_true ());
+      json_object_set_new (names, typed_entry (entry).name, json_true ());
   }
   object_foreach (name, value, names)
     if (has_comparison (name, "running"))

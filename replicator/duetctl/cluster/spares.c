@@ -161,8 +161,8 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
     json_t *answer = json_object_get (copy, "answer");
 
     if (answer == NULL ||
-        !(node_state_of (copy).is_ready || is_true (copy, "in_sync")) ||
-        number_at (copy, "serial") < (uint64_t) json_integer_value (since))
+        !(node_state_of (copy).is_ready || typed_copy (copy).is_in_sync) ||
+        typed_copy (copy).serial < (uint64_t) json_integer_value (since))
       continue;
     json_array_append (answers, answer);
     facts->has_own_writes |= is_ahead_of (spare, answer) ||
@@ -189,7 +189,7 @@ has_two_copies (struct cluster *cluster, const char *key)
   if (volume == NULL || !volume->is_in_sync)
     return false;
   cluster_read_generation (cluster,
-                           text_at (cluster_entry (cluster, key), "id"), &now);
+                           typed_entry (cluster_entry (cluster, key)).id, &now);
   return place_has_two_copies (volume, now.members);
 }
 
@@ -221,7 +221,7 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   facts->is_empty = !files_exists (spare->file) ||
     existing_data_use (NULL, spare->file) == USE_NONE;
   facts->is_expected = is_locked || since == spare->serial ||
-    number_at (entry_next (entry), "serial") == spare->serial;
+    typed_next (entry).serial == spare->serial;
   facts->is_import = spare->serial == FIRST_SERIAL;
   facts->has_metadata = copy_files_read (spare->file, &spare->contents);
   facts->is_in_record = entry != NULL;
@@ -439,7 +439,7 @@ spares_format (const json_t *spare)
   uint64_t unit_s = age_s >= 2 * DAY ? DAY : age_s >= 2 * HOUR ? HOUR : MINUTE;
 
   return format_text ("%s:%s (%s, last written %" PRIu64 " %s ago)",
-                      text_at (spare, "host"), text_at (spare, "file"),
+                      typed_spare (spare).host, typed_spare (spare).file,
                       SIZE_AT (spare, "bytes"), age_s / unit_s,
                       unit_s == DAY      ? "days"
                         : unit_s == HOUR ? "hours"

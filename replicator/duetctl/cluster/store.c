@@ -117,10 +117,10 @@ cluster_advise_unfinished (const struct cluster *cluster)
 static bool
 check_record (const struct cluster *cluster, const json_t *stored)
 {
-  uint64_t revision = number_at (cluster->record, "revision");
-  bool is_old = revision == 0 || revision < number_at (stored, "revision");
+  uint64_t revision = typed_record (cluster->record).revision;
+  bool is_old = revision == 0 || revision < typed_record (stored).revision;
 
-  if (is_old && is_true (stored, "frozen"))
+  if (is_old && typed_record (stored).is_frozen)
     complain_advise (cluster_advise_unfinished (cluster), UNFINISHED);
   else if (is_old)
     complain_advise (ADVISE ({ ADVICE_REPAIR, "" }),
@@ -264,14 +264,14 @@ cluster_repeat_freeze (struct cluster *cluster)
 {
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
-  if (!is_true (stored, "frozen") || !read_unchecked (cluster, RECORD_KEY))
+  if (!typed_record (stored).is_frozen || !read_unchecked (cluster, RECORD_KEY))
     return;
   json_auto_t *record = cluster->record;
-  uint64_t revision = number_at (record, "revision");
+  uint64_t revision = typed_record (record).revision;
 
   cluster->record = NULL;
-  if (record == NULL || is_true (record, "frozen") ||
-      revision >= number_at (stored, "revision"))
+  if (record == NULL || typed_record (record).is_frozen ||
+      revision >= typed_record (stored).revision)
     return;
   set_number (record, "revision", revision + 1);
   json_object_set_new (record, "frozen", json_true ());

@@ -96,7 +96,7 @@ bool
 sync_prepare_restart (const struct cluster *cluster, const char *key,
                       json_t *hosts, uint64_t serial)
 {
-  const char *name = text_at (cluster_entry (cluster, key), "name");
+  const char *name = typed_entry (cluster_entry (cluster, key)).name;
   CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
   return restart_prepare (name, name, text);
@@ -200,7 +200,7 @@ has_own_files (const struct own *own)
   char id[ID_TEXT];
 
   return existing_volume_id (NULL, own->file, id) &&
-    text_is (own->entry, "id", id);
+    strcmp (typed_entry (own->entry).id, id) == 0;
 }
 
 static bool
@@ -208,8 +208,8 @@ check_pool (const struct own *own)
 {
   char why[POOL_WHY];
 
-  return !pool_health_is_down (own->cluster->pair, text_at (own->entry, "pool"),
-                               why) ||
+  return !pool_health_is_down (own->cluster->pair,
+                               typed_entry (own->entry).pool, why) ||
     fail_with (false, "%s.", why);
 }
 
@@ -250,7 +250,7 @@ static bool
 begins_alone (const json_t *entry)
 {
   return json_object_size (entry_hosts (entry)) == 1 &&
-    number_at (entry, "serial") == FIRST_SERIAL && !has_key (entry, "id");
+    typed_entry (entry).serial == FIRST_SERIAL && !has_key (entry, "id");
 }
 
 /* The record gets the id of a new volume only when its copies are in sync.  But
@@ -370,7 +370,8 @@ carry_out (const struct own *own, unsigned steps)
                          entry_hosts (own->entry), own->local.serial)))
     return false;
   /* The units of a former name must not start. */
-  if (own->local.is_moving || !text_is (own->entry, "name", own->name))
+  if (own->local.is_moving ||
+      strcmp (typed_entry (own->entry).name, own->name) != 0)
     return true;
   return !task_exists (own->name, TASK_PLACE) || start_units (own);
 }
@@ -389,13 +390,13 @@ cancel_change (struct cluster *cluster, void *argument)
 static struct place_local
 describe (const struct own *own, const struct volume_conf *conf)
 {
-  const json_t *next = entry_next (own->entry);
+  struct typed_next next = typed_next (own->entry);
   const char *me = own->cluster->me;
-  bool is_owner = text_is (next, "owner", me);
+  bool is_owner = strcmp (next.owner, me) == 0;
 
   return (struct place_local){
     .is_host = has_key (entry_hosts (own->entry), me),
-    .serial = number_at (own->entry, "serial"),
+    .serial = typed_entry (own->entry).serial,
     .since = number_at (entry_hosts (own->entry), me),
     .has_conf = conf != NULL,
     .is_node = conf != NULL && !conf_is_elsewhere (conf),
@@ -403,7 +404,7 @@ describe (const struct own *own, const struct volume_conf *conf)
       !pool_health_is_down (conf, pools_of_volume (conf), NULL) &&
       has_own_files (own),
     .conf_serial = conf != NULL ? conf->serial : 0,
-    .next_serial = number_at (next, "serial"),
+    .next_serial = next.serial,
     .owns_next = is_owner,
     .is_moving = is_owner && copy_files_is_locked (own->key),
   };
@@ -413,10 +414,10 @@ static bool
 follow_volume (struct cluster *cluster, const char *key)
 {
   json_auto_t *entry = json_incref (cluster_entry (cluster, key));
-  const char *name = text_at (entry, "name");
+  const char *name = typed_entry (entry).name;
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_FREE char *file = volume_file_in_pool (name, cluster->pair,
-                                                 text_at (entry, "pool"));
+                                                 typed_entry (entry).pool);
   struct own own = { cluster, key, name, file, entry, { .serial = 0 } };
   /* A volume of the pair that has grown gets its line here. */
   bool is_adopted = conf != NULL && conf->key == 0 && conf->pair != NULL &&
@@ -440,7 +441,7 @@ follow_volume (struct cluster *cluster, const char *key)
   if (steps != PLACE_CANCEL)
     return carry_out (&own, is_adopted ? steps | PLACE_CONFIGURE : steps);
   /* An interrupted move may have paused the link. */
-  if (text_is (entry_next (entry), "from", cluster->me))
+  if (strcmp (typed_next (entry).from, cluster->me) == 0)
     json_decref (ask_volume (name, json_pack ("{s:s}", "command", "resume")));
   /* Another host may have renamed or moved the volume meanwhile. */
   return cluster_update (cluster, cancel_change, &own);
@@ -561,7 +562,7 @@ give_up_superseded (struct cluster *cluster, struct volume *volume,
 static bool
 follow_name (struct cluster *cluster, struct volume *volume, const char *key)
 {
-  const char *name = text_at (cluster_entry (cluster, key), "name");
+  const char *name = typed_entry (cluster_entry (cluster, key)).name;
   struct volume_request request = {
     .name = volume->name,
     .new_name = is_volume (name) && strcmp (volume->name, key) != 0 ? key
@@ -660,12 +661,12 @@ hold_back_rename (const struct cluster *cluster, const char *name,
   if (text == NULL)
     return;
   object_foreach (key, entry, cluster_volumes (cluster)) {
-    if (is_volume (text_at (entry, "name")) ||
+    if (is_volume (typed_entry (entry).name) ||
         strstr (json_string_value (text), files_text ("/%s.", key)) == NULL)
       continue;
     complain ("%s cannot get its new name %s, because %s is invalid.  See: "
               "duetctl check %s",
-              name, text_at (entry, "name"), path, name);
+              name, typed_entry (entry).name, path, name);
     sync_note_error (cluster, errors, key);
   }
 }
@@ -686,7 +687,8 @@ follow_names (struct cluster *cluster, json_t *errors)
       hold_back_rename (cluster, volume->name, errors);
     if (volume->conf == NULL || volume->conf->key == 0 ||
         has_key (errors, id_text (volume->conf->key, key)) ||
-        text_is (cluster_entry (cluster, key), "name", volume->name))
+        strcmp (typed_entry (cluster_entry (cluster, key)).name,
+                volume->name) == 0)
       continue;
     any = true;
     if (!follow_name (cluster, volume, key))
@@ -700,7 +702,7 @@ follow_names (struct cluster *cluster, json_t *errors)
 static void
 note_changes (struct cluster *cluster, const json_t *stored)
 {
-  const json_t *before = json_object_get (stored, "volumes");
+  const json_t *before = typed_record (stored).volumes;
 
   object_foreach (key, entry, cluster_volumes (cluster))
     if (!json_equal (entry, json_object_get (before, key)))
@@ -734,7 +736,7 @@ follow_record (struct cluster *cluster, json_t *errors)
   if (follow_names (cluster, errors))
     follow_names (cluster, errors);
   end_orphaned_tasks ();
-  object_foreach (key, entry, json_object_get (record, "volumes")) {
+  object_foreach (key, entry, typed_record (record).volumes) {
     if (cluster_skips (cluster, key))
       continue;
     json_decref (complain_take ());
@@ -804,7 +806,7 @@ note_complete (struct cluster *cluster, void *ids)
     json_t *entry = cluster_entry (cluster, key);
 
     if (entry_next (entry) == NULL &&
-        number_at (entry, "serial") == number_at (seen, "serial")) {
+        typed_entry (entry).serial == number_at (seen, "serial")) {
       json_object_update (entry, seen);
       json_object_del (entry, "filling");
       json_object_del (entry, "bytes");
@@ -823,12 +825,12 @@ complete_volumes (struct cluster *cluster)
   json_auto_t *ids = json_object ();
 
   object_foreach (key, entry, cluster_volumes (cluster)) {
-    const char *name = text_at (entry, "name");
+    const char *name = typed_entry (entry).name;
     bool (*complete) (const struct node_state *) = begins_alone (entry)
       ? is_solo
       : await_in_sync;
 
-    if (!is_true (entry, "filling") || entry_next (entry) != NULL ||
+    if (!typed_entry (entry).is_filling || entry_next (entry) != NULL ||
         !has_key (entry_hosts (entry), cluster->me) ||
         cluster_skips (cluster, key))
       continue;

@@ -34,7 +34,7 @@ static int
 find_host (const struct cluster *cluster, const char *name)
 {
   object_foreach (id, host, cluster_hosts (cluster))
-    if (names_is_host (text_at (host, "name"), name))
+    if (names_is_host (typed_host (host).name, name))
       return view_index (cluster, id);
   return NO_HOST;
 }
@@ -65,7 +65,7 @@ bool
 view_has_name (const struct cluster *cluster, const char *key)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    text_at (cluster_entry (cluster, key), "name"));
+    typed_entry (cluster_entry (cluster, key)).name);
 
   return conf != NULL && conf->key == strtoull (key, NULL, 16);
 }
@@ -75,7 +75,7 @@ view_find_volume (const struct cluster *cluster, const char *name,
                   char key[ID_TEXT])
 {
   object_foreach (one, entry, cluster_volumes (cluster))
-    if (text_is (entry, "name", name))
+    if (strcmp (typed_entry (entry).name, name) == 0)
       return snprintf (key, ID_TEXT, "%s", one) > 0;
   return false;
 }
@@ -86,8 +86,8 @@ view_copy (const struct cluster *cluster, const char *key, const char *host)
   const json_t *report = json_object_get (cluster->reports, host);
   json_t *copy = json_object_get (json_object_get (report, "copies"), key);
 
-  return number_at (copy, "serial") ==
-      number_at (cluster_entry (cluster, key), "serial")
+  return typed_copy (copy).serial ==
+      typed_entry (cluster_entry (cluster, key)).serial
     ? copy
     : NULL;
 }
@@ -134,18 +134,19 @@ static void
 add_copy (struct place_volume *volume, int host, const json_t *copy)
 {
   struct node_state node = node_state_of (copy);
+  struct typed_copy report = typed_copy (copy);
 
-  volume->bytes[host] = number_at (copy, "bytes");
-  if (number_at (copy, "size_bytes") > volume->size_bytes)
-    volume->size_bytes = number_at (copy, "size_bytes");
-  volume->is_in_use |= is_true (copy, "in_use");
+  volume->bytes[host] = report.bytes;
+  if (report.size_bytes > volume->size_bytes)
+    volume->size_bytes = report.size_bytes;
+  volume->is_in_use |= report.is_in_use;
   volume->is_paused |= node.is_paused;
-  volume->is_in_sync &= is_true (copy, "in_sync");
+  volume->is_in_sync &= report.is_in_sync;
   volume->has_two_members &= node.state == STATE_PRIMARY ||
     node.state == STATE_BACKUP;
   if (node.state == STATE_SOLO && node.is_ready) {
     volume->source = host;
-    volume->alone_ms = number_at (copy, "alone_ms");
+    volume->alone_ms = report.alone_ms;
   }
 }
 
@@ -153,13 +154,14 @@ static struct place_volume
 describe_volume (const struct cluster *cluster, const char *key)
 {
   const json_t *entry = cluster_entry (cluster, key);
-  struct place_volume volume = view_new_volume (
-    cluster, text_at (entry, "name"), text_at (entry, "pool"));
+  struct typed_entry recorded = typed_entry (entry);
+  struct place_volume volume = view_new_volume (cluster, recorded.name,
+                                                recorded.pool);
   int count = 0;
 
   volume.key = key;
   volume.size_bytes = number_at (entry, "first_size");
-  volume.target = view_index (cluster, text_at (entry_next (entry), "to"));
+  volume.target = view_index (cluster, typed_next (entry).to);
   volume.is_in_sync = json_object_size (entry_hosts (entry)) == CONF_NODES;
   volume.has_two_members = volume.is_in_sync;
   object_foreach (host, since, entry_hosts (entry)) {
@@ -177,13 +179,13 @@ describe_volume (const struct cluster *cluster, const char *key)
       spare,
       json_object_get (
         json_object_get (cluster->reports, view_host (cluster, i)), "spares"))
-      if (text_is (spare, "key", key) && is_true (spare, "redundant"))
-        volume.spare_bytes[i] += number_at (spare, "bytes");
+      if (strcmp (typed_spare (spare).key, key) == 0 &&
+          typed_spare (spare).is_redundant)
+        volume.spare_bytes[i] += typed_spare (spare).bytes;
   /* Just after a change of hosts, no report has the size. */
-  if (is_true (entry, "filling") && count > 0 &&
-      volume.bytes[volume.hosts[0]] == 0)
+  if (recorded.is_filling && count > 0 && volume.bytes[volume.hosts[0]] == 0)
     volume.bytes[volume.hosts[0]] = number_at (entry, "bytes");
-  volume.is_filling = is_true (entry, "filling") && volume.source != NO_HOST &&
+  volume.is_filling = recorded.is_filling && volume.source != NO_HOST &&
     volume.alone_ms < START_MS;
   return volume;
 }
@@ -208,9 +210,9 @@ view_build (struct cluster *cluster)
     struct place_host *host = &view->hosts[view->host_count++];
 
     host->is_up = report != NULL;
-    host->is_leaving = is_true (value, "leaving");
+    host->is_leaving = typed_host (value).is_leaving;
     host->is_in_maintenance = maintenance_has_host (
-      maintenance_of (cluster->record), text_at (value, "name"));
+      maintenance_of (cluster->record), typed_host (value).name);
     object_foreach (name, pool, json_object_get (report, "pools")) {
       unsigned index = pool_index (cluster, name);
 
@@ -241,7 +243,7 @@ bool
 view_check_move (const struct cluster *cluster,
                  const struct place_volume *volume, int from)
 {
-  const char *name = text_at (cluster_entry (cluster, volume->key), "name");
+  const char *name = typed_entry (cluster_entry (cluster, volume->key)).name;
   enum gate_answer answer = place_ask_gate (&cluster->view, volume, from);
 
   if (answer == GATE_OTHER_IN_MAINTENANCE)
@@ -292,7 +294,7 @@ advise_place (const struct cluster *cluster, const struct place_volume *volume,
         place_check (&cluster->view, volume, i) != PLACE_BLOCKED)
       continue;
     CLEANUP_FREE char *file = volume_file_in_pool (
-      text_at (entry, "name"), cluster->pair, text_at (entry, "pool"));
+      typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
 
     return ADVISE ({ ADVICE_MOVE_LEFTOVER,
                      files_text ("%s:%s", view_name (cluster, i), file) });

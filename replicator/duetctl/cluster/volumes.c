@@ -72,7 +72,7 @@ remove_entry (struct cluster *cluster, void *argument)
       json_object_set (erased, key, revision);
   if (json_object_del (cluster_volumes (cluster), work->key) == 0 &&
       work->erases)
-    set_number (erased, work->key, number_at (cluster->record, "revision"));
+    set_number (erased, work->key, typed_record (cluster->record).revision);
   return json_object_set_new (cluster->record, "erased", erased) == 0;
 }
 
@@ -89,17 +89,17 @@ delete_entry (struct cluster *cluster, void *argument)
                       "%s: another command has deleted the volume meanwhile.  "
                       "duetctl list shows any data that is left.",
                       name);
-  if (!text_is (own, "name", name))
+  if (strcmp (typed_entry (own).name, name) != 0)
     return fail_with (false,
                       "%s: the volume was renamed to %s meanwhile.  Nothing "
                       "was changed.",
-                      name, text_at (own, "name"));
+                      name, typed_entry (own).name);
   object_foreach (key, entry, cluster_volumes (cluster))
-    if (is_clone_of (text_at (entry, "name"), name))
+    if (is_clone_of (typed_entry (entry).name, name))
       return fail_with (false,
                         "%s is the template of the linked clone %s.  Delete "
                         "the clone first.",
-                        name, text_at (entry, "name"));
+                        name, typed_entry (entry).name);
   return remove_entry (cluster, argument);
 }
 
@@ -113,7 +113,7 @@ change_everywhere (struct cluster *cluster, struct work *work,
 {
   if (!cluster_update (cluster, edit, work))
     return false;
-  uint64_t revision = number_at (cluster->record, "revision");
+  uint64_t revision = typed_record (cluster->record).revision;
 
   if (!calls_sync_all (cluster, work->key))
     complain ("%s: the change is recorded, and each host follows when the "
@@ -123,7 +123,7 @@ change_everywhere (struct cluster *cluster, struct work *work,
     if (number_at (json_object_get (cluster->reports, id), "revision") <
         revision)
       printf ("%s: %s cannot be reached.  It follows when it is back.\n",
-              work->request->name, text_at (host, "name"));
+              work->request->name, typed_host (host).name);
   return true;
 }
 
@@ -170,13 +170,13 @@ rename_entry (struct cluster *cluster, void *argument)
   const char *name = work->request->new_name;
   json_t *entry = cluster_entry (cluster, work->key);
 
-  if (!text_is (entry, "name", work->request->name) ||
+  if (strcmp (typed_entry (entry).name, work->request->name) != 0 ||
       entry_next (entry) != NULL)
     return fail_with (false, "%s: another command changes it.  Try later.",
                       work->request->name);
   view_build (cluster);
   struct place_volume next = view_new_volume (cluster, name,
-                                              text_at (entry, "pool"));
+                                              typed_entry (entry).pool);
 
   object_foreach (host, since, entry_hosts (entry))
     if (next.is_blocked[view_index (cluster, host)])
@@ -265,11 +265,11 @@ has_absent_host (const struct cluster *cluster, const char *pool)
                                            pool);
 
     if (cluster->view.hosts[view_index (cluster, id)].is_up ||
-        is_true (host, "leaving"))
+        typed_host (host).is_leaving)
       continue;
     if (report != NULL ? is_true (state, "mounted")
                        : strcmp (pool, POOL_DEFAULT) == 0 ||
-            pools_mount_point_on (cluster->pair, pool, text_at (host, "name"),
+            pools_mount_point_on (cluster->pair, pool, typed_host (host).name,
                                   (char[POOL_PATH]){ "" }))
       return true;
   }
@@ -554,8 +554,8 @@ cluster_change_volume (const struct volume_request *request)
 
   /* This host may have just started. */
   if (!has_key (cluster.reports, cluster.me) ||
-      number_at (stored, "revision") + 1 <
-        number_at (cluster.record, "revision") ||
+      typed_record (stored).revision + 1 <
+        typed_record (cluster.record).revision ||
       is_volume (request->name) !=
         view_find_volume (&cluster, request->name, work.key))
     json_decref (sync_host (&cluster));

@@ -77,7 +77,7 @@ service_check_moves (const struct cluster *cluster)
   bool good = true;
 
   object_foreach (key, entry, cluster_volumes (cluster)) {
-    bool arrives = text_is (entry_next (entry), "to", cluster->me);
+    bool arrives = strcmp (typed_next (entry).to, cluster->me) == 0;
     enum gate_answer answer = GATE_ASK (
       GATE_MAINTENANCE,
       .is_moving = arrives ||
@@ -86,7 +86,7 @@ service_check_moves (const struct cluster *cluster)
 
     if (answer != GATE_OPEN)
       good = fail_with (
-        false, "%s: %s.", text_at (entry, "name"),
+        false, "%s: %s.", typed_entry (entry).name,
         arrives
           ? "a copy is on its way to this host.  Wait until the move has ended"
           : gate_explain (answer));
