@@ -45,6 +45,15 @@ done < <("${CC:-gcc}" -E -P '-DREASON(name, text)=text@' \
   fail 'a refusal is missing'
 ! grep -E '^\* `.*(\$[A-Z]|%[a-z])' $document || fail 'a placeholder is left'
 
+# recovery.md explains each kind of problem.
+sed -n 's/^#define PROBLEM_.*"\(.*\)"$/\1/p' \
+  replicator/shared/base/problem-kinds.h > "$dir/kinds"
+sed -n '/^## Kinds of problems/,/^## A/p' docs/recovery.md > "$dir/explained"
+[ -s "$dir/kinds" ] || fail 'no kind was found'
+while read -r kind; do
+  grep -qF "\`$kind\`" "$dir/explained" || fail "not in recovery.md: $kind"
+done < "$dir/kinds"
+
 # A new comment becomes a row, or is refused.  It is never left out.
 generate '/--- Rollback/a /* c */\nADVICE (NEW, "a", "b")\nREASON (TOO, "d")'
 grep -qxF '| `a: b`<br>`d` | c |' "$dir/new.md" || fail 'the new row is missing'
