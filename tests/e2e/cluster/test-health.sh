@@ -67,8 +67,9 @@ echo 'A cluster'
 succeeds alpha host add root@gamma --yes
 succeeds alpha create vm3 8M --to=alpha,gamma
 verdict_is 0 '' alpha beta gamma
-on_machine alpha duetctl host --scheduled
-on_machine alpha curl -s 127.0.0.1:17099/metrics > "$dir/says"
+# The first run of the timer starts the page, and tests etcd.
+wait_for 20 "on_machine alpha curl -s 127.0.0.1:17099/metrics > '$dir/says' &&
+  grep -q etcd_member '$dir/says' || ! sleep 1" || fail "$(cat "$dir/says")"
 for name in $(grep -oh 'duet_[a-z_]*' docs/examples/duet-cluster-*.json); do
   said "^# TYPE $name "
 done

@@ -25,7 +25,7 @@ done < "$dir/alerts"
 
 # A dashboard is JSON, every panel has its own place and number, and what it
 # asks is PromQL.
-jq -se '(.[0].panels | length > 20) and all (.panels;
+jq -se '(.[0].panels | length > 20) and all (.[].panels;
   length > 5 and (map (.id) | unique | length) == length)' \
   "${dashboards[@]}" > /dev/null || fail 'panels'
 jq -r '.panels[].targets[]?.expr, .annotations.list[].expr' \
