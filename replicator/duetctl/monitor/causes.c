@@ -21,7 +21,7 @@ needs_all_hosts (const json_t *overview, const json_t *problem)
 }
 
 /* The next mail would call a listed problem resolved.  And beside the report of
- * a failed node, the other problems of its volume say why.
+ * a failed node, "degraded" says why it has failed.
  */
 static bool
 stays_in_mail (const json_t *problem, const json_t *alerts)
@@ -29,7 +29,8 @@ stays_in_mail (const json_t *problem, const json_t *alerts)
   const json_t *cause = json_object_get (problem, "cause");
 
   return alerts_have_listed (alerts, problem) ||
-    (text_is (cause, "kind", PROBLEM_DOWN) &&
+    (text_is (problem, "kind", PROBLEM_DEGRADED) &&
+     text_is (cause, "kind", PROBLEM_DOWN) &&
      text_is (cause, "subject", text_at (problem, "subject")));
 }
 
