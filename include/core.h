@@ -477,11 +477,12 @@ struct core_path {
   uint64_t taken_ms;
 };
 
-/* A resync's share of its host (core/resync/resync-queue.h). */
+/* A node's share of its host (core/resync/resync-queue.h). */
 struct core_budget {
-  bool waits;    /* other resyncs go first */
+  bool waits;    /* the resyncs or comparisons of other volumes go first */
   bool yields;   /* clients of other volumes are active */
   uint64_t rate; /* bytes per second; 0: no limit */
+  uint64_t working_set_bytes; /* an upper limit; 0: none */
 };
 
 struct core_event {
@@ -888,6 +889,7 @@ struct core_view {
   uint64_t peer_version;      /* 0 if the peer has not reported its version */
   struct gen_record record;   /* record.size is the size that clients see */
   uint64_t dirty_bytes;
+  uint64_t marked_bytes; /* of the regions whose bit is set in the region map */
   /* On the target of a resync: the total number of bytes to receive, and how
    * many of them are still missing.  Both are 0 if unknown.
    */

@@ -440,7 +440,7 @@ struct engine_status {
   struct engine_names names;
   /* The resync's place in the host's queue, from 1; 0: it is not queued. */
   uint32_t resync_position;
-  bool resync_waits;
+  bool resync_waits, verify_waits; /* other volumes go first */
   /* Space in the file system of the data file.  All three are 0 if the space is
    * unknown, or if the data is on a block device.
    */

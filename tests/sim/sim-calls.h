@@ -53,6 +53,9 @@ bool hang_applies (const struct sim *sim);
 void hang_plan (struct sim *sim);
 bool hang_may_strike (struct sim *sim);
 void hang_strike (struct sim *sim, int node);
+/* sim-budget.c */
+void budget_begin (struct sim *sim);
+uint32_t budget_working_set (const struct sim *sim); /* regions */
 /* sim-missing.c */
 void missing_strike (struct sim *sim, int node);
 /* sim-evidence.c */

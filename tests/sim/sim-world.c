@@ -292,7 +292,7 @@ maps_clear (const struct sim *sim)
 
     for (size_t i = 0; i < SIM_REGIONS; i++)
       set += sim->nodes[n].disk.map[i / 8] >> (i % 8) & 1;
-    if (set > sim->working_set)
+    if (set > budget_working_set (sim))
       return false;
   }
   return true;
@@ -532,6 +532,7 @@ begin_random (struct sim *sim)
     hosts_begin (sim);
   fault_begin (sim);
   snapshot_begin_run (sim);
+  budget_begin (sim);
   sim_after (sim, 0, (struct sim_event){ .run = poll, .node = -1 });
 }
 

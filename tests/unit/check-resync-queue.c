@@ -44,7 +44,7 @@ setup (void)
 static void
 begin (unsigned i, uint64_t bytes)
 {
-  nodes[i].input.sends = true;
+  nodes[i].input.work = WORK_RESYNC;
   nodes[i].input.left_bytes = bytes;
 }
 
@@ -89,7 +89,8 @@ tick (void)
       sent = sent * link_per_ms / wanted;
     node->input.work_bytes += sent;
     node->input.left_bytes -= sent;
-    node->input.sends = node->input.left_bytes > 0;
+    if (node->input.left_bytes == 0)
+      node->input.work = WORK_NONE;
     node->input.now_ms = now_ms;
     if (node->hangs || now_ms < node->due_ms)
       continue;
@@ -265,6 +266,99 @@ START_TEST (many_short_resyncs_yield_and_end)
 }
 END_TEST
 
+START_TEST (reconciles_pass_long_resyncs_and_verifies_come_last)
+{
+  static const uint32_t expected[] = { 4, 3, 2, 1 };
+
+  link_per_ms = 4000;
+  begin (0, 10 * MIB);
+  begin (1, 100 * MIB);
+  begin (2, GIB);
+  begin (3, 60 * MIB);
+  nodes[0].input.work = WORK_VERIFY;
+  nodes[2].input.work = WORK_RECONCILE;
+  nodes[0].input.in_use = nodes[1].input.in_use = true;
+  run_for (SECOND);
+  for (unsigned i = 0; i < 4; i++)
+    ck_assert_uint_eq (nodes[i].queue.position, expected[i]);
+}
+END_TEST
+
+START_TEST (verifies_take_turns_and_wait_for_a_resync)
+{
+  for (unsigned i = 0; i < 3; i++) {
+    begin (i, (i + 1) * 10 * GIB);
+    nodes[i].input.work = WORK_VERIFY;
+  }
+  run_for (SECOND);
+  ck_assert (runs (0) && runs (1) && !runs (2));
+  begin (3, 100 * GIB);
+  run_for (SECOND);
+  ck_assert (!runs (0) && !runs (1) && !runs (2) && runs (3));
+  nodes[3].most_per_ms = 0;
+  run_for (3 * SECOND);
+  ck_assert (runs (0) && runs (1) && !runs (2));
+}
+END_TEST
+
+START_TEST (an_overloaded_disk_gets_four_resyncs_at_most)
+{
+  unsigned running = 0;
+
+  link_per_ms = 1000;
+  for (unsigned i = 0; i < NODES; i++)
+    begin (i, (i + 1) * GIB);
+  run_for (30 * SECOND);
+  for (unsigned i = 0; i < NODES; i++)
+    running += runs (i);
+  ck_assert_uint_eq (running, 2 * QUEUE_RUNNING);
+}
+END_TEST
+
+/* Each node wants WANTED[i], and takes what its budget allows.  Returns the sum
+ * for the disk 1.
+ */
+static uint64_t
+fill_working_sets (const uint64_t *wanted)
+{
+  uint64_t sum = 0;
+
+  for (unsigned round = 0; round < 10; round++) {
+    run_for (SECOND);
+    for (unsigned i = 0; i < NODES; i++)
+      nodes[i].input.marked_bytes = least (
+        wanted[i], nodes[i].queue.budget.working_set_bytes);
+  }
+  for (unsigned i = 0; i < NODES; i++)
+    sum += nodes[i].input.disk == 1 ? nodes[i].input.marked_bytes : 0;
+  return sum;
+}
+
+START_TEST (the_working_sets_of_a_disk_share_one_limit)
+{
+  const uint64_t total = QUEUE_WORKING_SETS_MIB * MIB;
+  uint64_t wanted[NODES];
+
+  for (unsigned i = 0; i < NODES; i++) {
+    nodes[i].input.disk = i == GUEST ? 2 : 1;
+    wanted[i] = i < 2 || i == GUEST ? GIB : 20 * MIB;
+  }
+  fill_working_sets (wanted);
+  ck_assert_uint_eq (nodes[0].input.marked_bytes, GIB);
+  for (unsigned i = 0; i < NODES; i++)
+    wanted[i] = GIB;
+  ck_assert_uint_le (fill_working_sets (wanted), total);
+  for (unsigned i = 0; i < GUEST; i++)
+    ck_assert_uint_ge (nodes[i].input.marked_bytes, total / GUEST);
+  ck_assert_uint_eq (nodes[GUEST].input.marked_bytes, GIB);
+  for (unsigned i = 1; i < GUEST; i++)
+    nodes[i].hangs = true;
+  run_for (3 * QUEUE_IDLE_POLL_MS);
+  fill_working_sets (wanted);
+  ck_assert_uint_eq (nodes[0].input.marked_bytes, GIB);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -283,6 +377,10 @@ main (void)
   tcase_add_loop_test (tcase, the_speed_follows_the_link, 0, 2);
   tcase_add_test (tcase, a_slow_resync_leaves_its_share_to_the_other);
   tcase_add_test (tcase, many_short_resyncs_yield_and_end);
+  tcase_add_test (tcase, reconciles_pass_long_resyncs_and_verifies_come_last);
+  tcase_add_test (tcase, verifies_take_turns_and_wait_for_a_resync);
+  tcase_add_test (tcase, an_overloaded_disk_gets_four_resyncs_at_most);
+  tcase_add_test (tcase, the_working_sets_of_a_disk_share_one_limit);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -186,16 +186,18 @@ START_TEST (a_resync_waits_until_the_budget_expires)
 }
 END_TEST
 
-START_TEST (a_reconcile_ignores_the_budget)
+/* The client uses a small part of the regions that must be compared. */
+START_TEST (a_reconcile_waits_for_its_turn_but_no_client_does)
 {
   struct model_pair pair = lan;
-  uint64_t took_ms;
+  struct model_result result;
 
   pair.reconcile = true;
-  took_ms = run (&pair, 0, 1).resync_ms;
   pair.budget.waits = true;
   pair.budget_ms = 10000;
-  ck_assert_uint_le (run (&pair, 0, 1).resync_ms, took_ms * 11 / 10);
+  result = run (&pair, (uint32_t) _i * 4, 1);
+  ck_assert_uint_gt (result.resync_ms, pair.budget_ms);
+  ck_assert_uint_le (result.resync.longest_us, 50000);
 }
 END_TEST
 
@@ -233,7 +235,8 @@ main (void)
   tcase_add_test (tcase, the_users_limit_is_kept);
   tcase_add_test (tcase, the_hosts_rate_is_kept);
   tcase_add_loop_test (tcase, a_resync_waits_until_the_budget_expires, 0, 2);
-  tcase_add_test (tcase, a_reconcile_ignores_the_budget);
+  tcase_add_loop_test (tcase, a_reconcile_waits_for_its_turn_but_no_client_does,
+                       0, 2);
   tcase_add_loop_test (tcase, a_client_of_another_volume_finds_the_link_free,
                        short_or_long (2, 0), 6);
   suite_add_tcase (suite, tcase);

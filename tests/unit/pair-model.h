@@ -634,7 +634,7 @@ run_with_neighbour (void)
     core_view (node->core, &view);
     if (input.now_ms < due_ms || !view.resyncing)
       continue;
-    input.sends = true;
+    input.work = WORK_RESYNC;
     input.left_bytes = view.dirty_bytes;
     input.work_bytes = core_resync_work (node->core);
     entries[1].request_ms = input.now_ms;

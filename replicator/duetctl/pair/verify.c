@@ -21,7 +21,9 @@ show_comparison (const json_t *verify, bool active)
     return;
   terminal_show_bar (stdout, "verify", checked, total);
   printf ("of %s, %s/s", SIZE_OF (total), SIZE_OF (speed));
-  if (speed > 0 && total > checked)
+  if (is_true (verify, "waiting"))
+    printf (", other volumes go first");
+  else if (speed > 0 && total > checked)
     printf (", %s left", format_clock ((total - checked) / speed, rest));
   printf (", %" PRIu64 " differ", number_at (verify, "different_blocks"));
   fflush (stdout);

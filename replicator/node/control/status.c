@@ -146,8 +146,9 @@ verify_json (const struct engine_status *status)
 
   if (verify->started_ms == 0)
     return json_null ();
-  return json_pack ("{s:b, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o}", "active",
-                    (int) verify->active, "repair", (int) verify->repair,
+  return json_pack ("{s:b, s:b, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o}",
+                    "active", (int) verify->active, "waiting",
+                    (int) status->verify_waits, "repair", (int) verify->repair,
                     "ended", reason_text (verify->ended), "checked_bytes",
                     number_json (verify->checked_bytes), "total_bytes",
                     number_json (status->view.record.size), "bytes_per_second",

@@ -304,7 +304,10 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_METADATA_FULL: disk_on_metadata_full (core, event); break;
   case EV_STORE_PROGRESS: store_events_on_progress (core); break;
   case EV_STORE_BUSY: store_events_on_busy (core); break;
-  case EV_BUDGET: resync_speed_on_budget (core, event->budget); break;
+  case EV_BUDGET:
+    resync_speed_on_budget (core, event->budget);
+    active_regions_on_budget (core, event->budget);
+    break;
   case EV_STORE_BACK: store_events_on_back (core); break;
   case EV_HOLES: resync_holes_on_found (core, event); break;
   case EV_SNAPSHOT: snapshot_on_store_done (core, event); break;

@@ -362,9 +362,10 @@ struct engine_queue {
   uint64_t due_ms;
   uint64_t peer_writes; /* clients' writes that the peer has sent */
   /* Values of the last update. */
-  bool sends;
+  enum queue_work work;
   uint64_t requests;
   uint32_t position;
+  bool waits;
 };
 
 /* The administrator's command that is being carried out. */

@@ -57,8 +57,7 @@ exchange (struct engine_queue *queue, struct queue_input *input,
           uint64_t *next_ms)
 {
   struct queue_entry entries[ENTRIES_MAX];
-  ssize_t length = input->sends ? pread (queue->fd, entries, sizeof entries, 0)
-                                : 0;
+  ssize_t length = pread (queue->fd, entries, sizeof entries, 0);
 
   if (length == -1)
     return errno;
@@ -96,20 +95,22 @@ run_update (void *opaque, void *job)
 
   pthread_mutex_lock (&engine->lock);
   queue->position = queue->state.position;
+  queue->waits = queue->state.budget.waits;
   queue->due_ms = engine_now_ms () + next_ms;
   queue->updating = false;
-  if (queue->position != 0 && !engine->stopping) {
+  if (!engine->stopping)
     engine_step_locked (engine, &event);
+  if (queue->position != 0)
     pthread_cond_signal (&engine->timer_wake);
-  }
   engine_unlock_and_send (engine);
 }
 
-/* A reconcile is not queued, because clients wait for its chunks. */
-static bool
-sends_resync (const struct core_view *view)
+static enum queue_work
+work_of (const struct core_view *view)
 {
-  return view->resyncing && view->peer_state == STATE_SYNCING;
+  if (view->resyncing)
+    return view->peer_state == STATE_SYNCING ? WORK_RESYNC : WORK_RECONCILE;
+  return view->verify.active ? WORK_VERIFY : WORK_NONE;
 }
 
 static bool
@@ -133,6 +134,21 @@ count_requests_locked (struct engine *engine)
     engine->queue.peer_writes;
 }
 
+/* A node without requests, background work and a working set stays silent. */
+static bool
+is_update_due (const struct engine_queue *queue, const struct core_view *view,
+               uint64_t requests)
+{
+  uint64_t now_ms = engine_now_ms ();
+
+  if (work_of (view) != queue->work)
+    return true;
+  if (queue->work != WORK_NONE || requests != queue->requests)
+    return now_ms >= queue->due_ms;
+  return view->marked_bytes != 0 &&
+    now_ms >= queue->due_ms + QUEUE_IDLE_POLL_MS;
+}
+
 uint64_t
 engine_poll_queue_locked (struct engine *engine)
 {
@@ -140,29 +156,27 @@ engine_poll_queue_locked (struct engine *engine)
   uint64_t requests;
   struct queue_input *input;
   struct core_view view;
-  bool sends;
 
   if (engine->config.resync_queue == NULL || queue->updating ||
       engine->stopping)
     return UINT64_MAX;
   core_view (engine->core, &view);
-  sends = sends_resync (&view);
   requests = count_requests_locked (engine);
-  if (sends == queue->sends) {
-    if (engine_now_ms () < queue->due_ms)
-      return sends ? queue->due_ms : UINT64_MAX;
-    if (!sends && requests == queue->requests)
-      return UINT64_MAX;
-  }
+  if (!is_update_due (queue, &view, requests))
+    return queue->work != WORK_NONE ? queue->due_ms : UINT64_MAX;
+  queue->work = work_of (&view);
   input = job_new (sizeof *input);
   *input = (struct queue_input){
-    .sends = sends,
-    .in_use = sends && is_in_use_locked (engine),
+    .work = queue->work,
+    .in_use = queue->work != WORK_NONE && is_in_use_locked (engine),
     .had_request = requests != queue->requests,
-    .left_bytes = view.dirty_bytes,
+    .left_bytes = queue->work == WORK_VERIFY
+      ? view.record.size - view.verify.checked_bytes
+      : view.dirty_bytes,
     .work_bytes = core_resync_work (engine->core),
+    .disk = store_disk_number (engine->store),
+    .marked_bytes = view.marked_bytes,
   };
-  queue->sends = sends;
   queue->requests = requests;
   queue->updating = true;
   jobs_add (queue->jobs, run_update, input);

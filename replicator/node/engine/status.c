@@ -510,7 +510,8 @@ engine_status (struct engine *engine, struct engine_status *status)
           sizeof status->arbiter_reason);
   status->resync_bytes_per_second = speed_locked (engine, &status->view);
   status->resync_position = status->view.resyncing ? engine->queue.position : 0;
-  status->resync_waits = status->resync_position > QUEUE_RUNNING;
+  status->resync_waits = status->view.resyncing && engine->queue.waits;
+  status->verify_waits = status->view.verify.active && engine->queue.waits;
   status->rtt_us = engine->rtt_us;
   status->events = engine->events.count;
   warn_of_refused_locked (engine, status);

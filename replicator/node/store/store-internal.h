@@ -73,9 +73,10 @@ struct store {
   char *path;
   char *real_path; /* without symbolic links */
   bool is_device;
-  bool created;      /* store_open has created the data file */
-  bool meta_created; /* store_open has created the metadata file */
-  uint64_t old_size; /* size of the data file before store_open */
+  uint64_t file_system; /* st_dev of a data file */
+  bool created;         /* store_open has created the data file */
+  bool meta_created;    /* store_open has created the metadata file */
+  uint64_t old_size;    /* size of the data file before store_open */
   char *meta_path;
   bool is_nfs;           /* the data is on NFS */
   bool has_margin;       /* the data is on ZFS; see store-space.c */

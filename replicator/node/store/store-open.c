@@ -496,8 +496,10 @@ open_volume (struct store *store, const struct store_config *config,
   store->size = record->size;
   struct stat st;
 
-  if (!store->is_device && fstat (store->fd, &st) == 0)
+  if (!store->is_device && fstat (store->fd, &st) == 0) {
     store->block_size = (uint64_t) st.st_blksize;
+    store->file_system = st.st_dev;
+  }
   if (!store->is_device && allocation_seek_is_slow (store->fd)) {
     store->allocation = allocation_new ();
     if (store->allocation == NULL)

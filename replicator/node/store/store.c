@@ -768,6 +768,12 @@ store_is_device (const struct store *store)
   return store->is_device;
 }
 
+uint64_t
+store_disk_number (const struct store *store)
+{
+  return store->is_device ? UINT64_MAX : store->file_system;
+}
+
 void
 store_holes (struct store *store, uint64_t offset, uint64_t bytes,
              uint8_t *bits, uint64_t count)

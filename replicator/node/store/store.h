@@ -127,6 +127,10 @@ int store_check (const struct store *store);
 uint64_t store_next_data (const struct store *store, uint64_t offset);
 /* On a block device, all of the volume counts as data. */
 bool store_is_device (const struct store *store);
+/* Returns a number that the stores in one file system have in common.  All
+ * block devices have the same number, because they are often on one disk.
+ */
+uint64_t store_disk_number (const struct store *store);
 /* Gives the file FD the content of a range, at its offset AT, without a copy:
  * both files share the blocks (a reflink).  After a failure, any part of the
  * range may be shared.  Offsets and length are multiples of store_share_unit,

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The resyncs of a host share a queue: two run at a time, and short resyncs and
 # volumes in use go first.  A node that is stopped or killed, or whose peer
-# hangs, loses its place.  duetctl list shows the queue.
+# hangs, loses its place.  A verify comes last.  duetctl list shows the queue.
 # Runs alone: a resync that gets too little processor time counts as stalled.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -128,6 +128,22 @@ outdate short 4M "$random"
 start short-b
 wait_for 30 'is_insync short-a'
 cmp "$dir"/short-[ab].img
+
+echo 'A verify waits for the resyncs, says so, and can be stopped.'
+outdate checked 64M 'h.pwrite(os.urandom(16 << 20), 0)'
+start checked-b
+wait_for 30 'is_insync checked-a'
+"$DUETCTL" verify checked --rate=1M > "$dir/verify.out" 2>&1 &
+tracked+=($!)
+wait_for 30 '[ "$(node_status checked-a .verify.waiting)" = true ]'
+wait_progress used
+before=$(node_status checked-a .verify.checked_bytes)
+wait_progress used
+wait_progress used
+[ "$(node_status checked-a .verify.checked_bytes)" = "$before" ] ||
+  fail 'the verify runs beside the resyncs'
+"$DUETCTL" verify --stop checked
+wait_for 30 '[ "$(node_status checked-a .verify.active)" = false ]'
 
 echo 'A node that cannot use the queue resyncs without it.'
 outdate apart 4M "$random" "$dir/missing/queue"

@@ -303,6 +303,7 @@ core_view (const struct core *core, struct core_view *view)
     .peer_version = core->phase == LINK_DECIDED ? core->peering.version : 0,
     .record = core->record,
     .dirty_bytes = bitmaps_dirty_bytes (core->bitmaps),
+    .marked_bytes = bitmaps_marked_bytes (core->bitmaps),
     .resync_total_bytes = core->resync.total_bytes,
     .resync_started_ms = core->resync.started_ms,
     .requests = core->requests.used,

@@ -112,11 +112,27 @@ active_regions_advance (struct core *core)
     own (core)->in_sync_ms = core->now_ms;
 }
 
+void
+active_regions_on_budget (struct core *core, const struct core_budget *budget)
+{
+  own (core)->share_bytes = budget->working_set_bytes;
+}
+
+static uint64_t
+working_set_bytes (const struct core *core)
+{
+  uint64_t share = core->clearing.share_bytes;
+
+  return share != 0 && share < core->config.working_set_bytes
+    ? share
+    : core->config.working_set_bytes;
+}
+
 /* The regions that a resync has written do not belong to the working set. */
 static void
 choose_working_set (struct core *core)
 {
-  uint64_t count = core->config.working_set_bytes / core->record.region_size;
+  uint64_t count = working_set_bytes (core) / core->record.region_size;
 
   if (count > BITMAPS_WORKING_SET_MAX)
     count = BITMAPS_WORKING_SET_MAX;

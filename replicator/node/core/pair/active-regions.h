@@ -15,12 +15,15 @@ struct clearing {
   uint64_t demoted_ms;
   /* The working set has the writes since this time; 0: there is none. */
   uint64_t in_sync_ms;
-  uint64_t evicted_ms; /* evict_for_sample has covered the writes until then */
+  uint64_t share_bytes; /* of the disk's working sets; 0: there is no limit */
+  uint64_t evicted_ms;  /* evict_for_sample has covered the writes until then */
   uint32_t waited;   /* writes that waited for a new bit since the last scan */
   uint64_t burst_ms; /* when that number was last above the limit */
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
 };
 
+void active_regions_on_budget (struct core *core,
+                               const struct core_budget *budget);
 bool active_regions_set (struct core *core, uint64_t offset, uint64_t length);
 void active_regions_switched (struct core *core);
 void active_regions_link_lost (struct core *core);

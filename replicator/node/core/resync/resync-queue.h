@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-queue.h: divides a host's link and disks among the resyncs that its
- * nodes send.
+ * resync-queue.h: divides a host's link and disks among the background work of
+ * its nodes: the resyncs, reconciles and verifies that they send.  Below,
+ * "resync" stands for all three, unless another one is named.
  *
  * The queue has no coordinator.  Each node publishes one entry, reads the
  * entries of the other nodes, and computes its own budget.  The entries are
@@ -9,12 +10,16 @@
  * engine/queue-file.c stores the entries.
  *
  * Order.  The first QUEUE_RUNNING resyncs run, and the others wait.  Short
- * resyncs come first, then those of volumes in use.  Within each group, the
- * resync with the least data left comes first.
+ * resyncs and reconciles come first.  The other reconciles follow, because
+ * they are bounded, and block snapshots and switchovers.  Within each group,
+ * volumes in use come first, and then the least data left.  A verify runs only
+ * while nothing but verifies is queued.
  *
  * Health.  An entry is ignored if it is older than QUEUE_EXPIRES_MS, because
  * its node hangs or has ended.  An entry is also ignored while its resync is
  * stalled, for example by the peer's disk.  A waiting resync is not stalled.
+ * But on an overloaded disk, each resync that starts would stall too.  So only
+ * QUEUE_RUNNING stalled resyncs that still make progress are ignored.
  *
  * Speed.  While clients of another volume are active, the running resyncs
  * together use QUEUE_PERCENT of the capacity, and space their chunks evenly.
@@ -22,6 +27,10 @@
  * reach without this limit.  To measure it, all nodes lift the limit at the
  * same time, for QUEUE_PROBE_MS in each QUEUE_PERIOD_MS.  A measurement
  * continues while each update raises its result by QUEUE_RISE_PERCENT.
+ *
+ * Working sets.  After a crash, the working sets of all volumes are compared.
+ * So those on one disk share QUEUE_WORKING_SETS_MIB.  Each node may use an
+ * equal share, or all that the others leave.
  */
 #ifndef DUET_CORE_RESYNC_QUEUE_H
 #define DUET_CORE_RESYNC_QUEUE_H
@@ -44,6 +53,9 @@ enum {
   QUEUE_POLL_MS = 50,
   QUEUE_SLOW_POLL_MS = 250, /* the same for all other nodes */
   QUEUE_SAMPLES = 5,        /* updates from which a speed is computed */
+  QUEUE_WORKING_SETS_MIB = 4096,
+  /* An idle node with a working set updates its entry at this interval. */
+  QUEUE_IDLE_POLL_MS = 10000,
   /* Changes with the layout of struct queue_entry, because nodes of different
    * versions share a queue during an upgrade.
    */
@@ -52,13 +64,19 @@ enum {
 
 /* Flags of an entry. */
 enum {
-  QUEUE_SENDS = 1 << 0, /* the node is the source of a resync */
+  QUEUE_SENDS = 1 << 0, /* the node is the source of a resync or reconcile */
   QUEUE_IN_USE = 1 << 1,
   QUEUE_WAITS = 1 << 2,
   QUEUE_STALLED = 1 << 3,
   QUEUE_MEASURED = 1 << 4,  /* "rate" is known */
   QUEUE_UNLIMITED = 1 << 5, /* the queue has not limited "rate" */
+  /* Older releases ignore the next three. */
+  QUEUE_RECONCILES = 1 << 6,
+  QUEUE_VERIFIES = 1 << 7,
+  QUEUE_CREEPS = 1 << 8, /* stalled, but with some progress */
 };
+
+enum queue_work { WORK_NONE, WORK_RESYNC, WORK_RECONCILE, WORK_VERIFY };
 
 /* All nodes of the host use the same clock.  Speeds are bytes of work
  * (core_resync_work) per second.
@@ -70,15 +88,19 @@ struct queue_entry {
   uint64_t left_bytes;
   uint64_t rate;
   uint64_t capacity; /* 0: unknown */
-  uint64_t reserved[2];
+  /* Older releases write zeros. */
+  uint64_t disk; /* equal for the nodes on one disk */
+  uint64_t working_set_bytes;
 };
 
 /* What a node knows about its own volume. */
 struct queue_input {
   uint64_t now_ms;
-  bool sends, in_use;
+  enum queue_work work;
+  bool in_use;
   bool had_request; /* since the last update */
   uint64_t left_bytes, work_bytes;
+  uint64_t disk, marked_bytes;
 };
 
 struct queue_sample {
@@ -89,7 +111,7 @@ struct queue_sample {
 struct resync_queue {
   struct queue_entry entry;
   struct core_budget budget;
-  uint32_t position; /* from 1; 0: the node sends no resync */
+  uint32_t position; /* from 1; 0: the node has no background work */
   /* The last updates since the resync was allowed to run, newest first. */
   struct queue_sample samples[QUEUE_SAMPLES];
   uint32_t sample_count;

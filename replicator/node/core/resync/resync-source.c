@@ -146,8 +146,8 @@ any_chunk (const struct core *core)
   return false;
 }
 
-/* The next chunk to send: one that a client waits for, else the next
- * after the cursor.
+/* The next chunk to send: one that a client waits for, else the next after the
+ * cursor.  Only the second kind waits for the host's budget and resync-rate=.
  */
 static bool
 next_chunk (struct core *core, uint64_t *number)
@@ -165,6 +165,8 @@ next_chunk (struct core *core, uint64_t *number)
       return true;
     slot = r->next;
   }
+  if (resync_speed_is_capped (core))
+    return false;
   for (tries = 0; tries <= CORE_CHUNKS_MAX; tries++) {
     if (!bitmaps_next_chunk (core->bitmaps, core->resync.cursor, number))
       return false;
@@ -407,8 +409,6 @@ pump_chunks (struct core *core)
     if (core->chunks[i].state != CHUNK_FREE || core->chunks[i].buffer_busy)
       continue;
     if (moving + hashing >= most + CORE_CHUNKS_HASHED ||
-        (resync_speed_is_capped (core) &&
-         core->requests.lists[R_RECONCILE].head == NO_SLOT) ||
         !action_has_room (core) || !next_chunk (core, &number))
       return;
     if (bitmaps_chunk_to_compare (core->bitmaps, number) &&

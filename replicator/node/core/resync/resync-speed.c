@@ -13,10 +13,12 @@
  *
  * resync-rate= also limits the bytes per second.
  *
- * The host's resync queue (resync-queue.h) can make the resync wait, or limit
- * its work per second.  The work of a chunk is its payload, but at least
- * WORK_MIN_BYTES, because an equal or empty chunk also uses the disks.  While
- * clients of other volumes are active, both windows apply.
+ * The host's resync queue (resync-queue.h) can make a resync, a reconcile or a
+ * verify wait, or limit its work per second.  In a resync, the work of a chunk
+ * is its payload, but at least WORK_MIN_BYTES, because an equal or empty chunk
+ * also uses the disks.  Between two members, the disks are the limit, so the
+ * whole chunk counts.  While clients of other volumes are active, both windows
+ * apply.
  *
  * Both windows trade some speed of the resync for a much lower latency of
  * clients.  To see what a rule gains, switch it off and run the model in
@@ -24,6 +26,7 @@
  */
 #include "core/internal.h"
 #include "core/state/chunk.h"
+#include "core/state/role.h"
 #include "core/structures/resync-window-disk.h"
 #include "core/structures/resync-window-link.h"
 #include "resync-queue.h"
@@ -106,7 +109,7 @@ resync_speed_on_budget (struct core *core, const struct core_budget *granted)
 {
   struct speed *speed = own (core);
 
-  if (core->peering.relation != REL_SOURCE)
+  if (!role_is_source (core))
     return;
   if (granted->rate != 0)
     speed->budget.window = window_for (core, granted->rate);
@@ -185,10 +188,26 @@ is_rate_spent (const struct core *core)
 }
 
 bool
+resync_speed_is_held_by_host (const struct core *core)
+{
+  return budget_of (core).waits || is_budget_spent (core);
+}
+
+bool
 resync_speed_is_capped (const struct core *core)
 {
-  return is_rate_spent (core) || budget_of (core).waits ||
-    is_budget_spent (core);
+  return is_rate_spent (core) || resync_speed_is_held_by_host (core);
+}
+
+uint64_t
+resync_speed_host_deadline (const struct core *core)
+{
+  if (budget_of (core).waits)
+    return core->speed.budget.expires_ms;
+  if (is_budget_spent (core))
+    return core->now_ms + 1 +
+      (uint64_t) -core->speed.budget.tokens * 1000 / budget_of (core).rate;
+  return UINT64_MAX;
 }
 
 uint64_t
@@ -196,11 +215,8 @@ resync_speed_deadline (const struct core *core)
 {
   if (core->resync.phase != SYNC_COPY)
     return UINT64_MAX;
-  if (budget_of (core).waits)
-    return core->speed.budget.expires_ms;
-  if (is_budget_spent (core))
-    return core->now_ms + 1 +
-      (uint64_t) -core->speed.budget.tokens * 1000 / budget_of (core).rate;
+  if (resync_speed_is_held_by_host (core))
+    return resync_speed_host_deadline (core);
   if (is_rate_spent (core))
     return core->now_ms + RATE_TICK_MS;
   return core->speed.disk.paused_until_ms > core->now_ms
@@ -237,6 +253,8 @@ resync_speed_chunk_sent (struct core *core, uint32_t slot, uint64_t data_bytes)
   struct budget *budget = &own (core)->budget;
   uint64_t work = data_bytes > WORK_MIN_BYTES ? data_bytes : WORK_MIN_BYTES;
 
+  if (core->peering.relation == REL_SYNC)
+    work = BITMAPS_CHUNK;
   budget->tokens += BITMAPS_CHUNK - (int64_t) work;
   budget->chunk_work_bytes[slot] = work;
   if (core->chunks[slot].state == CHUNK_FREE)
@@ -254,6 +272,12 @@ resync_speed_chunk_acked (struct core *core, const struct chunk *chunk)
                               core->now_ms - chunk->since_ms,
                               chunk->client_bytes);
   chunk_done (core, core->speed.budget.chunk_work_bytes[chunk - core->chunks]);
+}
+
+void
+resync_speed_chunk_verified (struct core *core)
+{
+  own (core)->budget.work_bytes += BITMAPS_CHUNK;
 }
 
 uint64_t

@@ -57,6 +57,9 @@ void resync_speed_refill (struct core *core);
 /* Has the resync sent as much as resync-rate= or the host's budget allows? */
 bool resync_speed_is_capped (const struct core *core);
 uint64_t resync_speed_deadline (const struct core *core);
+/* The same two for the host's budget alone, which also applies to a verify. */
+bool resync_speed_is_held_by_host (const struct core *core);
+uint64_t resync_speed_host_deadline (const struct core *core);
 
 /* Charges BYTES of resync data against resync-rate=. */
 void resync_speed_sent (struct core *core, uint64_t bytes);
@@ -69,6 +72,8 @@ void resync_speed_chunk_sent (struct core *core, uint32_t slot,
                               uint64_t data_bytes);
 /* Called when the last frame of CHUNK is acknowledged. */
 void resync_speed_chunk_acked (struct core *core, const struct chunk *chunk);
+/* Called when a verify has compared a chunk. */
+void resync_speed_chunk_verified (struct core *core);
 /* Called when a client's write is sent. */
 void resync_speed_client_sent (struct core *core);
 /* Called when a client's write has become durable on this node after TOOK_US.

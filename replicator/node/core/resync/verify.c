@@ -14,6 +14,8 @@
  * is sent by a resync, and clients that access the block wait until it is
  * durable at the peer.
  *
+ * A chunk waits for the command's rate, and for the host's budget.
+ *
  *   start --> [wait for the rate] --> lock --> hash-request --> hash-reply
  *               ^                                                  |
  *               +------- [reconcile what differs] <--- compare <---+
@@ -175,6 +177,7 @@ start_next (struct core *core)
     return;
   verify->slot = slot;
   chunk_begin (core, slot, verify->next++, true);
+  resync_speed_chunk_begun (core);
   if (verify->rate != 0)
     verify->wait_ms = core->now_ms +
       core->chunks[slot].length * 1000 / verify->rate;
@@ -200,6 +203,7 @@ verify_advance (struct core *core)
   if (verify_runs (core) || core->resync.phase != SYNC_OFF)
     return;
   skip_holes (core);
+  resync_speed_refill (core);
   if (core->disk.failed)
     end (core, REASON_VERIFY_FAILED);
   else if (verify->stop)
@@ -207,7 +211,8 @@ verify_advance (struct core *core)
   else if (verify->next == bitmaps_chunks (core->bitmaps))
     end (core, REASON_NONE);
   else if (core_may_serve (core) && core->peering.switching == SWITCH_NONE &&
-           core->now_ms >= verify->wait_ms && action_has_room (core))
+           core->now_ms >= verify->wait_ms &&
+           !resync_speed_is_held_by_host (core) && action_has_room (core))
     start_next (core);
 }
 
@@ -257,6 +262,7 @@ verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
   if (core->disk.failed)
     return;
   verify->view.checked_bytes += chunk->length;
+  resync_speed_chunk_verified (core);
   for (i = 0; i < 64; i++) {
     uint64_t offset = chunk->offset + i * (uint64_t) BITMAPS_BLOCK;
     uint64_t left = chunk->offset + chunk->length - offset;
@@ -278,8 +284,8 @@ verify_deadline (const struct core *core)
 {
   const struct verify *verify = &core->verify;
 
-  if (!verify->view.active || verify->slot != NO_SLOT ||
-      verify->wait_ms <= core->now_ms)
+  if (!verify->view.active || verify->slot != NO_SLOT)
     return UINT64_MAX;
-  return verify->wait_ms;
+  return verify->wait_ms > core->now_ms ? verify->wait_ms
+                                        : resync_speed_host_deadline (core);
 }

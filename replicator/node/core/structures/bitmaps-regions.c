@@ -59,6 +59,12 @@ bitmaps_region_active (const struct bitmaps *bitmaps, uint64_t region)
     !get_region (bitmaps->ahead, region);
 }
 
+uint64_t
+bitmaps_marked_bytes (const struct bitmaps *bitmaps)
+{
+  return bitmaps->set_regions * bitmaps->region_size;
+}
+
 bool
 bitmaps_set_region (struct bitmaps *bitmaps, uint64_t region)
 {

@@ -119,6 +119,8 @@ void bitmaps_clear_ahead (struct bitmaps *bitmaps,
                           const struct bitmaps_group *group, uint64_t since_ms);
 /* Is the bit of REGION set, and not only ahead of a write? */
 bool bitmaps_region_active (const struct bitmaps *bitmaps, uint64_t region);
+/* Returns the size of all regions whose bit is set, which a crash compares. */
+uint64_t bitmaps_marked_bytes (const struct bitmaps *bitmaps);
 
 /* Clears the bits of up to COUNT regions that were last written before
  * IDLE_BEFORE_MS and have no in-flight write, dirty block or chunk to compare.
