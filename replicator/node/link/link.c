@@ -200,13 +200,14 @@ was_closed_by_peer (struct link *link)
 /* Limits the TCP segments if two connections in a row have ended because large
  * packets were lost.  Then a part of the network drops them without reporting
  * it (a path MTU black hole).  With several paths, a good connection on another
- * path may lie between the two.
+ * path may lie between the two.  If the limit does not help, one connection is
+ * proof enough for the smallest segments.
  */
 static void
 limit_segments (struct link *link, bool stuck)
 {
   bool is_limited = link_max_segment (link) != 0;
-  bool is_repeated = stuck && link->suspected > 0;
+  bool is_repeated = stuck && (link->suspected > 0 || is_limited);
   struct link_paths paths;
 
   connector_paths_read (link->connector, &paths);
@@ -242,6 +243,7 @@ use_connection (struct link *link)
 
   fcntl (channel->fd, F_SETFL, fcntl (channel->fd, F_GETFL) & ~O_NONBLOCK);
   setsockopt (channel->fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
+  channel->sends_apart = link_max_segment (link) == SEGMENTS_SMALLEST;
   sender_open (link->sender, channel, id);
   link->callbacks.up (link->opaque, id);
   why = receiver_run (&link->receiver, channel, id, &link->callbacks,

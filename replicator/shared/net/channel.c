@@ -9,6 +9,7 @@
 
 #include "channel.h"
 #include "read-page.h"
+#include "segments.h"
 #include "tls.h"
 
 bool
@@ -57,6 +58,8 @@ channel_send (struct channel *channel, const struct iovec *iov, int count)
 
   if (channel->tls != NULL)
     return tls_send (channel, iov, count);
+  if (channel->sends_apart)
+    return segments_send_apart (channel->fd, iov, count);
   return sendmsg (channel->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 

@@ -25,6 +25,7 @@ struct channel {
   uint64_t receives;
   /* Gets the descriptors that arrive without TLS; NULL: they are dropped. */
   struct read_files *files;
+  bool sends_apart; /* with segments_send_apart, and many system calls */
 };
 
 /* No connection. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * segments.c: reads the kernel's statistics of a TCP connection, and decides
- * whether its path drops large packets.
+ * whether its path drops large packets.  Also sends on such a path.
  */
 #include <linux/tcp.h>
 #include <netinet/in.h>
@@ -30,6 +30,9 @@ loses_large_packets (const struct tcp_info *info)
   if (info->tcpi_bytes_sent - info->tcpi_bytes_retrans <=
       info->tcpi_bytes_acked + SEGMENTS_SMALLEST)
     return false;
+  /* Only these totals remain if the other side has reset the connection. */
+  if (info->tcpi_bytes_retrans > info->tcpi_bytes_acked)
+    return true;
   if (info->tcpi_unacked > 0)
     return info->tcpi_retransmits > 0;
   return info->tcpi_notsent_bytes > SEGMENTS_SMALLEST &&
@@ -77,4 +80,24 @@ segments_next_limit (const struct segments *now, int limit)
   return now->size > SEGMENTS_SMALL && limit != SEGMENTS_SMALLEST
     ? SEGMENTS_SMALL
     : SEGMENTS_SMALLEST;
+}
+
+ssize_t
+segments_send_apart (int fd, const struct iovec *iov, int count)
+{
+  enum { PIECE = 512 }; /* leaves room for TCP's options */
+  ssize_t total = 0;
+
+  for (int i = 0; i < count; i++)
+    for (size_t done = 0; done < iov[i].iov_len;) {
+      ssize_t sent = send (fd, (const char *) iov[i].iov_base + done,
+                           MIN (iov[i].iov_len - done, (size_t) PIECE),
+                           MSG_DONTWAIT | MSG_NOSIGNAL | MSG_EOR);
+
+      if (sent == -1)
+        return total > 0 ? total : -1;
+      done += (size_t) sent;
+      total += sent;
+    }
+  return total;
 }

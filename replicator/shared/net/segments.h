@@ -11,6 +11,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
+#include <sys/uio.h>
 
 /* These TCP segments fit into the smallest packets of IPv6 and of IPv4. */
 enum { SEGMENTS_SMALL = 1220, SEGMENTS_SMALLEST = 536 };
@@ -47,5 +49,11 @@ bool segments_fail_beside_probes (const struct segments *before,
  * the present one, or 0.
  */
 int segments_next_limit (const struct segments *now, int limit);
+
+/* Like sendmsg without waiting, but gives the kernel one small segment at a
+ * time.  Otherwise TCP passes many segments as one large packet to the driver,
+ * and relies on it to split them.  A faulty offload or a filter drops those.
+ */
+ssize_t segments_send_apart (int fd, const struct iovec *iov, int count);
 
 #endif /* DUET_SEGMENTS_H */

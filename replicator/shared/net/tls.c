@@ -30,6 +30,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "segments.h"
 #include "tls.h"
 
 enum {
@@ -498,8 +499,12 @@ tls_send (struct channel *channel, const struct iovec *iov, int count)
   end = encrypted->end;
   pthread_mutex_unlock (&tls->mutex);
 
-  sent = send (channel->fd, encrypted->bytes + start, end - start,
-               MSG_DONTWAIT | MSG_NOSIGNAL);
+  const struct iovec unsent = { encrypted->bytes + start, end - start };
+
+  sent = channel->sends_apart
+    ? segments_send_apart (channel->fd, &unsent, 1)
+    : send (channel->fd, unsent.iov_base, unsent.iov_len,
+            MSG_DONTWAIT | MSG_NOSIGNAL);
   if (sent == -1)
     return taken > 0 && errno == EAGAIN ? taken : -1;
 
