@@ -26,6 +26,7 @@ from typing import Any
 import commits
 import disk
 import drbd
+import harddisk
 import hosts
 import limits
 import snapshot_scale
@@ -37,7 +38,7 @@ TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
          'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
-         'slow', 'cluster')
+         'slow', 'cluster', 'harddisk')
 SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -178,6 +179,10 @@ def slow_disks(results: Results) -> str:
         for ms, one in results['slow'].items()))
 
 
+def hard_disk(results: Results) -> str:
+    return table(harddisk.HEAD, harddisk.rows(results['harddisk']))
+
+
 def resync(results: Results) -> str:
     return table(['missed data', 'resync, s', 'while a client writes, s',
                   "that client's p99 latency, ms"], (
@@ -267,7 +272,7 @@ BLOCKS: dict[str, Callable[[Results], str]] = {
     'pauses': pauses, 'slow disks': slow_disks, 'resync': resync,
     'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'mirror': rounds_of_mirror, 'idle': idle,
-    'cluster': four_hosts}
+    'cluster': four_hosts, 'hard disk': hard_disk}
 
 
 def load(folders: list[Path]) -> tuple[Results, list[Path]]:

@@ -9,6 +9,7 @@ import cluster
 import commits
 import disk
 import drbd
+import harddisk
 import hosts
 import limits
 import idle
@@ -117,6 +118,13 @@ def slow_lines(results):
           one['pause_ms']['count'], f'{one["pause_ms"]["median"]:.0f}',
           f'{one["pause_ms"]["max"]:.0f}')
          for ms, one in results['slow'].items()])
+
+
+def harddisk_lines(results):
+    if 'skipped' in results['harddisk']:
+        return ['', f'Hard disk: skipped: {results["harddisk"]["skipped"]}']
+    return section(f'{results["harddisk"]["volumes"]} volumes on a hard disk',
+                   harddisk.HEAD, list(harddisk.rows(results['harddisk'])))
 
 
 def latency_row(name, s):
@@ -439,7 +447,8 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'processor': processor_lines, 'commits': commits_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
-         'volumes': volumes_lines, 'cluster': cluster_lines, 'drbd': drbd_lines}
+         'volumes': volumes_lines, 'cluster': cluster_lines,
+         'harddisk': harddisk_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -8,7 +8,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 the folder of the data files, which must be on the disk that is meant;
 PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 proxies processor lines idle snapshots snapshot_scale mirror volumes cluster
-drbd" chooses.
+harddisk drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -31,6 +31,7 @@ import disk
 import drbd
 import figures
 import growth
+import harddisk
 import hosts
 import idle
 import jobs
@@ -77,7 +78,7 @@ class Scale:
     drbd_rounds: int = 0
     flush_ms: tuple = (0.1, 2, 10)  # of the disks of the part hosts
     request_ms: tuple = (3, 10)  # of the disks of the part slow
-    resyncs: int = 20  # that a returning host needs
+    resyncs: int = 20  # that a returning host needs; volumes on a hard disk
     region_idle_s: int = 15  # longer than CORE_REGION_IDLE_MS
     jobs: tuple = tuple(jobs.job_list())
 
@@ -105,7 +106,7 @@ PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts, 'commits': commits,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
          'mirror': mirror, 'volumes': volumes, 'cluster': cluster,
-         'drbd': drbd}
+         'harddisk': harddisk, 'drbd': drbd}
 
 
 class Bench:

@@ -26,7 +26,8 @@ Results = dict[str, Any]
 
 
 @contextlib.contextmanager
-def slow_disk(build: str, place: str) -> Iterator[Callable[[str], None]]:
+def slow_disk(build: str, place: str, size: int = 2 * AREA
+              ) -> Iterator[Callable[[str], None]]:
     """Mounts a new disk at PLACE.  Yields a function that sends commands."""
     fuse = place + '.fuse'
 
@@ -37,7 +38,7 @@ def slow_disk(build: str, place: str) -> Iterator[Callable[[str], None]]:
     os.mkdir(place)
     os.mkdir(fuse)
     with tempfile.NamedTemporaryFile(dir='/dev/shm') as image:
-        image.truncate(2 * AREA)
+        image.truncate(size)
         device = subprocess.check_output(
             [os.path.join(build, 'tests', 'tool-slow-disk'), fuse, image.name,
              str(QUEUE), str(os.getpid())], text=True).strip()

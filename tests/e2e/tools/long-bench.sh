@@ -20,6 +20,8 @@ wrong=$(jq -r '
     figures: all (.jobs.jobs[][][], .jobs.floors[][]; sane),
     pauses: ([.pauses[].ms] | length == 2),
     slow: (.slow | .skipped or all (.[]; .pause_ms.median > 0)),
+    harddisk: (.harddisk | .skipped or
+      (.duet.started_s > 0 and all (.duet, .files; .busy.per_second > 0))),
     latency: all (.pauses[].ms[], .figures.latency[].p50_ms; . > 0),
     phases: ([.figures.transitions.phases[].phase] | length == 7),
     conflicts: (.figures.conflicts | all (.count == 1000)),
@@ -89,7 +91,7 @@ for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
-  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster] |
+  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster, .harddisk] |
   all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -q '^| block device, one writer | 0.25 ' \
