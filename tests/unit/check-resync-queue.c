@@ -359,6 +359,20 @@ START_TEST (the_working_sets_of_a_disk_share_one_limit)
 }
 END_TEST
 
+START_TEST (nodes_learn_that_their_disk_answers_others)
+{
+  nodes[0].input.disk = nodes[1].input.disk = 1;
+  run_for (SECOND);
+  ck_assert (!nodes[1].queue.disk_answers);
+  nodes[0].input.answered_ms = now_ms;
+  run_for (3 * QUEUE_SLOW_POLL_MS);
+  ck_assert (nodes[1].queue.disk_answers && !nodes[2].queue.disk_answers);
+  nodes[0].hangs = _i == 1;
+  run_for (QUEUE_EXPIRES_MS + QUEUE_SLOW_POLL_MS);
+  ck_assert (!nodes[1].queue.disk_answers);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -381,6 +395,7 @@ main (void)
   tcase_add_test (tcase, verifies_take_turns_and_wait_for_a_resync);
   tcase_add_test (tcase, an_overloaded_disk_gets_four_resyncs_at_most);
   tcase_add_test (tcase, the_working_sets_of_a_disk_share_one_limit);
+  tcase_add_loop_test (tcase, nodes_learn_that_their_disk_answers_others, 0, 2);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

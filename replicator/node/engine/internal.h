@@ -366,6 +366,8 @@ struct engine_queue {
   uint64_t requests;
   uint32_t position;
   bool waits;
+  uint64_t
+    answered_ms; /* when the disk last answered another node (clock_ms) */
 };
 
 /* The administrator's command that is being carried out. */

@@ -96,6 +96,8 @@ run_update (void *opaque, void *job)
   pthread_mutex_lock (&engine->lock);
   queue->position = queue->state.position;
   queue->waits = queue->state.budget.waits;
+  if (queue->state.disk_answers)
+    queue->answered_ms = clock_ms ();
   queue->due_ms = engine_now_ms () + next_ms;
   queue->updating = false;
   if (!engine->stopping)
@@ -143,7 +145,8 @@ is_update_due (const struct engine_queue *queue, const struct core_view *view,
 
   if (work_of (view) != queue->work)
     return true;
-  if (queue->work != WORK_NONE || requests != queue->requests)
+  if (queue->work != WORK_NONE || requests != queue->requests ||
+      view->disk_late_ms != 0)
     return now_ms >= queue->due_ms;
   return view->marked_bytes != 0 &&
     now_ms >= queue->due_ms + QUEUE_IDLE_POLL_MS;
@@ -176,6 +179,7 @@ engine_poll_queue_locked (struct engine *engine)
     .work_bytes = core_resync_work (engine->core),
     .disk = store_disk_number (engine->store),
     .marked_bytes = view.marked_bytes,
+    .answered_ms = store_disk_answered_ms (engine->store),
   };
   queue->requests = requests;
   queue->updating = true;

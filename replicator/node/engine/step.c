@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "internal.h"
+#include "base/clock.h"
 #include "store/rescue.h"
 
 static void
@@ -288,8 +289,12 @@ report_busy_locked (struct engine *engine, uint64_t *polled_ms)
   if (last_ms != 0 && now_ms < last_ms + engine->config.core.dead_ms / 2)
     return;
   *polled_ms = now_ms;
+  uint64_t since_ms = clock_ms () - (now_ms - last_ms);
+  bool has_answered = engine->queue.answered_ms > since_ms ||
+    store_disk_answered_ms (engine->store) > since_ms;
+
   pthread_mutex_unlock (&engine->lock);
-  if (store_disk_is_busy (engine->store) && last_ms != 0)
+  if (store_disk_is_busy (engine->store, has_answered) && last_ms != 0)
     engine_step (engine, &(struct core_event){ .type = EV_STORE_BUSY });
   pthread_mutex_lock (&engine->lock);
 }

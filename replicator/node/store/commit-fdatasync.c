@@ -72,6 +72,7 @@
 #include <unistd.h>
 
 #include "base/fileio.h"
+#include "device-progress.h"
 #include "base/clock.h"
 
 struct commit {
@@ -102,6 +103,7 @@ struct commit {
 
   /* Durations and numbers of callers of the fdatasyncs; not under the lock. */
   struct latency duration, group;
+  _Atomic uint64_t slow_sync_ms;
 
   /* These do not change after commit_on_done. */
   void (*tell) (void *opaque, struct commit_waiter *list, int error);
@@ -311,6 +313,20 @@ take_waiters_locked (struct commit *commit, unsigned side, uint32_t *count)
   return list;
 }
 
+static void
+note_duration (struct commit *commit, uint64_t took_us)
+{
+  latency_add (&commit->duration, took_us);
+  if (took_us / 1000 >= DEVICE_PROGRESS_WAIT_MS)
+    commit->slow_sync_ms = clock_ms ();
+}
+
+uint64_t
+commit_slow_sync_ms (const struct commit *commit)
+{
+  return commit->slow_sync_ms;
+}
+
 /* Runs ROUND, which has begun.  Its leader calls this without the lock.  SELF
  * is 1 if the leader waits for the result, 0 if it is one of the waiters.
  */
@@ -329,7 +345,7 @@ run_round (struct commit *commit, uint32_t round, bool failed, uint32_t self)
     commit->synced_writes = writes;
   commit->began_ms = 0;
   if (!failed)
-    latency_add (&commit->duration, clock_us () - began_us);
+    note_duration (commit, clock_us () - began_us);
   int r = result (commit);
 
   int saved = errno;

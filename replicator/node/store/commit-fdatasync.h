@@ -92,4 +92,9 @@ void commit_histograms (const struct commit *commit,
                         struct latency_counts *duration,
                         struct latency_counts *group);
 
+/* Returns when an fdatasync last succeeded after DEVICE_PROGRESS_WAIT_MS or
+ * more (clock_ms), or 0.
+ */
+uint64_t commit_slow_sync_ms (const struct commit *commit);
+
 #endif /* DUET_COMMIT_H */

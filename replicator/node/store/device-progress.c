@@ -4,7 +4,8 @@
  *
  * If many volumes share a disk, one request can wait long in its queue.  The
  * counters include the requests of all volumes, and no hit in the page cache.
- * ZFS, btrfs and NFS have no such device, so they show no progress here.
+ * ZFS, btrfs and NFS have no such device.  There, the sign of progress is a call
+ * of any node that has waited for the disk, and has then succeeded.
  */
 #include "device-progress.h"
 
@@ -60,10 +61,11 @@ device_progress_start (struct device_progress *progress, int data, int meta)
 }
 
 bool
-device_progress_poll (struct device_progress *progress)
+device_progress_poll (struct device_progress *progress, bool seems_to_work)
 {
   unsigned count = progress->devices[0] == progress->devices[1] ? 1 : 2;
-  bool advances = false, stands_still = false;
+  bool advances = seems_to_work && major (progress->devices[0]) == 0;
+  bool stands_still = false;
 
   for (unsigned i = 0; i < count; i++) {
     struct counters now = read_counters (progress->devices[i]);

@@ -97,6 +97,7 @@ struct store {
   struct disk_identity known;
   struct sampler sampler;
   struct device_progress devices;
+  _Atomic uint64_t slow_read_ms;    /* see store_disk_answered_ms */
   struct change_detector *detector; /* NULL while the store is being opened */
   /* Why the data counts as changed by another program, or "". */
   char changed_why[STORE_WHY];

@@ -39,6 +39,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/fileio.h"
 #include "change-detector.h"
 #include "disk-identity.h"
@@ -234,8 +235,12 @@ store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
     errno = EIO;
     return -1;
   }
+  uint64_t began_ms = clock_ms ();
+
   if (fileio_read_only_this (store->fd, buffer, length, offset) == -1)
     return -1;
+  if (clock_ms () - began_ms >= DEVICE_PROGRESS_WAIT_MS)
+    store->slow_read_ms = clock_ms ();
   if (may_be_old (store))
     return -1;
   uncached_note_use (store->uncached, length, false);
@@ -462,9 +467,18 @@ store_sync_progress (struct store *store, uint64_t late_ms)
 }
 
 bool
-store_disk_is_busy (struct store *store)
+store_disk_is_busy (struct store *store, bool seems_to_work)
 {
-  return device_progress_poll (&store->devices);
+  return device_progress_poll (&store->devices, seems_to_work);
+}
+
+uint64_t
+store_disk_answered_ms (const struct store *store)
+{
+  uint64_t read_ms = store->slow_read_ms;
+  uint64_t sync_ms = commit_slow_sync_ms (store->commit);
+
+  return read_ms > sync_ms ? read_ms : sync_ms;
 }
 
 void

@@ -307,9 +307,14 @@ int store_sync (struct store *store);
  */
 uint64_t store_sync_progress (struct store *store, uint64_t late_ms);
 /* Has the disk completed a request of any program since the last call?  Only
- * one thread may call this.  It does not wait for the disk.
+ * one thread may call this.  It does not wait for the disk.  SEEMS_TO_WORK is
+ * the answer for a file system that does not tell.
  */
-bool store_disk_is_busy (struct store *store);
+bool store_disk_is_busy (struct store *store, bool seems_to_work);
+/* Returns when a read or an fdatasync last succeeded after a long wait for the
+ * disk (clock_ms), or 0.
+ */
+uint64_t store_disk_answered_ms (const struct store *store);
 /* Begins a sync.  Does not wait for an fdatasync of another caller, see
  * commit_start and commit_on_done.
  */

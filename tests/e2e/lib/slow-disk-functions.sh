@@ -32,8 +32,8 @@ create_device ()
   at_exit "remove_disk $1"
 }
 
-# create_disk NAME [ext4|xfs [SIZE [QUEUE]]]: the same with a file system, which
-# is mounted at $dir/NAME.disk.
+# create_disk NAME [ext4|xfs|btrfs [SIZE [QUEUE]]]: the same with a file system,
+# which is mounted at $dir/NAME.disk.
 create_disk ()
 {
   local options=defaults
@@ -45,7 +45,7 @@ create_disk ()
         "${disk_device[$1]}"
       options=noinit_itable
       ;;
-    xfs) mkfs.xfs -q -K "${disk_device[$1]}" ;;
+    xfs | btrfs) "mkfs.$2" -q -K "${disk_device[$1]}" ;;
   esac
   mkdir "$dir/$1.disk"
   mount -o $options "${disk_device[$1]}" "$dir/$1.disk"

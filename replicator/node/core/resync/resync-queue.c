@@ -248,7 +248,21 @@ schedule (struct resync_queue *queue, const struct queue_input *input,
     budget->rate = share_of (host, capacity);
 }
 
-/* -------------------------------------------------------- working sets */
+/* ------------------------------------------------------------ the disk */
+
+static bool
+disk_answers (const struct host *host, uint64_t disk)
+{
+  for (uint32_t i = 0; i < host->count; i++) {
+    const struct queue_entry *other = &host->entries[i];
+
+    if (is_other_node (host, i) && other->disk == disk &&
+        has (other, QUEUE_DISK_ANSWERS) &&
+        is_within (host, other->updated_ms, QUEUE_EXPIRES_MS))
+      return true;
+  }
+  return false;
+}
 
 static uint64_t
 capped_working_set (uint64_t bytes)
@@ -294,6 +308,9 @@ resync_queue_update (struct resync_queue *queue,
   if (input->had_request)
     entry->request_ms = input->now_ms;
   entry->disk = input->disk;
+  set (entry, QUEUE_DISK_ANSWERS,
+       is_within (&host, input->answered_ms, QUEUE_EXPIRES_MS));
+  queue->disk_answers = disk_answers (&host, input->disk);
   entry->working_set_bytes = capped_working_set (input->marked_bytes);
   queue->budget.working_set_bytes = working_set_share (&host, input->disk);
   return queue->position != 0 && queue->position <= 2 * QUEUE_RUNNING

@@ -31,6 +31,9 @@
  * Working sets.  After a crash, the working sets of all volumes are compared.
  * So those on one disk share QUEUE_WORKING_SETS_MIB.  Each node may use an
  * equal share, or all that the others leave.
+ *
+ * Progress.  Each node tells the others if the disk has just answered a call
+ * that had to wait.  So they know that a busy disk works.
  */
 #ifndef DUET_CORE_RESYNC_QUEUE_H
 #define DUET_CORE_RESYNC_QUEUE_H
@@ -70,10 +73,11 @@ enum {
   QUEUE_STALLED = 1 << 3,
   QUEUE_MEASURED = 1 << 4,  /* "rate" is known */
   QUEUE_UNLIMITED = 1 << 5, /* the queue has not limited "rate" */
-  /* Older releases ignore the next three. */
+  /* Older releases ignore the next four. */
   QUEUE_RECONCILES = 1 << 6,
   QUEUE_VERIFIES = 1 << 7,
   QUEUE_CREEPS = 1 << 8, /* stalled, but with some progress */
+  QUEUE_DISK_ANSWERS = 1 << 9,
 };
 
 enum queue_work { WORK_NONE, WORK_RESYNC, WORK_RECONCILE, WORK_VERIFY };
@@ -101,6 +105,7 @@ struct queue_input {
   bool had_request; /* since the last update */
   uint64_t left_bytes, work_bytes;
   uint64_t disk, marked_bytes;
+  uint64_t answered_ms; /* see store_disk_answered_ms */
 };
 
 struct queue_sample {
@@ -112,6 +117,7 @@ struct resync_queue {
   struct queue_entry entry;
   struct core_budget budget;
   uint32_t position; /* from 1; 0: the node has no background work */
+  bool disk_answers; /* to another node */
   /* The last updates since the resync was allowed to run, newest first. */
   struct queue_sample samples[QUEUE_SAMPLES];
   uint32_t sample_count;
