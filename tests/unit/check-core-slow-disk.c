@@ -317,6 +317,78 @@ START_TEST (a_switchover_continues_while_the_former_primary_advances)
 }
 END_TEST
 
+static void
+read_block (uint32_t slot)
+{
+  step ((struct core_event){
+    .type = EV_REQUEST,
+    .slot = slot,
+    .request = { .kind = REQ_READ, .offset = slot * BLOCK, .length = BLOCK } });
+}
+
+/* The outdated peer connects, and sends its hello. */
+static void
+peer_returns (void)
+{
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME };
+  struct wire_hello hello = peer_hello ();
+
+  hello.record = member (ME);
+  hello.record.node = PEER;
+  hello.record.peer = ME;
+  hello.features = WIRE_CACHED;
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+}
+
+/* A read of a solo node is running when the peer returns.  The link ends after
+ * LINK_MS, and another read arrives.
+ */
+static void
+lose_link_while_reading (uint64_t link_ms)
+{
+  struct gen_record record = solo_primary ();
+
+  w.flush = w.no_etcd = true;
+  w.now = 1000000;
+  boot (&record, TAKEOVER_ANY);
+  pass (2 * DEAD);
+  step ((struct core_event){ .type = EV_CONNECT_FAILED });
+  step ((struct core_event){ .type = EV_OPEN });
+  read_block (0);
+  ck_assert_uint_eq (w.local, 1);
+  peer_returns ();
+  pass (link_ms);
+  ck_assert (!w.hello);
+  step ((struct core_event){ .type = EV_LINK_DOWN, .link = w.link });
+  read_block (1);
+}
+
+START_TEST (a_busy_solo_node_gets_to_its_handshake)
+{
+  lose_link_while_reading (DEAD);
+  ck_assert_uint_eq (w.local, 0);
+  pass (CORE_RETRY_MS);
+  step ((struct core_event){ .type = EV_LOCAL_DONE, .slot = 0 });
+  ck_assert (w.complete && w.local == 0);
+  peer_returns ();
+  ck_assert (view ().linked);
+  ck_assert_uint_eq (w.local, 2);
+  end ();
+}
+END_TEST
+
+START_TEST (requests_do_not_wait_for_a_peer_that_has_left)
+{
+  lose_link_while_reading (_i == 0 ? BEAT : DEAD);
+  if (_i == 1)
+    pass (2 * CORE_RETRY_MS);
+  ck_assert_uint_eq (w.local, 2);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -343,6 +415,9 @@ main (void)
   tcase_add_test (tests, a_switchover_continues_while_the_new_primary_advances);
   tcase_add_test (tests,
                   a_switchover_continues_while_the_former_primary_advances);
+  tcase_add_test (tests, a_busy_solo_node_gets_to_its_handshake);
+  tcase_add_loop_test (tests, requests_do_not_wait_for_a_peer_that_has_left, 0,
+                       2);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

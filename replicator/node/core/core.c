@@ -62,6 +62,7 @@
 #include "core/state/chunk.h"
 #include "core/state/conns.h"
 #include "core/state/disk.h"
+#include "core/state/drain.h"
 #include "core/state/heartbeat.h"
 #include "core/state/holder.h"
 #include "core/state/lease.h"
@@ -187,6 +188,7 @@ apply_rules (struct core *core)
     resize_advance, /* first, because the handshake waits for a resize */
     write_counter_advance,
     handshake_advance,
+    drain_advance,
     switchover_advance,
     disk_notify_peer,
     reconnect_advance,
@@ -361,6 +363,7 @@ core_deadline (const struct core *core)
     verify_deadline,        etcd_deadline,           lease_deadline,
     resync_speed_deadline,  active_regions_deadline, flush_deadline,
     snapshot_deadline,      alone_deadline,          follow_deadline,
+    drain_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

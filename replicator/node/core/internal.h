@@ -33,6 +33,7 @@
 #include "core/state/client-sessions.h"
 #include "core/state/conns.h"
 #include "core/state/disk.h"
+#include "core/state/drain.h"
 #include "core/state/etcd-key.h"
 #include "core/state/generation-change.h"
 #include "core/state/heartbeat.h"
@@ -83,6 +84,7 @@ struct core {
   OWNED struct this_link this_link;   /* link.c */
   OWNED struct heartbeat heartbeat;   /* heartbeat.c */
   OWNED struct reconnect reconnect;   /* reconnect.c */
+  OWNED struct drain drain;           /* drain.c */
   OWNED struct peer peer;             /* peering.c */
   OWNED struct peering peering;       /* peering.c */
   OWNED struct switchover switchover; /* switchover.c */

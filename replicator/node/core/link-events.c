@@ -15,6 +15,7 @@
 #include "core/resync/resync-source.h"
 #include "core/state/alone.h"
 #include "core/state/disk.h"
+#include "core/state/drain.h"
 #include "core/state/heartbeat.h"
 #include "core/state/holder.h"
 #include "core/state/lease.h"
@@ -39,6 +40,7 @@ link_events_react (struct core *core)
   data_receive_link_lost (core);
   peer_bits_link_lost (core);
   disk_link_lost (core);
+  drain_link_lost (core);
   link_pause_link_lost (core);
   write_counter_link_lost (core);
   lease_reset (core);

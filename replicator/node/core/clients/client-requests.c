@@ -17,6 +17,7 @@
 #include "core/state/chunk.h"
 #include "core/state/conns.h"
 #include "core/state/disk.h"
+#include "core/state/drain.h"
 #include "core/state/holder.h"
 #include "core/state/link.h"
 #include "core/state/peering.h"
@@ -769,7 +770,7 @@ client_requests_advance (struct core *core, bool hold_writes)
     for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
       maybe_finish (core, i);
   own (core)->were_served = serving;
-  if (serving &&
+  if (serving && !drain_holds_requests (core) &&
       (core->peering.switching != SWITCH_GRANTING ||
        flush_prepares_switch (core)))
     advance_requests (core, hold_writes);
