@@ -259,8 +259,9 @@ on_tick (struct core *core)
   liveness_tick (core);
   reconnect_tick (core);
   link_events_react (core);
-  active_regions_tick (core);
-  disk_save_map (core);
+  if (active_regions_tick (core) || core->phase != LINK_DECIDED ||
+      write_counter_is_unsaved (core))
+    disk_save_map (core);
 }
 
 static void

@@ -188,17 +188,14 @@ evict_for_sample (struct core *core)
   return true;
 }
 
-void
-active_regions_tick (struct core *core)
+static void
+scan (struct core *core)
 {
   const struct bitmaps_group group = current_group (core);
   struct core_action *action;
   uint64_t idle_before;
   uint32_t count;
 
-  if (core->now_ms < core->clearing.next_ms)
-    return;
-  own (core)->next_ms = core->now_ms + TICK_MS;
   own (core)->waited = 0;
   write_counter_tick (core);
   choose_working_set (core);
@@ -219,6 +216,19 @@ active_regions_tick (struct core *core)
     return;
   action = link_send (core, WIRE_CLEAR);
   action->frame.payload_length = count * (uint32_t) sizeof (uint64_t);
+}
+
+/* Returns true once a second.  Cleared bits and the peer's write counter wait
+ * for that, so that they share a sync with this node's counter.
+ */
+bool
+active_regions_tick (struct core *core)
+{
+  if (core->now_ms < core->clearing.next_ms)
+    return false;
+  own (core)->next_ms = core->now_ms + TICK_MS;
+  scan (core);
+  return true;
 }
 
 uint64_t

@@ -28,7 +28,7 @@ bool active_regions_set (struct core *core, uint64_t offset, uint64_t length);
 void active_regions_switched (struct core *core);
 void active_regions_link_lost (struct core *core);
 void active_regions_advance (struct core *core);
-void active_regions_tick (struct core *core);
+bool active_regions_tick (struct core *core);
 uint64_t active_regions_deadline (const struct core *core);
 void active_regions_on_clear (struct core *core, const struct wire_frame *frame,
                               const uint8_t *payload);

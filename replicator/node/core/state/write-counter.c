@@ -166,6 +166,13 @@ write_counter_tick (struct core *core)
     count_up (core);
 }
 
+/* Has this node's counter increased since the last save began? */
+bool
+write_counter_is_unsaved (const struct core *core)
+{
+  return core->counters.taken != core->counters.count.own;
+}
+
 /* Must the write of the superblock wait?  The counter of a replaced peer must
  * be erased on disk before the superblock names the new peer.  Otherwise the
  * old counter would be compared with the new peer's.  Likewise, counters that

@@ -75,6 +75,7 @@ void write_counter_begin (struct core *core);
 void write_counter_link_lost (struct core *core);
 void write_counter_wrote (struct core *core);
 void write_counter_tick (struct core *core);
+bool write_counter_is_unsaved (const struct core *core);
 bool write_counter_forgets_peer (const struct core *core);
 void write_counter_saving (struct core *core);
 bool write_counter_granted (struct core *core);
