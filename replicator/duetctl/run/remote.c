@@ -117,6 +117,26 @@ share_login (char **text)
                  (long) getpid ());
 }
 
+/* ssh takes no IPv6 address in a URL, and none in brackets.  If HOST has one,
+ * appends its port to TEXT, and returns the rest in the form that ssh takes.
+ * The caller frees the result.
+ */
+static char *
+plain_destination (const char *host, char **text)
+{
+  const char *open = strchr (host, '['), *close = strchr (host, ']');
+  const char *user = strncmp (host, "ssh://", strlen ("ssh://")) == 0
+    ? host + strlen ("ssh://")
+    : host;
+
+  if (open == NULL || close == NULL || close < open)
+    return format_text ("%s", host);
+  if (close[1] == ':')
+    format_append (text, " -p%lu", strtoul (close + 2, NULL, 10));
+  return format_text ("%.*s%.*s", (int) (open - user), user,
+                      (int) (close - open - 1), open + 1);
+}
+
 /* Returns the command "VIA OPTIONS HOST PROGRAM WORDS", which is valid until
  * the next call.  Returns NULL after printing an error.
  */
@@ -125,11 +145,12 @@ build (const char *via, const char *const *options, const char *host,
        const char *program, const char *const *words)
 {
   static wordexp_t command;
-  CLEANUP_FREE char *text = format_text ("%s", via);
+  CLEANUP_FREE char *text = format_text ("%s", via), *plain = NULL;
 
   append_words (&text, options, 1);
   /* For ssh, the first value of an option counts. */
   if (is_ssh (via)) {
+    host = plain = plain_destination (host, &text);
     share_login (&text);
     format_append (&text,
                    " -T -oConnectTimeout=%d -oServerAliveInterval=%d "

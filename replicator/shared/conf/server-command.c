@@ -67,18 +67,15 @@ static void
 add_address (struct command *command, const char *key,
              const struct conf_node *node, unsigned port)
 {
-  char text[PATHS_MAX * (PATHS_TEXT + 16)] = "";
+  char text[PATHS_MAX * (PATHS_TEXT + 16)] = "", host[URI_HOST];
   struct paths_text list;
   size_t length = 0;
 
   paths_split (node->address, &list);
-  for (size_t i = 0; i < list.count; i++) {
-    bool v6 = strchr (list.items[i], ':') != NULL;
-
-    length += (size_t) snprintf (text + length, sizeof text - length,
-                                 "%s%s%s%s:%u", i > 0 ? "," : "", v6 ? "[" : "",
-                                 list.items[i], v6 ? "]" : "", port);
-  }
+  for (size_t i = 0; i < list.count; i++)
+    length += (size_t) snprintf (
+      text + length, sizeof text - length, "%s%s:%u", i > 0 ? "," : "",
+      uri_format_parameter (list.items[i], host), port);
   add (command, "%s=%s", key, text);
 }
 

@@ -216,17 +216,31 @@ uri_hosts (const struct uri *uri, struct paths_text *hosts)
   snprintf (hosts->items[0], PATHS_TEXT, "%s", uri->host);
 }
 
-const char *
-uri_format_host (const char *host, char text[URI_HOST])
+/* A link-local IPv6 address may end with a zone, such as "%eth0".  PERCENT
+ * replaces the first character of the zone.
+ */
+static const char *
+format_host (const char *host, const char *percent, char text[URI_HOST])
 {
-  /* A link-local IPv6 address may end with a zone, such as "%eth0". */
   const char *zone = strchr (host, '%');
   bool v6 = strchr (host, ':') != NULL;
 
   snprintf (text, URI_HOST, "%s%.*s%s%s%s", v6 ? "[" : "",
-            (int) strcspn (host, "%"), host, zone != NULL ? "%25" : "",
+            (int) strcspn (host, "%"), host, zone != NULL ? percent : "",
             zone != NULL ? zone + 1 : "", v6 ? "]" : "");
   return text;
+}
+
+const char *
+uri_format_host (const char *host, char text[URI_HOST])
+{
+  return format_host (host, "%25", text);
+}
+
+const char *
+uri_format_parameter (const char *host, char text[URI_HOST])
+{
+  return format_host (host, "%", text);
 }
 
 char *

@@ -42,8 +42,11 @@ const char *uri_check (const char *text);
 /* Lists the host of URI, and then its fallback addresses. */
 void uri_hosts (const struct uri *uri, struct paths_text *hosts);
 
-/* Writes HOST in the form that a URI needs.  Returns TEXT. */
+/* Write HOST in the form that precedes ":PORT" in a URI, or in a parameter of a
+ * node.  An IPv6 address gets brackets.  Both return TEXT.
+ */
 const char *uri_format_host (const char *host, char text[URI_HOST]);
+const char *uri_format_parameter (const char *host, char text[URI_HOST]);
 
 /* Returns the valid TCP URI TEXT with another HOST, or NULL if there is no
  * memory.  The caller frees the result.

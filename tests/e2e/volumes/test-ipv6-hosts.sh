@@ -4,14 +4,9 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
-start_blank_hosts alpha beta
-on_machine alpha ip address add fd00::1/64 dev eth0 nodad
-on_machine beta ip address add fd00::2/64 dev eth0 nodad
-for name in alpha beta; do
-  printf '%s\n' '127.0.0.1 localhost' 'fd00::1 alpha' 'fd00::2 beta' \
-    > "$(root_of $name)/etc/hosts"
-done
-succeeds alpha setup root@beta --yes
+start_blank_hosts alpha beta gamma
+only_ipv6 alpha beta gamma
+succeeds alpha setup 'ssh://root@[fd00::2]:22' --yes
 on_machine alpha grep '^node=beta fd00::2$' /etc/duet/pair.conf
 succeeds alpha create vm1 8M
 does alpha vm1 'write -P 1 0 1M'
@@ -27,3 +22,13 @@ succeeds alpha verify vm1
 does beta vm1 'read -P 1 0 1M'
 does beta copy 'read -P 1 0 1M'
 succeeds beta health
+
+echo 'A witness and a mirror, which connects to a plain address'
+succeeds alpha witness add gamma --yes
+succeeds gamma mirror add offsite --from=fd00::1 --from='ssh://[fd00::2]:22'
+succeeds gamma mirror verify offsite
+succeeds gamma mirror promote offsite
+does gamma vm1 'write -P 3 0 1M'
+succeeds gamma mirror return offsite --to=fd00::2 --yes
+does alpha vm1 'read -P 3 0 1M'
+succeeds beta apply --yes
