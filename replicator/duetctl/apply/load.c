@@ -16,7 +16,7 @@ load_pair (struct apply *apply, struct volume_conf *pair)
 
   conf_free (apply->pair);
   apply->pair = pair;
-  if (pair == NULL || !conf_files_check_pair (pair))
+  if (pair == NULL || !conf_files_check_places (pair))
     return false;
   me = conf_this_node (pair, host);
   if (me == -1)

@@ -302,8 +302,15 @@ describe_converted (const struct wanted *wanted, const char *name,
   if (new == NULL)
     abort ();
   conf = conf_parse_in_pair (now->path, new, wanted->pair_text, error);
-  entry = conf != NULL ? describe (wanted, name, conf)
-                       : json_pack ("{s:s}", "refused", error);
+  const char *place;
+  const struct conf_line *line = conf != NULL
+    ? inherit_find_misplaced (conf, &place)
+    : NULL;
+
+  if (line != NULL)
+    snprintf (error, sizeof error, "%s: %s= %s", now->path, line->key, place);
+  entry = conf != NULL && line == NULL ? describe (wanted, name, conf)
+                                       : json_pack ("{s:s}", "refused", error);
   /* Files that this host does not have yet were tested on the other host. */
   if (conf != NULL && needs_etcd (entry) && !wanted->etcd_moves &&
       !lacks_key (wanted, conf))

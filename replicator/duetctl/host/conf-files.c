@@ -35,20 +35,14 @@ conf_files_read_pair (void)
 }
 
 bool
-conf_files_check_pair (const struct volume_conf *pair)
+conf_files_check_places (const struct volume_conf *conf)
 {
-  for (size_t i = 0; i < pair->count; i++) {
-    const struct conf_line *line = &pair->lines[i];
+  const char *place;
+  const struct conf_line *line = inherit_find_misplaced (conf, &place);
 
-    if (!inherit_is_for_one_volume (line->key))
-      continue;
-    complain (
-      "%s:%u: %s= is for one volume, and this file is for all volumes: remove "
-      "the line.",
-      pair->path, line->line, line->key);
-    return false;
-  }
-  return true;
+  return line == NULL ||
+    fail_with (false, "%s:%u: %s= %s.", conf->path, line->line, line->key,
+               place);
 }
 
 json_t *

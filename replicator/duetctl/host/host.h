@@ -91,10 +91,10 @@ bool names_is_holder (const char *host, const char *holder);
 /* Read NAME.conf or pair.conf.  Return NULL after printing an error. */
 struct volume_conf *conf_files_read (const char *name);
 struct volume_conf *conf_files_read_pair (void);
-/* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
- * false after printing an error.
+/* Checks that no line of CONF belongs into another file, such as file= in
+ * pair.conf.  Returns false after printing an error.
  */
-bool conf_files_check_pair (const struct volume_conf *pair);
+bool conf_files_check_places (const struct volume_conf *conf);
 /* Returns the text of the file PATH, or NULL if it cannot be read. */
 json_t *conf_files_text (const char *path);
 /* Gives the file PATH the content TEXT, durably.  A file that has this content
@@ -106,8 +106,9 @@ bool conf_files_write_all (json_t *files);
 
 /* ------------------------------------------------------------ conf-access.c */
 
-/* Can the user duet read CONF, its pair.conf and its keys?  IGNORED is NULL, or
- * an object with paths as keys.  Returns false after printing an error.
+/* Can the services read CONF, its pair.conf and its keys, and write its other
+ * paths?  IGNORED is NULL, or an object with paths as keys.  Returns false after
+ * printing an error.
  */
 bool conf_access_check (const struct volume_conf *conf, const json_t *ignored);
 

@@ -603,7 +603,7 @@ create_volume (const struct volume_request *request)
   else if (conf_is_cluster (creation.pair))
     complain ("the pair has become a cluster.  Run the command again.");
   else if (creation.path != NULL && creation.file != NULL &&
-           conf_files_check_pair (creation.pair) && prepare_pool (&creation))
+           conf_files_check_places (creation.pair) && prepare_pool (&creation))
     status = create (&creation);
   image_close (&creation.image);
   conf_free (creation.pair);

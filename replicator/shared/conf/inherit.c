@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "inherit.h"
+#include "pools.h"
 #include "volumes.h"
 
 /* The two comment lines at the top of a complete file from "duetctl create". */
@@ -74,8 +75,8 @@ inherit_is_for_new_volumes (const char *key)
   return is_listed (key, keys);
 }
 
-bool
-inherit_is_for_one_volume (const char *key)
+static bool
+is_for_one_volume (const char *key)
 {
   static const char *const keys[] = { "file",      "meta",        "size",
                                       "control",   "proxy-state", "in-pool",
@@ -88,8 +89,45 @@ static bool
 is_inherited (const char *key)
 {
   /* Only duetctl reads peer-via=, so a change restarts no node. */
-  return !inherit_is_for_new_volumes (key) &&
-    !inherit_is_for_one_volume (key) && strcmp (key, "peer-via") != 0;
+  return !inherit_is_for_new_volumes (key) && !is_for_one_volume (key) &&
+    strcmp (key, "peer-via") != 0;
+}
+
+/* Does only duetctl read LINE, and only in pair.conf?  A converted file may
+ * repeat a line of pair.conf, which does no harm.
+ */
+static bool
+is_only_for_pair (const struct volume_conf *conf, const struct conf_line *line)
+{
+  static const char *const keys[] = { "peer-via", "rebuild-after", NULL };
+  char pool[POOL_NAME];
+
+  return pools_get_name (line, pool) ? pools_find (conf->pair, pool) == NULL
+                                     : is_listed (line->key, keys) &&
+      !inherit_is_same (conf, conf->pair, line->key);
+}
+
+const struct conf_line *
+inherit_find_misplaced (const struct volume_conf *conf, const char **place)
+{
+  /* Volumes inherit these, but only one of them could listen there. */
+  static const char *const addresses[] = { "local-socket", "nbd-listen", NULL };
+  bool is_pair = inherit_is_pair_file (conf);
+
+  *place = is_pair ? "is for one volume, and this file is for all volumes: "
+                     "move the line to VOLUME.conf"
+                   : "is for all volumes, and has no effect in this file: move "
+                     "the line to pair.conf";
+  for (size_t i = 0; i < conf->count; i++) {
+    const struct conf_line *line = &conf->lines[i];
+
+    if (is_pair
+          ? is_for_one_volume (line->key) || is_listed (line->key, addresses)
+          : conf->pair != NULL && line->path == conf->path &&
+            is_only_for_pair (conf, line))
+      return line;
+  }
+  return NULL;
 }
 
 bool

@@ -33,8 +33,12 @@ bool inherit_is_for_arbiter (const struct conf_line *line);
  * such a key into VOLUME.conf, and no volume inherits it.
  */
 bool inherit_is_for_new_volumes (const char *key);
-/* Is KEY one that pair.conf must not have, such as file=? */
-bool inherit_is_for_one_volume (const char *key);
+/* Returns the first line of CONF's own file that cannot work there, or NULL.
+ * *PLACE then says where it belongs.  Nodes start with such a line, because
+ * earlier releases have accepted it.
+ */
+const struct conf_line *inherit_find_misplaced (const struct volume_conf *conf,
+                                                const char **place);
 /* Do A and B have the same values for KEY? */
 bool inherit_is_same (const struct volume_conf *a, const struct volume_conf *b,
                       const char *key);
