@@ -315,14 +315,13 @@ sub content_of($path) {
 # Returns the pool of the volume NAME, or undef if this host does not know it.
 sub pool_with($name) {
     my $text = content_of("/etc/duet/$name.conf") // return undef;
-    $text .= "\n" . (content_of('/etc/duet/pair.conf') // '');
-    return $text =~ /^\h*in-pool\h*=\h*([\w-]+)/m ? $1 : 'default';
+    return $text =~ /^\h*in-pool\h*=\h*["']?([\w.-]+)/mi ? $1 : 'default';
 }
 
 # A disk is the volume of the same name.  If another pool had that name first,
 # it is the volume NAME.in-POOL.
 sub volume_named($scfg, $name) {
-    my ($pool) = pool_of($scfg) =~ /^([\w-]*)/; # untainted
+    my ($pool) = pool_of($scfg) =~ /^([\w.-]*)/; # untainted
     return defined(pool_with("$name.in-$pool"))
         || (pool_with($name) // $pool) ne $pool ? "$name.in-$pool" : $name;
 }

@@ -127,7 +127,7 @@ def moves(center: Datacenter) -> None:
 
 
 def second_storage(center: Datacenter) -> None:
-    """a cloud-init disk moves to a second storage and back, with its name"""
+    """a cloud-init disk and a template move to a second storage"""
     alpha = center.nodes["alpha"]
     for node in center.nodes.values():
         node.output("mount -t tmpfs -o X-mount.mkdir,size=1G tmpfs /srv/slow")
@@ -143,6 +143,15 @@ def second_storage(center: Datacenter) -> None:
         guest.node().task("nbdcopy nbd+unix:///?socket=/run/duetproxy/%s.sock "
                           "/tmp/disk; grep -qa 'user: ada' /tmp/disk" % volume)
         guest.stop()
+    guest.qm("set", "--virtio1 duet:0.0078125")
+    guest.qm("template")
+    for drive in "virtio0", "virtio1":
+        guest.qm("disk move", drive + " slow --delete")
+    guest.qm("clone", "151")
+    clone = Guest(center, 151)
+    clone.expect(guest.content)
+    clone.start()
+    clone.destroy()
     guest.destroy()
     alpha.output("duet-proxmox remove --yes --storage=slow")
 
@@ -157,9 +166,11 @@ def borrowed_disk(center: Datacenter) -> None:
              "--boot order=virtio0")
     Guest(center, 161).qm("set", "--delete virtio1")
     guest.start()
-    assert alpha.volumes()["vm-161-disk-1"]["holder"] == "alpha"
+    assert alpha.volumes()["vm-161-disk-1"]["holder"]["host"] == "alpha"
     guest.qm("snapshot", "small")
+    migrate(guest, "gamma")
     enlarge(guest, 12)
+    migrate(guest, "alpha")
     guest.qm("snapshot", "large")
     guest.stop()
     alpha.task("pvesm export duet:vm-161-disk-1 raw+size /tmp/export "
