@@ -14,8 +14,10 @@ admits (json_t *catalog, uint64_t pair, int revision, uint64_t host,
         uint64_t retired)
 {
   json_auto_t *sender = json_pack (
-    "{s:o, s:i, s:o, s:[o*]}", "pair", id_json (pair), "revision", revision,
-    "host", id_json (host), "retired", retired != 0 ? id_json (retired) : NULL);
+    "{s:[o, o], s:o, s:i, s:o, s:[o*]}", "hosts", id_json (ALPHA),
+    id_json (retired != 0 ? DELTA : BETA), "pair", id_json (pair), "revision",
+    revision, "host", id_json (host), "retired",
+    retired != 0 ? id_json (retired) : NULL);
 
   return sender_admit (catalog, sender);
 }
@@ -28,11 +30,28 @@ START_TEST (the_newest_record_decides)
   ck_assert (admits (catalog, PAIR, 2, DELTA, BETA));
   ck_assert (!admits (catalog, PAIR, 1, BETA, 0));
   /* A member that lags, or has an older release, does not undo that. */
-  ck_assert (admits (catalog, PAIR, 1, ALPHA, 0));
   ck_assert (sender_admit (catalog, NULL));
+  ck_assert (admits (catalog, PAIR, 1, ALPHA, 0));
   ck_assert (!admits (catalog, PAIR, 2, BETA, 0));
   /* After the loss of the site, a new pair gets the volumes. */
   ck_assert (admits (catalog, OTHER_PAIR, 1, BETA, 0));
+}
+END_TEST
+
+START_TEST (a_sender_without_an_id_is_no_member_once_all_have_one)
+{
+  json_auto_t *catalog = json_object ();
+
+  ck_assert (admits (catalog, PAIR, 1, ALPHA, 0));
+  ck_assert (admits (catalog, PAIR, 1, BETA, 0));
+  ck_assert (sender_admit (catalog, NULL)); /* no host is retired */
+  ck_assert (admits (catalog, PAIR, 2, ALPHA, BETA));
+  ck_assert (sender_admit (catalog, NULL)); /* this may be delta */
+  ck_assert (admits (catalog, PAIR, 2, DELTA, BETA));
+  ck_assert (!sender_admit (catalog, NULL));
+  sender_forget_seen (catalog);
+  ck_assert (sender_admit (catalog, NULL));
+  ck_assert (!admits (catalog, PAIR, 1, BETA, 0));
 }
 END_TEST
 
@@ -43,6 +62,7 @@ main (void)
   TCase *tests = tcase_create ("records");
 
   tcase_add_test (tests, the_newest_record_decides);
+  tcase_add_test (tests, a_sender_without_an_id_is_no_member_once_all_have_one);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

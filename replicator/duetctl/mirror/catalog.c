@@ -5,6 +5,7 @@
  */
 #include "catalog.h"
 #include "retain.h"
+#include "sender.h"
 
 enum { GROUP_MAX = CONF_VOLUME, SETTINGS_MAX = 8192, SLACK_S = 300 };
 
@@ -102,6 +103,12 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
       "run at the mirror: duetctl mirror hold %s --volumes=%s",
       (int) ((expires_s - least (run_s, expires_s)) / 3600 + 1), mirror->name,
       text_at (entry, "copy"));
+  if (is_true (entry, "returning"))
+    return json_sprintf (
+      "its return is unfinished.  Unless the command still runs, run at the "
+      "mirror, with any HOST of the pair that is up: duetctl mirror return %s "
+      "--to=HOST",
+      mirror->name);
   if (is_true (entry, "written") && life_phase (entry) == LIFE_PROMOTED)
     return json_string ("the pair has written it too, so the sites differ.  "
                         "Stop its guest at one site.  Then run duetctl mirror "
@@ -145,7 +152,8 @@ catalog_report (const struct mirror *mirror)
     json_array_append_new (volumes, volume);
   }
   return json_pack (
-    "{s:I, s:O?, s:O?, s:o}", "time", (json_int_t) time (NULL), "interval_s",
+    "{s:I, s:o*, s:O?, s:O?, s:o}", "time", (json_int_t) time (NULL), "retired",
+    sender_report (mirror->catalog), "interval_s",
     json_object_get (mirror->settings, "interval_s"), "error",
     json_object_get (mirror->catalog, "error"), "volumes", volumes);
 }

@@ -25,12 +25,13 @@
  *   saves_returns       no earlier release has returned it since its last round
  *   is_doubtful         the content that is rescued may be a mixture
  *   is_late, late_state it was written after its return; the state with that
+ *   returning           a return may have begun to overwrite the pair's volume
  *   only_on             the host of the pair that has it, unless both have it
  *   written             the pair has written it since its last round or return
  *
  * The catalog also has the keys "format", "settings", "clock" (the run time),
- * "number" (of the newest copy), "unconfirmed" (see setup.c) and "error", which
- * says why the last connection has failed.
+ * "number" (of the newest copy), "unconfirmed" (see setup.c), "record" (see
+ * sender.h) and "error", which says why the last connection has failed.
  */
 #ifndef DUET_DUETCTL_CATALOG_H
 #define DUET_DUETCTL_CATALOG_H
@@ -57,7 +58,9 @@ enum disk_file { DISK_GUEST, DISK_SUM, DISK_HELD, DISK_DAMAGED, DISK_FILES };
  */
 bool disk_load_catalog (struct mirror *mirror);
 bool disk_save_catalog (const struct mirror *mirror);
-/* Records this machine's role and the promoted volumes on the system disk. */
+/* Records this machine's role, the promoted volumes and the retired hosts on
+ * the system disk.
+ */
 bool disk_save_role (const struct mirror *mirror);
 /* Moves the files of format 1 to the data disk, if that is possible now. */
 void disk_migrate (struct mirror *mirror);
@@ -221,6 +224,8 @@ int sums_verify (struct mirror *mirror, struct line *line);
 
 /* ------------------------------------------------------------------ sync.c */
 
+/* Starts or stops the timer of the mirror NAME, also for later boots. */
+bool sync_set_timer (const char *name, bool on);
 /* Connects, and runs a round.  Returns the exit status. */
 int sync_mirror (struct mirror *mirror, enum round_mode mode);
 

@@ -112,8 +112,9 @@ disk_save_catalog (const struct mirror *mirror)
 bool
 disk_save_role (const struct mirror *mirror)
 {
-  json_auto_t *role = json_pack ("{s:i, s:[]}", "format", MIRROR_FORMAT,
-                                 "volumes");
+  json_auto_t *role = json_pack ("{s:i, s:[], s:O*}", "format", MIRROR_FORMAT,
+                                 "volumes", "record",
+                                 json_object_get (mirror->catalog, "record"));
 
   list_foreach (entry, catalog_entries (mirror))
     if (has_key (entry, "promoted"))

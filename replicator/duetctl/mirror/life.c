@@ -107,6 +107,7 @@ life_apply (json_t *entry, enum life_command command)
     return false;
   json_object_del (entry, "step");
   json_object_del (entry, "written");
+  json_object_del (entry, "returning");
   if (table[next].step != NULL)
     json_object_set_new (entry, "step", json_string (table[next].step));
   if (next == LIFE_DELETED)

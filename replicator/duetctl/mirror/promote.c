@@ -446,6 +446,10 @@ check_undo (const json_t *entry)
   if (is_volume (name) &&
       (!mirror_check_idle (name, mirror_via ()) || !copy_check_peer (name)))
     return NULL;
+  if (is_true (entry, "returning"))
+    complain ("%s: its return is unfinished.  After the undo, duetctl list on "
+              "the pair shows how to go back to the old content.",
+              name);
   uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state,
                                          UINT64_MAX);
 

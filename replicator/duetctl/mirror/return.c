@@ -10,6 +10,9 @@
  * data as a rollback to a snapshot of its old content.  So clients never see a
  * part of the result, and that snapshot undoes the command.  The volumes of a
  * group begin and end their rollbacks together, and become copies together.
+ *
+ * Both sites store an unfinished return: the mirror in its catalog, and the
+ * pair's nodes as that rollback.  So any host of the pair can finish it.
  */
 #include <sys/param.h>
 
@@ -19,6 +22,7 @@
 #include "duetctl/host/task.h"
 #include "room.h"
 #include "round.h"
+#include "sender.h"
 #include "source.h"
 
 /* ------------------------------------------------------------- the mirror */
@@ -83,6 +87,19 @@ list_promoted (struct mirror *mirror)
     NULL, "%s has no promoted volume.  See: duetctl mirror list", mirror->name);
 }
 
+/* The pair is about to overwrite VOLUME.  An earlier release sends no "begin",
+ * so its first "read" counts.
+ */
+static bool
+begin_return (struct source *source, const char *volume)
+{
+  json_t *entry = catalog_find (source->mirror, "promoted", volume);
+
+  return entry == NULL || is_true (entry, "returning") ||
+    (json_object_set_new (entry, "returning", json_true ()) == 0 &&
+     promote_save (source->mirror));
+}
+
 /* Has the pair got the last write of the volume that SENDING has sent? */
 static bool
 is_final (const struct sending *sending)
@@ -132,6 +149,7 @@ note_return (const struct mirror *mirror, json_t *entry, const json_t *volume,
   json_object_set (entry, "volume", json_object_get (volume, "volume"));
   json_object_set (entry, "group", json_object_get (volume, "group"));
   json_object_del (entry, "written");
+  json_object_del (entry, "returning");
 }
 
 /* RETURNED has the id that each volume has on the pair.  If one volume of a
@@ -179,16 +197,22 @@ note_returns (const struct source *source, const json_t *returned,
 static bool
 send_volumes (struct mirror *mirror, struct line *line)
 {
-  struct source source = { mirror, line, list_promoted, .is_return = true };
-  json_auto_t *result = source_serve (&source, ROUND_NOW);
+  struct source source = { mirror, line, list_promoted,
+                           .begin_return = begin_return };
   json_t *staying = json_array ();
 
-  terminal_clear_line ();
   disk_make_room (mirror, true);
+  json_auto_t *result = source_serve (&source, ROUND_NOW);
+
+  disk_make_room (mirror, true);
+  terminal_clear_line ();
   bool done = note_returns (&source, json_object_get (result, "returned"),
                             staying);
 
   source_end (&source);
+  if (result == NULL)
+    complain ("the return is unfinished.  Run the same command again.  If the "
+              "host of the pair is lost, use another one.");
   done &= promote_finish (mirror, false) && is_true (result, "complete");
   fflush (stdout);
   line_send (
@@ -209,6 +233,28 @@ send_volumes (struct mirror *mirror, struct line *line)
  */
 #define via_of(mirror) text_at ((mirror)->catalog, "via")
 
+/* Checks that a node can serve the volume, and that it has no client.  During an
+ * unfinished return, the nodes refuse all other clients.  So a holder that is
+ * down does not matter then.
+ */
+static bool
+check_idle (const char *name, const json_t *status, const char *via)
+{
+  struct node_state node = node_state_of (status);
+
+  if (!node.is_in_charge && !node.is_connected)
+    return fail_with (
+      false,
+      "%s: its node waits for the other host.  Start that host.  "
+      "If it stays off, first run on the remaining one: duetctl "
+      "%s %s %s",
+      name, is_true (status, "exclusive") ? "take" : "promote", name,
+      is_true (status, "exclusive") ? "--fence" : "--force");
+  return snapshot_is_of_return (
+           text_at (json_object_get (status, "snapshots"), "rollback")) ||
+    mirror_check_idle (name, via);
+}
+
 /* Describes FOUND, the pair's volume for ENTRY.  Returns false unless it is
  * idle.  Sets *NOW to a time after its last return.
  */
@@ -223,7 +269,7 @@ describe_found (const struct mirror *mirror, json_t *entry, const char *found,
                                  "rollback");
   char last[OWN_NAME];
 
-  if (status == NULL || !mirror_check_idle (found, via_of (mirror)))
+  if (status == NULL || !check_idle (found, status, via_of (mirror)))
     return false;
   uint64_t time = own_newest (mirror, found, last);
 
@@ -234,7 +280,7 @@ describe_found (const struct mirror *mirror, json_t *entry, const char *found,
       conf_find (conf, "file") == NULL ? pools_of_volume (conf) : "",
       "old_size", json_object_get (status, "size_bytes"), "used_bytes",
       json_object_get (json_object_get (status, "space"), "used_bytes")));
-  if (strncmp (running, RETURN_SNAPSHOT, strlen (RETURN_SNAPSHOT)) == 0)
+  if (snapshot_is_of_return (running))
     json_object_update_new (
       entry, json_pack ("{s:s, s:b}", "rollback", running, "resumes", true));
   if (strcmp (last, own_return_name (mirror, text_at (entry, "id"), time)) != 0)
@@ -358,7 +404,7 @@ take_over (const char *name, const char *via)
   WATCHDOG (name);
   json_auto_t *status = mirror_status (name);
 
-  return status != NULL && mirror_check_idle (name, via) &&
+  return status != NULL && check_idle (name, status, via) &&
     (is_true (status, "serving") ||
      mirror_duetctl ("switchover", name, "--to=this"));
 }
@@ -367,12 +413,15 @@ take_over (const char *name, const char *via)
  * volume cannot grow during a rollback, so an interrupted one is undone first.
  */
 static bool
-begin_arrival (const struct job *job, json_t *entry, const char *via)
+begin_arrival (const struct mirror *mirror, const struct job *job,
+               json_t *entry)
 {
+  const char *via = via_of (mirror);
   const char *name = text_at (entry, "copy");
-  const char *old = json_string_value (child_at (
-    entry, "rollback",
-    json_sprintf (RETURN_SNAPSHOT "%s", mirror_time_text (job->time))));
+  const char *old = json_string_value (
+    child_at (entry, "rollback",
+              json_sprintf (RETURN_SNAPSHOT "%s.%s",
+                            mirror_time_text (job->time), mirror->name)));
   uint64_t size = number_at (job_taken (job, entry), "size");
 
   if (!provide_volume (entry, size, via) || !take_over (name, via))
@@ -394,9 +443,18 @@ begin_arrival (const struct job *job, json_t *entry, const char *via)
 static bool
 begin_group (struct round *round, struct job *job, json_t *next)
 {
+  if (next != json_array_get (job->entries, 0))
+    return true;
+  /* An earlier release refuses this request. */
+  complain_silence (true);
   list_foreach (entry, job->entries)
-    if (next == json_array_get (job->entries, 0) &&
-        !begin_arrival (job, entry, via_of (round->mirror)))
+    json_decref (line_call (
+      round->line,
+      json_pack ("{s:s, s:s}", "do", "begin", "id", text_at (entry, "id"))));
+  complain_silence (false);
+  list_foreach (entry, job->entries)
+    if (line_is_lost (round->line) ||
+        !begin_arrival (round->mirror, job, entry))
       return false;
   return true;
 }
@@ -441,9 +499,7 @@ end_group (struct round *round, struct job *job, bool is_complete)
         round->done, text_at (entry, "id"),
         json_string (mirror_id_of (text_at (entry, "copy"))));
     else if (has_key (entry, "rollback"))
-      complain ("%s may refuse clients until it is returned.  For its old "
-                "content, run on the pair: duetctl snapshot rollback %s %s",
-                text_at (entry, "copy"), text_at (entry, "rollback"),
+      complain ("%s may refuse clients until its return is finished.",
                 text_at (entry, "copy"));
 }
 
@@ -453,7 +509,9 @@ prepare_jobs (struct round *round)
 {
   uint64_t now = (uint64_t) time (NULL);
   json_auto_t *survey = line_receive_handshake (round->line) != ROUND_MODES
-    ? line_call (round->line, json_pack ("{s:s}", "do", "survey"))
+    ? line_call (
+        round->line,
+        json_pack ("{s:s, s:o*}", "do", "survey", "sender", sender_describe ()))
     : NULL;
   bool is_possible = survey != NULL && room_refresh ();
 

@@ -316,10 +316,16 @@ survey (struct round *round)
       (is_true (catalog, "unconfirmed") &&
        !catalog_check_pair (round->mirror, volumes)))
     return false;
+  json_auto_t *record = json_deep_copy (json_object_get (catalog, "record"));
+
   round->is_retired = !sender_admit (catalog,
                                      json_object_get (answer, "sender"));
+  round->has_id = has_key (answer, "sender");
   if (round->is_retired)
     return false;
+  if (has_key (catalog, "record") &&
+      !json_equal (record, json_object_get (catalog, "record")))
+    disk_save_role (round->mirror);
   json_object_del (catalog, "unconfirmed");
   json_object_del (catalog, "error");
   snprintf (round->peer, sizeof round->peer, "%s", text_at (answer, "peer"));
@@ -559,9 +565,13 @@ result_of (const struct round *round)
 static json_t *
 result_for_sender (const struct round *round)
 {
-  return round->is_retired
-    ? json_pack ("{s:s, s:[s]}", "do", "end", "errors", RECORD_RETIRED)
-    : result_of (round);
+  if (!round->is_retired)
+    return result_of (round);
+  return json_pack (
+    "{s:s, s:b, s:[s]}", "do", "end", "retired", round->has_id, "errors",
+    round->has_id ? RECORD_RETIRED
+                  : "this host has sent no id, and may be retired.  If it "
+                    "is a member, run duetctl mirror add again.");
 }
 
 /* Asks each host in turn.  Usually the first one has all volumes, and the other

@@ -43,6 +43,7 @@ struct round {
   uint64_t pair_time;   /* from the last survey */
   char peer[CONF_HOST]; /* the same: the pair's other host, or empty */
   bool is_retired;      /* the host has no right to speak for the pair */
+  bool has_id;          /* the host has sent its id */
   bool has_failed;      /* the catalog cannot be saved */
 };
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * sender.h: only the members of a pair or cluster speak for it.  A retired host
- * may not know that it is retired, so the mirror remembers that.
+ * may not know that it is retired, so the mirror's catalog has the key "record":
+ * the newest "pair", "revision", "hosts" and "retired" that a sender has named,
+ * and the hosts that have been "seen" since the last "mirror add".
  */
 #ifndef DUET_DUETCTL_MIRROR_SENDER_H
 #define DUET_DUETCTL_MIRROR_SENDER_H
@@ -10,12 +12,22 @@
 #include <stdbool.h>
 
 /* Returns what this host knows: its "host" id, the id of its "pair", the
- * "revision" of the record, and the "retired" ids.  NULL: it has no record.
+ * "revision" of the record, and the ids of its "hosts" and of the "retired"
+ * ones.  NULL: it has no record.
  */
 json_t *sender_describe (void);
 /* Returns false if a newer record has retired SENDER.  Otherwise, CATALOG keeps
- * the newest record.  SENDER is NULL for an older release.
+ * the newest record.
+ *
+ * SENDER is NULL for an older release.  That counts as a retired host if there
+ * is one, and if all members have been seen with a newer release.
  */
 bool sender_admit (json_t *catalog, const json_t *sender);
+/* Admits older releases again, until all members have been seen. */
+void sender_forget_seen (json_t *catalog);
+/* Has this host retired a host that the mirror's REPORT does not know yet? */
+bool sender_must_report (const json_t *report);
+/* Returns the value of the key "retired" for that report, or NULL. */
+json_t *sender_report (const json_t *catalog);
 
 #endif /* DUET_DUETCTL_MIRROR_SENDER_H */

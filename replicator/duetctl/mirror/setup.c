@@ -24,6 +24,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
 #include "retain.h"
+#include "sender.h"
 #include "source.h"
 
 #define service_of(name) files_text ("duet-mirror@%s.service", name)
@@ -32,15 +33,6 @@
 
 enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
 enum { ATTEMPTS_MAX = 45 }; /* of duetctl finish, which pauses for 20 s */
-
-static bool
-set_timer (const char *name, bool on)
-{
-  const char *unit = files_text ("duet-mirror@%s.timer", name);
-
-  return units_set_enabled (WORDS (unit), on) &&
-    (on ? units_start_if_inactive (unit) : units_stop_if_active (unit));
-}
 
 /* "add" and "remove" also work with a new data disk. */
 static bool
@@ -184,6 +176,7 @@ save_order (struct mirror *mirror, const json_t *order)
   mirror->settings = json_incref (json_object_get (order, "settings"));
   if (is_true (order, "is_mirror") && mirror->catalog == NULL)
     mirror->catalog = json_pack ("{s:[]}", "volumes");
+  sender_forget_seen (mirror->catalog);
   catalog_foreach (mirror, entry)
     if (json_object_del (entry, "missing") == 0)
       complain ("%s: the mirror has lost states, and continues without them.",
@@ -193,7 +186,7 @@ save_order (struct mirror *mirror, const json_t *order)
     (key == NULL ||
      access_save (mirror->name, key, json_object_get (order, "host_keys"))) &&
     access_authorize (mirror->name, string_at (order, "public_key")) &&
-    set_timer (mirror->name, true) &&
+    sync_set_timer (mirror->name, true) &&
     files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
                    mirror->settings) &&
     (mirror->catalog == NULL || catalog_save (mirror));
@@ -496,7 +489,7 @@ run_mirror_remove (const struct command_line *line)
   if (with_data)
     task_end (name, TASK_PROMOTE);
   /* A round that the other side has started ends at its next survey. */
-  if (!set_timer (name, false) ||
+  if (!sync_set_timer (name, false) ||
       run_program (WORDS ("systemctl", "stop", "--quiet", service_of (name))) !=
         0 ||
       !access_remove (name) ||

@@ -5,6 +5,7 @@
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/thin-status.h"
+#include "duetctl/record/record.h"
 #include "sender.h"
 #include "source.h"
 
@@ -265,6 +266,10 @@ answer_survey (struct source *source, const json_t *request)
   const struct conf_node *peer = volume_other_node (pair);
   char last[OWN_NAME];
 
+  if (source->begin_return != NULL && has_key (request, "sender") &&
+      !sender_admit (source->mirror->catalog,
+                     json_object_get (request, "sender")))
+    return fail_with (NULL, RECORD_RETIRED);
   json_decref (source->volumes);
   source->volumes = source->list (source->mirror);
   if (source->volumes == NULL)
@@ -381,7 +386,7 @@ open_snapshot (struct source *source, const char *id, const char *name)
   if (sending == NULL)
     return NULL;
   *find_sending (source, id) = sending;
-  if (source->is_return && !check_readable (sending))
+  if (source->begin_return != NULL && !check_readable (sending))
     return NULL;
   return json_pack ("{s:o, s:o?}", "size", number_json (sending->size), "guest",
                     guest_json (sending->volume));
@@ -444,7 +449,14 @@ answer_request (struct source *source, const json_t *request,
   if (strcmp (what, "plan") == 0 && sending != NULL)
     return sending_plan (sending, request,
                          since != 0 ? own_name (source->mirror, since) : NULL);
-  if (strcmp (what, "read") == 0 && sending != NULL)
+  bool begins = strcmp (what, "begin") == 0, reads = strcmp (what, "read") == 0;
+
+  if ((begins || reads) && sending != NULL && source->begin_return != NULL &&
+      !source->begin_return (source, sending->volume))
+    return NULL;
+  if (begins && sending != NULL)
+    return json_object ();
+  if (reads && sending != NULL)
     return answer_read (source, sending, request, payload);
   return fail_with (NULL, "this request is not allowed.");
 }

@@ -17,7 +17,8 @@ struct source {
   /* Returns the volumes that the other side may read. */
   json_t *(*list) (struct mirror *mirror);
   json_t *volumes; /* the last result of "list" */
-  bool is_return;
+  /* Only a return has this.  It is called before each "begin" or "read". */
+  bool (*begin_return) (struct source *source, const char *volume);
   struct sending *sendings;
   uint64_t query_ms; /* when the other hosts are next asked for their space */
 };

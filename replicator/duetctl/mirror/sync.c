@@ -8,11 +8,22 @@
 #include <sys/resource.h>
 
 #include "duetctl/commands.h"
+#include "duetctl/record/record.h"
 #include "round.h"
+#include "sender.h"
 #include "source.h"
 
 enum { NICENESS = 10 }; /* of a round and its ssh: guests go first */
 enum { RECENT_S = 14 * 24 * 3600 }; /* as for the monthly verify of a volume */
+
+bool
+sync_set_timer (const char *name, bool on)
+{
+  const char *unit = files_text ("duet-mirror@%s.timer", name);
+
+  return units_set_enabled (WORDS (unit), on) &&
+    (on ? units_start_if_inactive (unit) : units_stop_if_active (unit));
+}
 
 /* Prints the RESULT of a round, and frees it.  Returns the exit status. */
 static int
@@ -46,12 +57,15 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
   return status;
 }
 
-/* Does the report of this machine list a volume that needs a new state? */
+/* Does the report of this machine list a volume that needs a new state?  The
+ * mirror must also learn of a retired host soon.
+ */
 static bool
 is_any_due (const struct mirror *mirror)
 {
   json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
-  bool due = round_is_due (mirror, number_at (report, "time"));
+  bool due = round_is_due (mirror, number_at (report, "time")) ||
+    (mirror->catalog == NULL && sender_must_report (report));
 
   list_foreach (volume, json_object_get (report, "volumes"))
     due |= !is_true (volume, "deleted") && !is_true (volume, "promoted") &&
@@ -91,6 +105,16 @@ lock_and_run (struct mirror *mirror, enum round_mode mode, struct line *line)
   return json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
 }
 
+/* A mirror that lies can stop only its own rounds, and the monitor reports
+ * that.
+ */
+static void
+stop_as_retired (const struct mirror *mirror)
+{
+  sync_set_timer (mirror->name, false);
+  amend_report (mirror, "warning", RECORD_RETIRED);
+}
+
 /* Returns the result of the round, or NULL if the line is lost. */
 static json_t *
 serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
@@ -101,6 +125,8 @@ serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
   line_set_rate (line, number_at (mirror->settings, "rate"));
   result = source_serve (&source, mode);
   source_end (&source);
+  if (is_true (result, "retired"))
+    stop_as_retired (mirror);
   return result;
 }
 
@@ -162,6 +188,10 @@ sync_opened (struct mirror *mirror, bool is_second, enum round_mode mode)
     return fail_with (EXIT_REFUSED,
                       "%s is not set up here.  See: duetctl mirror add --help",
                       mirror->name);
+  if (mirror->catalog == NULL && record_retires_this_host ()) {
+    stop_as_retired (mirror);
+    return fail_with (EXIT_REFUSED, RECORD_RETIRED);
+  }
   if (is_second) {
     line_auto_t *other = line_accept ();
 

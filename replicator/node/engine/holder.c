@@ -80,6 +80,9 @@ engine_refusal_locked (const struct engine *engine, enum reason reason,
 {
   char holder[ENGINE_HOLDER];
 
+  if (reason == REASON_ROLLBACK_INTERRUPTED &&
+      engine_is_returning_locked (engine))
+    reason = REASON_RETURN_INTERRUPTED;
   if (reason != REASON_FENCED && reason != REASON_FENCED_OLD_PROXY &&
       reason != REASON_HOLDER_CHOOSES) {
     snprintf (text, ENGINE_REASON, "%s",

@@ -776,6 +776,8 @@ void engine_ask_arbiter_locked (struct engine *engine,
 
 /* snapshot-status.c */
 /* Adds the snapshots' statistics and warnings to STATUS; LOCK is held. */
+/* Is the unfinished rollback a return from a mirror? */
+bool engine_is_returning_locked (const struct engine *engine);
 void engine_snapshot_status_locked (const struct engine *engine,
                                     struct engine_status *status);
 const char *engine_snapshots_full_text (const struct engine *engine);

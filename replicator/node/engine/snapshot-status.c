@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/temporary-snapshots.h"
 #include "internal.h"
 
 enum { NAMES = 3 }; /* snapshots that the status names */
@@ -84,6 +85,15 @@ warn_of_single (const struct engine *engine, struct engine_status *status)
               ? engine_fetch_error (error)
               : "they are copied while the nodes are in sync, if the other "
                 "node has room and no other snapshot of that name");
+}
+
+bool
+engine_is_returning_locked (const struct engine *engine)
+{
+  const struct snapshot_label *label = engine_snapshot_by_id_locked (
+    engine, engine->snapshots.rollback);
+
+  return label != NULL && snapshot_is_of_return (label->name);
 }
 
 void

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/temporary-snapshots.h"
 #include "internal.h"
 #include "exportname.h"
 #include "base/clock.h"
@@ -108,9 +107,8 @@ engine_reason_locked (const struct engine *engine, const struct core_view *view,
     snprintf (text, ENGINE_REASON, "%s (%s here, %s there)", reason,
               values_human_size (view->record.size, true, here),
               values_human_size (view->peer_size_bytes, true, there));
-  else if (view->reason == REASON_ROLLBACK_INTERRUPTED && snapshot != NULL &&
-           strncmp (snapshot->name, RETURN_SNAPSHOT,
-                    strlen (RETURN_SNAPSHOT)) == 0)
+  else if (view->reason == REASON_ROLLBACK_INTERRUPTED &&
+           engine_is_returning_locked (engine))
     snprintf (text, ENGINE_REASON, "%s",
               reason_text (REASON_RETURN_INTERRUPTED));
   else if (view->rolling_back && snapshot != NULL)

@@ -10,11 +10,19 @@
 #include <fnmatch.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 /* "duetctl mirror return" writes a volume as a rollback to this snapshot, which
- * has the old content.  The time follows.  It is not temporary.
+ * has the old content.  TIME.MIRROR follows; before 0.8, only the time.  It is
+ * not temporary.  So the nodes store which return is unfinished.
  */
 #define RETURN_SNAPSHOT "before-return."
+
+static inline bool
+snapshot_is_of_return (const char *name)
+{
+  return strncmp (name, RETURN_SNAPSHOT, strlen (RETURN_SNAPSHOT)) == 0;
+}
 
 /* The names are move.round-SERIAL-ROUND and mirror.NAME.TIME. */
 static inline bool

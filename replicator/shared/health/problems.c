@@ -12,6 +12,7 @@
 #include "format/reasons.h"
 #include "node-state.h"
 #include "problems.h"
+#include "base/temporary-snapshots.h"
 
 enum { TEXT_MAX = 900 }; /* a line of a mail has at most 998 bytes */
 /* The monitor runs each minute, for at most five minutes, unless it is off. */
@@ -169,6 +170,27 @@ is_degraded (const json_t *status)
   }
 }
 
+/* Each node with a copy knows an unfinished return, whatever its role is. */
+static void
+check_return (json_t *problems, const json_t *status)
+{
+  const char *snapshot = text_at (json_object_get (status, "snapshots"),
+                                  "rollback");
+  const char *mirror = strstr (snapshot, "Z.");
+
+  if (snapshot_is_of_return (snapshot) &&
+      problems_reason (status) != REASON_ROLLBACK_RUNS)
+    problems_add (
+      problems, PROBLEM_UNFINISHED, "",
+      "its return from the mirror is unfinished.  Unless the command still "
+      "runs, run at the mirror, with any HOST that is up: duetctl mirror "
+      "return %s --to=HOST.  Only if the mirror has lost or discarded the "
+      "promoted volume, go back to the old content: duetctl snapshot rollback "
+      "%s %s",
+      mirror != NULL ? mirror + strlen ("Z.") : "NAME", snapshot,
+      text_at (status, "volume_name"));
+}
+
 static void
 check_copies (json_t *problems, const json_t *status)
 {
@@ -271,6 +293,7 @@ problems_of_status (const json_t *status)
 
   /* The engine reports some problems that no other key shows. */
   json_array_extend (problems, json_object_get (status, "problems"));
+  check_return (problems, status);
   check_copies (problems, status);
   check_snapshots (problems, name, json_object_get (status, "snapshots"));
   check_paths (problems, json_object_get (status, "peer"));
