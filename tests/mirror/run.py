@@ -19,13 +19,14 @@ from sites import PATIENCE
 import administrator
 import disasters
 import faults
+import losses
 import placement
 import sectors
 from world import World
 
 FILE_SYSTEMS = ["ext4", "xfs"]
 STEPS = faults.STEPS + administrator.STEPS + disasters.STEPS + \
-    placement.STEPS + sectors.STEPS
+    placement.STEPS + sectors.STEPS + losses.STEPS
 
 
 @contextlib.contextmanager

@@ -112,7 +112,7 @@ class Sites:
                     for name in NAMES[:5 if is_cluster else 3]]
         self.alpha, self.beta, self.gamma = self.all[:3]
         self.source = [one for one in self.all if one is not self.gamma]
-        self.is_cluster = is_cluster
+        self.is_cluster, self.lines = is_cluster, lines
         self.zeta = None
         cpus = os.sched_getaffinity(0)
         os.sched_setaffinity(0, far_cpus or cpus)
