@@ -109,7 +109,9 @@ def replace(world: World, machine: Host) -> None:
     duetctl(other, "host add --yes " + machine.name if sites.is_cluster
             else "apply --yes")
     world.wait_insync("--snapshots")
-    sites.add_mirror(world.pulls())
+    # On the new machine, the command would also replace the mirror's key.
+    adder, line = sites.add_command(world.pulls(), "")
+    (adder if world.pulls() else other).run(line, timeout=PATIENCE)
 
 
 def retired_host(world: World) -> None:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-settings.c: each setting of the tables has an effect in pair.conf and in
- * VOLUME.conf, or is refused there with the place where it belongs.
+ * check-settings.c: each setting of the tables has an effect in pair.conf and
+ * in VOLUME.conf, or is refused there with the place where it belongs.
  */
 #include <stdio.h>
 

@@ -87,8 +87,7 @@ has_usual_rights (const char *unit, const char *path)
     !is_below (path, json_string_value (mounts));
 }
 
-/* Does PROPERTY hide PATH, or the target of that link, because it is in FOLDERS?
- */
+/* Does PROPERTY hide PATH or its link target, because that is in FOLDERS? */
 static bool
 is_hidden_by (const char *unit, const char *path, const char *folders,
               const char *property)

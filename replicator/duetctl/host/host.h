@@ -107,8 +107,8 @@ bool conf_files_write_all (json_t *files);
 /* ------------------------------------------------------------ conf-access.c */
 
 /* Can the services read CONF, its pair.conf and its keys, and write its other
- * paths?  IGNORED is NULL, or an object with paths as keys.  Returns false after
- * printing an error.
+ * paths?  IGNORED is NULL, or an object with paths as keys.  Returns false
+ * after printing an error.
  */
 bool conf_access_check (const struct volume_conf *conf, const json_t *ignored);
 

@@ -233,9 +233,9 @@ send_volumes (struct mirror *mirror, struct line *line)
  */
 #define via_of(mirror) text_at ((mirror)->catalog, "via")
 
-/* Checks that a node can serve the volume, and that it has no client.  During an
- * unfinished return, the nodes refuse all other clients.  So a holder that is
- * down does not matter then.
+/* Checks that a node can serve the volume, and that it has no client.  During
+ * an unfinished return, the nodes refuse all other clients.  So a holder that
+ * is down does not matter then.
  */
 static bool
 check_idle (const char *name, const json_t *status, const char *via)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * sender.h: only the members of a pair or cluster speak for it.  A retired host
- * may not know that it is retired, so the mirror's catalog has the key "record":
+ * may not know that it is retired, so the catalog has the key "record":
  * the newest "pair", "revision", "hosts" and "retired" that a sender has named,
  * and the hosts that have been "seen" since the last "mirror add".
  */

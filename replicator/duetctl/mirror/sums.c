@@ -5,8 +5,8 @@
  * the "base", and from the pieces that have changed.  A round therefore reads
  * only its changes, and verify reads the shared data only once.
  *
- * A piece that cannot be read counts as 0.  So verify finds all such pieces, and
- * a later state that has replaced them matches its checksum.
+ * A piece that cannot be read counts as 0.  So verify finds all such pieces,
+ * and a later state that has replaced them matches its checksum.
  */
 #include <errno.h>
 #include <xxhash.h>
@@ -18,7 +18,7 @@
 struct sum {
   uint64_t time, base;    /* a base of 0 means that all data is read */
   uint64_t offset, value; /* the progress */
-  /* The pieces that count as 0.  From "offset" on, they are those of the base. */
+  /* The pieces that count as 0.  From "offset" on, those of the base. */
   struct piece_set *unreadable;
 };
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * damage.c: finds the pieces of a snapshot that cannot be read.  A damaged piece
- * belongs to each snapshot that is read from the same place: the file in which
- * it is recorded, or the volume.
+ * damage.c: finds the pieces of a snapshot that cannot be read.  A damaged
+ * piece belongs to each snapshot that reads it from the same place: the file in
+ * which it is recorded, or the volume.
  */
 #include "internal.h"
 #include "store/store.h"

@@ -21,14 +21,14 @@ start_blank_hosts ()
 # only_ipv6 NAME...: these hosts get fd00::1 and so on, and lose IPv4.
 only_ipv6 ()
 {
-  local name number=0 names='127.0.0.1 localhost'
+  local name number=0 table='127.0.0.1 localhost'
   for name; do
     on_machine "$name" ip -4 address flush dev eth0
     on_machine "$name" ip address add "fd00::$((++number))/64" dev eth0 nodad
-    names+=$'\n'"fd00::$number $name"
+    table+=$'\n'"fd00::$number $name"
   done
   for name; do
-    echo "$names" > "$(root_of "$name")/etc/hosts"
+    echo "$table" > "$(root_of "$name")/etc/hosts"
   done
 }
 
