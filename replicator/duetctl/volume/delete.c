@@ -87,7 +87,8 @@ is_snapshot_file (const char *name)
   return strcmp (name, "index") == 0 ||
     (end != NULL &&
      (strcmp (end, ".old") == 0 || strcmp (end, ".new") == 0 ||
-      strcmp (end, ".limit") == 0 || strcmp (end, ".stamp") == 0));
+      strcmp (end, ".limit") == 0 || strcmp (end, ".stamp") == 0 ||
+      strcmp (end, ".twin") == 0));
 }
 
 /* Deletes the snapshot folder PATH.  Files that a node did not create are left
