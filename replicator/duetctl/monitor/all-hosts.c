@@ -16,6 +16,7 @@ void
 all_hosts_free (struct findings *findings)
 {
   conf_free (findings->pair);
+  json_decref (findings->silent);
   json_decref (findings->problems);
   json_decref (findings->volumes);
   json_decref (findings->view);
@@ -120,7 +121,9 @@ all_hosts_judge (struct findings *findings)
   const struct volume_conf *pair = findings->pair != NULL
     ? findings->pair
     : &(struct volume_conf){ .node_count = 0 };
-  json_auto_t *silent = overview_find_silent (pair);
+  json_auto_t *silent = findings->silent != NULL
+    ? json_incref (findings->silent)
+    : overview_find_silent (pair);
 
   findings->view = conf_is_cluster (findings->pair)
     ? cluster_view_load ()

@@ -12,6 +12,7 @@
 
 struct findings {
   struct volume_conf *pair; /* NULL: there is no pair.conf */
+  json_t *silent; /* from overview_find_silent; NULL: not tested yet */
   /* From problems_of_host, and after cluster_view_complete. */
   json_t *problems, *volumes;
   /* From all_hosts_judge, as in cluster-view.h and overview.h. */

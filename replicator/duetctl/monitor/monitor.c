@@ -160,7 +160,7 @@ check_host (const struct settings *settings)
   cluster_view_merge (all, json_object_get (cluster, "monitor"), NULL);
   if (is_verdict_due (state, all, now_ms)) {
     set_number (state, "judged_ms", (uint64_t) now_ms);
-    cluster_view_complete (list, &volumes);
+    cluster_view_complete (list, &volumes, NULL);
     causes = causes_find (problems, list, all, alerts);
   }
   alerts_update (alerts, causes, now_ms, settings->delay_ms);

@@ -6,13 +6,14 @@
 #include "duetctl/commands.h"
 #include "duetctl/monitor/all-hosts.h"
 #include "health/cluster-view.h"
+#include "health/overview.h"
 #include "health/verdict.h"
 #include "status.h"
 
 enum { NAMES_SHOWN = 4 };
 
 static bool
-check_this_host (struct findings *findings)
+check_this_host (struct findings *findings, bool tests_hosts)
 {
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   struct settings settings;
@@ -23,10 +24,14 @@ check_this_host (struct findings *findings)
       (findings->pair = conf_files_read_pair ()) == NULL)
     return false;
   settings_read (&settings);
-  report_refresh ();
+  if (tests_hosts && findings->pair != NULL)
+    findings->silent = overview_find_silent (findings->pair);
+  /* If a host is down, etcd can take many seconds.  The timer has asked it. */
+  if (json_array_size (findings->silent) == 0)
+    report_refresh ();
   findings->problems = problems_of_host (&settings, &volumes,
                                          &findings->volumes, NULL);
-  cluster_view_complete (findings->volumes, &volumes);
+  cluster_view_complete (findings->volumes, &volumes, findings->silent);
   return true;
 }
 
@@ -116,7 +121,7 @@ run_health (const struct command_line *line)
 {
   CLEANUP_FINDINGS struct findings findings = { 0 };
 
-  if (!check_this_host (&findings))
+  if (!check_this_host (&findings, !is_given (line, OPTION_SECOND)))
     return SEVERITY_UNKNOWN;
   if (is_given (line, OPTION_SECOND)) {
     json_auto_t *answer = all_hosts_describe_this (&findings);

@@ -293,7 +293,7 @@ list_with (const char *peer_via, bool json, bool asks_peer)
                                         NULL);
   json_t *list = findings.volumes;
 
-  cluster_view_complete (list, &volumes);
+  cluster_view_complete (list, &volumes, NULL);
   if (json) {
     report_add_spares (list);
     show_json (list, &volumes, peer_via);

@@ -107,11 +107,14 @@ has_report (const json_t *entry)
 
 /* VOLUME is an index of the list. */
 static void
-add_probes (struct batch *batch, const struct volume_conf *conf, size_t volume)
+add_probes (struct batch *batch, const struct volume_conf *conf, size_t volume,
+            const json_t *silent)
 {
   struct paths_text paths;
 
   for (int node = 0; node < conf->node_count; node++) {
+    if (list_has_text (silent, conf->nodes[node].name))
+      continue;
     paths_split (conf->nodes[node].address, &paths);
     for (size_t i = 0; i < paths.count; i++, batch->count++)
       batch->probes[batch->count] = (struct probe){
@@ -215,7 +218,8 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
  * power delays them only once.  Returns the first one that did not fit.
  */
 static size_t
-check_batch (json_t *list, const struct volumes *volumes, size_t first)
+check_batch (json_t *list, const struct volumes *volumes, size_t first,
+             const json_t *silent)
 {
   struct batch *batch = calloc (1, sizeof *batch);
   size_t end = first;
@@ -226,7 +230,7 @@ check_batch (json_t *list, const struct volumes *volumes, size_t first)
        batch->count + CONF_NODES * PATHS_MAX <= PROBES_MAX;
        end++)
     if (has_report (json_array_get (list, end)))
-      add_probes (batch, volumes->list[end].conf, end);
+      add_probes (batch, volumes->list[end].conf, end, silent);
   probe_all (batch->probes, batch->count, LIMIT_PROBE_NODE_MS);
   for (size_t i = first; i < end; i++)
     if (has_report (json_array_get (list, i)))
@@ -236,7 +240,8 @@ check_batch (json_t *list, const struct volumes *volumes, size_t first)
 }
 
 void
-cluster_view_complete (json_t *list, const struct volumes *volumes)
+cluster_view_complete (json_t *list, const struct volumes *volumes,
+                       const json_t *silent)
 {
   json_auto_t *view = cluster_view_load ();
 
@@ -250,7 +255,7 @@ cluster_view_complete (json_t *list, const struct volumes *volumes)
       add_server (entry, volumes->list[entry_i].conf, copy);
   }
   for (size_t next = 0; next < json_array_size (list);)
-    next = check_batch (list, volumes, next);
+    next = check_batch (list, volumes, next, silent);
 }
 
 json_t *
@@ -262,7 +267,7 @@ cluster_view_list (int stop, char error[CONF_ERROR])
     return NULL;
   json_t *list = volumes_json (&volumes, stop);
 
-  cluster_view_complete (list, &volumes);
+  cluster_view_complete (list, &volumes, NULL);
   volumes_free (&volumes);
   return list;
 }

@@ -98,6 +98,9 @@ next_mail_is alpha 'node down (1)'
 does gamma vm1 'read -P 1 0 1M'
 does gamma vm2 'read -P 0 0 1M'
 cut_power gamma
+began_ms=$(now_ms)
+duetctl_at alpha health || true
+echo "Without a quorum, health has answered in $(($(now_ms) - began_ms)) ms"
 dead='node down beta+vm1+vm2; node down gamma'
 verdict_is 2 "etcd down cluster+vm1+vm2+vm3; $dead; stopped vm3" alpha
 on_machine alpha curl -s 127.0.0.1:17099/metrics > "$dir/says"
