@@ -259,8 +259,7 @@ check_entry (struct job *job, const char *key, const json_t *before,
     job->moved++;
 }
 
-/* Only a move gives up a current copy, and its owner is the host that it leaves.
- */
+/* A move, unlike a rebuild, is owned by the host that it leaves. */
 static void
 check_maintenance (const json_t *before, const json_t *after)
 {

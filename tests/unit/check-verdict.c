@@ -144,7 +144,8 @@ static const struct {
     { { PROBLEM_POOL, "pool default on alpha" },
       { PROBLEM_UNREADABLE, "/var/lib/duet" },
       { PROBLEM_UNREADABLE, "beta:/var/lib/duet" } },
-    "pool failed pool default on alpha+/var/lib/duet;unreadable beta:/var/lib/duet;",
+    "pool failed pool default on alpha+/var/lib/duet;unreadable "
+    "beta:/var/lib/duet;",
     SEVERITY_WARNING },
   { "yyy",
     "yyyy",

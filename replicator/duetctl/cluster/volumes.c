@@ -314,10 +314,10 @@ check_kept_copies (const struct cluster *cluster, const char *name,
                    .own = left_out != NO_HOST ? GATE_UNKNOWN : GATE_NO_COPY,
                    .other = kept == CONF_NODES ? GATE_CURRENT : GATE_UNKNOWN) ==
     GATE_OPEN ||
-    fail_with (
-           false,
-           "%s may have the newest data of %s.  Name that host in --to, or move the file away there.",
-           view_name (cluster, left_out), name);
+    fail_with (false,
+               "%s may have the newest data of %s.  Name that host in --to, or "
+               "move the file away there.",
+               view_name (cluster, left_out), name);
 }
 
 /* With --keep, the hosts that have the old data get the volume. */

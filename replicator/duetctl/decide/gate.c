@@ -120,22 +120,29 @@ gate_explain (enum gate_answer answer)
     [GATE_MAYBE_LAST_COPY] =
       "no other host is known to serve it.  Start its other node",
     [GATE_LAST_WRITES] =
-      "this host may have writes that the other copy lacks.  Let the nodes connect",
+      "this host may have writes that the other copy lacks.  Let the nodes "
+      "connect",
     [GATE_LAST_SNAPSHOT] =
-      "this host has the only copy of a snapshot.  Let the peer receive it, or delete it",
+      "this host has the only copy of a snapshot.  Let the peer receive it, "
+      "or delete it",
     [GATE_LAST_BLOCKS] =
-      "the other copy has blocks that cannot be read.  Repair them: duetctl verify",
+      "the other copy has blocks that cannot be read.  Repair them: duetctl "
+      "verify",
     [GATE_NOT_IN_SYNC] = "its copies are not in sync.  Wait for the resync",
     [GATE_MOVING] =
       "one of its copies is being moved.  Wait until the move has ended",
     [GATE_OTHER_IN_MAINTENANCE] =
-      "the host of its other copy is in maintenance.  Run duetctl host maintenance with --wait or --stop",
+      "the host of its other copy is in maintenance.  Run duetctl host "
+      "maintenance with --wait or --stop",
     [GATE_NO_ETCD] =
-      "it needs etcd to continue, and etcd does not work.  Repair etcd: duetctl health",
+      "it needs etcd to continue, and etcd does not work.  Repair etcd: "
+      "duetctl health",
     [GATE_NO_QUORUM] =
-      "etcd would have no quorum without this host.  Repair the other members, and the network between them",
+      "etcd would have no quorum without this host.  Repair the other "
+      "members, and the network between them",
     [GATE_STILL_RECORDED] =
-      "this host is still a member of its cluster.  First run on another host: duetctl host remove THIS-HOST",
+      "this host is still a member of its cluster.  First run on another "
+      "host: duetctl host remove THIS-HOST",
   };
 
   return texts[answer];

@@ -72,8 +72,8 @@ run_pool_check (const struct command_line *line)
   (void) line;
   if (!has_pools (pair))
     return EXIT_OK;
-  /* A probe would keep the old disk from being unmounted.  But a boot starts its
-   * nodes again, so these test it as if a probe had not ended.
+  /* A probe would keep the old disk from being unmounted.  But a boot starts
+   * its nodes again, so these test it as if a probe had not ended.
    */
   list_foreach (pool, all)
     if (pool_health_awaits_disk (json_string_value (pool)))

@@ -220,8 +220,8 @@ show_problems (const json_t *list, const json_t *problems)
               format_get_text (problem, "text"));
 }
 
-/* A cluster has the reports, so the list need not wait for its hosts.  The other
- * host of a pair is asked only if ASKS_PEER is true.
+/* A cluster has the reports, so the list need not wait for its hosts.  The
+ * other host of a pair is asked only if ASKS_PEER is true.
  */
 static void
 judge (struct findings *findings, bool asks_peer)

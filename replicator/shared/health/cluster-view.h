@@ -28,7 +28,9 @@ json_t *cluster_view_load (void);
 /* The same for another file that has "clock_ms". */
 json_t *cluster_view_load_file (const char *path);
 /* Fills in those entries of LIST, from volumes_json, that have no node here,
- * and names the serving node if this host's node cannot.  Adds the age of each report, and tests whether the nodes still answer.  SILENT has the names of hosts that need no test, or is NULL.
+ * and names the serving node if this host's node cannot.  Adds the age of each
+ * report, and tests whether the nodes still answer.  SILENT is NULL, or has the
+ * names of hosts that are known not to answer.
  */
 void cluster_view_complete (json_t *list, const struct volumes *volumes,
                             const json_t *silent);

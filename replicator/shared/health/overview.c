@@ -93,8 +93,8 @@ overview_find_silent (const struct volume_conf *pair)
 
 /* ----------------------------------------------------------------- problems */
 
-/* NODE is an entry of the list, or its report.  If the administrator has stopped
- * the node, its "problems" are empty.
+/* NODE is an entry of the list, or its report.  If the administrator has
+ * stopped the node, its "problems" are empty.
  */
 static bool
 is_down (const json_t *node)

@@ -21,7 +21,7 @@ enum { VERDICT_SKEW_S = 120 };
 
 const char *verdict_severity_name (enum severity severity);
 
-/* Adds the problems that only the whole view shows, and calls verdict_explain. */
+/* Adds the problems that only the whole view shows, and explains them all. */
 void verdict_judge (const struct health_view *view, json_t *problems);
 /* Gives each problem its "severity".  If another problem explains it, it also
  * gets a "cause", with the kind and the subject of that one.
@@ -31,7 +31,7 @@ void verdict_explain (const struct health_view *view, json_t *problems);
  * Each one has the array "affects", with the other subjects that it explains.
  */
 json_t *verdict_list_causes (const json_t *problems);
-/* Returns the worst severity of the causes.  A known one is worse than unknown. */
+/* Returns the worst severity of the causes.  Unknown is the mildest. */
 enum severity verdict_status (const json_t *problems);
 
 /* Would the other hosts have room for the copies of HOST? */
