@@ -119,3 +119,10 @@ io alpha "${disks[0]}" 'write -P 4 0 1M'
 succeeds alpha mirror sync offsite
 newest_has "$old_copy" 'read -P 4 0 1M'
 newest_has "$(states "${disks[0]}" copy | tail -n 1)" 'read -P 0 0 1M'
+
+echo 'deleting a promoted volume leaves no file that blocks its name'
+succeeds gamma mirror promote offsite --volumes="$old_copy"
+folder=/var/lib/duet/${disks[0]}.img.snapshots
+on_machine gamma test -e "$folder/index" || fail "$folder has no index"
+succeeds gamma delete "${disks[0]}" --data --yes
+on_machine gamma test ! -e "$folder" || fail "$folder is left"
