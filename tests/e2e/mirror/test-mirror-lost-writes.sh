@@ -6,6 +6,17 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/mirror-functions.sh
 
+# edit_first_entry STATEMENT: changes the catalog with Python.  jq 1.6 would
+# round its 64-bit numbers, and the catalog would then count as damaged.
+edit_first_entry ()
+{
+  python3 -c 'import json, pathlib, sys
+path = pathlib.Path(sys.argv[1])
+catalog = json.loads(path.read_text())
+exec(sys.argv[2], {"entry": catalog["volumes"][0]})
+path.write_text(json.dumps(catalog))' "$catalog" "$1"
+}
+
 start_sites
 catalog=$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json
 succeeds alpha create vm1 32M --peer-via=ssh
@@ -20,8 +31,7 @@ wait_for 60 "[ -s $(root_of gamma)/run/guest.pid ]" || fail 'no guest'
 succeeds gamma mirror return offsite --to=alpha --yes
 on_machine gamma systemctl stop guest
 # Without the guest, the command would have recorded this step next.
-jq '.volumes[0].step = "copy"' "$catalog" > "$dir/catalog"
-cat "$dir/catalog" > "$catalog"
+edit_first_entry 'entry["step"] = "copy"'
 io gamma vm1 'write -P 2 0 1M'
 new_state 3
 new_state 4
@@ -76,8 +86,7 @@ echo 'an earlier release has left content that may be a mixture'
 succeeds gamma mirror promote offsite --volumes=vm1
 io gamma vm1 'write -P 7 0 1M'
 succeeds gamma mirror promote offsite --undo --yes
-jq 'del (.volumes[0].saves_returns)' "$catalog" > "$dir/catalog"
-cat "$dir/catalog" > "$catalog"
+edit_first_entry 'del entry["saves_returns"]'
 refused_at 1 'is damaged.*--force' gamma mirror promote offsite --volumes=vm1
 succeeds gamma mirror promote offsite --volumes=vm1 --force
 io gamma vm1 'read -P 7 0 1M'
