@@ -389,6 +389,22 @@ enum {
   "the path to %s is down: check its cable, switch and firewall, and " \
   "that the peer has this address"
 
+/* Totals since the start of the node.  They are cheap to read. */
+struct engine_load {
+  uint64_t boot; /* changes when the totals begin again */
+  struct core_view view;
+  struct engine_load_requests {
+    uint64_t count, bytes, us;
+  } requests[ENGINE_KINDS];
+  uint64_t disk_us;       /* spent in fdatasync and in saving the metadata */
+  uint64_t replica_bytes; /* clients' writes that the peer has sent */
+  uint64_t sent_bytes;    /* on the link */
+  /* The part of resyncs and comparisons: */
+  uint64_t work_read_bytes, work_written_bytes, work_sent_bytes;
+};
+
+void engine_load (struct engine *engine, struct engine_load *load);
+
 struct engine_status {
   struct core_view view;
   char reason[ENGINE_REASON]; /* why the node is in this state */

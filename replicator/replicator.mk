@@ -51,7 +51,9 @@ $(call obj,$(STATUS_SRC)): $(BUILD)/gen/cluster-page.inc
 $(call obj,$(PAGE)/page.c $(STATUS_SRC)): CPPFLAGS_ALL += -I$(BUILD)/gen
 
 # The scripts that duetctl runs on other hosts, as the bytes of an array.
-SCRIPTS := $(addprefix $(BUILD)/gen/,instance.inc machine.inc prepare.inc)
+SCRIPTS := $(addprefix $(BUILD)/gen/,\
+  collect.inc instance.inc machine.inc prepare.inc)
+$(BUILD)/gen/collect.inc: replicator/duetctl/report/collect.sh
 $(BUILD)/gen/machine.inc: replicator/duetctl/change/machine.sh
 $(BUILD)/gen/instance.inc: replicator/duetctl/apply/instance.sh
 $(BUILD)/gen/prepare.inc: replicator/duetctl/setup/prepare.sh
@@ -61,7 +63,7 @@ $(SCRIPTS):
 	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
 
 SCRIPT_SRC := $(addprefix replicator/duetctl/,\
-  apply/instance.c change/facts.c setup/prepare.c)
+  apply/instance.c change/facts.c report/bug-report.c setup/prepare.c)
 SCRIPT_OBJ := $(call obj,$(SCRIPT_SRC)) $(call checkobj,$(SCRIPT_SRC))
 $(SCRIPT_OBJ): $(SCRIPTS)
 $(SCRIPT_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen

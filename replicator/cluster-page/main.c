@@ -12,6 +12,7 @@
 #include "health/list-metrics.h"
 #include "health/overview.h"
 #include "http/http.h"
+#include "samples.h"
 
 enum { CONF_POLL_S = 5 };
 
@@ -38,8 +39,13 @@ say_overview (struct http_answer *answer, int stop)
 {
   json_t *overview = read_overview (answer, stop);
 
-  if (overview != NULL)
-    http_json (answer, overview);
+  if (overview == NULL)
+    return;
+  json_object_update_new (
+    overview,
+    json_pack ("{s:o, s:o?}", "samples", samples_list (), "history",
+               json_load_file (OVERVIEW_HISTORY_FILE, 0, NULL)));
+  http_json (answer, overview);
 }
 
 static void
@@ -183,6 +189,8 @@ main (void)
     else if (is_cluster)
       follow_pair (&server, pair);
     conf_free (pair);
+    if (server.http != NULL)
+      samples_poll ();
     if (is_cluster)
       sleep (CONF_POLL_S);
   }

@@ -43,6 +43,7 @@ enum option_id {
   OPTION_WAIT,
   OPTION_RATE,
   OPTION_SINCE,
+  OPTION_UNTIL,
   OPTION_FROM,
   OPTION_FORMAT,
   OPTION_POOL,
@@ -217,6 +218,9 @@ int help_refuse_command (const char *typed, const char *next);
 int run_status (const struct command_line *line);
 int run_events (const struct command_line *line);
 int run_health (const struct command_line *line);
+int run_top (const struct command_line *line);
+int run_history (const struct command_line *line);
+int run_report (const struct command_line *line);
 int run_monitor (const struct command_line *line);
 int run_wait (const struct command_line *line);
 int run_switchover (const struct command_line *line);
@@ -246,6 +250,7 @@ int run_release (const struct command_line *line);
 int run_take_all (const struct command_line *line);
 int run_switchover_all (const struct command_line *line);
 int run_verify_all (const struct command_line *line);
+int run_verify_hosts (const struct command_line *line);
 int run_discard_all (const struct command_line *line);
 
 int run_list (const struct command_line *line);

@@ -12,6 +12,7 @@
 #include "cluster/shutdown.h"
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
+#include "history/audit.h"
 #include "host/files.h"
 #include "host/location.h"
 #include "record/record.h"
@@ -196,6 +197,23 @@ show_help_on (int count, char **words)
 }
 
 static int
+run_in_scope (struct command_line *line)
+{
+  if (line->command->scope == SCOPE_ANY)
+    return line->command->run (line);
+  if (line->command->scope == SCOPE_VOLUMES)
+    return volumes_check_access () ? line->command->run (line) : EXIT_REFUSED;
+  if (line->command->scope != SCOPE_PRIMARY &&
+      line->command->scope != SCOPE_PRIMARY_VOLUME)
+    return run_at_node (line);
+  if (remote_caller_retries ())
+    return run_for_caller (line);
+  if (line->socket == NULL && line->peer_via != NULL && line->from_count == 0)
+    return run_at_primary (line);
+  return run_at_node (line);
+}
+
+static int
 run_command (struct command_line *line, int count, char **words)
 {
   int status;
@@ -209,18 +227,10 @@ run_command (struct command_line *line, int count, char **words)
     status = confirm_names (line);
   if (status != EXIT_OK)
     return status;
-  if (line->command->scope == SCOPE_ANY)
-    return line->command->run (line);
-  if (line->command->scope == SCOPE_VOLUMES)
-    return volumes_check_access () ? line->command->run (line) : EXIT_REFUSED;
-  if (line->command->scope != SCOPE_PRIMARY &&
-      line->command->scope != SCOPE_PRIMARY_VOLUME)
-    return run_at_node (line);
-  if (remote_caller_retries ())
-    return run_for_caller (line);
-  if (line->socket == NULL && line->peer_via != NULL && line->from_count == 0)
-    return run_at_primary (line);
-  return run_at_node (line);
+  audit_begin (line);
+  status = run_in_scope (line);
+  audit_end (line, status);
+  return status;
 }
 
 /* Reports an error if the output could not be written, for example because the
@@ -264,6 +274,7 @@ main (int argc, char **argv)
     return shutdown_await_hosts ();
   if (argc == 2 && strcmp (argv[1], SHUTDOWN_STEP) == 0)
     return shutdown_await_peers ();
+  audit_remember (argc, argv);
   if (!command_line_read_options (&line, argc, argv))
     return help_wrong_usage (NULL);
   if (!remote_check_caller ())

@@ -13,7 +13,7 @@
 enum { COMMANDS_MAX = 96, OPTION_WIDTH = 17 };
 
 static const char *const headings[GROUPS] = {
-  [GROUP_DAILY] = "Daily work",  [GROUP_PAIR] = "The pair",
+  [GROUP_DAILY] = "Daily work",  [GROUP_PAIR] = "Hosts",
   [GROUP_VOLUMES] = "Volumes",   [GROUP_STATE] = "Monitoring",
   [GROUP_RECOVERY] = "Recovery",
 };
@@ -130,7 +130,10 @@ other_name (const char *word)
     { "rm", "delete" },
     { "remove", "delete" },
     { "dump-md", "dump-meta" },
-    { "log", "events" },
+    { "log", "history" },
+    { "iostat", "top" },
+    { "support-bundle", "report" },
+    { "sos-report", "report" },
     { "version", "--version" },
     { "reload", "restart" },
     { "start", "systemctl start duet@VOLUME" },

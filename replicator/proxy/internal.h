@@ -317,8 +317,9 @@ struct proxy {
   uint64_t quiet_us;
   uint64_t longest_pause_us; /* longest stall while requests were waiting */
   struct stalls stalls;
-  uint64_t role_changes; /* new sessions that were more than a reconnect */
-  struct proxy_stats {   /* not under the mutex */
+  uint64_t role_changes;  /* new sessions that were more than a reconnect */
+  uint64_t noted_changes; /* the history has the pauses of so many */
+  struct proxy_stats {    /* not under the mutex */
     struct latency latency;
     _Atomic uint64_t bytes, errors;
   } stats[UPSTREAM_KINDS];

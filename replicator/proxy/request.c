@@ -14,10 +14,13 @@
  */
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "internal.h"
+#include "base/journal.h"
 
 enum { NO_SLOT = UINT32_MAX, SECTOR_MAX = 4096 };
 
@@ -74,11 +77,29 @@ count (struct proxy *proxy, const struct proxy_request *request, int error)
     atomic_fetch_add_explicit (&stats->errors, 1, memory_order_relaxed);
 }
 
+/* Tells the history how long a failover or a switchover has delayed REQUEST. */
+static void
+note_pause (struct proxy *proxy, const struct proxy_request *request)
+{
+  uint64_t pause_ms = (proxy->now_us - request->began_us) / 1000;
+  char text[80];
+
+  if (request->role_changes == proxy->role_changes ||
+      request->role_changes == 0 || proxy->noted_changes == proxy->role_changes)
+    return;
+  proxy->noted_changes = proxy->role_changes;
+  snprintf (text, sizeof text,
+            "the client's requests have waited for %" PRIu64 ".%02" PRIu64 " s",
+            pause_ms / 1000, pause_ms % 1000 / 10);
+  journal_note (KIND_PAUSE, text);
+}
+
 static void
 leave_table (struct proxy *proxy, struct proxy_request *request)
 {
   uint64_t pause_us = proxy->now_us - proxy->quiet_us;
 
+  note_pause (proxy, request);
   if (pause_us > proxy->longest_pause_us)
     proxy->longest_pause_us = pause_us;
   proxy->quiet_us = proxy->now_us;

@@ -76,6 +76,24 @@ proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
 }
 
 void
+proxy_describe_load (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
+{
+  static const enum upstream_kind kinds[] = { UPSTREAM_PREAD, UPSTREAM_PWRITE,
+                                              UPSTREAM_FLUSH };
+  struct latency_counts counts;
+  char *at = text;
+
+  for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    latency_read (&proxy->stats[kinds[i]].latency, &counts);
+    at += sprintf (at, "%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",", counts.count,
+                   atomic_load (&proxy->stats[kinds[i]].bytes), counts.sum_us);
+  }
+  sprintf (at, "%" PRIu64,
+           inflight_count (proxy->table) > 0 ? clock_us () - proxy->quiet_us
+                                             : 0);
+}
+
+void
 proxy_status (struct proxy *proxy, struct proxy_status *status)
 {
   uint32_t i;

@@ -54,6 +54,10 @@ void proxy_status (struct proxy *proxy, struct proxy_status *status);
 void proxy_stall_problem (const struct proxy *proxy,
                           char text[EXPORTNAME_WHY_MAX]);
 
+/* Writes the answer to EXPORTNAME_LOAD.  Call this in the loop. */
+void proxy_describe_load (const struct proxy *proxy,
+                          char text[EXPORTNAME_WHY_MAX]);
+
 /* Returns the name of a kind of request, for example "read". */
 const char *proxy_kind_name (enum upstream_kind kind);
 

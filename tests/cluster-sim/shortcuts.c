@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <xxhash.h>
 
+#include "duetctl/history/history.h"
+#include "duetctl/load/served.h"
 #include "world.h"
 
 enum { CONF_SLOTS = 1024, JSON_SLOTS = 128 };
@@ -322,4 +324,21 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
   format_into (text, PATH_MAX, format, arguments);
   va_end (arguments);
   return text;
+}
+
+/* ------------------------------------------------------------------ display */
+
+/* The history and the load decide nothing, and no host has a journal. */
+WRAP (bool, journal_store, const struct journal_event *event UNUSED)
+{
+  return true;
+}
+
+WRAP (void, history_share, const char *path UNUSED)
+{
+}
+
+WRAP (json_t *, served_measure, const json_t *list UNUSED)
+{
+  return NULL;
 }

@@ -28,6 +28,7 @@ LAYERS = [
     ["duetctl/record", "duetctl/decide"],
     ["duetctl/run"],
     ["duetctl/host"],
+    ["duetctl/load", "duetctl/history", "duetctl/report"],
     ["duetctl/status"],
     ["duetctl/backup"],
     ["duetctl/volume"],

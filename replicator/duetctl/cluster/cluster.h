@@ -230,8 +230,9 @@ json_t *restart_applied_text (const char *name);
 
 /* ------------------------------------------------------------- copy-files.c */
 
-/* The files of a copy that no node uses are called KEY-SERIAL.KIND. */
-#define COPY_NEW        "incoming"
+/* The files of a copy that no node uses are called KEY-SERIAL.KIND.  The kind
+ * COPY_NEW is in files.h.
+ */
 #define COPY_SUPERSEDED "superseded"
 #define copy_spare_path(pair, entry, key, serial, kind)         \
   files_text ("%s/%s-%" PRIu64 "." kind,                        \

@@ -10,6 +10,7 @@
  */
 #include "base/clock.h"
 #include "cluster.h"
+#include "duetctl/history/history.h"
 #include "duetctl/run/reach.h"
 #include "health/problems.h"
 #include "spares.h"
@@ -95,7 +96,17 @@ reserve (struct cluster *cluster, void *argument)
 bool
 replace_begin (struct cluster *cluster, struct replacement *change)
 {
-  return cluster_update (cluster, reserve, change);
+  if (!cluster_update (cluster, reserve, change))
+    return false;
+  const json_t *entry = cluster_entry (cluster, change->key);
+  const char *from = typed_next (entry).from;
+
+  history_note (strcmp (from, cluster->me) == 0 ? KIND_MOVE : KIND_REBUILD,
+                typed_entry (entry).name, "begun: a copy on %s replaces %s%s",
+                cluster_host_name (cluster, typed_next (entry).to),
+                from[0] != '\0' ? "the one on " : "none",
+                from[0] != '\0' ? cluster_host_name (cluster, from) : "");
+  return true;
 }
 
 /* Returns the hosts after CHANGE, unless it was cancelled. */

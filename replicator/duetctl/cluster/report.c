@@ -12,6 +12,7 @@
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
+#include "duetctl/load/served.h"
 #include "health/cluster-view.h"
 #include "health/problems.h"
 #include "shutdown.h"
@@ -150,6 +151,8 @@ add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
     json_object_set_new (
       copies, key, describe_copy (conf, entry, json_object_get (last, key)));
   }
+  if (asked.count == json_object_size (copies))
+    json_object_set_new (report, "load", served_measure (list));
   return list != NULL;
 }
 
@@ -188,6 +191,7 @@ report_send (struct cluster *cluster)
     problems_of_monitor ());
   json_auto_t *pools = pool_list (cluster->pair);
 
+  json_object_set (report, "load", json_object_get (last, "load"));
   json_object_set_new (report, "knows_maintenance", json_true ());
   json_object_set_new (report, "version", json_string (duet_version));
   set_number (report, "time_s", (uint64_t) time (NULL));

@@ -29,6 +29,9 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 /* The hosts, by id, with which this one has exchanged the keys for ssh. */
 #define CLUSTER_LOGINS files_text ("%s/cluster-logins.json", conf_folder ())
 
+/* The suffix of a copy that a move is sending to this host. */
+#define COPY_NEW "incoming"
+
 bool files_exists (const char *path);
 /* Is PATH below DATA_FOLDER? */
 bool files_is_in_pool (const char *path);

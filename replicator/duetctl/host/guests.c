@@ -62,3 +62,36 @@ guests_user_of (const json_t *guests, const char *volume)
     ? names_guest (volume)
     : (unsigned) list_number_at (users, 0);
 }
+
+/* A virtual machine has a "name", and a container a "hostname". */
+static json_t *
+find_name (char *text)
+{
+  for (char *line; (line = strsep (&text, "\n")) != NULL && line[0] != '[';) {
+    const char *key = strsep (&line, ":");
+
+    if (line != NULL &&
+        (strcmp (key, "name") == 0 || strcmp (key, "hostname") == 0))
+      return text_json (textfile_trim (line));
+  }
+  return json_string ("");
+}
+
+json_t *
+guests_read_names (void)
+{
+  json_auto_t *paths = files_glob (GUESTS_FOLDERS "/*.conf");
+  json_t *names = json_object ();
+
+  list_foreach (one, paths) {
+    const char *path = json_string_value (one);
+    struct textfile file = { .text = NULL };
+
+    if (textfile_read (path, &file) == NULL)
+      json_object_set_new (
+        names, files_text ("%lu", strtoul (basename (path), NULL, 10)),
+        find_name (file.text));
+    textfile_free (&file);
+  }
+  return names;
+}

@@ -74,6 +74,8 @@ bool volume_is_on_peer (const char *via, const struct conf_node *peer,
 
 /* Reads the configurations of Proxmox VE's guests, for guests_user_of. */
 json_t *guests_read (void);
+/* Returns a new object with the name of each guest, by its number. */
+json_t *guests_read_names (void);
 /* Returns the guest that uses VOLUME, or else its owner, or 0. */
 unsigned guests_user_of (const json_t *guests, const char *volume);
 

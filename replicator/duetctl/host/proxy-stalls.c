@@ -3,75 +3,12 @@
  * proxy-stalls.c: asks the proxies of this host whether requests wait too long.
  * A node cannot see a request that waits in a proxy, or on the way to the other
  * host.
- *
- * All questions are sent before the first answer is read, so that a proxy that
- * hangs does not delay the others.
  */
-#include <poll.h>
-#include <sys/socket.h>
-
-#include "base/clock.h"
-#include "health/problems.h"
-#include "files.h"
-#include "host.h"
-#include "nbd/nbd-handshake.h"
-#include "net/socketfile.h"
 #include "proxy-stalls.h"
 
-/* Returns a connection on which the question was sent, or -1. */
-static int
-send_question (const char *volume)
-{
-  CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
-  uint8_t bytes[2 * NBD_HANDSHAKE_SENT_MAX];
-  size_t length = nbd_handshake_flags (bytes);
-  int fd = socketfile_connect (path, 0);
-
-  length += nbd_handshake_info (EXPORTNAME_STALLS, bytes + length);
-  if (fd == -1 || send (fd, bytes, length, MSG_NOSIGNAL) == (ssize_t) length)
-    return fd;
-  close (fd);
-  return -1;
-}
-
-/* Parses the COUNT bytes that have arrived.  Returns false if more are needed.
- */
-static bool
-is_complete (struct nbd_handshake *answer, const uint8_t *bytes, size_t count)
-{
-  enum nbd_handshake_progress progress = NBD_HANDSHAKE_NEXT;
-  size_t at = NBD_GREETING_BYTES, size = 0;
-
-  *answer = (struct nbd_handshake){ .option = NBD_OPT_INFO };
-  if (count < at)
-    return false;
-  for (; progress == NBD_HANDSHAKE_NEXT; at += size)
-    progress = nbd_handshake_parse (answer, bytes + at, count - at, &size);
-  return progress != NBD_HANDSHAKE_PART;
-}
-
-/* Returns false if the proxy has neither answered nor closed FD in time. */
-static bool
-receive (int fd, uint64_t until_ms, struct nbd_handshake *answer)
-{
-  uint8_t bytes[NBD_HANDSHAKE_ANSWER_MAX];
-  size_t count = 0;
-
-  while (!is_complete (answer, bytes, count)) {
-    struct pollfd readable = { .fd = fd, .events = POLLIN };
-    uint64_t now_ms = clock_ms ();
-
-    if (poll (&readable, 1,
-              now_ms < until_ms ? (int) (until_ms - now_ms) : 0) == 0)
-      return false;
-    ssize_t got = recv (fd, bytes + count, sizeof bytes - count, 0);
-
-    if (got <= 0)
-      break;
-    count += (size_t) got;
-  }
-  return true;
-}
+#include "files.h"
+#include "health/problems.h"
+#include "proxy-ask.h"
 
 /* If the node has reported a stall too, its text stays: it is nearer to the
  * cause.
@@ -86,65 +23,20 @@ add_problem (json_t *entry, const char *text)
     json_object_set_new (entry, "problem", json_string (PROBLEM_STALLED));
 }
 
-/* A proxy of an older release describes the volume, and gives no reason. */
-static void
-check_answer (json_t *entry, int fd, uint64_t until_ms)
-{
-  struct export_description description;
-  struct nbd_handshake answer;
-
-  if (!receive (fd, until_ms, &answer))
-    add_problem (entry,
-                 files_text ("the proxy has clients, but does not answer: "
-                             "systemctl status duetproxy@%s",
-                             text_at (entry, "volume")));
-  else if (exportname_parse_description (answer.description, &description) &&
-           description.why[0] != '\0')
-    add_problem (entry, description.why);
-}
-
-/* Returns an object whose keys are the paths of the unix sockets that have
- * a client.  If a proxy cannot start, its clients wait to be accepted.
- */
-static json_t *
-find_used_sockets (void)
-{
-  enum { CONNECTING = 2, CONNECTED = 3 }; /* as in linux/net.h */
-  FILE *sockets = fopen ("/proc/net/unix", "re");
-  json_t *paths = json_object ();
-  char line[512], path[128];
-  unsigned state;
-
-  if (sockets == NULL)
-    return paths;
-  /* Columns: Num RefCount Protocol Flags Type St Inode Path */
-  while (fgets (line, sizeof line, sockets) != NULL)
-    if (sscanf (line, "%*s %*s %*s %*s %*s %x %*s %127s", &state, path) == 2 &&
-        (state == CONNECTING || state == CONNECTED))
-      json_object_set_new (paths, path, json_true ());
-  fclose (sockets);
-  return paths;
-}
-
 void
 proxy_stalls_add (json_t *list)
 {
-  json_auto_t *used = find_used_sockets ();
-  CLEANUP_FREE int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
-  uint64_t until_ms;
+  json_auto_t *answers = proxy_ask_all (list, EXPORTNAME_STALLS);
 
-  if (fds == NULL)
-    abort ();
   list_foreach (entry, list) {
     const char *volume = text_at (entry, "volume");
-    CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
 
-    fds[entry_i] = is_true (used, path) ? send_question (volume) : -1;
+    if (json_is_null (json_object_get (answers, volume)))
+      add_problem (entry,
+                   files_text ("the proxy has clients, but does not answer: "
+                               "systemctl status duetproxy@%s",
+                               volume));
+    else if (text_at (answers, volume)[0] != '\0')
+      add_problem (entry, text_at (answers, volume));
   }
-  until_ms = clock_ms () + VOLUMES_MS;
-  list_foreach (entry, list)
-    if (fds[entry_i] != -1) {
-      check_answer (entry, fds[entry_i], until_ms);
-      close (fds[entry_i]);
-    }
 }

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "duetctl/commands.h"
+#include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/pair/service.h"
 #include "monitor.h"
@@ -163,10 +164,18 @@ check_host (const struct settings *settings)
     cluster_view_complete (list, &volumes, NULL);
     causes = causes_find (problems, list, all, alerts);
   }
+  json_auto_t *before = alerts_problems (alerts);
+
   alerts_update (alerts, causes, now_ms, settings->delay_ms);
+  json_auto_t *after = alerts_problems (alerts);
+
+  history_note_problems (before, after);
   status = report (settings, state, now_ms, cluster);
   if (!save_state (state, RUNTIME_FOLDER))
     status = EXIT_REFUSED;
+  complain_silence (true);
+  history_share (MONITOR_FOLDER "/history.json");
+  complain_silence (false);
   return status;
 }
 

@@ -43,6 +43,12 @@ static struct {
   json_t *running; /* the host and the start of each call, by process id */
 } calls;
 
+bool
+remote_is_called (void)
+{
+  return getenv (CALLED) != NULL;
+}
+
 const char *
 remote_default_via (void)
 {

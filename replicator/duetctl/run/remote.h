@@ -16,6 +16,9 @@
  */
 const char *remote_default_via (void);
 
+/* Has the duetctl of another host started this one? */
+bool remote_is_called (void);
+
 enum peer_answer {
   PEER_READY,
   PEER_AWAY,    /* the host has no power or no network */

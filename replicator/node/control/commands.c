@@ -11,6 +11,7 @@
 
 #include "commands.h"
 #include "engine.h"
+#include "load.h"
 #include "snapshots.h"
 #include "status.h"
 #include "base/clock.h"
@@ -241,6 +242,7 @@ static const struct {
 } commands[] = {
   { "status", on_status },
   { "events", on_events },
+  { "load", answer_load },
   { "switchover", on_switchover },
   { "promote", on_promote },
   { "discard", on_discard },

@@ -32,6 +32,7 @@ read_run (struct engine *engine, const struct core_action *action,
 
   if (end > action->length)
     end = action->length;
+  engine->work.read_bytes += end - begin;
   if (store_read_blocks (engine->store, data + begin, action->offset + begin,
                          end - begin, &found) == -1)
     return -1;
@@ -154,6 +155,7 @@ engine_answer_hash (struct engine *engine, uint32_t link,
   if (store_read_blocks (engine->store, engine->hash_buffer, request->offset,
                          request->length, &bad) == -1)
     return errno;
+  engine->work.read_bytes += request->length;
   action.frame.type = WIRE_HASH_REPLY;
   action.frame.flags = 0;
   frame = engine_new_frame (engine, &action, (size_t) blocks * WIRE_HASH);

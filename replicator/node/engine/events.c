@@ -52,6 +52,7 @@ engine_started_locked (struct engine *engine)
 
   core_view (engine->core, &events->shown);
   events->gen = gen_current (&events->shown.record);
+  events->had_backup = events->shown.record.both;
   events->changes = core_changes (engine->core);
   snprintf (add_locked (engine, EVENT_START)->text, ENGINE_REASON,
             "the node has started");
@@ -140,8 +141,12 @@ report_view_locked (struct engine *engine)
     engine->refused[0] = '\0';
   if (view.linked != before.linked)
     report_link_locked (engine, &view);
-  if (!gen_id_equal (gen, events->gen))
+  if (!gen_id_equal (gen, events->gen)) {
     report_generation_locked (engine, &view.record);
+    engine_note_generation_locked (engine, &view);
+    events->had_backup = view.record.both;
+  }
+  engine_note_state_locked (engine, &before, &view);
   if (view.record.size != before.record.size)
     report_size_locked (engine, before.record.size, view.record.size);
   if (engine_holder_changed (&before.record.holder, &view.record.holder))

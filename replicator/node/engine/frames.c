@@ -175,6 +175,7 @@ engine_queue_locked (struct engine *engine, const struct core_action *action)
     if (action->frame.type == WIRE_WRITE) {
       struct engine_chunk *chunk = &engine->chunks[action->slot];
 
+      engine->work.sent_bytes += action->frame.length;
       frame->chunk = action->slot;
       frame->link.payload = chunk->data + action->frame.offset % BITMAPS_CHUNK;
       atomic_fetch_add (&chunk->frames_out, 1);

@@ -16,6 +16,8 @@
  *   status.c            status, statistics and export description
  *   admin.c             commands of the administrator
  *   events.c            the list of recent events
+ *   milestones.c        the events that "duetctl history" shows
+ *   load.c              the totals for "duetctl top"
  *   log.c               the log
  *   snapshot.c          snapshot actions, and the lists of both nodes
  *   snapshot-command.c  commands for snapshots
@@ -360,7 +362,6 @@ struct engine_queue {
   /* LOCK guards the following fields. */
   bool updating; /* the job is queued or running */
   uint64_t due_ms;
-  uint64_t peer_writes; /* clients' writes that the peer has sent */
   /* Values of the last update. */
   enum queue_work work;
   uint64_t requests;
@@ -368,6 +369,14 @@ struct engine_queue {
   bool waits;
   uint64_t
     answered_ms; /* when the disk last answered another node (clock_ms) */
+};
+
+/* Totals for "duetctl top", besides those of the clients' requests. */
+struct engine_work {
+  _Atomic uint64_t metadata_us;   /* spent in saving it */
+  _Atomic uint64_t replica_bytes; /* clients' writes that the peer has sent */
+  /* Of resyncs and comparisons: */
+  _Atomic uint64_t read_bytes, written_bytes, sent_bytes;
 };
 
 /* The administrator's command that is being carried out. */
@@ -387,6 +396,7 @@ struct engine_events {
   struct core_view shown;
   struct gen_id gen; /* the newest durable generation */
   struct engine_event list[ENGINE_EVENTS];
+  bool had_backup; /* in the newest durable generation */
 };
 
 /* The return of a copy whose disk was full or slow, for engine_poll_return. */
@@ -513,6 +523,7 @@ struct engine {
   bool etcd_stopped; /* the node is stopping: send no more requests to etcd */
   struct engine_samples samples;
   struct stalls stalls;
+  struct engine_work work;
   struct engine_queue queue;
   struct engine_command command;
   struct engine_events events;
@@ -1002,5 +1013,12 @@ void engine_end_repair_locked (struct engine *engine);
 /* Logs a message about a range, unless it was logged recently. */
 void engine_log_range (struct engine *engine, uint64_t offset, uint64_t length,
                        const char *what);
+
+/* milestones.c: called for each new durable generation, and for each change. */
+void engine_note_generation_locked (struct engine *engine,
+                                    const struct core_view *view);
+void engine_note_state_locked (struct engine *engine,
+                               const struct core_view *before,
+                               const struct core_view *view);
 
 #endif /* DUET_ENGINE_INTERNAL_H */

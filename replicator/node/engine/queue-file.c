@@ -133,7 +133,7 @@ count_requests_locked (struct engine *engine)
   return atomic_load (&engine_totals (engine, ENGINE_READ)->bytes) -
     atomic_load (&engine_totals (engine, ENGINE_READ)->count) +
     atomic_load (&engine_totals (engine, ENGINE_WRITE)->count) +
-    engine->queue.peer_writes;
+    engine->work.replica_bytes;
 }
 
 /* A node without requests, background work and a working set stays silent. */

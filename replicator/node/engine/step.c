@@ -173,9 +173,10 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
   bool has_own = false;
   uint32_t i;
 
-  if (event->type == EV_FRAME && event->frame->type == WIRE_WRITE &&
-      (event->frame->flags & WIRE_RESYNC) == 0)
-    engine->queue.peer_writes++;
+  if (event->type == EV_FRAME && event->frame->type == WIRE_WRITE)
+    *((event->frame->flags & WIRE_RESYNC) != 0
+        ? &engine->work.written_bytes
+        : &engine->work.replica_bytes) += event->frame->length;
   do {
     event->now_ms = engine_now_ms ();
     if (event->now_ms >= atomic_load (&engine->deadline_ms))

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "internal.h"
+#include "base/clock.h"
 #include "base/fileio.h"
 
 struct store_job {
@@ -59,6 +60,7 @@ run_persist_map (void *opaque, void *data)
   struct engine *engine = opaque;
   const struct map_job *job = data;
   struct core_event event = { .type = EV_MAP_DURABLE };
+  uint64_t began_us = clock_us ();
 
   do
     event.error = store_save_pages (engine->store, job->first, job->count,
@@ -66,6 +68,7 @@ run_persist_map (void *opaque, void *data)
       ? errno
       : 0;
   while (engine_wait_for_metadata_room (engine, event.error));
+  engine->work.metadata_us += clock_us () - began_us;
   report_persisted (engine, &event);
 }
 

@@ -322,6 +322,12 @@ note_duration (struct commit *commit, uint64_t took_us)
 }
 
 uint64_t
+commit_total_us (const struct commit *commit)
+{
+  return commit->duration.sum_us;
+}
+
+uint64_t
 commit_slow_sync_ms (const struct commit *commit)
 {
   return commit->slow_sync_ms;

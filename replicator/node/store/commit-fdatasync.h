@@ -92,6 +92,8 @@ void commit_histograms (const struct commit *commit,
                         struct latency_counts *duration,
                         struct latency_counts *group);
 
+/* Returns the duration of all fdatasyncs that have succeeded. */
+uint64_t commit_total_us (const struct commit *commit);
 /* Returns when an fdatasync last succeeded after DEVICE_PROGRESS_WAIT_MS or
  * more (clock_ms), or 0.
  */

@@ -481,6 +481,15 @@ store_disk_answered_ms (const struct store *store)
   return read_ms > sync_ms ? read_ms : sync_ms;
 }
 
+uint64_t
+store_sync_us (const struct store *store)
+{
+  uint64_t began_ms = commit_began_ms (store->commit);
+
+  return commit_total_us (store->commit) +
+    (began_ms != 0 ? (clock_ms () - began_ms) * 1000 : 0);
+}
+
 void
 store_sync_counts (struct store *store, uint64_t *syncs, uint64_t *served)
 {

@@ -315,6 +315,8 @@ bool store_disk_is_busy (struct store *store, bool seems_to_work);
  * disk (clock_ms), or 0.
  */
 uint64_t store_disk_answered_ms (const struct store *store);
+/* Returns the time in all fdatasyncs of the data, also in a running one. */
+uint64_t store_sync_us (const struct store *store);
 /* Begins a sync.  Does not wait for an fdatasync of another caller, see
  * commit_start and commit_on_done.
  */

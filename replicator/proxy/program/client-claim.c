@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* client-claim.c: handles "duetctl take", "duetctl release", and the question
- * whether requests stall.  duetctl sends them as NBD_OPT_INFO with a special
+/* client-claim.c: handles "duetctl take", "duetctl release", and the questions
+ * about stalls and the load.  duetctl sends them as NBD_OPT_INFO with a special
  * export name, and the proxy returns the result as the description of that
  * export.
  */
@@ -19,18 +19,16 @@ static const struct {
   { EXPORTNAME_RELEASE, EXPORT_CLAIM_RELEASE },
 };
 
-/* Answers the command.  ERROR is NULL after success. */
 static void
-answer (struct client *client, const char *error)
+answer_with (struct client *client, const char *state, const char *why)
 {
   struct export_description description = { .has_turn = true };
   uint8_t bytes[NBD_ANSWER_MAX];
   char text[EXPORTNAME_DESCRIPTION_MAX];
   struct proxy_holder holder = proxy_holder (client->clients->proxy);
 
-  strcpy (description.state, error == NULL ? "done" : "refused");
-  snprintf (description.why, sizeof description.why, "%s",
-            error != NULL ? error : "");
+  strcpy (description.state, state);
+  snprintf (description.why, sizeof description.why, "%s", why);
   description.held = holder.turn;
   description.since = holder.since;
   memcpy (description.holder, holder.host, sizeof holder.host);
@@ -39,6 +37,14 @@ answer (struct client *client, const char *error)
   client->conn.input.begin += client->claim_bytes;
   if (!client_send (client, bytes, nbd_server_inform (text, bytes)))
     client_close (client);
+}
+
+/* Answers the command.  ERROR is NULL after success. */
+static void
+answer (struct client *client, const char *error)
+{
+  answer_with (client, error == NULL ? "done" : "refused",
+               error != NULL ? error : "");
 }
 
 static void
@@ -60,6 +66,14 @@ client_take_claim (struct client *client, const struct nbd_message *message)
     proxy_stall_problem (client->clients->proxy, problem);
     client->claim_bytes = message->size;
     answer (client, problem[0] != '\0' ? problem : NULL);
+    return true;
+  }
+  if (nbd_server_informs (&client->conn.nbd, message, bytes, EXPORTNAME_LOAD)) {
+    char totals[EXPORTNAME_WHY_MAX];
+
+    proxy_describe_load (client->clients->proxy, totals);
+    client->claim_bytes = message->size;
+    answer_with (client, "done", totals);
     return true;
   }
   for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {

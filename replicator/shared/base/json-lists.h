@@ -75,6 +75,24 @@ child_at (json_t *object, const char *key, json_t *fresh)
   return json_object_get (object, key);
 }
 
+/* Sorts LIST.  COMPARE is for qsort, and gets pointers to two json_t pointers.
+ */
+static inline void
+list_sort (json_t *list, int (*compare) (const void *, const void *))
+{
+  size_t count = json_array_size (list);
+  json_t **items = calloc (count + 1, sizeof (json_t *));
+
+  if (items == NULL)
+    abort ();
+  for (size_t i = 0; i < count; i++)
+    items[i] = json_incref (json_array_get (list, i));
+  qsort (items, count, sizeof (json_t *), compare);
+  for (size_t i = 0; i < count; i++)
+    json_array_set_new (list, i, items[i]);
+  free (items);
+}
+
 /* Splits a list with commas into an array. */
 static inline json_t *
 list_split (const char *list)

@@ -75,6 +75,7 @@ cluster_view_add_system (json_t *view, const char *host, const json_t *report)
     "{s:s}", "version",
     has_key (report, "version") ? text_at (report, "version") : "0.7 or older");
 
+  json_object_set (system, "load", json_object_get (report, "load"));
   if (has_key (report, "time_s"))
     json_object_set_new (
       system, "clock_offset_s",

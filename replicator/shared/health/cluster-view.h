@@ -6,7 +6,7 @@
  *   clock_ms         when it was saved
  *   volumes          by name: the state of the node that serves
  *   nodes            by volume and host: the state of each node
- *   systems          by host: its "version", and its "clock_offset_s"
+ *   systems          by host: its "version", "clock_offset_s" and "load"
  *   hosts            as "duetctl host --json" prints them
  *   jobs             the moves, rebuilds and resyncs, as in overview.h
  *   pools            by host and pool: the result of pool_measure

@@ -12,7 +12,8 @@
  *   notes     the result of verdict_list_notes
  *   hosts     for each one: "host", "addresses", "copies", "pools",
  *             "rebuild_fits", and the "state" up, leaving, away or unknown.  If
- *             they apply, also "this", "version" and "clock_offset_s"
+ *             they apply, also "this", "version", "clock_offset_s", and the
+ *             "load" as in duetctl/load/served.h
  *   etcd      "writable", and "members", each with its "host", and the "state"
  *             up, unreachable or "no quorum".  null: it was not tested lately
  *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";
@@ -26,6 +27,9 @@
 
 /* duet-cluster.service saves "etcd" here, with its "clock_ms". */
 #define OVERVIEW_ETCD_FILE "/run/duet-etcd.json"
+
+/* duet-monitor.service saves the newest events of "duetctl history" here. */
+#define OVERVIEW_HISTORY_FILE "/run/duet-history.json"
 
 enum { OVERVIEW_ADDRESS = 300 };
 

@@ -163,6 +163,19 @@ with_placement (json_t *entry, const struct volume_conf *conf,
   return entry;
 }
 
+/* Adds the bytes of all requests of a KIND, or null if STATUS is NULL. */
+static void
+add_total (json_t *entry, const char *key, const json_t *status,
+           const char *kind)
+{
+  const json_t *requests = json_object_get (status, "requests");
+
+  json_object_set_new (
+    entry, key,
+    json_pack ("O?",
+               json_object_get (json_object_get (requests, kind), "bytes")));
+}
+
 /* STATUS is the node's answer, or NULL if there is none. */
 static json_t *
 volume_json (const struct query *query, const json_t *status)
@@ -199,6 +212,8 @@ volume_json (const struct query *query, const json_t *status)
     json_object_get (status, "compared"), "serving", node.is_serving, "ready",
     node.is_ready, "available", problems_is_available (status));
 
+  add_total (entry, "read_bytes", status, "read");
+  add_total (entry, "write_bytes", status, "write");
   return with_placement (entry, volume->conf, status);
 }
 

@@ -171,6 +171,10 @@ try_queries ()
   shows '^data '
   works clients data
   works events data --once
+  works top
+  shows '^data '
+  works history data
+  works report "/root/report-$state.tar.gz"
   works_if_healthy wait insync data --timeout=1 || true
   works check data
   works host
@@ -268,6 +272,7 @@ try_nodes ()
   expect_status "${first_status[resize]:=$result}"
   works_if_healthy verify data || true
   acts_on_own_copies verify --all
+  works_if_healthy verify --hosts || true
   try_verify_stop
   works_if_healthy resync --full data --yes || true
   restore_roles

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The page of a cluster in a real browser, on a host without a node.  Its first
 # screen has the verdict, the hosts with their room, etcd, and the moves.  The
-# reports come from this script.  Pictures are left in $BUILD/page.
+# charts and the history follow.  The reports come from this script.
+# Pictures are left in $BUILD/page.
 . "$(dirname "$0")/../lib/functions.sh"
 require_root
 require_command unshare ip
@@ -44,9 +45,12 @@ def report(problems=(), jobs=(), beta='up'):
     volume = {'healthy': True, 'problem': None, 'problems': [],
               'served_by': 'alpha', 'size_bytes': 64 * GIB,
               'used_bytes': 20 * GIB}
+    load = {'read_bytes_per_second': 30 << 20,
+            'write_bytes_per_second': 7 << 20}
     save('/run/duet-cluster.json', json.dumps({
         **now, 'problems': problems, 'jobs': jobs,
         'volumes': {'vm%d' % n: volume for n in range(3)},
+        'systems': {'alpha': {'load': {**load, 'volumes': {'vm1': load}}}},
         'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2)}
                   for n, name in enumerate(NAMES)],
         'pools': {name: {'default': {'mounted': True, 'total_bytes': 900 * GIB,
@@ -61,6 +65,11 @@ def report(problems=(), jobs=(), beta='up'):
 def shows(element, *texts):
     for text in texts:
         page.wait(SEEN % element + '.includes (%r)' % text)
+
+
+def has(element, text):
+    page.wait('document.getElementById (%r).innerText.includes (%r)'
+              % (element, text))
 
 
 def metrics():
@@ -111,6 +120,27 @@ with Browser(program) as page:
             % (5 * GIB)} <= set(metrics()), metrics()
     report([{'kind': 'not finished', 'subject': 'vm2', 'text': '<b>as text'}])
     shows('verdict', 'vm2: <b>as text')
+    has('charts', 'read 30 MiB/s, written 7 MiB/s')
+    has('volumes', '30 MiB/s')
+    page.wait('document.querySelector ("#charts path.read")'
+              '.getAttribute ("d").includes ("L")')
+    save('/run/duet-history.json', json.dumps([
+        {'time_us': 1800000000000000, 'host': 'alpha', 'kind': 'takeover',
+         'volume': 'vm1', 'text': '<img src=x onerror=alert(1)>'}]))
+    has('history', 'vm1 on alpha: <img src=x')
+
+    # On a phone, only the list of 150 volumes scrolls sideways.
+    for n in range(3, 150):
+        save('%s/vm%d.conf' % (conf, n), 'link-port=%d\nnbd-port=%d\n'
+             'placement=alpha,beta/%016x.1\n' % (7100 + n, 10809 + n, n + 1))
+    page.size(375, 667)
+    has('volumes', 'vm149')
+    page.wait('document.documentElement.scrollWidth <= innerWidth'
+              ' && document.documentElement.scrollHeight < 6 * innerHeight')
+    page.picture(build + '/page/cluster-phone.png')
+    for n in range(3, 150):
+        os.remove('%s/vm%d.conf' % (conf, n))
+    page.size(1280, 720)
     assert not page.problems, page.problems
 
     # Without reports, the page must not say that all is well.

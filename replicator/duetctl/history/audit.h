@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * audit.h: stores the commands that change something, with their user.
+ */
+#ifndef DUET_DUETCTL_AUDIT_H
+#define DUET_DUETCTL_AUDIT_H
+
+#include "duetctl/commands.h"
+
+/* Keeps the command line, before getopt changes its order. */
+void audit_remember (int count, char **words);
+/* Called before LINE runs, and with its exit STATUS. */
+void audit_begin (const struct command_line *line);
+void audit_end (const struct command_line *line, int status);
+
+#endif /* DUET_DUETCTL_AUDIT_H */

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * command.c: "duetctl history" lists the events of all hosts.  The other hosts
+ * answer "history --second".  Its input has the time "since_s" of the events to
+ * return, or the "events" to store.
+ */
+#include <time.h>
+
+#include "duetctl/commands.h"
+#include "duetctl/output/table.h"
+#include "health/overview.h"
+#include "history.h"
+
+enum { ANSWER_MS = 40000 };
+
+struct filter {
+  uint64_t since_s, until_s;
+  const char *volume, *host; /* NULL: any */
+};
+
+/* ------------------------------------------------------------------- times */
+
+static bool
+parse_date (const char *text, time_t now, uint64_t *seconds)
+{
+  static const char *const formats[] = { "%F %T", "%F %R", "%FT%T", "%FT%R",
+                                         "%F",    "%T",    "%R" };
+
+  for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+    struct tm parts;
+
+    localtime_r (&now, &parts);
+    parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
+    parts.tm_isdst = -1;
+    if (strcasecmp (text, "yesterday") == 0)
+      parts.tm_mday--;
+    else if (strcasecmp (text, "today") != 0) {
+      const char *end = strptime (text, formats[i], &parts);
+
+      if (end == NULL || *end != '\0')
+        continue;
+    }
+    /* At breakfast, 23:00 means last night. */
+    if (formats[i][1] != 'F' && mktime (&parts) > now)
+      parts.tm_mday--;
+    *seconds = mktime (&parts) > 0 ? (uint64_t) mktime (&parts) : 0;
+    return true;
+  }
+  return false;
+}
+
+static bool
+parse_time (const char *option, const char *text, uint64_t *seconds)
+{
+  time_t now = time (NULL);
+  uint64_t ms;
+
+  if (parse_date (text, now, seconds))
+    return true;
+  if (text[strspn (text, "0123456789")] == '\0' ||
+      values_time (text + (text[0] == '-'), 1000, &ms) != NULL)
+    return fail_with (false,
+                      "--%s=%s: this is not a time.  Write one as 2h, 3d, "
+                      "23:00, yesterday or \"2027-01-31 23:00\".",
+                      option, text);
+  *seconds = ms / 1000 < (uint64_t) now ? (uint64_t) now - ms / 1000 : 0;
+  return true;
+}
+
+static bool
+read_filter (const struct command_line *line, struct filter *filter)
+{
+  const char *since = line->options[OPTION_SINCE];
+  const char *until = line->options[OPTION_UNTIL];
+  enum { DAY_S = 24 * 3600 };
+
+  *filter = (struct filter){ .until_s = UINT64_MAX,
+                             .volume = line->volume,
+                             .host = line->options[OPTION_FROM] };
+  if (until != NULL && !parse_time ("until", until, &filter->until_s))
+    return false;
+  if (since != NULL)
+    return parse_time ("since", since, &filter->since_s);
+  filter->since_s = until != NULL ? filter->until_s : (uint64_t) time (NULL);
+  filter->since_s -= filter->since_s > DAY_S ? DAY_S : filter->since_s;
+  return true;
+}
+
+/* ------------------------------------------------------------------ events */
+
+static json_t *
+read_since (uint64_t since_s)
+{
+  CLEANUP_PAGE struct history_page page = history_read (
+    &(struct history_query){ .since_s = since_s, .count = HISTORY_EVENTS_MAX });
+
+  return json_incref (page.events);
+}
+
+static int
+answer_other_host (void)
+{
+  json_auto_t *request = json_loadf (stdin, 0, NULL);
+
+  if (has_key (request, "events"))
+    return history_store_copies (json_object_get (request, "events"))
+      ? EXIT_OK
+      : EXIT_REFUSED;
+  json_auto_t *answer = json_pack ("{s:o}", "events",
+                                   read_since (number_at (request, "since_s")));
+
+  if (answer != NULL)
+    json_dumpf (answer, stdout, JSON_COMPACT);
+  return answer != NULL ? EXIT_OK : EXIT_REFUSED;
+}
+
+/* Adds the events of the other hosts.  Returns a new list of those that have
+ * not answered.
+ */
+static json_t *
+ask_other_hosts (const struct volume_conf *pair, const char *via,
+                 uint64_t since_s, json_t *events)
+{
+  json_auto_t *silent = pair != NULL ? overview_find_silent (pair) : NULL;
+  const char *request = files_text ("{\"since_s\": %" PRIu64 "}", since_s);
+  struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
+  json_t *missing = json_array ();
+
+  complain_silence (true);
+  volume_foreach_other (node, pair) {
+    const char *const *command = via != NULL &&
+        !list_has_text (silent, node->name)
+      ? remote_command (via, node, WORDS ("history", "--second"))
+      : NULL;
+
+    if (command != NULL)
+      calls[node - pair->nodes] = run_capture_start (command, request, true,
+                                                     ANSWER_MS);
+  }
+  volume_foreach_other (node, pair) {
+    json_auto_t *answer = remote_send_end (calls[node - pair->nodes]);
+
+    if (json_array_extend (events, json_object_get (answer, "events")) == -1)
+      json_array_append_new (missing, text_json (node->name));
+  }
+  complain_silence (false);
+  return missing;
+}
+
+/* The events of a whole host concern each of its volumes. */
+static bool
+matches (const struct filter *filter, const json_t *event)
+{
+  uint64_t time_s = number_at (event, "time_us") / 1000000;
+
+  return time_s >= filter->since_s && time_s <= filter->until_s &&
+    (filter->host == NULL ||
+     names_is_host (text_at (event, "host"), filter->host)) &&
+    (filter->volume == NULL || text_is (event, "volume", filter->volume) ||
+     text_is (event, "kind", KIND_HOST));
+}
+
+static void
+show_events (const json_t *events, const struct filter *filter)
+{
+  json_auto_t *table = json_pack ("[o]",
+                                  list_split ("TIME,HOST,VOLUME,EVENT,"));
+  char time[SIZE_TEXT];
+
+  list_foreach (event, events) {
+    json_t *row = json_array ();
+
+    table_add (row, "%s",
+               format_time (number_at (event, "time_us") / 1000000, time));
+    table_add (row, "%s", text_at (event, "host"));
+    table_add (row, "%s", format_get_text (event, "volume"));
+    table_add (row, "%s", text_at (event, "kind"));
+    table_add (row, "%s", text_at (event, "text"));
+    json_array_append_new (table, row);
+  }
+  if (json_array_size (events) > 0)
+    table_show (table, "lllll", 0);
+  else
+    printf ("No such event since %s.\n", format_date (filter->since_s, time));
+}
+
+int
+run_history (const struct command_line *line)
+{
+  CLEANUP_CONF struct volume_conf *pair = NULL;
+  struct filter filter;
+
+  if (is_given (line, OPTION_SECOND))
+    return answer_other_host ();
+  if (!read_filter (line, &filter))
+    return EXIT_USAGE;
+  if (is_volume (PAIR_NAME) && (pair = conf_files_read_pair ()) == NULL)
+    return EXIT_REFUSED;
+  json_auto_t *events = read_since (filter.since_s), *chosen = json_array ();
+
+  if (events == NULL)
+    return EXIT_REFUSED;
+  if (json_array_size (events) == HISTORY_EVENTS_MAX)
+    complain ("only the newest %d events are read.  For older ones, run: "
+              "journalctl MESSAGE_ID=" JOURNAL_MESSAGE_ID,
+              HISTORY_EVENTS_MAX);
+  json_auto_t *missing = ask_other_hosts (pair, line->peer_via, filter.since_s,
+                                          events);
+
+  list_foreach (event, events)
+    if (matches (&filter, event))
+      json_array_append (chosen, event);
+  json_auto_t *result = json_pack (
+    "{s:o, s:O}", "events", history_merge (chosen), "missing_hosts", missing);
+
+  if (!commands_needs_text (line, result))
+    return EXIT_OK;
+  show_events (json_object_get (result, "events"), &filter);
+  fflush (stdout);
+  list_foreach (host, missing)
+    complain ("%s cannot be asked, so its newest events may be missing.",
+              json_string_value (host));
+  return EXIT_OK;
+}

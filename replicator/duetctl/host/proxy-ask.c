@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * proxy-ask.c: asks the proxies of this host.  All questions are sent before
+ * the first answer is read, so that a proxy that hangs does not delay the
+ * others.
+ */
+#include <poll.h>
+#include <sys/socket.h>
+
+#include "base/clock.h"
+#include "host.h"
+#include "nbd/nbd-handshake.h"
+#include "net/socketfile.h"
+#include "proxy-ask.h"
+
+/* Returns a connection on which the question was sent, or -1. */
+static int
+send_question (const char *volume, const char *export)
+{
+  CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
+  uint8_t bytes[2 * NBD_HANDSHAKE_SENT_MAX];
+  size_t length = nbd_handshake_flags (bytes);
+  int fd = socketfile_connect (path, 0);
+
+  length += nbd_handshake_info (export, bytes + length);
+  if (fd == -1 || send (fd, bytes, length, MSG_NOSIGNAL) == (ssize_t) length)
+    return fd;
+  close (fd);
+  return -1;
+}
+
+/* Parses the COUNT bytes that have arrived.  Returns false if more are needed.
+ */
+static bool
+is_complete (struct nbd_handshake *answer, const uint8_t *bytes, size_t count)
+{
+  enum nbd_handshake_progress progress = NBD_HANDSHAKE_NEXT;
+  size_t at = NBD_GREETING_BYTES, size = 0;
+
+  *answer = (struct nbd_handshake){ .option = NBD_OPT_INFO };
+  if (count < at)
+    return false;
+  for (; progress == NBD_HANDSHAKE_NEXT; at += size)
+    progress = nbd_handshake_parse (answer, bytes + at, count - at, &size);
+  return progress != NBD_HANDSHAKE_PART;
+}
+
+/* Returns false if the proxy has neither answered nor closed FD in time. */
+static bool
+receive (int fd, uint64_t until_ms, struct nbd_handshake *answer)
+{
+  uint8_t bytes[NBD_HANDSHAKE_ANSWER_MAX];
+  size_t count = 0;
+
+  while (!is_complete (answer, bytes, count)) {
+    struct pollfd readable = { .fd = fd, .events = POLLIN };
+    uint64_t now_ms = clock_ms ();
+
+    if (poll (&readable, 1,
+              now_ms < until_ms ? (int) (until_ms - now_ms) : 0) == 0)
+      return false;
+    ssize_t got = recv (fd, bytes + count, sizeof bytes - count, 0);
+
+    if (got <= 0)
+      break;
+    count += (size_t) got;
+  }
+  return true;
+}
+
+/* Returns an object whose keys are the paths of the unix sockets that have
+ * a client.  If a proxy cannot start, its clients wait to be accepted.
+ */
+static json_t *
+find_used_sockets (void)
+{
+  enum { CONNECTING = 2, CONNECTED = 3 }; /* as in linux/net.h */
+  FILE *sockets = fopen ("/proc/net/unix", "re");
+  json_t *paths = json_object ();
+  char line[512], path[128];
+  unsigned state;
+
+  if (sockets == NULL)
+    return paths;
+  /* Columns: Num RefCount Protocol Flags Type St Inode Path */
+  while (fgets (line, sizeof line, sockets) != NULL)
+    if (sscanf (line, "%*s %*s %*s %*s %*s %x %*s %127s", &state, path) == 2 &&
+        (state == CONNECTING || state == CONNECTED))
+      json_object_set_new (paths, path, json_true ());
+  fclose (sockets);
+  return paths;
+}
+
+static json_t *
+read_answer (int fd, uint64_t until_ms)
+{
+  struct export_description description;
+  struct nbd_handshake answer;
+
+  if (!receive (fd, until_ms, &answer))
+    return json_null ();
+  return text_json (
+    exportname_parse_description (answer.description, &description)
+      ? description.why
+      : "");
+}
+
+json_t *
+proxy_ask_all (const json_t *list, const char *export)
+{
+  json_auto_t *used = find_used_sockets ();
+  CLEANUP_FREE int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
+  json_t *answers = json_object ();
+  uint64_t until_ms;
+
+  if (fds == NULL)
+    abort ();
+  list_foreach (entry, list) {
+    const char *volume = text_at (entry, "volume");
+    CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
+
+    fds[entry_i] = is_true (used, path) ? send_question (volume, export) : -1;
+  }
+  until_ms = clock_ms () + VOLUMES_MS;
+  list_foreach (entry, list)
+    if (fds[entry_i] != -1) {
+      json_object_set_new (answers, text_at (entry, "volume"),
+                           read_answer (fds[entry_i], until_ms));
+      close (fds[entry_i]);
+    }
+  return answers;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * proxy-ask.h: a question to all proxies of this host.
+ */
+#ifndef DUET_DUETCTL_PROXY_ASK_H
+#define DUET_DUETCTL_PROXY_ASK_H
+
+#include <jansson.h>
+
+#include "exportname.h"
+
+/* Asks for the description of EXPORT.  Each object in LIST names a "volume".
+ * Only proxies with clients are asked, so no proxy is started.  Returns a new
+ * object with the why= of each, by volume, or null if it has not answered.  A
+ * proxy of an older release describes the volume, and gives "".
+ */
+json_t *proxy_ask_all (const json_t *list, const char *export);
+
+#endif /* DUET_DUETCTL_PROXY_ASK_H */

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * hosts.c: runs "duetctl top --second" on each other host.  That command stays
+ * connected, and answers each line of its input with a line of JSON.
+ */
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include "base/clock.h"
+#include "base/process.h"
+#include "health/overview.h"
+#include "load.h"
+#include "net/time-limits.h"
+
+enum { RETRY_MS = 30000 };
+
+static void
+connect_host (struct load_host *host, const char *via)
+{
+  CLEANUP_CLOSE int errors = open ("/dev/null", O_WRONLY | O_CLOEXEC);
+  const char *const *command = remote_command (via, host->node,
+                                               WORDS ("top", "--second"));
+  int ends[2];
+
+  if (command == NULL ||
+      socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
+    return;
+  pid_t child = run_start (command, ends[1], errors);
+
+  close (ends[1]);
+  if (child == -1)
+    close (ends[0]);
+  else {
+    host->child = child;
+    host->socket = ends[0];
+  }
+}
+
+static void
+disconnect_host (struct load_host *host)
+{
+  if (host->child != 0) {
+    close (host->socket);
+    kill (host->child, SIGKILL);
+    waitpid (host->child, NULL, 0);
+  }
+  free (host->input);
+  *host = (struct load_host){ .node = host->node,
+                              .retry_ms = clock_ms () + RETRY_MS };
+}
+
+/* Returns true if a login has begun. */
+static bool
+connect_hosts (struct load_hosts *hosts)
+{
+  json_auto_t *silent = NULL;
+  bool has_begun = false;
+
+  for (size_t i = 0; i < hosts->count && hosts->via != NULL; i++) {
+    struct load_host *host = &hosts->others[i];
+
+    if (host->child != 0 || clock_ms () < host->retry_ms)
+      continue;
+    if (silent == NULL)
+      silent = overview_find_silent (hosts->pair);
+    host->retry_ms = clock_ms () + RETRY_MS;
+    if (!list_has_text (silent, host->node->name))
+      connect_host (host, hosts->via);
+    has_begun |= host->child != 0;
+  }
+  return has_begun;
+}
+
+/* Reads what has arrived.  Lines of a login script are skipped. */
+static void
+receive (struct load_host *host, json_t *samples)
+{
+  char bytes[65536], *end;
+  ssize_t count = recv (host->socket, bytes, sizeof bytes, MSG_DONTWAIT);
+
+  if (count <= 0) {
+    disconnect_host (host);
+    return;
+  }
+  format_append (&host->input, "%.*s", (int) count, bytes);
+  while ((end = strchr (host->input, '\n')) != NULL) {
+    json_auto_t *sample = json_loadb (host->input, (size_t) (end - host->input),
+                                      0, NULL);
+
+    memmove (host->input, end + 1, strlen (end + 1) + 1);
+    if (!has_key (sample, "volumes"))
+      continue;
+    host->is_asked = false;
+    json_object_set (samples, host->node->name, sample);
+  }
+}
+
+static void
+await_samples (struct load_hosts *hosts, json_t *samples, uint64_t until_ms)
+{
+  for (uint64_t now_ms; (now_ms = clock_ms ()) < until_ms;) {
+    struct pollfd polled[CONF_HOSTS];
+    bool is_any_asked = false;
+
+    for (size_t i = 0; i < hosts->count; i++) {
+      const struct load_host *host = &hosts->others[i];
+
+      polled[i] = (struct pollfd){ .fd = host->is_asked ? host->socket : -1,
+                                   .events = POLLIN };
+      is_any_asked |= host->is_asked;
+    }
+    if (!is_any_asked ||
+        poll (polled, hosts->count, (int) (until_ms - now_ms)) <= 0)
+      return;
+    for (size_t i = 0; i < hosts->count; i++)
+      if (polled[i].revents != 0)
+        receive (&hosts->others[i], samples);
+  }
+}
+
+json_t *
+load_hosts_sample (struct load_hosts *hosts)
+{
+  bool logs_in = connect_hosts (hosts);
+  json_t *samples = json_object ();
+
+  json_object_set_new (samples, hosts->name, json_null ());
+  for (size_t i = 0; i < hosts->count; i++) {
+    struct load_host *host = &hosts->others[i];
+
+    json_object_set_new (samples, host->node->name, json_null ());
+    if (host->child != 0 && !host->is_asked)
+      host->is_asked = send (host->socket, "\n", 1, MSG_NOSIGNAL) == 1;
+    if (host->child != 0 && !host->is_asked)
+      disconnect_host (host);
+  }
+  if (!logs_in)
+    json_object_set_new (samples, hosts->name, load_sample (&hosts->sampler));
+  await_samples (hosts, samples,
+                 clock_ms () +
+                   (logs_in ? LIMIT_SSH_LOGIN_MS : 2 * LOAD_INTERVAL_MS));
+  /* The samples of all hosts should cover the same time. */
+  if (logs_in)
+    json_object_set_new (samples, hosts->name, load_sample (&hosts->sampler));
+  return samples;
+}
+
+bool
+load_hosts_open (struct load_hosts *hosts, const char *via)
+{
+  int me = -1;
+
+  *hosts = (struct load_hosts){ .via = via };
+  process_host_name (hosts->name, sizeof hosts->name);
+  if (is_volume (PAIR_NAME) && (hosts->pair = conf_files_read_pair ()) == NULL)
+    return false;
+  if (hosts->pair != NULL)
+    me = conf_this_node (hosts->pair, (char[CONF_HOST]){ "" });
+  for (int i = 0; hosts->pair != NULL && i < hosts->pair->node_count; i++)
+    if (i == me)
+      snprintf (hosts->name, sizeof hosts->name, "%s",
+                hosts->pair->nodes[i].name);
+    else
+      hosts->others[hosts->count++].node = &hosts->pair->nodes[i];
+  return true;
+}
+
+void
+load_hosts_close (struct load_hosts *hosts)
+{
+  for (size_t i = 0; i < hosts->count; i++)
+    disconnect_host (&hosts->others[i]);
+  load_sampler_free (&hosts->sampler);
+  conf_free (hosts->pair);
+}

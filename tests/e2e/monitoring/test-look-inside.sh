@@ -1,0 +1,143 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# top, history, report and verify --hosts give one answer for all hosts of a
+# pair, and then of a cluster, also while a host is down.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/cluster-functions.sh
+
+# answers HOST FILTER ARGUMENT...: the JSON output of duetctl fits FILTER.
+answers ()
+{
+  on_machine "$1" duetctl "${@:3}" --json > "$dir/says" &&
+    jq -e "$2" "$dir/says" > /dev/null
+}
+
+# soon_answers HOST FILTER ARGUMENT...
+soon_answers ()
+{
+  wait_for 30 "answers $(printf '%q ' "$@")" || fail "$2: $(cat "$dir/says")"
+}
+
+# start_guest HOST VOLUME: it commits 64 KiB twenty times a second.
+start_guest ()
+{
+  on_machine "$1" /usr/bin/python3 -c "
+import nbd, time
+h = nbd.NBD()
+h.connect_unix('/run/duetproxy/$2.sock')
+while True:
+    h.pwrite(b'guest-data-4711 ' * 4096, 1 << 20)
+    h.flush()
+    time.sleep(0.05 - time.monotonic() % 0.05)" 2> /dev/null &
+  tracked+=($!)
+}
+
+start_blank_hosts alpha beta gamma
+succeeds alpha setup root@beta --yes
+for name in vm1 vm-100-disk-0; do
+  succeeds alpha create $name 8M
+done
+
+echo 'A pair'
+start_guest beta vm1
+soon_answers alpha '.missing_hosts == [] and (.volumes[0] |
+  .volume == "vm1" and .host == "beta" and .reads_locally and
+  .write.bytes_per_second > 1100000 and .write.bytes_per_second < 1500000) and
+  (.links[] | select(.from == "beta").bytes_per_second > 1100000) and
+  all(.pools[]; .write_bytes_per_second > 1100000)' top
+soon_answers beta '[.events[] | select(.kind == "command") | .host + .text] |
+  any(test("^alpharoot.*: duetctl create vm1 8M$"))' history
+succeeds beta verify --all --hosts
+said '^2 of 2 volumes have equal copies'
+
+echo 'Names stay text'
+mkdir -p "$(root_of alpha)/etc/pve/nodes/alpha/qemu-server"
+printf 'name: a\033[2Jb\302\233c\n' \
+  > "$(root_of alpha)/etc/pve/nodes/alpha/qemu-server/100.conf"
+succeeds alpha top
+said '^vm-100-disk-0  *100 a?\[2Jb??c '
+rm -r "$(root_of alpha)/etc/pve"
+
+echo 'A cluster'
+succeeds alpha host add root@gamma --yes
+succeeds gamma create vm3 8M --to=alpha,beta
+start_guest gamma vm3
+soon_answers beta '.volumes[] | select(.volume == "vm3") | .host == "gamma" and
+  .reads_locally == false and .write.requests_per_second > 10' top
+succeeds alpha snapshot create before vm1
+refused_at 1 '' alpha snapshot create before vm1
+
+echo 'Copies that differ'
+does alpha vm-100-disk-0 'write -P 1 0 4M'
+printf x | dd of="$(root_of beta)/var/lib/duet/vm-100-disk-0.img" bs=1 \
+  seek=3000000 conv=notrunc status=none
+refused_at 5 'The copies differ: vm-100-disk-0' gamma verify --hosts
+said '^2 of 3 volumes'
+refused_at 5 '' gamma verify --repair vm-100-disk-0
+
+echo 'The report has no secret'
+key=$(sed 's/.*://' "$(root_of alpha)/etc/duet/pair.psk")
+[ ${#key} -ge 32 ] || fail 'the test knows no key'
+on_machine alpha sh -c 'echo "# root: planted-in-a-comment" \
+  >> /etc/duet/monitor.rc'
+for text in "seen: $key" 'nbd://me:planted-in-a-uri@host/' \
+  'password=planted-as-a-value' 'an-ordinary-line'; do
+  on_machine beta systemd-run -q --wait --unit=duet-planted \
+    sh -c "echo $text; sleep 0.5"
+done
+on_machine beta journalctl --sync
+succeeds gamma report /root/report.tar.gz
+said '^Nothing is missing'
+refused_at 1 'File exists' gamma report /root/report.tar.gz
+mkdir "$dir/report"
+tar -xf "$(root_of gamma)/root/report.tar.gz" -C "$dir/report" \
+  --strip-components=1
+grep -q an-ordinary-line "$dir/report/beta/journal.txt" || fail 'no journal'
+for name in alpha beta gamma; do
+  grep -q '^node=alpha' "$dir/report/$name/settings.txt" || fail 'no settings'
+  jq -e . "$dir/report/$name"/{record,view,list}.json > /dev/null
+done
+jq -e .status "$dir/report/health.json"
+jq -e '.events | length > 3' "$dir/report/history.json"
+! grep -rE "$key|planted-(in|as)|guest-data|PRIVATE KEY" "$dir/report" ||
+  fail 'the archive has a secret'
+
+echo 'The history survives the loss of a host'
+succeeds beta resize 16M vm1
+on_machine beta duetctl monitor > /dev/null
+succeeds alpha switchover vm3 --to=beta
+soon_answers gamma '.volumes[] | select(.volume == "vm3").served_by == "beta"' \
+  top
+cut_power beta
+soon_answers gamma '[.events[] | .kind + " " + .host] |
+  index("takeover alpha") as $at | $at and (.[$at:] | index("pause gamma"))' \
+  history vm3
+soon_answers gamma '.missing_hosts == ["beta"] and
+  any(.events[]; .text | endswith("resize 16M vm1"))' history --from=beta
+soon_answers gamma '[.events[] | select(.text | test("create before"))] |
+  length == 1' history
+soon_answers gamma '.events == []' history --until=1h
+refused_at 2 'not a time' gamma history --since=soon
+soon_answers gamma '.missing_hosts == ["beta"] and
+  .volumes[0].served_by == "alpha"' top
+succeeds alpha report /root/report.tar.gz
+said '^Missing: beta: this host does not answer'
+refused_at 1 'Not compared: ' alpha verify --hosts
+for name in alpha gamma; do
+  on_machine $name duetctl monitor > /dev/null
+done
+
+give_power beta
+all_is_well alpha beta gamma
+for name in alpha gamma; do
+  on_machine $name duetctl monitor > /dev/null
+done
+soon_answers beta '[.events[] | select(.subject == "node down: beta").kind] ==
+  ["problem", "resolved"] and
+  any(.events[]; .kind == "resync" and .volume == "vm3")' history
+succeeds beta history
+cat "$dir/says"
+on_machine alpha curl -s 127.0.0.1:17099/cluster.json > "$dir/says"
+jq -e '(.history | length > 5) and (.samples | length > 0) and
+  any(.hosts[]; .load.write_bytes_per_second > 0)' "$dir/says" ||
+  fail "$(cat "$dir/says")"
