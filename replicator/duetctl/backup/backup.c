@@ -102,13 +102,18 @@ static void
 backup_progress (struct backup *backup)
 {
   uint64_t now_ms = clock_ms ();
+  char left[SIZE_TEXT];
 
   if (!isatty (STDERR_FILENO) || now_ms - backup->shown_ms < SHOW_MS)
     return;
   backup->shown_ms = now_ms;
-  fprintf (stderr, "\r%3u %%  %s of %s   ",
+  fprintf (stderr, "\r\033[K%3u %%  %s of %s",
            (unsigned) (backup->done * 100 / backup->plan.total),
            SIZE_OF (backup->done), SIZE_OF (backup->plan.total));
+  if (backup->copied > 0 && backup->done < backup->plan.total)
+    fprintf (stderr, ", %s left",
+             format_time_left (now_ms - backup->began_ms, backup->copied,
+                               backup->plan.total - backup->done, left));
 }
 
 static void
@@ -210,7 +215,7 @@ copy_from (struct backup *backup, uint64_t from)
   if (!copy_plan (backup, &backup->plan))
     return false;
   if (isatty (STDERR_FILENO))
-    fprintf (stderr, "\r%40s\r", "");
+    fputs ("\r\033[K", stderr);
   return true;
 }
 

@@ -155,6 +155,30 @@ send_message (const struct transfer *transfer, json_t *message)
   return send_bytes (transfer, text, strlen (text));
 }
 
+/* The space of the files on the disk estimates the first round.  A compressed
+ * file has more data, and later rounds come on top.
+ */
+static void
+show_progress (const struct transfer *transfer, uint64_t now_ms)
+{
+  json_auto_t *paths = files_glob (
+    files_text ("%s" SNAPSHOTS "*", transfer->file));
+  uint64_t total = 0;
+  struct stat file;
+  char left[SIZE_TEXT];
+
+  json_array_append_new (paths, json_string (transfer->file));
+  list_foreach (path, paths)
+    if (lstat (json_string_value (path), &file) == 0)
+      total += (uint64_t) file.st_blocks * S_BLKSIZE;
+  printf ("  %s are sent", SIZE_OF (transfer->bytes));
+  if (transfer->bytes > 0 && transfer->bytes < total)
+    printf (" of about %s, %s left", SIZE_OF (total),
+            format_time_left (now_ms - transfer->began_ms, transfer->bytes,
+                              total - transfer->bytes, left));
+  putchar ('\n');
+}
+
 static void
 count_bytes (struct transfer *transfer, uint64_t length)
 {
@@ -166,7 +190,7 @@ count_bytes (struct transfer *transfer, uint64_t length)
   if (due_ms > now_ms)
     run_sleep_ms (due_ms - now_ms);
   if (now_ms - transfer->shown_ms >= PROGRESS_MS) {
-    printf ("  %s are sent\n", SIZE_OF (transfer->bytes));
+    show_progress (transfer, now_ms);
     transfer->shown_ms = now_ms;
   }
 }

@@ -120,6 +120,15 @@ format_clock (uint64_t seconds, char buffer[SIZE_TEXT])
 }
 
 const char *
+format_time_left (uint64_t passed_ms, uint64_t done, uint64_t left,
+                  char buffer[SIZE_TEXT])
+{
+  double left_ms = (double) passed_ms * (double) left / (double) done;
+
+  return format_clock ((uint64_t) (left_ms / 1000), buffer);
+}
+
+const char *
 format_time (uint64_t seconds, char buffer[SIZE_TEXT])
 {
   time_t time = (time_t) seconds;

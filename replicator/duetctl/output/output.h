@@ -83,6 +83,9 @@ bool format_get_resync (const json_t *status, uint64_t *done, uint64_t *total);
 const char *format_size (uint64_t bytes, char buffer[SIZE_TEXT]);
 const char *format_duration (uint64_t us, char buffer[SIZE_TEXT]);
 const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* The time for LEFT, if DONE has taken PASSED_MS.  DONE must not be 0. */
+const char *format_time_left (uint64_t passed_ms, uint64_t done, uint64_t left,
+                              char buffer[SIZE_TEXT]);
 /* These texts are valid until the end of the enclosing block. */
 #define SIZE_OF(bytes)       format_size (bytes, (char[SIZE_TEXT]){ "" })
 #define SIZE_AT(object, key) SIZE_OF (number_at (object, key))

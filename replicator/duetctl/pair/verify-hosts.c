@@ -19,17 +19,13 @@ static void
 show_progress (const struct tally *tally, const char *name, size_t number,
                size_t count)
 {
-  double passed_s = (double) (clock_ms () - tally->began_ms) / 1000;
   char left[SIZE_TEXT];
 
   printf ("%s: comparing (%zu of %zu", name, number, count);
   if (tally->done_bytes > 0)
     printf (", about %s left",
-            format_clock (
-              (uint64_t) (passed_s *
-                          (double) (tally->total_bytes - tally->done_bytes) /
-                          (double) tally->done_bytes),
-              left));
+            format_time_left (clock_ms () - tally->began_ms, tally->done_bytes,
+                              tally->total_bytes - tally->done_bytes, left));
   printf (")\n");
 }
 

@@ -89,7 +89,7 @@ image_connect (const char *from, struct image *image)
 
 static bool
 copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
-             uint8_t *buffer)
+             uint8_t *buffer, struct progress *progress)
 {
   uint64_t end = extent->offset + extent->length, length;
 
@@ -103,6 +103,8 @@ copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
     if (!is_zeros (buffer, length) &&
         fileio_write (to, buffer, length, at) == -1)
       return fail_with (false, "%s", strerror (errno));
+    progress->left_bytes -= length;
+    progress_show (progress, "copy");
   }
   return true;
 }
@@ -111,18 +113,12 @@ static bool
 copy_plan (const struct image *image, const struct plan *plan, int to)
 {
   CLEANUP_FREE uint8_t *buffer = malloc (PIECE);
-  uint64_t done = 0;
+  struct progress progress = { .total_bytes = plan->total,
+                               .left_bytes = plan->total };
   bool copied = buffer != NULL;
 
-  for (size_t i = 0; i < plan->count && copied; i++) {
-    copied = copy_extent (image->nbd, to, &plan->list[i], buffer);
-    done += plan->list[i].length;
-    if (terminal_is_used ()) {
-      terminal_clear_line ();
-      terminal_show_bar (stdout, "copy", done, plan->total);
-      fflush (stdout);
-    }
-  }
+  for (size_t i = 0; i < plan->count && copied; i++)
+    copied = copy_extent (image->nbd, to, &plan->list[i], buffer, &progress);
   terminal_clear_line ();
   return copied;
 }
