@@ -53,12 +53,16 @@ static bool
 parse_time (const char *option, const char *text, uint64_t *seconds)
 {
   time_t now = time (NULL);
+  /* As with journalctl, 30m means 30min. */
+  const char *duration = files_text (
+    "%s%s", text + (text[0] == '-'),
+    strcmp (text + strspn (text, "-0123456789"), "m") == 0 ? "in" : "");
   uint64_t ms;
 
   if (parse_date (text, now, seconds))
     return true;
   if (text[strspn (text, "0123456789")] == '\0' ||
-      values_time (text + (text[0] == '-'), 1000, &ms) != NULL)
+      values_time (duration, 1000, &ms) != NULL)
     return fail_with (false,
                       "--%s=%s: this is not a time.  Write one as 2h, 3d, "
                       "23:00, yesterday or \"2027-01-31 23:00\".",

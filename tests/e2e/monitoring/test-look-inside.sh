@@ -116,7 +116,7 @@ soon_answers gamma '.missing_hosts == ["beta"] and
   any(.events[]; .text | endswith("resize 16M vm1"))' history --from=beta
 soon_answers gamma '[.events[] | select(.text | test("create before"))] |
   length == 1' history
-soon_answers gamma '.events == []' history --until=1h
+soon_answers gamma '.events == []' history --until=30m
 refused_at 2 'not a time' gamma history --since=soon
 soon_answers gamma '.missing_hosts == ["beta"] and
   .volumes[0].served_by == "alpha"' top
