@@ -4,8 +4,8 @@
  *
  * If many volumes share a disk, one request can wait long in its queue.  The
  * counters include the requests of all volumes, and no hit in the page cache.
- * ZFS, btrfs and NFS have no such device.  There, the sign of progress is a call
- * of any node that has waited for the disk, and has then succeeded.
+ * ZFS, btrfs and NFS have no such device.  There, the sign of progress is a
+ * call of any node that has waited for the disk, and has then succeeded.
  */
 #include "device-progress.h"
 
