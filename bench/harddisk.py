@@ -116,7 +116,8 @@ def measure_files(bench: Any, size: int, spin: Callable[[int], None]
         prepare(commits, size)
         spin(REQUEST_MS)
         stack.callback(spin, 0)
-        return measure_commits(bench, commits, size)
+        results = measure_commits(bench, commits, size)
+    return results
 
 
 def fill_working_set(client: Any, size: int) -> None:

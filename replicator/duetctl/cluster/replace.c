@@ -102,9 +102,9 @@ replace_begin (struct cluster *cluster, struct replacement *change)
   const char *from = typed_next (entry).from;
 
   history_note (strcmp (from, cluster->me) == 0 ? KIND_MOVE : KIND_REBUILD,
-                typed_entry (entry).name, "begun: a copy on %s replaces %s%s",
+                typed_entry (entry).name, "begun: a new copy on %s%s%s",
                 cluster_host_name (cluster, typed_next (entry).to),
-                from[0] != '\0' ? "the one on " : "none",
+                from[0] != '\0' ? " replaces the one on " : "",
                 from[0] != '\0' ? cluster_host_name (cluster, from) : "");
   return true;
 }

@@ -31,15 +31,21 @@ static json_t *
 field_of (const json_t *entry, const char *name)
 {
   const json_t *value = json_object_get (entry, name);
-  CLEANUP_FREE char *bytes = calloc (json_array_size (value) + 1, 1);
 
   if (json_is_string (value))
     return text_json (json_string_value (value));
-  if (!json_is_array (value) || bytes == NULL)
+  if (!json_is_array (value))
+    return NULL;
+  char *bytes = calloc (json_array_size (value) + 1, 1);
+
+  if (bytes == NULL)
     return NULL;
   list_foreach (byte, value)
     bytes[byte_i] = (char) json_integer_value (byte);
-  return text_json (bytes);
+  json_t *text = text_json (bytes);
+
+  free (bytes);
+  return text;
 }
 
 /* Returns the volume of a unit such as duet@VOLUME.service, or NULL. */

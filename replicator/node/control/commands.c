@@ -242,7 +242,7 @@ static const struct {
 } commands[] = {
   { "status", on_status },
   { "events", on_events },
-  { "load", answer_load },
+  { "load", load_answer },
   { "switchover", on_switchover },
   { "promote", on_promote },
   { "discard", on_discard },

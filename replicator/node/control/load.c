@@ -23,7 +23,7 @@ add_requests (json_t *totals, const struct engine_load *load,
 }
 
 json_t *
-answer_load (struct engine *engine, json_t *request)
+load_answer (struct engine *engine, json_t *request)
 {
   json_t *totals = json_object ();
   struct engine_load load;

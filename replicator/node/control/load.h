@@ -9,6 +9,6 @@
 
 struct engine;
 
-json_t *answer_load (struct engine *engine, json_t *request);
+json_t *load_answer (struct engine *engine, json_t *request);
 
 #endif /* DUET_CONTROL_LOAD_H */

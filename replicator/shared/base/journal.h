@@ -18,6 +18,7 @@
 #define JOURNAL_MESSAGE_ID "6b1f0c5e9d3a4c27a8e4d0b7f2596c31"
 
 #define KIND_FAILURE    "failure"
+#define KIND_STOP       "stop"
 #define KIND_TAKEOVER   "takeover"
 #define KIND_SWITCHOVER "switchover"
 #define KIND_PAUSE      "pause"

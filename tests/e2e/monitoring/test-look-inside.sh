@@ -49,6 +49,9 @@ soon_answers beta '[.events[] | select(.kind == "command") | .host + .text] |
   any(test("^alpharoot.*: duetctl create vm1 8M$"))' history
 succeeds beta verify --all --hosts
 said '^2 of 2 volumes have equal copies'
+succeeds alpha restart vm1
+soon_answers beta '[.events[].kind] | index("stop") and index("failure") == null
+  ' history vm1
 
 echo 'Names stay text'
 mkdir -p "$(root_of alpha)/etc/pve/nodes/alpha/qemu-server"
