@@ -56,7 +56,8 @@ printf '# a busy host\nproxy-timeout=9s\n' >> "$(conf_of gamma data)"
 begin_move data beta gamma
 succeeds alpha snapshot rollback small data --no-undo
 end_move 'are in sync'
-! grep 'again\|cannot' "$dir/move" || fail 'the files were not the source'
+! grep -q 'again\|cannot' "$dir/move" ||
+  fail "the files were not the source: $(cat "$dir/move")"
 ! grep 'has not read' "$dir/move" || fail 'a good copy was repaired'
 succeeds alpha resize 96M data
 succeeds gamma switchover data --to=this
