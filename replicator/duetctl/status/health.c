@@ -54,10 +54,11 @@ summarize (const json_t *overview)
   uint64_t free_bytes = sum_pools (overview, "free_bytes");
 
   return json_pack (
-    "{s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
+    "{s:O, s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
     json_object_get (overview, "status"), "problems",
     json_object_get (overview, "causes"), "notes",
-    json_object_get (overview, "notes"), "hosts",
+    json_object_get (overview, "notes"), "jobs",
+    json_object_get (overview, "jobs"), "hosts",
     number_json (json_array_size (json_object_get (overview, "hosts"))),
     "volumes",
     number_json (json_array_size (json_object_get (overview, "volumes"))),
@@ -91,6 +92,18 @@ show_problem (const json_t *problem)
 }
 
 static void
+show_job (const json_t *job)
+{
+  printf ("%s: %s from %s to %s: ", text_at (job, "kind"),
+          text_at (job, "volume"), text_at (job, "from"), text_at (job, "to"));
+  if (number_at (job, "total_bytes") == 0)
+    puts ("waiting");
+  else
+    printf ("%s of %s\n", SIZE_OF (number_at (job, "done_bytes")),
+            SIZE_OF (number_at (job, "total_bytes")));
+}
+
+static void
 show_summary (const json_t *summary, enum severity status)
 {
   static const char *const words[] = { "OK", "WARNING", "CRITICAL", "UNKNOWN" };
@@ -112,6 +125,8 @@ show_summary (const json_t *summary, enum severity status)
   putchar ('\n');
   list_foreach (problem, problems)
     show_problem (problem);
+  list_foreach (job, json_object_get (summary, "jobs"))
+    show_job (job);
   list_foreach (note, json_object_get (summary, "notes"))
     printf ("note: %s\n", json_string_value (note));
 }

@@ -54,6 +54,8 @@ succeeds alpha restart data
 succeeds alpha wait insync data --timeout=60
 printf '# a busy host\nproxy-timeout=9s\n' >> "$(conf_of gamma data)"
 begin_move data beta gamma
+duetctl_at gamma health || true
+said '^move: data from beta to gamma: .* of .*iB$'
 succeeds alpha snapshot rollback small data --no-undo
 end_move 'are in sync'
 ! grep -q 'again\|cannot' "$dir/move" ||
