@@ -11,6 +11,7 @@
 enum { LIMIT = CORE_STALL_FACTOR * DEAD, BLOCK = 4096 };
 
 static uint64_t writes;
+static uint64_t peer_can = WIRE_CAN_PROGRESS;
 
 /* Lets MS pass.  The peer answers heartbeats, and reports progress if asked. */
 static void
@@ -44,7 +45,7 @@ start_pair (uint64_t primary)
   struct wire_frame map = { .type = WIRE_MARKS,
                             .arg = 1,
                             .payload_length = BITMAPS_PAGE_BYTES };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_PROGRESS };
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = peer_can };
   struct wire_hello hello;
 
   w.flush = w.no_etcd = true;
@@ -389,6 +390,25 @@ START_TEST (requests_do_not_wait_for_a_peer_that_has_left)
 }
 END_TEST
 
+/* Each save is a flush of the disk. */
+START_TEST (the_peers_counters_share_one_save_in_a_second)
+{
+  peer_can |= WIRE_CAN_COUNT;
+  start_pair (PEER);
+  peer_can = WIRE_CAN_PROGRESS;
+  pass_linked (2000, false, false);
+  w.map_saves = 0;
+  for (uint64_t counter = 1; counter <= 20; counter++) {
+    frame (WIRE_COUNT, counter);
+    pass_linked (500, false, false);
+  }
+  ck_assert (view ().linked);
+  ck_assert_uint_ge (w.map_saves, 9);
+  ck_assert_uint_le (w.map_saves, 11);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -416,6 +436,7 @@ main (void)
   tcase_add_test (tests,
                   a_switchover_continues_while_the_former_primary_advances);
   tcase_add_test (tests, a_busy_solo_node_gets_to_its_handshake);
+  tcase_add_test (tests, the_peers_counters_share_one_save_in_a_second);
   tcase_add_loop_test (tests, requests_do_not_wait_for_a_peer_that_has_left, 0,
                        2);
   suite_add_tcase (suite, tests);

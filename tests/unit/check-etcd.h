@@ -54,6 +54,7 @@ static struct {
   uint32_t link;
   uint64_t tx;
   uint64_t frames; /* a bit for each type that was sent */
+  unsigned map_saves;
 } w;
 
 static inline struct gen_record
@@ -139,6 +140,7 @@ act (const struct core_action *action)
     w.opened = true;
     w.open_error = action->error;
     break;
+  case ACT_PERSIST_MAP: w.map_saves++; break;
   case ACT_LOCAL: w.local = action->slot + 1; break;
   case ACT_FLUSH_STORE: w.flushing = action->version; break;
   case ACT_GROW: w.grow = action->length; break;
