@@ -13,7 +13,7 @@ heading, and otherwise to recovery.md.
 
 The files REFUSALS have duetctl's table of refusals, and the macros in it.  They
 become one more section.  So do the errors and problems that the C files in the
-folder CLUSTER report.
+folder CLUSTER and the commands for hosts report.
 """
 
 import re
@@ -132,8 +132,8 @@ def find_messages(source: str, macros: dict[str, str]) -> Iterator[str]:
 
 def cluster_as_section(folder: Path) -> str:
     """Returns the messages of a cluster in the format of REASON_TABLE."""
-    source = ''.join(path.read_text('utf-8')
-                     for path in sorted(folder.glob('*.[ch]')))
+    paths = [*folder.glob('*.[ch]'), *folder.parent.glob('commands/host-*.c')]
+    source = ''.join(path.read_text('utf-8') for path in sorted(paths))
     messages = sorted(set(find_messages(source, find_macros(source))),
                       key=lambda text: (text.lstrip('".: ').lower(), text))
     return '\n/* --- A cluster */\n' + ''.join(

@@ -15,7 +15,8 @@ SHELLS := $(filter-out $(PURE),\
   $(call sources_in,node/* shared/* proxy duetctl/attach))
 
 LIBRARY := $(PURE) $(SHELLS)
-DUETCTL_SRC := $(filter-out $(LIBRARY),$(call sources_in,duetctl duetctl/*))
+DUETCTL_SRC := $(filter-out $(LIBRARY),$(call sources_in,duetctl duetctl/* \
+  duetctl/commands/*))
 DUETPROXY_SRC := $(call sources_in,proxy/program)
 STATUS_SRC := $(call sources_in,cluster-page)
 SOURCES += $(LIBRARY) $(DUETCTL_SRC) $(DUETPROXY_SRC) $(STATUS_SRC)
@@ -63,7 +64,7 @@ $(SCRIPTS):
 	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
 
 SCRIPT_SRC := $(addprefix replicator/duetctl/,\
-  apply/instance.c change/facts.c report/bug-report.c setup/prepare.c)
+  apply/instance.c change/facts.c commands/bug-report.c setup/prepare.c)
 SCRIPT_OBJ := $(call obj,$(SCRIPT_SRC)) $(call checkobj,$(SCRIPT_SRC))
 $(SCRIPT_OBJ): $(SCRIPTS)
 $(SCRIPT_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen

@@ -11,6 +11,8 @@ affected='
   replicator/duetctl/attach/*    volumes/test-attach-* */test-proxmox-devices*
   replicator/duetctl/backup/*    docs/* */test-other-host* */test-proxmox.*
   replicator/duetctl/cluster/*   cluster/*
+  replicator/duetctl/commands/host-*    cluster/*
+  replicator/duetctl/commands/mirror/*  mirror/* */test-cluster-mirror*
   replicator/duetctl/decide/pl*  cluster/*
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*
   replicator/duetctl/monitor/*   monitoring/* */test-cluster-volumes*

@@ -12,7 +12,7 @@
 #include "cluster/shutdown.h"
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
-#include "history/audit.h"
+#include "commands/audit.h"
 #include "host/files.h"
 #include "host/location.h"
 #include "record/record.h"

@@ -8,12 +8,7 @@
 
 #include "host/host.h"
 #include "pair/pair.h"
-
-void status_show (FILE *out, const json_t *status);
-/* Shows the status twice a second.  Stops after TIMES updates, or runs until
- * interrupted if TIMES is 0.  Returns the exit status.
- */
-int status_watch (const char *path, uint64_t times);
+#include "status/status.h"
 
 /* The program duet-start, which has its own arguments.  Returns an exit status
  * of sysexits.h.

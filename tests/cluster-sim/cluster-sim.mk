@@ -4,7 +4,8 @@
 
 CLUSTER_SIM_SRC := $(sort $(wildcard tests/cluster-sim/*.c))
 SOURCES += $(CLUSTER_SIM_SRC)
-CLUSTER_SRC := $(call sources_in,duetctl/cluster)
+CLUSTER_SRC := $(call sources_in,duetctl/cluster) \
+  $(wildcard replicator/duetctl/commands/host-*.c)
 CLUSTER_MUTABLE := $(CLUSTER_SRC) replicator/duetctl/change/change.c \
   replicator/duetctl/apply/new-etcd.c replicator/duetctl/apply/plan.c \
   replicator/duetctl/host/metadata.c replicator/shared/health/problems.c

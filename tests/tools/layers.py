@@ -5,13 +5,13 @@
 Usage: layers.py [--order] OBJECT...
 
 A file may call files of its own layer and of lower layers.  At most CYCLE_MAX
-files may depend on each other.  Objects outside the layers are ignored.
+files may depend on each other.  In duetctl, the includes follow the layers too.
+Objects outside the layers are ignored.
 
 Lists the violations, and exits with 1 if there are any.  With --order, also
 lists the files from the bottom to the top; the files of a cycle share a line.
 """
 
-import functools
 import re
 import subprocess
 import sys
@@ -37,13 +37,14 @@ LAYERS = [
     ["duetctl/witness"],
     ["duetctl/cluster"],
     ["duetctl/mirror"],
-    ["duetctl/pair"],
+    ["duetctl/pair", "duetctl/maintenance"],
     ["duetctl/monitor"],
     ["duetctl/setup"],
-    ["duetctl"],
+    ["duetctl", "duetctl/commands", "duetctl/commands/mirror"],
 ]
 CYCLE_MAX = {"format": 6, "core": 6, "duetctl": 3}
 PREFIX = re.compile(r".*replicator/(node/|shared/)?")
+INCLUDE = re.compile(r'^#include "(duetctl/.+/.+)"', re.M)
 
 LAYER_OF = {folder: number
             for number, folders in enumerate(LAYERS) for folder in folders}
@@ -52,13 +53,19 @@ LAYER_OF = {folder: number
 Calls = dict[Path, dict[Path, str]]
 
 
-@functools.cache
 def layer(source: Path) -> int:
-    """A file that reads duetctl's command line is a command, in any folder."""
-    if source.parts[0] == "duetctl" and \
-            '"duetctl/commands.h"' in ("replicator" / source).read_text():
-        return LAYER_OF["duetctl"]
     return LAYER_OF[str(source.parent)]
+
+
+def find_upward_includes() -> list[str]:
+    """Return a message for each include of a higher layer in duetctl."""
+    top = Path("replicator")
+    return [
+        f"{source}: includes {header}, which is in a higher layer"
+        for path in sorted(top.glob("duetctl/**/*.[ch]"))
+        if str((source := path.relative_to(top)).parent) in LAYER_OF
+        for header in map(Path, INCLUDE.findall(path.read_text()))
+        if LAYER_OF.get(str(header.parent), 0) > layer(source)]
 
 
 def read_calls(objects: list[str]) -> Calls:
@@ -109,7 +116,7 @@ def main() -> int:
     faults = [
         f"{source}: calls {function} in {other}, which is in a higher layer"
         for source in calls for other, function in calls[source].items()
-        if layer(other) > layer(source)]
+        if layer(other) > layer(source)] + find_upward_includes()
     for group in groups(calls):
         names = " ".join(map(str, group))
         if "--order" in sys.argv:

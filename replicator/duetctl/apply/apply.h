@@ -2,7 +2,6 @@
 /*
  * apply.h: "duetctl apply" makes both hosts match the pair.conf of this host.
  *
- *   apply.c        the command, and its task file
  *   load.c         reads pair.conf and the keys
  *   execute.c      the order of its work
  *   edit.c         a new text for pair.conf, also for setup, witness and pool

@@ -9,7 +9,7 @@
  */
 #include "apply.h"
 #include "base/clock.h"
-#include "duetctl/duetctl.h"
+#include "duetctl/host/host.h"
 #include "duetctl/host/await.h"
 #include "duetctl/host/task.h"
 

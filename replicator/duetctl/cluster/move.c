@@ -13,7 +13,7 @@
 #include "move.h"
 #include "base/clock.h"
 #include "duetctl/backup/snapshot.h"
-#include "duetctl/duetctl.h"
+#include "duetctl/host/host.h"
 #include "duetctl/host/await.h"
 
 enum {

@@ -2,11 +2,11 @@
 /*
  * apply.c: the command "duetctl apply", and its continuation by duet-finish.
  */
-#include "apply.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/witness/witness.h"
-#include "instance.h"
+#include "duetctl/apply/instance.h"
 
 enum { PORTS_S = 5 };
 

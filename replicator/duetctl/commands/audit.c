@@ -9,7 +9,7 @@
 
 #include "duetctl/commands.h"
 #include "duetctl/output/secrets.h"
-#include "history.h"
+#include "duetctl/history/history.h"
 
 static char *typed;
 

@@ -21,8 +21,8 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "format/zeros.h"
-#include "qcow2.h"
-#include "snapshot-source.h"
+#include "duetctl/backup/qcow2.h"
+#include "duetctl/backup/snapshot-source.h"
 #include "base/fileio.h"
 
 enum {

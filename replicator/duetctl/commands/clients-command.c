@@ -2,7 +2,7 @@
 /*
  * clients-command.c: the command "duetctl clients".
  */
-#include "clients.h"
+#include "duetctl/status/clients.h"
 #include "duetctl/commands.h"
 
 int

@@ -13,7 +13,7 @@
 #include "base/fileio.h"
 #include "duetctl/commands.h"
 #include "format/meta.h"
-#include "status.h"
+#include "duetctl/status/status.h"
 #include "store/metafile.h"
 
 static const char where[] =

@@ -2,7 +2,7 @@
 /*
  * finish.c: duetctl finish: resumes each task (host/task.h).
  */
-#include "delete.h"
+#include "duetctl/volume/delete.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/commands.h"

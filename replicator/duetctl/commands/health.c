@@ -8,7 +8,7 @@
 #include "health/cluster-view.h"
 #include "health/overview.h"
 #include "health/verdict.h"
-#include "status.h"
+#include "duetctl/status/status.h"
 
 enum { NAMES_SHOWN = 4 };
 

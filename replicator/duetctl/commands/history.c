@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * command.c: "duetctl history" lists the events of all hosts.  The other hosts
+ * history.c: "duetctl history" lists the events of all hosts.  The other hosts
  * answer "history --second".  Its input has the time "since_s" of the events to
  * return, or the "events" to store.
  */
@@ -9,7 +9,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/output/table.h"
 #include "health/overview.h"
-#include "history.h"
+#include "duetctl/history/history.h"
 
 enum { ANSWER_MS = 40000 };
 

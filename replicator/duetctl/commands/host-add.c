@@ -4,7 +4,7 @@
  * It prepares each new host like the setup.  Without a new host, it repairs.
  * It also gives the hosts other addresses, because etcd must move with them.
  */
-#include "cluster.h"
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/setup/setup.h"
 #include "duetctl/apply/instance.h"

@@ -4,8 +4,8 @@
  * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With
  * --second, it answers a request of calls.c.
  */
-#include "catch-up.h"
-#include "cluster.h"
+#include "duetctl/cluster/catch-up.h"
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/maintenance.h"
@@ -13,12 +13,12 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
-#include "etcd-move.h"
+#include "duetctl/cluster/etcd-move.h"
 #include "health/overview.h"
 #include "health/problems.h"
-#include "members.h"
-#include "spares.h"
-#include "move.h"
+#include "duetctl/cluster/members.h"
+#include "duetctl/cluster/spares.h"
+#include "duetctl/cluster/move.h"
 
 /* ---------------------------------------------------------------- the timer */
 

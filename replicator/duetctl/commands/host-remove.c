@@ -4,11 +4,11 @@
  * The moves can take hours, so they run between two changes (change.h): the
  * first one only checks and asks.
  */
-#include "cluster.h"
+#include "duetctl/cluster/cluster.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/run/reach.h"
-#include "spares.h"
+#include "duetctl/cluster/spares.h"
 
 struct removal {
   struct apply apply;

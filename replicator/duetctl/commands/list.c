@@ -12,7 +12,7 @@
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/all-hosts.h"
 #include "duetctl/volume/volumes.h"
-#include "status.h"
+#include "duetctl/status/status.h"
 #include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
 #include "health/overview.h"

@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/files.h"
-#include "volumes.h"
+#include "duetctl/volume/volumes.h"
 
 #define FOLDERS "/run/duet-files"
 /* A name with these characters is also valid in a unit name and in a URI. */

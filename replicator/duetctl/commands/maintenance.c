@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * service-command.c: "duetctl host maintenance".  The checks and the
+ * maintenance.c: "duetctl host maintenance".  The checks and the
  * switchovers run on the host that is to go.  --stop and --wait run anywhere.
  */
 #include "base/clock.h"
@@ -10,7 +10,7 @@
 #include "duetctl/host/pool-health.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/status/clients.h"
-#include "service.h"
+#include "duetctl/maintenance/service.h"
 
 enum { POLL_MS = 2000 };
 

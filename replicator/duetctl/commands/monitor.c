@@ -16,8 +16,8 @@
 #include "duetctl/commands.h"
 #include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
-#include "duetctl/pair/service.h"
-#include "monitor.h"
+#include "duetctl/maintenance/service.h"
+#include "duetctl/monitor/monitor.h"
 #include "health/cluster-view.h"
 
 #define RUNTIME_FOLDER "/run/duet-monitor"

@@ -10,7 +10,7 @@
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
-#include "pool-copies.h"
+#include "duetctl/pair/pool-copies.h"
 
 static void
 act_on_node (const struct volume *volume, const char *mount,

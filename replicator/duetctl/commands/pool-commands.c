@@ -11,8 +11,8 @@
 #include "duetctl/host/thin-status.h"
 #include "duetctl/status/status.h"
 #include "health/pool-state.h"
-#include "pool-hosts.h"
-#include "volumes.h"
+#include "duetctl/volume/pool-hosts.h"
+#include "duetctl/volume/volumes.h"
 #include "duetctl/cluster/cluster.h"
 
 /* -------------------------------------------------------------------- list */

@@ -17,8 +17,8 @@
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
-#include "pool-copies.h"
-#include "pool-refill.h"
+#include "duetctl/pair/pool-copies.h"
+#include "duetctl/pair/pool-refill.h"
 
 enum { TAKEOVER_MS = 30000, POLL_MS = 500 };
 

@@ -3,7 +3,7 @@
  * proxy-commands.c: "duetctl attach --proxy", "detach --proxy" and "detach
  * --all".  The hooks of a hypervisor run them when a guest starts or stops.
  */
-#include "delete.h"
+#include "duetctl/volume/delete.h"
 #include "duetctl/commands.h"
 #include "duetctl/status/clients.h"
 

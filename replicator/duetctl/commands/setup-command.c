@@ -5,7 +5,7 @@
  * replaced in this way.
  */
 #include "duetctl/commands.h"
-#include "setup.h"
+#include "duetctl/setup/setup.h"
 
 /* Checks all hosts, and shows one plan, before the pair is made. */
 static int

@@ -11,7 +11,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/apply/instance.h"
 #include "duetctl/witness/witness.h"
-#include "setup.h"
+#include "duetctl/setup/setup.h"
 
 static const uint64_t MIB = 1 << 20;
 

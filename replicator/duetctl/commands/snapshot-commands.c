@@ -5,7 +5,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
-#include "snapshot.h"
+#include "duetctl/backup/snapshot.h"
 
 /* Returns the node on which the snapshot is in the best state, and sets *STATE
  * to this state.  BESIDE describes the copy on the other node, if it is in a

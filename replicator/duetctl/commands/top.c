@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "health/cluster-view.h"
-#include "load.h"
+#include "duetctl/load/load.h"
 
 enum { GUESTS_MS = 30000 }; /* Proxmox VE's files are slow to read */
 

@@ -7,7 +7,7 @@
 
 #include "duetctl/change/change.h"
 #include "duetctl/commands.h"
-#include "volumes.h"
+#include "duetctl/volume/volumes.h"
 #include "duetctl/cluster/cluster.h"
 
 static struct volume_request

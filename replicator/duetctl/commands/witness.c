@@ -6,9 +6,9 @@
  */
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
-#include "health.h"
+#include "duetctl/witness/health.h"
 #include "duetctl/apply/instance.h"
-#include "witness.h"
+#include "duetctl/witness/witness.h"
 
 static const char risk[] = "If a host loses its network, it continues to "
                            "write, and a takeover loses these writes.";

@@ -6,8 +6,6 @@
  *   share.c     copies them to the other hosts, and to Proxmox VE's log
  *   merge.c     puts the events of several hosts in order
  *   note.c      stores the events that duetctl sees
- *   audit.c     selects the commands that are stored
- *   command.c   the command
  *
  * An event is an object with "time_us", "host", "kind" and "text".  If they
  * apply, it also has "volume" and "subject".

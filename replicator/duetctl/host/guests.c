@@ -3,7 +3,7 @@
  * guests.c: which guest of Proxmox VE uses a volume.  The number in the name of
  * a disk is only its owner: see users_of in DuetPlugin.pm.
  */
-#include "duetctl/duetctl.h"
+#include "duetctl/host/host.h"
 #include "files.h"
 
 #define PENDING(line)                                            \

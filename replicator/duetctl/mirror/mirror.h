@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "health/mirrors.h"
-#include "duetctl/duetctl.h"
+#include "duetctl/host/host.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/nbd-reader.h"
 

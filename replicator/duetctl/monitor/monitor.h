@@ -3,7 +3,6 @@
  * monitor.h: duetctl monitor, which reports the problems of this host by mail.
  * duet-monitor.timer runs the command once a minute.
  *
- *   monitor.c   the command, and the files that it keeps between runs
  *   settings.c  reads /etc/duet/monitor.rc
  *   problems.c  finds the current problems
  *   expected.c  leaves out those that a maintenance explains

@@ -2,12 +2,9 @@
 /*
  * setup.h: "duetctl setup" makes two hosts a pair, and more hosts a cluster.
  *
- *   setup-command.c  chooses between a pair, a new cluster, and "host add"
- *   setup.c          the part of the change (change.h) that makes a pair
  *   pair-text.c      the lines that it writes into pair.conf
  *   prepare.c        runs the steps of prepare.sh on the hosts
  *   addresses.c      the hosts of a cluster get other addresses
- *   teardown.c       the command that takes a pair apart
  *
  * The command records no progress.  Each run does what is missing.
  */
@@ -64,7 +61,7 @@ struct setup {
 
 /* ------------------------------------------------------------------ setup.c */
 
-/* Returns the exit status.  So does host_add_run, in cluster/host-add.c. */
+/* Returns the exit status.  So does host_add_run, in commands/host-add.c. */
 int setup_run (const struct command_line *line, enum setup_mode mode);
 int host_add_run (const struct command_line *line, enum setup_mode mode);
 /* Checks the options of LINE, and sets setup->size.  Returns false after

@@ -5,7 +5,7 @@
 #ifndef DUET_DUETCTL_CLIENTS_H
 #define DUET_DUETCTL_CLIENTS_H
 
-#include "duetctl/volume/volumes.h"
+#include "duetctl/host/host.h"
 
 /* The hosts of a volume that are to be queried. */
 struct client_query {

@@ -5,7 +5,7 @@
 #include <sys/ioctl.h>
 
 #include "health/problems.h"
-#include "duetctl/duetctl.h"
+#include "duetctl/host/host.h"
 #include "status.h"
 
 enum { WATCH_MS = 500 };

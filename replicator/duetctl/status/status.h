@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * status.h: parts of the tables that several commands print.
+ * status.h: the status of a node, and parts of tables, as text.
  */
 #ifndef DUET_DUETCTL_STATUS_H
 #define DUET_DUETCTL_STATUS_H
@@ -11,6 +11,11 @@
   (json_is_integer (json_object_get (object, key)) ? SIZE_AT (object, key) \
                                                    : "-")
 
+void status_show (FILE *out, const json_t *status);
+/* Shows the status twice a second.  Stops after TIMES updates, or runs until
+ * interrupted if TIMES is 0.  Returns the exit status.
+ */
+int status_watch (const char *path, uint64_t times);
 /* Prints the line "members" of a node's STATUS, or of a record of dump-meta. */
 void status_show_members (FILE *out, const json_t *status);
 /* Prints the resyncs in LIST, which comes from volumes_json, and the time until

@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * volumes.h: commands for whole volumes.
+ * volumes.h: operations on whole volumes.
  *
- *   volume-commands.c  their command line
- *   create.h           create
- *   image.h            the disk image for create --from
- *   delete.h           delete
- *   pool-commands.c    pool, with pool-hosts.c and pool-task.c
- *   rename.c           rename
- *   attach.c           attach, detach
- *   loop.c             the same with --loop
- *   proxy-commands.c   the same with --proxy, and detach --all
+ *   create.h     create
+ *   image.h      the disk image for create --from
+ *   delete.h     delete
+ *   rename.c     rename
+ *   pool-task.c  adds and removes pools, with pool-hosts.c
  */
 #ifndef DUET_DUETCTL_VOLUMES_H
 #define DUET_DUETCTL_VOLUMES_H

@@ -3,10 +3,10 @@
  * promote.c: turns copies into ordinary volumes, and back.  life.c decides the
  * order of the steps, and this file runs them.
  */
-#include "catalog.h"
+#include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
-#include "source.h"
+#include "duetctl/mirror/source.h"
 
 #define RECOVERED "recovered"
 

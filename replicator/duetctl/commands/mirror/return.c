@@ -20,10 +20,10 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
-#include "room.h"
-#include "round.h"
-#include "sender.h"
-#include "source.h"
+#include "duetctl/mirror/room.h"
+#include "duetctl/mirror/round.h"
+#include "duetctl/mirror/sender.h"
+#include "duetctl/mirror/source.h"
 
 /* ------------------------------------------------------------- the mirror */
 

@@ -18,14 +18,14 @@
  * with its "settings" and "pair".  Format 1 lacks "changes", "yes", "pair" and
  * that object.  Then the first survey checks the pair ("unconfirmed").
  */
-#include "catalog.h"
+#include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
-#include "retain.h"
-#include "sender.h"
-#include "source.h"
+#include "duetctl/mirror/retain.h"
+#include "duetctl/mirror/sender.h"
+#include "duetctl/mirror/source.h"
 
 #define service_of(name) files_text ("duet-mirror@%s.service", name)
 #define node_of(host) \

@@ -2,7 +2,7 @@
 /*
  * show.c: duetctl mirror list and states.
  */
-#include "catalog.h"
+#include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
 
 /* Returns the width of the column for KEY, which has this HEADING. */

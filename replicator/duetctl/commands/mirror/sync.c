@@ -9,9 +9,9 @@
 
 #include "duetctl/commands.h"
 #include "duetctl/record/record.h"
-#include "round.h"
-#include "sender.h"
-#include "source.h"
+#include "duetctl/mirror/round.h"
+#include "duetctl/mirror/sender.h"
+#include "duetctl/mirror/source.h"
 
 enum { NICENESS = 10 }; /* of a round and its ssh: guests go first */
 enum { RECENT_S = 14 * 24 * 3600 }; /* as for the monthly verify of a volume */
