@@ -239,7 +239,7 @@ use_connection (struct link *link)
   uint32_t id = link->id;
   struct channel ended;
   const char *why;
-  bool peer_closed;
+  bool peer_closed, stuck;
 
   fcntl (channel->fd, F_SETFL, fcntl (channel->fd, F_GETFL) & ~O_NONBLOCK);
   setsockopt (channel->fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
@@ -257,9 +257,10 @@ use_connection (struct link *link)
     peer_closed = false;
   end_present_locked (link, why);
   why = link->why;
+  stuck = path_is_stuck (&link->path, channel->fd);
   pthread_mutex_unlock (&link->mutex);
 
-  limit_segments (link, path_is_stuck (channel->fd));
+  limit_segments (link, stuck);
   sender_close (link->sender);
 
   pthread_mutex_lock (&link->mutex);

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "net/segments.h"
 #include "path.h"
 
 enum {
@@ -48,12 +47,13 @@ path_poll (struct path *path, int fd, bool queued, uint64_t now_ms)
     path->times.back_ms = acked_ms;
   path->broken = info.tcpi_retransmits > 0 ||
     (info.tcpi_unacked > 0 && info.tcpi_last_ack_recv >= SILENT_MS);
-  if (info.tcpi_bytes_acked != path->acked_bytes &&
-      (queued ||
-       info.tcpi_unacked * info.tcpi_snd_mss + info.tcpi_notsent_bytes >=
-         BACKLOG_BYTES))
+  if (info.tcpi_bytes_acked == path->progress.acked_bytes)
+    return;
+  if (queued ||
+      info.tcpi_unacked * info.tcpi_snd_mss + info.tcpi_notsent_bytes >=
+        BACKLOG_BYTES)
     path->times.taken_ms = acked_ms;
-  path->acked_bytes = info.tcpi_bytes_acked;
+  path->progress = segments_of (&info);
 }
 
 bool
@@ -73,9 +73,11 @@ passes_small_packets (const struct segments *segments)
 }
 
 bool
-path_is_stuck (int fd)
+path_is_stuck (const struct path *path, int fd)
 {
   struct segments segments = segments_read (fd);
 
-  return segments.are_lost && passes_small_packets (&segments);
+  return segments.are_lost &&
+    segments_have_stalled (&path->progress, &segments) &&
+    passes_small_packets (&segments);
 }

@@ -11,10 +11,11 @@
 #include <stdint.h>
 
 #include "core.h"
+#include "net/segments.h"
 
 struct path {
-  /* How much of this node's data was acknowledged at the last path_poll. */
-  uint64_t acked_bytes;
+  /* The state at the last path_poll that found new data acknowledged. */
+  struct segments progress;
   /* At the last path_poll, TCP was retransmitting or its acknowledgements were
    * overdue.
    */
@@ -41,6 +42,6 @@ bool path_is_silent (const struct path *path, uint64_t now_ms);
  * through.  This suggests a path MTU problem.  Call this when the connection
  * ends.
  */
-bool path_is_stuck (int fd);
+bool path_is_stuck (const struct path *path, int fd);
 
 #endif /* DUET_PATH_H */

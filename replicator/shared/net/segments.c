@@ -19,6 +19,8 @@ enum {
   LONG_MS = 15000,
   /* More than a client's retransmissions between two checks. */
   PROBES_MIN = 6,
+  STALL_MS = 200,        /* TCP's shortest retransmission timeout */
+  NEW_BYTES = 32 * 1024, /* a working path takes these without a stall */
 };
 
 /* If an interface of this machine drops the large packets, they count as sent,
@@ -40,6 +42,21 @@ loses_large_packets (const struct tcp_info *info)
 }
 
 struct segments
+segments_of (const struct tcp_info *info)
+{
+  return (struct segments){
+    .are_lost = loses_large_packets (info),
+    .is_established = info->tcpi_state == STATE_ESTABLISHED,
+    .size = info->tcpi_snd_mss,
+    .received = info->tcpi_segs_in,
+    .ack_age_ms = info->tcpi_last_ack_recv,
+    .data_age_ms = info->tcpi_last_data_recv,
+    .acked_bytes = info->tcpi_bytes_acked,
+    .busy_ms = (info->tcpi_busy_time - info->tcpi_rwnd_limited) / 1000,
+  };
+}
+
+struct segments
 segments_read (int fd)
 {
   struct tcp_info info = { 0 };
@@ -47,21 +64,23 @@ segments_read (int fd)
 
   if (getsockopt (fd, IPPROTO_TCP, TCP_INFO, &info, &length) == -1)
     return (struct segments){ .are_lost = false };
-  return (struct segments){
-    .are_lost = loses_large_packets (&info),
-    .is_established = info.tcpi_state == STATE_ESTABLISHED,
-    .size = info.tcpi_snd_mss,
-    .received = info.tcpi_segs_in,
-    .ack_age_ms = info.tcpi_last_ack_recv,
-    .data_age_ms = info.tcpi_last_data_recv,
-    .acked_bytes = info.tcpi_bytes_acked,
-  };
+  return segments_of (&info);
+}
+
+bool
+segments_have_stalled (const struct segments *before,
+                       const struct segments *now)
+{
+  if (now->acked_bytes < NEW_BYTES)
+    return now->busy_ms >= STALL_MS;
+  return now->acked_bytes == before->acked_bytes &&
+    now->busy_ms - before->busy_ms >= STALL_MS;
 }
 
 bool
 segments_fail_at_once (const struct segments *now)
 {
-  return now->are_lost && now->acked_bytes > 0 &&
+  return now->are_lost && now->busy_ms >= STALL_MS && now->acked_bytes > 0 &&
     now->acked_bytes < MAX (now->size, HANDSHAKE_BYTES);
 }
 

@@ -31,9 +31,20 @@ struct segments {
   uint32_t ack_age_ms;  /* time since the last acknowledgement */
   uint32_t data_age_ms; /* time since data last arrived */
   uint64_t acked_bytes;
+  uint64_t busy_ms; /* total time with data that waited for the network */
 };
 
+struct tcp_info;
+
+struct segments segments_of (const struct tcp_info *info);
 struct segments segments_read (int fd);
+
+/* Has data waited for an acknowledgement long enough to blame the path?  A
+ * reset also leaves large packets without one.  BEFORE is the state when the
+ * last progress was seen.
+ */
+bool segments_have_stalled (const struct segments *before,
+                            const struct segments *now);
 
 /* Has a new connection passed its handshake, and lost its first large packets?
  */
