@@ -13,55 +13,56 @@ enum { STEPS = GATE_CLEAR + 1 };
 
 static const char letters[GATE_ANSWERS + 1] = ".uc?wsbnmaeqr";
 
-/* Each row has one letter for each step: restart, maintenance, move, retire,
- * replace, discard and clear.  The letters are in the order of the answers.
+/* Each row has one letter for each step: restart, maintenance, release, move,
+ * retire, replace, discard and clear.  The letters are in the order of the
+ * answers.
  */
 static const struct {
   const char *answers;
   struct gate_question facts;
 } rows[] = {
-  { ".......", { IN_SYNC } },
-  { "n......", { BEHIND } },
-  { ".......", { .own = GATE_NO_COPY, .other = GATE_UNKNOWN } },
-  { "ccccccc", { .own = GATE_CURRENT, .other = GATE_OUTDATED } },
-  { "ccccccc", { .own = GATE_CURRENT, .other = GATE_NO_COPY } },
-  { "???????", { .own = GATE_UNKNOWN, .other = GATE_UNKNOWN } },
-  { ".......", { .own = GATE_CURRENT, .other = GATE_CANDIDATE } },
+  { "........", { IN_SYNC } },
+  { "n.n.....", { BEHIND } },
+  { "........", { .own = GATE_NO_COPY, .other = GATE_UNKNOWN } },
+  { "cccccccc", { .own = GATE_CURRENT, .other = GATE_OUTDATED } },
+  { "cccccccc", { .own = GATE_CURRENT, .other = GATE_NO_COPY } },
+  { "????????", { .own = GATE_UNKNOWN, .other = GATE_UNKNOWN } },
+  { "........", { .own = GATE_CURRENT, .other = GATE_CANDIDATE } },
   /* What only this copy has. */
-  { ".ww.w..", { IN_SYNC, .has_own_writes = true } },
-  { ".ss.s..", { IN_SYNC, .has_own_snapshots = true } },
-  { "nss.s..", { BEHIND, .has_own_snapshots = true } },
-  { ".bb.b..", { IN_SYNC, .has_own_blocks = true } },
+  { ".w.w.w..", { IN_SYNC, .has_own_writes = true } },
+  { ".sss.s..", { IN_SYNC, .has_own_snapshots = true } },
+  { "nsss.s..", { BEHIND, .has_own_snapshots = true } },
+  { ".b.b.b..", { IN_SYNC, .has_own_blocks = true } },
   /* A broken copy may be away for a while, but is given up only on evidence. */
-  { ".......", { BEHIND, .is_broken = true, .has_own_blocks = true } },
-  { "..s.s..", { IN_SYNC, .is_broken = true, .has_own_snapshots = true } },
-  { "..?????",
+  { "........", { BEHIND, .is_broken = true, .has_own_blocks = true } },
+  { "...s.s..", { IN_SYNC, .is_broken = true, .has_own_snapshots = true } },
+  { "...?????",
     { .own = GATE_UNKNOWN, .other = GATE_UNKNOWN, .is_broken = true } },
-  { "..ccccc",
+  { "...ccccc",
     { .own = GATE_UNKNOWN, .other = GATE_OUTDATED, .is_broken = true } },
-  { "ccccccc",
+  { "cccccccc",
     { .own = GATE_CURRENT, .other = GATE_OUTDATED, .is_broken = true } },
-  { "..w.w..",
+  { "...w.w..",
     { .own = GATE_UNKNOWN, .other = GATE_CANDIDATE, .is_broken = true } },
-  { "..w.w..",
+  { "...w.w..",
     { .own = GATE_NO_COPY, .other = GATE_CANDIDATE, .is_broken = true } },
-  { ".......",
+  { "........",
     { .own = GATE_UNKNOWN,
       .other = GATE_CANDIDATE,
       .is_broken = true,
       .is_known_to_other = true } },
   /* What goes on meanwhile.  None of it blocks a repair. */
-  { "...u.uu", { IN_SYNC, .is_in_use = true } },
-  { "mmm....", { IN_SYNC, .is_moving = true } },
-  { "mmm....", { .own = GATE_NO_COPY, .is_moving = true } },
-  { ".......", { BEHIND, .is_broken = true, .is_moving = true } },
-  { "aaa.a..", { IN_SYNC, .other_is_in_maintenance = true } },
-  { "n......", { BEHIND, .other_is_in_maintenance = true } },
-  { ".......",
+  { "....u.uu", { IN_SYNC, .is_in_use = true } },
+  { "mm.m....", { IN_SYNC, .is_moving = true } },
+  { "mm.m....", { .own = GATE_NO_COPY, .is_moving = true } },
+  { "........", { BEHIND, .is_broken = true, .is_moving = true } },
+  { "aa.a.a..", { IN_SYNC, .other_is_in_maintenance = true } },
+  { "n.n.....", { BEHIND, .other_is_in_maintenance = true } },
+  { "........",
     { IN_SYNC, .is_broken = true, .other_is_in_maintenance = true } },
-  { "ee.....", { IN_SYNC, .lacks_etcd = true } },
-  { "n......", { BEHIND, .lacks_etcd = true } },
-  { "......r", { .is_recorded = true } },
+  { "ee......", { IN_SYNC, .lacks_etcd = true } },
+  { "n.n.....", { BEHIND, .lacks_etcd = true } },
+  { ".......r", { .is_recorded = true } },
 };
 
 START_TEST (each_step_has_its_obstacles)

@@ -3,8 +3,11 @@
  * check-overview.c: which moves and rebuilds the page of a cluster shows, and
  * which problems.  In the texts of JSON, ' stands for ".
  */
+#include "base/clock.h"
 #include "check-suite.h"
 #include "duetctl/cluster/cluster.h"
+#include "health/cluster-view.h"
+#include "health/health-view.h"
 #include "health/overview.h"
 
 static json_t *
@@ -98,6 +101,40 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
 }
 END_TEST
 
+/* The clock of beta is decades behind. */
+START_TEST (a_report_ages_by_the_clock_of_this_host)
+{
+  json_auto_t *report = parse ("{'time_s': 5}");
+  json_auto_t *before = parse (
+    files_text ("{'systems': {'beta': {'stamp': 7, 'seen_ms': %" PRIu64 "}}}",
+                clock_ms () - 10000));
+  json_auto_t *view = json_object ();
+
+  cluster_view_add_system (view, "beta", report);
+  cluster_view_stamp (view, before, "beta", _i == 0 ? 7 : 8);
+  json_auto_t *host = cluster_view_describe_system (view, "beta");
+
+  ck_assert_int_eq (health_host_of (host).report_age_s >= 10, _i == 0);
+  ck_assert_uint_lt (health_host_of (host).report_age_s, 1000);
+}
+END_TEST
+
+START_TEST (an_old_report_leaves_its_copies_unknown)
+{
+  json_auto_t *overview = parse (files_text (
+    "{'hosts': [{'host': 'beta', 'state': 'up', 'report_age_s': %d}], "
+    "'volumes': [{'volume': 'vm', 'placement': ['beta']}]}",
+    HEALTH_AGE_S + _i));
+  json_auto_t *nodes = parse ("{'vm': {'beta': {'available': true}}}");
+  struct health_view view;
+
+  ck_assert (health_view_parse (&view, overview, nodes));
+  ck_assert_int_eq (view.volumes[0].copies[0].is_available,
+                    _i == 0 ? FACT_YES : FACT_UNKNOWN);
+  free (view.volumes);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -107,6 +144,8 @@ main (void)
   tcase_add_loop_test (tests, the_record_and_the_reports_give_the_jobs, 0,
                        sizeof jobs / sizeof jobs[0]);
   tcase_add_test (tests, only_lasting_problems_come_from_the_monitors);
+  tcase_add_loop_test (tests, a_report_ages_by_the_clock_of_this_host, 0, 2);
+  tcase_add_loop_test (tests, an_old_report_leaves_its_copies_unknown, 0, 2);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

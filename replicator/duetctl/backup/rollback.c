@@ -90,7 +90,8 @@ find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
 
   if (found == NULL)
     return false;
-  snprintf (id, SIZE_TEXT, "%s", text_at (json_array_get (found, 0), "id"));
+  snprintf (id, SIZE_TEXT, "%s",
+            listed_snapshot (json_array_get (found, 0)).id);
   *status = EXIT_REFUSED;
   if (json_array_size (found) == 0)
     complain ("there is no snapshot \"%s\": duetctl snapshot list", name);
@@ -102,26 +103,23 @@ find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
   return json_array_size (found) == 1;
 }
 
-/* Returns the snapshot of the node's incomplete rollback, or NULL. */
-static const char *
-pending_name (const json_t *node)
+static bool
+has_no_clients (const struct node_state *node)
 {
-  return string_at (json_object_get (node, "snapshots"), "rollback");
+  return node->connections == 0;
 }
 
-/* Returns the status of the node, after waiting up to LEAVE_MS for it to have
- * no clients.  A client that has just disconnected is still counted briefly.
- */
+/* A client that has just disconnected is still counted briefly. */
 static json_t *
 ask_without_clients (const struct rollback *rollback, int *status)
 {
-  for (uint64_t until_ms = clock_ms () + LEAVE_MS;; run_sleep_ms (POLL_MS)) {
-    json_auto_t *node = ask_for_status (rollback->socket, status);
+  json_auto_t *node = ask_for_status (rollback->socket, status);
 
-    if (rollback->force || node_state_of (node).connections == 0 ||
-        clock_ms () >= until_ms)
-      return json_incref (node);
-  }
+  if (rollback->force || node_state_of (node).connections == 0)
+    return json_incref (node);
+  json_decref (AWAIT (.control = rollback->socket, .is_over = has_no_clients,
+                      .limit_ms = LEAVE_MS));
+  return ask_for_status (rollback->socket, status);
 }
 
 /* Checks that this node serves and that no other client can write. */
@@ -129,18 +127,16 @@ static bool
 check_idle (struct rollback *rollback, int *status)
 {
   json_auto_t *node = ask_without_clients (rollback, status);
-  /* Nodes of earlier releases report only "clients", or no list. */
-  const char *key = has_key (node, "active_clients") ? "active_clients"
-                                                     : "clients";
+
   bool has_clients = node_state_of (node).connections > 0;
   CLEANUP_FREE char *text = format_text ("clients are connected");
 
   if (node == NULL)
     return false;
   rollback->has_clients |= has_clients;
-  rollback->resumes = pending_name (node) != NULL;
+  rollback->resumes = node_state_of (node).is_rolling_back;
   if (rollback->size == 0)
-    rollback->size = number_at (node, "size_bytes");
+    rollback->size = node_details_of (node).size_bytes;
   *status = EXIT_REFUSED;
   if (!node_state_of (node).is_in_charge && ask_allows_role_change ()) {
     *status = ASK_NOT_PRIMARY;
@@ -154,7 +150,7 @@ check_idle (struct rollback *rollback, int *status)
       format_get_text (node, "state"), format_get_text (node, "reason"));
   if (!has_clients || rollback->force)
     return true;
-  list_foreach (name, json_object_get (node, key))
+  list_foreach (name, node_details_of (node).clients)
     format_append (&text, name_i == 0 ? ": %s" : ", %s",
                    json_string_value (name));
   complain ("%s.  Unmount the volume and disconnect them,\nor use --force.",
@@ -207,8 +203,8 @@ find_safety (struct rollback *rollback, int *status)
   json_auto_t *all = snapshot_list (rollback->socket, NULL, status);
 
   list_foreach (snapshot, all)
-    if (strncmp (text_at (snapshot, "name"), SAFETY, strlen (SAFETY)) == 0)
-      snprintf (rollback->safety, NAME, "%s", text_at (snapshot, "name"));
+    if (strncmp (listed_snapshot (snapshot).name, SAFETY, strlen (SAFETY)) == 0)
+      snprintf (rollback->safety, NAME, "%s", listed_snapshot (snapshot).name);
   return all != NULL;
 }
 
@@ -221,8 +217,9 @@ delete_safety (const char *path)
 
   list_foreach (one, all)
     if (status == EXIT_OK &&
-        fnmatch (SAFETY "*T*.???", text_at (one, "name"), 0) == 0)
-      status = ask_to (path, snapshot_request ("delete", text_at (one, "id")));
+        fnmatch (SAFETY "*T*.???", listed_snapshot (one).name, 0) == 0)
+      status = ask_to (path,
+                       snapshot_request ("delete", listed_snapshot (one).id));
   return status;
 }
 
@@ -449,7 +446,9 @@ resume (struct rollback_request *request, const json_t *task)
                       "current.  See: duetctl status %s",
                       request->volume, request->volume);
   request->no_undo = is_true (task, "no_undo");
-  request->options.name = pending_name (node);
+  request->options.name = node_state_of (node).is_rolling_back
+    ? node_details_of (node).rollback
+    : NULL;
   if (request->options.name == NULL)
     return request->no_undo ? delete_safety (request->socket) : EXIT_OK;
   status = switchover_here (request->socket, node);
@@ -491,8 +490,8 @@ is_void_since (const char *path, const char *name)
   bool is_reached = false, is_void = false;
 
   list_foreach (one, all) {
-    is_reached |= text_is (one, "name", name) || text_is (one, "id", name);
-    is_void |= is_reached && is_true (one, "void");
+    is_reached |= listed_snapshot_is (one, name);
+    is_void |= is_reached && listed_snapshot (one).is_void;
   }
   return is_void;
 }
@@ -505,18 +504,16 @@ static uint64_t
 needed_bytes (const char *path, const char *name)
 {
   json_auto_t *node = ask_status_quietly (path), *changes = NULL;
-  const json_t *space = json_object_get (node, "space");
-  uint64_t used = json_is_object (space) ? number_at (space, "used_bytes")
-                                         : number_at (node, "size_bytes");
+  struct node_details details = node_details_of (node);
+  uint64_t used = details.has_space ? details.used_bytes : details.size_bytes;
   int ignored;
 
   complain_silence (true);
-  if (pending_name (node) == NULL && !is_void_since (path, name))
+  if (!node_state_of (node).is_rolling_back && !is_void_since (path, name))
     changes = snapshot_ask_changes (path, name, NULL, &ignored);
   complain_silence (false);
-  return least (
-    snapshot_changed_bytes (changes),
-    used + number_at (json_object_get (node, "snapshots"), "disk_bytes"));
+  return least (snapshot_changed_bytes (changes),
+                used + node_snapshots_of (node).disk_bytes);
 }
 
 static bool
@@ -604,11 +601,11 @@ rollback_check (const struct rollback_request *request, const char *volumes,
   if (!find_id (request->socket, name, id, &status))
     return status;
   /* An interrupted rollback has its safety snapshot, and has used some room. */
-  if (pending_name (node) != NULL)
+  if (node_state_of (node).is_rolling_back)
     return EXIT_OK;
   list_foreach (snapshot, all) {
-    here += is_true (snapshot, "here");
-    there += connected && text_at (snapshot, "peer")[0] != '\0';
+    here += listed_snapshot (snapshot).is_here;
+    there += connected && listed_snapshot (snapshot).peer_state[0] != '\0';
   }
   if (here >= WIRE_SNAPSHOTS_MAX || there >= WIRE_SNAPSHOTS_MAX) {
     complain ("%s has %d snapshots, and a rollback needs one more for a "

@@ -20,9 +20,8 @@ snapshot_list (const char *path, const char *name, int *status)
     path, json_pack ("{s:s}", "command", "snapshots"), status);
   json_t *found = answer != NULL ? json_array () : NULL;
 
-  list_foreach (snapshot, json_object_get (answer, "snapshots"))
-    if (name == NULL || text_is (snapshot, "name", name) ||
-        text_is (snapshot, "id", name))
+  list_foreach (snapshot, listed_snapshots (answer))
+    if (name == NULL || listed_snapshot_is (snapshot, name))
       json_array_append (found, snapshot);
   return found;
 }
@@ -110,9 +109,10 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
   found = snapshot_list (path, name, &ignored);
   complain_silence (false);
   list_foreach (snapshot, found) {
-    if (is_true (snapshot, "here") && text_is (snapshot, "state", "kept"))
+    if (listed_snapshot (snapshot).is_here &&
+        strcmp (listed_snapshot (snapshot).state, "kept") == 0)
       return EXIT_OK;
-    is_there |= text_is (snapshot, "peer", "kept");
+    is_there |= strcmp (listed_snapshot (snapshot).peer_state, "kept") == 0;
   }
   if ((nbd = snapshot_open (volume, name)) != NULL) {
     nbd_shutdown (nbd, 0);
@@ -168,7 +168,8 @@ snapshot_delete (const char *path, const char *volume, json_t *request,
 
   if (json_array_size (found) > 0) {
     answer = ask_and_check (path, json_incref (request), status);
-    id = text_at (json_array_get (found, json_array_size (found) - 1), "id");
+    id = listed_snapshot (json_array_get (found, json_array_size (found) - 1))
+           .id;
   }
   if (*status == EXIT_OK && peer_via != NULL && !units_is_connected (volume) &&
       delete_there (path, peer_via, volume, text_at (request, "do"), id) &&

@@ -14,8 +14,8 @@
 
 #include "duetctl/decide/place.h"
 #include "duetctl/host/files.h"
+#include "duetctl/record/typed.h"
 #include "duetctl/volume/volumes.h"
-#include "typed.h"
 
 struct cluster {
   struct volume_conf *pair;
@@ -39,6 +39,8 @@ struct cluster {
   json_object_get (cluster_volumes (cluster), key)
 #define cluster_host_name(cluster, host) \
   text_at (json_object_get (cluster_hosts (cluster), host), "name")
+#define cluster_report_of(cluster, host) \
+  typed_report (json_object_get ((cluster)->reports, host))
 /* An object: for each host, the serial at which it got its copy. */
 #define entry_hosts(entry) json_object_get (entry, "hosts")
 /* Does the present sync leave out the volume KEY? */

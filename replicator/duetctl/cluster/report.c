@@ -30,24 +30,20 @@ static json_t *
 describe_copy (const struct volume_conf *conf, const json_t *entry,
                const json_t *last)
 {
-  const json_t *snapshots = json_object_get (entry, "snapshots");
+  struct listed_volume volume = listed_volume (entry);
+  struct node_snapshots snapshots = node_snapshots_of (entry);
+  struct node_state node = node_state_of (entry);
   json_t *copy = json_pack (
     "{s:o, s:o, s:b, s:b, s:b}", "serial", number_json (conf->serial), "bytes",
-    number_json (number_at (entry, "used_bytes") +
-                 number_at (snapshots, "disk_bytes")),
-    "in_sync",
-    node_state_of (entry).is_in_sync && number_at (snapshots, "one_copy") == 0,
-    "in_use", is_true (entry, "in_use"), "paused",
-    node_state_of (entry).is_paused);
-  uint64_t now_ms = clock_ms (), since_ms = number_at (last, "since_ms");
+    number_json (volume.used_bytes + snapshots.disk_bytes), "in_sync",
+    node.is_in_sync && snapshots.single == 0, "in_use", volume.is_in_use,
+    "paused", node.is_paused);
+  uint64_t now_ms = clock_ms (), since_ms = typed_copy (last).alone_since_ms;
 
   cluster_view_copy_keys (copy, entry);
-  if (json_is_object (json_object_get (entry, "resync")))
-    json_object_set (copy, "resync", json_object_get (entry, "resync"));
-  if (node_state_of (entry).state == STATE_SOLO &&
-      !node_state_of (entry).is_paused &&
-      (!node_state_of (entry).is_connected ||
-       node_state_of (entry).peer_state == STATE_FAILED)) {
+  json_object_set (copy, "resync", volume.resync);
+  if (node.state == STATE_SOLO && !node.is_paused &&
+      (!node.is_connected || node.peer_state == STATE_FAILED)) {
     if (since_ms == 0 || typed_copy (last).serial != conf->serial)
       since_ms = now_ms;
     set_number (copy, "since_ms", since_ms);
@@ -80,11 +76,11 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
                                 cluster_host_name (cluster, cluster->me));
 
   /* Hosts of 0.6 look only at the free bytes. */
-  if (is_true (state, "mounted") &&
+  if (listed_pool (state).is_mounted &&
       (is_down || !pool_is_writable (cluster->pair, pool)))
     json_object_update_new (
       state, json_pack ("{s:b, s:i}", "read_only", true, "free_bytes", 0));
-  json_object_set_new (json_object_get (report, "pools"), pool, state);
+  json_object_set_new (typed_report (report).pools, pool, state);
   if (is_down)
     return;
   json_auto_t *paths = files_glob (
@@ -96,8 +92,7 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
                              basename (json_string_value (path)));
 
     *strrchr (name, '.') = '\0';
-    json_object_set_new (json_object_get (report, "other_data"), name,
-                         json_true ());
+    json_object_set_new (typed_report (report).other_data, name, json_true ());
   }
 }
 
@@ -116,7 +111,7 @@ static bool
 add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_t *copies = json_object_get (report, "copies");
+  json_t *copies = typed_report (report).copies;
   char key[ID_TEXT];
 
   if (!volumes_list (&volumes))
@@ -139,7 +134,7 @@ add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
     else
       chosen[asked.count++] = volumes.list[i];
     json_object_del (
-      json_object_get (report, "other_data"),
+      typed_report (report).other_data,
       files_text ("%s/%s", pools_of_volume (conf), volumes.list[i].name));
   }
   json_auto_t *list = volumes_json (&asked, -1);
@@ -165,7 +160,7 @@ add_spares (struct cluster *cluster, json_t *report)
   json_auto_t *spares = spares_of_cluster (cluster);
 
   spare_answers_compare (cluster, spares);
-  spare_answers_add (cluster, json_object_get (report, "copies"), spares);
+  spare_answers_add (cluster, typed_report (report).copies, spares);
 }
 
 /* Such a host cannot write VOLUME.conf, so a new node would not start there. */
@@ -206,7 +201,7 @@ report_send (struct cluster *cluster)
   thin_status_renew ();
   list_foreach (pool, pools)
     add_pool (cluster, report, json_string_value (pool));
-  if (!add_copies (cluster, report, json_object_get (last, "copies")))
+  if (!add_copies (cluster, report, typed_report (last).copies))
     return false;
   add_spares (cluster, report);
   return files_save (LAST_REPORT, report) && cluster_report (cluster, report);
@@ -222,27 +217,35 @@ report_problems (const struct cluster *cluster, json_t *problems)
 
 /* ---------------------------------------------------------- the other hosts */
 
-/* After a failover, the last report of the former primary still exists. */
+/* After a failover, the last report of the former primary still exists.  This
+ * host's own report has no stamp just after it was sent, and is the newest.
+ */
 static bool
-is_newer_server (const json_t *copy, const json_t *other)
+is_newer (const struct cluster *cluster, const char *host, const char *other)
 {
-  return node_state_of (copy).is_in_charge &&
-    (!node_state_of (other).is_in_charge ||
-     typed_copy (copy).reported_s >= typed_copy (other).reported_s);
+  uint64_t stamp = cluster_report_of (cluster, host).stamp;
+  uint64_t before = cluster_report_of (cluster, other).stamp;
+
+  return stamp == 0 || (before != 0 && stamp > before);
 }
 
-/* Returns the report of the node that knows most about the volume, or NULL. */
-static json_t *
-best_copy (const struct cluster *cluster, const char *key)
+/* Returns the host whose node knows most about the volume KEY, or "". */
+static const char *
+find_best_host (const struct cluster *cluster, const char *key)
 {
-  json_t *best = NULL;
+  const char *best = "";
 
   object_foreach (host, since, entry_hosts (cluster_entry (cluster, key))) {
-    json_t *copy = view_copy (cluster, key, host);
+    const json_t *copy = view_copy (cluster, key, host);
+    const json_t *other = view_copy (cluster, key, best);
 
-    if (copy != NULL &&
-        (string_at (best, "state") == NULL || is_newer_server (copy, best)))
-      best = copy;
+    if (copy == NULL)
+      continue;
+    if (!listed_volume (other).has_state ||
+        (node_state_of (copy).is_in_charge &&
+         (!node_state_of (other).is_in_charge ||
+          is_newer (cluster, host, best))))
+      best = host;
   }
   return best;
 }
@@ -253,16 +256,16 @@ add_kept_spares (const struct cluster *cluster, json_t *problems)
   json_auto_t *spares = spares_of_cluster (cluster);
 
   list_foreach (spare, spares)
-    if (has_key (spare, "advice"))
+    if (typed_spare (spare).advice[0] != '\0')
       problems_advise (
         problems, PROBLEM_SUPERSEDED,
         files_text ("%s:%s", typed_spare (spare).host,
                     typed_spare (spare).file),
         ADVISE ({ ADVICE_DELETE_FILES, typed_spare (spare).file }),
         "this superseded copy%s%s stays, because %s.  %s",
-        string_at (spare, "name") != NULL ? " of " : "",
+        typed_spare (spare).name[0] != '\0' ? " of " : "",
         typed_spare (spare).name, typed_spare (spare).reason,
-        text_at (spare, "advice"));
+        typed_spare (spare).advice);
 }
 
 /* Such a host holds back "duetctl apply", and each unfinished task of it. */
@@ -317,7 +320,7 @@ list_problems (const struct cluster *cluster)
         problems, PROBLEM_UNFINISHED, name,
         ADVISE ({ ADVICE_CONTINUE_REMOVAL, name }, { ADVICE_KEEP_HOST, name }),
         "this host is being removed");
-    cluster_view_merge (problems, json_object_get (report, "problems"), NULL);
+    cluster_view_merge (problems, typed_report (report).problems, NULL);
   }
   add_kept_spares (cluster, problems);
   return problems;
@@ -360,17 +363,16 @@ new_job (const struct cluster *cluster, const json_t *entry, const char *kind,
 static json_t *
 describe_next (const struct cluster *cluster, const char *key)
 {
-  const json_t *entry = cluster_entry (cluster, key),
-               *next = entry_next (entry);
-  const char *source = text_at (next, "owner"), *target = text_at (next, "to");
-  const json_t *report = json_object_get (cluster->reports, target);
+  const json_t *entry = cluster_entry (cluster, key);
+  struct typed_next next = typed_next (entry);
   uint64_t done = number_at (
-    json_object_get (report, "arrived"),
-    files_text ("%s-%" PRIu64 "." COPY_NEW, key, number_at (next, "serial")));
-  uint64_t total = number_at (view_copy (cluster, key, source), "used_bytes");
-  bool is_move = text_is (next, "from", source);
-  json_t *job = new_job (cluster, entry, is_move ? "move" : "rebuild", source,
-                         target);
+    cluster_report_of (cluster, next.to).arrived,
+    files_text ("%s-%" PRIu64 "." COPY_NEW, key, next.serial));
+  uint64_t total = listed_volume (view_copy (cluster, key, next.owner))
+                     .used_bytes;
+  bool is_move = strcmp (next.from, next.owner) == 0;
+  json_t *job = new_job (cluster, entry, is_move ? "move" : "rebuild",
+                         next.owner, next.to);
 
   if (is_move) {
     set_number (job, "done_bytes", done < total ? done : total);
@@ -383,25 +385,23 @@ describe_next (const struct cluster *cluster, const char *key)
 static json_t *
 describe_resync (const struct cluster *cluster, const char *key)
 {
-  const json_t *entry = cluster_entry (cluster, key),
-               *best = best_copy (cluster, key);
-  const json_t *resync = json_object_get (best, "resync");
-  const char *source = "", *target = "";
+  const json_t *entry = cluster_entry (cluster, key);
+  const char *source = find_best_host (cluster, key), *target = "";
+  const json_t *resync = listed_volume (view_copy (cluster, key, source))
+                           .resync;
 
   if (resync == NULL)
     return NULL;
   object_foreach (host, since, entry_hosts (entry))
-    if (view_copy (cluster, key, host) == best)
-      source = host;
-    else
+    if (strcmp (host, source) != 0)
       target = host;
   json_t *job = new_job (cluster, entry,
                          typed_entry (entry).is_filling ? "rebuild" : "resync",
                          source, target);
 
-  if (!is_true (resync, "waiting")) {
-    set_number (job, "done_bytes", number_at (resync, "done_bytes"));
-    set_number (job, "total_bytes", number_at (resync, "total_bytes"));
+  if (!typed_resync (resync).waits) {
+    set_number (job, "done_bytes", typed_resync (resync).done_bytes);
+    set_number (job, "total_bytes", typed_resync (resync).total_bytes);
   }
   return job;
 }
@@ -430,35 +430,50 @@ save_view (const json_t *view)
   }
 }
 
+/* SEEN has the result of cluster_view_stamp for each host. */
+static void
+add_volume (const struct cluster *cluster, json_t *view, const char *key,
+            const json_t *seen)
+{
+  const json_t *entry = cluster_entry (cluster, key);
+  const char *name = typed_entry (entry).name;
+  const char *best = find_best_host (cluster, key);
+  json_t *copy = json_copy (view_copy (cluster, key, best));
+
+  json_object_set (copy, "seen_ms", json_object_get (seen, best));
+  json_object_set_new (cluster_view_of (view).volumes, name, copy);
+  object_foreach (host, since, entry_hosts (entry))
+    cluster_view_add_node (view, name, cluster_host_name (cluster, host),
+                           view_copy (cluster, key, host));
+}
+
 void
 report_publish (const struct cluster *cluster)
 {
+  json_auto_t *before = cluster_view_load (), *seen = json_object ();
   json_auto_t *view = json_pack (
     "{s:o, s:{}, s:{}, s:o, s:[]}", "clock_ms", number_json (clock_ms ()),
     "volumes", "pools", "problems", list_problems (cluster), "monitor");
 
-  object_foreach (key, entry, cluster_volumes (cluster)) {
-    json_object_set (json_object_get (view, "volumes"),
-                     typed_entry (entry).name, best_copy (cluster, key));
-    object_foreach (host, since, entry_hosts (entry))
-      cluster_view_add_node (view, typed_entry (entry).name,
-                             cluster_host_name (cluster, host),
-                             view_copy (cluster, key, host));
-  }
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
     bool is_me = strcmp (id, cluster->me) == 0;
 
-    json_object_set (json_object_get (view, "pools"), typed_host (host).name,
-                     json_object_get (report, "pools"));
+    json_object_set (cluster_view_of (view).pools, typed_host (host).name,
+                     typed_report (report).pools);
     cluster_view_add_system (view, typed_host (host).name, report);
-    if (has_key (report, "monitor"))
+    set_number (seen, id,
+                cluster_view_stamp (view, before, typed_host (host).name,
+                                    typed_report (report).stamp));
+    if (typed_report (report).monitor != NULL)
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)
-      cluster_view_merge (json_object_get (view, "monitor"),
-                          json_object_get (report, "monitor"),
+      cluster_view_merge (cluster_view_of (view).monitor,
+                          typed_report (report).monitor,
                           typed_host (host).name);
   }
+  object_foreach (key, entry, cluster_volumes (cluster))
+    add_volume (cluster, view, key, seen);
   json_object_set_new (view, "hosts", report_hosts (cluster));
   json_object_set_new (view, "jobs", report_jobs (cluster));
   json_object_set_new (view, "spares", spares_of_cluster (cluster));
@@ -483,7 +498,8 @@ open_quietly (struct cluster *cluster)
   json_auto_t *view = cluster_view_load ();
 
   complain_silence (true);
-  bool is_open = has_key (view, "volumes") && cluster_open (cluster);
+  bool is_open = cluster_view_of (view).volumes != NULL &&
+    cluster_open (cluster);
 
   complain_silence (false);
   return is_open;
@@ -523,7 +539,7 @@ report_pool (const struct volume_conf *pair, const char *pool)
                                     name, "folder", "mounted", "state",
                                     "unknown", "free_bytes", "total_bytes");
 
-    object_foreach (host, pools, json_object_get (view, "pools"))
+    object_foreach (host, pools, cluster_view_of (view).pools)
       if (names_is_host (host, name))
         json_object_update (state, json_object_get (pools, pool));
     if (i == me)
@@ -539,8 +555,8 @@ report_add_spares (json_t *list)
 {
   json_auto_t *view = cluster_view_load ();
 
-  list_foreach (spare, json_object_get (view, "spares")) {
-    json_t *volume = list_find (list, "volume", typed_spare (spare).name);
+  list_foreach (spare, cluster_view_of (view).spares) {
+    json_t *volume = listed_find_volume (list, typed_spare (spare).name);
 
     if (volume != NULL && strcmp (typed_spare (spare).key, "") != 0)
       json_array_append_new (
@@ -548,7 +564,7 @@ report_add_spares (json_t *list)
         json_pack ("{s:s, s:s, s:o, s:o, s:b, s:s}", "host",
                    typed_spare (spare).host, "file", typed_spare (spare).file,
                    "bytes", number_json (typed_spare (spare).bytes), "written",
-                   number_json (number_at (spare, "written")), "waits",
+                   number_json (typed_spare (spare).written_s), "waits",
                    typed_spare (spare).waits, "reason",
                    typed_spare (spare).reason));
   }
@@ -559,12 +575,12 @@ report_show_spares (void)
 {
   json_auto_t *view = cluster_view_load ();
 
-  list_foreach (spare, json_object_get (view, "spares")) {
+  list_foreach (spare, cluster_view_of (view).spares) {
     CLEANUP_FREE char *place = spares_format (spare);
 
     printf ("%s copy%s%s: %s: %s\n",
             strcmp (typed_spare (spare).key, "") == 0 ? "unused" : "superseded",
-            string_at (spare, "name") != NULL ? " of " : "",
+            typed_spare (spare).name[0] != '\0' ? " of " : "",
             typed_spare (spare).name, place, typed_spare (spare).reason);
   }
 }

@@ -26,13 +26,6 @@ enum {
   OTHERS_MS = 20000, /* for a step of other hosts that is due at once */
 };
 
-/* Returns NULL unless HOST has reported that it shuts down. */
-static const json_t *
-shutdown_of (const struct cluster *cluster, const char *host)
-{
-  return json_object_get (json_object_get (cluster->reports, host), "shutdown");
-}
-
 /* --------------------------------------------------------- before the nodes */
 
 /* systemd stops each proxy after the guests. */
@@ -98,10 +91,10 @@ count_hosts (const struct cluster *cluster)
   struct downtime_hosts hosts = { .running = 0 };
 
   object_foreach (id, value, cluster_hosts (cluster)) {
-    const json_t *state = shutdown_of (cluster, id);
+    struct typed_report report = cluster_report_of (cluster, id);
 
-    if (state != NULL)
-      hosts.stopping_guests += !is_true (state, "guests_stopped");
+    if (report.is_shutting_down)
+      hosts.stopping_guests += !report.has_stopped_guests;
     else if (has_key (cluster->reports, id) || is_on (calls_node (cluster, id)))
       hosts.running++;
   }
@@ -173,7 +166,7 @@ static bool
 is_leaving (const struct cluster *cluster, const char *host)
 {
   return strcmp (host, cluster->me) == 0 ||
-    is_true (shutdown_of (cluster, host), "guests_stopped");
+    cluster_report_of (cluster, host).has_stopped_guests;
 }
 
 /* Does a node of the volume ENTRY lose its peer, and still need etcd? */

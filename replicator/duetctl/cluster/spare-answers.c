@@ -10,6 +10,7 @@
  *   comparison     on the primary: "none", "running", "equal" or "different"
  */
 #include "base/clock.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/pool-health.h"
 #include "spares.h"
 
@@ -50,7 +51,7 @@ spare_answers_describe_keeper (const char *name)
     ? describe_node (&contents.meta)
     : json_pack ("{s:o}", "counter", number_json (META_UNKNOWN));
 
-  if (is_true (status, "unconfirmed"))
+  if (node_details_of (status).is_unconfirmed)
     json_object_set_new (keeper, "unconfirmed", json_true ());
   return keeper;
 }
@@ -61,20 +62,17 @@ spare_answers_describe_keeper (const char *name)
 static const char *
 comparison_of (const json_t *status)
 {
-  const json_t *verify = json_object_get (status, "verify");
+  struct node_comparison last = node_comparison_of (status);
 
-  if (!text_is (status, "state", "primary"))
+  if (node_state_of (status).state != STATE_PRIMARY)
     return NULL;
-  if (is_true (verify, "active"))
+  if (last.is_active)
     return "running";
-  if (!json_is_object (verify) || string_at (verify, "ended") != NULL)
+  if (!last.exists || last.is_cancelled)
     return "none";
-  if (number_at (verify, "different_blocks") == 0)
+  if (last.different_blocks == 0)
     return "equal";
-  return number_at (json_object_get (status, "compared"), "different_blocks") >
-      0
-    ? "different"
-    : "none";
+  return last.left_blocks > 0 ? "different" : "none";
 }
 
 static const char *
@@ -108,15 +106,14 @@ answer_for (const char *key, const char *name, const json_t *spares)
   list_foreach (spare, spares)
     list_foreach (id,
                   strcmp (typed_spare (spare).key, key) == 0
-                    ? json_object_get (spare, "snapshots")
+                    ? typed_spare (spare).snapshots
                     : NULL)
       json_object_set_new (
         fates, json_string_value (id),
         json_string (fate_of (&contents.snapshots,
                               strtoull (json_string_value (id), NULL, 16))));
-  json_object_set (
-    answer, "unreadable",
-    json_object_get (json_object_get (status, "unreadable"), "ranges"));
+  json_object_set (answer, "unreadable",
+                   node_details_of (status).unreadable_ranges);
   json_object_set_new (answer, "comparison",
                        json_pack ("s?", comparison_of (status)));
   return answer;
@@ -143,6 +140,12 @@ has_comparison (const char *name, const char *wanted)
   const char *found = comparison_of (status);
 
   return found != NULL && strcmp (found, wanted) == 0;
+}
+
+static bool
+has_compared (const struct node_state *node)
+{
+  return !node->is_verifying;
 }
 
 /* One volume at a time is compared.  The short wait lets small ones follow each
@@ -173,8 +176,13 @@ spare_answers_compare (const struct cluster *cluster, const json_t *spares)
     /* If the node refuses, the next run asks again. */
     json_decref (
       ask_quietly (control, json_pack ("{s:s}", "command", "verify")));
-    for (; has_comparison (name, "running"); run_sleep_ms (POLL_MS))
-      if (clock_ms () > until_ms)
-        return;
+    uint64_t now_ms = clock_ms ();
+    json_auto_t *status = AWAIT (.control = control, .is_over = has_compared,
+                                 .limit_ms = now_ms < until_ms
+                                   ? until_ms - now_ms
+                                   : 0);
+
+    if (node_state_of (status).is_verifying)
+      return;
   }
 }

@@ -86,9 +86,9 @@ is_users (const struct snapshot_label *label)
 static bool
 is_ahead_of (const struct spare *spare, const json_t *node)
 {
-  struct spare_keeper keeper = { id_at (node, "node"),
-                                 (uint32_t) number_at (node, "counter"),
-                                 is_true (node, "unconfirmed") };
+  struct typed_answer answer = typed_answer (node);
+  struct spare_keeper keeper = { answer.node, answer.counter,
+                                 answer.is_unconfirmed };
 
   return node != NULL && spare_is_ahead (&spare->contents.meta, &keeper);
 }
@@ -99,7 +99,7 @@ spares_has_forked (const struct gen_record *record, const json_t *answer)
   uint64_t ids[GEN_HISTORY];
   uint32_t count = 0;
 
-  list_foreach (id, json_object_get (answer, "history"))
+  list_foreach (id, typed_answer (answer).history)
     if (count < GEN_HISTORY && json_is_string (id))
       ids[count++] = strtoull (json_string_value (id), NULL, 16);
   return spare_has_forked (record, ids, count);
@@ -118,7 +118,7 @@ weigh_snapshots (struct spare *spare, const json_t *answers)
       continue;
     id_text (snapshots->kept[i].id, id);
     list_foreach (answer, answers) {
-      const json_t *fates = json_object_get (answer, "snapshots");
+      const json_t *fates = typed_answer (answer).snapshots;
 
       spare->facts.is_answered &= has_key (fates, id);
       is_own &= text_is (fates, id, "missing");
@@ -134,7 +134,7 @@ weigh_snapshots (struct spare *spare, const json_t *answers)
 static void
 weigh_blocks (struct spare *spare, const json_t *answer)
 {
-  list_foreach (range, json_object_get (answer, "unreadable"))
+  list_foreach (range, typed_answer (answer).unreadable)
     if (!spare->facts.has_own_blocks &&
         spare_may_read (&spare->contents.meta, list_number_at (range, 0),
                         list_number_at (range, 1))) {
@@ -155,10 +155,10 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
 
   object_foreach (host, since,
                   entry_hosts (cluster_entry (cluster, spare->key))) {
-    const json_t *copies = json_object_get (
-      json_object_get (cluster->reports, host), "copies");
-    const json_t *copy = json_object_get (copies, spare->key);
-    json_t *answer = json_object_get (copy, "answer");
+    const json_t *copy = json_object_get (
+      cluster_report_of (cluster, host).copies, spare->key);
+    json_t *answer = typed_copy (copy).answer;
+    const char *comparison = typed_answer (answer).comparison;
 
     if (answer == NULL ||
         !(node_state_of (copy).is_ready || typed_copy (copy).is_in_sync) ||
@@ -168,9 +168,9 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
     facts->has_own_writes |= is_ahead_of (spare, answer) ||
       spares_has_forked (&spare->contents.meta.record, answer);
     weigh_blocks (spare, answer);
-    if (text_is (answer, "comparison", "different"))
+    if (strcmp (comparison, "different") == 0)
       facts->comparison = SPARE_DIFFERENT;
-    else if (text_is (answer, "comparison", "equal") &&
+    else if (strcmp (comparison, "equal") == 0 &&
              facts->comparison != SPARE_DIFFERENT &&
              view_copy (cluster, spare->key, host) != NULL)
       facts->comparison = SPARE_EQUAL;
@@ -205,7 +205,7 @@ static bool
 is_erased (const struct cluster *cluster, const char *key)
 {
   return cluster_entry (cluster, key) == NULL &&
-    has_key (json_object_get (cluster->record, "erased"), key);
+    has_key (typed_record (cluster->record).erased, key);
 }
 
 /* IS_LOCKED was tested before the record was read. */
@@ -213,7 +213,7 @@ static enum spare_verdict
 judge (struct cluster *cluster, struct spare *spare, bool is_locked)
 {
   const json_t *entry = cluster_entry (cluster, spare->key);
-  const json_t *keeper = json_object_get (json_object_get (entry, "replaced"),
+  const json_t *keeper = json_object_get (typed_entry (entry).replaced,
                                           cluster->me);
   uint64_t since = number_at (entry_hosts (entry), cluster->me);
   struct spare_facts *facts = &spare->facts;
@@ -227,7 +227,7 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   facts->is_in_record = entry != NULL;
   facts->is_erased = is_erased (cluster, spare->key);
   facts->is_in_the_way = since > spare->serial &&
-    number_at (entry, "evicts") == since;
+    typed_entry (entry).evicts == since;
   facts->has_two_copies = has_two_copies (cluster, spare->key);
   facts->lacks_source = lacks_source (cluster, spare->key);
   if (facts->has_metadata) {
@@ -302,7 +302,7 @@ static json_t *
 advise (const struct spare *spare, enum spare_verdict verdict,
         const json_t *item)
 {
-  const char *name = text_at (item, "name");
+  const char *name = typed_spare (item).name;
 
   if (spare->facts.kind == SPARE_INCOMING && !spare->facts.has_metadata)
     return json_string ("Its move was interrupted, so it has only a part of "
@@ -312,7 +312,7 @@ advise (const struct spare *spare, enum spare_verdict verdict,
       "Their number is %u.  To save the newest one as a volume, run there: "
       "nbdkit -U - duet file=%s peer=none --run 'duetctl create NEW %" PRIu64
       " --from=\"nbd+unix:///snapshot/%s?socket=$unixsocket\"'",
-      spare->own_snapshots, spare->file, number_at (item, "size_bytes"),
+      spare->own_snapshots, spare->file, typed_spare (item).size_bytes,
       spare->snapshot->name);
   if (verdict == SPARE_OWN_BLOCKS)
     return json_sprintf (
@@ -351,7 +351,7 @@ describe (const struct cluster *cluster, const struct spare *spare,
                verdict == SPARE_AWAITS_COPIES, "reason", reasons[verdict]));
   for (uint32_t i = 0; i < snapshots->kept_count; i++)
     if (is_users (&snapshots->kept[i]))
-      json_array_append_new (json_object_get (item, "snapshots"),
+      json_array_append_new (typed_spare (item).snapshots,
                              id_json (snapshots->kept[i].id));
   if (verdict >= SPARE_VOLUME_GONE)
     json_object_set_new (item, "advice", advise (spare, verdict, item));
@@ -418,12 +418,10 @@ spares_of_cluster (const struct cluster *cluster)
   json_t *list = json_array ();
 
   object_foreach (id, host, cluster_hosts (cluster))
-    list_foreach (
-      spare,
-      json_object_get (json_object_get (cluster->reports, id), "spares")) {
+    list_foreach (spare, cluster_report_of (cluster, id).spares) {
       json_t *item = json_copy (spare);
 
-      json_object_set (item, "host", json_object_get (host, "name"));
+      json_object_set_new (item, "host", json_string (typed_host (host).name));
       json_array_append_new (list, item);
     }
   return list;
@@ -434,13 +432,13 @@ spares_format (const json_t *spare)
 {
   enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
   uint64_t now_s = (uint64_t) time (NULL),
-           then_s = number_at (spare, "written");
+           then_s = typed_spare (spare).written_s;
   uint64_t age_s = now_s > then_s ? now_s - then_s : 0;
   uint64_t unit_s = age_s >= 2 * DAY ? DAY : age_s >= 2 * HOUR ? HOUR : MINUTE;
 
   return format_text ("%s:%s (%s, last written %" PRIu64 " %s ago)",
                       typed_spare (spare).host, typed_spare (spare).file,
-                      SIZE_AT (spare, "bytes"), age_s / unit_s,
+                      SIZE_OF (typed_spare (spare).bytes), age_s / unit_s,
                       unit_s == DAY      ? "days"
                         : unit_s == HOUR ? "hours"
                                          : "min");

@@ -65,7 +65,7 @@ char *spares_format (const json_t *spare);
 /* The command that makes a new volume of SPARE. */
 #define spares_import_command(spare)                                   \
   files_text ("duetctl create NEW %" PRIu64 " --from=%s --format=raw", \
-              number_at (spare, "size_bytes"), text_at (spare, "file"))
+              typed_spare (spare).size_bytes, typed_spare (spare).file)
 
 /* ---------------------------------------------------------- spare-answers.c */
 

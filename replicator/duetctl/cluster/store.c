@@ -125,7 +125,7 @@ check_record (const struct cluster *cluster, const json_t *stored)
   else if (is_old)
     complain_advise (ADVISE ({ ADVICE_REPAIR, "" }),
                      "etcd has lost the cluster's record, or has an old one.");
-  else if (number_at (cluster->record, "format") != 1)
+  else if (typed_record (cluster->record).format != 1)
     complain ("the cluster's record needs a newer duet.  Upgrade this host.");
   else if (!has_key (cluster_hosts (cluster), cluster->me))
     complain ("this machine is not among the cluster's hosts.  See \"Replace a "
@@ -151,8 +151,11 @@ read_unchecked (struct cluster *cluster, const char *first)
   list_foreach (pair, json_object_get (answer, "kvs")) {
     json_t *value = etcd_decode_json (json_object_get (pair, "value"));
 
-    if (has_key (value, "host"))
-      json_object_set_new (cluster->reports, text_at (value, "host"), value);
+    if (has_key (value, "host")) {
+      set_number (value, "stamp",
+                  strtoull (text_at (pair, "mod_revision"), NULL, 10));
+      json_object_set_new (cluster->reports, typed_report (value).host, value);
+    }
     else {
       json_decref (cluster->record);
       json_decref (cluster->revision);
@@ -212,11 +215,11 @@ edit_copy (struct cluster *cluster, const char *change,
   json_t *present = cluster->record, *next = json_deep_copy (present);
   json_t *changes = child_at (next, "changes", json_array ());
 
-  set_number (next, "revision", number_at (present, "revision") + 1);
+  set_number (next, "revision", typed_record (present).revision + 1);
   json_array_insert_new (changes, 0, json_string (change));
   json_array_remove (changes, LAST_CHANGES);
   cluster->record = next;
-  if (is_true (present, "frozen")
+  if (typed_record (present).is_frozen
         ? fail_advising (true, cluster_advise_unfinished (cluster), UNFINISHED)
         : !edit (cluster, argument))
     json_decrefp (&next);
@@ -241,7 +244,7 @@ cluster_update (struct cluster *cluster,
       return i > 0 &&
         fail_with (false,
                    "the change may still take effect: see duetctl list.");
-    if (list_has_text (json_object_get (cluster->record, "changes"), change))
+    if (list_has_text (typed_record (cluster->record).changes, change))
       return true;
     if ((next = edit_copy (cluster, change, edit, argument)) == NULL)
       return false;

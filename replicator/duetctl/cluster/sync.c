@@ -67,8 +67,9 @@ format_conf (const struct cluster *cluster, const char *key, const char *name,
   const char *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *own = conf != NULL ? sync_read_settings (name) : NULL;
-  char *text = format_text (
-    "%s", own != NULL ? json_string_value (own) : text_at (entry, "text"));
+  const char *lines = own != NULL ? json_string_value (own)
+                                  : typed_entry (entry).text;
+  char *text = format_text ("%s", lines != NULL ? lines : "");
 
   if (text[0] != '\0' && text[strlen (text) - 1] != '\n')
     format_append (&text, "\n");
@@ -250,7 +251,7 @@ static bool
 begins_alone (const json_t *entry)
 {
   return json_object_size (entry_hosts (entry)) == 1 &&
-    typed_entry (entry).serial == FIRST_SERIAL && !has_key (entry, "id");
+    typed_entry (entry).serial == FIRST_SERIAL && !typed_entry (entry).has_id;
 }
 
 /* The record gets the id of a new volume only when its copies are in sync.  But
@@ -259,7 +260,7 @@ begins_alone (const json_t *entry)
 static bool
 has_last_copy (const struct own *own)
 {
-  if (has_key (own->entry, "id"))
+  if (typed_entry (own->entry).has_id)
     return has_own_files (own);
   return existing_volume_id (NULL, own->file, (char[ID_TEXT]){ "" });
 }
@@ -315,7 +316,7 @@ find_unlisted_host (const struct own *own)
 static bool
 awaits_pair_conf (const struct own *own)
 {
-  return is_true (own->cluster->record, "frozen") &&
+  return typed_record (own->cluster->record).is_frozen &&
     find_unlisted_host (own) != NULL;
 }
 
@@ -781,11 +782,11 @@ delete_snapshots (const char *name,
                                   json_pack ("{s:s}", "command", "snapshots"));
   bool done = list != NULL;
 
-  list_foreach (one, json_object_get (list, "snapshots"))
-    if (strncmp (text_at (one, "name"), MOVE_SNAPSHOT,
+  list_foreach (one, listed_snapshots (list))
+    if (strncmp (listed_snapshot (one).name, MOVE_SNAPSHOT,
                  strlen (MOVE_SNAPSHOT)) == 0) {
       json_auto_t *answer = ask_volume (
-        name, snapshot_request ("delete", text_at (one, "id")));
+        name, snapshot_request ("delete", listed_snapshot (one).id));
 
       done &= answer != NULL;
     }
@@ -806,7 +807,7 @@ note_complete (struct cluster *cluster, void *ids)
     json_t *entry = cluster_entry (cluster, key);
 
     if (entry_next (entry) == NULL &&
-        typed_entry (entry).serial == number_at (seen, "serial")) {
+        typed_entry (entry).serial == typed_entry (seen).serial) {
       json_object_update (entry, seen);
       json_object_del (entry, "filling");
       json_object_del (entry, "bytes");
@@ -836,20 +837,21 @@ complete_volumes (struct cluster *cluster)
       continue;
     uint64_t now_ms = clock_ms ();
     json_auto_t *status = AWAIT (.volume = name, .is_over = complete,
-                                 .limit_ms = has_key (entry, "id") ||
+                                 .limit_ms = typed_entry (entry).has_id ||
                                      now_ms > until_ms
                                    ? 0
                                    : until_ms - now_ms);
     struct node_state node = node_state_of (status);
+    const char *id = node_details_of (status).volume_id;
 
-    if (complete (&node) && string_at (status, "volume") != NULL &&
+    if (complete (&node) && id[0] != '\0' &&
         strcmp (json_object_iter_key (json_object_iter (entry_hosts (entry))),
                 cluster->me) == 0 &&
         delete_snapshots (name, complete))
-      json_object_set_new (ids, key,
-                           json_pack ("{s:s, s:O}", "id",
-                                      text_at (status, "volume"), "serial",
-                                      json_object_get (entry, "serial")));
+      json_object_set_new (
+        ids, key,
+        json_pack ("{s:s, s:o}", "id", id, "serial",
+                   number_json (typed_entry (entry).serial)));
   }
   if (json_object_size (ids) > 0)
     cluster_update (cluster, note_complete, ids);

@@ -56,12 +56,12 @@ await_server (const char *name, bool doubts_peer)
     uint64_t waited_ms = clock_ms () - began_ms;
 
     if (node_state_of (status).is_in_sync ||
-        (node_state_of (status).is_serving && waited_ms > PROBLEM_MS))
+        (node_state_of (status).is_ready && waited_ms > PROBLEM_MS))
       return json_incref (status);
     if (waited_ms > SERVE_MS)
       return fail_with (
         NULL, "%s: no host serves this volume: %s.  See: duetctl list", name,
-        status != NULL ? text_at (status, "reason")
+        status != NULL ? node_details_of (status).reason
                        : "its nodes do not answer");
   }
 }

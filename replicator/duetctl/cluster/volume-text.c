@@ -98,9 +98,9 @@ follow_volume (const struct cluster *cluster, const json_t *stored,
 {
   char key[ID_TEXT];
   const json_t *entry = cluster_entry (cluster, id_text (conf->key, key));
-  const char *after = string_at (entry, "text");
-  const char *before = string_at (
-    json_object_get (typed_record (stored).volumes, key), "text");
+  const char *after = typed_entry (entry).text;
+  const char *before =
+    typed_entry (json_object_get (typed_record (stored).volumes, key)).text;
   bool keeps_copy = !conf_is_elsewhere (conf) &&
     has_key (entry_hosts (entry), cluster->me) &&
     number_at (entry_hosts (entry), cluster->me) <= conf->serial;

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "duetctl/commands.h"
-#include "duetctl/decide/gate.h"
+#include "duetctl/host/gate-facts.h"
 #include "duetctl/host/location.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
@@ -196,18 +196,14 @@ run_switchover_all (const struct command_line *line)
 /* ----------------------------------------------------------------- discard */
 
 /* Returns why the diverged copy of the node with STATUS must stay, or NULL.
- * After a split brain, each host may have the newer copy of some volumes.  Only
- * the single member of a generation accepts clients.
+ * After a split brain, each host may have the newer copy of some volumes.
  */
 static const char *
 discard_refusal (const json_t *status)
 {
   struct node_state node = node_state_of (status);
 
-  switch (GATE_ASK (GATE_DISCARD, .own = GATE_CURRENT,
-                    .other = node.has_diverged ? GATE_CURRENT : GATE_UNKNOWN,
-                    .is_in_use = node.has_diverged && node.members == 1 &&
-                      node.connections > 0)) {
+  switch (gate_facts_ask_discard (&node)) {
   case GATE_OPEN: return NULL;
   case GATE_IN_USE:
     return "clients use this copy.  Stop them, or discard the peer's copy";
@@ -246,7 +242,7 @@ discard_one (const struct target *target)
   if (node == NULL)
     return status;
   if (node_state_of (node).state != STATE_DIVERGED &&
-      !json_is_object (diverged))
+      !node_state_of (node).has_diverged)
     return skip (target, "it has not diverged");
   if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
     why = "its state has changed meanwhile.  Run the command again";

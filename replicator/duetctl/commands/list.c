@@ -105,20 +105,20 @@ is_exposed (const struct volume *volume)
 static bool
 is_in_row (const json_t *volume, const json_t *problem)
 {
-  return text_is (volume, "problem", text_at (problem, "text"));
+  return text_is (volume, "problem", listed_problem (problem).text);
 }
 
 /* Is PROBLEM, one of the host's, in the row of the volume that has it? */
 static bool
 is_in_table (const json_t *list, const json_t *problem)
 {
-  const char *subject = text_at (problem, "subject");
+  const char *subject = listed_problem (problem).subject;
 
   list_foreach (volume, list)
     if (is_in_row (volume, problem) &&
         (text_is (volume, "volume", subject) ||
          problems_find (json_object_get (volume, "problems"),
-                        text_at (problem, "kind"), subject) != NULL))
+                        listed_problem (problem).kind, subject) != NULL))
       return true;
   return false;
 }
@@ -250,8 +250,8 @@ list_problems (const struct findings *findings)
   const char *here = text_at (findings->overview, "host");
 
   list_foreach (one, json_object_get (findings->overview, "problems")) {
-    const char *kind = text_at (one, "kind"),
-               *subject = text_at (one, "subject");
+    const char *kind = listed_problem (one).kind,
+               *subject = listed_problem (one).subject;
     const char *path = strstr (subject, ":/");
     bool is_own = path != NULL &&
       names_is_host (here,
@@ -259,7 +259,7 @@ list_problems (const struct findings *findings)
 
     if (!is_own && !overview_is_current (kind) &&
         strcmp (kind, PROBLEM_UNKNOWN) != 0)
-      problems_add (problems, kind, subject, "%s", text_at (one, "text"));
+      problems_add (problems, kind, subject, "%s", listed_problem (one).text);
   }
   return problems;
 }

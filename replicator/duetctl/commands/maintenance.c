@@ -20,7 +20,7 @@ request_review (const struct service *service)
 {
   const struct volume_conf *pair = service->cluster.pair;
   const struct conf_node *node = volume_find_node (
-    pair, text_at (service->state, "host"));
+    pair, maintenance_host (service->state));
 
   complain_silence (true);
   if (node == service->me)
@@ -246,7 +246,7 @@ static bool
 is_about (const struct service *service, const struct conf_node *named)
 {
   const struct conf_node *node = volume_find_node (
-    service->cluster.pair, text_at (service->state, "host"));
+    service->cluster.pair, maintenance_host (service->state));
 
   return node != NULL && (named == NULL || node == named);
 }
@@ -261,7 +261,7 @@ stop (struct service *service, const struct conf_node *named)
   if (!service_end (service))
     return EXIT_REFUSED;
   printf ("The maintenance of %s has ended.\n",
-          text_at (service->state, "host"));
+          maintenance_host (service->state));
   return EXIT_OK;
 }
 
@@ -293,7 +293,7 @@ await_end (struct service *service, const struct conf_node *named,
 
   if (is_about (service, named))
     printf ("Waiting until %s has restarted, and is in sync.\n",
-            text_at (service->state, "host"));
+            maintenance_host (service->state));
   for (; is_about (service, named); run_sleep_ms (POLL_MS)) {
     request_review (service);
     if (reload (service) && !is_about (service, named))
@@ -303,7 +303,7 @@ await_end (struct service *service, const struct conf_node *named,
       return fail_with (EXIT_TIMEOUT,
                         "the time is over, and %s is not back and in sync.  "
                         "See: duetctl list",
-                        text_at (service->state, "host"));
+                        maintenance_host (service->state));
   }
   printf ("%s is in maintenance no longer.\n",
           named != NULL ? named->name : "The host");

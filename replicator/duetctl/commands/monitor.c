@@ -83,7 +83,7 @@ report (const struct settings *settings, json_t *state, int64_t now_ms,
   json_object_set_new (state, "mail_ms", json_integer (now_ms));
   /* Each host of a cluster keeps all alerts, so any can send the next mail.
    */
-  sent = is_true (cluster, "mails_elsewhere") ||
+  sent = cluster_view_of (cluster).mails_elsewhere ||
     mail_send_alerts (settings, alerts);
   alerts_record_mail (alerts, sent);
   save_state (state, MONITOR_FOLDER);
@@ -134,7 +134,7 @@ static void
 restore_folders (const json_t *problems)
 {
   list_foreach (problem, problems)
-    if (text_is (problem, "kind", PROBLEM_FILES))
+    if (listed_problem_is (problem, PROBLEM_FILES))
       pool_restore_folder (format_get_text (problem, "subject"));
 }
 
@@ -158,7 +158,7 @@ check_host (const struct settings *settings)
   files_publish (PROBLEMS_FILE, result);
   json_auto_t *all = json_deep_copy (problems), *causes = NULL;
 
-  cluster_view_merge (all, json_object_get (cluster, "monitor"), NULL);
+  cluster_view_merge (all, cluster_view_of (cluster).monitor, NULL);
   if (is_verdict_due (state, all, now_ms)) {
     set_number (state, "judged_ms", (uint64_t) now_ms);
     cluster_view_complete (list, &volumes, NULL);

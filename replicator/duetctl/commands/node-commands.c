@@ -11,6 +11,7 @@
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/gate-facts.h"
 
 enum { WAIT_POLL_MS = 100 };
 
@@ -173,11 +174,17 @@ run_discard (const struct command_line *line)
 
   if (answer == NULL)
     return status;
-  if (!node_state_of (answer).has_diverged) {
-    complain ("this node is %s, not diverged: there is nothing to discard.",
-              format_get_text (answer, "state"));
-    return EXIT_REFUSED;
-  }
+  struct node_state node = node_state_of (answer);
+  enum gate_answer obstacle = gate_facts_ask_discard (&node);
+
+  /* The user has named this copy, and may give it up although it is in use. */
+  if (obstacle == GATE_IN_USE)
+    complain ("warning: clients use this copy.  Stop them first.");
+  else if (obstacle != GATE_OPEN)
+    return fail_with (
+      EXIT_REFUSED,
+      "this node is %s, not diverged: there is nothing to discard.",
+      format_get_text (answer, "state"));
   if (!is_given (line, OPTION_JSON))
     show_loss (answer);
   return confirm_and_resync (line, "Discard this copy?",
@@ -292,22 +299,10 @@ refuse_state (const char *word)
   return EXIT_USAGE;
 }
 
-/* Is every snapshot that still exists on both nodes?  Nodes of older releases
- * do not report that, so it is certain only if they have no snapshots.
- */
-static bool
-has_replicated_snapshots (const json_t *status)
-{
-  const json_t *snapshots = json_object_get (status, "snapshots");
-  bool is_reported = has_key (snapshots, "one_copy");
-
-  return number_at (snapshots, is_reported ? "one_copy" : "count") == 0;
-}
-
 static void
 report_timeout (const json_t *status, const char *word)
 {
-  const json_t *snapshots = json_object_get (status, "snapshots");
+  struct node_snapshots snapshots = node_snapshots_of (status);
 
   if (status == NULL)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
@@ -315,9 +310,9 @@ report_timeout (const json_t *status, const char *word)
     complain ("gave up waiting for %s: the node is %s: %s.", word,
               format_get_text (status, "state"),
               format_get_text (status, "reason"));
-  else if (number_at (snapshots, "one_copy") > 0)
+  else if (snapshots.single > 0)
     complain ("gave up waiting for snapshots with one copy: %s.",
-              format_get_text (snapshots, "one_copy_names"));
+              snapshots.single_names);
   else
     complain ("gave up waiting for snapshots: the node is too old to replicate "
               "them.  Run duetctl upgrade.");
@@ -336,7 +331,8 @@ run_wait (const struct command_line *line)
       ? find_node_status (line->volume)
       : ask_status_quietly (line->socket);
     bool reached = fulfils (status, line->words[0]) &&
-      (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));
+      (!is_given (line, OPTION_SNAPSHOTS) ||
+       node_snapshots_of (status).are_replicated);
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&
         errno == EACCES) {

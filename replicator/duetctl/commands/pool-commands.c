@@ -23,10 +23,10 @@
 static json_t *
 find_state (const json_t *list, const char *pool, const char *host)
 {
-  const json_t *entry = list_find (list, "pool", pool);
+  const json_t *hosts = listed_find_pool (list, pool);
 
-  if (entry != NULL)
-    return json_incref (json_array_get (json_object_get (entry, "hosts"), 0));
+  if (hosts != NULL)
+    return json_incref (json_array_get (hosts, 0));
   return json_pack ("{s:s, s:n, s:n, s:s, s:n, s:n}", "host", host, "folder",
                     "mounted", "state", "unknown", "free_bytes", "total_bytes");
 }
@@ -69,9 +69,9 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
 static const char *
 state_note (const json_t *host, char text[PATH_MAX])
 {
-  enum pool_state state = pool_state_parse (text_at (host, "state"));
+  enum pool_state state = listed_pool (host).state;
 
-  if (json_is_false (json_object_get (host, "mounted")))
+  if (listed_pool (host).is_known && !listed_pool (host).is_mounted)
     return " (not mounted)";
   return state == POOL_IS_UNKNOWN || state == POOL_IS_WORKING
     ? ""

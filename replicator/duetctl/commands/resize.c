@@ -55,11 +55,11 @@ run_resize (const struct command_line *line)
   json_auto_t *node = status == EXIT_OK ? wait_for_end (line->socket, &status)
                                         : NULL;
   const json_t *resize = json_object_get (node, "resize");
-  const char *ended = string_at (resize, "ended");
+  const char *ended = node_details_of (node).resize_failure;
 
   if (node == NULL)
     return status;
-  if (!json_is_object (resize)) {
+  if (!node_details_of (node).has_resize) {
     complain ("the node was restarted during the resize: duetctl status "
               "shows the size.");
     return EXIT_REFUSED;

@@ -129,8 +129,7 @@ upgrade_node (const char *path, const char *volume, bool always,
                       "pool.  Before you mount the pool, see "
                       "\"Volumes on the system disk\" in docs/upgrading.md.",
                       volume);
-  /* The first release does not report its version. */
-  if (!always && has_key (node, "version") && !is_true (node, "replaced"))
+  if (!always && node_details_of (node).runs_installed_version)
     printf ("%s: runs the installed version, %s\n", volume,
             format_get_text (node, "version"));
   else if (!units_may_stop_node (volume) ||

@@ -88,9 +88,9 @@ run_verify_hosts (const struct command_line *line)
   if (volumes == NULL)
     return fail_with (EXIT_REFUSED, "%s.", error);
   list_foreach (volume, volumes)
-    tally.total_bytes += number_at (volume, "used_bytes");
+    tally.total_bytes += listed_volume (volume).used_bytes;
   list_foreach (volume, volumes) {
-    const char *name = text_at (volume, "volume");
+    const char *name = listed_volume (volume).name;
 
     if (!is_given (line, OPTION_JSON))
       show_progress (&tally, name, volume_i + 1, json_array_size (volumes));
@@ -100,7 +100,7 @@ run_verify_hosts (const struct command_line *line)
                              : status == EXIT_DIFFERENT ? different
                                                         : failed,
                            text_json (name));
-    tally.done_bytes += number_at (volume, "used_bytes");
+    tally.done_bytes += listed_volume (volume).used_bytes;
   }
   return conclude (line, &tally);
 }

@@ -79,12 +79,12 @@ run_verify (const struct command_line *line)
       return status;
 
     const json_t *verify = json_object_get (answer, "verify");
-    if (!json_is_object (verify))
+    if (!node_comparison_of (answer).exists)
       return fail_with (EXIT_REFUSED,
                         "the node was restarted during the comparison.  "
                         "Run the command again.");
-    active = is_true (verify, "active") ||
-      json_is_object (json_object_get (answer, "resync"));
+    active = node_comparison_of (answer).is_active ||
+      node_details_of (answer).has_resync;
     if (!json)
       show_comparison (verify, active);
     progress_check_interrupt (
@@ -95,7 +95,8 @@ run_verify (const struct command_line *line)
   json_t *verify = json_object_get (answer, "verify");
   if (commands_needs_text (line, verify))
     show_result (verify);
-  if (json_is_string (json_object_get (verify, "ended")))
+  if (node_comparison_of (answer).is_cancelled)
     return EXIT_REFUSED;
-  return number_at (verify, "different_blocks") == 0 ? EXIT_OK : EXIT_DIFFERENT;
+  return node_comparison_of (answer).different_blocks == 0 ? EXIT_OK
+                                                           : EXIT_DIFFERENT;
 }

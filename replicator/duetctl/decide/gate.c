@@ -21,6 +21,7 @@ static const unsigned obstacles_of[] = {
   [GATE_RESTART] = COPIES | JOBS | BIT (GATE_NOT_IN_SYNC) | BIT (GATE_NO_ETCD),
   [GATE_MAINTENANCE] = CONTENT | JOBS | BIT (GATE_NO_ETCD) |
     BIT (GATE_NO_QUORUM),
+  [GATE_RELEASE] = COPIES | BIT (GATE_NOT_IN_SYNC) | BIT (GATE_LAST_SNAPSHOT),
   [GATE_MOVE] = CONTENT | JOBS,
   [GATE_RETIRE] = COPIES | BIT (GATE_IN_USE),
   [GATE_REPLACE] = CONTENT | BIT (GATE_OTHER_IN_MAINTENANCE),
@@ -34,7 +35,7 @@ static const unsigned obstacles_of[] = {
 static unsigned
 weigh_content (const struct gate_question *facts)
 {
-  bool returns = facts->step == GATE_RESTART || facts->step == GATE_MAINTENANCE;
+  bool returns = facts->step <= GATE_RELEASE;
   unsigned found = 0;
 
   if (returns && facts->is_broken && facts->own != GATE_CURRENT)

@@ -18,6 +18,7 @@ enum gate_step {
   /* The copy returns. */
   GATE_RESTART,     /* restart, upgrade */
   GATE_MAINTENANCE, /* host maintenance */
+  GATE_RELEASE,     /* the end of a maintenance: any host may go next */
   /* The volume continues without the copy. */
   GATE_MOVE,    /* move, and each move of host remove */
   GATE_RETIRE,  /* setup, host remove, create --keep: the files stay */

@@ -279,5 +279,5 @@ ask_snapshots_quietly (const char *control)
   json_auto_t *answer = ask_quietly (
     control, json_pack ("{s:s}", "command", "snapshots"));
 
-  return json_incref (json_object_get (answer, "snapshots"));
+  return json_incref (listed_snapshots (answer));
 }

@@ -4,6 +4,7 @@
  */
 #include "gate-facts.h"
 
+#include "duetctl/record/typed.h"
 #include "maintenance.h"
 
 struct gate_question
@@ -29,6 +30,16 @@ gate_facts_of_node (enum gate_step step, const struct node_state *node)
   return question;
 }
 
+/* Only the single member of a generation accepts clients. */
+enum gate_answer
+gate_facts_ask_discard (const struct node_state *node)
+{
+  return GATE_ASK (GATE_DISCARD, .own = GATE_CURRENT,
+                   .other = node->has_diverged ? GATE_CURRENT : GATE_UNKNOWN,
+                   .is_in_use = node->has_diverged && node->members == 1 &&
+                     node->connections > 0);
+}
+
 void
 gate_facts_add_jobs (struct gate_question *question,
                      const struct volume_conf *conf, const json_t *record)
@@ -38,10 +49,9 @@ gate_facts_add_jobs (struct gate_question *question,
     ? json_incref (maintenance_of (record))
     : maintenance_load ();
   const json_t *entry = json_object_get (
-    json_object_get (record, "volumes"),
-    id_text (conf->key, (char[ID_TEXT]){ "" }));
+    typed_record (record).volumes, id_text (conf->key, (char[ID_TEXT]){ "" }));
 
-  question->is_moving = has_key (entry, "next");
+  question->is_moving = typed_next (entry).serial != 0;
   question->other_is_in_maintenance = peer != NULL &&
     maintenance_has_host (maintenance, peer->name);
 }

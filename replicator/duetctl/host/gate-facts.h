@@ -11,6 +11,8 @@
 /* Returns what NODE knows about the two copies, and about etcd. */
 struct gate_question gate_facts_of_node (enum gate_step step,
                                          const struct node_state *node);
+/* May NODE give up its copy for that of its peer? */
+enum gate_answer gate_facts_ask_discard (const struct node_state *node);
 /* Adds the moves and the maintenance that concern the volume with CONF.  RECORD
  * is the cluster's, or NULL in a pair.
  */

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "base/free-space.h"
+#include "duetctl/record/typed.h"
 #include "duetctl/run/tunnel.h"
 #include "files.h"
 #include "location.h"
@@ -48,7 +49,7 @@ int
 location_copy_of (const struct location *location, const json_t *status)
 {
   if (location->is_in_cluster)
-    return location_copy_on (location, text_at (status, "node_name"));
+    return location_copy_on (location, node_details_of (status).name);
   return location->is_here ? 0 : -1;
 }
 
@@ -104,13 +105,13 @@ recorded_id (uint64_t number)
   static json_t *volumes;
   char key[ID_TEXT];
 
-  if (!has_key (json_object_get (volumes, id_text (number, key)), "id")) {
+  if (!typed_entry (json_object_get (volumes, id_text (number, key))).has_id) {
     json_auto_t *record = files_load (CLUSTER_COPY);
 
     json_decref (volumes);
-    volumes = json_incref (json_object_get (record, "volumes"));
+    volumes = json_incref (typed_record (record).volumes);
   }
-  return string_at (json_object_get (volumes, key), "id");
+  return typed_entry (json_object_get (volumes, key)).id;
 }
 
 bool
@@ -122,11 +123,11 @@ location_read_id (const struct location *location, char id[ID_TEXT])
   if (!location->is_in_cluster)
     return false;
   /* The record gets the id shortly after the creation. */
-  if ((found = recorded_id (location->conf->key)) == NULL) {
+  if ((found = recorded_id (location->conf->key))[0] == '\0') {
     free (location_choose (location, &status));
-    found = string_at (status, "volume");
+    found = node_details_of (status).volume_id;
   }
-  return found != NULL && snprintf (id, ID_TEXT, "%s", found) > 0;
+  return found[0] != '\0' && snprintf (id, ID_TEXT, "%s", found) > 0;
 }
 
 /* -------------------------------------------------------------------- disks */
@@ -149,10 +150,9 @@ location_read_room (const struct location *location, int copy, const char *via,
     ? remote_ask_quietly (via, location->hosts[copy],
                           WORDS ("status", location->volume, "--json"))
     : NULL;
-  const json_t *space = json_object_get (status, "space");
 
-  *free_bytes = number_at (space, "free_bytes");
-  return json_is_object (space);
+  *free_bytes = node_details_of (status).free_bytes;
+  return node_details_of (status).has_space;
 }
 
 bool

@@ -16,6 +16,12 @@ maintenance_load (void)
                         : files_load (MAINTENANCE_FILE);
 }
 
+const char *
+maintenance_host (const json_t *state)
+{
+  return text_at (state, "host");
+}
+
 struct downtime
 maintenance_time (const json_t *state)
 {
@@ -41,14 +47,14 @@ bool
 maintenance_has_host (const json_t *state, const char *name)
 {
   return maintenance_is_active (state) &&
-    names_is_host (text_at (state, "host"), name);
+    names_is_host (maintenance_host (state), name);
 }
 
 void
 maintenance_print (const json_t *state)
 {
   if (maintenance_is_active (state))
-    printf ("%s is in maintenance until %s.\n", text_at (state, "host"),
+    printf ("%s is in maintenance until %s.\n", maintenance_host (state),
             maintenance_end (state));
 }
 

@@ -22,7 +22,8 @@
 
 /* Returns what this host has stored, or NULL.  Its time may be over. */
 json_t *maintenance_load (void);
-/* STATE may be NULL. */
+/* STATE may be NULL.  Its host is then "". */
+const char *maintenance_host (const json_t *state);
 struct downtime maintenance_time (const json_t *state);
 bool maintenance_is_active (const json_t *state);
 /* Is STATE active, and about the host NAME? */

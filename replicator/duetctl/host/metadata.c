@@ -7,6 +7,7 @@
 #include <fcntl.h>
 
 #include "base/fileio.h"
+#include "duetctl/record/typed.h"
 #include "files.h"
 #include "format/meta.h"
 
@@ -78,9 +79,9 @@ is_in_cluster_record (const struct volume_conf *conf)
   json_auto_t *record = conf->key != 0 ? files_load (CLUSTER_COPY) : NULL;
   char key[ID_TEXT];
 
-  return has_key (json_object_get (json_object_get (record, "volumes"),
-                                   id_text (conf->key, key)),
-                  "id");
+  return typed_entry (json_object_get (typed_record (record).volumes,
+                                       id_text (conf->key, key)))
+    .has_id;
 }
 
 bool

@@ -372,12 +372,12 @@ add_reported (struct nbd_reader_backup_options *options, const char *socket)
 {
   int status;
   json_auto_t *answer = ask_for_status (socket, &status);
-  const char *volume = string_at (answer, "volume_name");
+  const char *volume = node_details_of (answer).volume_name;
 
-  if (volume != NULL && is_volume (volume))
+  if (volume[0] != '\0' && is_volume (volume))
     add_configured (options, volume);
   if (options->from_count == 0)
-    list_foreach (uri, json_object_get (answer, "nbd"))
+    list_foreach (uri, node_details_of (answer).nbd_uris)
       add_node (options, json_string_value (uri));
   if (answer != NULL && options->from_count == 0)
     complain ("the node on %s does not report where it serves NBD: use\n"

@@ -78,7 +78,7 @@ pool_health_is_down (const struct volume_conf *conf, const char *pool,
   json_auto_t *stored = pool_state_load (pool);
   const char *cause = pool_health_awaits_disk (pool)
     ? "its disk is being replaced"
-    : string_at (stored, "cause");
+    : pool_state_cause (stored);
 
   if (cause == NULL)
     return pools_is_missing (conf, pool, why);
@@ -105,9 +105,9 @@ pool_health_add_problems (json_t *problems, const struct volume_conf *conf)
       problems_advise (problems, PROBLEM_UNFINISHED, subject,
                        ADVISE ({ ADVICE_CONTINUE_REPLACEMENT, pool }),
                        "the replacement of its disk is not complete");
-    else if (has_key (stored, "cause"))
+    else if (pool_state_cause (stored) != NULL)
       problems_advise (
         problems, PROBLEM_POOL, subject, ADVISE ({ ADVICE_REPLACE_DISK, pool }),
-        "%s.  Check the mount, and journalctl -k", text_at (stored, "cause"));
+        "%s.  Check the mount, and journalctl -k", pool_state_cause (stored));
   }
 }

@@ -20,7 +20,7 @@ enum {
 static uint64_t
 count_frames (const json_t *node)
 {
-  return number_at (json_object_get (node, "link"), "frames_received");
+  return node_details_of (node).frames_received;
 }
 
 json_t *

@@ -116,7 +116,7 @@ proxy_ask_all (const json_t *list, const char *export)
   if (fds == NULL)
     abort ();
   list_foreach (entry, list) {
-    const char *volume = text_at (entry, "volume");
+    const char *volume = listed_volume (entry).name;
     CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
 
     fds[entry_i] = is_true (used, path) ? send_question (volume, export) : -1;
@@ -124,7 +124,7 @@ proxy_ask_all (const json_t *list, const char *export)
   until_ms = clock_ms () + VOLUMES_MS;
   list_foreach (entry, list)
     if (fds[entry_i] != -1) {
-      json_object_set_new (answers, text_at (entry, "volume"),
+      json_object_set_new (answers, listed_volume (entry).name,
                            read_answer (fds[entry_i], until_ms));
       close (fds[entry_i]);
     }

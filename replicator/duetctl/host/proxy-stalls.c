@@ -16,10 +16,10 @@
 static void
 add_problem (json_t *entry, const char *text)
 {
-  problems_add (json_object_get (entry, "problems"), PROBLEM_STALLED, "", "%s",
+  problems_add (listed_volume (entry).problems, PROBLEM_STALLED, "", "%s",
                 text);
   json_object_set_new (entry, "healthy", json_false ());
-  if (!json_is_string (json_object_get (entry, "problem")))
+  if (listed_volume (entry).problem == NULL)
     json_object_set_new (entry, "problem", json_string (PROBLEM_STALLED));
 }
 
@@ -29,7 +29,7 @@ proxy_stalls_add (json_t *list)
   json_auto_t *answers = proxy_ask_all (list, EXPORTNAME_STALLS);
 
   list_foreach (entry, list) {
-    const char *volume = text_at (entry, "volume");
+    const char *volume = listed_volume (entry).name;
 
     if (json_is_null (json_object_get (answers, volume)))
       add_problem (entry,

@@ -140,11 +140,10 @@ units_may_stop_node (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *status = volume_ask_status (name, conf);
-  const char *file = json_string_value (
-    json_object_get (status, "missing_file"));
+  const char *file = node_details_of (status).missing_file;
+  enum core_state state = node_state_of (status).state;
 
-  if (file == NULL || text_is (status, "state", "failed") ||
-      text_is (status, "state", "syncing"))
+  if (file == NULL || state == STATE_FAILED || state == STATE_SYNCING)
     return true;
   return fail_with (false,
                     "%s: %s was deleted or replaced, and the node may have its "

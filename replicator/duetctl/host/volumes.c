@@ -183,7 +183,7 @@ volume_is_on_peer (const char *via, const struct conf_node *peer,
 {
   json_auto_t *list = remote_ask (via, peer, WORDS ("list", "--json"));
 
-  return list != NULL ? list_find (list, "volume", name) != NULL : fallback;
+  return list != NULL ? listed_find_volume (list, name) != NULL : fallback;
 }
 
 bool

@@ -66,15 +66,15 @@ reaches (const struct service *service, const char *from, const char *to)
   const struct conf_node *node = calls_node (cluster, from);
   const json_t *names = json_object_get (service->unreachable,
                                          node != NULL ? node->name : "");
-  const json_t *report = json_object_get (cluster->reports, from);
+
   const char *name = cluster_host_name (cluster, to);
 
   list_foreach (one, names)
     if (json_is_string (one) && names_is_host (json_string_value (one), name))
       return false;
   return names != NULL ||
-    problems_find (json_object_get (report, "problems"), PROBLEM_ETCD, name) ==
-    NULL;
+    problems_find (cluster_report_of (cluster, from).problems, PROBLEM_ETCD,
+                   name) == NULL;
 }
 
 struct gate_members

@@ -8,6 +8,8 @@
 #include <sys/file.h>
 #include <time.h>
 
+#include "duetctl/host/gate-facts.h"
+
 /* This file is missing once the host in maintenance has restarted. */
 #define SAME_BOOT_FILE "/run/duet-maintenance"
 #define LOCK_FILE      "/run/duet-maintenance.lock"
@@ -55,7 +57,7 @@ static bool
 apply_change (const struct volume_conf *pair, json_t *present,
               const json_t *change, json_t **next)
 {
-  const char *host = text_at (present, "host");
+  const char *host = maintenance_host (present);
 
   *next = json_object_get (change, "state");
   if (names_is_host (host, text_at (change, "host")))
@@ -183,7 +185,7 @@ store_in_cluster (struct cluster *cluster, json_t *change)
   /* The list and the mail read this host's copy of the record. */
   json_decref (sync_host (cluster));
   object_foreach (id, report, cluster->reports)
-    if (has_key (change, "state") && !is_true (report, "knows_maintenance"))
+    if (has_key (change, "state") && !typed_report (report).knows_maintenance)
       warn_older (cluster_host_name (cluster, id));
   return true;
 }
@@ -226,7 +228,7 @@ bool
 service_end (struct service *service)
 {
   const struct volume_conf *pair = service->cluster.pair;
-  const char *host = text_at (service->state, "host");
+  const char *host = maintenance_host (service->state);
   json_auto_t *change = json_pack ("{s:s}", "host", host);
 
   if (conf_is_cluster (pair))
@@ -259,10 +261,13 @@ are_copies_in_sync (void)
       continue;
     json_auto_t *status = volume_ask_status (volume->name, volume->conf);
 
-    if (node_state_of (status).single_snapshots > 0)
-      return false;
-    if (!node_state_of (status).is_in_sync &&
-        (status != NULL || units_is_enabled (NODE_UNIT (volume->name))))
+    if (status == NULL && !units_is_enabled (NODE_UNIT (volume->name)))
+      continue;
+    struct node_state node = node_state_of (status);
+    struct gate_question question = gate_facts_of_node (GATE_RELEASE, &node);
+
+    question.has_own_snapshots = node.single_snapshots > 0;
+    if (gate_ask (&question) != GATE_OPEN)
       return false;
   }
   return true;
@@ -276,7 +281,7 @@ service_review (void)
 
   if (stored == NULL || service_open (&service) != EXIT_OK)
     return;
-  if (!names_is_host (text_at (service.state, "host"), service.me->name))
+  if (!names_is_host (maintenance_host (service.state), service.me->name))
     return;
   if (maintenance_is_active (service.state) && files_exists (SAME_BOOT_FILE))
     return;

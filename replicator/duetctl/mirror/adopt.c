@@ -17,7 +17,7 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
   uint64_t summed = 0;
 
   list_foreach (one, snapshots) {
-    uint64_t time = mirror_time_of (text_at (one, "name"));
+    uint64_t time = mirror_time_of (listed_snapshot (one).name);
 
     if (time == 0 || list_has_number (json_object_get (entry, "dropped"), time))
       continue;

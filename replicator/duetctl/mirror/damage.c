@@ -48,7 +48,7 @@ damage_ranges (const struct mirror *mirror, const json_t *entry, uint64_t time,
   struct piece_set set = { 0 };
 
   add_ranges (&set, stored);
-  add_ranges (&set, json_object_get (snapshot, "damaged"));
+  add_ranges (&set, listed_snapshot (snapshot).damaged);
   json_t *ranges = ranges_of (&set);
 
   piece_set_clear (&set);
@@ -82,11 +82,11 @@ damage_adopt (const struct mirror *mirror, const json_t *entry,
   bool has_changed = false;
 
   list_foreach (one, snapshots) {
-    uint64_t time = mirror_time_of (text_at (one, "name"));
+    uint64_t time = mirror_time_of (listed_snapshot (one).name);
 
     if (!list_has_number (json_object_get (entry, "states"), time) ||
-        (text_is (one, "state", "kept") &&
-         json_array_size (json_object_get (one, "damaged")) == 0))
+        (strcmp (listed_snapshot (one).state, "kept") == 0 &&
+         json_array_size (listed_snapshot (one).damaged) == 0))
       continue;
     json_auto_t *ranges = damage_ranges (mirror, entry, time, one);
 

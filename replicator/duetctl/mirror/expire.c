@@ -128,7 +128,7 @@ expire_delete_dropped (const struct mirror *mirror, json_t *entry)
     uint64_t time = list_number_at (dropped, i);
     const char *name = mirror_time_text (time);
 
-    if (list_find (snapshots, "name", name) == NULL ||
+    if (listed_find_snapshot (snapshots, name) == NULL ||
         mirror_snapshot (copy, "delete", name)) {
       for (enum disk_file file = 0; file < DISK_FILES; file++)
         disk_write (mirror, entry, time, file, NULL);

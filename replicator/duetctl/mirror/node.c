@@ -134,7 +134,7 @@ mirror_snapshots (const char *volume)
   json_auto_t *answer = ask_volume_current (
     volume, json_pack ("{s:s}", "command", "snapshots"));
 
-  return json_incref (json_object_get (answer, "snapshots"));
+  return json_incref (listed_snapshots (answer));
 }
 
 bool

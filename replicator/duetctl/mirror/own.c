@@ -14,7 +14,7 @@ enum { ABANDONED_S = 60 };
 static uint64_t
 time_of (const struct mirror *mirror, const json_t *snapshot)
 {
-  const char *name = text_at (snapshot, "name");
+  const char *name = listed_snapshot (snapshot).name;
   const char *start = files_text ("mirror.%s.", mirror->name);
   const char *rest = name + strlen (start);
 
@@ -37,15 +37,15 @@ own_newest (const struct mirror *mirror, const char *volume,
   list_foreach (snapshot, snapshots)
     if (time_of (mirror, snapshot) != 0)
       newest = snapshot;
-  snprintf (name, OWN_NAME, "%s", text_at (newest, "name"));
+  snprintf (name, OWN_NAME, "%s", listed_snapshot (newest).name);
   return newest != NULL ? time_of (mirror, newest) : 0;
 }
 
 static bool
 has_state (const json_t *snapshot, const char *state)
 {
-  return text_is (snapshot, "state", state) ||
-    text_is (snapshot, "peer", state);
+  return strcmp (listed_snapshot (snapshot).state, state) == 0 ||
+    strcmp (listed_snapshot (snapshot).peer_state, state) == 0;
 }
 
 bool
@@ -56,9 +56,9 @@ own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
   bool done = snapshots != NULL;
 
   list_foreach (snapshot, snapshots) {
-    const char *id = text_at (snapshot, "id");
+    const char *id = listed_snapshot (snapshot).id;
     uint64_t time = time_of (mirror, snapshot);
-    uint64_t made = number_at (snapshot, "time_ms") / 1000;
+    uint64_t made = listed_snapshot (snapshot).time_ms / 1000;
 
     if (time == 0 ||
         (made + ABANDONED_S > spared && made < spared + ABANDONED_S))

@@ -116,15 +116,14 @@ check_host (const json_t *entries, const char *pool, const json_t *host)
 
   list_foreach (entry, entries)
     if (text_is (entry, "pool", pool) &&
-        gets_copy (entry, text_at (host, "host")))
+        gets_copy (entry, listed_pool (host).host))
       bytes += number_at (entry, "needed_bytes");
-  if (bytes <= number_at (host, "free_bytes") ||
-      !json_is_boolean (json_object_get (host, "mounted")))
+  if (bytes <= listed_pool (host).free_bytes || !listed_pool (host).is_known)
     return true;
   return fail_with (false,
                     "the volumes need %s in the pool %s, and %s has room "
                     "for %s.  Mount the pool, or make room in it.",
-                    SIZE_OF (bytes), pool, text_at (host, "host"),
+                    SIZE_OF (bytes), pool, listed_pool (host).host,
                     SIZE_AT (host, "free_bytes"));
 }
 

@@ -37,7 +37,7 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
   snprintf (sending->pool, POOL_NAME, "%s", pools_of_volume (conf));
   pools_data_folder (conf, sending->pool, sending->folder);
   sending->is_elsewhere = conf_is_elsewhere (conf);
-  snprintf (sending->id, ID_TEXT, "%s", text_at (status, "volume"));
+  snprintf (sending->id, ID_TEXT, "%s", node_details_of (status).volume_id);
   snprintf (sending->volume, CONF_VOLUME, "%s", volume);
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
   nbd_reader_find_nodes (&sending->nodes, NULL, volume);

@@ -129,10 +129,10 @@ guest_json (const char *volume)
 static void
 note_pool (struct sending *sending, const char *host, const json_t *pools)
 {
-  const json_t *pool = json_array_get (
-    json_object_get (list_find (pools, "pool", sending->pool), "hosts"), 0);
-  uint64_t left = number_at (pool, "free_bytes");
-  uint64_t total = number_at (pool, "total_bytes");
+  const json_t *pool = json_array_get (listed_find_pool (pools, sending->pool),
+                                       0);
+  uint64_t left = listed_pool (pool).free_bytes;
+  uint64_t total = listed_pool (pool).total_bytes;
 
   if (total == 0 ||
       (sending->there.total_bytes > 0 && sending->there.free_bytes <= left))
@@ -206,7 +206,8 @@ fills_disk (const struct source *source, bool is_here)
       continue;
     json_auto_t *all = mirror_snapshots (one->volume);
 
-    bytes += number_at (list_find (all, "name", one->snapshot), "disk_bytes");
+    bytes += listed_snapshot (listed_find_snapshot (all, one->snapshot))
+               .disk_bytes;
     if (bytes > disk.free_bytes)
       return fail_for_room (
         true,
@@ -317,9 +318,9 @@ check_volume (const struct source *source, const char *id)
 
   if (status == NULL)
     return NULL;
-  if (!text_is (status, "volume", id))
+  if (strcmp (node_details_of (status).volume_id, id) != 0)
     return fail_with (NULL, "%s was replaced by another volume.", volume);
-  if (string_at (json_object_get (status, "snapshots"), "rollback") != NULL)
+  if (node_state_of (status).is_rolling_back)
     return fail_with (NULL,
                       "%s: a rollback is not finished: see duetctl status %s.",
                       volume, volume);
@@ -355,8 +356,8 @@ static bool
 check_readable (struct sending *sending)
 {
   json_auto_t *all = mirror_snapshots (sending->volume);
-  const json_t *ranges = json_object_get (
-    list_find (all, "name", sending->snapshot), "damaged");
+  const json_t *ranges =
+    listed_snapshot (listed_find_snapshot (all, sending->snapshot)).damaged;
   CLEANUP_FREE char *text = snapshot_ranges_text (ranges, SIZE_MAX);
   static uint8_t piece[PIECE];
 
@@ -419,10 +420,11 @@ answer_read (struct source *source, struct sending *sending,
   if (answer != NULL || line_is_lost (source->line))
     return answer;
   json_auto_t *all = mirror_snapshots (sending->volume);
-  const json_t *snapshot = list_find (all, "name", sending->snapshot);
+  const json_t *snapshot = listed_find_snapshot (all, sending->snapshot);
 
   if (all == NULL ||
-      (snapshot != NULL && !text_is (snapshot, "state", "released")))
+      (snapshot != NULL &&
+       strcmp (listed_snapshot (snapshot).state, "released") != 0))
     return NULL;
   /* While the snapshot is open, only a node that lacks room gives it up. */
   json_decref (complain_take ());

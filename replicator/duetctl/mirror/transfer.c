@@ -47,7 +47,7 @@ static bool
 open_volume (struct transfer *transfer)
 {
   json_auto_t *status = mirror_status (transfer->volume);
-  uint64_t size = number_at (status, "size_bytes");
+  uint64_t size = node_details_of (status).size_bytes;
   const char *export = transfer->rollback != NULL
     ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
     : "";

@@ -56,8 +56,9 @@ hold_ms (const json_t *alert, int64_t delay_ms)
   return ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS;
 }
 
-#define name_of(problem) \
-  files_text ("%s: %s", text_at (problem, "kind"), text_at (problem, "subject"))
+#define name_of(problem)                               \
+  files_text ("%s: %s", listed_problem (problem).kind, \
+              listed_problem (problem).subject)
 
 bool
 alerts_have_listed (const json_t *alerts, const json_t *problem)

@@ -8,6 +8,7 @@
 
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/record/typed.h"
 #include "health/cluster-view.h"
 #include "health/overview.h"
 #include "version.h"
@@ -50,10 +51,10 @@ add_host (json_t *view, const char *host, const json_t *answer,
                answer != NULL ? "up" : "unknown", "maintenance",
                maintenance_has_host (maintenance, host) ? maintenance : NULL));
   json_object_set (child_at (view, "pools", json_object ()), host,
-                   json_object_get (answer, "pools"));
+                   typed_report (answer).pools);
   cluster_view_add_system (view, host, answer);
-  list_foreach (entry, json_object_get (answer, "volumes"))
-    cluster_view_add_node (view, text_at (entry, "volume"), host, entry);
+  list_foreach (entry, typed_report (answer).volumes)
+    cluster_view_add_node (view, listed_volume (entry).name, host, entry);
 }
 
 static json_t *
@@ -82,9 +83,10 @@ static void
 add_servers (json_t *volumes, const char *peer, const json_t *answer)
 {
   list_foreach (entry, volumes)
-    if (string_at (entry, "served_by") == NULL && !is_true (entry, "healthy") &&
-        node_state_of (list_find (json_object_get (answer, "volumes"), "volume",
-                                  text_at (entry, "volume")))
+    if (listed_volume (entry).served_by == NULL &&
+        !listed_volume (entry).is_healthy &&
+        node_state_of (listed_find_volume (typed_report (answer).volumes,
+                                           listed_volume (entry).name))
           .is_ready)
       json_object_set_new (entry, "served_by", json_string (peer));
 }
@@ -104,12 +106,12 @@ view_of_pair (const struct findings *findings, const json_t *silent)
     if (node != peer)
       answer = all_hosts_describe_this (findings);
     else if (!list_has_text (silent, node->name))
-      answer = ask_peer (pair, node, json_object_get (view, "problems"));
+      answer = ask_peer (pair, node, cluster_view_of (view).problems);
     add_host (view, node->name, answer, maintenance);
     if (node != peer)
       continue;
-    cluster_view_merge (json_object_get (view, "monitor"),
-                        json_object_get (answer, "problems"), node->name);
+    cluster_view_merge (cluster_view_of (view).monitor,
+                        typed_report (answer).problems, node->name);
     add_servers (findings->volumes, node->name, answer);
   }
   return view;

@@ -8,16 +8,23 @@
 #include "health/overview.h"
 #include "health/verdict.h"
 
+static bool
+is_away (const json_t *overview, const char *name)
+{
+  list_foreach (host, cluster_view_of (overview).hosts)
+    if (strcmp (health_host_of (host).name, name) == 0)
+      return health_host_of (host).is_up == FACT_NO;
+  return false;
+}
+
 /* Is PROBLEM of OVERVIEW one that the monitor of a host cannot find? */
 static bool
 needs_all_hosts (const json_t *overview, const json_t *problem)
 {
-  if (text_is (problem, "kind", PROBLEM_DOWN))
-    return text_is (list_find (json_object_get (overview, "hosts"), "host",
-                               text_at (problem, "subject")),
-                    "state", "away");
-  return text_is (problem, "kind", PROBLEM_STOPPED) ||
-    text_is (problem, "kind", PROBLEM_CLOCK);
+  if (listed_problem_is (problem, PROBLEM_DOWN))
+    return is_away (overview, listed_problem (problem).subject);
+  return listed_problem_is (problem, PROBLEM_STOPPED) ||
+    listed_problem_is (problem, PROBLEM_CLOCK);
 }
 
 /* The next mail would call a listed problem resolved.  And beside the report of
@@ -26,12 +33,13 @@ needs_all_hosts (const json_t *overview, const json_t *problem)
 static bool
 stays_in_mail (const json_t *problem, const json_t *alerts)
 {
-  const json_t *cause = json_object_get (problem, "cause");
+  const json_t *cause = listed_problem (problem).cause;
 
   return alerts_have_listed (alerts, problem) ||
-    (text_is (problem, "kind", PROBLEM_DEGRADED) &&
-     text_is (cause, "kind", PROBLEM_DOWN) &&
-     text_is (cause, "subject", text_at (problem, "subject")));
+    (listed_problem_is (problem, PROBLEM_DEGRADED) &&
+     listed_problem_is (cause, PROBLEM_DOWN) &&
+     strcmp (listed_problem (cause).subject,
+             listed_problem (problem).subject) == 0);
 }
 
 json_t *
@@ -47,7 +55,7 @@ causes_find (json_t *own, json_t *list, json_t *problems, json_t *alerts)
   if (findings.pair == NULL || list == NULL)
     return json_incref (problems);
   all_hosts_judge (&findings);
-  list_foreach (problem, json_object_get (findings.overview, "problems"))
+  list_foreach (problem, cluster_view_of (findings.overview).problems)
     if (needs_all_hosts (findings.overview, problem))
       json_array_append (more, problem);
   expected_remove (more, list, alerts);
@@ -57,8 +65,8 @@ causes_find (json_t *own, json_t *list, json_t *problems, json_t *alerts)
 
   list_foreach (problem, problems)
     if (stays_in_mail (problem, alerts))
-      problems_add (causes, text_at (problem, "kind"),
-                    text_at (problem, "subject"), "%s",
-                    text_at (problem, "text"));
+      problems_add (causes, listed_problem (problem).kind,
+                    listed_problem (problem).subject, "%s",
+                    listed_problem (problem).text);
   return causes;
 }

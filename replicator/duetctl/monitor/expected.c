@@ -15,16 +15,16 @@
 static bool
 lacks_node (const json_t *problem)
 {
-  return text_is (problem, "kind", PROBLEM_DOWN) ||
-    text_is (problem, "kind", PROBLEM_DEGRADED);
+  return listed_problem_is (problem, PROBLEM_DOWN) ||
+    listed_problem_is (problem, PROBLEM_DEGRADED);
 }
 
 static bool
 lacks_data (const json_t *problem)
 {
-  return text_is (problem, "kind", PROBLEM_ONE_COPY) ||
-    text_is (problem, "kind", PROBLEM_UNREADABLE) ||
-    text_is (problem, "kind", PROBLEM_LOST);
+  return listed_problem_is (problem, PROBLEM_ONE_COPY) ||
+    listed_problem_is (problem, PROBLEM_UNREADABLE) ||
+    listed_problem_is (problem, PROBLEM_LOST);
 }
 
 /* ENTRY is from volumes_json, or NULL. */
@@ -32,12 +32,12 @@ static bool
 explains_volume (const json_t *state, const json_t *entry)
 {
   CLEANUP_CONF struct volume_conf *conf = entry != NULL
-    ? volume_read_conf (text_at (entry, "volume"))
+    ? volume_read_conf (listed_volume (entry).name)
     : NULL;
   const struct conf_node *peer = volume_other_node (conf);
   struct node_state node = node_state_of (entry);
 
-  if (peer == NULL || volume_find_node (conf, text_at (state, "host")) == NULL)
+  if (peer == NULL || volume_find_node (conf, maintenance_host (state)) == NULL)
     return false;
   return downtime_explains (&node, !maintenance_has_host (state, peer->name));
 }
@@ -46,13 +46,13 @@ static bool
 is_in_maintenance (const json_t *state, const json_t *list,
                    const json_t *problem)
 {
-  const char *subject = text_at (problem, "subject");
-  const json_t *entry = list_find (list, "volume", subject);
+  const char *subject = listed_problem (problem).subject;
+  const json_t *entry = listed_find_volume (list, subject);
 
   /* A volume may have the name of a host. */
   if (entry == NULL && maintenance_has_host (state, subject))
-    return text_is (problem, "kind", PROBLEM_DOWN) ||
-      text_is (problem, "kind", PROBLEM_ETCD);
+    return listed_problem_is (problem, PROBLEM_DOWN) ||
+      listed_problem_is (problem, PROBLEM_ETCD);
   return lacks_node (problem) && explains_volume (state, entry);
 }
 
@@ -79,7 +79,7 @@ is_served_by (const struct volume_conf *conf, const struct conf_node *peer,
     json_object_set_new (lists, peer->name, list != NULL ? list : json_null ());
   }
   return can_serve (
-    list_find (json_object_get (lists, peer->name), "volume", name));
+    listed_find_volume (json_object_get (lists, peer->name), name));
 }
 
 /* Is a pool among the PROBLEMS of the host the cause of PROBLEM? */
@@ -87,8 +87,8 @@ static bool
 is_in_failed_pool (const json_t *problems, const json_t *list,
                    const json_t *problem, json_t *lists)
 {
-  const char *name = text_at (problem, "subject");
-  const json_t *entry = list_find (list, "volume", name);
+  const char *name = listed_problem (problem).subject;
+  const json_t *entry = listed_find_volume (list, name);
   CLEANUP_CONF struct volume_conf *conf = entry != NULL &&
       (lacks_node (problem) || lacks_data (problem))
     ? volume_read_conf (name)

@@ -52,8 +52,7 @@ modified_s (const char *path)
 uint64_t
 problems_compared_s (const struct volume *volume, const json_t *status)
 {
-  uint64_t compared_s = number_at (json_object_get (status, "compared"),
-                                   "time");
+  uint64_t compared_s = node_comparison_of (status).time_s;
 
   return compared_s != 0 ? compared_s : modified_s (volume->conf->path);
 }
@@ -202,11 +201,11 @@ is_expected (const struct search *search, const struct volume *volume,
 static void
 add_to_host (struct search *search, const char *name, const json_t *problem)
 {
-  const char *subject = text_at (problem, "subject");
+  const char *subject = listed_problem (problem).subject;
 
-  problems_add (search->problems, text_at (problem, "kind"),
+  problems_add (search->problems, listed_problem (problem).kind,
                 subject[0] != '\0' ? subject : name, "%s",
-                text_at (problem, "text"));
+                listed_problem (problem).text);
 }
 
 /* Can this run tell whether the volume with ENTRY has a problem of KIND? */
@@ -218,7 +217,7 @@ can_check (const json_t *entry, const char *kind)
     return true;
   if (strcmp (kind, PROBLEM_DIVERGED) == 0 || strcmp (kind, PROBLEM_PATH) == 0)
     return node_state_of (entry).is_connected;
-  return json_is_string (json_object_get (entry, "state"));
+  return listed_volume (entry).has_state;
 }
 
 /* A problem that cannot be checked now is not resolved. */
@@ -226,8 +225,8 @@ static void
 keep_unchecked (struct search *search, const char *name, const json_t *entry)
 {
   list_foreach (problem, search->previous)
-    if (text_is (problem, "subject", name) &&
-        !can_check (entry, text_at (problem, "kind")))
+    if (strcmp (listed_problem (problem).subject, name) == 0 &&
+        !can_check (entry, listed_problem (problem).kind))
       add_to_host (search, name, problem);
 }
 
@@ -251,7 +250,7 @@ check_key_files (struct search *search, const struct volume_conf *conf)
 static void
 check_volume (struct search *search, const struct volume *volume, json_t *entry)
 {
-  json_t *problems = json_object_get (entry, "problems");
+  json_t *problems = listed_volume (entry).problems;
   char host[CONF_HOST];
 
   if (is_expected (search, volume, problems)) {
@@ -266,9 +265,9 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
   }
   /* A state that should be brief causes a mail if it lasts. */
   if (search->previous != NULL && json_array_size (problems) == 0 &&
-      !is_true (entry, "healthy"))
+      listed_volume (entry).problem != NULL)
     problems_add (problems, PROBLEM_DEGRADED, "", "%s",
-                  text_at (entry, "problem"));
+                  listed_volume (entry).problem);
   /* "degraded" may have been reported while this node still served. */
   if (search->previous != NULL && node_state_of (entry).state == STATE_FAILED)
     problems_add (

@@ -13,6 +13,7 @@
 #include "duetctl/cleanup.h"
 #include "format/reasons.h"
 #include "health/advice.h"
+#include "health/listed.h"
 #include "health/node-state.h"
 
 /* Exit status; see duetctl(1). */

@@ -115,7 +115,7 @@ describe_copy (const struct volume *volume, const char *pool,
   json_t *copy = json_pack (
     "{s:s*, s:b, s:b}", "state", string_at (status, "state"), "pool_down",
     pool_health_is_down (volume->conf, pool, NULL), "unreadable",
-    number_at (json_object_get (status, "unreadable"), "bytes") > 0);
+    node_details_of (status).unreadable_bytes > 0);
 
   json_object_set (
     copy, "generation",
@@ -123,7 +123,7 @@ describe_copy (const struct volume *volume, const char *pool,
   bool is_read = read_files (volume, pool, copy, record);
 
   /* The node still has the deleted file open. */
-  if (string_at (status, "missing_file") != NULL)
+  if (node_details_of (status).missing_file != NULL)
     json_object_del (copy, "blank");
   if (!is_read)
     return copy;
@@ -173,6 +173,26 @@ ask_peer (const struct volume *volume, const struct conf_node *peer,
   return json_object_get (json_object_get (answers, peer->name), volume->name);
 }
 
+/* The result of describe_copy, from any host. */
+struct described {
+  json_t *history; /* NULL: the metadata cannot be read */
+  json_t *kept, *ended;
+  bool is_blank, is_pool_down, has_unreadable_blocks;
+};
+
+static struct described
+parse (const json_t *copy)
+{
+  return (struct described){
+    .history = json_object_get (copy, "history"),
+    .kept = json_object_get (copy, "kept"),
+    .ended = json_object_get (copy, "ended"),
+    .is_blank = is_true (copy, "blank"),
+    .is_pool_down = is_true (copy, "pool_down"),
+    .has_unreadable_blocks = is_true (copy, "unreadable"),
+  };
+}
+
 static enum gate_copy
 judge_copy (const json_t *copy)
 {
@@ -180,7 +200,7 @@ judge_copy (const json_t *copy)
 
   if (!node.answers)
     return GATE_UNKNOWN;
-  if (!has_key (copy, "history") || is_true (copy, "pool_down"))
+  if (parse (copy).history == NULL || parse (copy).is_pool_down)
     return GATE_OUTDATED;
   if (node.state == STATE_CANDIDATE)
     return GATE_CANDIDATE;
@@ -191,11 +211,9 @@ judge_copy (const json_t *copy)
 static bool
 has_own_snapshots (const json_t *own, const json_t *other)
 {
-  list_foreach (id, json_object_get (own, "kept"))
-    if (!list_has_text (json_object_get (other, "kept"),
-                        json_string_value (id)) &&
-        !list_has_text (json_object_get (other, "ended"),
-                        json_string_value (id)))
+  list_foreach (id, parse (own).kept)
+    if (!list_has_text (parse (other).kept, json_string_value (id)) &&
+        !list_has_text (parse (other).ended, json_string_value (id)))
       return true;
   return false;
 }
@@ -235,14 +253,13 @@ find_loss (const struct volume *volume, const char *pool,
   json_auto_t *own = describe_copy (volume, pool, &record);
   struct gate_question question = {
     .step = GATE_REPLACE,
-    .own = is_true (own, "blank") ? GATE_NO_COPY : judge_copy (own),
+    .own = parse (own).is_blank ? GATE_NO_COPY : judge_copy (own),
     .other = peer != NULL ? judge_copy (other) : GATE_NO_COPY,
-    .is_broken = !has_key (own, "history"),
-    .is_known_to_other = list_has_text (json_object_get (other, "history"),
-                                        generation),
+    .is_broken = parse (own).history == NULL,
+    .is_known_to_other = list_has_text (parse (other).history, generation),
     .has_own_writes = spares_has_forked (&record, other),
     .has_own_snapshots = has_own_snapshots (own, other),
-    .has_own_blocks = is_true (other, "unreadable"),
+    .has_own_blocks = parse (other).has_unreadable_blocks,
   };
 
   gate_facts_add_jobs (&question, volume->conf, cluster_record);
@@ -265,14 +282,16 @@ add_spares (const struct volume_conf *pair, const char *pool, json_t *losses)
     cluster.record = files_load (CLUSTER_COPY);
   json_auto_t *spares = spares_describe (&cluster);
 
-  list_foreach (spare, spares)
-    if (!text_is (spare, "key", "") && string_at (spare, "name") != NULL &&
-        !is_true (spare, "redundant") &&
-        strncmp (text_at (spare, "file"), start, strlen (start)) == 0)
+  list_foreach (one, spares) {
+    struct typed_spare spare = typed_spare (one);
+
+    if (spare.key[0] != '\0' && spare.name[0] != '\0' && !spare.is_redundant &&
+        strncmp (spare.file, start, strlen (start)) == 0)
       json_object_set_new (
-        losses, text_at (spare, "name"),
-        json_sprintf ("its superseded copy %s is kept, because %s",
-                      text_at (spare, "file"), text_at (spare, "reason")));
+        losses, spare.name,
+        json_sprintf ("its superseded copy %s is kept, because %s", spare.file,
+                      spare.reason));
+  }
 }
 
 json_t *

@@ -60,7 +60,7 @@ end_volume (struct refill *refill, const char *name, const json_t *status,
     printf ("%s: both copies are in sync, with all snapshots\n", name);
   else
     complain ("%s is not refilled: %s.", name,
-              status != NULL ? text_at (status, "reason")
+              status != NULL ? node_details_of (status).reason
                              : "its node does not answer");
   json_object_set_new (refill->ended, name, json_boolean (is_complete));
 }
@@ -73,8 +73,9 @@ bytes_left (const json_t *status)
 
   if (format_get_resync (status, &done, &total))
     return total - done;
-  return node_state_of (status).is_in_sync ? 0
-                                           : number_at (status, "size_bytes");
+  return node_state_of (status).is_in_sync
+    ? 0
+    : node_details_of (status).size_bytes;
 }
 
 static void
@@ -86,7 +87,7 @@ poll_volume (struct refill *refill, const struct volume *volume)
     (node_state_of (status).state == STATE_SYNCING &&
      node_state_of (status).is_connected);
 
-  refill->progress.total_bytes += number_at (status, "size_bytes");
+  refill->progress.total_bytes += node_details_of (status).size_bytes;
   if (has_key (refill->ended, name))
     return;
   refill->progress.left_bytes += bytes_left (status);

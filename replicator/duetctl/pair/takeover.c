@@ -23,6 +23,7 @@
 #include "health/problems.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/task.h"
+#include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
 #include "exportname.h"
 #include "net/socketfile.h"
@@ -100,24 +101,21 @@ static json_t *
 own_record (const struct takeover *takeover)
 {
   const char *old = takeover->own_record;
-  const json_t *status = takeover->status;
-  size_t members = json_array_size (json_object_get (status, "members"));
-  /* Older nodes do not report "written_alone". */
-  bool is_newer = takeover->request->writing ||
-    !json_is_false (json_object_get (status, "written_alone")) ||
+  struct node_details node = node_details_of (takeover->status);
+  size_t members = node_state_of (takeover->status).members;
+  bool is_newer = takeover->request->writing || node.may_have_written_alone ||
     (old[0] != '\0' && takeover->is_held_here);
 
   if (members > 1 || node_state_of (takeover->status).state == STATE_SYNCING)
     return NULL;
   /* If this copy is lost and has no members, the other one stays outdated. */
   if (members == 0 ||
-      (node_state_of (takeover->status).state != STATE_SOLO &&
-       !is_true (status, "overrules")))
+      (node_state_of (takeover->status).state != STATE_SOLO && !node.overrules))
     return old[0] != '\0' ? text_json (old) : NULL;
   if (!is_newer)
     return NULL;
-  return json_sprintf ("%s %s %s", takeover->name, text_at (status, "volume"),
-                       text_at (json_object_get (status, "generation"), "id"));
+  return json_sprintf ("%s %s %s", takeover->name, node.volume_id,
+                       node.generation_id);
 }
 
 /* --------------------------------------------------------------- decision */
@@ -156,7 +154,7 @@ decide_diverged (struct takeover *takeover)
                    "duetctl discard %s",
                    takeover->other_name, takeover->name);
   if (node_state_of (takeover->status).is_ready &&
-      (is_true (takeover->status, "overrules") ||
+      (node_details_of (takeover->status).overrules ||
        takeover->own_record[0] != '\0'))
     return use_own_copy (takeover);
   return refuse (takeover, "diverged",
@@ -175,7 +173,7 @@ static bool
 may_take_without_link (const struct takeover *takeover)
 {
   return takeover->request->writing &&
-    is_true (takeover->status, "exclusive") &&
+    node_details_of (takeover->status).is_exclusive &&
     (takeover->is_held_here || takeover->is_free);
 }
 
@@ -227,7 +225,7 @@ decide (struct takeover *takeover)
     return refuse (takeover, "unusable",
                    "the copy of this host is unusable (%s).  Repair it, or "
                    "move the guest to %s.",
-                   text_at (takeover->status, "reason"), other);
+                   node_details_of (takeover->status).reason, other);
   /* Connected nodes know which copy is current.  If this copy is being resynced
    * or has failed, the proxy uses the other host's node.
    */
@@ -239,7 +237,7 @@ decide (struct takeover *takeover)
                    "the copy of this host is unusable (%s), and there is no "
                    "connection to %s.  Start %s, or repair the replication "
                    "link.",
-                   text_at (takeover->status, "reason"), other, other);
+                   node_details_of (takeover->status).reason, other, other);
   if (!takeover->has_quorum)
     return refuse (takeover, "no-quorum",
                    "there is no connection to %s or the copies have diverged, "
@@ -303,7 +301,7 @@ examine (struct takeover *takeover)
   takeover->status = takeover->is_pool_missing
     ? json_pack ("{s:b}", "exclusive", take_is_exclusive (takeover->conf, NULL))
     : ask_for_status (takeover->socket, &status);
-  holder = text_at (json_object_get (takeover->status, "holder"), "host");
+  holder = node_details_of (takeover->status).holder;
   takeover->is_connected = node_state_of (takeover->status).is_connected;
   takeover->is_free = holder[0] == '\0';
   takeover->is_held_here = take_is_held_here (takeover->conf, takeover->status);
@@ -437,7 +435,7 @@ check_unused_there (const struct takeover *takeover)
 
   json_auto_t *hosts = remote_ask_quietly (
     via, volume_other_node (takeover->conf), words);
-  if (number_at (json_array_get (hosts, 0), "proxy_connections") > 0)
+  if (clients_of_host (json_array_get (hosts, 0)).to_proxy > 0)
     complain ("%s is in use on %s.  Stop its guest first.", name, other);
   else if (hosts == NULL && takeover->is_held_there)
     complain ("%s may be in use on %s, which holds it and does not report its "
@@ -463,7 +461,7 @@ take (struct takeover *takeover)
 {
   struct export_description holder;
   int status = takeover->action != ACTION_NONE &&
-      !is_true (takeover->status, "exclusive")
+      !node_details_of (takeover->status).is_exclusive
     ? promote (takeover)
     : take_ask (takeover->name,
                 takeover->action == ACTION_FENCE ? EXPORTNAME_FENCE

@@ -167,19 +167,26 @@ clients_find (const struct client_query *query)
                     query->peer != NULL ? other_host (query) : NULL);
 }
 
-static bool
-is_known (const json_t *host)
+struct clients_of_host
+clients_of_host (const json_t *host)
 {
-  return json_is_integer (json_object_get (host, "proxy_connections")) ||
-    json_is_integer (json_object_get (host, "node_connections"));
+  return (struct clients_of_host){
+    .host = text_at (host, "host"),
+    .holder = string_at (host, "holder"),
+    .are_known = json_is_integer (
+                   json_object_get (host, "proxy_connections")) ||
+      json_is_integer (json_object_get (host, "node_connections")),
+    .to_proxy = number_at (host, "proxy_connections"),
+    .to_node = number_at (host, "node_connections"),
+    .names = json_object_get (host, "node_clients"),
+  };
 }
 
 static bool
 has_clients (const json_t *hosts)
 {
   list_foreach (host, hosts)
-    if (number_at (host, "proxy_connections") > 0 ||
-        number_at (host, "node_connections") > 0)
+    if (clients_of_host (host).to_proxy + clients_of_host (host).to_node > 0)
       return true;
   return false;
 }
@@ -187,11 +194,11 @@ has_clients (const json_t *hosts)
 static void
 show_host (FILE *out, const json_t *host)
 {
-  uint64_t proxy = number_at (host, "proxy_connections");
-  uint64_t node = number_at (host, "node_connections");
+  uint64_t proxy = clients_of_host (host).to_proxy;
+  uint64_t node = clients_of_host (host).to_node;
   const char *name = format_get_text (host, "host");
 
-  if (!is_known (host))
+  if (!clients_of_host (host).are_known)
     fprintf (out, "  %s: its clients are unknown\n", name);
   else if (proxy == 0 && node == 0)
     fprintf (out, "  %s: no clients\n", name);
@@ -201,7 +208,7 @@ show_host (FILE *out, const json_t *host)
   if (node > 0) {
     fprintf (out, "  %s: %" PRIu64 " client connection%s to the node: ", name,
              node, node == 1 ? "" : "s");
-    format_names (out, json_object_get (host, "node_clients"));
+    format_names (out, clients_of_host (host).names);
     fprintf (out, "\n");
   }
 }
@@ -215,7 +222,7 @@ show_hosts (FILE *out, const json_t *hosts)
   list_foreach (host, hosts) {
     show_host (out, host);
     if (holder == NULL)
-      holder = string_at (host, "holder");
+      holder = clients_of_host (host).holder;
   }
   if (holder != NULL)
     fprintf (out, "  The holder is %s.\n", holder);
@@ -237,10 +244,10 @@ silent_holder (const json_t *hosts)
 {
   list_foreach (host, hosts)
     list_foreach (other, hosts)
-      if (!is_known (host) &&
+      if (!clients_of_host (host).are_known &&
           names_is_holder (format_get_text (host, "host"),
                            format_get_text (other, "holder")))
-        return text_at (host, "host");
+        return clients_of_host (host).host;
   return NULL;
 }
 

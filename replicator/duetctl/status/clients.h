@@ -24,6 +24,15 @@ json_int_t clients_count_here (const char *volume);
 bool clients_exist_here (const char *volume);
 /* Returns an array with an object for each host, this host first. */
 json_t *clients_find (const struct client_query *query);
+/* An item of that array. */
+struct clients_of_host {
+  const char *host, *holder; /* the holder may be NULL */
+  bool are_known;
+  uint64_t to_proxy, to_node;
+  json_t *names; /* of the node's clients */
+};
+
+struct clients_of_host clients_of_host (const json_t *host);
 /* Prints the clients of each host. */
 void clients_show (const struct client_query *query);
 /* Checks that the volume has no client.  If the other host was not queried, or

@@ -63,7 +63,7 @@ take_is_exclusive (const struct volume_conf *conf, const json_t *node)
 {
   const char *clients = conf_value (conf, "clients");
 
-  return node != NULL ? is_true (node, "exclusive")
+  return node != NULL ? node_details_of (node).is_exclusive
                       : clients != NULL && strcmp (clients, "one") == 0;
 }
 
@@ -73,9 +73,8 @@ take_is_held_here (const struct volume_conf *conf, const json_t *status)
   char host[CONF_HOST];
 
   conf_this_node (conf, host);
-  return is_true (status, "exclusive") &&
-    names_is_holder (host,
-                     text_at (json_object_get (status, "holder"), "host"));
+  return node_details_of (status).is_exclusive &&
+    names_is_holder (host, node_details_of (status).holder);
 }
 
 /* If a program here uses the volume already, another take would fence the

@@ -10,17 +10,19 @@
 static bool
 has_lost_key (const struct volume_conf *conf, const json_t *status)
 {
-  uint64_t epoch = number_at (json_object_get (status, "generation"), "epoch");
+  uint64_t epoch = node_state_of (status).epoch;
   struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
   char error[OPTION_ERROR];
   struct arbiter *arbiter;
 
   /* A volume that was created on one host gets its key when the peer joins. */
-  if (json_array_size (json_object_get (status, "members")) != CONF_NODES)
+  if (node_state_of (status).members != CONF_NODES)
     return false;
   arbiter = survey_open_etcd (conf, error, sizeof error);
   if (arbiter != NULL)
-    arbiter_read (arbiter, id_at (status, "volume"), &answer);
+    arbiter_read (arbiter,
+                  strtoull (node_details_of (status).volume_id, NULL, 16),
+                  &answer);
   arbiter_free (arbiter);
   return answer.result == ARBITER_DONE &&
     (!answer.understood || answer.value.gen.epoch < epoch);
@@ -50,7 +52,7 @@ check_node (const struct volume_conf *pair, const char *name,
     complain (
       "%s: %s.", name,
       problem != NULL
-        ? text_at (problem, "text")
+        ? listed_problem (problem).text
         : "etcd has lost data, or has never had the volume's current key");
   return good;
 }

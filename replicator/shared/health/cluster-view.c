@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/host-names.h"
 #include "base/json-lists.h"
+#include "listed.h"
 #include "net/paths.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
@@ -31,6 +32,23 @@ json_t *
 cluster_view_load (void)
 {
   return cluster_view_load_file (CLUSTER_VIEW_FILE);
+}
+
+struct cluster_view
+cluster_view_of (const json_t *view)
+{
+  return (struct cluster_view){
+    .volumes = json_object_get (view, "volumes"),
+    .nodes = json_object_get (view, "nodes"),
+    .systems = json_object_get (view, "systems"),
+    .hosts = json_object_get (view, "hosts"),
+    .jobs = json_object_get (view, "jobs"),
+    .pools = json_object_get (view, "pools"),
+    .spares = json_object_get (view, "spares"),
+    .problems = json_object_get (view, "problems"),
+    .monitor = json_object_get (view, "monitor"),
+    .mails_elsewhere = is_true (view, "mails_elsewhere"),
+  };
 }
 
 static void
@@ -84,6 +102,42 @@ cluster_view_add_system (json_t *view, const char *host, const json_t *report)
                        system);
 }
 
+uint64_t
+cluster_view_stamp (json_t *view, const json_t *before, const char *host,
+                    uint64_t stamp)
+{
+  const json_t *last = json_object_get (cluster_view_of (before).systems, host);
+  json_t *system = json_object_get (cluster_view_of (view).systems, host);
+  uint64_t seen_ms = stamp != 0 && number_at (last, "stamp") == stamp
+    ? number_at (last, "seen_ms")
+    : clock_ms ();
+
+  set_number (system, "stamp", stamp);
+  set_number (system, "seen_ms", seen_ms);
+  return seen_ms;
+}
+
+/* Sets the age of FROM, a part of a view, in TO. */
+static void
+add_age (json_t *to, const json_t *from)
+{
+  if (has_key (from, "seen_ms"))
+    set_number (to, "report_age_s",
+                (clock_ms () - number_at (from, "seen_ms")) / 1000);
+}
+
+json_t *
+cluster_view_describe_system (const json_t *view, const char *host)
+{
+  json_t *system = json_deep_copy (
+    json_object_get (cluster_view_of (view).systems, host));
+
+  add_age (system, system);
+  json_object_del (system, "stamp");
+  json_object_del (system, "seen_ms");
+  return system;
+}
+
 /* -------------------------------------------------- volumes of other hosts */
 
 /* Tests of NBD ports, for each path.  The tests of one node are a group. */
@@ -93,17 +147,12 @@ struct batch {
   size_t count;
 };
 
-static bool
-is_elsewhere (const json_t *entry)
-{
-  return has_key (entry, "placement") && text_is (entry, "state", "client");
-}
-
 /* Does ENTRY rely on the report of another host? */
 static bool
 has_report (const json_t *entry)
 {
-  return is_elsewhere (entry) || has_key (entry, "report_age_s");
+  return listed_volume (entry).is_elsewhere ||
+    listed_volume (entry).is_reported;
 }
 
 /* VOLUME is an index of the list. */
@@ -141,20 +190,7 @@ set_problem (json_t *entry, const char *text)
 {
   json_object_set_new (entry, "healthy", json_false ());
   json_object_set_new (entry, "problem", json_string (text));
-  problems_add (json_object_get (entry, "problems"), PROBLEM_DOWN, "", "%s",
-                text);
-}
-
-/* The time of COPY is from the clock of another host. */
-static void
-add_age (json_t *entry, const json_t *copy)
-{
-  uint64_t now_s = (uint64_t) time (NULL),
-           then_s = number_at (copy, "reported_s");
-
-  if (then_s != 0)
-    json_object_set_new (entry, "report_age_s",
-                         number_json (now_s > then_s ? now_s - then_s : 0));
+  problems_add (listed_volume (entry).problems, PROBLEM_DOWN, "", "%s", text);
 }
 
 /* If this host's node is stopped or has no link, only the report COPY can name
@@ -163,11 +199,11 @@ add_age (json_t *entry, const json_t *copy)
 static void
 add_server (json_t *entry, const struct volume_conf *conf, const json_t *copy)
 {
-  const char *server = string_at (copy, "served_by");
+  const char *server = listed_volume (copy).served_by;
   char here[CONF_HOST];
 
-  if (server == NULL || string_at (entry, "served_by") != NULL ||
-      is_true (entry, "healthy") || conf_this_node (conf, here) == -1 ||
+  if (server == NULL || listed_volume (entry).served_by != NULL ||
+      listed_volume (entry).is_healthy || conf_this_node (conf, here) == -1 ||
       names_is_host (server, here))
     return;
   json_object_set_new (entry, "served_by", json_string (server));
@@ -185,7 +221,7 @@ add_report (json_t *entry, const json_t *copy)
   copy_keys (entry, copy);
   json_object_update (entry, own);
   cluster_view_merge (json_object_get (own, "problems"),
-                      json_object_get (copy, "problems"), NULL);
+                      listed_volume (copy).problems, NULL);
   add_age (entry, copy);
   if (copy == NULL)
     set_problem (entry, "none of its hosts reports: see duetctl host");
@@ -198,6 +234,8 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
              const struct batch *batch, size_t volume)
 {
   const char *silent[CONF_NODES] = { NULL };
+  const char *server = listed_volume (entry).served_by;
+  bool is_server_silent = false;
   char text[2 * CONF_HOST + 80];
   int count = 0;
 
@@ -205,10 +243,12 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
     if (has_answered (batch, volume, i))
       continue;
     silent[count++] = conf->nodes[i].name;
-    if (text_is (entry, "served_by", conf->nodes[i].name))
-      json_object_set_new (entry, "served_by", json_null ());
+    is_server_silent |= server != NULL &&
+      strcmp (server, conf->nodes[i].name) == 0;
   }
-  if (count == 0 || !is_elsewhere (entry))
+  if (is_server_silent)
+    json_object_set_new (entry, "served_by", json_null ());
+  if (count == 0 || !listed_volume (entry).is_elsewhere)
     return;
   snprintf (text, sizeof text, "no node answers on %s%s%s: see duetctl host",
             silent[0], count > 1 ? " or " : "", count > 1 ? silent[1] : "");
@@ -247,12 +287,12 @@ cluster_view_complete (json_t *list, const struct volumes *volumes,
   json_auto_t *view = cluster_view_load ();
 
   list_foreach (entry, list) {
-    const json_t *copy = json_object_get (json_object_get (view, "volumes"),
-                                          text_at (entry, "volume"));
+    const json_t *copy = json_object_get (cluster_view_of (view).volumes,
+                                          listed_volume (entry).name);
 
-    if (is_elsewhere (entry))
+    if (listed_volume (entry).is_elsewhere)
       add_report (entry, copy);
-    else if (has_key (entry, "placement"))
+    else if (listed_volume (entry).is_in_cluster)
       add_server (entry, volumes->list[entry_i].conf, copy);
   }
   for (size_t next = 0; next < json_array_size (list);)
@@ -282,25 +322,25 @@ cluster_view_add_problems (json_t *problems, const json_t *view)
     problems_add (problems, PROBLEM_ETCD, "cluster",
                   "this host does not follow the cluster's record.  Check: "
                   "systemctl status duet-cluster.timer duet-cluster");
-  cluster_view_merge (problems, json_object_get (view, "problems"), NULL);
+  cluster_view_merge (problems, cluster_view_of (view).problems, NULL);
 }
 
 void
 cluster_view_merge (json_t *problems, const json_t *more, const char *host)
 {
   list_foreach (one, more) {
-    const char *subject = text_at (one, "subject");
+    const char *subject = listed_problem (one).subject;
     size_t count = json_array_size (problems);
     /* Each host has its own file of a given path. */
     json_auto_t *place = host != NULL && subject[0] == '/'
       ? json_sprintf ("%s:%s", host, subject)
       : NULL;
 
-    problems_advise (problems, text_at (one, "kind"),
+    problems_advise (problems, listed_problem (one).kind,
                      place != NULL ? json_string_value (place) : subject,
                      problems_get_advice (one), "%s%s%s",
                      host != NULL ? host : "", host != NULL ? " reports: " : "",
-                     text_at (one, "text"));
+                     listed_problem (one).text);
     if (json_array_size (problems) > count)
       json_object_set (json_array_get (problems, count), "from_view",
                        json_object_get (one, "from_view"));

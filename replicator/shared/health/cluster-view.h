@@ -4,9 +4,10 @@
  * duetctl saves it in a file, with these keys:
  *
  *   clock_ms         when it was saved
- *   volumes          by name: the state of the node that serves
+ *   volumes          by name: the state of the node that serves, and "seen_ms"
  *   nodes            by volume and host: the state of each node
- *   systems          by host: its "version", "clock_offset_s" and "load"
+ *   systems          by host: its "version", "clock_offset_s" and "load", the
+ *                    "stamp" of its report, and "seen_ms", when that was new
  *   hosts            as "duetctl host --json" prints them
  *   jobs             the moves, rebuilds and resyncs, as in overview.h
  *   pools            by host and pool: the result of pool_measure
@@ -23,6 +24,14 @@
 
 #define CLUSTER_VIEW_FILE "/run/duet-cluster.json"
 
+/* These parts of a view, or of an overview.  Each is NULL if it is missing. */
+struct cluster_view {
+  json_t *volumes, *nodes, *systems, *hosts, *jobs, *pools, *spares;
+  json_t *problems, *monitor;
+  bool mails_elsewhere;
+};
+
+struct cluster_view cluster_view_of (const json_t *view);
 /* Returns NULL if the file is missing or outdated. */
 json_t *cluster_view_load (void);
 /* The same for another file that has "clock_ms". */
@@ -45,6 +54,14 @@ void cluster_view_add_node (json_t *view, const char *volume, const char *host,
                             const json_t *report);
 void cluster_view_add_system (json_t *view, const char *host,
                               const json_t *report);
+/* Notes that the report of HOST has STAMP, which changes with each report.
+ * Returns since when this host has known it, from the view BEFORE.  So an age
+ * needs only the clock of this host.
+ */
+uint64_t cluster_view_stamp (json_t *view, const json_t *before,
+                             const char *host, uint64_t stamp);
+/* Returns the "systems" entry of HOST for an overview, with "report_age_s". */
+json_t *cluster_view_describe_system (const json_t *view, const char *host);
 /* Adds the problems of VIEW.  It is a problem too if VIEW is NULL. */
 void cluster_view_add_problems (json_t *problems, const json_t *view);
 /* Adds the problems in MORE.  If HOST is not NULL, their texts name it. */

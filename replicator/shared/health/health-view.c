@@ -11,26 +11,30 @@
 #include "node-state.h"
 #include "problems.h"
 
-static void
-parse_host (struct health_host *host, const json_t *json)
+struct health_host
+health_host_of (const json_t *json)
 {
   const json_t *offset = json_object_get (json, "clock_offset_s");
 
-  *host = (struct health_host){
+  struct health_host host = {
     .name = text_at (json, "host"),
     .version = string_at (json, "version"),
     .is_up = text_is (json, "state", "away") ? FACT_NO
       : text_is (json, "state", "unknown")   ? FACT_UNKNOWN
                                              : FACT_YES,
+    .is_this = is_true (json, "this"),
+    .is_in_maintenance = has_key (json, "maintenance"),
+    .report_age_s = number_at (json, "report_age_s"),
     .has_clock = json_is_integer (offset),
     .clock_offset_s = json_integer_value (offset),
   };
   object_foreach (name, pool, json_object_get (json, "pools"))
-    if (host->pool_count < HEALTH_POOLS)
-      host->pools[host->pool_count++] = (struct health_pool){
+    if (host.pool_count < HEALTH_POOLS)
+      host.pools[host.pool_count++] = (struct health_pool){
         name, text_at (pool, "folder"), number_at (pool, "free_bytes"),
         number_at (pool, "total_bytes")
       };
+  return host;
 }
 
 /* NODE is an entry of the list of volumes, or the reported part of one. */
@@ -81,7 +85,10 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
       node = entry;
     volume->copies[volume->copy_count++] = (struct health_copy){
       .host = i,
-      .is_available = parse_node (node),
+      .is_available = i == view->me ||
+          view->hosts[i].report_age_s <= HEALTH_AGE_S
+        ? parse_node (node)
+        : FACT_UNKNOWN,
       .has_unreadable_blocks = problems_find (
                                  json_object_get (node, "problems"),
                                  PROBLEM_UNREADABLE, NULL) != NULL,
@@ -105,8 +112,8 @@ health_view_parse (struct health_view *view, const json_t *overview,
   list_foreach (host, json_object_get (overview, "hosts")) {
     if (host_i >= CONF_HOSTS)
       continue;
-    view->me = is_true (host, "this") ? host_i : view->me;
-    parse_host (&view->hosts[view->host_count++], host);
+    view->hosts[view->host_count++] = health_host_of (host);
+    view->me = view->hosts[host_i].is_this ? host_i : view->me;
   }
   list_foreach (entry, volumes)
     parse_volume (view, &view->volumes[view->volume_count++], entry,

@@ -10,7 +10,10 @@
 
 #include "conf/conf.h"
 
-enum { HEALTH_POOLS = 32 };
+enum {
+  HEALTH_POOLS = 32,
+  HEALTH_AGE_S = 60, /* an older report leaves the state of its nodes unknown */
+};
 
 enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
 
@@ -23,6 +26,8 @@ struct health_host {
   const char *name;
   const char *version; /* NULL: unknown */
   enum fact is_up;
+  bool is_this, is_in_maintenance;
+  uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
   bool has_clock;
   int64_t clock_offset_s; /* from the clock of this host */
   struct health_pool pools[HEALTH_POOLS];
@@ -53,6 +58,8 @@ struct health_view {
   size_t volume_count;
 };
 
+/* HOST is one of the "hosts" of an overview or of a cluster's view. */
+struct health_host health_host_of (const json_t *host);
 /* OVERVIEW is described in overview.h, and NODES in cluster-view.h.  Returns
  * false if there is no memory.  Otherwise the caller frees view->volumes.
  */

@@ -7,6 +7,7 @@
 #include "base/host-names.h"
 #include "base/json-lists.h"
 #include "cluster-view.h"
+#include "listed.h"
 #include "net/paths.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
@@ -19,8 +20,8 @@
 static const json_t *
 find_host (const json_t *view, const char *name)
 {
-  list_foreach (host, json_object_get (view, "hosts"))
-    if (names_is_host (text_at (host, "host"), name))
+  list_foreach (host, cluster_view_of (view).hosts)
+    if (names_is_host (health_host_of (host).name, name))
       return host;
   return NULL;
 }
@@ -30,14 +31,13 @@ describe_host (const struct overview_sources *sources,
                const struct conf_node *node, json_t *problems)
 {
   const json_t *saved = find_host (sources->view, node->name);
-  const char *name = saved != NULL ? text_at (saved, "host") : node->name;
+  const char *name = saved != NULL ? health_host_of (saved).name : node->name;
   const char *state = saved != NULL ? text_at (saved, "state") : "unknown";
-  json_t *pools = json_object_get (json_object_get (sources->view, "pools"),
-                                   name);
+  json_t *pools = json_object_get (cluster_view_of (sources->view).pools, name);
 
   if (list_has_text (sources->silent, node->name)) {
     state = "away";
-    if (has_key (saved, "maintenance"))
+    if (health_host_of (saved).is_in_maintenance)
       problems_add (problems, PROBLEM_DOWN, name,
                     "this host is down for its maintenance");
     else
@@ -54,8 +54,8 @@ describe_host (const struct overview_sources *sources,
     json_object_get (saved, "copies"), "pools",
     pools != NULL ? json_incref (pools) : json_object ());
 
-  json_object_update (
-    host, json_object_get (json_object_get (sources->view, "systems"), name));
+  json_object_update_new (host,
+                          cluster_view_describe_system (sources->view, name));
   return host;
 }
 
@@ -93,53 +93,45 @@ overview_find_silent (const struct volume_conf *pair)
 
 /* ----------------------------------------------------------------- problems */
 
-/* NODE is an entry of the list, or its report.  If the administrator has
- * stopped the node, its "problems" are empty.
- */
-static bool
-is_down (const json_t *node)
-{
-  return json_is_null (json_object_get (node, "state")) &&
-    string_at (node, "problem") != NULL;
-}
-
+/* If the administrator has stopped the node of ENTRY, its problems are empty. */
 static void
-add_volume_problems (json_t *problems, const json_t *volume)
+add_volume_problems (json_t *problems, const json_t *entry)
 {
-  const json_t *own = json_object_get (volume, "problems");
-  const char *name = text_at (volume, "volume");
+  struct listed_volume volume = listed_volume (entry);
 
-  list_foreach (one, own) {
-    const char *subject = text_at (one, "subject");
+  list_foreach (one, volume.problems) {
+    struct listed_problem problem = listed_problem (one);
 
-    problems_add (problems, text_at (one, "kind"),
-                  subject[0] != '\0' ? subject : name, "%s",
-                  text_at (one, "text"));
+    problems_add (problems, problem.kind,
+                  problem.subject[0] != '\0' ? problem.subject : volume.name,
+                  "%s", problem.text);
   }
-  if (json_array_size (own) == 0 && string_at (volume, "problem") != NULL)
-    problems_add (problems, is_down (volume) ? PROBLEM_DOWN : PROBLEM_DEGRADED,
-                  name, "%s", text_at (volume, "problem"));
+  if (json_array_size (volume.problems) == 0 && volume.problem != NULL)
+    problems_add (problems, volume.is_down ? PROBLEM_DOWN : PROBLEM_DEGRADED,
+                  volume.name, "%s", volume.problem);
 }
 
-/* A node that does not run on another host is the cause of what VOLUME shows
- * here.  If VOLUME shows no problem, such a report is outdated.
+/* A node that does not run on another host is the cause of what ENTRY shows
+ * here.  If ENTRY shows no problem, such a report is outdated.
  */
 static void
-add_other_nodes (json_t *problems, const json_t *volume, const json_t *view,
+add_other_nodes (json_t *problems, const json_t *entry, const json_t *view,
                  const json_t *hosts)
 {
-  const char *name = text_at (volume, "volume");
-  const json_t *nodes = json_object_get (json_object_get (view, "nodes"), name);
+  struct listed_volume volume = listed_volume (entry);
+  const json_t *nodes = json_object_get (cluster_view_of (view).nodes,
+                                         volume.name);
 
-  if (is_true (volume, "healthy"))
+  if (volume.is_healthy)
     return;
-  list_foreach (host, hosts) {
-    const json_t *node = json_object_get (nodes, text_at (host, "host"));
+  list_foreach (one, hosts) {
+    struct health_host host = health_host_of (one);
+    struct listed_volume node = listed_volume (
+      json_object_get (nodes, host.name));
 
-    if (is_down (node) && !is_true (host, "this") &&
-        !text_is (host, "state", "away"))
-      problems_add (problems, PROBLEM_DOWN, name, "%s reports: %s",
-                    text_at (host, "host"), text_at (node, "problem"));
+    if (node.is_down && !host.is_this && host.is_up != FACT_NO)
+      problems_add (problems, PROBLEM_DOWN, volume.name, "%s reports: %s",
+                    host.name, node.problem);
   }
 }
 
@@ -162,9 +154,9 @@ overview_is_current (const char *kind)
 static bool
 has_newer_source (const json_t *problem, bool is_cluster)
 {
-  return overview_is_current (text_at (problem, "kind")) ||
-    is_true (problem, "from_view") ||
-    (is_cluster && text_is (problem, "kind", PROBLEM_POOL));
+  return overview_is_current (listed_problem (problem).kind) ||
+    listed_problem (problem).is_from_view ||
+    (is_cluster && listed_problem_is (problem, PROBLEM_POOL));
 }
 
 /* A path gets the name of the host HERE, as the other hosts show it. */
@@ -173,15 +165,16 @@ add_monitor_problems (json_t *problems, const json_t *found, bool is_cluster,
                       const char *here)
 {
   list_foreach (one, found) {
-    const char *subject = text_at (one, "subject");
+    const char *subject = listed_problem (one).subject;
     json_auto_t *place = here[0] != '\0' && subject[0] == '/'
       ? json_sprintf ("%s:%s", here, subject)
       : NULL;
 
     if (!has_newer_source (one, is_cluster))
-      problems_advise (problems, text_at (one, "kind"),
+      problems_advise (problems, listed_problem (one).kind,
                        place != NULL ? json_string_value (place) : subject,
-                       problems_get_advice (one), "%s", text_at (one, "text"));
+                       problems_get_advice (one), "%s",
+                       listed_problem (one).text);
   }
 }
 
@@ -220,7 +213,7 @@ overview_build (const struct overview_sources *sources)
 {
   const struct volume_conf *pair = sources->pair;
   json_t *problems = json_array (), *hosts = json_array ();
-  json_t *jobs = json_object_get (sources->view, "jobs");
+  json_t *jobs = cluster_view_of (sources->view).jobs;
   char here[CONF_HOST] = "";
   int me = conf_this_node (pair, here);
 
@@ -235,9 +228,10 @@ overview_build (const struct overview_sources *sources)
     add_volume_problems (problems, volume);
     add_other_nodes (problems, volume, sources->view, hosts);
   }
-  add_monitor_problems (problems, sources->monitor, conf_is_cluster (pair),
-                        text_at (json_array_get (hosts, (size_t) me), "host"));
-  add_monitor_problems (problems, json_object_get (sources->view, "monitor"),
+  add_monitor_problems (
+    problems, sources->monitor, conf_is_cluster (pair),
+    health_host_of (json_array_get (hosts, (size_t) me)).name);
+  add_monitor_problems (problems, cluster_view_of (sources->view).monitor,
                         conf_is_cluster (pair), "");
   json_auto_t *overview = json_pack (
     "{s:o, s:b, s:o, s:o, s:O?, s:o, s:O?}", "host", text_json (here),
@@ -246,7 +240,7 @@ overview_build (const struct overview_sources *sources)
     jobs != NULL ? json_incref (jobs) : json_array (), "volumes",
     sources->volumes);
 
-  return add_verdict (overview, json_object_get (sources->view, "nodes"))
+  return add_verdict (overview, cluster_view_of (sources->view).nodes)
     ? json_incref (overview)
     : NULL;
 }
@@ -256,7 +250,7 @@ overview_explain (const json_t *overview, const json_t *view, json_t *problems)
 {
   struct health_view facts;
 
-  if (!health_view_parse (&facts, overview, json_object_get (view, "nodes")))
+  if (!health_view_parse (&facts, overview, cluster_view_of (view).nodes))
     return;
   verdict_explain (&facts, problems);
   free (facts.volumes);

@@ -12,8 +12,8 @@
  *   notes     the result of verdict_list_notes
  *   hosts     for each one: "host", "addresses", "copies", "pools",
  *             "rebuild_fits", and the "state" up, leaving, away or unknown.  If
- *             they apply, also "this", "version", "clock_offset_s", and the
- *             "load" as in duetctl/load/served.h
+ *             they apply, also "this", "version", "clock_offset_s",
+ *             "report_age_s", and the "load" as in duetctl/load/served.h
  *   etcd      "writable", and "members", each with its "host", and the "state"
  *             up, unreachable or "no quorum".  null: it was not tested lately
  *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";

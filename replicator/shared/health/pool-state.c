@@ -48,6 +48,12 @@ pool_state_load (const char *pool)
     : NULL;
 }
 
+const char *
+pool_state_cause (const json_t *stored)
+{
+  return string_at (stored, "cause");
+}
+
 enum pool_state
 pool_state_of (const char *pool)
 {

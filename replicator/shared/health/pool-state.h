@@ -31,6 +31,8 @@ const char *pool_state_name (enum pool_state state);
 enum pool_state pool_state_parse (const char *name);
 /* Returns the stored result, or NULL if it is missing or outdated. */
 json_t *pool_state_load (const char *pool);
+/* Returns why the pool with this STORED result is down, or NULL. */
+const char *pool_state_cause (const json_t *stored);
 enum pool_state pool_state_of (const char *pool);
 
 #endif /* DUET_POOL_STATE_H */

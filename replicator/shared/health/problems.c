@@ -10,6 +10,7 @@
 #include "base/values.h"
 #include "engine.h"
 #include "format/reasons.h"
+#include "listed.h"
 #include "node-state.h"
 #include "problems.h"
 #include "base/temporary-snapshots.h"
@@ -40,8 +41,9 @@ problems_find (const json_t *problems, const char *kind, const char *subject)
   snprintf (line, sizeof line, "%s", subject != NULL ? subject : "");
   make_line (line);
   json_array_foreach (problems, i, problem)
-    if (strcmp (text_at (problem, "kind"), kind) == 0 &&
-        (subject == NULL || strcmp (text_at (problem, "subject"), line) == 0))
+    if (listed_problem_is (problem, kind) &&
+        (subject == NULL ||
+         strcmp (listed_problem (problem).subject, line) == 0))
       return problem;
   return NULL;
 }
@@ -96,8 +98,6 @@ problems_reason (const json_t *status)
 static bool
 can_take_over (const json_t *status)
 {
-  const json_t *arbiter = json_object_get (status, "arbiter");
-
   switch (problems_reason (status)) {
   case REASON_LINK_LOST:
   case REASON_PEER_SILENT:
@@ -108,8 +108,8 @@ can_take_over (const json_t *status)
   case REASON_ETCD_TOOK_OVER:
   case REASON_ETCD_LEASE_WAITS:
   case REASON_ETCD_ATTEMPT:
-    return is_true (arbiter, "reached") &&
-      string_at (arbiter, "reason") == NULL;
+    return node_details_of (status).reaches_etcd &&
+      !node_state_of (status).lacks_etcd;
   default: return false;
   }
 }
@@ -118,7 +118,7 @@ can_take_over (const json_t *status)
 static bool
 awaits_client (const json_t *status)
 {
-  const char *reason = text_at (status, "reason");
+  const char *reason = node_details_of (status).reason;
 
   return strstr (reason, reason_text (REASON_SERVE_PROXY)) != NULL ||
     strstr (reason, reason_text (REASON_SERVE_HOLDER)) != NULL ||
@@ -141,9 +141,10 @@ problems_is_available (const json_t *status)
 static bool
 is_unhealthy (const json_t *status)
 {
-  return !is_true (status, "healthy") &&
-    problems_find (json_object_get (status, "problems"), PROBLEM_STALLED,
-                   NULL) == NULL;
+  struct node_details node = node_details_of (status);
+
+  return !node.is_healthy &&
+    problems_find (node.problems, PROBLEM_STALLED, NULL) == NULL;
 }
 
 static bool
@@ -159,14 +160,12 @@ is_degraded (const json_t *status)
   case REASON_SYNC_PRIMARY:
   case REASON_SYNC_BACKUP:
   case REASON_SYNC_SWITCHING:
-  case REASON_SYNC_DIFFERENT:
-    return json_is_string (
-      json_object_get (json_object_get (status, "snapshots"), "rollback"));
+  case REASON_SYNC_DIFFERENT: return node_state_of (status).is_rolling_back;
   case REASON_SOLO_NO_PEER: return is_unhealthy (status);
   /* A solo node is healthy, but the next failure would stop the volume. */
   default:
-    return !is_true (status, "healthy") ||
-      strcmp (text_at (status, "state"), "solo") == 0;
+    return !node_details_of (status).is_healthy ||
+      node_state_of (status).state == STATE_SOLO;
   }
 }
 
@@ -174,8 +173,7 @@ is_degraded (const json_t *status)
 static void
 check_return (json_t *problems, const json_t *status)
 {
-  const char *snapshot = text_at (json_object_get (status, "snapshots"),
-                                  "rollback");
+  const char *snapshot = node_details_of (status).rollback;
   const char *mirror = strstr (snapshot, "Z.");
 
   if (snapshot_is_of_return (snapshot) &&
@@ -188,20 +186,18 @@ check_return (json_t *problems, const json_t *status)
       "promoted volume, go back to the old content: duetctl snapshot rollback "
       "%s %s",
       mirror != NULL ? mirror + strlen ("Z.") : "NAME", snapshot,
-      text_at (status, "volume_name"));
+      node_details_of (status).volume_name);
 }
 
 static void
 check_copies (json_t *problems, const json_t *status)
 {
-  uint64_t different = number_at (json_object_get (status, "compared"),
-                                  "different_bytes");
-  uint64_t unreadable = number_at (json_object_get (status, "unreadable"),
-                                   "bytes");
-  const char *reason = text_at (status, "reason");
+  uint64_t different = node_comparison_of (status).left_bytes;
+  uint64_t unreadable = node_details_of (status).unreadable_bytes;
+  const char *reason = node_details_of (status).reason;
   char size[VALUES_TEXT];
 
-  if (json_is_object (json_object_get (status, "diverged")))
+  if (node_state_of (status).has_diverged)
     problems_add (problems, PROBLEM_DIVERGED, "", "%s", reason);
   else if (is_degraded (status))
     problems_add (problems, PROBLEM_DEGRADED, "", "%s", reason);
@@ -217,45 +213,41 @@ check_copies (json_t *problems, const json_t *status)
 }
 
 static void
-check_snapshots (json_t *problems, const char *name, const json_t *snapshots)
+check_snapshots (json_t *problems, const char *name,
+                 struct node_snapshots snapshots)
 {
-  if (number_at (snapshots, "one_copy") > 0 &&
-      !is_true (snapshots, "awaits_peer"))
+  if (snapshots.single > 0 && !snapshots.awaits_peer)
     problems_add (problems, PROBLEM_ONE_COPY, "", "snapshots with one copy: %s",
-                  text_at (snapshots, "one_copy_names"));
-  if (number_at (snapshots, "lost") > 0)
+                  snapshots.single_names);
+  if (snapshots.lost > 0)
     problems_add (problems, PROBLEM_LOST, "",
                   "lost snapshots: %" PRIu64 "; see: duetctl snapshot list %s",
-                  number_at (snapshots, "lost"), name);
-  else if (number_at (snapshots, "damaged") > 0)
+                  snapshots.lost, name);
+  else if (snapshots.damaged > 0)
     problems_add (problems, PROBLEM_LOST, "",
                   "damaged snapshots: %" PRIu64
                   "; see: duetctl snapshot list %s",
-                  number_at (snapshots, "damaged"), name);
+                  snapshots.damaged, name);
 }
 
-/* Without a link, all paths are down, and the volume is degraded. */
 static void
-check_paths (json_t *problems, const json_t *peer)
+check_paths (json_t *problems, const json_t *paths)
 {
   const json_t *path;
   size_t i;
 
-  if (!is_true (peer, "connected"))
-    return;
-  json_array_foreach (json_object_get (peer, "paths"), i, path)
-    if (json_is_false (json_object_get (path, "up")))
+  json_array_foreach (paths, i, path)
+    if (node_path_of (path).is_down)
       problems_add (problems, PROBLEM_PATH, "", ENGINE_PATH_DOWN,
-                    text_at (path, "address"));
+                    node_path_of (path).address);
 }
 
 static void
-check_arbiter (json_t *problems, const json_t *arbiter)
+check_arbiter (json_t *problems, const json_t *status)
 {
-  const char *why = json_string_value (json_object_get (arbiter, "reason"));
+  const char *why = node_details_of (status).etcd_failure;
 
-  if (why == NULL && is_true (arbiter, "reached") &&
-      json_is_false (json_object_get (arbiter, "writable")))
+  if (why == NULL && node_state_of (status).has_read_only_etcd)
     why = "it refuses writes";
   if (why != NULL)
     problems_add (problems, PROBLEM_ETCD, "",
@@ -288,26 +280,27 @@ problems_add_mirrors (json_t *problems, const json_t *mirrors)
 json_t *
 problems_of_status (const json_t *status)
 {
-  const char *name = text_at (status, "volume_name");
+  struct node_details node = node_details_of (status);
   json_t *problems = json_array ();
 
   /* The engine reports some problems that no other key shows. */
-  json_array_extend (problems, json_object_get (status, "problems"));
+  json_array_extend (problems, node.problems);
   check_return (problems, status);
   check_copies (problems, status);
-  check_snapshots (problems, name, json_object_get (status, "snapshots"));
-  check_paths (problems, json_object_get (status, "peer"));
+  check_snapshots (problems, node.volume_name, node_snapshots_of (status));
+  /* Without a link, all paths are down, and the volume is degraded. */
+  if (node_state_of (status).is_connected)
+    check_paths (problems, node.paths);
   if (problems_reason (status) == REASON_ETCD_BOTH_BEHIND)
-    problems_add (problems, PROBLEM_ETCD, "", "%s", text_at (status, "reason"));
+    problems_add (problems, PROBLEM_ETCD, "", "%s", node.reason);
   /* A host that was off when it was retired can learn only this. */
-  if (strstr (text_at (status, "reason"), reason_text (REASON_TLS_KEY_HERE)) !=
-      NULL)
+  if (strstr (node.reason, reason_text (REASON_TLS_KEY_HERE)) != NULL)
     problems_add (
       problems, PROBLEM_KEY, "",
       "if another host has taken the place of this one, this one is "
       "retired.  Its data stays, and is outdated.  See \"A retired "
       "host\" in docs/recovery.md");
-  check_arbiter (problems, json_object_get (status, "arbiter"));
-  problems_add_mirrors (problems, json_object_get (status, "mirrors"));
+  check_arbiter (problems, status);
+  problems_add_mirrors (problems, node.mirrors);
   return problems;
 }

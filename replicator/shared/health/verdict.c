@@ -5,6 +5,7 @@
 #include "verdict.h"
 
 #include "base/json-lists.h"
+#include "listed.h"
 #include "problems.h"
 
 static const enum severity worst_first[] = { SEVERITY_CRITICAL,
@@ -36,8 +37,8 @@ verdict_severity_name (enum severity severity)
 static const char *
 find_unreadable_folder (const json_t *problem)
 {
-  return text_is (problem, "kind", PROBLEM_UNREADABLE)
-    ? strchr (text_at (problem, "subject"), '/')
+  return listed_problem_is (problem, PROBLEM_UNREADABLE)
+    ? strchr (listed_problem (problem).subject, '/')
     : NULL;
 }
 
@@ -47,7 +48,7 @@ find_unreadable_folder (const json_t *problem)
 static enum severity
 severity_of (const json_t *problem)
 {
-  const char *kind = text_at (problem, "kind");
+  const char *kind = listed_problem (problem).kind;
 
   if (find_unreadable_folder (problem) != NULL)
     return SEVERITY_WARNING;
@@ -238,8 +239,8 @@ static const json_t *
 find_cause (const struct health_view *view, const json_t *problems,
             const json_t *problem)
 {
-  const char *kind = text_at (problem, "kind");
-  const char *subject = text_at (problem, "subject");
+  const char *kind = listed_problem (problem).kind;
+  const char *subject = listed_problem (problem).subject;
   const struct health_volume *volume = find_volume (view, subject);
   const char *folder = find_unreadable_folder (problem);
 
@@ -282,8 +283,8 @@ verdict_explain (const struct health_view *view, json_t *problems)
     if (cause != NULL && cause != problem)
       json_object_set_new (problem, "cause",
                            json_pack ("{s:s, s:s}", "kind",
-                                      text_at (cause, "kind"), "subject",
-                                      text_at (cause, "subject")));
+                                      listed_problem (cause).kind, "subject",
+                                      listed_problem (cause).subject));
   }
 }
 
@@ -293,9 +294,9 @@ static void
 add_affected (json_t *cause, const json_t *problem)
 {
   json_t *affected = json_object_get (cause, "affects");
-  const char *subject = text_at (problem, "subject");
+  const char *subject = listed_problem (problem).subject;
 
-  if (!text_is (cause, "subject", subject) &&
+  if (strcmp (listed_problem (cause).subject, subject) != 0 &&
       !list_has_text (affected, subject))
     json_array_append_new (affected, json_string (subject));
 }
@@ -304,12 +305,13 @@ add_affected (json_t *cause, const json_t *problem)
 static json_t *
 find_twin (const json_t *causes, const json_t *problem)
 {
-  const char *kind = text_at (problem, "kind");
+  const char *kind = listed_problem (problem).kind;
 
   list_foreach (cause, causes)
     if (IS_AMONG (kind, PROBLEM_ETCD, PROBLEM_PATH, PROBLEM_MTU) &&
-        text_is (cause, "kind", kind) &&
-        text_is (cause, "text", text_at (problem, "text")))
+        listed_problem_is (cause, kind) &&
+        strcmp (listed_problem (cause).text, listed_problem (problem).text) ==
+          0)
       return cause;
   return NULL;
 }
@@ -336,15 +338,16 @@ verdict_list_causes (const json_t *problems)
 
   for (size_t i = 0; i < COUNT (worst_first); i++)
     list_foreach (problem, problems)
-      if (!has_key (problem, "cause") &&
+      if (listed_problem (problem).cause == NULL &&
           severity_of (problem) == worst_first[i])
         add_cause (causes, problem);
   list_foreach (problem, problems) {
-    const json_t *wanted = json_object_get (problem, "cause");
+    const json_t *wanted = listed_problem (problem).cause;
 
     list_foreach (cause, wanted != NULL ? causes : NULL)
-      if (text_is (cause, "kind", text_at (wanted, "kind")) &&
-          text_is (cause, "subject", text_at (wanted, "subject")))
+      if (listed_problem_is (cause, listed_problem (wanted).kind) &&
+          strcmp (listed_problem (cause).subject,
+                  listed_problem (wanted).subject) == 0)
         add_affected (cause, problem);
   }
   return causes;
@@ -355,7 +358,7 @@ verdict_status (const json_t *problems)
 {
   for (size_t i = 0; i < COUNT (worst_first); i++)
     list_foreach (problem, problems)
-      if (!has_key (problem, "cause") &&
+      if (listed_problem (problem).cause == NULL &&
           severity_of (problem) == worst_first[i])
         return worst_first[i];
   return SEVERITY_OK;

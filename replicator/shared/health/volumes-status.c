@@ -17,6 +17,7 @@
 #include "format/reasons.h"
 #include "net/control-query.h"
 #include "conf/nodes.h"
+#include "listed.h"
 #include "node-state.h"
 #include "pool-state.h"
 #include "problems.h"
@@ -138,12 +139,13 @@ main_problem (const struct volume *volume, const json_t *status,
               const json_t *problems)
 {
   if (status == NULL)
-    return json_string_value (
-      json_object_get (json_array_get (problems, 0), "text"));
-  return !is_true (status, "healthy") ||
-      (strcmp (text_at (status, "state"), "solo") == 0 &&
+    return json_array_size (problems) > 0
+      ? listed_problem (json_array_get (problems, 0)).text
+      : NULL;
+  return !node_details_of (status).is_healthy ||
+      (node_state_of (status).state == STATE_SOLO &&
        volume->conf->node_count == CONF_NODES)
-    ? text_at (status, "reason")
+    ? node_details_of (status).reason
     : NULL;
 }
 

@@ -248,10 +248,9 @@ check_idle (const char *name, const json_t *status, const char *via)
       "%s: its node waits for the other host.  Start that host.  "
       "If it stays off, first run on the remaining one: duetctl "
       "%s %s %s",
-      name, is_true (status, "exclusive") ? "take" : "promote", name,
-      is_true (status, "exclusive") ? "--fence" : "--force");
-  return snapshot_is_of_return (
-           text_at (json_object_get (status, "snapshots"), "rollback")) ||
+      name, node_details_of (status).is_exclusive ? "take" : "promote", name,
+      node_details_of (status).is_exclusive ? "--fence" : "--force");
+  return snapshot_is_of_return (node_details_of (status).rollback) ||
     mirror_check_idle (name, via);
 }
 
@@ -265,8 +264,7 @@ describe_found (const struct mirror *mirror, json_t *entry, const char *found,
   WATCHDOG (found);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (found);
   json_auto_t *status = mirror_status (found);
-  const char *running = text_at (json_object_get (status, "snapshots"),
-                                 "rollback");
+  const char *running = node_details_of (status).rollback;
   char last[OWN_NAME];
 
   if (status == NULL || !check_idle (found, status, via_of (mirror)))
@@ -405,7 +403,7 @@ take_over (const char *name, const char *via)
   json_auto_t *status = mirror_status (name);
 
   return status != NULL && check_idle (name, status, via) &&
-    (is_true (status, "serving") ||
+    (node_state_of (status).is_ready ||
      mirror_duetctl ("switchover", name, "--to=this"));
 }
 

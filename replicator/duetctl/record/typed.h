@@ -14,9 +14,10 @@
 #include <stdint.h>
 
 struct typed_record {
-  uint64_t revision;
+  uint64_t format, revision;
   bool is_frozen;
   json_t *hosts, *volumes; /* objects, for typed_host and typed_entry */
+  json_t *changes, *erased;
 };
 
 struct typed_host {
@@ -26,14 +27,30 @@ struct typed_host {
 
 struct typed_entry {
   const char *name, *pool, *id;
-  uint64_t serial;
+  const char *text; /* of VOLUME.conf; may be NULL */
+  uint64_t serial, evicts;
   bool is_filling;
+  bool has_id;      /* a new volume gets it when its copies are in sync */
+  json_t *replaced; /* by host, for typed_answer */
 };
 
 /* The change of a volume's hosts that has begun.  Each host is an id. */
 struct typed_next {
   const char *owner, *from, *to;
   uint64_t serial; /* 0: there is none */
+};
+
+/* What a host tells the others. */
+struct typed_report {
+  const char *host;
+  uint64_t stamp;  /* the revision of etcd that has stored it; 0: unknown */
+  uint64_t time_s; /* by the clock of that host; 0: unknown */
+  json_t *pools;   /* by name, for listed_pool */
+  json_t *copies;  /* by volume, for typed_copy */
+  json_t *volumes; /* in a pair instead: for listed_volume */
+  json_t *spares, *arrived, *other_data, *problems, *monitor;
+  bool knows_maintenance;
+  bool is_shutting_down, has_stopped_guests;
 };
 
 /* What a host reports about its copy, beyond node_state_of. */
@@ -43,12 +60,29 @@ struct typed_copy {
   uint64_t reported_s; /* by the clock of that host */
   bool is_in_sync;     /* and each snapshot has two copies */
   bool is_in_use;
+  uint64_t alone_since_ms; /* by the clock of that host */
+  json_t *answer;          /* NULL, or for typed_answer */
+};
+
+struct typed_resync {
+  uint64_t done_bytes, total_bytes;
+  bool waits;
+};
+
+/* What a current copy has, for the hosts of spares; see spare-answers.c. */
+struct typed_answer {
+  uint64_t node;
+  uint32_t counter;
+  bool is_unconfirmed;
+  const char *comparison;
+  json_t *history, *snapshots, *unreadable;
 };
 
 /* A superseded or unused copy; see spares.h. */
 struct typed_spare {
-  const char *key, *name, *host, *file, *reason;
-  uint64_t bytes;
+  const char *key, *name, *host, *file, *reason, *advice;
+  uint64_t bytes, size_bytes, written_s;
+  json_t *snapshots;
   bool waits, is_whole, is_redundant;
 };
 
@@ -56,7 +90,10 @@ struct typed_record typed_record (const json_t *record);
 struct typed_host typed_host (const json_t *host);
 struct typed_entry typed_entry (const json_t *entry);
 struct typed_next typed_next (const json_t *entry);
+struct typed_report typed_report (const json_t *report);
 struct typed_copy typed_copy (const json_t *copy);
+struct typed_resync typed_resync (const json_t *resync);
+struct typed_answer typed_answer (const json_t *answer);
 struct typed_spare typed_spare (const json_t *spare);
 
 #endif /* DUET_DUETCTL_TYPED_H */

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * typed.c: parses the record and the reports.
+ */
+#include "typed.h"
+
+#include "base/json-lists.h"
+
+struct typed_record
+typed_record (const json_t *record)
+{
+  return (struct typed_record){
+    .format = number_at (record, "format"),
+    .changes = json_object_get (record, "changes"),
+    .erased = json_object_get (record, "erased"),
+    .revision = number_at (record, "revision"),
+    .is_frozen = is_true (record, "frozen"),
+    .hosts = json_object_get (record, "hosts"),
+    .volumes = json_object_get (record, "volumes"),
+  };
+}
+
+struct typed_host
+typed_host (const json_t *host)
+{
+  return (struct typed_host){
+    .name = text_at (host, "name"),
+    .is_leaving = is_true (host, "leaving"),
+  };
+}
+
+struct typed_entry
+typed_entry (const json_t *entry)
+{
+  return (struct typed_entry){
+    .name = text_at (entry, "name"),
+    .pool = text_at (entry, "pool"),
+    .id = text_at (entry, "id"),
+    .serial = number_at (entry, "serial"),
+    .text = string_at (entry, "text"),
+    .evicts = number_at (entry, "evicts"),
+    .replaced = json_object_get (entry, "replaced"),
+    .has_id = has_key (entry, "id"),
+    .is_filling = is_true (entry, "filling"),
+  };
+}
+
+struct typed_next
+typed_next (const json_t *entry)
+{
+  const json_t *next = json_object_get (entry, "next");
+
+  return (struct typed_next){
+    .owner = text_at (next, "owner"),
+    .from = text_at (next, "from"),
+    .to = text_at (next, "to"),
+    .serial = number_at (next, "serial"),
+  };
+}
+
+struct typed_report
+typed_report (const json_t *report)
+{
+  const json_t *shutdown = json_object_get (report, "shutdown");
+
+  return (struct typed_report){
+    .host = text_at (report, "host"),
+    .stamp = number_at (report, "stamp"),
+    .time_s = number_at (report, "time_s"),
+    .pools = json_object_get (report, "pools"),
+    .copies = json_object_get (report, "copies"),
+    .volumes = json_object_get (report, "volumes"),
+    .spares = json_object_get (report, "spares"),
+    .arrived = json_object_get (report, "arrived"),
+    .other_data = json_object_get (report, "other_data"),
+    .problems = json_object_get (report, "problems"),
+    .monitor = json_object_get (report, "monitor"),
+    .knows_maintenance = is_true (report, "knows_maintenance"),
+    .is_shutting_down = shutdown != NULL,
+    .has_stopped_guests = is_true (shutdown, "guests_stopped"),
+  };
+}
+
+struct typed_copy
+typed_copy (const json_t *copy)
+{
+  return (struct typed_copy){
+    .serial = number_at (copy, "serial"),
+    .bytes = number_at (copy, "bytes"),
+    .size_bytes = number_at (copy, "size_bytes"),
+    .alone_ms = number_at (copy, "alone_ms"),
+    .reported_s = number_at (copy, "reported_s"),
+    .is_in_sync = is_true (copy, "in_sync"),
+    .is_in_use = is_true (copy, "in_use"),
+    .alone_since_ms = number_at (copy, "since_ms"),
+    .answer = json_object_get (copy, "answer"),
+  };
+}
+
+struct typed_resync
+typed_resync (const json_t *resync)
+{
+  return (struct typed_resync){
+    .done_bytes = number_at (resync, "done_bytes"),
+    .total_bytes = number_at (resync, "total_bytes"),
+    .waits = is_true (resync, "waiting"),
+  };
+}
+
+struct typed_answer
+typed_answer (const json_t *answer)
+{
+  return (struct typed_answer){
+    .node = id_at (answer, "node"),
+    .counter = (uint32_t) number_at (answer, "counter"),
+    .is_unconfirmed = is_true (answer, "unconfirmed"),
+    .comparison = text_at (answer, "comparison"),
+    .history = json_object_get (answer, "history"),
+    .snapshots = json_object_get (answer, "snapshots"),
+    .unreadable = json_object_get (answer, "unreadable"),
+  };
+}
+
+struct typed_spare
+typed_spare (const json_t *spare)
+{
+  return (struct typed_spare){
+    .key = text_at (spare, "key"),
+    .name = text_at (spare, "name"),
+    .host = text_at (spare, "host"),
+    .file = text_at (spare, "file"),
+    .reason = text_at (spare, "reason"),
+    .advice = text_at (spare, "advice"),
+    .bytes = number_at (spare, "bytes"),
+    .size_bytes = number_at (spare, "size_bytes"),
+    .written_s = number_at (spare, "written"),
+    .snapshots = json_object_get (spare, "snapshots"),
+    .waits = is_true (spare, "waits"),
+    .is_whole = is_true (spare, "whole"),
+    .is_redundant = is_true (spare, "redundant"),
+  };
+}
