@@ -47,8 +47,8 @@ static const struct {
 static json_t *
 status_of (enum reason reason, const char *differences)
 {
-  json_t *status = json_pack ("{s:b, s:s}", "healthy", 1, "reason",
-                              reason_text (reason));
+  json_t *status = json_pack ("{s:s, s:b, s:s}", "state", "backup", "healthy",
+                              1, "reason", reason_text (reason));
   char *text = strdup (differences);
 
   for (char *at = text; (at = strchr (at, '\'')) != NULL;)
