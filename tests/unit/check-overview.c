@@ -32,7 +32,8 @@ expect (const json_t *found, const char *text)
 }
 
 #define SOURCE "'serial': 1, 'state': 'solo', 'serving': true, 'used_bytes': 80"
-#define RESYNC ", 'resync': {'done_bytes': 10, 'total_bytes': 40"
+#define RATE   "'done_bytes': 10, 'total_bytes': 40, 'bytes_per_second': 3"
+#define RESYNC ", 'resync': {" RATE
 #define JOB    "[{'volume': 'vm', 'from': 'beta', "
 
 static const struct {
@@ -41,14 +42,16 @@ static const struct {
   const char *jobs;
 } jobs[] = {
   { "", SOURCE, "[]" },
-  { "", SOURCE RESYNC "}",
-    JOB
-    "'kind': 'resync', 'to': 'alpha', 'done_bytes': 10, 'total_bytes': 40}]" },
+  { "", SOURCE RESYNC "}", JOB "'kind': 'resync', 'to': 'alpha', " RATE "}]" },
   { ", 'filling': true", SOURCE RESYNC "}",
-    JOB
-    "'kind': 'rebuild', 'to': 'alpha', 'done_bytes': 10, 'total_bytes': 40}]" },
+    JOB "'kind': 'rebuild', 'to': 'alpha', " RATE "}]" },
   { ", 'filling': true", SOURCE RESYNC ", 'waiting': true}",
     JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
+  /* The new node has not connected yet.  A new volume has no id. */
+  { ", 'filling': true, 'id': 'i'", SOURCE,
+    JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
+  { ", 'filling': true, 'id': 'i'", SOURCE ", 'in_sync': true", "[]" },
+  { ", 'filling': true", SOURCE, "[]" },
   { ", 'next': {'owner': 'b', 'from': 'a', 'to': 'c', 'serial': 7}", SOURCE,
     JOB "'kind': 'rebuild', 'to': 'gamma'}]" },
   { ", 'next': {'owner': 'b', 'from': 'b', 'to': 'c', 'serial': 7}", SOURCE,

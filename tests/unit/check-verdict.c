@@ -233,6 +233,32 @@ START_TEST (a_rebuild_needs_room_on_a_third_host)
 }
 END_TEST
 
+/* beta is lost, and vm2 has had a copy there too. */
+START_TEST (the_rebuilds_of_a_lost_host_are_one_problem_and_one_note)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("yny", "yyyy", volumes);
+  const enum fact fits[CONF_HOSTS] = { FACT_UNKNOWN };
+  json_auto_t *problems = json_array ();
+  json_auto_t *before = verdict_list_notes (&view, fits);
+
+  volumes[0].bytes = volumes[1].bytes = UINT64_C (8) << 30;
+  volumes[1].is_rebuilding = true;
+  volumes[1].rebuilt_bytes = UINT64_C (6) << 30;
+  volumes[1].rebuild_bytes_per_second = 100 << 20;
+  problems_add (problems, PROBLEM_DOWN, "beta", "text");
+  problems_add (problems, PROBLEM_DEGRADED, "vm1", "text");
+  problems_add (problems, PROBLEM_DEGRADED, "vm2", "text");
+  expect (&view, problems, "node down beta+vm1+vm2;");
+  json_auto_t *notes = verdict_list_notes (&view, fits);
+
+  ck_assert_uint_eq (json_array_size (before), 0);
+  ck_assert_str_eq (json_string_value (json_array_get (notes, 0)),
+                    "rebuilds: 1 running, 1 waiting; 10 GiB left, or about 2 "
+                    "min at the present rate");
+}
+END_TEST
+
 START_TEST (another_release_is_a_note)
 {
   struct health_volume volumes[2];
@@ -260,6 +286,8 @@ main (void)
   tcase_add_loop_test (tests, each_host_names_the_same_wrong_clock, 0,
                        COUNT (clocks));
   tcase_add_test (tests, a_rebuild_needs_room_on_a_third_host);
+  tcase_add_test (tests,
+                  the_rebuilds_of_a_lost_host_are_one_problem_and_one_note);
   tcase_add_test (tests, another_release_is_a_note);
   suite_add_tcase (suite, tests);
   return run_suite (suite);

@@ -381,7 +381,9 @@ describe_next (const struct cluster *cluster, const char *key)
   return job;
 }
 
-/* Returns NULL unless a node of the volume KEY sends data to the other one. */
+/* Returns NULL unless a node of the volume KEY sends data to the other one, or
+ * is about to fill a new copy.
+ */
 static json_t *
 describe_resync (const struct cluster *cluster, const char *key)
 {
@@ -389,8 +391,11 @@ describe_resync (const struct cluster *cluster, const char *key)
   const char *source = find_best_host (cluster, key), *target = "";
   const json_t *resync = listed_volume (view_copy (cluster, key, source))
                            .resync;
+  bool is_due = typed_entry (entry).is_filling && typed_entry (entry).has_id &&
+    json_object_size (entry_hosts (entry)) == CONF_NODES &&
+    !typed_copy (view_copy (cluster, key, source)).is_in_sync;
 
-  if (resync == NULL)
+  if (source[0] == '\0' || (resync == NULL && !is_due))
     return NULL;
   object_foreach (host, since, entry_hosts (entry))
     if (strcmp (host, source) != 0)
@@ -399,7 +404,9 @@ describe_resync (const struct cluster *cluster, const char *key)
                          typed_entry (entry).is_filling ? "rebuild" : "resync",
                          source, target);
 
-  if (!typed_resync (resync).waits) {
+  if (resync != NULL && !typed_resync (resync).waits) {
+    set_number (job, "bytes_per_second",
+                typed_resync (resync).bytes_per_second);
     set_number (job, "done_bytes", typed_resync (resync).done_bytes);
     set_number (job, "total_bytes", typed_resync (resync).total_bytes);
   }

@@ -103,6 +103,7 @@ typed_resync (const json_t *resync)
   return (struct typed_resync){
     .done_bytes = number_at (resync, "done_bytes"),
     .total_bytes = number_at (resync, "total_bytes"),
+    .bytes_per_second = number_at (resync, "bytes_per_second"),
     .waits = is_true (resync, "waiting"),
   };
 }

@@ -65,7 +65,7 @@ struct typed_copy {
 };
 
 struct typed_resync {
-  uint64_t done_bytes, total_bytes;
+  uint64_t done_bytes, total_bytes, bytes_per_second;
   bool waits;
 };
 

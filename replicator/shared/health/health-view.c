@@ -96,6 +96,21 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
   }
 }
 
+static void
+parse_job (struct health_view *view, const json_t *job)
+{
+  for (size_t i = 0; i < view->volume_count; i++) {
+    struct health_volume *volume = &view->volumes[i];
+
+    if (!text_is (job, "kind", "rebuild") ||
+        !text_is (job, "volume", volume->name))
+      continue;
+    volume->is_rebuilding = true;
+    volume->rebuilt_bytes = number_at (job, "done_bytes");
+    volume->rebuild_bytes_per_second = number_at (job, "bytes_per_second");
+  }
+}
+
 bool
 health_view_parse (struct health_view *view, const json_t *overview,
                    const json_t *nodes)
@@ -118,5 +133,7 @@ health_view_parse (struct health_view *view, const json_t *overview,
   list_foreach (entry, volumes)
     parse_volume (view, &view->volumes[view->volume_count++], entry,
                   json_object_get (nodes, text_at (entry, "volume")));
+  list_foreach (job, json_object_get (overview, "jobs"))
+    parse_job (view, job);
   return true;
 }

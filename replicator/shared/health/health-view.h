@@ -48,6 +48,9 @@ struct health_volume {
   uint64_t bytes; /* of one copy, with the snapshots */
   struct health_copy copies[CONF_NODES];
   size_t copy_count;
+  /* It gets a new copy.  The figures are 0 while they are unknown. */
+  bool is_rebuilding;
+  uint64_t rebuilt_bytes, rebuild_bytes_per_second;
 };
 
 struct health_view {

@@ -17,7 +17,8 @@
  *   etcd      "writable", and "members", each with its "host", and the "state"
  *             up, unreachable or "no quorum".  null: it was not tested lately
  *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";
- *             if they are known, also "done_bytes" and "total_bytes"
+ *             if they are known, also "done_bytes", "total_bytes" and
+ *             "bytes_per_second"
  *   volumes   as "duetctl list --json" prints them
  */
 #ifndef DUET_OVERVIEW_H

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * verdict-notes.c: finds what an administrator should know, although it is no
- * problem: too little room for a rebuild, and hosts with different releases.
+ * problem: too little room for a rebuild, the progress of all rebuilds, and
+ * hosts with different releases.
  */
 #include "verdict.h"
 
 #include <string.h>
+
+#include "base/values.h"
 
 /* What the simulated rebuilds have taken from each pool of each host. */
 struct taken {
@@ -69,6 +72,49 @@ verdict_can_rebuild (const struct health_view *view, size_t host)
   return FACT_YES;
 }
 
+static bool
+awaits_rebuild (const struct health_view *view,
+                const struct health_volume *volume)
+{
+  size_t copies = 0;
+
+  for (size_t i = 0; i < volume->copy_count; i++)
+    copies += view->hosts[volume->copies[i].host].is_up != FACT_NO;
+  return copies == 1;
+}
+
+/* Only a few rebuilds run at a time, so their own progress says little. */
+static void
+sum_up_rebuilds (const struct health_view *view, json_t *notes)
+{
+  size_t running = 0, waiting = 0;
+  uint64_t left_bytes = 0, rate = 0;
+  char size[VALUES_TEXT], time[64] = "";
+
+  for (size_t i = 0; i < view->volume_count; i++) {
+    const struct health_volume *volume = &view->volumes[i];
+
+    if (volume->is_rebuilding)
+      running++;
+    else if (awaits_rebuild (view, volume))
+      waiting++;
+    else
+      continue;
+    if (volume->bytes > volume->rebuilt_bytes)
+      left_bytes += volume->bytes - volume->rebuilt_bytes;
+    rate += volume->rebuild_bytes_per_second;
+  }
+  if (running == 0)
+    return;
+  if (rate > 0)
+    snprintf (time, sizeof time, ", or about %ju min at the present rate",
+              (uintmax_t) (left_bytes / rate / 60 + 1));
+  json_array_append_new (
+    notes,
+    json_sprintf ("rebuilds: %zu running, %zu waiting; %s left%s", running,
+                  waiting, values_human_size (left_bytes, false, size), time));
+}
+
 static void
 compare_versions (const struct health_view *view, json_t *notes)
 {
@@ -101,6 +147,7 @@ verdict_list_notes (const struct health_view *view, const enum fact *fits)
         json_sprintf ("if %s is lost, the other hosts have no room for all its "
                       "copies",
                       view->hosts[i].name));
+  sum_up_rebuilds (view, notes);
   compare_versions (view, notes);
   return notes;
 }

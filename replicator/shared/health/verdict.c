@@ -229,6 +229,11 @@ explain_lack (const struct health_view *view, const json_t *problems,
     cause = explain_copy (view, problems, volume, &volume->copies[i]);
   if (cause == NULL && strcmp (kind, PROBLEM_DOWN) != 0)
     cause = problems_find (problems, PROBLEM_DOWN, volume->name);
+  /* From the start of a rebuild, the lost host is no host of the volume. */
+  for (size_t i = 0; cause == NULL && i < view->host_count; i++)
+    if (volume->is_rebuilding && view->hosts[i].is_up == FACT_NO &&
+        strcmp (kind, PROBLEM_DOWN) != 0)
+      cause = problems_find (problems, PROBLEM_DOWN, view->hosts[i].name);
   /* Without etcd, no report says anything about the nodes of other hosts. */
   if (cause == NULL && is_unknown (volume))
     cause = problems_find (problems, PROBLEM_ETCD, "cluster");
