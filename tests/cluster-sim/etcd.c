@@ -117,22 +117,44 @@ read_range (const struct call *call)
     if (exists (key) && starts_with (key->name, start))
       json_array_append_new (
         pairs,
-        json_pack ("{s:O, s:o}", "value", key->text, "mod_revision",
-                   json_sprintf ("%" PRIu64, key->revision)));
+        json_pack ("{s:O, s:o, s:o*}", "value", key->text, "mod_revision",
+                   json_sprintf ("%" PRIu64, key->revision), "lease",
+                   key->lease != 0 ? id_json (key->lease) : NULL));
   return json_pack ("{s:o}", "kvs", pairs);
 }
 
-/* The id of a lease is the time at which it expires, and a serial number. */
+/* The id of a lease has the time of its first expiry, its seconds, and a serial
+ * number.  After a renewal, its key has the time.
+ */
 enum { LEASE_NUMBERS = 1000 };
+
+#define LEASE_END_MS(lease) ((lease) / LEASE_NUMBERS / LEASE_NUMBERS)
+#define LEASE_S(lease)      ((lease) / LEASE_NUMBERS % LEASE_NUMBERS)
 
 static json_t *
 grant_lease (const struct call *call)
 {
-  uint64_t ends_ms = world.now_ms + number_at (call->request, "TTL") * SECOND;
+  uint64_t seconds = number_at (call->request, "TTL");
+  uint64_t id = (world.now_ms + seconds * SECOND) * LEASE_NUMBERS + seconds;
+
+  require (seconds < LEASE_NUMBERS, "such a long lease is not modelled");
 
   return json_pack (
     "{s:o}", "ID",
-    id_json (ends_ms * LEASE_NUMBERS + ++call->etcd->revision % LEASE_NUMBERS));
+    id_json (id * LEASE_NUMBERS + ++call->etcd->revision % LEASE_NUMBERS));
+}
+
+static json_t *
+renew_lease (const struct call *call)
+{
+  json_t *result = json_object ();
+
+  key_foreach (key, call->etcd)
+    if (exists (key) && key->lease == id_at (call->request, "ID")) {
+      key->expires_ms = world.now_ms + LEASE_S (key->lease) * SECOND;
+      set_number (result, "TTL", LEASE_S (key->lease));
+    }
+  return result;
 }
 
 static json_t *
@@ -141,13 +163,15 @@ put (const struct call *call, const json_t *request)
   struct model_key *key = find_key (call->etcd, text_at (request, "key"));
   uint64_t lease = id_at (request, "lease");
   bool is_first = !exists (key);
+  uint64_t ends_ms = key->lease == lease ? key->expires_ms
+                                         : LEASE_END_MS (lease);
 
-  if (lease != 0 && lease / LEASE_NUMBERS <= world.now_ms)
+  if (lease != 0 && ends_ms <= world.now_ms)
     return NULL;
   store (call->etcd, key, json_object_get (request, "value"));
   key->lease = lease;
   if (lease != 0)
-    key->expires_ms = lease / LEASE_NUMBERS;
+    key->expires_ms = ends_ms;
   if (is_word (key->name, RECORD_KEY))
     rules_check_record (call->job, call->etcd, etcd_decode_json (key->text),
                         is_first);
@@ -215,6 +239,8 @@ carry_out (const struct call *call)
       is_word (action, "promote"))
     return quorum_change (call->etcd, action, call->request) ? json_object ()
                                                              : NULL;
+  if (is_word (action, "keepalive"))
+    return renew_lease (call);
   if (world.now_ms < call->etcd->full_until_ms)
     return NULL;
   if (is_word (action, "txn"))
@@ -284,6 +310,14 @@ WRAP (json_t *, etcd_ask, struct etcd *client, const char *path,
 }
 
 /* A member lists the members also without a quorum. */
+WRAP (bool, etcd_renew_lease, struct etcd *client, const char *id)
+{
+  json_auto_t *answer = etcd_ask (client, "keepalive",
+                                  json_pack ("{s:s}", "ID", id));
+
+  return has_key (answer, "TTL");
+}
+
 WRAP (json_t *, etcd_ask_members, struct etcd *client, const char *action,
       json_t *request)
 {

@@ -24,6 +24,7 @@ struct cluster {
   json_t *record;
   json_t *reports;        /* by host; a host without one is away */
   json_t *revision;       /* of the record's key in etcd */
+  json_t *lease;          /* of this host's report in etcd, or NULL */
   struct place_view view; /* see view_build */
   json_t *changed;        /* see sync_changes */
   json_t *advice;         /* for the errors of sync_volumes, by volume */

@@ -66,6 +66,7 @@ cluster_close (struct cluster *cluster)
   json_decref (cluster->record);
   json_decref (cluster->reports);
   json_decref (cluster->revision);
+  json_decref (cluster->lease);
   json_decref (cluster->advice);
   json_decref (cluster->members);
   json_decref (cluster->logins);
@@ -147,6 +148,7 @@ read_unchecked (struct cluster *cluster, const char *first)
   /* No caller may act on an edit that was not stored. */
   json_decrefp (&cluster->record);
   json_decref (cluster->reports);
+  json_decrefp (&cluster->lease);
   cluster->reports = json_object ();
   list_foreach (pair, json_object_get (answer, "kvs")) {
     json_t *value = etcd_decode_json (json_object_get (pair, "value"));
@@ -154,6 +156,8 @@ read_unchecked (struct cluster *cluster, const char *first)
     if (has_key (value, "host")) {
       set_number (value, "stamp",
                   strtoull (text_at (pair, "mod_revision"), NULL, 10));
+      if (strcmp (typed_report (value).host, cluster->me) == 0)
+        cluster->lease = json_incref (json_object_get (pair, "lease"));
       json_object_set_new (cluster->reports, typed_report (value).host, value);
     }
     else {
@@ -289,20 +293,44 @@ cluster_seed (struct cluster *cluster, const json_t *record)
   return answer != NULL && cluster_read (cluster);
 }
 
+static json_t *
+put_request (const struct cluster *cluster, const json_t *report,
+             const char *lease)
+{
+  return json_pack ("{s:o, s:o, s:s}", "key",
+                    etcd_encode (files_text (FOLDER "%s", cluster->me)),
+                    "value", encode (report), "lease", lease);
+}
+
+/* Each member syncs its disk for a new lease and for its expiry, but not for a
+ * renewal.  That comes last, because a full etcd still renews leases, and would
+ * keep an outdated report alive.
+ */
+static bool
+renew_report (const struct cluster *cluster, const json_t *report)
+{
+  const char *lease = json_string_value (cluster->lease);
+  json_auto_t *stored = lease != NULL
+    ? etcd_ask (cluster->etcd, "/v3/kv/put",
+                put_request (cluster, report, lease))
+    : NULL;
+
+  return stored != NULL && etcd_renew_lease (cluster->etcd, lease);
+}
+
 bool
 cluster_report (struct cluster *cluster, json_t *report)
 {
+  json_object_set (cluster->reports, cluster->me, report);
+  if (renew_report (cluster, report))
+    return true;
   json_auto_t *lease = call (cluster, "/v3/lease/grant",
                              json_pack ("{s:i}", "TTL", REPORT_S));
-  json_auto_t *answer = NULL;
+  json_auto_t *answer = lease != NULL
+    ? call (cluster, "/v3/kv/put",
+            put_request (cluster, report, text_at (lease, "ID")))
+    : NULL;
 
-  json_object_set (cluster->reports, cluster->me, report);
-  if (lease != NULL)
-    answer = call (
-      cluster, "/v3/kv/put",
-      json_pack ("{s:o, s:o, s:s}", "key",
-                 etcd_encode (files_text (FOLDER "%s", cluster->me)), "value",
-                 encode (report), "lease", text_at (lease, "ID")));
   return answer != NULL;
 }
 

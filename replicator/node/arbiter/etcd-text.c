@@ -218,6 +218,21 @@ etcd_parse_members (const char *text, size_t size, struct etcd_header *header,
   return NULL;
 }
 
+/* The answer is a stream, which can end with an error after the result. */
+const char *
+etcd_parse_renewal (const char *text, size_t size, bool *is_renewed)
+{
+  json_auto_t *answer = json_loadb (text, size, JSON_DISABLE_EOF_CHECK, NULL);
+  uint64_t seconds = 0;
+
+  if (!json_is_object (answer))
+    return NOT_JSON;
+  *is_renewed = hear_number (json_object_get (answer, "result"), "TTL",
+                             &seconds) &&
+    seconds > 0;
+  return NULL;
+}
+
 const char *
 etcd_parse_range (const char *text, size_t size, const char *key,
                   struct etcd_header *header, struct etcd_value *value)

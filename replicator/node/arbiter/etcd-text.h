@@ -62,7 +62,10 @@ const char *etcd_parse_login (const char *text, size_t size,
 /* Sets *ANSWER to the whole answer, or to NULL.  The caller frees it. */
 const char *etcd_parse_any (const char *text, size_t size,
                             struct etcd_header *header, json_t **answer);
-/* The same for the member API.  Its answers have no revision, so
+/* A lease that has expired is not renewed. */
+const char *etcd_parse_renewal (const char *text, size_t size,
+                                bool *is_renewed);
+/* Like etcd_parse_any, for the member API.  Its answers have no revision, so
  * header->revision stays as it is.
  */
 const char *etcd_parse_members (const char *text, size_t size,

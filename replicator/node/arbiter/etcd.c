@@ -412,6 +412,23 @@ etcd_ask_members (struct etcd *etcd, const char *action, json_t *request)
   return ask_json (etcd, &call, request);
 }
 
+static const char *
+parse_renewal (struct call *call, const char *text, size_t size)
+{
+  return etcd_parse_renewal (text, size, &call->done);
+}
+
+bool
+etcd_renew_lease (struct etcd *etcd, const char *id)
+{
+  struct call call = { .path = "/v3/lease/keepalive",
+                       .parse = parse_renewal,
+                       .header = etcd->newest };
+
+  ask_json (etcd, &call, json_pack ("{s:s}", "ID", id));
+  return call.done;
+}
+
 bool
 etcd_has_lost_data (const struct etcd *etcd)
 {
