@@ -64,6 +64,7 @@ try_answer (uint8_t which, const char *bytes, size_t size)
     break;
   case 'e':
     etcd_parse_refusal (bytes, size, refusal);
+    etcd_parse_renewal (bytes, size, &(bool){ false });
     assert (strlen (refusal) < ETCD_REFUSAL_MAX);
     break;
   default: try_bytes (bytes, size);
