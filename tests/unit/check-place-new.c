@@ -114,6 +114,43 @@ START_TEST (a_surviving_volume_keeps_its_room)
 }
 END_TEST
 
+/* Host 2 has the most room, but only it could take the large volume. */
+START_TEST (room_for_a_rebuild_is_kept)
+{
+  struct place_volume volumes[] = { make_volume (0, 0), make_volume (0, 0) };
+  struct place_view view = make_view ((uint64_t[]){ 400, 400, 750 }, volumes,
+                                      2);
+
+  view.host_count = 5;
+  view.hosts[3] = view.hosts[4] = view.hosts[0];
+  volumes[0].hosts[0] = 0;
+  volumes[0].hosts[1] = 1;
+  volumes[0].bytes[0] = volumes[0].bytes[1] = 600;
+  volumes[1].incoming_bytes = 100;
+  ck_assert_ptr_null (place_new_volumes (&view, 1));
+  ck_assert (!place_has_copy (&volumes[1], 2));
+}
+END_TEST
+
+START_TEST (copies_and_queued_moves_count)
+{
+  struct place_volume volumes[] = { make_volume (0, 0), make_volume (0, 0) };
+  struct place_view view = make_view ((uint64_t[]){ 900, 900, 890 }, volumes,
+                                      1);
+
+  volumes[0].hosts[0] = 0;
+  volumes[0].hosts[1] = 1;
+  volumes[0].is_in_sync = true;
+  ck_assert_int_eq (place_choose (&view, &volumes[1]), 2);
+  volumes[0].is_queued_for[2] = true;
+  ck_assert_int_eq (place_choose (&view, &volumes[1]), 0);
+  view.hosts[0].is_draining[0] = volumes[1].is_wanted[0] = true;
+  ck_assert_int_eq (place_choose (&view, &volumes[1]), 1);
+  /* None of that causes a refusal. */
+  ck_assert_int_eq (place_check (&view, &volumes[1], 0), PLACE_OK);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -125,6 +162,8 @@ main (void)
   tcase_add_loop_test (choices, returned_volumes_share_the_hosts, 0,
                        sizeof returns / sizeof returns[0]);
   tcase_add_test (choices, a_surviving_volume_keeps_its_room);
+  tcase_add_test (choices, room_for_a_rebuild_is_kept);
+  tcase_add_test (choices, copies_and_queued_moves_count);
   suite_add_tcase (suite, choices);
 
   return run_suite (suite);

@@ -4,68 +4,14 @@
  */
 #include "place.h"
 
-#define view_foreach(one, view)                    \
-  for (struct place_volume *one = (view)->volumes; \
-       one < (view)->volumes + (view)->count; one++)
+#include <sys/param.h>
 
-static uint64_t
-size_of (const struct place_volume *volume)
-{
-  uint64_t most = 0;
-
-  for (int i = 0; i < HOSTS_MAX; i++)
-    most = volume->bytes[i] > most ? volume->bytes[i] : most;
-  return most;
-}
-
-/* Returns what stays free on HOST when all its other copies are complete. */
-static uint64_t
-room_for (const struct place_view *view, const struct place_volume *volume,
-          int host, uint64_t freed)
-{
-  uint64_t left = view->hosts[host].free_bytes[volume->pool] + freed;
-  uint64_t promised = 0;
-
-  view_foreach (one, view)
-    if (one != volume && one->pool == volume->pool &&
-        (one->target == host ||
-         (place_has_copy (one, host) && !one->is_in_sync)))
-      promised += size_of (one) - one->bytes[host];
-  view_foreach (one, view)
-    if (one != volume && one->pool == volume->pool &&
-        place_has_copy (one, host))
-      promised += one->incoming_bytes;
-  return left > promised ? left - promised : 0;
-}
-
-/* Is there room on HOST if FREED bytes are deleted? */
-static bool
-fits (const struct place_view *view, const struct place_volume *volume,
-      int host, uint64_t freed)
-{
-  uint64_t total = view->hosts[host].total_bytes[volume->pool];
-  uint64_t needed = size_of (volume);
-
-  /* As in a pair, a new and empty volume needs no reserve. */
-  if (needed > 0)
-    needed += total / 100 * PLACE_RESERVE_PERCENT;
-  return room_for (view, volume, host, freed) > needed + volume->incoming_bytes;
-}
-
-bool
-place_needs_eviction (const struct place_view *view,
-                      const struct place_volume *volume, int host)
-{
-  return !fits (view, volume, host, 0);
-}
+#include "ledger.h"
 
 enum place_refusal
-place_check (const struct place_view *view, const struct place_volume *volume,
-             int host)
+place_check_host (const struct place_view *view,
+                  const struct place_volume *volume, int host)
 {
-  /* With two copies, a comparison frees the room of a spare. */
-  uint64_t freed = volume->source != NO_HOST ? volume->spare_bytes[host] : 0;
-
   if (place_has_copy (volume, host))
     return PLACE_HAS_COPY;
   if (!view->hosts[host].is_up)
@@ -78,9 +24,42 @@ place_check (const struct place_view *view, const struct place_volume *volume,
     return PLACE_READ_ONLY;
   if (view->hosts[host].total_bytes[volume->pool] == 0)
     return PLACE_NO_POOL;
-  if (volume->is_blocked[host])
-    return PLACE_BLOCKED;
-  return fits (view, volume, host, freed) ? PLACE_OK : PLACE_FULL;
+  return volume->is_blocked[host] ? PLACE_BLOCKED : PLACE_OK;
+}
+
+/* LEDGER is without VOLUME, here and in the following functions. */
+static enum place_refusal
+check (const struct place_view *view, const struct ledger *ledger,
+       const struct place_volume *volume, int host)
+{
+  /* With two copies, a comparison frees the room of a spare. */
+  uint64_t freed = volume->source != NO_HOST ? volume->spare_bytes[host] : 0;
+  enum place_refusal refusal = place_check_host (view, volume, host);
+
+  if (refusal == PLACE_OK &&
+      (uint64_t) ledger_lack (ledger, volume, host) > freed)
+    return PLACE_FULL;
+  return refusal;
+}
+
+enum place_refusal
+place_check (const struct place_view *view, const struct place_volume *volume,
+             int host)
+{
+  struct ledger ledger;
+
+  ledger_open (&ledger, view, volume->pool, volume);
+  return check (view, &ledger, volume, host);
+}
+
+bool
+place_needs_eviction (const struct place_view *view,
+                      const struct place_volume *volume, int host)
+{
+  struct ledger ledger;
+
+  ledger_open (&ledger, view, volume->pool, volume);
+  return ledger_lack (&ledger, volume, host) > 0;
 }
 
 /* A guest stops if it loses any disk, so its disks should share their hosts. */
@@ -96,70 +75,75 @@ has_sibling (const struct place_view *view, const struct place_volume *volume,
   return false;
 }
 
-/* Returns what the guests of the other volumes can still add to the pool. */
-static uint64_t
-growth_on (const struct place_view *view, const struct place_volume *volume,
-           int host)
-{
-  uint64_t growth = 0;
-
-  view_foreach (one, view)
-    if (one != volume && one->pool == volume->pool &&
-        (one->target == host || place_has_copy (one, host)) &&
-        one->size_bytes > size_of (one))
-      growth += one->size_bytes - size_of (one);
-  return growth;
-}
-
-/* Thin volumes rarely fill up, and can promise many times the pool.  So the
- * result is near the room less a small growth, but never falls below zero.
- */
-static double
-weigh_room (const struct place_view *view, const struct place_volume *volume,
-            int host)
-{
-  double room = (double) room_for (view, volume, host, 0);
-
-  return room * room / (room + (double) growth_on (view, volume, host) + 1);
-}
-
-/* Among the hosts with the highest rank, weigh_room decides. */
+/* Returns how many hosts can still be rebuilt if HOST gets BYTES of VOLUME. */
 static unsigned
-rank_of (const struct place_view *view, const struct place_volume *volume,
-         int host)
+count_safe_hosts (const struct place_view *view, const struct ledger *ledger,
+                  const struct place_volume *volume, int host, uint64_t bytes)
 {
-  enum { NEAR = 1, WANTED = 2, CAN_GROW = 4, ALL_CAN_GROW = 8 };
-  uint64_t total = view->hosts[host].total_bytes[volume->pool];
-  uint64_t room = room_for (view, volume, host, 0);
-  unsigned rank = room >= volume->full_bytes ? CAN_GROW : 0;
+  struct ledger next = *ledger;
 
-  if (volume->full_bytes > 0 &&
-      room >= volume->full_bytes + growth_on (view, volume, host))
-    rank += ALL_CAN_GROW;
-  if (!fits (view, volume, host, 0) ||
-      room - volume->incoming_bytes <= total / 100 * PLACE_RESERVE_PERCENT)
+  ledger_add (&next, view, volume, host, (int64_t) bytes);
+  return HOSTS_MAX -
+    (unsigned) __builtin_popcount (ledger_find_shortages (&next));
+}
+
+/* Among the hosts with the highest rank, ledger_weigh decides. */
+static unsigned
+rank_of (const struct place_view *view, const struct ledger *ledger,
+         const struct place_volume *volume, int host)
+{
+  enum {
+    NEAR = 1,
+    WANTED = 2,
+    SAFE_HOST = 4, /* for each one */
+    CAN_GROW = 2 * HOSTS_MAX * SAFE_HOST,
+    ALL_CAN_GROW = 2 * CAN_GROW,
+    STAYS = 2 * ALL_CAN_GROW,
+    KEEPS_SPARES = 2 * STAYS,
+  };
+  const struct ledger_host *own = &ledger->hosts[host];
+  uint64_t room = (uint64_t) ledger_room (ledger, host);
+  uint64_t bytes = place_size (volume) + volume->incoming_bytes;
+  unsigned rank = view->hosts[host].is_draining[volume->pool] ? 0 : STAYS;
+
+  if (ledger_lack (ledger, volume, host) > 0)
     return rank;
-  return rank + (volume->is_wanted[host] ? WANTED : 0) +
+  rank += KEEPS_SPARES;
+  if (room >= volume->full_bytes) {
+    rank += CAN_GROW;
+    bytes = MAX (bytes, volume->full_bytes);
+  }
+  if (volume->full_bytes > 0 &&
+      (double) room >= (double) volume->full_bytes + own->growth)
+    rank += ALL_CAN_GROW;
+  if (room - volume->incoming_bytes <=
+      (uint64_t) own->total_bytes / 100 * PLACE_RESERVE_PERCENT)
+    return rank;
+  return rank +
+    SAFE_HOST * count_safe_hosts (view, ledger, volume, host, bytes) +
+    (volume->is_wanted[host] ? WANTED : 0) +
     (has_sibling (view, volume, host) ? NEAR : 0);
 }
 
 int
 place_choose (const struct place_view *view, const struct place_volume *volume)
 {
-  double best_room = 0;
+  struct ledger ledger;
+  double best_weight = 0;
   unsigned best_rank = 0;
   int best = NO_HOST;
 
+  ledger_open (&ledger, view, volume->pool, volume);
   for (int i = 0; i < view->host_count; i++) {
-    if (place_check (view, volume, i) != PLACE_OK)
+    if (check (view, &ledger, volume, i) != PLACE_OK)
       continue;
-    double room = weigh_room (view, volume, i);
-    unsigned rank = rank_of (view, volume, i);
+    double weight = ledger_weigh (&ledger, i);
+    unsigned rank = rank_of (view, &ledger, volume, i);
 
     if (best == NO_HOST ||
-        (rank != best_rank ? rank > best_rank : room > best_room)) {
+        (rank != best_rank ? rank > best_rank : weight > best_weight)) {
       best = i;
-      best_room = room;
+      best_weight = weight;
       best_rank = rank;
     }
   }

@@ -20,7 +20,9 @@ enum {
 
 struct place_host {
   bool is_up, is_leaving, is_in_maintenance;
+  bool knows_queue; /* its release reports its guests, and runs queued moves */
   bool is_read_only[PLACE_POOLS];
+  bool is_draining[PLACE_POOLS]; /* the queue empties this pool */
   /* The total is 0 if the host lacks the pool. */
   uint64_t free_bytes[PLACE_POOLS], total_bytes[PLACE_POOLS];
 };
@@ -36,16 +38,18 @@ struct place_volume {
   uint64_t bytes[HOSTS_MAX]; /* that each host stores, with the snapshots */
   /* Of superseded copies that may give their room to a rebuild. */
   uint64_t spare_bytes[HOSTS_MAX];
-  uint64_t incoming_bytes;    /* a mirror is about to add them to each copy */
-  uint64_t full_bytes;        /* a new volume can grow to this size; else 0 */
-  uint64_t size_bytes;        /* the same for an existing one; 0: unknown */
-  bool is_wanted[HOSTS_MAX];  /* the host that creates it */
-  bool is_blocked[HOSTS_MAX]; /* other data has its name there */
+  uint64_t incoming_bytes;   /* a mirror is about to add them to each copy */
+  uint64_t full_bytes;       /* a new volume can grow to this size; else 0 */
+  uint64_t size_bytes;       /* the same for an existing one; 0: unknown */
+  bool is_wanted[HOSTS_MAX]; /* that host creates it, or has a client of it */
+  bool is_queued_for[HOSTS_MAX]; /* a move to that host waits in the queue */
+  bool is_blocked[HOSTS_MAX];    /* other data has its name there */
   bool is_in_use, is_in_sync, is_paused;
-  bool has_two_members; /* like is_in_sync, but a copy may lack snapshots */
-  int source;           /* has the only current copy, or is NO_HOST */
-  uint64_t alone_ms;    /* how long that node has had no usable peer */
-  bool is_filling;      /* a new copy gets its data, or is about to */
+  bool has_direct_client; /* one without a proxy, which a move disconnects */
+  bool has_two_members;   /* like is_in_sync, but a copy may lack snapshots */
+  int source;             /* has the only current copy, or is NO_HOST */
+  uint64_t alone_ms;      /* how long that node has had no usable peer */
+  bool is_filling;        /* a new copy gets its data, or is about to */
 };
 
 struct place_view {
@@ -67,17 +71,37 @@ enum place_refusal {
   PLACE_FULL,
 };
 
+#define view_foreach(one, view)                    \
+  for (struct place_volume *one = (view)->volumes; \
+       one < (view)->volumes + (view)->count; one++)
 #define place_has_copy(volume, host) \
   ((volume)->hosts[0] == (host) || (volume)->hosts[1] == (host))
 #define place_peer(volume, host) ((volume)->hosts[(volume)->hosts[0] == (host)])
 
+/* Returns the room that a further copy of VOLUME needs. */
+static inline uint64_t
+place_size (const struct place_volume *volume)
+{
+  uint64_t most = 0;
+
+  for (int i = 0; i < HOSTS_MAX; i++)
+    most = volume->bytes[i] > most ? volume->bytes[i] : most;
+  return most;
+}
+
 /* May HOST get a copy of VOLUME?  VOLUME need not be in VIEW. */
 enum place_refusal place_check (const struct place_view *view,
                                 const struct place_volume *volume, int host);
+/* The same without regard to its room. */
+enum place_refusal place_check_host (const struct place_view *view,
+                                     const struct place_volume *volume,
+                                     int host);
 /* Does that copy fit only if the superseded copies on HOST are deleted? */
 bool place_needs_eviction (const struct place_view *view,
                            const struct place_volume *volume, int host);
-/* Returns the best of these hosts, or NO_HOST. */
+/* Returns the best of these hosts, or NO_HOST.  Each new copy is placed here,
+ * unless the user or the aim of a plan names its host.
+ */
 int place_choose (const struct place_view *view,
                   const struct place_volume *volume);
 /* Gives two hosts to each volume of VIEW from the index FIRST on.  Returns
