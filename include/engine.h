@@ -423,7 +423,8 @@ struct engine_status {
   /* True if that entry of "clients" is a proxy without a client of its own. */
   bool clients_idle[ENGINE_CLIENTS];
   uint32_t client_count;
-  uint32_t idle_connections; /* of idle proxies, or ended by the node */
+  uint32_t idle_connections;   /* of idle proxies, or ended by the node */
+  uint32_t direct_connections; /* of clients without a proxy */
   /* Number of snapshots on this node, and how many of them are lost. */
   uint32_t snapshots, snapshots_lost;
   uint32_t snapshots_damaged; /* see snapshots_count_damaged */

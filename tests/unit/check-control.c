@@ -178,6 +178,7 @@ START_TEST (status_has_the_keys_and_values)
     " \"holder\": {\"host\": \"alpha\", \"since\": 1700000002,"
     "  \"turn\": 3, \"fenced\": null},"
     " \"active_clients\": [\"192.0.2.7\"], \"idle_connections\": 0,"
+    " \"direct_connections\": 0,"
     " \"written_alone\": false, \"overrules\": false,"
     " \"unconfirmed\": false, \"missing_file\": null,"
     " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0,"

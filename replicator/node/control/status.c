@@ -440,6 +440,8 @@ status_json (const struct engine_status *status)
                        status->missing_file != NULL
                          ? text_json (status->missing_file)
                          : json_null ());
+  json_object_set_new (json, "direct_connections",
+                       number_json (status->direct_connections));
   json_object_set_new (json, "ready", json_boolean (status->view.ready));
   json_object_set_new (json, "reason_id",
                        json_pack ("s?", reason_name (status->view.reason)));

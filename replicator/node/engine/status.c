@@ -481,6 +481,7 @@ name_clients_locked (const struct engine *engine, struct engine_status *status)
      * have noticed that yet.
      */
     status->idle_connections += conn->idle || is_stale (conn);
+    status->direct_connections += atomic_load (&conn->open) && !conn->is_proxy;
     if (!atomic_load (&conn->open) || conn->client[0] == '\0')
       continue;
     while (known < status->client_count &&

@@ -75,6 +75,9 @@ node_state_of (const json_t *status)
     .members = json_array_size (json_object_get (status, "members")),
     .connections = number_at (status, "connections") -
       number_at (status, "idle_connections"),
+    .direct_connections = number_at (status, "direct_connections"),
+    .counts_direct = json_is_integer (
+      json_object_get (status, "direct_connections")),
     .single_snapshots = number_at (snapshots, "one_copy"),
   };
 

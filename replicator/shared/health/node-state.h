@@ -40,8 +40,10 @@ struct node_state {
 
   uint64_t generation, epoch;
   size_t members;
-  uint64_t connections;      /* without those of proxies that have no client */
-  uint64_t single_snapshots; /* on either node, with one copy */
+  uint64_t connections; /* without those of proxies that have no client */
+  uint64_t direct_connections; /* of clients without a proxy */
+  bool counts_direct;          /* its release reports these */
+  uint64_t single_snapshots;   /* on either node, with one copy */
 };
 
 /* STATUS is from a node of any release, or NULL.  It may also be an entry of

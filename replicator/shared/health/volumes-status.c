@@ -157,11 +157,12 @@ with_placement (json_t *entry, const struct volume_conf *conf,
   if (conf != NULL && conf->key != 0)
     json_object_update_new (
       entry,
-      json_pack ("{s:[s, s*], s:b, s:b}", "placement", conf->nodes[0].name,
-                 conf->node_count > 1 ? conf->nodes[1].name : NULL, "in_use",
-                 json_array_size (json_object_get (status, "active_clients")) >
-                   0,
-                 "paused", string_at (status, "paused") != NULL));
+      json_pack (
+        "{s:[s, s*], s:b, s:b, s:O?}", "placement", conf->nodes[0].name,
+        conf->node_count > 1 ? conf->nodes[1].name : NULL, "in_use",
+        json_array_size (json_object_get (status, "active_clients")) > 0,
+        "paused", string_at (status, "paused") != NULL, "direct_connections",
+        json_object_get (status, "direct_connections")));
   return entry;
 }
 
