@@ -264,6 +264,10 @@ int run_host_add (const struct command_line *line);
 int run_host_remove (const struct command_line *line);
 int run_host_maintenance (const struct command_line *line);
 int run_move (const struct command_line *line);
+int run_rebalance (const struct command_line *line);
+int run_rebalance_status (const struct command_line *line);
+int run_rebalance_pause (const struct command_line *line);
+int run_rebalance_cancel (const struct command_line *line);
 int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);
 /* The same, but new addresses of a cluster are applied as by "host add". */

@@ -22,7 +22,7 @@ SYSTEMD := $(PACKAGING)/systemd
 # These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service \
   duet-cluster.service duet-status.service duet-shutdown.service \
-  duet-pool-check.service
+  duet-pool-check.service duet-rebalance.service
 TIMERS := duet-monitor.timer duet-verify.timer duet-cluster.timer \
   duet-pool-check.timer
 ALWAYS_ON := duet-finish.service duet-pool-check.timer

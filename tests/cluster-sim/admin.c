@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "duetctl/cluster/shutdown.h"
 #include "duetctl/pair/pair.h"
+#include "queue.h"
 
 static const char *const names[] = { "data", "logs", "base-1-disk-0",
                                      "vm-2-disk-0.base-1-disk-0",
@@ -572,9 +573,13 @@ act_among_faults (void)
   world.fault_odds = odds[pick (4)];
   for (unsigned count = 4 + pick (12); count > 0; count--) {
     admin_ask_health ();
+    if (queue_is_used)
+      queue_act ();
     act_at_random (false);
     pass_time (pick (pick (2) ? 2 * SECOND : 25 * SECOND));
   }
+  if (queue_is_used)
+    queue_stop_guests ();
   recovery_end_faults ();
 }
 
@@ -582,11 +587,13 @@ int
 admin_run (struct process *process UNUSED)
 {
   begin_cluster ();
-  if ((pick (3) == 0 && !admin_prefers_hosts) || drills_wanted[0] != '\0')
+  if ((pick (3) == 0 && !admin_prefers_hosts && !queue_is_used) ||
+      drills_wanted[0] != '\0')
     drills_run_one ();
   else
     act_among_faults ();
   recovery_follow_advice ();
+  queue_await_end ();
   if (pick (3) == 0)
     use_healthy_cluster ();
   return EXIT_OK;

@@ -5,6 +5,7 @@
  * random faults: that a command succeeds, or that none is needed.
  */
 #include "admin.h"
+#include "queue.h"
 
 #define APPLY_TASK "/etc/duet/pair.applying"
 
@@ -665,6 +666,10 @@ static const struct {
   DRILL (move_onto_faulty_disk),
   DRILL (move_from_tight_pool),
   DRILL (roll_back_during_move),
+  DRILL (rebalance_without_its_host),
+  DRILL (rebalance_after_wait),
+  DRILL (cancel_running_move),
+  DRILL (give_up_queued_move),
   DRILL (lose_both_hosts_during_move),
   DRILL (create_beside_read_only_pool),
   DRILL (delete_template_after_return),

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 
 #include "admin.h"
+#include "queue.h"
 
 enum {
   DEFAULT_SEEDS = 50,
@@ -76,9 +77,10 @@ run_seeds (uint64_t first, uint64_t count, bool keeps_going)
   for (; done < count && (failed == 0 || keeps_going); done++)
     failed += !run_seed (first + done);
   dprintf (STDOUT_FILENO,
-           "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s\n",
+           "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s%s\n",
            done, first, failed, drills_wanted[0] != '\0' ? ", --drill " : "",
-           drills_wanted, admin_prefers_hosts ? ", --host-changes" : "");
+           drills_wanted, admin_prefers_hosts ? ", --host-changes" : "",
+           queue_is_used ? ", --queue" : "");
   return failed == 0;
 }
 
@@ -99,6 +101,10 @@ run_as_test (void)
       return false;
   }
   drills_wanted = "";
+  queue_is_used = true;
+  if (!run_seeds (1, count, false))
+    return false;
+  queue_is_used = false;
   admin_prefers_hosts = true;
   return run_seeds (1, count, false);
 }
@@ -111,6 +117,7 @@ main (int argc, char **argv)
     { "seeds", required_argument, NULL, 'n' },
     { "drill", required_argument, NULL, 'd' },
     { "host-changes", no_argument, NULL, 'h' },
+    { "queue", no_argument, NULL, 'q' },
     { "keep-going", no_argument, NULL, 'k' },
     { "trace", no_argument, NULL, 't' },
     { NULL, 0, NULL, 0 },
@@ -130,12 +137,14 @@ main (int argc, char **argv)
     case 'n': count = strtoull (optarg, NULL, 10); break;
     case 'd': drills_wanted = optarg; break;
     case 'h': admin_prefers_hosts = true; break;
+    case 'q': queue_is_used = true; break;
     case 'k': keeps_going = true; break;
     case 't': world.is_traced = true; break;
     default:
       fprintf (stderr,
                "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
-               "[--drill NAME] [--host-changes] [--keep-going] [--trace]\n");
+               "[--drill NAME] [--host-changes] [--queue] "
+               "[--keep-going] [--trace]\n");
       return EXIT_USAGE;
     }
   if (count == 0)

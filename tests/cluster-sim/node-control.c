@@ -6,6 +6,7 @@
 #include "duetctl/volume/create.h"
 #include "format/reasons.h"
 #include "net/control-query.h"
+#include "queue.h"
 #include "snapshot/snapshot.h"
 #include "system.h"
 
@@ -66,7 +67,7 @@ describe (struct node *node)
 
   return json_pack (
     "{s:s, s:s, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
-    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*, s:O*}",
+    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*, s:O*, s:i}",
     "state", state_of (node), "reason",
     node_needs_recovery (node) ? reason_text (REASON_ETCD_UNKNOWN_GENERATION)
                                : state_of (node),
@@ -83,7 +84,8 @@ describe (struct node *node)
     count_missing (node) + (peer != NULL ? count_missing (peer) : 0),
     "unreadable", "ranges", list_ranges (node->unreadable_blocks), "arbiter",
     "reached", has_etcd, "reason", has_etcd ? NULL : "no answer", "space",
-    space, "compared", node->verify);
+    space, "compared", node->verify, "direct_connections",
+    queue_count_direct_clients (node));
 }
 
 /* ---------------------------------------------------------------- snapshots */

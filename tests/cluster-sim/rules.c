@@ -4,7 +4,7 @@
  */
 #include "duetctl/host/maintenance.h"
 #include "health/cluster-view.h"
-#include "world.h"
+#include "queue.h"
 
 enum {
   /* A host may act on a report of this age.  That is its lease, and a late
@@ -376,6 +376,7 @@ rules_check_record (struct job *job, struct model_etcd *etcd, json_t *record,
   if (!is_first) {
     check_transaction (job, before, after);
     check_maintenance (before, after);
+    queue_check_transaction (job, before, after);
     return;
   }
   trace ("NEW ETCD %s", etcd->id);
@@ -464,7 +465,9 @@ rules_check_status (const struct job *job, int status)
            "status: %s %s fails without a message", job->verb, job->name);
   if (job->changes_hosts)
     check_host_status (job, status);
-  else if (!is_word (job->verb, "pool") && !is_word (job->verb, "witness"))
+  else if (!is_word (job->verb, "pool") && !is_word (job->verb, "witness") &&
+           !is_word (job->verb, "rebalance") && !is_word (job->verb, "pause") &&
+           !is_word (job->verb, "resume"))
     check_volume_status (job, status);
 }
 

@@ -5,7 +5,7 @@
  */
 #include "conf/server-command.h"
 #include "duetctl/host/left-files.h"
-#include "world.h"
+#include "queue.h"
 
 #define LINKS             "/etc/systemd/system/multi-user.target.wants/"
 #define link_of(unit)     files_text (LINKS "%s", unit)
@@ -138,6 +138,8 @@ control_unit (const char *verb, const char *unit)
     disk_remove (disk, link_of (unit));
   else if (is_word (unit, "duet-finish.service"))
     start_finisher ();
+  else if (is_word (unit, "duet-rebalance.service"))
+    queue_start_unit ();
   else if (parse_node_unit (unit, name))
     return control_node (verb, name);
   else if (strcmp (verb, "is-active") == 0)

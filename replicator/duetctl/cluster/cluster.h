@@ -93,10 +93,21 @@ void cluster_read_generation (struct cluster *cluster, const char *id,
 
 /* Converts the record and the reports to cluster->view, and returns that. */
 struct place_view *view_build (struct cluster *cluster);
+/* Returns a cluster that shares all with CLUSTER but its view. */
+struct cluster view_borrow (const struct cluster *cluster);
+void view_free (struct cluster *borrowed);
+#define CLEANUP_VIEW __attribute__ ((cleanup (view_free)))
+/* Returns the volume KEY in VIEW, or NULL. */
+struct place_volume *view_find_key (const struct place_view *view,
+                                    const char *key);
 /* Calls view_build, and returns the volume KEY in it, or NULL. */
 struct place_volume *view_volume (struct cluster *cluster, const char *key);
 /* Does this host have the volume KEY under the name that the record has? */
 bool view_has_name (const struct cluster *cluster, const char *key);
+/* Returns rebuild-after= of pair.conf, or its default. */
+uint64_t view_rebuild_after_ms (const struct cluster *cluster);
+/* Returns the index of POOL in the view.  No host has the pool 0. */
+unsigned view_pool_index (const struct cluster *cluster, const char *pool);
 /* Describes a volume without copies. */
 struct place_volume view_new_volume (const struct cluster *cluster,
                                      const char *name, const char *pool);
@@ -120,6 +131,9 @@ json_t *view_copy (const struct cluster *cluster, const char *key,
 /* Checks with the gate that the copy of VOLUME may leave the host FROM. */
 bool view_check_move (const struct cluster *cluster,
                       const struct place_volume *volume, int from);
+/* Says why HOST cannot get a copy of VOLUME, without the name of the host. */
+const char *view_explain_refusal (const struct cluster *cluster,
+                                  const struct place_volume *volume, int host);
 /* Checks the host WANTED for a copy of VOLUME, or chooses one if it is NO_HOST.
  * Returns the host, or NO_HOST after printing the reasons.
  */
@@ -315,8 +329,6 @@ bool replace_begin (struct cluster *cluster, struct replacement *change);
 bool replace_commit (struct cluster *cluster, struct replacement *change);
 /* Both steps for a copy that starts empty. */
 bool replace_rebuild (struct cluster *cluster, struct replacement *change);
-/* Returns rebuild-after= of pair.conf, or its default. */
-uint64_t replace_after_ms (const struct cluster *cluster);
 /* Begins the rebuilds that are due on this host, or adds to PROBLEMS why not.
  */
 void replace_lost_copies (struct cluster *cluster, json_t *problems);
@@ -330,6 +342,19 @@ void replace_lost_copies (struct cluster *cluster, json_t *problems);
  */
 bool move_copy (struct cluster *cluster, const char *name, const char *from,
                 const char *to);
+
+/* A queued move goes on only while IS_WANTED is true for the newest record. */
+struct move_guard {
+  bool (*is_wanted) (const json_t *record, const void *argument);
+  const void *argument;
+};
+
+/* Like move_copy, for the queue.  Nobody reads its warnings, so it fails if it
+ * would give up an outdated copy, or disconnect a client without a proxy.
+ */
+bool move_copy_guarded (struct cluster *cluster, const char *name,
+                        const char *from, const char *to,
+                        const struct move_guard *guard);
 
 struct transfer;
 

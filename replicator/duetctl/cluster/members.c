@@ -198,7 +198,7 @@ survey (struct members *members, bool asks_all)
   members->view = (struct etcd_view){
     .host_count = hosts < HOSTS_MAX ? (int) hosts : HOSTS_MAX,
     .me = view_index (cluster, cluster->me),
-    .after_ms = replace_after_ms (cluster),
+    .after_ms = view_rebuild_after_ms (cluster),
     .is_commanded = members->is_commanded,
   };
   for (int i = 0; i < members->view.host_count; i++)

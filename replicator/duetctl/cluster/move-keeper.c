@@ -35,9 +35,12 @@ move_keeper_scan (const struct cluster *cluster, const json_t *request)
 /* Also returns false if the keeper's release cannot do this step. */
 static bool
 reads_all (const struct cluster *cluster, const char *key,
-           const struct conf_node *keeper)
+           const struct conf_node *keeper, bool (*may_continue) (void *),
+           void *opaque)
 {
   for (uint64_t offset = 0; offset != INT64_MAX;) {
+    if (!may_continue (opaque))
+      return false;
     complain_silence (true);
     json_auto_t *answer = calls_ask (cluster->pair, keeper,
                                      json_pack ("{s:s, s:s, s:o}", "step",
@@ -77,14 +80,17 @@ verify_copies (const char *control)
 bool
 move_keeper_repair (const struct cluster *cluster, const char *key,
                     const struct conf_node *keeper, const char *own_control,
-                    const char *keeper_control)
+                    const char *keeper_control,
+                    bool (*may_continue) (void *opaque), void *opaque)
 {
   CLEANUP_FREE char *name = format_text (
     "%s", typed_entry (cluster_entry (cluster, key)).name);
 
   printf ("%s: reading the copy that stays on %s\n", name, keeper->name);
-  if (reads_all (cluster, key, keeper))
+  if (reads_all (cluster, key, keeper, may_continue, opaque))
     return true;
+  if (!may_continue (opaque))
+    return false;
   printf ("%s: %s has not read all its data, so the copies are compared and "
           "repaired\n",
           name, keeper->name);

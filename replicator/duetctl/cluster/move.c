@@ -31,7 +31,8 @@ struct move {
   const char *name;
   const struct conf_node *keeper; /* has the other copy */
   bool uses_other;                /* the keeper is the source */
-  bool has_read_keeper;
+  const struct move_guard *guard; /* NULL: the user runs the move */
+  bool has_read_keeper, has_warned, is_withdrawn;
   /* The present attempt. */
   char *control, *other_control;
   struct transfer *transfer;
@@ -41,6 +42,92 @@ struct move {
   enum move_verdict verdict;
   const char *why; /* for the verdict */
 };
+
+/* ------------------------------------------------------ what a move may harm */
+
+/* RECORD is the newest one that this host knows. */
+static bool
+check_wanted (struct move *move, const json_t *record)
+{
+  if (move->guard != NULL && !move->is_withdrawn &&
+      !move->guard->is_wanted (record, move->guard->argument)) {
+    complain ("%s: its move has left the queue.", move->name);
+    move->is_withdrawn = true;
+  }
+  return !move->is_withdrawn;
+}
+
+/* The timer keeps this host's copy of the record up to date. */
+static bool
+is_still_wanted (void *opaque)
+{
+  struct move *move = opaque;
+  json_auto_t *record = move->guard != NULL ? files_load (CLUSTER_COPY) : NULL;
+
+  return check_wanted (move, record);
+}
+
+/* Both nodes restart, and only a proxy connects again by itself.  STATUS is
+ * that of the node on HOST.
+ */
+static bool
+check_direct_clients (struct move *move, const json_t *status, const char *host)
+{
+  struct node_state node = node_state_of (status);
+  bool is_unknown = !node.counts_direct && node.connections > 0;
+
+  if (move->has_warned || (node.direct_connections == 0 && !is_unknown))
+    return true;
+  if (move->guard != NULL)
+    return fail_with (false,
+                      "%s: the move would disconnect a client without a proxy "
+                      "from %s.",
+                      move->name, host);
+  printf ("%s: WARNING: the node on %s %s a client without a proxy.  The end "
+          "of the move disconnects such a client\n",
+          move->name, host, is_unknown ? "may have" : "has");
+  move->has_warned = true;
+  return true;
+}
+
+static bool
+check_both_nodes (struct move *move)
+{
+  json_auto_t *own = ask_status_quietly (move->control);
+  json_auto_t *other = ask_status_quietly (move->other_control);
+
+  return check_direct_clients (move, other, move->keeper->name) &&
+    check_direct_clients (move, own,
+                          cluster_host_name (move->cluster, move->cluster->me));
+}
+
+/* The move was meant for two current copies, but VOLUME has only one now. */
+static bool
+check_second_copy (const struct move *move, const struct place_volume *volume)
+{
+  if (volume->is_paused)
+    return fail_with (false,
+                      "%s was paused meanwhile, so its copy stays.  To go on, "
+                      "first run: duetctl resume %s",
+                      move->name, move->name);
+  return move->guard == NULL ||
+    fail_with (false, "%s is no longer in sync.", move->name);
+}
+
+/* This host has the only current copy, and the other one is given up.  If that
+ * is paused, the user may want to keep its older data.
+ */
+static bool
+warn_of_rebuild (struct move *move)
+{
+  json_auto_t *status = volume_ask_status (move->name, NULL);
+
+  if (node_state_of (status).is_paused)
+    printf ("%s: WARNING: it is paused.  The move gives up the older data on "
+            "%s, and ends the pause\n",
+            move->name, view_name (move->cluster, move->change.from));
+  return check_direct_clients (move, status, move->keeper->name);
+}
 
 /* --------------------------------------------- on the host that is emptied */
 
@@ -59,6 +146,9 @@ static bool
 check_source (void *opaque)
 {
   struct move *move = opaque;
+
+  if (!is_still_wanted (move))
+    return false;
   json_auto_t *own = ask_status_quietly (move->control);
   json_auto_t *snapshots = ask_snapshots_quietly (move->control);
   json_auto_t *other = node_state_of (own).is_connected
@@ -254,13 +344,15 @@ stop_node (struct move *move, json_t **ranges)
 
   if (lock == -1)
     return false;
-  if (!cluster_read (move->cluster))
+  if (!cluster_read (move->cluster) ||
+      !check_wanted (move, move->cluster->record))
     return false;
   const json_t *entry = cluster_entry (move->cluster, move->change.key);
 
   if (typed_next (entry).serial != move->change.serial)
     return fail_with (false, "%s: its move was cancelled.", move->name);
-  if (!reach_keeper (move) || (ranges != NULL && !check_source (move)))
+  if (!reach_keeper (move) || (ranges != NULL && !check_source (move)) ||
+      !check_both_nodes (move))
     return false;
   if (!sync_write_conf (move->cluster, move->change.key,
                         typed_entry (entry).name, entry_hosts (entry),
@@ -381,9 +473,9 @@ static bool
 read_keeper_once (struct move *move)
 {
   if (!move->has_read_keeper)
-    move->has_read_keeper = move_keeper_repair (move->cluster, move->change.key,
-                                                move->keeper, move->control,
-                                                move->other_control);
+    move->has_read_keeper = move_keeper_repair (
+      move->cluster, move->change.key, move->keeper, move->control,
+      move->other_control, is_still_wanted, move);
   return move->has_read_keeper;
 }
 
@@ -402,7 +494,7 @@ move_from_here (struct move *move)
   move->epoch = 0;
   move->control = find_node (move->name, (char[CONF_VOLUME]){ "" });
   done = move->control != NULL && reach_keeper (move) &&
-    read_keeper_once (move) &&
+    check_both_nodes (move) && read_keeper_once (move) &&
     (move->uses_other ? rebuild_from_keeper (move) : send_copy (move));
   if (!done) {
     delete_snapshots (move, move->control);
@@ -422,7 +514,7 @@ prepare_next (struct move *move, int attempt)
   enum move_verdict verdict = move->verdict;
 
   move->verdict = MOVE_CONTINUE;
-  if (verdict == MOVE_CONTINUE)
+  if (verdict == MOVE_CONTINUE || move->is_withdrawn)
     return false;
   if (verdict == MOVE_RESTART && attempt >= ATTEMPTS)
     return fail_with (false, "%s: %s.", move->name, move->why);
@@ -565,10 +657,10 @@ check_result (const struct move *move, const char *to)
 }
 
 bool
-move_copy (struct cluster *cluster, const char *name, const char *from,
-           const char *to)
+move_copy_guarded (struct cluster *cluster, const char *name, const char *from,
+                   const char *to, const struct move_guard *guard)
 {
-  struct move move = { .cluster = cluster, .name = name };
+  struct move move = { .cluster = cluster, .name = name, .guard = guard };
   const char *key = move.change.key;
   char chosen_from[CONF_HOST], chosen_to[CONF_HOST];
 
@@ -583,6 +675,9 @@ move_copy (struct cluster *cluster, const char *name, const char *from,
     bool has_two = volume->has_two_members;
     int driver = has_two ? move.change.from : volume->source;
 
+    if (!has_two && (guard != NULL || attempt > 1) &&
+        !check_second_copy (&move, volume))
+      return false;
     if (driver != view_index (cluster, cluster->me))
       return forward (&move, driver);
     snprintf (chosen_from, CONF_HOST, "%s",
@@ -590,8 +685,9 @@ move_copy (struct cluster *cluster, const char *name, const char *from,
     snprintf (chosen_to, CONF_HOST, "%s", view_name (cluster, move.change.to));
     from = chosen_from;
     to = chosen_to;
-    if (has_two ? move_from_here (&move)
-                : replace_rebuild (cluster, &move.change))
+    if (has_two
+          ? move_from_here (&move)
+          : warn_of_rebuild (&move) && replace_rebuild (cluster, &move.change))
       break;
     if (!prepare_next (&move, attempt))
       return fail_incomplete (&move);
@@ -602,4 +698,11 @@ move_copy (struct cluster *cluster, const char *name, const char *from,
   printf ("%s: its copies on %s and %s are in sync.\n", name, move.keeper->name,
           to);
   return true;
+}
+
+bool
+move_copy (struct cluster *cluster, const char *name, const char *from,
+           const char *to)
+{
+  return move_copy_guarded (cluster, name, from, to, NULL);
 }

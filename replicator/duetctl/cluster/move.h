@@ -39,12 +39,13 @@ bool move_check_keeper_is_damaged (const struct move_state *state);
 
 /* ------------------------------------------------------------ move-keeper.c */
 
-/* Makes sure that KEEPER can read its copy of the volume KEY.  The last two
- * arguments are the control sockets of the nodes.
+/* Makes sure that KEEPER can read its copy of the volume KEY.  The nodes have
+ * these control sockets.  The reading stops if MAY_CONTINUE returns false.
  */
 bool move_keeper_repair (const struct cluster *cluster, const char *key,
                          const struct conf_node *keeper,
-                         const char *own_control, const char *keeper_control);
+                         const char *own_control, const char *keeper_control,
+                         bool (*may_continue) (void *opaque), void *opaque);
 /* The step "scan" on the keeper: reads the next part of its copy. */
 json_t *move_keeper_scan (const struct cluster *cluster, const json_t *request);
 

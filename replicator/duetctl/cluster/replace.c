@@ -220,17 +220,6 @@ replace_rebuild (struct cluster *cluster, struct replacement *change)
 
 /* ---------------------------------------------------------------- by itself */
 
-uint64_t
-replace_after_ms (const struct cluster *cluster)
-{
-  const char *value = conf_value (cluster->pair, "rebuild-after");
-  uint64_t ms = options_default (&file_table, "rebuild-after");
-
-  if (value != NULL)
-    values_time (value, 1000, &ms);
-  return ms;
-}
-
 /* Sets *IS_READY if the rebuild of VOLUME can begin now. */
 static bool
 check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
@@ -264,7 +253,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
     struct place_volume *volume = &view->volumes[i];
     bool is_ready;
 
-    if (!place_is_lost (volume, me, replace_after_ms (cluster)))
+    if (!place_is_lost (volume, me, view_rebuild_after_ms (cluster)))
       continue;
     bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
     json_auto_t *why = complain_take_problem ();
@@ -295,8 +284,8 @@ rebuild_next (struct cluster *cluster, json_t *problems, json_t *failed)
     view->volumes[i].is_paused |= has_key (failed, view->volumes[i].key);
   find_obstacles (cluster, view, problems);
   /* The report of a host outlasts it by some seconds. */
-  while ((volume = place_next_rebuild (view, me, replace_after_ms (cluster),
-                                       &change.to)) != NULL &&
+  while ((volume = place_next_rebuild (
+            view, me, view_rebuild_after_ms (cluster), &change.to)) != NULL &&
          !reach_has_ssh (calls_node (cluster, view_host (cluster, change.to))))
     view->hosts[change.to].is_up = false;
   if (volume == NULL)

@@ -15,6 +15,7 @@
 #include "duetctl/load/served.h"
 #include "health/cluster-view.h"
 #include "health/problems.h"
+#include "queue.h"
 #include "shutdown.h"
 #include "spares.h"
 #include "version.h"
@@ -41,6 +42,8 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
   uint64_t now_ms = clock_ms (), since_ms = typed_copy (last).alone_since_ms;
 
   cluster_view_copy_keys (copy, entry);
+  if (node.counts_direct)
+    set_number (copy, "direct_connections", node.direct_connections);
   json_object_set (copy, "resync", volume.resync);
   if (node.state == STATE_SOLO && !node.is_paused &&
       (!node.is_connected || node.peer_state == STATE_FAILED)) {
@@ -188,6 +191,7 @@ report_send (struct cluster *cluster)
 
   json_object_set (report, "load", json_object_get (last, "load"));
   json_object_set_new (report, "knows_maintenance", json_true ());
+  json_object_set_new (report, "guests", hints_describe_guests (cluster, last));
   json_object_set_new (report, "version", json_string (duet_version));
   set_number (report, "time_s", (uint64_t) time (NULL));
   if (files_exists (SHUTDOWN_FILE)) {
@@ -483,6 +487,9 @@ report_publish (const struct cluster *cluster)
     add_volume (cluster, view, key, seen);
   json_object_set_new (view, "hosts", report_hosts (cluster));
   json_object_set_new (view, "jobs", report_jobs (cluster));
+  json_object_set_new (view, "hints", hints_list (cluster));
+  if (queue_is_active (cluster->record))
+    json_object_set_new (view, "queue", queue_view_describe (cluster));
   json_object_set_new (view, "spares", spares_of_cluster (cluster));
   save_view (view);
 }

@@ -5,6 +5,7 @@
  */
 #include "cluster.h"
 #include "duetctl/host/maintenance.h"
+#include "queue-record.h"
 
 enum { START_MS = 30000 }; /* for a new node to connect */
 
@@ -92,9 +93,19 @@ view_copy (const struct cluster *cluster, const char *key, const char *host)
     : NULL;
 }
 
-/* No host has the pool with the index 0. */
-static unsigned
-pool_index (const struct cluster *cluster, const char *pool)
+uint64_t
+view_rebuild_after_ms (const struct cluster *cluster)
+{
+  const char *value = conf_value (cluster->pair, "rebuild-after");
+  uint64_t ms = options_default (&file_table, "rebuild-after");
+
+  if (value != NULL)
+    values_time (value, 1000, &ms);
+  return ms;
+}
+
+unsigned
+view_pool_index (const struct cluster *cluster, const char *pool)
 {
   char name[POOL_NAME];
   unsigned index = 1;
@@ -114,7 +125,7 @@ view_new_volume (const struct cluster *cluster, const char *name,
   struct place_volume volume = {
     .guest = names_guest (name),
     .base = base != NULL ? names_guest (base + 1) : 0,
-    .pool = pool_index (cluster, pool),
+    .pool = view_pool_index (cluster, pool),
     .hosts = { NO_HOST, NO_HOST },
     .target = NO_HOST,
     .source = NO_HOST,
@@ -131,7 +142,8 @@ view_new_volume (const struct cluster *cluster, const char *name,
 }
 
 static void
-add_copy (struct place_volume *volume, int host, const json_t *copy)
+add_copy (struct place_view *view, struct place_volume *volume, int host,
+          const json_t *copy)
 {
   struct node_state node = node_state_of (copy);
   struct typed_copy report = typed_copy (copy);
@@ -141,6 +153,8 @@ add_copy (struct place_volume *volume, int host, const json_t *copy)
     volume->size_bytes = report.size_bytes;
   volume->is_in_use |= report.is_in_use;
   volume->is_paused |= node.is_paused;
+  volume->has_direct_client |= node.direct_connections > 0;
+  view->hosts[host].knows_queue &= !node.answers || node.counts_direct;
   volume->is_in_sync &= report.is_in_sync;
   volume->has_two_members &= node.state == STATE_PRIMARY ||
     node.state == STATE_BACKUP;
@@ -151,7 +165,7 @@ add_copy (struct place_volume *volume, int host, const json_t *copy)
 }
 
 static struct place_volume
-describe_volume (const struct cluster *cluster, const char *key)
+describe_volume (struct cluster *cluster, const char *key)
 {
   const json_t *entry = cluster_entry (cluster, key);
   struct typed_entry recorded = typed_entry (entry);
@@ -171,23 +185,42 @@ describe_volume (const struct cluster *cluster, const char *key)
       volume.hosts[count++] = index;
       volume.is_paused |= cluster->view.hosts[index].is_in_maintenance &&
         node_state_of (view_copy (cluster, key, host)).state != STATE_SOLO;
-      add_copy (&volume, index, view_copy (cluster, key, host));
+      add_copy (&cluster->view, &volume, index, view_copy (cluster, key, host));
     }
   }
-  for (int i = 0; i < cluster->view.host_count; i++)
-    list_foreach (
-      spare,
-      json_object_get (
-        json_object_get (cluster->reports, view_host (cluster, i)), "spares"))
+  for (int i = 0; i < cluster->view.host_count; i++) {
+    const json_t *report = json_object_get (cluster->reports,
+                                            view_host (cluster, i));
+
+    volume.is_wanted[i] = has_key (typed_guests (report), key);
+    list_foreach (spare, json_object_get (report, "spares"))
       if (strcmp (typed_spare (spare).key, key) == 0 &&
           typed_spare (spare).is_redundant)
         volume.spare_bytes[i] += typed_spare (spare).bytes;
+  }
   /* Just after a change of hosts, no report has the size. */
   if (recorded.is_filling && count > 0 && volume.bytes[volume.hosts[0]] == 0)
     volume.bytes[volume.hosts[0]] = number_at (entry, "bytes");
   volume.is_filling = recorded.is_filling && volume.source != NO_HOST &&
     volume.alone_ms < START_MS;
   return volume;
+}
+
+static void
+add_queue (struct cluster *cluster)
+{
+  list_foreach (one, typed_queue (cluster->record).moves) {
+    struct typed_move move = typed_move (one);
+    struct place_volume *volume = view_find_key (&cluster->view, move.key);
+    int from = view_index (cluster, move.from);
+    int to = view_index (cluster, move.to);
+
+    if (volume == NULL || from == NO_HOST || to == NO_HOST)
+      continue;
+    volume->is_queued_for[to] = true;
+    if (move.reason == REBALANCE_EMPTY)
+      cluster->view.hosts[from].is_draining[volume->pool] = true;
+  }
 }
 
 struct place_view *
@@ -210,11 +243,12 @@ view_build (struct cluster *cluster)
     struct place_host *host = &view->hosts[view->host_count++];
 
     host->is_up = report != NULL;
+    host->knows_queue = typed_guests (report) != NULL;
     host->is_leaving = typed_host (value).is_leaving;
     host->is_in_maintenance = maintenance_has_host (
       maintenance_of (cluster->record), typed_host (value).name);
     object_foreach (name, pool, json_object_get (report, "pools")) {
-      unsigned index = pool_index (cluster, name);
+      unsigned index = view_pool_index (cluster, name);
 
       host->is_read_only[index] = is_true (pool, "read_only") ||
         is_true (report, "system_disk_full");
@@ -225,18 +259,38 @@ view_build (struct cluster *cluster)
   }
   object_foreach (key, entry, cluster_volumes (cluster))
     view->volumes[view->count++] = describe_volume (cluster, key);
+  add_queue (cluster);
   return view;
+}
+
+struct cluster
+view_borrow (const struct cluster *cluster)
+{
+  struct cluster borrowed = *cluster;
+
+  borrowed.view = (struct place_view){ .volumes = NULL };
+  return borrowed;
+}
+
+void
+view_free (struct cluster *borrowed)
+{
+  free (borrowed->view.volumes);
+}
+
+struct place_volume *
+view_find_key (const struct place_view *view, const char *key)
+{
+  view_foreach (volume, view)
+    if (strcmp (volume->key, key) == 0)
+      return volume;
+  return NULL;
 }
 
 struct place_volume *
 view_volume (struct cluster *cluster, const char *key)
 {
-  struct place_view *view = view_build (cluster);
-
-  for (size_t i = 0; i < view->count; i++)
-    if (strcmp (view->volumes[i].key, key) == 0)
-      return &view->volumes[i];
-  return NULL;
+  return view_find_key (view_build (cluster), key);
 }
 
 bool
@@ -259,11 +313,12 @@ view_check_move (const struct cluster *cluster,
                name, name);
 }
 
-static const char *
-explain_refusal (const struct cluster *cluster,
-                 const struct place_volume *volume, int host)
+const char *
+view_explain_refusal (const struct cluster *cluster,
+                      const struct place_volume *volume, int host)
 {
   static const char *const texts[] = {
+    [PLACE_OK] = "has too little room for this and the earlier moves",
     [PLACE_HAS_COPY] = "has one already",
     [PLACE_AWAY] = "is away",
     [PLACE_LEAVING] = "is being removed",
@@ -316,7 +371,7 @@ view_choose (const struct cluster *cluster, const struct place_volume *volume,
     if (wanted == NO_HOST || i == wanted)
       format_append (&reasons, "%s %s %s", reasons != NULL ? "," : "",
                      view_name (cluster, i),
-                     explain_refusal (cluster, volume, i));
+                     view_explain_refusal (cluster, volume, i));
   return fail_advising (NO_HOST, advise_place (cluster, volume, wanted),
                         "there is no place for the copy:%s.", reasons);
 }

@@ -59,16 +59,17 @@ changes_something (const struct command_line *line)
                       "pool list", "witness", "check", "snapshot",
                       "snapshot list", "snapshot changes", "backup", "mirror",
                       "mirror list", "mirror states", "mirror verify",
-                      "dump-meta"));
+                      "dump-meta", "rebalance status"));
 }
 
 static bool
 is_long (const struct command_line *line)
 {
   return is_among (line,
-                   WORDS ("move", "host add", "host remove", "apply",
-                          "teardown", "pool replace", "snapshot rollback",
-                          "mirror promote", "mirror return"));
+                   WORDS ("move", "rebalance", "host add", "host remove",
+                          "apply", "teardown", "pool replace",
+                          "snapshot rollback", "mirror promote",
+                          "mirror return"));
 }
 
 static const char *

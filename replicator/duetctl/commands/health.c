@@ -54,11 +54,13 @@ summarize (const json_t *overview)
   uint64_t free_bytes = sum_pools (overview, "free_bytes");
 
   return json_pack (
-    "{s:O, s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
+    "{s:O, s:O, s:O, s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
     json_object_get (overview, "status"), "problems",
     json_object_get (overview, "causes"), "notes",
     json_object_get (overview, "notes"), "jobs",
-    json_object_get (overview, "jobs"), "hosts",
+    json_object_get (overview, "jobs"), "queue",
+    json_object_get (overview, "queue"), "hints",
+    json_object_get (overview, "hints"), "hosts",
     number_json (json_array_size (json_object_get (overview, "hosts"))),
     "volumes",
     number_json (json_array_size (json_object_get (overview, "volumes"))),
@@ -127,6 +129,11 @@ show_summary (const json_t *summary, enum severity status)
     show_problem (problem);
   list_foreach (job, json_object_get (summary, "jobs"))
     show_job (job);
+  if (json_is_object (json_object_get (summary, "queue")))
+    printf ("rebalance: %s\n",
+            text_at (json_object_get (summary, "queue"), "text"));
+  list_foreach (hint, json_object_get (summary, "hints"))
+    printf ("hint: %s\n", json_string_value (hint));
   list_foreach (note, json_object_get (summary, "notes"))
     printf ("note: %s\n", json_string_value (note));
 }

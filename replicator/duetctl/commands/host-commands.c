@@ -17,6 +17,7 @@
 #include "health/overview.h"
 #include "health/problems.h"
 #include "duetctl/cluster/members.h"
+#include "duetctl/cluster/queue.h"
 #include "duetctl/cluster/spares.h"
 #include "duetctl/cluster/move.h"
 
@@ -87,6 +88,7 @@ run_scheduled (void)
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
   if (!task_is_locked (PAIR_NAME))
     replace_lost_copies (&cluster, problems);
+  queue_run_watch (&cluster);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
   report_problems (&cluster, problems);

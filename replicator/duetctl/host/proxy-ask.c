@@ -68,11 +68,9 @@ receive (int fd, uint64_t until_ms, struct nbd_handshake *answer)
   return true;
 }
 
-/* Returns an object whose keys are the paths of the unix sockets that have
- * a client.  If a proxy cannot start, its clients wait to be accepted.
- */
-static json_t *
-find_used_sockets (void)
+/* If a proxy cannot start, its clients wait to be accepted. */
+json_t *
+proxy_ask_used_sockets (void)
 {
   enum { CONNECTING = 2, CONNECTED = 3 }; /* as in linux/net.h */
   FILE *sockets = fopen ("/proc/net/unix", "re");
@@ -108,7 +106,7 @@ read_answer (int fd, uint64_t until_ms)
 json_t *
 proxy_ask_all (const json_t *list, const char *export)
 {
-  json_auto_t *used = find_used_sockets ();
+  json_auto_t *used = proxy_ask_used_sockets ();
   CLEANUP_FREE int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
   json_t *answers = json_object ();
   uint64_t until_ms;

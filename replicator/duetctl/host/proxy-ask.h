@@ -15,5 +15,9 @@
  * proxy of an older release describes the volume, and gives "".
  */
 json_t *proxy_ask_all (const json_t *list, const char *export);
+/* Returns an object whose keys are the paths of the unix sockets that have
+ * a client.
+ */
+json_t *proxy_ask_used_sockets (void);
 
 #endif /* DUET_DUETCTL_PROXY_ASK_H */

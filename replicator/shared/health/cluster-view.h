@@ -10,6 +10,7 @@
  *                    "stamp" of its report, and "seen_ms", when that was new
  *   hosts            as "duetctl host --json" prints them
  *   jobs             the moves, rebuilds and resyncs, as in overview.h
+ *   queue, hints     as in overview.h
  *   pools            by host and pool: the result of pool_measure
  *   problems         of the cluster itself
  *   monitor          what "duetctl monitor" has found on the other hosts

@@ -214,6 +214,7 @@ overview_build (const struct overview_sources *sources)
   const struct volume_conf *pair = sources->pair;
   json_t *problems = json_array (), *hosts = json_array ();
   json_t *jobs = cluster_view_of (sources->view).jobs;
+  json_t *hints = json_object_get (sources->view, "hints");
   char here[CONF_HOST] = "";
   int me = conf_this_node (pair, here);
 
@@ -234,10 +235,12 @@ overview_build (const struct overview_sources *sources)
   add_monitor_problems (problems, cluster_view_of (sources->view).monitor,
                         conf_is_cluster (pair), "");
   json_auto_t *overview = json_pack (
-    "{s:o, s:b, s:o, s:o, s:O?, s:o, s:O?}", "host", text_json (here),
-    "cluster", conf_is_cluster (pair), "problems", problems, "hosts", hosts,
-    "etcd", sources->etcd, "jobs",
-    jobs != NULL ? json_incref (jobs) : json_array (), "volumes",
+    "{s:o, s:b, s:o, s:o, s:O?, s:o, s:O?, s:o, s:O?}", "host",
+    text_json (here), "cluster", conf_is_cluster (pair), "problems", problems,
+    "hosts", hosts, "etcd", sources->etcd, "jobs",
+    jobs != NULL ? json_incref (jobs) : json_array (), "queue",
+    json_object_get (sources->view, "queue"), "hints",
+    hints != NULL ? json_incref (hints) : json_array (), "volumes",
     sources->volumes);
 
   return add_verdict (overview, cluster_view_of (sources->view).nodes)

@@ -19,6 +19,8 @@
  *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";
  *             if they are known, also "done_bytes", "total_bytes" and
  *             "bytes_per_second"
+ *   queue     as "duetctl rebalance status --json" prints it; null: it is empty
+ *   hints     texts that suggest a rebalance
  *   volumes   as "duetctl list --json" prints them
  */
 #ifndef DUET_OVERVIEW_H

@@ -315,7 +315,7 @@ try_clients ()
 
 try_volumes ()
 {
-  local from
+  local from verb
   works create new 4M
   does "$at" new 'write -P 3 0 64k'
   from=$(hosts_of "$at" new)
@@ -325,6 +325,11 @@ try_volumes ()
   works rename new renamed
   does "$at" renamed 'read -P 3 0 64k'
   works delete renamed --data --yes
+  needs_all_hosts rebalance --dry-run
+  works rebalance status
+  for verb in pause resume cancel; do
+    is_refused 1 'the queue has no moves' rebalance $verb
+  done
 }
 
 try_hosts ()

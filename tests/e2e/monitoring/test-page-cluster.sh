@@ -40,7 +40,7 @@ def save(path, text):
     os.rename(path + '.new', path)
 
 
-def report(problems=(), jobs=(), beta='up'):
+def report(problems=(), jobs=(), beta='up', **more):
     now = {'clock_ms': int(time.monotonic() * 1000)}
     volume = {'healthy': True, 'problem': None, 'problems': [],
               'served_by': 'alpha', 'size_bytes': 64 * GIB,
@@ -48,7 +48,7 @@ def report(problems=(), jobs=(), beta='up'):
     load = {'read_bytes_per_second': 30 << 20,
             'write_bytes_per_second': 7 << 20}
     save('/run/duet-cluster.json', json.dumps({
-        **now, 'problems': problems, 'jobs': jobs,
+        **now, **more, 'problems': problems, 'jobs': jobs,
         'volumes': {'vm%d' % n: volume for n in range(3)},
         'systems': {'alpha': {'load': {**load, 'volumes': {'vm1': load}}}},
         'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2)}
@@ -118,6 +118,16 @@ with Browser(program) as page:
             % (800 * GIB),
             'duet_cluster_job_done_bytes{name="vm1",kind="rebuild"} %d'
             % (5 * GIB)} <= set(metrics()), metrics()
+    report(hints=['delta is nearly empty'])
+    has('jobs', 'Hint: delta is nearly empty')
+    report(queue={
+        'state': 'paused', 'text': 'paused, 1 of 2 moves are done',
+        'done_bytes': GIB, 'total_bytes': 3 * GIB,
+        'moves': [{'volume': 'vm2', 'from': 'alpha', 'to': 'delta',
+                   'total_bytes': 2 * GIB, 'running': False,
+                   'waits': 'the queue is paused'}]})
+    has('jobs', 'paused, 1 of 2 moves are done')
+    has('jobs', 'vm2: 2 GiB from alpha to delta')
     report([{'kind': 'not finished', 'subject': 'vm2', 'text': '<b>as text'}])
     shows('verdict', 'vm2: <b>as text')
     has('charts', 'read 30 MiB/s, written 7 MiB/s')

@@ -1,0 +1,526 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * rebalance.c: "duetctl rebalance" shows a plan and queues it.  Its subcommands
+ * show, pause and cancel the queue.  With --scheduled, it runs a queued move.
+ */
+#include "base/clock.h"
+#include "duetctl/cluster/queue.h"
+#include "duetctl/commands.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/output/table.h"
+
+enum { POLL_MS = 2000, SHOW_MS = 10000, UNDO_MS = 60000 };
+
+#define name_of(cluster, volume) \
+  typed_entry (cluster_entry (cluster, (volume)->key)).name
+#define fail_to_open(cluster) \
+  ((cluster)->etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED)
+
+/* ---------------------------------------------------------------- the queue */
+
+static void
+show_queued_move (json_t *rows, const json_t *move)
+{
+  json_t *row = json_array ();
+
+  table_add (row, "%s", text_at (move, "volume"));
+  table_add (row, "%s", text_at (move, "from"));
+  table_add (row, "%s", text_at (move, "to"));
+  table_add (row, "%s", SIZE_AT (move, "total_bytes"));
+  if (is_true (move, "running"))
+    table_add (row, "runs: %s are sent", SIZE_AT (move, "done_bytes"));
+  else
+    table_add (row, "waits: %s%s%s", text_at (move, "waits"),
+               text_is (move, "error", "") ? "" : "; the last attempt: ",
+               text_at (move, "error"));
+  json_array_append_new (rows, row);
+}
+
+static void
+show_failures (const json_t *queue)
+{
+  list_foreach (move, json_object_get (queue, "failed"))
+    printf ("%s: its move from %s to %s was given up, because %s\n",
+            text_at (move, "volume"), text_at (move, "from"),
+            text_at (move, "to"), text_at (move, "error"));
+}
+
+static void
+show_queue (const json_t *queue)
+{
+  json_auto_t *rows = json_pack ("[[s, s, s, s, s]]", "VOLUME", "FROM", "TO",
+                                 "SIZE", "STATE");
+
+  printf ("rebalance: %s\n", text_at (queue, "text"));
+  list_foreach (move, json_object_get (queue, "moves"))
+    show_queued_move (rows, move);
+  if (json_array_size (rows) > 1)
+    table_show (rows, "lllrl", 0);
+  show_failures (queue);
+}
+
+/* Each poll connects anew, because a change of hosts can replace etcd. */
+static bool
+reopen (struct cluster *cluster)
+{
+  cluster_close (cluster);
+  complain_silence (true);
+  bool is_open = cluster_open (cluster);
+
+  complain_silence (false);
+  return is_open;
+}
+
+static int
+judge_end (const struct cluster *cluster, uint64_t id)
+{
+  struct typed_queue queue = typed_queue (cluster->record);
+
+  if (queue.id != id)
+    return fail_with (EXIT_REFUSED,
+                      "another plan has replaced this one.  See: "
+                      "duetctl rebalance status");
+  if (queue.is_cancelled)
+    return fail_with (EXIT_REFUSED, "the plan was cancelled.");
+  if (json_array_size (queue.failed) > 0)
+    return fail_advising (EXIT_REFUSED, ADVISE ({ ADVICE_REPEAT, "" }),
+                          "some moves were given up.");
+  return EXIT_OK;
+}
+
+/* Waits until the present queue has ended.  Returns the exit status. */
+static int
+follow_queue (struct cluster *cluster, const struct command_line *line)
+{
+  uint64_t id = typed_queue (cluster->record).id;
+  uint64_t began_ms = clock_ms (), shown_ms = 0;
+  json_auto_t *shown = NULL;
+
+  while (cluster->record == NULL ||
+         (typed_queue (cluster->record).id == id &&
+          queue_is_active (cluster->record))) {
+    if (line->timeout_ms != 0 && clock_ms () - began_ms >= line->timeout_ms)
+      return fail_with (EXIT_TIMEOUT,
+                        "the queue has not finished yet, and "
+                        "continues: duetctl rebalance status");
+    json_auto_t *queue = queue_view_describe (cluster);
+    json_auto_t *text = json_string (
+      queue != NULL ? text_at (queue, "text")
+                    : "waiting, because etcd does not answer");
+
+    if (!is_given (line, OPTION_JSON) && !json_equal (text, shown) &&
+        (shown == NULL || clock_ms () - shown_ms >= SHOW_MS)) {
+      printf ("rebalance: %s\n", json_string_value (text));
+      json_decref (shown);
+      shown = json_incref (text);
+      shown_ms = clock_ms ();
+    }
+    run_sleep_ms (POLL_MS);
+    reopen (cluster);
+  }
+  json_auto_t *queue = queue_view_describe (cluster);
+
+  if (commands_needs_text (line, queue))
+    show_queue (queue);
+  return judge_end (cluster, id);
+}
+
+int
+run_rebalance_status (const struct command_line *line)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  setlinebuf (stdout);
+  if (!cluster_open (&cluster))
+    return fail_to_open (&cluster);
+  json_auto_t *queue = queue_view_describe (&cluster);
+
+  if (queue == NULL)
+    puts (is_given (line, OPTION_JSON) ? "null" : "No plan was queued so far.");
+  else if (is_given (line, OPTION_WAIT))
+    return follow_queue (&cluster, line);
+  else if (commands_needs_text (line, queue))
+    show_queue (queue);
+  return EXIT_OK;
+}
+
+int
+run_rebalance_pause (const struct command_line *line)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  bool pauses = strcmp (line->command->name, "rebalance pause") == 0;
+
+  if (!cluster_open (&cluster))
+    return fail_to_open (&cluster);
+  if (!queue_edit_pause (&cluster, pauses))
+    return EXIT_REFUSED;
+  report_publish (&cluster);
+  json_auto_t *queue = queue_view_describe (&cluster);
+
+  show_queue (queue);
+  if (pauses)
+    puts ("A move that runs is completed.  To continue, run: duetctl rebalance "
+          "resume");
+  return EXIT_OK;
+}
+
+/* Returns a volume whose move in MOVES still sends data, or NULL. */
+static const char *
+find_sending (const struct cluster *cluster, const json_t *moves)
+{
+  list_foreach (one, moves) {
+    struct typed_move move = typed_move (one);
+    const json_t *entry = cluster_entry (cluster, move.key);
+
+    if (move.began_s != 0 && has_key (cluster->reports, move.from) &&
+        strcmp (typed_next (entry).owner, move.from) == 0)
+      return typed_entry (entry).name;
+  }
+  return NULL;
+}
+
+/* A running move ends when its host has followed the record. */
+int
+run_rebalance_cancel (const struct command_line *line)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *moves = json_array ();
+  const char *name = NULL;
+
+  (void) line;
+  if (!cluster_open (&cluster))
+    return fail_to_open (&cluster);
+  if (!queue_edit_cancel (&cluster, moves))
+    return EXIT_REFUSED;
+  report_publish (&cluster);
+  for (uint64_t until_ms = clock_ms () + UNDO_MS; cluster.record == NULL ||
+       (name = find_sending (&cluster, moves)) != NULL;
+       reopen (&cluster)) {
+    if (clock_ms () >= until_ms)
+      return fail_with (EXIT_TIMEOUT,
+                        "the queue is cancelled, but %s%s may still run.  See: "
+                        "duetctl health",
+                        cluster.record != NULL ? "the move of " : "a move",
+                        cluster.record != NULL ? name : "");
+    run_sleep_ms (POLL_MS);
+  }
+  printf ("The queue is cancelled.  Complete moves stay as they are.\n");
+  return EXIT_OK;
+}
+
+/* ----------------------------------------------------------------- the plan */
+
+/* What --from and --pool select.  The host is an id, or "" for no host. */
+struct selection {
+  char host[ID_TEXT];
+  const char *pool; /* NULL: all */
+};
+
+static bool
+is_selected (const struct cluster *cluster, const struct selection *selection,
+             const struct place_volume *volume)
+{
+  return selection->host[0] != '\0' &&
+    place_has_copy (volume, view_index (cluster, selection->host)) &&
+    (selection->pool == NULL ||
+     volume->pool == view_pool_index (cluster, selection->pool));
+}
+
+static bool
+read_selection (const struct cluster *cluster, const struct command_line *line,
+                struct selection *selection)
+{
+  json_auto_t *pools = pool_list (cluster->pair);
+
+  *selection = (struct selection){ .pool = line->options[OPTION_POOL] };
+  if (selection->pool != NULL && !list_has_text (pools, selection->pool))
+    return fail_with (false, "%s: there is no such pool: duetctl pool list.",
+                      selection->pool);
+  if (!is_given (line, OPTION_FROM))
+    return true;
+  int host = view_find_host (cluster, line->options[OPTION_FROM]);
+
+  snprintf (selection->host, ID_TEXT, "%s", view_host (cluster, host));
+  return host != NO_HOST;
+}
+
+/* A plan for all hosts needs the room and the guests of each one. */
+static bool
+check_hosts (struct cluster *cluster, const struct selection *selection)
+{
+  bool good = true;
+
+  for (int i = 0; i < cluster->view.host_count; i++) {
+    const struct place_host *host = &cluster->view.hosts[i];
+    const char *name = view_name (cluster, i);
+    bool is_needed = selection->host[0] == '\0' ||
+      strcmp (selection->host, view_host (cluster, i)) == 0;
+
+    if (!calls_confirm_host (cluster, i) && is_needed)
+      good = fail_advising (
+        false,
+        ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name }),
+        "%s is away.", name);
+    else if (host->is_up && !host->knows_queue)
+      good = fail_with (false,
+                        "%s runs a release of duet without rebalance.  Install "
+                        "the new packages there, and run: duetctl upgrade",
+                        name);
+    else if (is_needed && (host->is_in_maintenance || host->is_leaving))
+      good = fail_with (false, "%s is %s.  Wait until that has ended.", name,
+                        host->is_leaving ? "being removed" : "in maintenance");
+  }
+  return good;
+}
+
+static void
+show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
+{
+  static const char *const reasons[REBALANCE_REASONS] = {
+    [REBALANCE_EMPTY] = "empties the host",
+    [REBALANCE_REBUILD] = "makes room for a rebuild",
+    [REBALANCE_GUEST] = "its guest runs there",
+    [REBALANCE_TOGETHER] = "keeps the disks of its guest together",
+    [REBALANCE_ROOM] = "makes room for the disk of a guest",
+    [REBALANCE_FILL] = "evens out the pools",
+  };
+  json_auto_t *rows = json_pack ("[[s, s, s, s, s]]", "VOLUME", "FROM", "TO",
+                                 "SIZE", "REASON");
+  uint64_t bytes = 0;
+
+  for (size_t i = 0; i < plan->count; i++) {
+    const struct rebalance_move *move = &plan->moves[i];
+    json_t *row = json_array ();
+
+    table_add (row, "%s", name_of (cluster, move->volume));
+    table_add (row, "%s", view_name (cluster, move->from));
+    table_add (row, "%s", view_name (cluster, move->to));
+    table_add (row, "%s", SIZE_OF (place_size (move->volume)));
+    table_add (row, "%s", reasons[move->reason]);
+    json_array_append_new (rows, row);
+    bytes += place_size (move->volume);
+  }
+  printf ("The plan has %zu move%s with %s:\n", plan->count,
+          plan->count == 1 ? "" : "s", SIZE_OF (bytes));
+  table_show (rows, "lllrl", 0);
+  putchar ('\n');
+}
+
+static void
+add_room (json_t *row, const struct place_host *host, unsigned pool)
+{
+  uint64_t total = host->total_bytes[pool], left = host->free_bytes[pool];
+
+  table_add (row, "%s (%.0f %%)", SIZE_OF (left),
+             100 * (double) left / (double) total);
+}
+
+/* BEFORE has the hosts without the plan. */
+static void
+show_room (const struct cluster *cluster, const struct place_view *before)
+{
+  json_auto_t *pools = pool_list (cluster->pair);
+  json_auto_t *rows = json_pack ("[[s, s, s, s]]", "HOST", "POOL", "FREE NOW",
+                                 "FREE AFTERWARDS");
+
+  list_foreach (name, pools)
+    for (int i = 0; i < before->host_count; i++) {
+      unsigned pool = view_pool_index (cluster, json_string_value (name));
+
+      if (before->hosts[i].total_bytes[pool] == 0)
+        continue;
+      json_t *row = json_array ();
+
+      table_add (row, "%s", view_name (cluster, i));
+      table_add (row, "%s", json_string_value (name));
+      add_room (row, &before->hosts[i], pool);
+      add_room (row, &cluster->view.hosts[i], pool);
+      json_array_append_new (rows, row);
+    }
+  table_show (rows, "llrr", 0);
+}
+
+static const char *
+why_it_stays (const struct place_view *view, const struct place_volume *volume)
+{
+  if (volume->is_paused)
+    return "it is paused, or a host of it is in maintenance";
+  if (volume->has_direct_client)
+    return "a move would disconnect a client without a proxy";
+  if (volume->target != NO_HOST)
+    return "it is being moved already";
+  if (!rebalance_can_move (view, volume))
+    return "its copies are not in sync, or a host of it is in maintenance";
+  return NULL;
+}
+
+/* Names the aims that the plan misses.  Returns the number of selected copies
+ * that stay.
+ */
+static size_t
+show_remains (const struct cluster *cluster, const struct selection *selection)
+{
+  const struct place_view *view = &cluster->view;
+  bool empties = selection->host[0] != '\0';
+  unsigned shortages = rebalance_find_shortages (view);
+  size_t staying = 0;
+
+  view_foreach (volume, view) {
+    const char *why = why_it_stays (view, volume);
+    int host = rebalance_find_remote_guest (volume);
+
+    if (is_selected (cluster, selection, volume)) {
+      printf ("%s stays, because %s.\n", name_of (cluster, volume),
+              why != NULL ? why : "no other host can take it");
+      staying++;
+    }
+    else if (!empties && why != NULL)
+      printf ("%s stays, because %s.\n", name_of (cluster, volume), why);
+    else if (!empties && host != NO_HOST)
+      printf ("%s is used on %s, but gets no copy there: %s %s.\n",
+              name_of (cluster, volume), view_name (cluster, host),
+              view_name (cluster, host),
+              place_check (view, volume, host) != PLACE_OK
+                ? view_explain_refusal (cluster, volume, host)
+                : "needs its room for rebuilds");
+  }
+  for (int i = 0; i < view->host_count; i++)
+    if ((shortages >> i & 1) != 0)
+      printf ("If %s is lost, the other hosts have no room for all its "
+              "copies.\n",
+              view_name (cluster, i));
+  return staying;
+}
+
+static json_t *
+list_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
+{
+  json_t *moves = json_array ();
+
+  for (size_t i = 0; i < plan->count; i++) {
+    const struct rebalance_move *move = &plan->moves[i];
+
+    json_array_append_new (moves,
+                           queue_record_move (&(struct typed_move){
+                             .number = i + 1,
+                             .key = move->volume->key,
+                             .from = view_host (cluster, move->from),
+                             .to = view_host (cluster, move->to),
+                             .bytes = place_size (move->volume),
+                             .reason = move->reason,
+                           }));
+  }
+  return moves;
+}
+
+/* Prints the plan, and returns its moves for the queue. */
+static json_t *
+make_plan (struct cluster *cluster, const struct selection *selection,
+           size_t *staying)
+{
+  struct place_view *view = &cluster->view, before = *view;
+  struct rebalance_plan plan = selection->host[0] == '\0'
+    ? rebalance_plan (view)
+    : rebalance_empty (view, view_index (cluster, selection->host),
+                       selection->pool != NULL
+                         ? (int) view_pool_index (cluster, selection->pool)
+                         : ALL_POOLS);
+  json_t *moves = list_moves (cluster, &plan);
+
+  if (plan.count > 0)
+    show_moves (cluster, &plan);
+  show_room (cluster, &before);
+  *staying = show_remains (cluster, selection);
+  free (plan.moves);
+  return moves;
+}
+
+/* A new volume or a rebuild may have brought a copy meanwhile. */
+static int
+check_empty (struct cluster *cluster, const struct selection *selection)
+{
+  const char *name = cluster_host_name (cluster, selection->host);
+
+  view_build (cluster);
+  view_foreach (volume, &cluster->view)
+    if (is_selected (cluster, selection, volume))
+      return fail_advising (EXIT_REFUSED, ADVISE ({ ADVICE_REPEAT, "" }),
+                            "%s still has a copy of %s.", name,
+                            name_of (cluster, volume));
+  printf ("%s has no copies%s%s.\n", name,
+          selection->pool != NULL ? " in the pool " : "",
+          selection->pool != NULL ? selection->pool : "");
+  return EXIT_OK;
+}
+
+static int
+carry_out (struct cluster *cluster, const struct command_line *line,
+           json_t *moves)
+{
+  if (!is_given (line, OPTION_YES) &&
+      !terminal_agree ("Each move pauses its guest for a moment.  Continue?"))
+    return fail_with (EXIT_REFUSED, "nothing was changed.");
+  if (!queue_edit_begin (cluster, moves))
+    return EXIT_REFUSED;
+  report_publish (cluster);
+  puts (
+    "The moves are queued, and continue if this command ends.  See: duetctl "
+    "rebalance status");
+  return follow_queue (cluster, line);
+}
+
+/* Reads new reports, and checks that a plan can rely on them. */
+static bool
+prepare (struct cluster *cluster, const struct command_line *line,
+         struct selection *selection)
+{
+  if (!read_selection (cluster, line, selection))
+    return false;
+  if (queue_is_active (cluster->record))
+    return fail_with (false,
+                      "an earlier plan is not complete.  See duetctl rebalance "
+                      "status, or run: duetctl rebalance cancel");
+  /* A volume with an error is not in sync, and so stays where it is. */
+  calls_sync_all (cluster, "");
+  if (cluster->record == NULL)
+    return false;
+  view_build (cluster);
+  if (selection->host[0] != '\0' &&
+      view_index (cluster, selection->host) == NO_HOST)
+    return fail_with (false, "the host was removed meanwhile.");
+  return check_hosts (cluster, selection);
+}
+
+int
+run_rebalance (const struct command_line *line)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  struct selection selection;
+  size_t staying;
+
+  setlinebuf (stdout);
+  if (is_given (line, OPTION_SCHEDULED))
+    return queue_run_move ();
+  if (is_given (line, OPTION_POOL) && !is_given (line, OPTION_FROM))
+    return fail_with (EXIT_USAGE,
+                      "--pool needs --from=HOST, because a copy "
+                      "moves to the same pool of another host.");
+  if (!cluster_open (&cluster))
+    return fail_to_open (&cluster);
+  if (!prepare (&cluster, line, &selection))
+    return fail_with (EXIT_REFUSED, "nothing was changed.");
+  json_auto_t *moves = make_plan (&cluster, &selection, &staying);
+  bool has_moves = json_array_size (moves) > 0;
+  bool empties = selection.host[0] != '\0';
+
+  if (!has_moves && !empties)
+    puts ("Nothing moves, because no move would gain enough.");
+  if (is_given (line, OPTION_DRY_RUN))
+    return staying == 0
+      ? EXIT_OK
+      : fail_with (EXIT_REFUSED, "the plan does not move all these copies.");
+  int status = has_moves ? carry_out (&cluster, line, moves) : EXIT_OK;
+
+  return status == EXIT_OK && empties ? check_empty (&cluster, &selection)
+                                      : status;
+}

@@ -1,0 +1,405 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * queue.c: guests that migrate, the commands and the unit of the queue, its
+ * rules, and its drills.
+ */
+#include "queue.h"
+
+#include "admin.h"
+#include "duetctl/cluster/queue.h"
+#include "duetctl/host/maintenance.h"
+
+enum { QUEUE_MS = 900 * SECOND };
+
+bool queue_is_used;
+
+static struct process *units[ALL_HOSTS];
+static struct {
+  struct host *guest; /* NULL: it does not run */
+  bool has_direct_client;
+  bool was_queued;
+  bool must_stay; /* it has had that client since before it was queued */
+} states[VOLUMES_MAX];
+
+#define unit_of(host)    units[(host) -world.hosts]
+#define state_of(volume) states[(volume) -model_volumes.list]
+#define volume_of(key)   rules_volume (strtoull (key, NULL, 16))
+#define has_copy(volume, host) \
+  has_key (entry_hosts (entry_of (volume)), (host)->id)
+
+void
+queue_start_unit (void)
+{
+  struct process **unit = &unit_of (running->host);
+
+  if (*unit != NULL && !(*unit)->is_done)
+    return;
+  *unit = process_start (running->host, program_duetctl,
+                         WORDS ("duetctl", "rebalance", "--scheduled"));
+  (*unit)->job = NULL;
+}
+
+int
+queue_count_direct_clients (const struct node *node)
+{
+  return state_of (node->volume).has_direct_client;
+}
+
+/* -------------------------------------------------------------------- rules */
+
+static bool
+is_claimed (const json_t *record, uint64_t id, const struct typed_move *move)
+{
+  list_foreach (one, typed_queue (record).moves)
+    if (typed_queue (record).id == id &&
+        typed_move (one).number == move->number)
+      return typed_move (one).attempts == move->attempts;
+  return false;
+}
+
+static void
+check_claims (const json_t *before, const json_t *after)
+{
+  struct typed_queue queue = typed_queue (after);
+
+  list_foreach (one, queue.moves) {
+    struct typed_move move = typed_move (one);
+
+    state_of (volume_of (move.key)).was_queued = true;
+    if (move.began_s == 0 || is_claimed (before, queue.id, &move))
+      continue;
+    trace ("CLAIM of %s, attempt %u", volume_of (move.key)->name,
+           move.attempts);
+    require (!queue.is_paused, "queue: a move begins during a pause");
+    require (!maintenance_is_active (maintenance_of (after)),
+             "queue: a move begins during a maintenance");
+    require (move.attempts <= QUEUE_ATTEMPTS,
+             "queue: a move is tried too often");
+  }
+}
+
+/* A move, unlike a rebuild, is owned by the host that it leaves. */
+static void
+check_new_moves (const json_t *before, const json_t *after)
+{
+  object_foreach (key, entry, typed_record (after).volumes) {
+    struct typed_next next = typed_next (entry);
+    const struct model_volume *volume = volume_of (key);
+    bool is_move = is_word (next.owner, next.from);
+
+    if (next.serial != typed_record (after).revision ||
+        json_equal (entry,
+                    json_object_get (typed_record (before).volumes, key)))
+      continue;
+    require (!is_move || state_of (volume).was_queued,
+             "queue: %s moves without a command", volume->name);
+    require (!is_move || !state_of (volume).must_stay,
+             "queue: the move of %s disconnects a client", volume->name);
+    require (is_move || running == NULL || running != unit_of (running->host),
+             "queue: the move of %s gives up an outdated copy", volume->name);
+  }
+}
+
+static void
+check_done (const json_t *before, const json_t *after)
+{
+  struct typed_queue old = typed_queue (before), new = typed_queue (after);
+  uint64_t arrived = 0;
+
+  if (old.id != new.id)
+    return;
+  list_foreach (one, old.moves) {
+    struct typed_move move = typed_move (one);
+    const json_t *hosts = entry_hosts (entry_of (volume_of (move.key)));
+
+    arrived += has_key (hosts, move.to) && !has_key (hosts, move.from);
+  }
+  require (new.done <= old.done + arrived,
+           "queue: a move counts as done without its copy");
+  require (old.done + old.skipped + json_array_size (old.failed) +
+               json_array_size (old.moves) ==
+             new.done + new.skipped + json_array_size (new.failed) +
+               json_array_size (new.moves),
+           "queue: a move disappears");
+}
+
+void
+queue_check_transaction (const struct job *job, const json_t *before,
+                         const json_t *after)
+{
+  struct typed_queue old = typed_queue (before);
+
+  require (old.id == typed_queue (after).id ||
+             (job != NULL && is_word (job->verb, "rebalance") &&
+              json_array_size (old.moves) == 0),
+           "queue: the plan is replaced");
+  check_claims (before, after);
+  check_done (before, after);
+  if (job == NULL)
+    check_new_moves (before, after);
+}
+
+/* -------------------------------------------------------- the administrator */
+
+/* Lists the connections of the guests as the kernel does. */
+static void
+connect_guests (void)
+{
+  host_foreach (host) {
+    CLEANUP_FREE char *text = strdup ("");
+
+    model_volume_foreach (volume)
+      if (volume->is_recorded && state_of (volume).guest == host)
+        format_append (&text, "0: 3 0 0 0001 03 1 " PROXY_SOCKET "\n",
+                       volume->name);
+    disk_store (host->disk, "/proc/net/unix", text, strlen (text));
+  }
+}
+
+static void
+migrate_guests (void)
+{
+  model_volume_foreach (volume)
+    if (volume->is_recorded && pick (3) != 0) {
+      state_of (volume).guest = pick (6) != 0 ? any_host () : NULL;
+      trace ("GUEST of %s on %s", volume->name,
+             state_of (volume).guest != NULL ? state_of (volume).guest->name
+                                             : "no host");
+    }
+  connect_guests ();
+}
+
+static void
+connect_directly (struct model_volume *volume)
+{
+  if (volume == NULL)
+    return;
+  trace ("DIRECT CLIENT of %s", volume->name);
+  state_of (volume).has_direct_client = true;
+  state_of (volume).must_stay = !state_of (volume).was_queued;
+}
+
+static void
+start_plan (void)
+{
+  const char *yes = pick (5) != 0 ? "--yes" : "";
+  const char *pool = pick (4) == 0 ? "--pool=" NAMED_POOL : "";
+  const char *from = pick (3) == 0
+    ? files_text ("--from=%s %s", any_busy_host ()->name, pool)
+    : "";
+
+  migrate_guests ();
+  command (any_running_host (), "rebalance --timeout=40 %s %s", yes, from);
+}
+
+void
+queue_act (void)
+{
+  static const char *const verbs[] = { "pause",  "resume", "resume",
+                                       "cancel", "status", "status --json" };
+
+  if (!queue_is_active (world.record) || pick (12) == 0)
+    start_plan ();
+  else if (pick (3) == 0) {
+    const char *verb = verbs[pick (sizeof verbs / sizeof verbs[0])];
+
+    command (any_running_host (), "rebalance %s", verb);
+  }
+  else if (pick (10) == 0)
+    migrate_guests ();
+  if (pick (25) == 0)
+    connect_directly (any_volume ());
+  /* The next fault then often meets a running move. */
+  process_sleep (pick (15 * SECOND));
+}
+
+void
+queue_stop_guests (void)
+{
+  model_volume_foreach (volume) {
+    state_of (volume).guest = NULL;
+    state_of (volume).has_direct_client = state_of (volume).must_stay = false;
+  }
+  connect_guests ();
+}
+
+static bool
+is_busy (void)
+{
+  host_foreach (host)
+    if (unit_of (host) != NULL && !unit_of (host)->is_done)
+      return true;
+  return queue_is_active (world.record);
+}
+
+/* Such a volume needs a decision of the administrator, and its move waits. */
+static bool
+has_stuck_volume (void)
+{
+  model_volume_foreach (volume)
+    if (volume->is_recorded && !health_has_current_copy (volume))
+      return true;
+  return false;
+}
+
+void
+queue_await_end (void)
+{
+  uint64_t until_ms = world.now_ms + QUEUE_MS;
+
+  while (is_busy ()) {
+    require (world.now_ms < until_ms, "recovery: the queue does not end");
+    if (queue_is_active (world.record) &&
+        (has_stuck_volume () || typed_queue (world.record).is_paused))
+      command_await (command (any_running_host (), "rebalance %s",
+                              has_stuck_volume () ? "cancel" : "resume"));
+    process_sleep (10 * SECOND);
+    recovery_follow_advice ();
+  }
+}
+
+/* ------------------------------------------------------------------- drills */
+
+/* The guest of NODE migrates to a host without a copy, which is returned. */
+static struct host *
+migrate_away (const struct node *node)
+{
+  struct host *host;
+
+  while (has_copy (node->volume, host = any_host ()))
+    ;
+  state_of (node->volume).guest = host;
+  connect_guests ();
+  return host;
+}
+
+static struct process *
+queue_plan (struct host *host)
+{
+  struct process *process = command (host, "rebalance --yes");
+
+  while (!queue_is_active (world.record)) {
+    require (!process->is_done, "status: rebalance queues nothing: %s",
+             process->job->output.bytes);
+    process_sleep (1);
+  }
+  return process;
+}
+
+static void
+expect_local_copy (const struct model_volume *volume)
+{
+  for (uint64_t until_ms = world.now_ms + QUEUE_MS; is_busy ();
+       process_sleep (SECOND))
+    require (world.now_ms < until_ms, "unattended: the queue does not end");
+  require (has_copy (volume, state_of (volume).guest),
+           "unattended: the guest of %s gets no copy", volume->name);
+  queue_stop_guests ();
+}
+
+/* The host of the command loses its power at any step of the move.  It returns
+ * before a rebuild would give the volume other hosts.
+ */
+void
+rebalance_without_its_host (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *host = any_host ();
+
+  migrate_away (node);
+  queue_plan (host);
+  process_sleep (pick (20 * SECOND));
+  world_cut_power (host, pick (10 * SECOND));
+  expect_local_copy (volume);
+}
+
+static void
+expect_no_move (const struct model_volume *volume, const char *obstacle)
+{
+  uint64_t serial = typed_entry (entry_of (volume)).serial;
+
+  process_sleep (100 * SECOND);
+  require (typed_entry (entry_of (volume)).serial == serial &&
+             queue_is_active (world.record),
+           "queue: the move of %s does not wait for %s", volume->name,
+           obstacle);
+}
+
+/* The obstacle arises before a timer has seen the plan. */
+void
+rebalance_after_wait (struct node *node)
+{
+  struct model_volume *volume = node->volume;
+  struct host *guest = migrate_away (node), *host = node->host;
+
+  host_foreach (one)
+    one->timer_ms = world.now_ms + 25 * SECOND;
+  host_foreach (one)
+    if (one->timer != NULL)
+      process_kill (one->timer);
+  struct process *plan = queue_plan (guest);
+  unsigned kind = pick (4);
+
+  if (kind == 0)
+    command_expect_success (command (any_host (), "rebalance pause"));
+  else if (kind == 1)
+    command_expect_success (command (host, "host maintenance %s", guest->name));
+  else if (kind == 2)
+    command_expect_success (command (host, "pause %s", volume->name));
+  else {
+    connect_directly (volume);
+    state_of (volume).must_stay = true;
+  }
+  expect_no_move (volume, "its obstacle");
+  state_of (volume).has_direct_client = state_of (volume).must_stay = false;
+  if (kind == 0)
+    command_expect_success (command (any_host (), "rebalance resume"));
+  else if (kind == 1)
+    command_expect_success (command (host, "host maintenance --stop"));
+  else if (kind == 2)
+    command_expect_success (command (host, "resume %s", volume->name));
+  command_expect_success (plan);
+  expect_local_copy (volume);
+}
+
+/* If the cancellation has come in time, the copy must stay where it is. */
+void
+cancel_running_move (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *guest = migrate_away (node);
+  struct process *plan = queue_plan (any_host ());
+
+  while (!volume->is_moving)
+    process_sleep (1);
+  command_expect_success (command (any_host (), "rebalance cancel"));
+  bool has_moved = has_copy (volume, guest);
+
+  require (!volume->is_moving, "status: a cancelled move still runs");
+  require (command_await (plan) == EXIT_REFUSED,
+           "status: a cancelled plan succeeds");
+  process_sleep (60 * SECOND);
+  require (has_copy (volume, guest) == has_moved,
+           "queue: a cancelled move is completed");
+  queue_stop_guests ();
+}
+
+/* The room that the plan has counted on is taken. */
+void
+give_up_queued_move (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+  struct host *guest = migrate_away (node);
+
+  for (int i = 0; i < 4 * BLOCKS; i++)
+    world_write (node->volume);
+  struct process *plan = queue_plan (any_host ());
+
+  guest->trouble_ends_ms[POOL_FULL] = world.now_ms + QUEUE_MS;
+  require (command_await (plan) == EXIT_REFUSED &&
+             json_array_size (typed_queue (world.record).failed) > 0 &&
+             !has_copy (volume, guest),
+           "status: a move into a full pool is not given up");
+  queue_stop_guests ();
+  recovery_end_faults ();
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-queue.c: the verdicts of duetctl/decide/queue.c, and the thresholds of
+ * the hints.  tests/cluster-sim runs the queue with faults.
+ */
+#include "check-suite.h"
+#include "duetctl/decide/hint.h"
+#include "duetctl/decide/queue.h"
+
+enum { VOLUMES = 4, TOTAL = 1000, BYTES = 200 };
+
+static struct place_volume volumes[VOLUMES];
+static struct queue_move moves[VOLUMES];
+static struct place_view view;
+static struct queue queue;
+
+static void
+add_move (int first, int second, int to, unsigned pool)
+{
+  struct place_volume *volume = &volumes[view.count++];
+
+  *volume = (struct place_volume){ .pool = pool,
+                                   .hosts = { first, second },
+                                   .target = NO_HOST,
+                                   .source = NO_HOST,
+                                   .is_in_sync = true,
+                                   .has_two_members = true };
+  volume->bytes[first] = volume->bytes[second] = BYTES;
+  moves[queue.count++] = (struct queue_move){
+    .volume = volume, .from = first, .to = to, .reason = REBALANCE_FILL
+  };
+}
+
+/* The first move takes a copy from host 0 to host 2.  Host 1 keeps its copy. */
+static void
+set_up (void)
+{
+  view = (struct place_view){ .host_count = HOSTS_MAX, .volumes = volumes };
+  queue = (struct queue){ .moves = moves, .has_rebuilds = true };
+  for (int i = 0; i < HOSTS_MAX; i++)
+    view.hosts[i] = (struct place_host){
+      .is_up = true,
+      .knows_queue = true,
+      .free_bytes = { 600, 600, 600 },
+      .total_bytes = { TOTAL, TOTAL, TOTAL },
+    };
+  add_move (0, 1, 2, 0);
+}
+
+static enum queue_verdict
+judge (size_t move)
+{
+  queue_judge (&view, &queue);
+  return moves[move].verdict;
+}
+
+#define expect(move, verdict) ck_assert_int_eq (judge (move), verdict)
+
+static const struct {
+  bool *fact;
+  enum queue_verdict verdict;
+} obstacles[] = {
+  { &queue.is_paused, QUEUE_PAUSED },
+  { &view.hosts[7].is_in_maintenance, QUEUE_MAINTENANCE },
+  { &view.hosts[7].is_leaving, QUEUE_REMOVAL },
+  { &view.hosts[7].is_up, QUEUE_READY },
+  { &view.hosts[0].is_up, QUEUE_HOST_AWAY },
+  { &view.hosts[1].is_up, QUEUE_HOST_AWAY },
+  { &view.hosts[2].is_up, QUEUE_HOST_AWAY },
+  { &view.hosts[0].knows_queue, QUEUE_HOST_OLD },
+  { &view.hosts[2].is_read_only[0], QUEUE_POOL_DOWN },
+  { &volumes[0].is_paused, QUEUE_VOLUME_PAUSED },
+  { &volumes[0].has_direct_client, QUEUE_DIRECT_CLIENT },
+  { &volumes[0].is_in_sync, QUEUE_NOT_IN_SYNC },
+  { &volumes[0].is_wanted[0], QUEUE_HAS_GUEST },
+  { &volumes[0].is_blocked[2], QUEUE_NO_PLACE },
+  { &moves[0].is_claimed, QUEUE_RUNS },
+};
+
+START_TEST (each_obstacle_has_its_verdict)
+{
+  expect (0, QUEUE_READY);
+  *obstacles[_i].fact = !*obstacles[_i].fact;
+  expect (0, obstacles[_i].verdict);
+}
+END_TEST
+
+START_TEST (rebuilds_are_first)
+{
+  add_move (4, 5, 6, 1);
+  volumes[1].is_in_sync = volumes[1].has_two_members = false;
+  volumes[1].source = 5;
+  expect (0, QUEUE_REBUILD);
+  volumes[1].alone_ms = 1;
+  expect (0, QUEUE_REBUILD);
+  /* No rebuild will come. */
+  queue.has_rebuilds = false;
+  expect (0, QUEUE_READY);
+  queue.has_rebuilds = true;
+  for (int i = 0; i < HOSTS_MAX; i++)
+    view.hosts[i].free_bytes[1] = 0;
+  expect (0, QUEUE_READY);
+}
+END_TEST
+
+START_TEST (hosts_and_disks_have_limits)
+{
+  add_move (3, 4, 2, 0);
+  add_move (3, 4, 2, 1);
+  add_move (5, 6, 2, 2);
+  expect (1, QUEUE_TURN);
+  expect (2, QUEUE_READY);
+  expect (3, QUEUE_TURN);
+  /* A later move that runs counts too, unless its host is lost. */
+  moves[1].is_claimed = true;
+  expect (0, QUEUE_TURN);
+  expect (2, QUEUE_TURN);
+  view.hosts[3].is_up = false;
+  expect (0, QUEUE_READY);
+}
+END_TEST
+
+START_TEST (a_move_of_the_user_counts)
+{
+  add_move (3, 4, 5, 0);
+  queue.count = 1;
+  volumes[1].target = 2;
+  expect (0, QUEUE_TURN);
+}
+END_TEST
+
+START_TEST (a_waiting_move_keeps_its_room)
+{
+  add_move (3, 4, 2, 0);
+  volumes[0].is_paused = true;
+  expect (1, QUEUE_READY);
+  view.hosts[2].free_bytes[0] = 400;
+  expect (1, QUEUE_TURN);
+}
+END_TEST
+
+START_TEST (a_move_waits_only_for_room_that_will_come)
+{
+  add_move (3, 4, 0, 0);
+  volumes[0].is_paused = true;
+  view.hosts[0].free_bytes[0] = 250;
+  expect (1, QUEUE_TURN);
+  moves[0].attempts = QUEUE_ATTEMPTS;
+  expect (0, QUEUE_FAILED);
+  expect (1, QUEUE_NO_PLACE);
+}
+END_TEST
+
+START_TEST (the_record_shows_how_a_move_has_ended)
+{
+  volumes[0].hosts[0] = 2;
+  volumes[0].has_two_members = false;
+  expect (0, QUEUE_NOT_IN_SYNC);
+  volumes[0].has_two_members = true;
+  expect (0, QUEUE_DONE);
+  volumes[0].hosts[0] = 3;
+  expect (0, QUEUE_OBSOLETE);
+  volumes[0].hosts[0] = 0;
+  moves[0].to = NO_HOST;
+  expect (0, QUEUE_OBSOLETE);
+  moves[0].reason = REBALANCE_EMPTY;
+  expect (0, QUEUE_NO_PLACE);
+  moves[0].volume = NULL;
+  expect (0, QUEUE_OBSOLETE);
+}
+END_TEST
+
+START_TEST (hints_need_a_clear_case)
+{
+  const uint64_t day_ms = UINT64_C (24) * 3600 * 1000, gib = 1 << 30;
+
+  ck_assert (hint_is_remote_and_busy (day_ms, 10 * gib));
+  ck_assert (!hint_is_remote_and_busy (day_ms - 1, 100 * gib));
+  ck_assert (!hint_is_remote_and_busy (day_ms, gib));
+  ck_assert (!hint_is_remote_and_busy (0, 0));
+  view.hosts[3].free_bytes[0] = 800;
+  ck_assert_uint_eq (hint_find_empty_hosts (&view), 0);
+  view.hosts[0].free_bytes[0] = 500;
+  view.hosts[3].free_bytes[0] = 950;
+  ck_assert_uint_eq (hint_find_empty_hosts (&view), 1u << 3);
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("queue");
+  TCase *verdicts = tcase_create ("verdicts");
+
+  tcase_add_checked_fixture (verdicts, set_up, NULL);
+  tcase_add_loop_test (verdicts, each_obstacle_has_its_verdict, 0,
+                       sizeof obstacles / sizeof obstacles[0]);
+  tcase_add_test (verdicts, rebuilds_are_first);
+  tcase_add_test (verdicts, hosts_and_disks_have_limits);
+  tcase_add_test (verdicts, a_move_of_the_user_counts);
+  tcase_add_test (verdicts, a_waiting_move_keeps_its_room);
+  tcase_add_test (verdicts, a_move_waits_only_for_room_that_will_come);
+  tcase_add_test (verdicts, the_record_shows_how_a_move_has_ended);
+  tcase_add_test (verdicts, hints_need_a_clear_case);
+  suite_add_tcase (suite, verdicts);
+
+  return run_suite (suite);
+}
