@@ -39,7 +39,7 @@ hints_describe_guests (const struct cluster *cluster, const json_t *last)
     if (!has_key (entry_hosts (entry), cluster->me))
       guest = follow_remote_guest (
         cluster, entry,
-        typed_guest (json_object_get (typed_guests (last), key)));
+        typed_guest (json_object_get (typed_report (last).guests, key)));
     json_object_set_new (guests, key, queue_record_guest (&guest));
   }
   return guests;
@@ -53,7 +53,7 @@ is_remote_and_busy (const struct cluster *cluster, const char *key, int host)
   const json_t *report = json_object_get (cluster->reports,
                                           view_host (cluster, host));
   struct typed_guest guest = typed_guest (
-    json_object_get (typed_guests (report), key));
+    json_object_get (typed_report (report).guests, key));
 
   return hint_is_remote_and_busy (guest.remote_ms, guest.read_bytes);
 }

@@ -28,7 +28,21 @@ begins_with (const char *text, const char *start)
 static const json_t *
 unreadable_ranges (const json_t *status)
 {
-  return json_object_get (json_object_get (status, "unreadable"), "ranges");
+  return node_details_of (status).unreadable_ranges;
+}
+
+static bool
+is_kept (const json_t *snapshot)
+{
+  return strcmp (listed_snapshot (snapshot).state, "kept") == 0;
+}
+
+/* Does the node that lists SNAPSHOT still have it? */
+static bool
+is_intact (const json_t *snapshot)
+{
+  return listed_snapshot (snapshot).is_here &&
+    strcmp (listed_snapshot (snapshot).state, "lost") != 0;
 }
 
 /* A switchover adds one generation.  A loss of the link adds two, if a node has
@@ -47,23 +61,22 @@ has_stayed_in_sync (const struct move_state *state)
 static bool
 fills_pool (const json_t *status, const json_t *snapshots)
 {
-  const json_t *space = json_object_get (status, "space");
+  struct node_details node = node_details_of (status);
   uint64_t bytes = 0;
 
   list_foreach (one, snapshots)
-    if (begins_with (text_at (one, "name"), MOVE_SNAPSHOT) &&
-        text_is (one, "state", "kept"))
-      bytes += number_at (one, "disk_bytes");
-  return json_is_object (space) &&
-    snapshots_take_last_room (bytes, number_at (space, "free_bytes"),
-                              number_at (space, "total_bytes"));
+    if (begins_with (listed_snapshot (one).name, MOVE_SNAPSHOT) &&
+        is_kept (one))
+      bytes += listed_snapshot (one).disk_bytes;
+  return node.has_space &&
+    snapshots_take_last_room (bytes, node.free_bytes, node.total_bytes);
 }
 
 static const char *
 why_no_source (const struct move_state *state)
 {
-  const json_t *tracking = list_find (state->snapshots, "name",
-                                      state->snapshot);
+  const json_t *tracking = listed_find_snapshot (state->snapshots,
+                                                 state->snapshot);
 
   if (json_array_size (unreadable_ranges (state->leaving)) > 0)
     return "it has blocks that cannot be read";
@@ -71,7 +84,7 @@ why_no_source (const struct move_state *state)
     return move_check_rounds (state->snapshots) == 0
       ? "the volume has too many snapshots to track the changes with another"
       : NULL;
-  if (!is_true (tracking, "here") || text_is (tracking, "state", "lost"))
+  if (!is_intact (tracking))
     return "the snapshot that tracks the changes was lost, or was given up for "
            "lack of room";
   if (fills_pool (state->leaving, state->snapshots) ||
@@ -91,6 +104,15 @@ move_check_source (const struct move_state *state, const char **why)
   return *why != NULL ? MOVE_USE_OTHER : MOVE_CONTINUE;
 }
 
+bool
+move_check_has_content (const json_t *snapshots)
+{
+  list_foreach (one, snapshots)
+    if (is_kept (one))
+      return true;
+  return false;
+}
+
 unsigned
 move_check_rounds (const json_t *snapshots)
 {
@@ -106,10 +128,11 @@ const char *
 move_check_missing (const json_t *snapshots, bool also_temporary)
 {
   list_foreach (one, snapshots) {
-    const char *name = text_at (one, "name");
+    const char *name = listed_snapshot (one).name;
+    const char *at_peer = listed_snapshot (one).peer_state;
 
-    if (is_true (one, "here") && !text_is (one, "state", "lost") &&
-        (string_at (one, "peer") == NULL || text_is (one, "peer", "lost")) &&
+    if (is_intact (one) &&
+        (at_peer[0] == '\0' || strcmp (at_peer, "lost") == 0) &&
         (also_temporary || !snapshot_is_temporary (name)) &&
         !begins_with (name, "overruled."))
       return name;

@@ -71,9 +71,9 @@ verify_copies (const char *control)
     return false;
   json_auto_t *status = AWAIT (.control = control, .is_over = has_compared,
                                .limit_ms = AWAIT_NO_LIMIT);
-  const json_t *verify = json_object_get (status, "verify");
+  struct node_comparison verify = node_comparison_of (status);
 
-  return json_is_object (verify) && string_at (verify, "ended") == NULL &&
+  return verify.exists && !verify.is_cancelled &&
     node_state_of (status).is_in_sync;
 }
 

@@ -259,7 +259,7 @@ fill (struct move *move)
   unsigned rounds = move_check_rounds (snapshots);
   uint64_t left = UINT64_MAX;
 
-  move->releases = list_find (snapshots, "state", "kept") == NULL;
+  move->releases = !move_check_has_content (snapshots);
   for (unsigned round = 0; round == 0 || (round < rounds && left > LAST_BYTES);
        round++) {
     if (!send_round (move, round) || !await_rollback (move))
@@ -464,9 +464,9 @@ delete_snapshots (const struct move *move, const char *control)
   snprintf (start, sizeof start, MOVE_SNAPSHOT "%" PRIu64 "-",
             move->change.serial);
   list_foreach (one, snapshots)
-    if (strncmp (text_at (one, "name"), start, strlen (start)) == 0)
+    if (strncmp (listed_snapshot (one).name, start, strlen (start)) == 0)
       json_decref (ask_quietly (
-        control, snapshot_request ("delete", text_at (one, "id"))));
+        control, snapshot_request ("delete", listed_snapshot (one).id)));
 }
 
 static bool

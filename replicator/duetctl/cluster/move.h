@@ -28,6 +28,8 @@ struct move_state {
 /* Sets *WHY, unless the result is MOVE_CONTINUE. */
 enum move_verdict move_check_source (const struct move_state *state,
                                      const char **why);
+/* Does one of these snapshots keep its content? */
+bool move_check_has_content (const json_t *snapshots);
 /* Returns how many snapshots a move may add to these. */
 unsigned move_check_rounds (const json_t *snapshots);
 /* Returns the name of a snapshot that the node with this list has, and its peer

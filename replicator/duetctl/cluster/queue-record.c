@@ -7,6 +7,7 @@
 
 #include "base/json-lists.h"
 #include "duetctl/host/files.h"
+#include "duetctl/record/typed.h"
 
 static const char *const reasons[REBALANCE_REASONS] = {
   [REBALANCE_EMPTY] = "empty", [REBALANCE_REBUILD] = "rebuild",
@@ -94,12 +95,6 @@ queue_record_move (const struct typed_move *move)
 
 /* -------------------------------------------------------------- the reports */
 
-json_t *
-typed_guests (const json_t *report)
-{
-  return json_object_get (report, "guests");
-}
-
 struct typed_guest
 typed_guest (const json_t *guest)
 {
@@ -124,14 +119,8 @@ queue_record_guest (const struct typed_guest *guest)
 uint64_t
 typed_arrived_bytes (const json_t *report, const char *key, uint64_t serial)
 {
-  return number_at (json_object_get (report, "arrived"),
+  return number_at (typed_report (report).arrived,
                     files_text ("%s-%" PRIu64 "." COPY_NEW, key, serial));
-}
-
-uint64_t
-typed_report_time (const json_t *report)
-{
-  return number_at (report, "time_s");
 }
 
 uint64_t

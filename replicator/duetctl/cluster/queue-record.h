@@ -41,13 +41,9 @@ struct typed_guest {
 struct typed_queue typed_queue (const json_t *record);
 struct typed_move typed_move (const json_t *move);
 struct typed_guest typed_guest (const json_t *guest);
-/* Returns the guests by volume, or NULL if the host's release has no queue. */
-json_t *typed_guests (const json_t *report);
 /* Returns how much of the copy KEY-SERIAL has arrived at the host of REPORT. */
 uint64_t typed_arrived_bytes (const json_t *report, const char *key,
                               uint64_t serial);
-/* Returns the time of REPORT, by the clock of its host. */
-uint64_t typed_report_time (const json_t *report);
 /* Returns the bytes per second that clients read from the volume NAME there. */
 uint64_t typed_read_rate (const json_t *report, const char *name);
 

@@ -110,8 +110,8 @@ describe_move (const struct cluster *cluster, const struct queue_move *move,
   bool runs = move->verdict == QUEUE_RUNS;
   uint64_t sent = runs ? count_sent_bytes (cluster, stored) : 0;
   /* Both times are from the clock of the host that runs the move. */
-  uint64_t now_s = typed_report_time (
-    json_object_get (cluster->reports, stored->from));
+  uint64_t now_s =
+    typed_report (json_object_get (cluster->reports, stored->from)).time_s;
 
   totals->done_bytes += sent;
   totals->left_bytes += stored->bytes - sent;

@@ -161,7 +161,7 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
 
     if (!node.is_serving)
       continue;
-    cluster_read_generation (cluster, text_at (status, "volume"), &now);
+    cluster_read_generation (cluster, node_details_of (status).volume_id, &now);
     /* A volume with one host has no key, and no other copy. */
     if (json_object_size (entry_hosts (entry)) == 1 ||
         place_may_commit (&now, change->paused))
@@ -263,7 +263,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
                        typed_entry (cluster_entry (cluster, volume->key)).name,
                        problems_get_advice (why),
                        "its second copy is not rebuilt, because %s",
-                       text_at (why, "text"));
+                       listed_problem (why).text);
     volume->is_paused = !is_ready;
   }
   complain_collect (false);

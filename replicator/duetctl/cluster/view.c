@@ -85,7 +85,7 @@ json_t *
 view_copy (const struct cluster *cluster, const char *key, const char *host)
 {
   const json_t *report = json_object_get (cluster->reports, host);
-  json_t *copy = json_object_get (json_object_get (report, "copies"), key);
+  json_t *copy = json_object_get (typed_report (report).copies, key);
 
   return typed_copy (copy).serial ==
       typed_entry (cluster_entry (cluster, key)).serial
@@ -135,7 +135,7 @@ view_new_volume (const struct cluster *cluster, const char *name,
     const json_t *report = json_object_get (cluster->reports,
                                             view_host (cluster, i));
 
-    volume.is_blocked[i] = has_key (json_object_get (report, "other_data"),
+    volume.is_blocked[i] = has_key (typed_report (report).other_data,
                                     files_text ("%s/%s", pool, name));
   }
   return volume;
@@ -174,7 +174,7 @@ describe_volume (struct cluster *cluster, const char *key)
   int count = 0;
 
   volume.key = key;
-  volume.size_bytes = number_at (entry, "first_size");
+  volume.size_bytes = recorded.first_size;
   volume.target = view_index (cluster, typed_next (entry).to);
   volume.is_in_sync = json_object_size (entry_hosts (entry)) == CONF_NODES;
   volume.has_two_members = volume.is_in_sync;
@@ -192,15 +192,15 @@ describe_volume (struct cluster *cluster, const char *key)
     const json_t *report = json_object_get (cluster->reports,
                                             view_host (cluster, i));
 
-    volume.is_wanted[i] = has_key (typed_guests (report), key);
-    list_foreach (spare, json_object_get (report, "spares"))
+    volume.is_wanted[i] = has_key (typed_report (report).guests, key);
+    list_foreach (spare, typed_report (report).spares)
       if (strcmp (typed_spare (spare).key, key) == 0 &&
           typed_spare (spare).is_redundant)
         volume.spare_bytes[i] += typed_spare (spare).bytes;
   }
   /* Just after a change of hosts, no report has the size. */
   if (recorded.is_filling && count > 0 && volume.bytes[volume.hosts[0]] == 0)
-    volume.bytes[volume.hosts[0]] = number_at (entry, "bytes");
+    volume.bytes[volume.hosts[0]] = recorded.filling_bytes;
   volume.is_filling = recorded.is_filling && volume.source != NO_HOST &&
     volume.alone_ms < START_MS;
   return volume;
@@ -243,18 +243,17 @@ view_build (struct cluster *cluster)
     struct place_host *host = &view->hosts[view->host_count++];
 
     host->is_up = report != NULL;
-    host->knows_queue = typed_guests (report) != NULL;
+    host->knows_queue = typed_report (report).guests != NULL;
     host->is_leaving = typed_host (value).is_leaving;
     host->is_in_maintenance = maintenance_has_host (
       maintenance_of (cluster->record), typed_host (value).name);
-    object_foreach (name, pool, json_object_get (report, "pools")) {
+    object_foreach (name, pool, typed_report (report).pools) {
       unsigned index = view_pool_index (cluster, name);
 
-      host->is_read_only[index] = is_true (pool, "read_only") ||
-        is_true (report, "system_disk_full");
-      host->free_bytes[index] = number_at (pool, "free_bytes");
-      host->total_bytes[index] = index > 0 ? number_at (pool, "total_bytes")
-                                           : 0;
+      host->is_read_only[index] = listed_pool (pool).is_read_only ||
+        typed_report (report).has_full_system_disk;
+      host->free_bytes[index] = listed_pool (pool).free_bytes;
+      host->total_bytes[index] = index > 0 ? listed_pool (pool).total_bytes : 0;
     }
   }
   object_foreach (key, entry, cluster_volumes (cluster))
@@ -332,7 +331,8 @@ view_explain_refusal (const struct cluster *cluster,
   const json_t *report = json_object_get (cluster->reports,
                                           view_host (cluster, host));
 
-  return refusal == PLACE_READ_ONLY && is_true (report, "system_disk_full")
+  return refusal == PLACE_READ_ONLY &&
+      typed_report (report).has_full_system_disk
     ? "has a full system disk"
     : texts[refusal];
 }

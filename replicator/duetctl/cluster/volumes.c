@@ -53,8 +53,8 @@ is_gone_everywhere (const struct cluster *cluster, const char *key,
   object_foreach (host, value, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, host);
 
-    if (number_at (report, "revision") < revision ||
-        has_key (json_object_get (report, "copies"), key))
+    if (typed_report (report).revision < revision ||
+        has_key (typed_report (report).copies, key))
       return false;
   }
   return true;
@@ -64,7 +64,7 @@ static bool
 remove_entry (struct cluster *cluster, void *argument)
 {
   const struct work *work = argument;
-  json_t *before = json_object_get (cluster->record, "erased");
+  json_t *before = typed_record (cluster->record).erased;
   json_t *erased = json_object ();
 
   object_foreach (key, revision, before)
@@ -120,7 +120,7 @@ change_everywhere (struct cluster *cluster, struct work *work,
               "cause is fixed.",
               work->request->name);
   object_foreach (id, host, cluster_hosts (cluster))
-    if (number_at (json_object_get (cluster->reports, id), "revision") <
+    if (typed_report (json_object_get (cluster->reports, id)).revision <
         revision)
       printf ("%s: %s cannot be reached.  It follows when it is back.\n",
               work->request->name, typed_host (host).name);
@@ -219,12 +219,12 @@ static bool
 choose_number (struct cluster *cluster, struct creation *creation)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  uint64_t first = number_at (cluster->record, "next_number");
+  uint64_t first = typed_record (cluster->record).next_number;
   bool is_taken[NUMBER_MAX + 1] = { false };
 
   object_foreach (key, entry, cluster_volumes (cluster))
-    if (has_key (entry, "number"))
-      is_taken[number_at (entry, "number") % (NUMBER_MAX + 1)] = true;
+    if (typed_entry (entry).has_number)
+      is_taken[typed_entry (entry).number % (NUMBER_MAX + 1)] = true;
   if (!volumes_list (&volumes))
     return false;
   for (uint64_t i = first; i <= first + NUMBER_MAX; i++) {
@@ -261,13 +261,12 @@ has_absent_host (const struct cluster *cluster, const char *pool)
 {
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
-    const json_t *state = json_object_get (json_object_get (report, "pools"),
-                                           pool);
+    const json_t *state = json_object_get (typed_report (report).pools, pool);
 
     if (cluster->view.hosts[view_index (cluster, id)].is_up ||
         typed_host (host).is_leaving)
       continue;
-    if (report != NULL ? is_true (state, "mounted")
+    if (report != NULL ? listed_pool (state).is_mounted
                        : strcmp (pool, POOL_DEFAULT) == 0 ||
             pools_mount_point_on (cluster->pair, pool, typed_host (host).name,
                                   (char[POOL_PATH]){ "" }))

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 struct typed_record {
-  uint64_t format, revision;
+  uint64_t format, revision, next_number;
   bool is_frozen;
   json_t *hosts, *volumes; /* objects, for typed_host and typed_entry */
   json_t *changes, *erased;
@@ -29,6 +29,9 @@ struct typed_entry {
   const char *name, *pool, *id;
   const char *text; /* of VOLUME.conf; may be NULL */
   uint64_t serial, evicts;
+  uint64_t number; /* of its ports, if it has one */
+  uint64_t first_size, filling_bytes;
+  bool has_number;
   bool is_filling;
   bool has_id;      /* a new volume gets it when its copies are in sync */
   json_t *replaced; /* by host, for typed_answer */
@@ -43,13 +46,15 @@ struct typed_next {
 /* What a host tells the others. */
 struct typed_report {
   const char *host;
-  uint64_t stamp;  /* the revision of etcd that has stored it; 0: unknown */
-  uint64_t time_s; /* by the clock of that host; 0: unknown */
-  json_t *pools;   /* by name, for listed_pool */
-  json_t *copies;  /* by volume, for typed_copy */
-  json_t *volumes; /* in a pair instead: for listed_volume */
+  uint64_t stamp;    /* the revision of etcd that has stored it; 0: unknown */
+  uint64_t time_s;   /* by the clock of that host; 0: unknown */
+  uint64_t revision; /* of the record that it has followed */
+  json_t *guests;    /* by volume; NULL: its release has no queue of moves */
+  json_t *pools;     /* by name, for listed_pool */
+  json_t *copies;    /* by volume, for typed_copy */
+  json_t *volumes;   /* in a pair instead: for listed_volume */
   json_t *spares, *arrived, *other_data, *problems, *monitor;
-  bool knows_maintenance;
+  bool knows_maintenance, has_full_system_disk;
   bool is_shutting_down, has_stopped_guests;
 };
 

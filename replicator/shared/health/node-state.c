@@ -122,6 +122,7 @@ node_details_of (const json_t *status)
     .resize_failure = string_at (resize, "ended"),
     .size_bytes = number_at (status, "size_bytes"),
     .used_bytes = number_at (space, "used_bytes"),
+    .total_bytes = number_at (space, "total_bytes"),
     .free_bytes = number_at (space, "free_bytes"),
     .unreadable_bytes = number_at (unreadable, "bytes"),
     .frames_received = number_at (json_object_get (status, "link"),

@@ -67,7 +67,7 @@ struct node_details {
   bool runs_installed_version;
   bool has_resync, has_resize, has_space;
   const char *resize_failure; /* may be NULL */
-  uint64_t size_bytes, used_bytes, free_bytes, unreadable_bytes;
+  uint64_t size_bytes, used_bytes, free_bytes, total_bytes, unreadable_bytes;
   uint64_t frames_received;
   json_t *unreadable_ranges, *problems, *paths, *mirrors, *nbd_uris;
   json_t *clients; /* their names; older nodes also list idle proxies */
