@@ -12,6 +12,7 @@ affected='
   replicator/duetctl/backup/*    docs/* */test-other-host* */test-proxmox.*
   replicator/duetctl/cluster/*   cluster/*
   replicator/duetctl/commands/host-*    cluster/*
+  replicator/duetctl/*/rebalance.*      cluster/*
   replicator/duetctl/commands/mirror/*  mirror/* */test-cluster-mirror*
   replicator/duetctl/decide/pl*  cluster/*
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*

@@ -229,7 +229,7 @@ store_claim (struct cluster *cluster, void *argument)
     set_name (&claim->from, cluster_host_name (cluster, move.from));
     set_name (&claim->to, cluster_host_name (cluster, move.to));
     move.attempts++;
-    move.began_s = (uint64_t) time (NULL) | 1;
+    move.began_s = (uint64_t) time (NULL);
     replace_move (one, &move);
     return true;
   }

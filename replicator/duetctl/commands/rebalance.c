@@ -435,6 +435,31 @@ make_plan (struct cluster *cluster, const struct selection *selection,
   return moves;
 }
 
+/* An old copy stays if it has something that the current ones lack. */
+static bool
+check_no_spares (const struct cluster *cluster,
+                 const struct selection *selection)
+{
+  const json_t *report = json_object_get (cluster->reports, selection->host);
+  const char *name = cluster_host_name (cluster, selection->host);
+  bool good = true;
+
+  list_foreach (one, typed_report (report).spares) {
+    struct typed_spare spare = typed_spare (one);
+    const json_t *entry = cluster_entry (cluster, spare.key);
+
+    if (entry != NULL &&
+        (selection->pool == NULL ||
+         strcmp (selection->pool, typed_entry (entry).pool) == 0))
+      good = fail_with (false,
+                        "%s still has the old copy %s of %s, because %s.  "
+                        "See: duetctl list",
+                        name, spare.file, typed_entry (entry).name,
+                        spare.reason);
+  }
+  return good;
+}
+
 /* A new volume or a rebuild may have brought a copy meanwhile. */
 static int
 check_empty (struct cluster *cluster, const struct selection *selection)
@@ -447,6 +472,8 @@ check_empty (struct cluster *cluster, const struct selection *selection)
       return fail_advising (EXIT_REFUSED, ADVISE ({ ADVICE_REPEAT, "" }),
                             "%s still has a copy of %s.", name,
                             name_of (cluster, volume));
+  if (!check_no_spares (cluster, selection))
+    return EXIT_REFUSED;
   printf ("%s has no copies%s%s.\n", name,
           selection->pool != NULL ? " in the pool " : "",
           selection->pool != NULL ? selection->pool : "");

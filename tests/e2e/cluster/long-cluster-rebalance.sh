@@ -77,15 +77,23 @@ done
 watch_copies > "$dir/alone" &
 watcher=$!
 tracked+=("$!")
+# The host of the command sends slowly, so that its power fails in such a move.
+for name in "${volumes[@]}"; do
+  echo resync-rate=2M >> "$(root_of alpha)/etc/duet/$name.conf"
+done
+succeeds beta rebalance --dry-run
+cat "$dir/says"
+# The plan takes copies from the fullest hosts, and alpha is one of them.
+said ' alpha  *delta '
 on_machine alpha duetctl rebalance --yes > "$dir/plan" 2>&1 &
-queue_shows beta '.done_moves > 0 and any (.moves[]; .running)'
-cat "$dir/plan" "$dir/says"
+queue_shows beta 'any (.moves[]?; .from == "alpha" and .done_bytes > 0)'
+on_machine beta duetctl rebalance status
 began_ms=$(now_ms)
 cut_power alpha
 for name in "${volumes[@]}"; do
   [ "${guest_host[$name]}" != alpha ] || unset "guest[$name]"
 done
-queue_shows gamma '.state == "waiting"'
+queue_shows gamma '.moves | all (.running | not)'
 on_machine gamma duetctl rebalance status
 give_power alpha
 echo "alpha was off for $((($(now_ms) - began_ms) / 1000)) s"
