@@ -50,20 +50,20 @@ queue_count_direct_clients (const struct node *node)
 static bool
 is_claimed (const json_t *record, uint64_t id, const struct typed_move *move)
 {
-  list_foreach (one, typed_queue (record).moves)
-    if (typed_queue (record).id == id &&
-        typed_move (one).number == move->number)
-      return typed_move (one).attempts == move->attempts;
+  list_foreach (one, queue_record_of (record).moves)
+    if (queue_record_of (record).id == id &&
+        queue_record_move_of (one).number == move->number)
+      return queue_record_move_of (one).attempts == move->attempts;
   return false;
 }
 
 static void
 check_claims (const json_t *before, const json_t *after)
 {
-  struct typed_queue queue = typed_queue (after);
+  struct typed_queue queue = queue_record_of (after);
 
   list_foreach (one, queue.moves) {
-    struct typed_move move = typed_move (one);
+    struct typed_move move = queue_record_move_of (one);
 
     state_of (volume_of (move.key)).was_queued = true;
     if (move.began_s == 0 || is_claimed (before, queue.id, &move))
@@ -103,13 +103,14 @@ check_new_moves (const json_t *before, const json_t *after)
 static void
 check_done (const json_t *before, const json_t *after)
 {
-  struct typed_queue old = typed_queue (before), new = typed_queue (after);
+  struct typed_queue old = queue_record_of (before),
+                     new = queue_record_of (after);
   uint64_t arrived = 0;
 
   if (old.id != new.id)
     return;
   list_foreach (one, old.moves) {
-    struct typed_move move = typed_move (one);
+    struct typed_move move = queue_record_move_of (one);
     const json_t *hosts = entry_hosts (entry_of (volume_of (move.key)));
 
     arrived += has_key (hosts, move.to) && !has_key (hosts, move.from);
@@ -127,9 +128,9 @@ void
 queue_check_transaction (const struct job *job, const json_t *before,
                          const json_t *after)
 {
-  struct typed_queue old = typed_queue (before);
+  struct typed_queue old = queue_record_of (before);
 
-  require (old.id == typed_queue (after).id ||
+  require (old.id == queue_record_of (after).id ||
              (job != NULL && is_word (job->verb, "rebalance") &&
               json_array_size (old.moves) == 0),
            "queue: the plan is replaced");
@@ -250,7 +251,7 @@ queue_await_end (void)
   while (is_busy ()) {
     require (world.now_ms < until_ms, "recovery: the queue does not end");
     if (queue_is_active (world.record) &&
-        (has_stuck_volume () || typed_queue (world.record).is_paused))
+        (has_stuck_volume () || queue_record_of (world.record).is_paused))
       command_await (command (any_running_host (), "rebalance %s",
                               has_stuck_volume () ? "cancel" : "resume"));
     process_sleep (10 * SECOND);
@@ -397,7 +398,7 @@ give_up_queued_move (struct node *node)
 
   guest->trouble_ends_ms[POOL_FULL] = world.now_ms + QUEUE_MS;
   require (command_await (plan) == EXIT_REFUSED &&
-             json_array_size (typed_queue (world.record).failed) > 0 &&
+             json_array_size (queue_record_of (world.record).failed) > 0 &&
              !has_copy (volume, guest),
            "status: a move into a full pool is not given up");
   queue_stop_guests ();

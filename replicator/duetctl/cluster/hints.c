@@ -19,8 +19,8 @@ follow_remote_guest (const struct cluster *cluster, const json_t *entry,
   uint64_t passed_ms = last.clock_ms != 0 ? now_ms - last.clock_ms : 0;
 
   object_foreach (host, since, entry_hosts (entry))
-    rate += typed_read_rate (json_object_get (cluster->reports, host),
-                             typed_entry (entry).name);
+    rate += queue_record_read_rate (json_object_get (cluster->reports, host),
+                                    typed_entry (entry).name);
   return (struct typed_guest){ now_ms, last.remote_ms + passed_ms,
                                last.read_bytes + rate * passed_ms / 1000 };
 }
@@ -37,9 +37,9 @@ hints_describe_guests (const struct cluster *cluster, const json_t *last)
     if (!has_key (used, files_text (PROXY_SOCKET, typed_entry (entry).name)))
       continue;
     if (!has_key (entry_hosts (entry), cluster->me))
-      guest = follow_remote_guest (
-        cluster, entry,
-        typed_guest (json_object_get (typed_report (last).guests, key)));
+      guest = follow_remote_guest (cluster, entry,
+                                   queue_record_guest_of (json_object_get (
+                                     typed_report (last).guests, key)));
     json_object_set_new (guests, key, queue_record_guest (&guest));
   }
   return guests;
@@ -52,7 +52,7 @@ is_remote_and_busy (const struct cluster *cluster, const char *key, int host)
 {
   const json_t *report = json_object_get (cluster->reports,
                                           view_host (cluster, host));
-  struct typed_guest guest = typed_guest (
+  struct typed_guest guest = queue_record_guest_of (
     json_object_get (typed_report (report).guests, key));
 
   return hint_is_remote_and_busy (guest.remote_ms, guest.read_bytes);

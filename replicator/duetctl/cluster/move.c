@@ -43,7 +43,7 @@ struct move {
   const char *why; /* for the verdict */
 };
 
-/* ------------------------------------------------------ what a move may harm */
+/* ----------------------------------------------------- what a move may harm */
 
 /* RECORD is the newest one that this host knows. */
 static bool

@@ -44,7 +44,7 @@ check_active (const struct cluster *cluster)
 static bool
 store_pause (struct cluster *cluster, void *pauses)
 {
-  struct typed_queue queue = typed_queue (cluster->record);
+  struct typed_queue queue = queue_record_of (cluster->record);
 
   if (!check_active (cluster))
     return false;
@@ -62,7 +62,7 @@ queue_edit_pause (struct cluster *cluster, bool pauses)
 static bool
 store_cancellation (struct cluster *cluster, void *moves)
 {
-  struct typed_queue queue = typed_queue (cluster->record);
+  struct typed_queue queue = queue_record_of (cluster->record);
 
   if (!check_active (cluster))
     return false;
@@ -118,12 +118,12 @@ static bool
 remove_ended (struct cluster *cluster, void *events)
 {
   CLEANUP_QUEUE struct queue judged = queue_view_judge (cluster);
-  struct typed_queue queue = typed_queue (cluster->record);
+  struct typed_queue queue = queue_record_of (cluster->record);
   json_auto_t *left = json_array ();
 
   json_array_clear (events);
   list_foreach (one, queue.moves) {
-    struct typed_move stored = typed_move (one);
+    struct typed_move stored = queue_record_move_of (one);
 
     if (queue_has_ended (judged.moves[one_i].verdict))
       json_array_append_new (
@@ -170,10 +170,11 @@ replace_move (json_t *one, const struct typed_move *move)
 json_t *
 queue_edit_find (const json_t *record, const struct queue_claim *claim)
 {
-  struct typed_queue queue = typed_queue (record);
+  struct typed_queue queue = queue_record_of (record);
 
   list_foreach (one, queue.moves)
-    if (queue.id == claim->queue && typed_move (one).number == claim->number)
+    if (queue.id == claim->queue &&
+        queue_record_move_of (one).number == claim->number)
       return one;
   return NULL;
 }
@@ -186,8 +187,8 @@ drop_claims (struct cluster *cluster)
 {
   bool has_dropped = false;
 
-  list_foreach (one, typed_queue (cluster->record).moves) {
-    struct typed_move move = typed_move (one);
+  list_foreach (one, queue_record_of (cluster->record).moves) {
+    struct typed_move move = queue_record_move_of (one);
 
     if (move.began_s == 0 || strcmp (move.from, cluster->me) != 0)
       continue;
@@ -212,11 +213,11 @@ store_claim (struct cluster *cluster, void *argument)
   struct queue_claim *claim = argument;
   bool has_dropped = drop_claims (cluster);
   CLEANUP_QUEUE struct queue judged = queue_view_judge (cluster);
-  struct typed_queue queue = typed_queue (cluster->record);
+  struct typed_queue queue = queue_record_of (cluster->record);
 
   claim->queue = 0;
   list_foreach (one, queue.moves) {
-    struct typed_move move = typed_move (one);
+    struct typed_move move = queue_record_move_of (one);
 
     if (judged.moves[one_i].verdict != QUEUE_READY ||
         strcmp (move.from, cluster->me) != 0)
@@ -247,8 +248,8 @@ store_result (struct cluster *cluster, void *argument)
 {
   const struct queue_claim *claim = *(const struct queue_claim **) argument;
   json_t *one = queue_edit_find (cluster->record, claim);
-  struct typed_queue queue = typed_queue (cluster->record);
-  struct typed_move move = typed_move (one);
+  struct typed_queue queue = queue_record_of (cluster->record);
+  struct typed_move move = queue_record_move_of (one);
 
   if (one == NULL)
     return false;

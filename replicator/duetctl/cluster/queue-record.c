@@ -22,7 +22,7 @@ queue_record_reason (enum rebalance_reason reason)
 }
 
 struct typed_queue
-typed_queue (const json_t *record)
+queue_record_of (const json_t *record)
 {
   const json_t *queue = json_object_get (record, "queue");
 
@@ -56,7 +56,7 @@ queue_record_store (json_t *record, const struct typed_queue *queue)
 }
 
 struct typed_move
-typed_move (const json_t *move)
+queue_record_move_of (const json_t *move)
 {
   struct typed_move typed = {
     .number = number_at (move, "number"),
@@ -96,7 +96,7 @@ queue_record_move (const struct typed_move *move)
 /* -------------------------------------------------------------- the reports */
 
 struct typed_guest
-typed_guest (const json_t *guest)
+queue_record_guest_of (const json_t *guest)
 {
   return (struct typed_guest){
     .clock_ms = number_at (guest, "clock_ms"),
@@ -117,14 +117,15 @@ queue_record_guest (const struct typed_guest *guest)
 }
 
 uint64_t
-typed_arrived_bytes (const json_t *report, const char *key, uint64_t serial)
+queue_record_arrived_bytes (const json_t *report, const char *key,
+                            uint64_t serial)
 {
   return number_at (typed_report (report).arrived,
                     files_text ("%s-%" PRIu64 "." COPY_NEW, key, serial));
 }
 
 uint64_t
-typed_read_rate (const json_t *report, const char *name)
+queue_record_read_rate (const json_t *report, const char *name)
 {
   const json_t *volumes = json_object_get (json_object_get (report, "load"),
                                            "volumes");

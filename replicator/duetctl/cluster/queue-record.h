@@ -12,7 +12,7 @@
 
 struct typed_queue {
   uint64_t id;   /* the revision that has stored the plan; 0: no queue */
-  json_t *moves; /* that have not ended, for typed_move */
+  json_t *moves; /* that have not ended, for queue_record_move_of */
   json_t *failed;
   uint64_t done, skipped; /* numbers of moves */
   uint64_t done_bytes;
@@ -38,14 +38,14 @@ struct typed_guest {
   uint64_t read_bytes; /* in that time */
 };
 
-struct typed_queue typed_queue (const json_t *record);
-struct typed_move typed_move (const json_t *move);
-struct typed_guest typed_guest (const json_t *guest);
+struct typed_queue queue_record_of (const json_t *record);
+struct typed_move queue_record_move_of (const json_t *move);
+struct typed_guest queue_record_guest_of (const json_t *guest);
 /* Returns how much of the copy KEY-SERIAL has arrived at the host of REPORT. */
-uint64_t typed_arrived_bytes (const json_t *report, const char *key,
-                              uint64_t serial);
+uint64_t queue_record_arrived_bytes (const json_t *report, const char *key,
+                                     uint64_t serial);
 /* Returns the bytes per second that clients read from the volume NAME there. */
-uint64_t typed_read_rate (const json_t *report, const char *name);
+uint64_t queue_record_read_rate (const json_t *report, const char *name);
 
 /* The reverse.  Stores the numbers and flags of QUEUE, and its lists. */
 void queue_record_store (json_t *record, const struct typed_queue *queue);

@@ -10,7 +10,7 @@ struct queue
 queue_view_judge (struct cluster *cluster)
 {
   const struct place_view *view = view_build (cluster);
-  struct typed_queue stored = typed_queue (cluster->record);
+  struct typed_queue stored = queue_record_of (cluster->record);
   struct queue queue = {
     .moves = calloc (json_array_size (stored.moves) + 1, sizeof *queue.moves),
     .is_paused = stored.is_paused,
@@ -20,7 +20,7 @@ queue_view_judge (struct cluster *cluster)
   if (queue.moves == NULL)
     abort ();
   list_foreach (one, stored.moves) {
-    struct typed_move move = typed_move (one);
+    struct typed_move move = queue_record_move_of (one);
 
     queue.moves[queue.count++] = (struct queue_move){
       .volume = view_find_key (view, move.key),
@@ -97,9 +97,10 @@ count_sent_bytes (const struct cluster *cluster, const struct typed_move *move)
 
   if (has_key (entry_hosts (entry), move->to))
     return move->bytes;
-  return MIN (typed_arrived_bytes (json_object_get (cluster->reports, move->to),
-                                   move->key, typed_next (entry).serial),
-              move->bytes);
+  return MIN (
+    queue_record_arrived_bytes (json_object_get (cluster->reports, move->to),
+                                move->key, typed_next (entry).serial),
+    move->bytes);
 }
 
 static json_t *
@@ -187,7 +188,7 @@ summarize (const json_t *queue)
 json_t *
 queue_view_describe (const struct cluster *cluster)
 {
-  struct typed_queue stored = typed_queue (cluster->record);
+  struct typed_queue stored = queue_record_of (cluster->record);
 
   if (stored.id == 0)
     return NULL;
@@ -199,7 +200,7 @@ queue_view_describe (const struct cluster *cluster)
   json_t *moves = json_array ();
 
   list_foreach (one, stored.moves) {
-    struct typed_move move = typed_move (one);
+    struct typed_move move = queue_record_move_of (one);
 
     json_array_append_new (
       moves, describe_move (&own, &queue.moves[one_i], &move, &totals));

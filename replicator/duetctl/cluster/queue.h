@@ -14,7 +14,7 @@
 #define QUEUE_UNIT "duet-rebalance.service"
 
 #define queue_is_active(record) \
-  (json_array_size (typed_queue (record).moves) > 0)
+  (json_array_size (queue_record_of (record).moves) > 0)
 
 /* ------------------------------------------------------------- queue-view.c */
 

@@ -209,8 +209,8 @@ describe_volume (struct cluster *cluster, const char *key)
 static void
 add_queue (struct cluster *cluster)
 {
-  list_foreach (one, typed_queue (cluster->record).moves) {
-    struct typed_move move = typed_move (one);
+  list_foreach (one, queue_record_of (cluster->record).moves) {
+    struct typed_move move = queue_record_move_of (one);
     struct place_volume *volume = view_find_key (&cluster->view, move.key);
     int from = view_index (cluster, move.from);
     int to = view_index (cluster, move.to);

@@ -74,7 +74,7 @@ reopen (struct cluster *cluster)
 static int
 judge_end (const struct cluster *cluster, uint64_t id)
 {
-  struct typed_queue queue = typed_queue (cluster->record);
+  struct typed_queue queue = queue_record_of (cluster->record);
 
   if (queue.id != id)
     return fail_with (EXIT_REFUSED,
@@ -92,12 +92,12 @@ judge_end (const struct cluster *cluster, uint64_t id)
 static int
 follow_queue (struct cluster *cluster, const struct command_line *line)
 {
-  uint64_t id = typed_queue (cluster->record).id;
+  uint64_t id = queue_record_of (cluster->record).id;
   uint64_t began_ms = clock_ms (), shown_ms = 0;
   json_auto_t *shown = NULL;
 
   while (cluster->record == NULL ||
-         (typed_queue (cluster->record).id == id &&
+         (queue_record_of (cluster->record).id == id &&
           queue_is_active (cluster->record))) {
     if (line->timeout_ms != 0 && clock_ms () - began_ms >= line->timeout_ms)
       return fail_with (EXIT_TIMEOUT,
@@ -169,7 +169,7 @@ static const char *
 find_sending (const struct cluster *cluster, const json_t *moves)
 {
   list_foreach (one, moves) {
-    struct typed_move move = typed_move (one);
+    struct typed_move move = queue_record_move_of (one);
     const json_t *entry = cluster_entry (cluster, move.key);
 
     if (move.began_s != 0 && has_key (cluster->reports, move.from) &&

@@ -555,11 +555,14 @@ serve_guest (struct planner *planner, const struct group *guest,
              const struct group *disks, struct limits *limits)
 {
   struct draft *draft = planner->draft;
-  struct option options[HOSTS_MAX * HOSTS_MAX];
   size_t first = draft->count, count = 0;
   unsigned flaws = count_flaws (guest);
 
-  for (int a = 0; a < planner->view->host_count && flaws > 0; a++)
+  if (flaws == 0)
+    return;
+  struct option options[HOSTS_MAX * HOSTS_MAX] = { { .flaws = 0 } };
+
+  for (int a = 0; a < planner->view->host_count; a++)
     for (int b = a + 1; b < planner->view->host_count; b++) {
       gather (planner, guest, disks, (int[]){ a, b }, NULL);
       options[count] = (struct option){ { a, b },
