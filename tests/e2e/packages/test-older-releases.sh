@@ -152,7 +152,7 @@ stop_node b
 
 # --- local sockets and durability=flush; an upgraded node gets cache=none
 LOCAL=yes DURABILITY=flush CACHE=none
-runs=({0.4,0.5,0.6,a91d620b}:{older,BUILD})
+runs=({0.4,0.5,0.6,0.7}:{older,BUILD})
 [ -n "${LONG:-}" ] || runs=(0.6:{older,BUILD})
 for run in "${runs[@]}"; do
   cache=()
