@@ -81,9 +81,11 @@ tracked+=("$!")
 for name in "${volumes[@]}"; do
   echo resync-rate=2M >> "$(root_of alpha)/etc/duet/$name.conf"
 done
+# A plan prefers to take copies from the fullest host.
+on_machine alpha fallocate -l 1G /var/lib/duet/filler
+sync_disks alpha
 succeeds beta rebalance --dry-run
 cat "$dir/says"
-# The plan takes copies from the fullest hosts, and alpha is one of them.
 said ' alpha  *delta '
 on_machine alpha duetctl rebalance --yes > "$dir/plan" 2>&1 &
 queue_shows beta 'any (.moves[]?; .from == "alpha" and .done_bytes > 0)'

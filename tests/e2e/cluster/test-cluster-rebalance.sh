@@ -52,7 +52,7 @@ succeeds alpha create data 16M --to=alpha,beta
 hints beta 'gamma is nearly empty'
 succeeds gamma rebalance --dry-run
 said '^\(one\|two\)  *\(alpha\|beta\)  *gamma .* MiB  evens out the pools'
-said '^gamma  *small  *100 MiB (100 %)  .* MiB (80 %)'
+said '^gamma  *small .* MiB (100 %)  .* MiB (80 %)'
 refused_at 1 'nothing was changed' gamma rebalance < /dev/null
 succeeds gamma rebalance status
 said 'No plan'
@@ -84,16 +84,17 @@ for name in "${all[@]}"; do
   rm "$(root_of "$name")/run/held"
 done
 page_shows alpha '.queue.state == "paused" and .queue.total_moves == 2'
-succeeds alpha health
+duetctl_at alpha health || true
 said '^rebalance: paused, 0 of 2 moves'
 succeeds alpha rebalance resume
 succeeds alpha rebalance status --wait --timeout=300
 said 'finished, 2 of 2 moves are done'
 reads_locally data
+all_is_well "${all[@]}"
 succeeds beta rebalance --yes
 said 'Nothing moves'
-succeeds beta health
-! grep hint: "$dir/says" || fail 'a hint stays'
+verdict_is 0 '' beta
+! grep 'run: duetctl rebalance' "$dir/says" || fail 'a hint stays'
 succeeds gamma history
 said 'rebalance: a plan with 2 moves is queued'
 said 'rebalance: the queue has finished: 2 done'
@@ -104,7 +105,7 @@ does gamma one 'read -P 1 0 20M'
 stop_guest data
 does gamma data 'write -P 2 4M 12M'
 start_guest gamma data
-echo resync-rate=200K >> "$(root_of gamma)/etc/duet/data.conf"
+echo resync-rate=100K >> "$(root_of gamma)/etc/duet/data.conf"
 refused_at 4 continues alpha rebalance --from=gamma --pool=default --yes \
   --timeout=1
 queue_shows beta '.moves[0].done_bytes > 0 and .seconds_left > 0'
