@@ -6,8 +6,8 @@
  */
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 
-#include "base/clock.h"
 #include "check-suite.h"
 #include "duetctl/decide/rebalance.h"
 #include "splitmix.h"
@@ -96,7 +96,8 @@ make_scene (struct scene *scene, int hosts, size_t count, bool is_simple)
     }
   for (size_t tries = 0; scene->view.count < count; tries++) {
     bool is_new_guest = guest == 0 || pick (3) != 0;
-    uint64_t bytes = (uint64_t) pick (pick (20) == 0 ? 8 * mean : 2 * mean);
+    uint64_t most = pick (20) == 0 ? 8 * mean : 2 * mean;
+    uint64_t bytes = (uint64_t) pick (most);
 
     if (is_new_guest || pick (4) == 0) {
       first = pick (used);
@@ -116,8 +117,10 @@ make_scene (struct scene *scene, int hosts, size_t count, bool is_simple)
       volume->is_wanted[runs_on] = true;
     if (is_simple)
       continue;
-    volume->is_wanted[pick (hosts)] |= pick (30) == 0;
-    volume->is_blocked[pick (hosts)] = pick (30) == 0;
+    if (pick (30) == 0)
+      volume->is_wanted[pick (hosts)] = true;
+    if (pick (30) == 0)
+      volume->is_blocked[pick (hosts)] = true;
     volume->is_paused = pick (50) == 0;
     volume->has_direct_client = pick (50) == 0;
     volume->is_in_sync = pick (50) != 0;
@@ -253,17 +256,17 @@ static const struct {
 START_TEST (a_plan_is_safe_and_final)
 {
   int clusters = sizes[_i].clusters * short_or_long (1, 30), changed = 0;
-  uint64_t slowest_us = 0;
+  clock_t slowest = 0;
 
   for (int seed = 0; seed < clusters; seed++) {
     random_state = number_from ("SEED", 1) + (uint64_t) seed;
     make_scene (&scene, seed % 2 ? HOSTS_MAX : 3 + pick (HOSTS_MAX - 2),
                 sizes[_i].volumes, false);
     struct aims before = measure_all (&scene);
-    uint64_t began_us = clock_us ();
+    clock_t began = clock ();
 
     changed += rebalance (&scene) > 0;
-    slowest_us = MAX (slowest_us, clock_us () - began_us);
+    slowest = MAX (slowest, clock () - began);
     struct aims after = measure_all (&scene);
 
     ck_assert_msg ((after.shortages & ~before.shortages) == 0,
@@ -273,8 +276,9 @@ START_TEST (a_plan_is_safe_and_final)
     ck_assert_msg (count_moves (&scene) == 0, "seed %d: a second plan", seed);
   }
   ck_assert_int_gt (changed, clusters / 2);
-  printf ("%zu volumes: the slowest of %d plans took %.1f ms\n",
-          sizes[_i].volumes, clusters, (double) slowest_us / 1000);
+  printf (
+    "%zu volumes: the slowest of %d plans took %.1f ms of processor time\n",
+    sizes[_i].volumes, clusters, (double) slowest * 1000 / CLOCKS_PER_SEC);
 }
 END_TEST
 
