@@ -56,7 +56,7 @@ SCRIPTS := $(addprefix $(BUILD)/gen/,\
   collect.inc instance.inc machine.inc prepare.inc)
 $(BUILD)/gen/collect.inc: replicator/duetctl/report/collect.sh
 $(BUILD)/gen/machine.inc: replicator/duetctl/change/machine.sh
-$(BUILD)/gen/instance.inc: replicator/duetctl/apply/instance.sh
+$(BUILD)/gen/instance.inc: replicator/duetctl/etcd/instance.sh
 $(BUILD)/gen/prepare.inc: replicator/duetctl/setup/prepare.sh
 $(SCRIPTS):
 	@mkdir -p $(@D)
@@ -64,7 +64,7 @@ $(SCRIPTS):
 	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
 
 SCRIPT_SRC := $(addprefix replicator/duetctl/,\
-  apply/instance.c change/facts.c commands/bug-report.c setup/prepare.c)
+  etcd/instance.c change/facts.c commands/bug-report.c setup/prepare.c)
 SCRIPT_OBJ := $(call obj,$(SCRIPT_SRC)) $(call checkobj,$(SCRIPT_SRC))
 $(SCRIPT_OBJ): $(SCRIPTS)
 $(SCRIPT_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen

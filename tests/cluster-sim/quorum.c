@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * quorum.c: the instances of etcd and their members.  This is the member API,
- * and a model of witness/instance.sh.  All members of an instance share one
+ * and a model of etcd/instance.sh.  All members of an instance share one
  * store, which answers while most voters are connected.
  */
 #include "world.h"

@@ -32,7 +32,7 @@ LAYERS = [
     ["duetctl/status"],
     ["duetctl/backup"],
     ["duetctl/volume"],
-    ["duetctl/change"],
+    ["duetctl/change", "duetctl/etcd"],
     ["duetctl/apply"],
     ["duetctl/witness"],
     ["duetctl/cluster"],

@@ -8,6 +8,7 @@
  *   survey.c       how one host differs from pair.conf
  *   plan.c         shows these differences, or refuses them
  *   converge.c     the order of the steps for one volume
+ *   instances.c    the files of the instances of etcd, on all hosts
  *   new-etcd.c     the volume's key, while the nodes move to another etcd
  *   step.c         carries out one step, on this host or by ssh
  *   shared-files.c pair.conf and the keys, and the change to new keys
@@ -19,6 +20,7 @@
 #define DUET_DUETCTL_APPLY_H
 
 #include "duetctl/change/change.h"
+#include "duetctl/etcd/instance.h"
 
 struct command_line;
 
@@ -196,6 +198,31 @@ enum converge_result converge_volume (struct apply *apply, const char *name);
  */
 bool converge_stops_both (const struct apply *apply,
                           const struct apply_volume *volume);
+
+/* -------------------------------------------------------------- instances */
+
+/* Installs a new instance, and stores its file on both hosts.  Returns false
+ * after printing an error.  If instance->path is set, the caller finally calls
+ * instance_undo, also after a success.
+ */
+bool instance_install (struct apply *apply, const char *destination,
+                       struct instance *instance);
+/* The same with a member on each of the first hosts of APPLY. */
+bool instance_install_on_hosts (struct apply *apply, struct instance *instance);
+/* Makes INSTANCE, which may be NULL, the etcd in the next pair.conf.  Returns
+ * false after printing an error.
+ */
+bool instance_use (struct apply *apply, const struct instance *instance);
+/* Ends the task (task.h) of instance_install.  First removes the instance ID,
+ * unless pair.conf names it or is about to.  Returns false after printing an
+ * error.
+ */
+bool instance_undo (struct apply *apply, const char *id);
+/* Removes the instances that no configuration names.  Call this only if all
+ * nodes match pair.conf, or with ONLY_INCOMPLETE.  Returns false after printing
+ * an error.
+ */
+bool instance_remove_unused (struct apply *apply, bool only_incomplete);
 
 /* --------------------------------------------------------------- new etcd */
 

@@ -18,7 +18,6 @@
 #include "arbiter/arbiter.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
-#include "instance.h"
 
 /* Returns false after printing an error. */
 static bool

@@ -15,7 +15,6 @@
 #include "arbiter/arbiter.h"
 #include "base/clock.h"
 #include "duetctl/output/waiting.h"
-#include "instance.h"
 
 enum {
   RETRY_MS = 100,

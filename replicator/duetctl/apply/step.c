@@ -6,7 +6,6 @@
  */
 #include "apply.h"
 #include "duetctl/host/task.h"
-#include "instance.h"
 
 enum { RELOAD_ATTEMPTS = 10 };
 

@@ -8,7 +8,7 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 
-/* The ends of the range from which apply/instance.sh takes free ports. */
+/* The ends of the range from which etcd/instance.sh takes free ports. */
 #define ETCD_PORTS "2390 2419"
 
 void

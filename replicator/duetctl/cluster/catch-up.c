@@ -11,7 +11,7 @@
 #include "catch-up.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "etcd-move.h"
 #include "health/problems.h"
 

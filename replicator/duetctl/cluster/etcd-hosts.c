@@ -10,7 +10,7 @@
 #include "cluster.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "etcd-move.h"
 #include "health/problems.h"
 #include "members.h"

@@ -15,7 +15,7 @@
 #include "conf/server-command.h"
 #include "duetctl/decide/etcd-plan.h"
 #include "duetctl/host/unit-state.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/volume/create.h"
 #include "etcd-move.h"
 #include "health/problems.h"

@@ -15,7 +15,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 #include "duetctl/run/reach.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "health/problems.h"
 #include "members.h"
 

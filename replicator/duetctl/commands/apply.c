@@ -6,7 +6,6 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/witness/witness.h"
-#include "duetctl/apply/instance.h"
 
 enum { PORTS_S = 5 };
 

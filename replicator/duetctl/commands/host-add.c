@@ -7,7 +7,7 @@
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/setup/setup.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "health/overview.h"
 
 enum { LOGIN_MS = 120000, PORTS_S = 30 };

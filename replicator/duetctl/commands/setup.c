@@ -9,7 +9,7 @@
 #include <arpa/inet.h>
 
 #include "duetctl/commands.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/witness/witness.h"
 #include "duetctl/setup/setup.h"
 

@@ -4,7 +4,7 @@
  * volumes apart.
  */
 #include "duetctl/commands.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/status/clients.h"
 

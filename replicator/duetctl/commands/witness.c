@@ -7,7 +7,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/witness/health.h"
-#include "duetctl/apply/instance.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/witness/witness.h"
 
 static const char risk[] = "If a host loses its network, it continues to "

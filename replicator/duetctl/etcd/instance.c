@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * instance.c: installs and removes the etcd instance of a witness.  instance.sh
- * does the work on the witness machine.
+ * instance.c: installs and removes the etcd of a witness or a cluster.
+ * instance.sh does the work on each machine.
  */
 #include "base/fileio.h"
 #include "conf/uri.h"
-#include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 #include "instance.h"
 
@@ -13,11 +12,6 @@ enum {
   INSTALL_MS = 900000, /* includes the download of the packages */
   COMMAND_MS = 120000,
 };
-
-#define PREFIX      "witness-"
-/* Stands for the ssh destination of an instance on the hosts of a cluster. */
-#define ON_HOSTS    "(the hosts)"
-#define path_of(id) files_text ("%s/" PREFIX "%s.pem", conf_folder (), id)
 
 static const char script[] = {
 #include "instance.inc"
@@ -52,11 +46,12 @@ instance_read (const char *path, struct instance *instance)
   const char *name = path != NULL ? strrchr (path, '/') : NULL;
   json_auto_t *text = NULL;
 
-  if (name == NULL || strncmp (name, "/" PREFIX, sizeof PREFIX) != 0 ||
-      !has_id (name + sizeof PREFIX))
+  if (name == NULL ||
+      strncmp (name, "/" INSTANCE_PREFIX, sizeof INSTANCE_PREFIX) != 0 ||
+      !has_id (name + sizeof INSTANCE_PREFIX))
     return false;
-  snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof PREFIX);
-  strcpy (instance->path, path_of (instance->id));
+  snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof INSTANCE_PREFIX);
+  strcpy (instance->path, instance_path (instance->id));
   text = strcmp (path, instance->path) == 0 ? conf_files_text (path) : NULL;
   if (text == NULL)
     return false;
@@ -68,7 +63,7 @@ instance_read (const char *path, struct instance *instance)
 bool
 instance_read_id (const char *id, struct instance *instance)
 {
-  return instance_read (path_of (id), instance);
+  return instance_read (instance_path (id), instance);
 }
 
 static bool
@@ -82,7 +77,7 @@ bool
 instance_remove_member (const char *id)
 {
   if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
-    return fail_with (false, "%s: %s", path_of (id), strerror (EINVAL));
+    return fail_with (false, "%s: %s", instance_path (id), strerror (EINVAL));
   if (!has_member_here (id))
     return true;
   json_auto_t *output = remote_script (&(struct remote_target){ .via = NULL },
@@ -97,7 +92,7 @@ instance_delete_file (const char *id)
 {
   if (!instance_remove_member (id))
     return false;
-  const char *path = path_of (id), *urls = instance_urls_path (path);
+  const char *path = instance_path (id), *urls = instance_urls_path (path);
 
   if (files_exists (urls) && !files_save (urls, NULL))
     return false;
@@ -123,11 +118,8 @@ run_script (const struct instance *instance, const char *action,
                         address != NULL ? INSTALL_MS : COMMAND_MS);
 }
 
-/* Finds the name or address that ssh connects to.  It must be plain, because it
- * is written into a unit file.  Returns false after printing an error.
- */
-static bool
-find_address (const char *destination, char address[CONF_HOST])
+bool
+instance_find_address (const char *destination, char address[CONF_HOST])
 {
   static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_";
@@ -143,38 +135,6 @@ find_address (const char *destination, char address[CONF_HOST])
 }
 
 /* -------------------------------------------------------------- instances */
-
-/* Stores the file of INSTANCE with the OUTPUT of its installation, on both
- * hosts.
- */
-static bool
-store_file (struct apply *apply, const struct instance *instance,
-            const char *output)
-{
-  json_t *text = json_sprintf ("ssh=%s\n%s", instance->destination, output);
-
-  return step_run_all (apply,
-                       json_pack ("{s:s, s:{s:o}}", "step", "files", "files",
-                                  instance->path, text));
-}
-
-static bool
-write_task (const struct apply *apply, const struct instance *instance)
-{
-  json_auto_t *task = json_pack ("{s:s, s:s}", "peer_via", apply->peer_via,
-                                 "witness", instance->id);
-
-  return task != NULL && task_write (PAIR_NAME, TASK_WITNESS, task);
-}
-
-static bool
-begin (struct apply *apply, const char *destination, struct instance *instance)
-{
-  shared_files_random_hex (instance->id, INSTANCE_ID / 2);
-  strcpy (instance->path, path_of (instance->id));
-  snprintf (instance->destination, INSTANCE_TEXT, "%s", destination);
-  return write_task (apply, instance) && store_file (apply, instance, "");
-}
 
 /* Appends a URL for the first two paths of NODE, with a comma and START. */
 static void
@@ -209,19 +169,16 @@ start_member (const struct remote_target *target, const struct conf_node *node,
   return output != NULL;
 }
 
-bool
-instance_install_on_hosts (struct apply *apply, struct instance *instance)
+char *
+instance_create_members (struct instance *instance,
+                         const struct remote_target *targets,
+                         const struct conf_node *const *nodes, size_t count)
 {
-  size_t count = apply->host_count < INSTANCE_MEMBERS ? apply->host_count
-                                                      : INSTANCE_MEMBERS;
   CLEANUP_FREE char *addresses = NULL, *urls = NULL, *members = NULL;
-  const struct remote_target *targets = apply->change->targets;
   unsigned ports[INSTANCE_MEMBERS];
 
-  if (count == 0 || !begin (apply, ON_HOSTS, instance))
-    return false;
   for (size_t i = 0; i < count; i++) {
-    const struct conf_node *node = apply->hosts[i].node;
+    const struct conf_node *node = nodes[i];
 
     printf ("Installing etcd on %s\n", node->name);
     waiting_set_step ("installing etcd on %s", node->name);
@@ -229,7 +186,7 @@ instance_install_on_hosts (struct apply *apply, struct instance *instance)
       &targets[i], script, WORDS ("prepare", instance->id), INSTALL_MS);
 
     if (port == NULL)
-      return false;
+      return NULL;
     ports[i] = (unsigned) strtoul (json_string_value (port), NULL, 10);
     format_append (&addresses, ",%s", node->address);
     append_urls (&urls, "", node, ports[i]);
@@ -239,41 +196,49 @@ instance_install_on_hosts (struct apply *apply, struct instance *instance)
     targets, script, WORDS ("certify", instance->id, addresses), COMMAND_MS);
   const char *keys = json_string_value (output);
 
+  if (keys == NULL || urls == NULL)
+    return NULL;
   for (size_t i = 0; i < count; i++)
-    if (keys == NULL ||
-        !start_member (&targets[i], apply->hosts[i].node,
+    if (!start_member (&targets[i], nodes[i],
                        WORDS ("join", instance->id, members + 1, keys),
                        ports[i]))
-      return false;
+      return NULL;
   snprintf (instance->url, INSTANCE_TEXT, "%s", urls + 1);
-  CLEANUP_FREE char *text = format_text ("etcd=%s%s", instance->url,
-                                         strchrnul (keys, '\n'));
-
-  return store_file (apply, instance, text);
+  return format_text ("etcd=%s%s", instance->url, strchrnul (keys, '\n'));
 }
 
-bool
-instance_install (struct apply *apply, const char *destination,
-                  struct instance *instance)
+char *
+instance_create_witness (struct instance *instance, const char *address)
 {
-  char address[CONF_HOST];
-  json_auto_t *output = NULL;
+  printf ("install etcd on %s as duet-witness-%s.service\n",
+          instance->destination, instance->id);
+  json_auto_t *output = run_script (instance, "install", address);
 
-  if (!find_address (destination, address))
-    return false;
-  if (!begin (apply, destination, instance))
-    return false;
-  printf ("install etcd on %s as duet-witness-%s.service\n", destination,
-          instance->id);
-  output = run_script (instance, "install", address);
   if (output != NULL)
     copy_line (json_string_value (output), "etcd=", instance->url);
   if (instance->url[0] != '\0')
-    return store_file (apply, instance, json_string_value (output));
-  complain ("the witness was not installed on %s.  Fix the error above, and "
-            "check that \"ssh %s\" logs in as root.",
-            destination, destination);
-  return false;
+    return format_text ("%s", json_string_value (output));
+  return fail_with (NULL,
+                    "the witness was not installed on %s.  Fix the error "
+                    "above, and check that \"ssh %s\" logs in as root.",
+                    instance->destination, instance->destination);
+}
+
+void
+instance_remove_witness (const struct instance *instance)
+{
+  json_auto_t *output = run_script (instance, "remove", NULL);
+  const char *id = instance->id;
+
+  if (output != NULL)
+    printf ("Removed duet-witness-%s.service from %s.\n", id,
+            instance->destination);
+  else if (instance->url[0] != '\0')
+    printf ("The unused witness stays on %s.  If that machine returns, run "
+            "there:\n  systemctl disable --now duet-witness-%s\n"
+            "  rm -r /etc/systemd/system/duet-witness-%s.service "
+            "/var/lib/duet-witness/%s\n",
+            instance->destination, id, id, id);
 }
 
 bool
@@ -289,85 +254,6 @@ instance_start (const struct instance *instance, bool *runs)
   }
   *runs = strstr (json_string_value (output), "running\n") != NULL;
   return true;
-}
-
-/* Removes the instance and its files.  If its machine does not answer, only the
- * files are removed.  Returns false after printing an error.
- */
-static bool
-instance_remove (struct apply *apply, const struct instance *instance)
-{
-  bool is_on_hosts = strcmp (instance->destination, ON_HOSTS) == 0;
-  json_auto_t *output = is_on_hosts ? NULL
-                                    : run_script (instance, "remove", NULL);
-  const char *id = instance->id;
-
-  if (output != NULL)
-    printf ("Removed duet-witness-%s.service from %s.\n", id,
-            instance->destination);
-  else if (instance->url[0] != '\0' && !is_on_hosts)
-    printf ("The unused witness stays on %s.  If that machine returns, run "
-            "there:\n  systemctl disable --now duet-witness-%s\n"
-            "  rm -r /etc/systemd/system/duet-witness-%s.service "
-            "/var/lib/duet-witness/%s\n",
-            instance->destination, id, id, id);
-  /* This host is last, because a repeated command starts from its files. */
-  for (size_t i = 1; i < apply->host_count; i++)
-    if (!step_run (apply, &apply->hosts[i],
-                   json_pack ("{s:s, s:s}", "step", "forget", "witness", id)))
-      return false;
-  return instance_delete_file (id);
-}
-
-static bool
-names_file (const struct volume_conf *conf, const char *path)
-{
-  const char *value = conf_value (conf, "etcd-ca");
-
-  return value != NULL && strcmp (value, path) == 0;
-}
-
-/* A volume can name a witness in its own file. */
-static bool
-is_used (const struct apply *apply, const struct volumes *volumes,
-         const char *path)
-{
-  for (size_t i = 0; i < volumes->count; i++)
-    if (names_file (volumes->list[i].conf, path))
-      return true;
-  return names_file (apply->pair, path);
-}
-
-bool
-instance_undo (struct apply *apply, const char *id)
-{
-  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
-  CLEANUP_CONF struct volume_conf *stored = volume_read_conf (PAIR_NAME);
-  struct instance instance;
-  const char *path = path_of (id);
-  bool done = names_file (stored, path) ||
-    strstr (format_get_text (task, "pair"), path) != NULL ||
-    !instance_read (path, &instance) || instance_remove (apply, &instance);
-
-  if (done)
-    task_end (PAIR_NAME, TASK_WITNESS);
-  return done;
-}
-
-bool
-instance_remove_unused (struct apply *apply, bool only_incomplete)
-{
-  json_auto_t *paths = files_glob (path_of ("*"));
-  CLEANUP_VOLUMES struct volumes volumes = { 0 };
-  bool done = volumes_list (&volumes);
-  struct instance instance;
-
-  list_foreach (path, paths)
-    if (done && instance_read (json_string_value (path), &instance) &&
-        (!only_incomplete || instance.url[0] == '\0') &&
-        !is_used (apply, &volumes, instance.path))
-      done = instance_remove (apply, &instance);
-  return done;
 }
 
 /* ------------------------------------------------ the members of a cluster */
@@ -489,39 +375,4 @@ instance_add_member (const struct instance *instance,
   append_urls (&members, files_text ("%s=", node->name), node, port + 1);
   return start_member (host, node,
                        WORDS ("add", instance->id, members, credentials), port);
-}
-
-/* -------------------------------------------------------------- pair.conf */
-
-static bool
-is_replaced (const char *key, bool keeps_etcd)
-{
-  return strcmp (key, "arbiter") == 0 || strncmp (key, "etcd", 4) == 0 ||
-    (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
-}
-
-bool
-instance_use (struct apply *apply, const struct instance *instance)
-{
-  const struct volume_conf *pair = apply->pair;
-  const char *lines[CONF_LINES_MAX] = { NULL };
-  CLEANUP_FREE char *text = NULL;
-
-  for (size_t i = 0; i < pair->count; i++)
-    lines[i] = is_replaced (pair->lines[i].key, instance != NULL) ? "" : NULL;
-  text = edit_pair (pair, text_at (apply->files, pair->path), lines);
-  /* The explicit default keeps duet-proxmox from adding a witness again. */
-  if (instance == NULL)
-    format_append (&text, "arbiter=client\n");
-  else
-    format_append (
-      &text, "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\netcd-key=%s\n",
-      instance->url, instance->path, instance->path, instance->path);
-  if (conf_is_cluster (pair))
-    format_append (&text, CLUSTER_LINE);
-  apply->changes_witness = true;
-  waiting_set_step ("testing etcd from each host");
-  return step_run_all (
-           apply, json_pack ("{s:s, s:s}", "step", "etcd", "pair", text)) &&
-    apply_use_pair (apply, text);
 }

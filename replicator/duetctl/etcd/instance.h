@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * instance.h: an etcd instance that "duetctl witness" has installed.
+ * instance.h: an etcd instance that duetctl has installed, as the witness of
+ * a pair or on the hosts of a cluster.
  *
  * Each instance has a random id, and the file witness-ID.pem beside pair.conf.
  * The file has the lines ssh=DESTINATION and etcd=URL, the client's key and
@@ -17,9 +18,14 @@
 #define DUET_DUETCTL_INSTANCE_H
 
 #include "arbiter/etcd.h"
-#include "apply.h"
+#include "duetctl/host/files.h"
+#include "duetctl/run/remote.h"
 
 enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512, INSTANCE_MEMBERS = 3 };
+
+#define INSTANCE_PREFIX "witness-"
+#define instance_path(id) \
+  files_text ("%s/" INSTANCE_PREFIX "%s.pem", conf_folder (), id)
 
 #define CLUSTER_LINE "etcd-prefix=" CLUSTER_PREFIX " # marks a cluster\n"
 
@@ -33,32 +39,25 @@ struct instance {
 /* Returns false if PATH is NULL, or is not the file of an instance. */
 bool instance_read (const char *path, struct instance *instance);
 bool instance_read_id (const char *id, struct instance *instance);
-/* Installs a new instance, and stores its file on both hosts.  Returns false
- * after printing an error.  If instance->path is set, the caller finally calls
- * instance_undo, also after a success.
+/* Finds the name or address that ssh connects to.  It must be plain, because it
+ * is written into a unit file.  Returns false after printing an error.
  */
-bool instance_install (struct apply *apply, const char *destination,
-                       struct instance *instance);
-/* The same with a member on each of the first hosts of APPLY. */
-bool instance_install_on_hosts (struct apply *apply, struct instance *instance);
-/* Makes INSTANCE, which may be NULL, the etcd in the next pair.conf.  Returns
- * false after printing an error.
+bool instance_find_address (const char *destination, char address[CONF_HOST]);
+/* These two install INSTANCE, and set its URLs.  They return the rest of its
+ * file, which the caller frees, or NULL after printing an error.  The second
+ * one starts a member on each of at most INSTANCE_MEMBERS hosts.
  */
-bool instance_use (struct apply *apply, const struct instance *instance);
-/* Ends the task (task.h) of instance_install.  First removes the instance ID,
- * unless pair.conf names it or is about to.  Returns false after printing an
- * error.
- */
-bool instance_undo (struct apply *apply, const char *id);
+char *instance_create_witness (struct instance *instance, const char *address);
+char *instance_create_members (struct instance *instance,
+                               const struct remote_target *targets,
+                               const struct conf_node *const *nodes,
+                               size_t count);
+/* If its machine does not answer, prints how to remove it there. */
+void instance_remove_witness (const struct instance *instance);
 /* Starts the instance if it can, and sets *RUNS.  If its machine does not
  * answer, returns false after printing an error.
  */
 bool instance_start (const struct instance *instance, bool *runs);
-/* Removes the instances that no configuration names.  Call this only if all
- * nodes match pair.conf, or with ONLY_INCOMPLETE.  Returns false after printing
- * an error.
- */
-bool instance_remove_unused (struct apply *apply, bool only_incomplete);
 /* Removes this host's member of the instance ID, if it has one.  Returns false
  * after printing an error.
  */
