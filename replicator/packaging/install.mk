@@ -56,6 +56,8 @@ install-files: installed
 	  $(DESTDIR)$(libexecdir)/duet/duet-start
 	install -m 755 $(SYSTEMD)/duet-detach.sh \
 	  $(DESTDIR)$(libexecdir)/duet/duet-detach
+	install -m 755 $(SYSTEMD)/duet-etcd.sh \
+	  $(DESTDIR)$(libexecdir)/duet/duet-etcd
 	install -m 755 $(PACKAGING)/needrestart/duet-reload.sh \
 	  $(DESTDIR)$(libexecdir)/duet/duet-reload
 	sed 's|@libexecdir@|$(libexecdir)|' $(PACKAGING)/needrestart/duet.conf.in \
@@ -78,8 +80,8 @@ install-files: installed
 	install -m 644 $(addprefix $(SYSTEMD)/,duetproxy@.socket $(TIMERS) \
 	  duet-mirror@.timer duet-etcd.target) $(DESTDIR)$(unitdir)
 	install -d $(DESTDIR)$(unitdir)/$(dir $(WITNESS_DROP_IN))
-	sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/witness.conf.in \
-	  > $(DESTDIR)$(unitdir)/$(WITNESS_DROP_IN)
+	sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
+	  $(SYSTEMD)/witness.conf.in > $(DESTDIR)$(unitdir)/$(WITNESS_DROP_IN)
 	for unit in $(HOST_SERVICES); do \
 	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
 	    $(SYSTEMD)/$$unit.in > $(DESTDIR)$(unitdir)/$$unit || exit 1; \

@@ -274,7 +274,7 @@ fill_etcd (struct node *node UNUSED)
 static void
 leave_question_open (struct node *node)
 {
-  command_await (command (node->host, "host add"));
+  command_await (command (node->host, "host repair"));
 }
 
 static void
@@ -375,7 +375,8 @@ restore_to_before_removal (struct node *node UNUSED)
   world_restore_host (host);
   if (pick (2)) {
     process_sleep (5 * SECOND);
-    struct process *repair = command (any_other_host (host), "host add --yes");
+    struct process *repair = command (any_other_host (host),
+                                      "host repair --yes");
 
     command_await (repair);
     require (list_find (repair->job->advice, "about", removed->name) == NULL,
@@ -528,7 +529,7 @@ static void
 recover_during_repair (struct node *node)
 {
   world.etcd->full_until_ms = world.now_ms + FOREVER_MS;
-  struct process *repair = command (node->host, "host add --yes");
+  struct process *repair = command (node->host, "host repair --yes");
 
   while (!repair->is_done && !has_frozen_record (repair->host))
     process_sleep (1);
@@ -560,7 +561,7 @@ fill_etcd_during_removal (struct node *node)
 static void
 kill_repair_with_task (struct host *host)
 {
-  struct process *repair = command (host, "host add --yes");
+  struct process *repair = command (host, "host repair --yes");
 
   while (!repair->is_done && disk_find (host->disk, APPLY_TASK) == NULL)
     process_sleep (1);

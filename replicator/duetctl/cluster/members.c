@@ -370,6 +370,17 @@ shows_result (struct members *members, const char *action,
   return found != NULL && !is_true (found, "isLearner");
 }
 
+/* Does etcd refuse ACTION with WHY because it has carried it out before?  The
+ * list of a member that lags behind does not show that yet.
+ */
+static bool
+is_repeated (const char *action, const char *why)
+{
+  return strcmp (action, "promote") == 0 &&
+    strstr (why, "can only promote a learner member") != NULL &&
+    strstr (why, "in sync") == NULL;
+}
+
 /* A request may have succeeded without an answer.  Frees REQUEST. */
 static bool
 change_member (struct members *members, const char *action, json_t *request)
@@ -382,7 +393,8 @@ change_member (struct members *members, const char *action, json_t *request)
     json_auto_t *answer = etcd_ask_members (etcd, action, json_incref (sent));
     const char *why = files_text ("%s", etcd_last_reason (etcd));
 
-    if (answer != NULL || shows_result (members, action, sent))
+    if (answer != NULL || is_repeated (action, why) ||
+        shows_result (members, action, sent))
       return true;
     if (clock_ms () > until_ms)
       return fail_with (false, "etcd refuses to %s a member (%s).", action,
@@ -437,6 +449,17 @@ add_learner (struct members *members, int host)
   return true;
 }
 
+/* Returns the index of the learner on HOST, or -1. */
+static int
+find_learner (const struct members *members, int host)
+{
+  for (int i = 0; i < members->view.member_count; i++)
+    if (members->view.members[i].host == host &&
+        members->view.members[i].is_learner)
+      return i;
+  return -1;
+}
+
 /* etcd refuses the promotion until the learner has the data. */
 static bool
 promote_learner (struct members *members, int member)
@@ -445,6 +468,12 @@ promote_learner (struct members *members, int member)
 
   announce (members, "Promoting the member of etcd", host);
   if (change_by_id (members, "promote", member))
+    return true;
+  /* If only the answers were lost, the member is a voter, and must stay. */
+  if (!survey_again (members))
+    return false;
+  member = find_learner (members, host);
+  if (member == -1)
     return true;
   note_failure (members, host);
   change_by_id (members, "remove", member);
@@ -497,6 +526,9 @@ take_steps (struct members *members)
       note_failure (members, step.host);
       members->view.hosts[step.host].has_failed = true;
       good = false;
+      /* The timer's unit has time for one installation. */
+      if (!members->is_commanded)
+        break;
       continue;
     }
     if ((lease = await_lock (members)) == NULL)

@@ -66,8 +66,8 @@ static bool
 is_long (const struct command_line *line)
 {
   return is_among (line,
-                   WORDS ("move", "rebalance", "host add", "host remove",
-                          "apply", "teardown", "pool replace",
+                   WORDS ("move", "rebalance", "host add", "host repair",
+                          "host remove", "apply", "teardown", "pool replace",
                           "snapshot rollback", "mirror promote",
                           "mirror return"));
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * host-add.c: "duetctl host add" makes a pair a cluster, or a cluster larger.
- * It prepares each new host like the setup.  Without a new host, it repairs.
- * It also gives the hosts other addresses, because etcd must move with them.
+ * It prepares each new host like the setup.  Without a new host, it is
+ * "duetctl host repair".  It also gives the hosts other addresses, because etcd must move with them.
  */
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"

@@ -10,6 +10,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
@@ -19,6 +20,8 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/record/record.h"
 #include "conf/server-command.h"
+
+enum { NAME_MS = 90000 }; /* less than the TimeoutStartSec= of a proxy */
 
 static int
 refuse_start (const char *error)
@@ -94,8 +97,10 @@ start_main (int count, char **words)
     return refuse_start (files_text (
       "%.200s: a volume's name consists of letters, digits, _ . and -",
       volume));
-  if (!print && strcmp (role, "proxy") == 0)
-    known_names_await (volume, UINT64_MAX);
+  /* The unit starts again, and its socket keeps the waiting clients. */
+  if (!print && strcmp (role, "proxy") == 0 &&
+      !known_names_await (volume, clock_ms () + NAME_MS))
+    return EX_TEMPFAIL;
   CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
   if (conf == NULL)
     return refuse_start (error);

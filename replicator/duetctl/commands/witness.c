@@ -35,9 +35,10 @@ load (struct change *change)
   if (!apply_load (&move->apply, move->apply.line->peer_via))
     return EXIT_REFUSED;
   if (change->request.is_cluster)
-    return fail_with (EXIT_REFUSED,
-                      "a cluster runs etcd on its own hosts, and needs no "
-                      "witness.  To repair that etcd, run: duetctl host add");
+    return fail_with (
+      EXIT_REFUSED,
+      "a cluster runs etcd on its own hosts, and needs no "
+      "witness.  To repair that etcd, run: duetctl host repair");
   apply_add_hosts (&move->apply);
   return EXIT_OK;
 }
@@ -194,7 +195,7 @@ show_cluster (const struct volume_conf *pair)
   if (!health_check_host (pair))
     return fail_with (EXIT_UNREACHABLE,
                       "start the hosts that are down.  If all hosts run, "
-                      "repair etcd: duetctl host add");
+                      "repair etcd: duetctl host repair");
   printf ("etcd answers at %s.\n", urls);
   return EXIT_OK;
 }

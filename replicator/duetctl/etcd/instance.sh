@@ -56,7 +56,7 @@ apt_install ()
 }
 
 # The package starts an etcd without access control.  That service stays off,
-# unless the machine had it before.
+# unless the machine had it before.  After an interruption, it stays masked.
 install_etcd ()
 {
   local status=0
@@ -64,9 +64,10 @@ install_etcd ()
     apt_install etcd-server
     return
   fi
-  systemctl mask --runtime etcd.service
+  systemctl mask etcd.service
+  sync -f /etc
   apt_install etcd-server || status=$?
-  systemctl unmask --runtime etcd.service
+  systemctl unmask etcd.service
   systemctl disable --now etcd.service
   return $status
 }
@@ -180,7 +181,7 @@ write_unit ()
   local architecture
   architecture=$(etcd_architecture)
   install -m 644 /dev/stdin "$unit_file" << END
-# Written by "duetctl witness".
+# Written by duetctl.  If duet is installed here, its drop-in overrides a part.
 [Unit]
 Description=duet: witness $id
 After=network.target
@@ -192,7 +193,8 @@ User=etcd
 WorkingDirectory=$folder
 Environment=GOGC=50 ETCD_UNSUPPORTED_ARCH=$architecture
 # The members reach each other without the host's web proxy.
-UnsetEnvironment=http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
+UnsetEnvironment=http_proxy https_proxy all_proxy
+UnsetEnvironment=HTTP_PROXY HTTPS_PROXY ALL_PROXY
 ExecStart=/usr/bin/etcd $2 --data-dir=data \\
   --listen-client-urls=https://0.0.0.0:${1##*:} --advertise-client-urls=$1 \\
   --trusted-ca-file=authority.pem \\
@@ -313,7 +315,8 @@ clear_instance ()
 
 # A member is not ready before it has a quorum, so the boot does not wait for
 # it.  It needs no guard, because the other members refuse one with old data.  A
-# host may send from another address than its certificate names.
+# host may send from another address than its certificate names.  duet-etcd
+# renames that option for the installed etcd.
 join_instance ()
 {
   local options=(--name="$1" --initial-cluster-token="$id" --pre-vote
@@ -350,6 +353,7 @@ add_instance ()
 
 start_instance ()
 {
+  (umask 022; quietly record_disabled_etcd)
   if [ -e "$unit_file" ] && [ -d "$folder/data/member" ] && (start_unit); then
     echo running
   else

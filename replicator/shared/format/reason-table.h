@@ -701,12 +701,12 @@ ADVICE (
 
 ADVICE (ETCD_CLUSTER_LOST_DATA,
         "the cluster's etcd has lost data, so a failover may be impossible",
-        "run duetctl host add")
+        "run duetctl host repair")
 
 /* The hosts finish an interrupted move by themselves. */
 ADVICE (ETCD_CLUSTER_KEY_MOVES,
         "the volume's key is moving to another etcd, or is damaged",
-        "if this persists, see duetctl list, and run duetctl host add")
+        "if this persists, see duetctl list, and run duetctl host repair")
 
 /* If `duetctl witness` was interrupted, run it again instead. Otherwise, first
  * find the program that has changed the key.

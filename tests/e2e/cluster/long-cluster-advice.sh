@@ -69,7 +69,7 @@ advises alpha 'duetctl move data --from=beta'
   fail 'beta has taken an edit'
 does beta data 'read -P 3 0 1M'
 follow alpha || fail "$(cat "$dir/says")"
-advises alpha 'duetctl host add'
+advises alpha 'duetctl host repair'
 follow alpha || fail "$(cat "$dir/says")"
 all_is_well alpha beta gamma
 

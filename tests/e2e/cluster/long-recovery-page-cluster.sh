@@ -259,5 +259,5 @@ on_machine beta tar -C /etc/duet -xf /root/old.tar
 wait_for 120 'on_machine beta grep node=delta /etc/duet/pair.conf' ||
   fail 'beta has not fetched pair.conf'
 lists gamma 'beta.*has missed the addition'
-at gamma 'duetctl host add'
+at gamma 'duetctl host repair'
 all_is_well beta gamma delta

@@ -343,8 +343,10 @@ try_hosts ()
   works host maintenance --stop
   if [ -n "${LONG:-}" ]; then
     needs_all_hosts host add --yes
+    needs_all_hosts host repair --yes
   else
     never_works host add delta
+    never_works host repair
   fi
   # Nobody confirms the next two plans.  Other tests add and remove hosts.
   never_works setup delta

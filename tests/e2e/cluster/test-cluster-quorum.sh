@@ -40,7 +40,7 @@ node=$(on_machine gamma systemctl show -P MainPID duet@data)
 on_machine gamma sh -c 'systemctl stop "duet-witness-*"
   rm -r /var/lib/duet-witness/*/data'
 on_machine beta sh -c '{ until [ -e answer ]; do sleep 0.2; done; echo y; } |
-  duetctl host add' > "$dir/question" 2>&1 &
+  duetctl host repair' > "$dir/question" 2>&1 &
 question=$!
 wait_for 60 "grep -q 'Continue?' '$dir/question'" ||
   fail "$(cat "$dir/question")"
@@ -64,7 +64,7 @@ done
 refused_at 3 'no quorum' gamma create other 8M
 lists gamma 'cluster: .*no quorum'
 wait_written 100
-as_documented cluster beta 'duetctl host add'
+as_documented cluster beta 'duetctl host repair'
 all_is_well alpha beta gamma
 stop_writer
 
