@@ -43,8 +43,8 @@ $(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 # The prerequisites of a program, whose archives may be in any order.
 inputs = -Wl,--start-group $^ -Wl,--end-group
 
-$(BUILD)/tests/check-advice $(BUILD)/tests/check-restart: \
-  $(BUILD)/libduetctl.a
+$(BUILD)/tests/check-advice $(BUILD)/tests/check-restart \
+  $(BUILD)/tests/check-phase: $(BUILD)/libduetctl.a
 $(BUILD)/tests/check-retain $(BUILD)/tests/check-waits \
   $(BUILD)/tests/check-move $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
 

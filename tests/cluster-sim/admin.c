@@ -257,7 +257,7 @@ begin_trouble (void)
   trace ("%s: %s for %" PRIu64 " s", texts[kind], host->name, ms / SECOND);
   host->trouble_ends_ms[kind] = world.now_ms + ms;
   if (kind == POOL_READ_ONLY)
-    world_stop_nodes (host);
+    systemctl_crash_nodes (host);
 }
 
 static void
@@ -336,10 +336,9 @@ restore_host (void)
 
   if (host == NULL) {
     host = any_busy_host ();
-    trace ("BACKUP of %s", host->name);
-    host->backup = disk_copy_durable (host->disk);
+    world_back_up_host (host);
   }
-  else if (!world.has_restored && !host->is_lost) {
+  else if (!host->is_restored && !host->is_lost) {
     if (pick (2))
       cut_power ();
     world_restore_host (host);

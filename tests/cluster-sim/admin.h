@@ -60,6 +60,31 @@ extern const char *drills_wanted;
 const char *drills_name (unsigned index);
 void drills_run_one (void);
 
+/* Gives HOST another address, or back its first one. */
+void drills_renumber (struct host *host);
+/* Writes the present addresses of all hosts into the pair.conf of EDITOR. */
+void drills_edit_addresses (struct host *editor);
+
+/* ---------------------------------------------------------- interruptions.c */
+
+enum interruption_grain {
+  AT_FIRST_PHASES, /* when the first host reaches a phase */
+  AT_ALL_PHASES,   /* when any host changes its phase */
+  AT_ALL_STEPS,    /* after each change of a file, a node or the record */
+};
+
+extern struct interruptions {
+  enum interruption_grain grain;
+  const char *change;
+  unsigned only;  /* the number of the only interruption to try, or 0 */
+  unsigned share; /* one in so many is tried */
+} interruptions;
+
+/* Returns NULL after the last change.  Sets *HOST_COUNT to what it needs. */
+const char *interruptions_change (unsigned index, int *host_count);
+/* For process_schedule: tries all interruptions of interruptions.change. */
+int interruptions_run (struct process *process);
+
 /* ------------------------------------------------------------ disk-drills.c */
 
 void break_idle_disk (struct node *node);
@@ -73,6 +98,10 @@ void break_released_disk (struct node *node);
 void recovery_end_faults (void);
 /* Follows "duetctl pool replace".  Returns true if the disk is exchanged. */
 bool recovery_replace_disk (struct host *host, int pool);
+/* Runs a command of ADVICE.  If that is refused, follows the refusal.  If that
+ * leads nowhere, tries the other commands that earlier refusals have offered.
+ */
+void recovery_run_advised (struct host *host, json_t *advice);
 /* Returns the problem that is left after at most MS, or NULL. */
 char *recovery_wait (char *(*find_problem) (void), uint64_t ms);
 /* Returns when the cluster is healthy. */

@@ -137,7 +137,9 @@ command_start (struct host *host, const char *line)
   job->keeps = strstr (line, "--keep") != NULL;
   job->changes_hosts = is_word (job->verb, "host") ||
     is_word (job->verb, "apply");
-  world.has_forced |= strstr (line, "--force") != NULL;
+  for (char **word = job->words; *word != NULL; word++)
+    if (strstr (line, "--force") != NULL && world_find_host (*word) != NULL)
+      rules_note_force (world_find_host (*word));
   /* The administrator gives a new host the key of this one. */
   for (char **word = job->words; *word != NULL; word++)
     if (starts_with (*word, "root@"))

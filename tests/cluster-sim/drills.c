@@ -80,11 +80,9 @@ supersede_newest_write (struct node *node)
 {
   struct host *other = node->peer->host;
 
-  other->backup = disk_copy_durable (other->disk);
+  world_back_up_host (other);
   world_write (node->volume);
-  world_cut_power (other, 0);
-  other->disk = other->backup;
-  world.has_restored = true;
+  world_restore_disk (other, 0);
   supersede (node);
 }
 
@@ -195,6 +193,25 @@ move_from_tight_pool (struct node *node)
            "room: a move goes on with snapshots that fill the pool");
 }
 
+/* The image of the leaving host has a snapshot of the cancelled move. */
+static void
+restore_snapshot_of_move (struct node *node)
+{
+  struct host *host = node->host, *other = node->peer->host;
+  struct process *move = command (host, "move %s --from=%s", node->name,
+                                  host->name);
+
+  while (!move->is_done && node_snapshots (node)->count == 0)
+    process_sleep (1);
+  world_back_up_host (host);
+  world_back_up_host (other);
+  process_kill (move);
+  recovery_follow_advice ();
+  world_restore_disk (host, 0);
+  world_restore_disk (other, 0);
+  rules_note_damage ();
+}
+
 static void
 move_with_bad_block (struct node *node)
 {
@@ -241,6 +258,26 @@ lose_member (struct node *node UNUSED)
     quorum_lose_data (any_member_host ());
   if (world.host_count > 3)
     expect_without_command (health_check_etcd);
+}
+
+/* The new member is a voter, but the command cannot know that. */
+static void
+lose_answer_to_promotion (struct node *node)
+{
+  quorum_lose_data (any_member_host ());
+  world.etcd->silent_ms = REBUILD_MS;
+  struct process *repair = command (node->host, "host repair --yes");
+
+  while (!repair->is_done && world.etcd->silent_until_ms == 0)
+    process_sleep (10);
+  struct model_etcd promoted = *world.etcd;
+
+  command_await (repair);
+  world.etcd->silent_ms = 0;
+  for (size_t i = 0; i < promoted.member_count; i++)
+    require (i < world.etcd->member_count &&
+               is_word (promoted.members[i].id, world.etcd->members[i].id),
+             "gate: a working voter of etcd is removed");
 }
 
 static void
@@ -370,7 +407,7 @@ restore_to_before_removal (struct node *node UNUSED)
 {
   struct host *removed = any_host (), *host = any_other_host (removed);
 
-  host->backup = disk_copy_durable (host->disk);
+  world_back_up_host (host);
   command_expect_success (start_removal (removed));
   world_restore_host (host);
   if (pick (2)) {
@@ -396,7 +433,7 @@ restore_to_before_addition (struct node *node)
     return;
   const char *added = admin_spare_host ()->name;
 
-  host->backup = disk_copy_durable (host->disk);
+  world_back_up_host (host);
   command_expect_success (command (other, "host add root@%s --yes", added));
   command_expect_success (
     command (other, "create new 1M --to=%s,%s", other->name, added));
@@ -489,7 +526,7 @@ restore_during_removal (struct node *node)
   uint64_t id = node->record.volume;
   struct host *host = node->host;
 
-  host->backup = disk_copy_durable (host->disk);
+  world_back_up_host (host);
   struct process *removal = remove_until_files_are_stored ();
 
   if (pick (2))
@@ -575,10 +612,93 @@ restore_second_task (struct node *node)
   struct host *host = node->host, *other = node->peer->host;
 
   kill_repair_with_task (host);
-  host->backup = disk_copy_durable (host->disk);
+  world_back_up_host (host);
   expect_without_command (health_find_problem);
   kill_repair_with_task (other);
   world_restore_host (host);
+}
+
+static void
+await_phase (const struct process *change, enum phase phase)
+{
+  while (!change->is_done && health_find_phase (change->host) != phase)
+    process_sleep (1);
+  require (!change->is_done, "%s misses the phase %s", change->job->line,
+           phase_name (phase));
+}
+
+static struct process *
+start_addition (struct host *host)
+{
+  return command (host, "host add root@%s --yes", admin_spare_host ()->name);
+}
+
+/* The new host is lost before it has got any key, so no node restarts. */
+static void
+add_another_host (struct node *node)
+{
+  const struct model_etcd *etcd = world.etcd;
+
+  if (world.host_count == HOSTS_MAX)
+    return;
+  struct process *first = start_addition (node->host);
+
+  await_phase (first, PHASE_LISTED);
+  world_lose_host (admin_spare_host ());
+  command_await (first);
+  command_expect_success (start_addition (any_running_host ()));
+  require (world.etcd == etcd, "status: a cancelled addition replaces etcd");
+}
+
+static void
+kill_addition (struct node *node)
+{
+  if (world.host_count == HOSTS_MAX)
+    return;
+  struct process *addition = start_addition (node->host);
+
+  await_phase (addition, PHASE_APPLYING);
+  process_kill (addition);
+  expect_without_command (health_find_problem);
+}
+
+/* The task of a removal waits for a lost host, which another host removes. */
+static void
+replace_interrupted_change (struct node *node)
+{
+  struct process *removal = start_removal (node->host);
+  struct host *lost = NULL, *other = NULL;
+
+  while (!removal->is_done &&
+         disk_find (removal->host->disk, APPLY_TASK) == NULL)
+    process_sleep (1);
+  host_foreach (host)
+    if (host != removal->host && !host->is_unwanted)
+      *(lost == NULL ? &lost : &other) = host;
+  if (other == NULL)
+    return;
+  world_lose_host (lost);
+  command_await (removal);
+  process_sleep (pick (REBUILD_MS));
+  command_expect_success (
+    command (other, "host remove %s --force --yes", lost->name));
+}
+
+/* The host has to fetch pair.conf before it can apply its own edit. */
+static void
+edit_on_restored_host (struct node *node UNUSED)
+{
+  struct host *removed = any_host (), *host = any_other_host (removed);
+
+  if (world.host_count == 3)
+    return;
+  world_back_up_host (host);
+  command_expect_success (start_removal (removed));
+  world_restore_host (host);
+  drills_renumber (host);
+  drills_edit_addresses (host);
+  process_sleep (5 * SECOND + pick (REBUILD_MS));
+  command_expect_success (command (host, "apply --yes"));
 }
 
 /* A host fails after any step of a change. */
@@ -602,17 +722,29 @@ interrupt_change (struct node *node)
   recovery_end_faults ();
 }
 
-/* Changes the address of HOST, and its line in the pair.conf of EDITOR. */
-static void
-renumber (struct host *host, struct host *editor)
+void
+drills_renumber (struct host *host)
 {
-  const char *text = disk_text (editor->disk, PAIR_FILE);
-  const char *line = strstr (text, files_text ("node=%s ", host->name));
+  trace ("NEW ADDRESS of %s", host->name);
+  snprintf (host->address, ADDRESS_TEXT, "%s.%s",
+            starts_with (host->address, "192.") ? "198.51.100" : "192.0.2",
+            host->name + 1);
+}
 
-  snprintf (host->address, ADDRESS_TEXT, "198.51.100.%s", host->name + 1);
-  text = files_text ("%.*snode=%s %s%s", (int) (line - text), text, host->name,
-                     host->address, strchr (line, '\n'));
-  disk_store (editor->disk, PAIR_FILE, text, strlen (text));
+void
+drills_edit_addresses (struct host *editor)
+{
+  trace ("EDIT of the addresses on %s", editor->name);
+  host_foreach (host) {
+    const char *text = disk_text (editor->disk, PAIR_FILE);
+    const char *line = strstr (text, files_text ("node=%s ", host->name));
+
+    if (line == NULL)
+      continue;
+    text = files_text ("%.*snode=%s %s%s", (int) (line - text), text,
+                       host->name, host->address, strchr (line, '\n'));
+    disk_store (editor->disk, PAIR_FILE, text, strlen (text));
+  }
 }
 
 static void
@@ -623,7 +755,8 @@ change_addresses (struct node *node)
 
   host_foreach (host)
     if (changes_all || host == node->host)
-      renumber (host, editor);
+      drills_renumber (host);
+  drills_edit_addresses (editor);
   process_sleep (pick (REBUILD_MS));
   if (pick (2)) {
     struct process *first = command (editor, "apply --yes");
@@ -663,6 +796,7 @@ static const struct {
   DRILL (supersede_newest_write),
   DRILL (rename_broken_copy),
   DRILL (lose_source_of_rebuild),
+  DRILL (restore_snapshot_of_move),
   DRILL (move_with_bad_block),
   DRILL (move_onto_faulty_disk),
   DRILL (move_from_tight_pool),
@@ -675,6 +809,7 @@ static const struct {
   DRILL (create_beside_read_only_pool),
   DRILL (delete_template_after_return),
   DRILL (lose_member),
+  DRILL (lose_answer_to_promotion),
   DRILL (lose_quorum),
   DRILL (close_ports),
   DRILL (fill_etcd),
@@ -690,6 +825,10 @@ static const struct {
   DRILL (recover_during_repair),
   DRILL (fill_etcd_during_removal),
   DRILL (restore_second_task),
+  DRILL (add_another_host),
+  DRILL (kill_addition),
+  DRILL (replace_interrupted_change),
+  DRILL (edit_on_restored_host),
   DRILL (interrupt_change),
   DRILL (change_addresses),
   DRILL (change_keys),

@@ -321,9 +321,17 @@ WRAP (bool, etcd_renew_lease, struct etcd *client, const char *id)
 WRAP (json_t *, etcd_ask_members, struct etcd *client, const char *action,
       json_t *request)
 {
+  json_auto_t *answer = NULL;
+
+  if (is_word (action, "list"))
+    json_decref (request);
+  else
+    answer = etcd_ask (client, action, request);
+  if (!is_word (action, "remove") && client->instance != NULL &&
+      client->instance->silent_until_ms > world.now_ms)
+    return time_out (client);
   if (!is_word (action, "list"))
-    return etcd_ask (client, action, request);
-  json_decref (request);
+    return json_incref (answer);
   if (world_begin_call () != FAULT_NONE || quorum_reach (client) == NULL)
     return time_out (client);
   return quorum_list (client->instance);

@@ -40,7 +40,7 @@ health_has_current_copy (const struct model_volume *volume)
   /* The nodes of a new volume may have yet to meet. */
   return has_copy ||
     (volume->gen.epoch == 0 && number_at (entry, "serial") == FIRST_SERIAL &&
-     !has_lost_host && !world.has_restored && !volume->creator->keeps);
+     !has_lost_host && !volume->was_restored && !volume->creator->keeps);
 }
 
 static char *
@@ -64,9 +64,8 @@ check_nodes (const struct model_volume *volume)
   for (unsigned i = 0; i < node_snapshots (server)->count; i++)
     if (starts_with (node_snapshots (server)->list[i].name, MOVE_SNAPSHOT))
       return format_text ("%s keeps a snapshot of a move", volume->name);
-  /* After a restore, the newest writes may be in a superseded copy. */
-  for (unsigned block = 0; block < BLOCKS && !world.has_restored; block++)
-    if (volume->writes[block] != 0 &&
+  for (unsigned block = 0; block < BLOCKS && !volume->is_restored; block++)
+    if (volume->writes[block] != 0 && (volume->lost_blocks >> block & 1) == 0 &&
         volume->writes[block] != disk_read_block (server->data, block))
       return format_text ("%s serves old data", volume->name);
   return NULL;
@@ -126,6 +125,15 @@ is_left_over (const char *path)
     !is_of_stuck_volume (path);
 }
 
+static bool
+has_restored_host (void)
+{
+  host_foreach (host)
+    if (host->is_restored)
+      return true;
+  return false;
+}
+
 static char *
 check_membership (const struct host *host)
 {
@@ -145,9 +153,9 @@ check_membership (const struct host *host)
         (!has_login || !has_link_key))
       return format_text ("%s has no access to %s", other->name, host->name);
     /* After a restore, no host may know OTHER.  A login that the administrator
-     * has given it on a new host then stays.
+     * has given it on a new host then stays; see docs/security.md.
      */
-    if (has_login && world.has_restored && !is_recorded_host (other))
+    if (has_login && has_restored_host () && !is_recorded_host (other))
       has_login = strstr (disk_text (host->disk, "/etc/duet/pair.json"),
                           other->id) != NULL;
     if (!is_recorded_host (other) && other->followed != 0 &&
@@ -171,6 +179,28 @@ health_check_etcd (void)
                                           : NULL;
 }
 
+enum phase
+health_find_phase (struct host *host)
+{
+  struct model_etcd *etcd = quorum_find (disk_text (host->disk, PAIR_FILE));
+
+  running->host = host;
+  record_forget ();
+  CLEANUP_CLUSTER struct cluster cluster = {
+    .pair = volume_read_conf (PAIR_NAME),
+    .record = etcd == world.etcd && is_recorded_host (host)
+      ? json_incref (world.record)
+      : NULL,
+  };
+  struct phase_view view = { .has_record = false };
+
+  strcpy (cluster.me, host->id);
+  if (cluster.pair != NULL)
+    view = host_change_view (&cluster);
+  running->host = NULL;
+  return phase_of (&view);
+}
+
 static char *
 check_host (struct host *host)
 {
@@ -190,7 +220,13 @@ check_host (struct host *host)
   disk_foreach (file, host->disk)
     if (problem == NULL && is_left_over (file->path))
       problem = format_text ("%s keeps %s", host->name, file->path);
-  return problem;
+  if (problem != NULL)
+    return problem;
+  enum phase phase = health_find_phase (host);
+
+  return phase != PHASE_STABLE
+    ? format_text ("%s is in the phase %s", host->name, phase_name (phase))
+    : NULL;
 }
 
 char *

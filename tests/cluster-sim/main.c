@@ -28,11 +28,9 @@ __typeof__ (waitpid) __real_waitpid;
 
 /* All seeds with the same number of hosts share the setup of their cluster. */
 static void
-prepare_world (uint64_t seed)
+prepare_world (uint64_t seed, int count)
 {
   static struct world clusters[HOSTS_MAX + 1];
-  uint64_t random = splitmix_hash (seed);
-  int count = 3 + (int) (random / 16 % (random % 16 == 0 ? HOSTS_MAX - 2 : 2));
 
   world.seed = seed;
   if (clusters[count].host_count == 0) {
@@ -44,19 +42,19 @@ prepare_world (uint64_t seed)
   }
   world = clusters[count];
   world.seed = world.pool_seed = seed;
-  world.random = random;
+  world.random = splitmix_hash (seed);
 }
 
 static bool
-run_seed (uint64_t seed)
+run_seed (uint64_t seed, int host_count, int (*run) (struct process *))
 {
-  prepare_world (seed);
+  prepare_world (seed, host_count);
   pid_t child = __real_fork ();
   int status;
 
   if (child == 0) {
     alarm (LIMIT_S);
-    process_schedule (admin_run);
+    process_schedule (run);
     world_end (EXIT_SUCCESS);
   }
   if (child == -1 || __real_waitpid (child, &status, 0) == -1) {
@@ -69,13 +67,41 @@ run_seed (uint64_t seed)
   return status == 0;
 }
 
+static int
+choose_host_count (uint64_t seed)
+{
+  uint64_t random = splitmix_hash (seed);
+
+  return 3 + (int) (random / 16 % (random % 16 == 0 ? HOSTS_MAX - 2 : 2));
+}
+
+/* WANTED is the name of a change, or "" for all. */
+static bool
+run_interruptions (uint64_t seed, const char *wanted)
+{
+  bool good = true, has_run = false;
+  int host_count;
+
+  for (unsigned i = 0;
+       (interruptions.change = interruptions_change (i, &host_count)) != NULL;
+       i++)
+    if (wanted[0] == '\0' || is_word (interruptions.change, wanted)) {
+      good &= run_seed (seed, host_count, interruptions_run);
+      has_run = true;
+    }
+  if (!has_run)
+    dprintf (STDERR_FILENO, "cluster-sim: there is no change %s\n", wanted);
+  return good && has_run;
+}
+
 static bool
 run_seeds (uint64_t first, uint64_t count, bool keeps_going)
 {
   uint64_t done = 0, failed = 0;
 
   for (; done < count && (failed == 0 || keeps_going); done++)
-    failed += !run_seed (first + done);
+    failed += !run_seed (first + done, choose_host_count (first + done),
+                         admin_run);
   dprintf (STDOUT_FILENO,
            "%" PRIu64 " seeds from %" PRIu64 ", %" PRIu64 " failed%s%s%s%s\n",
            done, first, failed, drills_wanted[0] != '\0' ? ", --drill " : "",
@@ -91,8 +117,11 @@ run_as_test (void)
   const char *is_long = __real_getenv ("LONG");
   uint64_t count = DEFAULT_SEEDS / SLOWNESS;
 
-  if (is_long != NULL && is_long[0] != '\0')
+  interruptions.share = SLOWNESS;
+  if (is_long != NULL && is_long[0] != '\0') {
     count *= LONG_FACTOR;
+    interruptions.grain = AT_ALL_PHASES;
+  }
   if (!run_seeds (1, count, false))
     return false;
   for (unsigned i = 0; drills_name (i) != NULL; i++) {
@@ -106,7 +135,7 @@ run_as_test (void)
     return false;
   queue_is_used = false;
   admin_prefers_hosts = true;
-  return run_seeds (1, count, false);
+  return run_seeds (1, count, false) && run_interruptions (1, "");
 }
 
 int
@@ -118,12 +147,17 @@ main (int argc, char **argv)
     { "drill", required_argument, NULL, 'd' },
     { "host-changes", no_argument, NULL, 'h' },
     { "queue", no_argument, NULL, 'q' },
+    { "interrupt", optional_argument, NULL, 'i' },
+    { "all-phases", no_argument, NULL, 'p' },
+    { "all-steps", no_argument, NULL, 'a' },
+    { "only", required_argument, NULL, 'o' },
     { "keep-going", no_argument, NULL, 'k' },
     { "trace", no_argument, NULL, 't' },
     { NULL, 0, NULL, 0 },
   };
   uint64_t first = 1, count = 0;
   bool has_seed = false, keeps_going = false;
+  const char *change = NULL;
 
   if (argc == 1)
     return !run_as_test ();
@@ -138,15 +172,23 @@ main (int argc, char **argv)
     case 'd': drills_wanted = optarg; break;
     case 'h': admin_prefers_hosts = true; break;
     case 'q': queue_is_used = true; break;
+    case 'i': change = optarg != NULL ? optarg : ""; break;
+    case 'p': interruptions.grain = AT_ALL_PHASES; break;
+    case 'a': interruptions.grain = AT_ALL_STEPS; break;
+    case 'o': interruptions.only = (unsigned) strtoul (optarg, NULL, 10); break;
     case 'k': keeps_going = true; break;
     case 't': world.is_traced = true; break;
     default:
-      fprintf (stderr,
-               "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
-               "[--drill NAME] [--host-changes] [--queue] "
-               "[--keep-going] [--trace]\n");
+      fprintf (
+        stderr,
+        "usage: cluster-sim [--seed FIRST] [--seeds COUNT] "
+        "[--drill NAME] [--host-changes] [--queue] [--keep-going] [--trace]\n"
+        "       cluster-sim --interrupt[=CHANGE] [--all-phases | --all-steps] "
+        "[--seed SEED] [--only NUMBER] [--trace]\n");
       return EXIT_USAGE;
     }
+  if (change != NULL)
+    return !run_interruptions (first, change);
   if (count == 0)
     count = has_seed ? 1 : DEFAULT_SEEDS;
   return !run_seeds (first, count, keeps_going);

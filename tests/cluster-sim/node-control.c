@@ -54,6 +54,16 @@ count_missing (const struct node *node)
   return count;
 }
 
+static const char *
+reason_of (struct node *node)
+{
+  if (node->state == NODE_FAILED)
+    return reason_text (REASON_DATA_ERROR);
+  return node_needs_recovery (node)
+    ? reason_text (REASON_ETCD_UNKNOWN_GENERATION)
+    : state_of (node);
+}
+
 static json_t *
 describe (struct node *node)
 {
@@ -63,15 +73,14 @@ describe (struct node *node)
   json_t *space = node->snapshots_fill_pool
     ? json_pack ("{s:i, s:i}", "free_bytes", BLOCK, "total_bytes", POOL_BYTES)
     : NULL;
+  bool saves_metadata = world.fault_odds != 0 && pick (8) == 0;
   bool resyncs = peer != NULL && node->state != NODE_IN_SYNC;
 
   return json_pack (
     "{s:s, s:s, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
     " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*, s:O*, s:i}",
-    "state", state_of (node), "reason",
-    node_needs_recovery (node) ? reason_text (REASON_ETCD_UNKNOWN_GENERATION)
-                               : state_of (node),
-    "serving", node_serves (node), "healthy",
+    "state", state_of (node), "reason", reason_of (node), "serving",
+    node_serves (node) && !saves_metadata, "healthy",
     node->state == NODE_IN_SYNC || node->state == NODE_SOLO, "unconfirmed",
     gen_is_unconfirmed (&node->record), "paused",
     node->is_paused ? "here" : NULL, "volume", id_json (node->record.volume),

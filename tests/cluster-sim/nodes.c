@@ -301,7 +301,7 @@ begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
   struct gen_record *record = &primary->record;
   struct model_volume *volume = primary->volume;
 
-  require (kind == GEN_FORCE || volume->gen.epoch == 0 || world.has_restored ||
+  require (kind == GEN_FORCE || volume->gen.epoch == 0 || volume->is_restored ||
              gen_id_equal (gen_current (record), volume->gen),
            "data: the outdated copy of %s on %s takes over", primary->name,
            primary->host->name);
@@ -577,7 +577,8 @@ finish_resync (struct node *source, struct node *target)
              "%s: the copies differ after a resync", source->name);
   }
   /* A restored source may lack writes that the incomplete copy has had. */
-  if (target->was_incomplete && world.has_restored)
+  if (target->was_incomplete && source->host->is_restored &&
+      source->volume->is_restored)
     rules_note_damage ();
   begin_generation (source, target, GEN_JOIN);
 }
@@ -642,8 +643,9 @@ node_has_diverged (const struct node *node)
   const struct node *peer = find_peer (node);
 
   /* A restore has brought back an imported image without its metadata. */
-  if (peer != NULL && world.has_restored && node->record.data == DATA_BLANK &&
-      node->record.has_data && peer->record.data == DATA_CURRENT)
+  if (peer != NULL && node->host->is_restored &&
+      node->record.data == DATA_BLANK && node->record.has_data &&
+      peer->record.data == DATA_CURRENT)
     return true;
   return peer != NULL && node->record.doubt.written && is_restored (node, peer);
 }
@@ -654,7 +656,7 @@ begin_volume (struct node *node, struct node *peer)
   if (!node->record.has_data &&
       (node->has_existed || (peer != NULL && peer->has_existed)))
     return;
-  require (node->volume->gen.epoch == 0 || world.has_restored,
+  require (node->volume->gen.epoch == 0 || node->volume->is_restored,
            "data: %s begins again as an empty volume", node->name);
   node->record.volume = new_id ();
   begin_generation (node, node->record.has_data ? NULL : peer, GEN_CREATE);
@@ -684,7 +686,7 @@ shake_hands (struct node *node, struct node *peer)
    * restore, the model skips the "witness recover" that real nodes then need.
    */
   if (state != KEY_MINE && node->record.both &&
-      peer->record.data == DATA_BLANK && !world.has_restored)
+      peer->record.data == DATA_BLANK && !node->volume->is_restored)
     return false;
   if (is_restored (node, peer)) {
     if (!may_replace_key (node) || !etcd_model_takes_writes (peer->etcd))
@@ -748,12 +750,12 @@ act (struct node *node)
            !has_trouble (node->host, POOL_FULL) &&
            may_replace_key (node->peer)) {
     finish_resync (node->peer, node);
-    node->volume->in_sync_ms = world.now_ms;
+    rules_note_in_sync (node);
   }
   else if (node->state == NODE_IN_SYNC) {
     if (has_broken_disk (node) || has_broken_disk (node->peer))
       return;
-    node->volume->in_sync_ms = world.now_ms;
+    rules_note_in_sync (node);
     if (!node_has_own_snapshot (node) && !node_has_own_snapshot (node->peer))
       node->volume->complete_ms = world.now_ms;
     if (world.now_ms >= node->fetches_ms)

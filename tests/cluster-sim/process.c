@@ -163,6 +163,7 @@ static ssize_t
 write_errors (void *cookie UNUSED, const char *bytes, size_t size)
 {
   trace ("%.*s", (int) size - (bytes[size - 1] == '\n'), bytes);
+  rules_check_message (bytes, size);
   if (running->job != NULL)
     pipe_write (&running->job->output, bytes, size);
   return (ssize_t) size;
@@ -283,6 +284,9 @@ process_give_input (struct process *process, const char *text)
 {
   if (text == NULL)
     return;
+  /* These are the steps of the timer, so a refused command may cause them. */
+  if (strstr (text, "\"advance\"") != NULL)
+    process->job = NULL;
   pipe_write (process->input, text, strlen (text));
   pipe_close (process->input);
 }

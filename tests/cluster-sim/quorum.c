@@ -206,6 +206,7 @@ quorum_change (struct model_etcd *etcd, const char *action,
         !has_trouble (member->host, PORTS_CLOSED)) {
       trace ("MEMBER: promote %s", member->url);
       member->is_learner = false;
+      etcd->silent_until_ms = world.now_ms + etcd->silent_ms;
       return true;
     }
   }

@@ -29,7 +29,6 @@ undo_edits (struct host *host)
   }
 }
 
-/* After such a fault, systemd or the administrator starts the failed nodes. */
 void
 recovery_end_faults (void)
 {
@@ -44,13 +43,6 @@ recovery_end_faults (void)
     pools_end_faults (host);
   }
   command_await_all ();
-  host_foreach (host) {
-    for (int i = 0; i < NODES_MAX; i++)
-      if (host->nodes[i] != NULL && host->nodes[i]->state == NODE_FAILED)
-        node_stop (host->nodes[i]);
-    if (host->is_on)
-      process_start (host, systemctl_start_nodes, NULL);
-  }
 }
 
 /* Returns true if the command has asked for the new disk.  The administrator
@@ -151,6 +143,9 @@ format_command (const struct host *host, const json_t *step)
   if (text_is (step, "id", "repair-elsewhere") &&
       text_is (step, "about", host->name))
     return NULL;
+  if (starts_with (line, "duetctl apply") &&
+      !text_is (step, "about", host->name))
+    return NULL;
   if (text_is (step, "id", "remove-any-lost"))
     return format_removal (host);
   if (text_is (step, "id", "add-host"))
@@ -189,11 +184,8 @@ move_named_files (const struct job *job, const json_t *step)
     delete_by_hand (world_find_host (host), file);
 }
 
-/* Runs a command of ADVICE.  If that is refused, follows the refusal.  If that
- * leads nowhere, tries the other commands that earlier refusals have offered.
- */
-static void
-run_advised (struct host *host, json_t *advice)
+void
+recovery_run_advised (struct host *host, json_t *advice)
 {
   json_auto_t *tried = json_array (), *offered = json_array ();
 
@@ -237,6 +229,8 @@ act_by_hand (const json_t *problem, const json_t *step)
   if (text_is (step, "id", "delete-files") ||
       text_is (step, "id", "move-files"))
     delete_by_hand (host, text_at (step, "about"));
+  if (text_is (step, "id", "edit-addresses"))
+    drills_edit_addresses (host);
   if (text_is (step, "id", "open-ports"))
     host->trouble_ends_ms[PORTS_CLOSED] = 0;
 }
@@ -291,7 +285,7 @@ follow_problems (struct host *host)
       json_array_append (advice, step);
     }
   }
-  run_advised (host, advice);
+  recovery_run_advised (host, advice);
 }
 
 /* The status of such a node advises this command if the other copy is lost. */
@@ -307,21 +301,31 @@ recover_keys (struct host *host)
   }
 }
 
-/* Such a volume needs a decision that no advice can make.  Until then, it holds
- * back each change of the hosts.
- */
-static void
-delete_volumes_without_current_copy (struct host *host)
+static int
+restart_node (struct process *process)
 {
-  model_volume_foreach (volume) {
-    if (!volume->is_recorded || health_has_current_copy (volume))
-      continue;
-    model_volume_foreach (clone)
-      if (clone->is_recorded &&
-          ends_with (clone->name, files_text (".%s", volume->name)))
-        command_await (command (host, "delete %s --data --yes", clone->name));
-    command_await (command (host, "delete %s --data --yes", volume->name));
-  }
+  return systemctl (
+    WORDS ("systemctl", "restart", NODE_UNIT (process->words[1])));
+}
+
+/* The problem of a node whose disk has failed says to restart it. */
+static void
+restart_failed_nodes (struct host *host)
+{
+  if (!host->is_on)
+    return;
+  struct process *list = process_start (host, program_duetctl,
+                                        WORDS ("duetctl", "list", "--json"));
+
+  process_join (list);
+  CLEANUP_FREE char *text = pipe_take (list->output);
+  json_auto_t *volumes = json_loads (text, 0, NULL);
+
+  list_foreach (volume, volumes)
+    if (host->is_on && text_is (volume, "state", "failed") &&
+        strstr (text_at (volume, "problem"), "restart this node") != NULL)
+      process_join (process_start (
+        host, restart_node, WORDS ("restart", text_at (volume, "volume"))));
 }
 
 char *
@@ -351,10 +355,8 @@ recovery_follow_advice (void)
     do
       host = &world.hosts[(host - world.hosts + 1) % world.host_count];
     while (!host->is_on || !is_recorded_host (host));
-    if (last_refusal != NULL &&
-        strstr (last_refusal->output.bytes, "Repair that first") != NULL)
-      delete_volumes_without_current_copy (host);
     admin_ask_health ();
+    restart_failed_nodes (host);
     recover_keys (host);
     follow_problems (host);
   }

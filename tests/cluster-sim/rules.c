@@ -90,9 +90,9 @@ was_damaged (uint64_t content)
  * The files of a cancelled move may still have some of them.
  */
 static bool
-was_given_up (const char *path)
+was_given_up (const struct model_volume *volume, const char *path)
 {
-  return world.has_forced && world.has_restored &&
+  return volume->is_forced && volume->was_restored &&
     strstr (path, "." COPY_NEW) != NULL;
 }
 
@@ -108,7 +108,8 @@ check_content (const struct model_volume *volume, unsigned block,
                                                world.now_ms + REPORT_AGE_MS };
   if (is_stored (block, *content))
     return;
-  require (path == NULL || was_damaged (*content) || was_given_up (path),
+  require (path == NULL || was_damaged (*content) ||
+             was_given_up (volume, path),
            "data: the last copy of a %s of %s is deleted: %s",
            block < BLOCKS ? "write" : "snapshot", volume->name, path);
   *content = 0;
@@ -144,6 +145,40 @@ void
 rules_note_damage (void)
 {
   rules_check_removed (NULL);
+}
+
+static bool
+has_copy_on (const struct model_volume *volume, const struct host *host)
+{
+  return volume->hosts[0] == host || volume->hosts[1] == host ||
+    has_key (entry_hosts (entry_of (volume)), host->id);
+}
+
+void
+rules_note_restore (const struct host *host)
+{
+  model_volume_foreach (volume)
+    if (has_copy_on (volume, host))
+      volume->is_restored = volume->was_restored = true;
+}
+
+void
+rules_note_force (const struct host *host)
+{
+  model_volume_foreach (volume)
+    volume->is_forced |= has_copy_on (volume, host);
+}
+
+void
+rules_note_in_sync (const struct node *node)
+{
+  struct model_volume *volume = node->volume;
+
+  volume->in_sync_ms = world.now_ms;
+  for (unsigned block = 0; block < BLOCKS && volume->is_restored; block++)
+    if (volume->writes[block] != disk_read_block (node->data, block))
+      volume->lost_blocks |= 1u << block;
+  volume->is_restored = false;
 }
 
 void
@@ -329,10 +364,9 @@ adopt_volume (const struct job *job, struct model_volume *volume)
   for (int i = 0; i < 2; i++)
     has_current |= volume->hosts[i] != NULL &&
       has_key (entry_hosts (entry), volume->hosts[i]->id);
-  if (!world.has_restored && !world.has_forced &&
-      was_followed (world.record, volume->revision)) {
+  if (!volume->is_forced && was_followed (world.record, volume->revision)) {
     require (is_same, "record: a new etcd undoes a change of %s", volume->name);
-    require (entry == NULL || has_current,
+    require (entry == NULL || has_current || volume->is_restored,
              "record: host %s gives up the current copy of %s", job->name,
              volume->name);
   }
@@ -469,6 +503,31 @@ rules_check_status (const struct job *job, int status)
            !is_word (job->verb, "rebalance") && !is_word (job->verb, "pause") &&
            !is_word (job->verb, "resume"))
     check_volume_status (job, status);
+}
+
+static bool
+is_retired_anywhere (const struct host *host)
+{
+  host_foreach (one) {
+    json_auto_t *list = disk_load (one->disk, "/etc/duet/" RECORD_FILE);
+
+    if (list_find (json_object_get (list, "retired"), "id", host->id) != NULL)
+      return true;
+  }
+  return false;
+}
+
+/* The errors of a remote call appear on the calling host. */
+void
+rules_check_message (const char *bytes, size_t size)
+{
+  static const char text[] = "this host is retired";
+  const struct host *host = running->parent_host != NULL ? running->parent_host
+                                                         : running->host;
+
+  if (memmem (bytes, size, text, strlen (text)) != NULL)
+    require (is_retired_anywhere (host), "status: %s is called retired",
+             host->name);
 }
 
 /* Without etcd, a host relies on the newest record that it can find. */

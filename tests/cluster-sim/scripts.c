@@ -107,10 +107,19 @@ revoke_logins (char *keys)
 static void
 leave_cluster (void)
 {
-  world_stop_nodes (running->host);
   systemctl (WORDS ("systemctl", "disable", TIMER_UNIT));
   quorum_lose_data (running->host);
   disk_remove_all (running->host->disk, MEMBER_FOLDERS);
+}
+
+static void
+stop_host (void)
+{
+  world_stop_nodes (running->host);
+  if (files_exists (CLUSTER_COPY))
+    systemctl (WORDS ("systemctl", "disable", TIMER_UNIT));
+  else
+    leave_cluster ();
 }
 
 static bool
@@ -140,6 +149,8 @@ run_machine (char **words, char *input)
   else if (is_word (words[0], "revoke"))
     revoke_logins (input);
   else if (is_word (words[0], "stop"))
+    stop_host ();
+  else if (is_word (words[0], "leave_cluster"))
     leave_cluster ();
   else
     require (is_word (words[0], "listen") || is_word (words[0], "kill"),

@@ -12,6 +12,10 @@
 /* For the units that have no process in the model. */
 #define active_mark(unit) files_text ("/run/systemd/active/%s", unit)
 
+/* systemd starts such a node again: it has ended, but not with EX_CONFIG. */
+#define RESTARTS           "/run/systemd/restart/"
+#define restart_mark(name) files_text (RESTARTS "%s", name)
+
 /* Copies the volume of a node's UNIT to NAME.  Returns false for other units.
  */
 static bool
@@ -39,6 +43,7 @@ start_node (const char *name, bool *is_bad)
   struct pipe line = { .size = 0 };
 
   *is_bad = false;
+  disk_remove (running->host->disk, restart_mark (name));
   if (node_find (running->host, name) != NULL)
     return true;
   if (conf == NULL || conf_is_elsewhere (conf) || record_retires_this_host () ||
@@ -62,6 +67,8 @@ start_node (const char *name, bool *is_bad)
   if (runs)
     disk_store (running->host->disk, files_text ("/proc/%d/cmdline", last_pid),
                 line.bytes, line.size);
+  else
+    disk_create (running->host->disk, restart_mark (name));
   free (line.bytes);
   return runs;
 }
@@ -86,6 +93,7 @@ control_node (const char *verb, const char *name)
     return node != NULL;
   if (node != NULL && strcmp (verb, "start") != 0)
     node_stop (node);
+  disk_remove (running->host->disk, restart_mark (name));
   if (strcmp (verb, "stop") == 0)
     return true;
   bool runs = start_node (name, &is_bad);
@@ -169,19 +177,45 @@ systemctl (const char *const *words)
   return !good || fault != FAULT_NONE;
 }
 
-int
-systemctl_boot (struct process *process)
+void
+systemctl_crash_nodes (struct host *host)
 {
-  start_finisher ();
-  return systemctl_start_nodes (process);
+  for (int i = 0; i < NODES_MAX; i++)
+    if (host->nodes[i] != NULL)
+      disk_create (host->disk, restart_mark (host->nodes[i]->name));
+  world_stop_nodes (host);
+}
+
+static int
+restart_nodes (struct process *process UNUSED)
+{
+  json_auto_t *marks = files_glob (RESTARTS "*");
+
+  list_foreach (mark, marks)
+    start_node (json_string_value (mark) + strlen (RESTARTS), &(bool){ false });
+  return EXIT_OK;
+}
+
+void
+systemctl_tick (struct host *host)
+{
+  if (!host->is_on || world.now_ms < host->restart_ms)
+    return;
+  host->restart_ms = world.now_ms + 5 * SECOND;
+  disk_foreach (file, host->disk)
+    if (starts_with (file->path, RESTARTS)) {
+      process_start (host, restart_nodes, NULL);
+      return;
+    }
 }
 
 int
-systemctl_start_nodes (struct process *process)
+systemctl_boot (struct process *process)
 {
   json_auto_t *links = files_glob (LINKS "duet@*");
   char name[CONF_VOLUME];
 
+  start_finisher ();
   disk_create (process->host->disk, "/run/systemd/system");
   list_foreach (link, links)
     if (parse_node_unit (json_string_value (link) + strlen (LINKS), name))

@@ -43,7 +43,8 @@ violation (const char *format, ...)
   va_end (arguments);
   for (char *at = text; (at = strchr (at, '\n')) != NULL;)
     *at = ' ';
-  dprintf (STDOUT_FILENO, "FAILED seed %" PRIu64 ": %s\n", world.seed, text);
+  dprintf (STDOUT_FILENO, "FAILED seed %" PRIu64 "%s: %s\n", world.seed,
+           world.variant, text);
   world_end (EXIT_FAILURE);
 }
 
@@ -154,15 +155,31 @@ world_lose_host (struct host *host)
   rules_note_damage ();
 }
 
+void
+world_back_up_host (struct host *host)
+{
+  trace ("BACKUP of %s", host->name);
+  host->backup = disk_copy_durable (host->disk);
+  host->backup_followed = host->followed;
+}
+
+void
+world_restore_disk (struct host *host, uint64_t off_ms)
+{
+  trace ("RESTORE of %s", host->name);
+  world_cut_power (host, off_ms);
+  host->disk = host->backup;
+  host->followed = host->backup_followed;
+  host->is_restored = true;
+  rules_note_restore (host);
+}
+
 /* The other members of etcd refuse one with old data. */
 void
 world_restore_host (struct host *host)
 {
-  trace ("RESTORE of %s", host->name);
-  world_cut_power (host, pick (5 * SECOND));
-  host->disk = host->backup;
+  world_restore_disk (host, pick (5 * SECOND));
   quorum_lose_data (host);
-  world.has_restored = true;
   rules_note_damage ();
 }
 
@@ -183,6 +200,10 @@ has_fault (unsigned rarity)
 void
 world_may_crash (void)
 {
+  if (world.is_stepping && running->has_changed) {
+    process_wake (&world.is_stepping);
+    process_sleep (1);
+  }
   if (!has_fault (4))
     return;
   if (pick (2) == 0)
@@ -284,6 +305,7 @@ world_write (struct model_volume *volume)
 
   if (server != NULL && node_use_disks (server)) {
     volume->writes[block] = ++last_write;
+    volume->lost_blocks &= ~(1u << block);
     node_write (server, block, last_write);
   }
   return block;
@@ -296,6 +318,7 @@ world_tick (void)
   host_foreach (host) {
     tick_host (host);
     tick_check (host);
+    systemctl_tick (host);
   }
   nodes_tick ();
   /* Guests are most active while their volume has a change of hosts. */

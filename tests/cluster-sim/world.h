@@ -6,7 +6,7 @@
 #define DUET_CLUSTER_SIM_WORLD_H
 
 #include "arbiter/arbiter.h"
-#include "duetctl/cluster/cluster.h"
+#include "duetctl/cluster/host-change.h"
 #include "format/meta.h"
 #include "splitmix.h"
 
@@ -125,6 +125,8 @@ struct model_etcd {
   struct model_key *keys;
   size_t member_count, key_count;
   uint64_t revision, full_until_ms;
+  /* After a promotion, it answers no promotion and no list for so long. */
+  uint64_t silent_ms, silent_until_ms;
 };
 
 /* A client. */
@@ -191,15 +193,18 @@ struct host {
   uint64_t trouble_ends_ms[TROUBLES];
   struct pool_disk pools[POOLS];
   bool is_on, is_lost;
-  bool is_unwanted;     /* the administrator has tried to remove it */
+  bool is_unwanted; /* the administrator has tried to remove it */
+  bool is_restored;
   bool has_missed_etcd; /* a call has failed since the boot */
-  uint64_t booted_ms, timer_ms, check_ms;
+  uint64_t booted_ms, timer_ms, check_ms, restart_ms;
   uint64_t followed; /* the revision of its copy of the record */
+  uint64_t backup_followed;
   struct process *timer, *check, *finisher;
 };
 
 extern struct world {
   uint64_t seed, pool_seed, random, now_ms;
+  char variant[128]; /* of the seed, for the message of a failure */
   bool is_traced;
   struct host hosts[ALL_HOSTS];
   int host_count;
@@ -210,7 +215,8 @@ extern struct world {
   /* The newest record, and the instance that has it. */
   json_t *record;
   struct model_etcd *etcd;
-  bool has_restored, has_forced;
+  /* A process that changes something wakes this address before each step. */
+  bool is_stepping;
 } world;
 
 #define pick(count) \
@@ -249,7 +255,10 @@ bool world_connects (const struct host *a, const struct host *b);
 /* Does not return if the calling process runs on HOST. */
 void world_cut_power (struct host *host, uint64_t for_ms);
 void world_lose_host (struct host *host);
-/* Replaces its disk by host->backup. */
+void world_back_up_host (struct host *host);
+/* Cuts its power, and replaces its disk by host->backup. */
+void world_restore_disk (struct host *host, uint64_t off_ms);
+/* The same, and its member of etcd loses its data. */
 void world_restore_host (struct host *host);
 
 enum fault { FAULT_NONE, FAULT_FAILS, FAULT_NO_ANSWER, FAULT_DELAYED };
@@ -471,9 +480,11 @@ void nodes_tick (void);
 
 /* The program systemctl.  Returns its exit status. */
 int systemctl (const char *const *words);
-/* For process_start: all units of a boot, or only the enabled nodes. */
-int systemctl_start_nodes (struct process *process);
+/* For process_start: all units of a boot. */
 int systemctl_boot (struct process *process);
+/* The nodes of HOST end with an error.  systemctl_tick starts them again. */
+void systemctl_crash_nodes (struct host *host);
+void systemctl_tick (struct host *host);
 bool systemctl_is_enabled (const struct host *host, const char *unit);
 
 /* ------------------------------------------------------------------ rules.c */
@@ -493,6 +504,13 @@ struct model_volume {
   /* For drills: it has lost its last block; a verify finds a difference. */
   bool is_shrunk, copies_differ;
   bool is_idle; /* no guest writes */
+  /* A host was restored while it had a copy.  The first flag ends when both
+   * copies are in sync again.  Then "lost_blocks" has a bit for each block
+   * whose newest write the restore has taken from them.
+   */
+  bool is_restored, was_restored;
+  unsigned lost_blocks;
+  bool is_forced; /* "host remove --force" has named a host with a copy */
   uint64_t renamed_ms, in_sync_ms;
   uint64_t complete_ms; /* like in_sync_ms, and both nodes had all snapshots */
   uint64_t revision;    /* of the record with its last change */
@@ -514,6 +532,11 @@ extern struct model_volumes {
 struct model_volume *rules_volume (uint64_t key);
 /* Call this after the simulator itself has destroyed data. */
 void rules_note_damage (void);
+/* These two excuse the volumes that have a copy on HOST. */
+void rules_note_restore (const struct host *host);
+void rules_note_force (const struct host *host);
+/* Both copies of the volume of NODE are in sync. */
+void rules_note_in_sync (const struct node *node);
 void rules_check_removed (const char *path);
 /* The administrator has taken out the disk at MOUNT, as duetctl has allowed. */
 void rules_check_exchanged (const char *mount);
@@ -524,6 +547,8 @@ void rules_note_change (const char *path);
 void rules_check_record (struct job *job, struct model_etcd *etcd,
                          json_t *record, bool is_first);
 void rules_check_status (const struct job *job, int status);
+/* The running process prints this error. */
+void rules_check_message (const char *bytes, size_t size);
 void rules_check_name (const char *name);
 void rules_check_reported (const struct process *timer);
 /* "duetctl health" has begun at BEGAN_MS, and has found no problem. */
@@ -538,6 +563,8 @@ const char *rules_find_need (const struct host *host);
  */
 char *health_find_problem (void);
 char *health_check_etcd (void);
+/* Returns the phase of HOST (decide/phase.h), if it could read its etcd. */
+enum phase health_find_phase (struct host *host);
 /* Has a host that is not lost a copy that could serve without --force? */
 bool health_has_current_copy (const struct model_volume *volume);
 

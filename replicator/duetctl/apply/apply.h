@@ -54,11 +54,15 @@ struct apply {
    * nobody can repair a volume whose nodes are not connected.
    */
   bool has_lost_etcd;
-  const char *previous_id; /* of the etcd that a cluster leaves, or NULL */
-  bool previous_has_keys;  /* that etcd works, and has lost no data */
-  struct arbiter *previous_etcd; /* its client, or NULL */
-  bool has_stored_files;         /* on all hosts */
-  json_t *task;                  /* that of an earlier command, or NULL */
+  /* For a cluster: takes the volume NAME with this ID away from the previous
+   * etcd, before its nodes restart.  Sets *HAS_LEFT if there is such an etcd.
+   * Returns false after printing an error.
+   */
+  bool (*leave_etcd) (struct apply *apply, const char *name, uint64_t id,
+                      bool *has_left);
+  bool has_stopped_etcd; /* the previous one, on all hosts */
+  bool has_stored_files; /* on all hosts */
+  json_t *task;          /* that of an earlier command, or NULL */
   char *new_key_name;
 };
 
@@ -76,6 +80,20 @@ struct apply_volume {
   const struct apply_host *hosts[CONF_NODES];
   const json_t *entries[CONF_NODES];
 };
+
+/* The content of TASK_APPLY or TASK_WITNESS.  A missing value is NULL or "". */
+struct apply_task {
+  const char *peer_via;
+  const char *pair; /* the next pair.conf */
+  json_t *old_pair; /* as in struct apply, like the next three */
+  json_t *confirmed;
+  const char *key_name; /* may be NULL */
+  bool changes_witness;
+  const char *witness; /* the id of the instance that is being installed */
+};
+
+/* TASK may be NULL.  The result is valid as long as TASK. */
+struct apply_task apply_parse_task (const json_t *task);
 
 /* The parts of a command that ends with a new pair.conf on all hosts. */
 
@@ -121,6 +139,7 @@ struct volume_conf *edit_parse (const char *text);
  *
  *   node      the name of this host in pair.conf
  *   applying  this host has the task file of an apply command
+ *   key_name  that of the new keys in this task, if it has them
  *   files     the paths of the files that differ
  *   proxies   for each volume without a copy here: its proxy needs a reload
  *   volumes   an object for each volume, or only for the "volume" in REQUEST
@@ -150,6 +169,8 @@ bool survey_changes (const json_t *volume, const char *start);
 bool survey_changes_arbiter (const json_t *volume);
 /* Does the node of this entry need a restart? */
 bool survey_needs_restart (const json_t *volume);
+/* Does this host have one of the addresses of NODE? */
+bool survey_has_address (const struct conf_node *node);
 /* Returns a client of the etcd in CONF, or NULL with a message in ERROR. */
 struct arbiter *survey_open_etcd (const struct volume_conf *conf, char *error,
                                   size_t size);
@@ -170,8 +191,6 @@ json_t *plan_volumes (const struct apply *apply);
  * error.
  */
 bool plan_check (const struct apply *apply);
-/* The check that no other HOST has an unfinished command. */
-bool plan_check_task (const struct apply *apply, const struct apply_host *host);
 /* The check for another arbiter, before pair.conf can name that arbiter. */
 bool plan_check_connected (const struct apply *apply);
 /* Prints the plan.  Returns false if there is nothing to change. */
@@ -230,22 +249,10 @@ bool instance_remove_unused (struct apply *apply, bool only_incomplete);
 bool new_etcd_is_pending (const json_t *volume);
 /* Is that true for the node of either host? */
 bool new_etcd_any_is_pending (const struct apply_volume *volume);
-/* Returns a client of the instance ID, or NULL if that does not answer. */
-struct arbiter *new_etcd_open_previous (const char *id);
-/* Stops a previous etcd whose keys cannot be closed.  Call this when all hosts
- * have the new pair.conf.  Returns false after printing an error.
- */
-bool new_etcd_stop_previous (struct apply *apply);
-/* Does apply->previous_etcd have no generation of VOLUME? */
-bool new_etcd_previous_lacks_key (const struct apply *apply,
-                                  const struct apply_volume *volume);
-/* Like arbiter_close, but it outlasts the election of a leader. */
-bool new_etcd_close_key (struct arbiter *previous, uint64_t volume);
-/* Call this when both nodes have left apply->previous_etcd.  Stops that etcd if
- * the key stays open.  Returns false after printing an error.
- */
-bool new_etcd_close_previous (struct apply *apply,
-                              const struct apply_volume *volume);
+/* Calls apply->leave_etcd, if VOLUME may need that. */
+bool new_etcd_leave_previous (struct apply *apply,
+                              const struct apply_volume *volume,
+                              bool *has_left);
 /* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
  * this before pair.conf is stored.  This function and the next two return false
  * after printing an error.
@@ -275,6 +282,10 @@ bool step_run_on_nodes (const char *via, const struct conf_node *peer,
  * Returns false after printing an error.
  */
 bool step_survey (struct apply *apply, const char *volume);
+/* In a cluster, ends the tasks of interrupted commands on the other hosts.
+ * This command does their work.  Returns false after printing an error.
+ */
+bool step_replace_tasks (struct apply *apply);
 /* Answers the request of the other host on standard input.  Returns the exit
  * status.
  */

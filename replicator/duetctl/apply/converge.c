@@ -32,6 +32,7 @@ struct work {
   struct apply_volume volume;
   char *control;       /* of OWN_NODE */
   bool follows_holder; /* primary=holder */
+  bool has_left_etcd;  /* the previous etcd approves no more generations */
 };
 
 static bool
@@ -122,15 +123,6 @@ report_state (const struct work *work, const char *what, const json_t *status)
                            : "the node does not answer");
 }
 
-/* A host that has rebooted has dropped the command's lock.  In a cluster, its
- * timer may then move its node to another etcd, so that a resync never ends.
- */
-static bool
-may_timer_interfere (const struct change *change)
-{
-  return change->request.is_cluster && !lock_is_held (&change->pair_lock);
-}
-
 static bool
 uses_two_etcds (const struct apply_volume *volume)
 {
@@ -138,13 +130,13 @@ uses_two_etcds (const struct apply_volume *volume)
     new_etcd_is_pending (volume->entries[PEER_NODE]);
 }
 
-/* A crash or a rename restarts a node, which then uses the new etcd.  Its key
- * is reserved there, so a resync never ends.
+/* While a pair changes its witness, a crash or a rename may restart a node.
+ * Its key is reserved in the new etcd, so a resync never ends.
  */
 static bool
 has_moved_meanwhile (const struct work *work)
 {
-  if (!new_etcd_any_is_pending (&work->volume))
+  if (work->has_left_etcd || !new_etcd_any_is_pending (&work->volume))
     return false;
   struct apply copy = copy_without_surveys (work->apply);
   bool has_moved = false;
@@ -180,7 +172,7 @@ wait_in_sync (const struct work *work)
     snapshots = in_sync ? missing_snapshots (work, status) : 0;
     if (snapshots != before)
       until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
-    if (is_resyncing (status) && !may_timer_interfere (change))
+    if (is_resyncing (status))
       until_ms = clock_ms () + CONNECT_MS;
     if ((in_sync && snapshots == 0) || needs_operator (status) ||
         clock_ms () > until_ms || refusals == PROMOTIONS)
@@ -398,7 +390,8 @@ check_volume (const struct work *work)
 static bool
 resync_needs_change (const struct work *work)
 {
-  if (uses_two_etcds (&work->volume))
+  if (uses_two_etcds (&work->volume) ||
+      (work->has_left_etcd && new_etcd_any_is_pending (&work->volume)))
     return true;
   for (int node = 0; node < CONF_NODES; node++) {
     const json_t *arbiter = json_object_get (status_of (work, node), "arbiter");
@@ -407,8 +400,7 @@ resync_needs_change (const struct work *work)
         json_is_false (json_object_get (arbiter, "reached")))
       return true;
   }
-  return !node_state_of (status_of (work, OWN_NODE)).is_in_sync &&
-    new_etcd_previous_lacks_key (work->apply, &work->volume);
+  return false;
 }
 
 /* Does a cluster fill a new copy, while both nodes match pair.conf?  That can
@@ -465,7 +457,9 @@ converge (struct work *work)
     : find_node_on (work->name, conf, work->volume.hosts[OWN_NODE]->node);
   primary = conf_value (conf, "primary");
   work->follows_holder = primary != NULL && strcmp (primary, "holder") == 0;
-  if (work->control == NULL)
+  if (work->control == NULL ||
+      !new_etcd_leave_previous (work->apply, &work->volume,
+                                &work->has_left_etcd))
     return CONVERGE_FAILED;
   if (work->volume.hosts[OWN_NODE] == work->volume.hosts[PEER_NODE])
     return converge_only_node (work) ? CONVERGE_DONE : CONVERGE_FAILED;
@@ -483,8 +477,6 @@ converge (struct work *work)
         !resync_needs_change (work) && !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     if (!restart_together (work))
-      return CONVERGE_FAILED;
-    if (!new_etcd_close_previous (work->apply, &work->volume))
       return CONVERGE_FAILED;
     done = wait_in_sync (work);
   }
@@ -516,7 +508,7 @@ converge_volume (struct apply *apply, const char *name)
   }
   free_surveys (&own);
   apply->peer_is_lost = own.peer_is_lost;
-  apply->previous_etcd = own.previous_etcd;
+  apply->has_stopped_etcd = own.has_stopped_etcd;
   free (work.control);
   return result;
 }

@@ -15,7 +15,6 @@
  * command if this process is killed.
  */
 #include "apply.h"
-#include "arbiter/arbiter.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 
@@ -56,13 +55,12 @@ converge_all (struct apply *apply, json_t *names)
   json_auto_t *next = json_copy (names);
 
   /* This host is first, because a repeated command starts from its files. */
-  if (!step_run_all (
-        apply,
-        json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
+  if (!step_run_all (apply,
+                     json_pack ("{s:s, s:O, s:b}", "step", "files", "files",
+                                apply->files, "keeps_edits",
+                                apply->change->request.kind == REQUEST_RESUME)))
     return false;
   apply->has_stored_files = true;
-  if (!new_etcd_stop_previous (apply))
-    return false;
   do {
     change_allow_volume_commands (apply->change);
     if (!converge_volumes (apply, next))
@@ -138,13 +136,26 @@ replace_retired_keys (struct apply *apply)
     shared_files_replace_keys (apply);
 }
 
+/* A task on another host may have begun to replace the keys. */
+static void
+adopt_key_name (struct apply *apply)
+{
+  apply_foreach (host, apply)
+    if (apply->key_name == NULL && string_at (host->survey, "key_name") != NULL)
+      apply->key_name = apply->new_key_name = format_text (
+        "%s", text_at (host->survey, "key_name"));
+}
+
 int
 apply_check (struct apply *apply)
 {
   waiting_set_step ("comparing the hosts with pair.conf, and testing etcd");
   replace_retired_keys (apply);
-  if (step_survey (apply, NULL) && plan_check (apply))
-    return EXIT_OK;
+  if (step_survey (apply, NULL)) {
+    adopt_key_name (apply);
+    if (plan_check (apply))
+      return EXIT_OK;
+  }
   return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
 }
 
@@ -152,11 +163,10 @@ static bool
 write_task (const struct apply *apply)
 {
   json_auto_t *task = json_pack (
-    "{s:s, s:O, s:O, s:s*, s:O*, s:b, s:s*, s:b}", "peer_via", apply->peer_via,
-    "pair", json_object_get (apply->files, apply->pair->path), "confirmed",
+    "{s:s, s:O, s:O, s:s*, s:O*, s:b}", "peer_via", apply->peer_via, "pair",
+    json_object_get (apply->files, apply->pair->path), "confirmed",
     apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
-    "changes_witness", apply->changes_witness, "previous_etcd",
-    apply->previous_id, "previous_has_keys", apply->previous_has_keys);
+    "changes_witness", apply->changes_witness);
 
   return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 }
@@ -175,10 +185,7 @@ apply_execute (struct apply *apply)
   if (!shared_files_commit (apply->files) || !write_task (apply))
     return EXIT_REFUSED;
   task_finish_later ();
-  if (apply->previous_id != NULL && apply->previous_has_keys)
-    apply->previous_etcd = new_etcd_open_previous (apply->previous_id);
-  status = carry_out (apply);
-  arbiter_free (apply->previous_etcd);
-  apply->previous_etcd = NULL;
-  return status;
+  if (!step_replace_tasks (apply))
+    return EXIT_REFUSED;
+  return carry_out (apply);
 }

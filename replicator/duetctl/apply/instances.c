@@ -117,7 +117,7 @@ instance_undo (struct apply *apply, const char *id)
   struct instance instance;
   const char *path = instance_path (id);
   bool done = names_file (stored, path) ||
-    strstr (format_get_text (task, "pair"), path) != NULL ||
+    strstr (apply_parse_task (task).pair, path) != NULL ||
     !instance_read (path, &instance) || instance_remove (apply, &instance);
 
   if (done)

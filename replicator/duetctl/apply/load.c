@@ -60,7 +60,23 @@ apply_clear (struct apply *apply)
   free (apply->new_key_name);
   apply_foreach (host, apply)
     json_decref (host->survey);
-  *apply = (struct apply){ .change = apply->change, .line = apply->line };
+  *apply = (struct apply){ .change = apply->change,
+                           .line = apply->line,
+                           .leave_etcd = apply->leave_etcd };
+}
+
+struct apply_task
+apply_parse_task (const json_t *task)
+{
+  return (struct apply_task){
+    .peer_via = text_at (task, "peer_via"),
+    .pair = text_at (task, "pair"),
+    .old_pair = json_object_get (task, "old_pair"),
+    .confirmed = json_object_get (task, "confirmed"),
+    .key_name = string_at (task, "key_name"),
+    .changes_witness = is_true (task, "changes_witness"),
+    .witness = text_at (task, "witness"),
+  };
 }
 
 bool
@@ -68,14 +84,13 @@ apply_load (struct apply *apply, const char *peer_via)
 {
   apply_clear (apply);
   apply->task = task_read (PAIR_NAME, TASK_APPLY);
+  struct apply_task task = apply_parse_task (apply->task);
+
   apply->peer_via = peer_via != NULL ? peer_via : "ssh";
   apply->confirmed = json_object ();
-  apply->key_name = string_at (apply->task, "key_name");
-  apply->changes_witness = is_true (apply->task, "changes_witness");
-  apply->previous_id = string_at (apply->task, "previous_etcd");
-  apply->previous_has_keys = is_true (apply->task, "previous_has_keys");
-  json_object_update (apply->confirmed,
-                      json_object_get (apply->task, "confirmed"));
+  apply->key_name = task.key_name;
+  apply->changes_witness = task.changes_witness;
+  json_object_update (apply->confirmed, task.confirmed);
   return load_pair (apply, conf_files_read_pair ());
 }
 

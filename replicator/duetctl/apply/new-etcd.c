@@ -7,9 +7,7 @@
  * volume's key, each node could continue alone after a network cut.  So the key
  * in the new etcd is reserved until no node uses the previous etcd.
  *
- * A host that is restored from a backup uses the previous etcd again.  So a
- * cluster closes each key there.  If that etcd takes no writes, the cluster
- * stops it instead, because it might recover.
+ * A cluster copies the keys instead, if it can: see cluster/etcd-move.c.
  */
 #include "apply.h"
 #include "arbiter/arbiter.h"
@@ -19,7 +17,6 @@
 enum {
   RETRY_MS = 100,
   LIMIT_MS = 30000,
-  CLOSE_ATTEMPTS = 2, /* the second one outlasts the election of a leader */
 };
 
 typedef bool key_action (struct arbiter *arbiter, uint64_t volume);
@@ -98,6 +95,19 @@ new_etcd_reserve (const struct apply *apply, json_t *names)
 }
 
 bool
+new_etcd_leave_previous (struct apply *apply, const struct apply_volume *volume,
+                         bool *has_left)
+{
+  *has_left = false;
+  /* Other commands must work while etcd is down. */
+  if (apply->leave_etcd == NULL || !conf_is_cluster (apply->pair) ||
+      (!apply->changes_witness && !new_etcd_any_is_pending (volume)))
+    return true;
+  return apply->leave_etcd (apply, volume->name,
+                            id_at (entry_with_copy (volume), "id"), has_left);
+}
+
+bool
 new_etcd_release (const struct apply *apply, const struct apply_volume *volume)
 {
   /* Other commands must work while etcd is down. */
@@ -108,66 +118,6 @@ new_etcd_release (const struct apply *apply, const struct apply_volume *volume)
                                  : NULL);
 }
 
-struct arbiter *
-new_etcd_open_previous (const char *id)
-{
-  struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
-  struct instance instance;
-  char error[OPTION_ERROR];
-  struct arbiter *arbiter;
-
-  if (!instance_read_id (id, &instance))
-    return NULL;
-  arbiter = arbiter_new (
-    &(struct arbiter_config){ .etcd = { .urls = instance.url,
-                                        .ca = instance.path,
-                                        .cert = instance.path,
-                                        .cert_key = instance.path },
-                              .prefix = CLUSTER_PREFIX },
-    error, sizeof error);
-  if (arbiter != NULL)
-    arbiter_read (arbiter, 0, &answer);
-  if (answer.result == ARBITER_DONE)
-    return arbiter;
-  arbiter_free (arbiter);
-  return NULL;
-}
-
-bool
-new_etcd_stop_previous (struct apply *apply)
-{
-  if (apply->previous_id == NULL || apply->previous_etcd != NULL)
-    return true;
-  waiting_set_step ("stopping the previous etcd");
-  /* Running nodes still need its file. */
-  return step_run_all (apply,
-                       json_pack ("{s:s, s:s, s:b}", "step", "forget",
-                                  "witness", apply->previous_id, "keeps_file",
-                                  true));
-}
-
-bool
-new_etcd_close_key (struct arbiter *previous, uint64_t volume)
-{
-  for (int i = 0; i < CLOSE_ATTEMPTS; i++)
-    if (arbiter_close (previous, volume))
-      return true;
-  return false;
-}
-
-bool
-new_etcd_close_previous (struct apply *apply, const struct apply_volume *volume)
-{
-  uint64_t id = id_at (entry_with_copy (volume), "id");
-
-  if (apply->previous_etcd == NULL ||
-      new_etcd_close_key (apply->previous_etcd, id))
-    return true;
-  arbiter_free (apply->previous_etcd);
-  apply->previous_etcd = NULL;
-  return new_etcd_stop_previous (apply);
-}
-
 static bool
 has_generation (struct arbiter *arbiter, uint64_t volume)
 {
@@ -175,15 +125,6 @@ has_generation (struct arbiter *arbiter, uint64_t volume)
 
   arbiter_read (arbiter, volume, &answer);
   return answer.understood;
-}
-
-bool
-new_etcd_previous_lacks_key (const struct apply *apply,
-                             const struct apply_volume *volume)
-{
-  return apply->previous_etcd != NULL &&
-    !has_generation (apply->previous_etcd,
-                     id_at (entry_with_copy (volume), "id"));
 }
 
 bool

@@ -59,18 +59,16 @@ loses_key (const struct apply *apply, const json_t *volume)
   return false;
 }
 
-/* May an interrupted command have stopped or changed the OTHER node? */
+/* May the arbiter of a volume change while its nodes are not connected? */
 static bool
-is_continued (const struct apply *apply, const json_t *other)
+may_change_arbiter (const struct apply *apply, const json_t *other)
 {
-  bool is_cluster = conf_is_cluster (apply->pair);
-
-  /* In a cluster, that node may be the blank target of a rebuild. */
-  if (is_true (apply->hosts[0].survey, "applying"))
-    return is_cluster || is_true (other, "has_copy");
-  /* A host of a cluster may have missed the move of its peer. */
-  return is_cluster && is_true (other, "has_copy") && is_true (other, "runs") &&
-    !survey_changes_arbiter (other);
+  /* A cluster has made its own check, before it has installed the next etcd. */
+  if (conf_is_cluster (apply->pair))
+    return true;
+  /* An interrupted command may have stopped or changed the OTHER node. */
+  return is_true (apply->hosts[0].survey, "applying") &&
+    is_true (other, "has_copy");
 }
 
 static bool
@@ -87,8 +85,7 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
               "it its own key files first.",
               name, here);
   else if (survey_changes_arbiter (volume) && !is_connected &&
-           !is_continued (apply, other) && !apply->has_new_addresses &&
-           !apply->has_lost_etcd)
+           !may_change_arbiter (apply, other))
     complain ("%s: the arbiter can change only while the nodes are connected.  "
               "Undo that change in pair.conf until they are.",
               name);
@@ -104,27 +101,17 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   return false;
 }
 
-/* Does a repair of the cluster only do what the task on HOST would do?  That
- * task may wait for the logins that the repair restores.  An interrupted repair
- * leaves a second task, and the two must not wait for each other.
+/* In a cluster, a command replaces the task of another host.  duet-finish does
+ * so only if it would change no file there, because that task may be newer.
  */
 static bool
-repairs_with_same_files (const struct apply *apply,
-                         const struct apply_host *host)
-{
-  const struct change *change = apply->change;
-  bool repairs = change->request.is_cluster &&
-    change->request.kind == REQUEST_SETUP && change->request.joining == 0;
-  bool continues = conf_is_cluster (apply->pair) && apply->task != NULL;
-
-  return (repairs || continues) &&
-    json_object_size (json_object_get (host->survey, "files")) == 0;
-}
-
-bool
-plan_check_task (const struct apply *apply, const struct apply_host *host)
+check_task (const struct apply *apply, const struct apply_host *host)
 {
   if (host == apply->hosts || !is_true (host->survey, "applying"))
+    return true;
+  if (apply->change->request.is_cluster &&
+      (apply->change->request.kind != REQUEST_RESUME ||
+       json_object_size (json_object_get (host->survey, "files")) == 0))
     return true;
   return fail_with (false, "this command is not complete on %s.  Run it there.",
                     host->node->name);
@@ -139,7 +126,7 @@ check_host (const struct apply *apply, const struct apply_host *host)
   if (strcmp (found, name) != 0)
     return fail_with (false, "%s %s leads to %s instead of %s.",
                       apply->peer_via, reach_address (host->node), found, name);
-  return repairs_with_same_files (apply, host) || plan_check_task (apply, host);
+  return check_task (apply, host);
 }
 
 bool
@@ -310,6 +297,10 @@ plan_show (const struct apply *apply)
   bool any = apply->key_name != NULL;
 
   apply_foreach (host, apply) {
+    if (host != apply->hosts && is_true (host->survey, "applying")) {
+      printf ("replace the interrupted command on %s\n", host->node->name);
+      any = true;
+    }
     object_foreach (name, value, json_object_get (host->survey, "files"))
       if (host != apply->hosts) {
         printf ("copy %s to %s\n", name, host->node->name);

@@ -5,6 +5,7 @@
  * --second".
  */
 #include "apply.h"
+#include "duetctl/host/applied.h"
 #include "duetctl/host/task.h"
 
 enum { RELOAD_ATTEMPTS = 10 };
@@ -88,7 +89,12 @@ carry_out (const char *step, const json_t *request)
   const char *name = format_get_text (request, "volume");
 
   if (strcmp (step, "files") == 0)
-    return conf_files_write_all (json_object_get (request, "files"));
+    return applied_store (json_object_get (request, "files"),
+                          is_true (request, "keeps_edits"));
+  if (strcmp (step, "replace") == 0) {
+    task_end (PAIR_NAME, TASK_APPLY);
+    return true;
+  }
   if (strcmp (step, "conf") == 0)
     return store_conf (name, format_get_text (request, "text"));
   if (strcmp (step, "start") == 0)
@@ -190,6 +196,16 @@ step_run_all (struct apply *apply, json_t *request)
 
   apply_foreach (host, apply)
     if (!step_run (apply, host, json_incref (shared)))
+      return false;
+  return true;
+}
+
+bool
+step_replace_tasks (struct apply *apply)
+{
+  apply_foreach (host, apply)
+    if (host != apply->hosts && is_true (host->survey, "applying") &&
+        !step_run (apply, host, json_pack ("{s:s}", "step", "replace")))
       return false;
   return true;
 }

@@ -451,6 +451,18 @@ is_local_address (const char *address)
   return local;
 }
 
+bool
+survey_has_address (const struct conf_node *node)
+{
+  struct paths_text addresses;
+
+  paths_split (node->address, &addresses);
+  for (size_t i = 0; i < addresses.count; i++)
+    if (is_local_address (addresses.items[i]))
+      return true;
+  return false;
+}
+
 /* Returns this machine in the pair if it can run nodes with these settings.
  * Returns NULL after printing an error.
  */
@@ -526,10 +538,12 @@ survey_host (const json_t *request)
 
   if (node == NULL || !can_services_read (pair, changed))
     return NULL;
+  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
+
   return json_pack (
-    "{s:O, s:s, s:b, s:O, s:o}", "proxies", proxies, "node", node->name,
-    "applying", task_exists (PAIR_NAME, TASK_APPLY), "files", changed,
-    "volumes",
+    "{s:O, s:s, s:b, s:s*, s:O, s:o}", "proxies", proxies, "node", node->name,
+    "applying", task != NULL, "key_name", apply_parse_task (task).key_name,
+    "files", changed, "volumes",
     describe_volumes (&wanted, string_at (request, "volume"), proxies));
 }
 

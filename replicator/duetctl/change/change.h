@@ -154,7 +154,10 @@ int lock_here (struct change *change, struct change_lock *lock, bool is_shared);
 int lock_others (struct change *change, struct change_lock *lock);
 /* Shares the gate of this host.  Returns the file to close, or -1. */
 int lock_share_gate (void);
-/* Takes the pair's lock on this host, if it is free.  Returns the same. */
+/* Waits until the pair's lock on this host is free. */
+void lock_await_pair (void);
+/* Takes the pair's lock on this host, if it is free.  Returns the file or -1.
+ */
 int lock_try_pair (void);
 bool lock_is_held (const struct change_lock *lock);
 /* The same, but returns false after printing an error. */

@@ -73,6 +73,15 @@ lock_share_gate (void)
   return -1;
 }
 
+void
+lock_await_pair (void)
+{
+  struct change change = { .is_optional = false };
+
+  lock_here (&change, &change.pair_lock, false);
+  lock_release (&change.pair_lock);
+}
+
 int
 lock_try_pair (void)
 {

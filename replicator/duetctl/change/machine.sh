@@ -139,12 +139,17 @@ revoke ()
   sync -f "$file"
 }
 
+stop_timer ()
+{
+  [ ! -L /etc/systemd/system/timers.target.wants/duet-cluster.timer ] ||
+    systemctl disable -q --now duet-cluster.timer duet-cluster.service
+}
+
 # Ends this host's timer, its status page and its member of etcd.
 leave_cluster ()
 {
   local file unit
-  [ ! -L /etc/systemd/system/timers.target.wants/duet-cluster.timer ] ||
-    systemctl disable -q --now duet-cluster.timer duet-cluster.service
+  stop_timer
   for file in /var/lib/duet-witness/*/member-of-cluster; do
     file=${file%/*} unit=duet-witness-${file##*/}.service
     systemctl disable -q --now "$unit" || true
@@ -174,9 +179,14 @@ forget_cluster ()
 stop ()
 {
   sed 's/.*/duet@&.service/' | xargs -r systemctl stop
-  # A host leaves a cluster without clients.  Its proxies would keep connecting.
-  [ ! -e "$folder/cluster.json" ] || systemctl stop 'duetproxy@*.service'
-  leave_cluster
+  if [ -e "$folder/cluster.json" ]; then
+    # A host leaves without clients.  Its proxies would keep connecting.
+    systemctl stop 'duetproxy@*.service'
+    # Its member of etcd votes until the volumes have left that etcd.
+    stop_timer
+  else
+    leave_cluster
+  fi
 }
 
 # Reads the paths of the pair's witness files, and deletes other unused ones.
@@ -208,7 +218,7 @@ forget ()
     [ -e "${file%.*}.conf" ] || rm -f "./$file"
   done
   sync .
-  rm -f pair.{applying,installing,pooling,conf,json}{,.new} host.id
+  rm -f pair.{applied,applying,installing,pooling,conf,json}{,.new} host.id
   sync .
 }
 

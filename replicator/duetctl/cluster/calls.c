@@ -108,6 +108,7 @@ calls_sync_all (struct cluster *cluster, const char *key)
     const struct conf_node *node = calls_node (cluster, host);
 
     if (node == NULL || strcmp (host, cluster->me) == 0 ||
+        record_has_retired (strtoull (host, NULL, 16)) ||
         (key[0] != '\0' && !has_key (cluster->reports, host)) ||
         !reach_has_ssh (node))
       continue;

@@ -6,14 +6,35 @@
  * before it reached this host.  A removed host gets nothing, because the record
  * does not name it.  Each step can be repeated, and pair.conf is stored last.
  */
-#include <sys/stat.h>
-
 #include "catch-up.h"
+
+#include "duetctl/apply/apply.h"
+#include "duetctl/host/applied.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
-#include "duetctl/apply/apply.h"
 #include "etcd-move.h"
 #include "health/problems.h"
+
+/* What another host has answered. */
+struct offer {
+  json_t *record, *host_list, *files; /* NULL: it has nothing newer */
+  const char *ca, *urls;              /* of its etcd */
+  uint64_t cluster_id;
+};
+
+static struct offer
+parse_offer (const json_t *answer)
+{
+  const json_t *etcd = json_object_get (answer, "etcd");
+  json_t *host_list = json_object_get (answer, "hosts");
+
+  return (struct offer){ .record = json_object_get (answer, "record"),
+                         .host_list = host_list,
+                         .files = json_object_get (answer, "files"),
+                         .ca = text_at (etcd, "ca"),
+                         .urls = text_at (etcd, "urls"),
+                         .cluster_id = id_at (host_list, "id") };
+}
 
 static json_t *
 describe_etcd (const struct volume_conf *pair)
@@ -24,63 +45,110 @@ describe_etcd (const struct volume_conf *pair)
                     urls);
 }
 
-static uint64_t
-get_age_s (const char *path)
+static bool
+has_etcd (const struct volume_conf *pair, const char *ca)
 {
-  time_t now = time (NULL);
-  struct stat file;
+  const char *own = conf_value (pair, "etcd-ca");
 
-  if (stat (path, &file) == -1 || file.st_mtime > now)
-    return 0;
-  return (uint64_t) (now - file.st_mtime);
+  return own != NULL && ca != NULL && strcmp (own, ca) == 0;
+}
+
+bool
+catch_up_has_same_etcd (const struct volume_conf *a,
+                        const struct volume_conf *b)
+{
+  return has_etcd (a, conf_value (b, "etcd-ca"));
+}
+
+/* Without the applied text, only the host list shows what this host has had. */
+static bool
+has_missed (const struct volume_conf *pair, const char *name)
+{
+  if (volume_find_node (pair, name) != NULL)
+    return false;
+  CLEANUP_CONF struct volume_conf *applied = applied_conf (pair);
+
+  return applied != NULL ? volume_find_node (applied, name) == NULL
+                         : record_find_name (name) == NULL;
 }
 
 bool
 catch_up_lacks_host (const struct volume_conf *pair, const json_t *record)
 {
   object_foreach (id, host, typed_record (record).hosts)
-    if (volume_find_node (pair, typed_host (host).name) == NULL)
+    if (has_missed (pair, typed_host (host).name))
       return true;
   return false;
 }
 
+/* The record gets a new host only after all hosts have its line. */
+static bool
+offers_new_host (const struct volume_conf *pair, const struct offer *offer)
+{
+  CLEANUP_CONF struct volume_conf *next = edit_parse (
+    text_at (offer->files, pair->path));
+
+  for (int i = 0; next != NULL && i < next->node_count; i++)
+    if (has_missed (pair, next->nodes[i].name))
+      return true;
+  return false;
+}
+
+/* --------------------------------------------------------- the other host */
+
 /* The new etcd may need the member of the asking host for its quorum.  So
  * without etcd, this host offers its copy of the record, if that has moved to
- * this etcd after the revision in the REQUEST.
+ * this etcd after the REVISION of the asking host.
  */
 static bool
-find_record (struct cluster *cluster, const json_t *request)
+find_record (struct cluster *cluster, uint64_t revision)
 {
   complain_silence (true);
   bool is_read = cluster_read (cluster);
 
   complain_silence (false);
-  if (is_read || !has_key (request, "revision"))
-    return is_read;
+  if (is_read)
+    return true;
   cluster->record = files_load (CLUSTER_COPY);
-  return etcd_move_is_after (cluster->record, cluster->pair,
-                             number_at (request, "revision"));
+  struct etcd_move move = etcd_move_parse (cluster->record, cluster->pair);
+
+  return move.is_current && move.revision > revision;
+}
+
+static json_t *
+read_applied_files (const struct volume_conf *pair)
+{
+  json_t *files = shared_files_read (pair), *text = applied_text (pair);
+
+  if (text != NULL)
+    json_object_set_new (files, pair->path, text);
+  return files;
 }
 
 json_t *
 catch_up_answer (struct cluster *cluster, const json_t *request)
 {
   json_auto_t *etcd = describe_etcd (cluster->pair);
-  bool has_more_hosts = number_at (request, "host_count") <
-    (uint64_t) cluster->pair->node_count;
+  bool has_same_etcd = json_equal (etcd, json_object_get (request, "etcd"));
+  uint64_t host_count = number_at (request, "host_count");
+  uint64_t revision = has_key (request, "revision")
+    ? number_at (request, "revision")
+    : UINT64_MAX;
+  const char *host = text_at (request, "host");
 
-  if (json_equal (etcd, json_object_get (request, "etcd")) && !has_more_hosts)
+  if (has_same_etcd && host_count >= (uint64_t) cluster->pair->node_count)
     return json_object ();
-  if (!find_record (cluster, request) ||
+  if (!find_record (cluster, revision) ||
       typed_record (cluster->record).is_frozen ||
-      record_has_retired (id_at (request, "host")) ||
-      !has_key (cluster_hosts (cluster), text_at (request, "host")))
+      record_has_retired (strtoull (host, NULL, 16)) ||
+      !has_key (cluster_hosts (cluster), host))
     return json_object ();
-  return json_pack ("{s:O, s:O, s:o, s:o, s:o}", "etcd", etcd, "record",
+  return json_pack ("{s:O, s:O, s:o, s:o}", "etcd", etcd, "record",
                     cluster->record, "hosts", record_json (record_stored ()),
-                    "files", shared_files_read (cluster->pair), "age_s",
-                    number_json (get_age_s (cluster->pair->path)));
+                    "files", read_applied_files (cluster->pair));
 }
+
+/* ---------------------------------------------------------------- this host */
 
 /* Prints an error if the cluster's record lacks a host of a VOLUME.conf. */
 static bool
@@ -143,14 +211,11 @@ follow_record (struct cluster *cluster, json_t *record)
 }
 
 static bool
-store_files (const json_t *answer)
+store_files (const struct offer *offer)
 {
-  const json_t *etcd = json_object_get (answer, "etcd");
-
-  if (!conf_files_write (instance_urls_path (text_at (etcd, "ca")),
-                         files_text ("%s\n", text_at (etcd, "urls"))))
-    return false;
-  return conf_files_write_all (json_object_get (answer, "files"));
+  return conf_files_write (instance_urls_path (offer->ca),
+                           files_text ("%s\n", offer->urls)) &&
+    applied_store (offer->files, true);
 }
 
 /* The move is over for the other hosts, so the previous etcd is of no use. */
@@ -168,59 +233,98 @@ leave_previous_etcd (const struct cluster *cluster, const json_t *record)
     instance_delete_file (previous.id);
 }
 
+/* Returns true if pair.conf was replaced. */
 static bool
-has_same_etcd (const struct cluster *cluster, const json_t *answer)
+adopt (struct cluster *cluster, const char *source, const struct offer *offer)
 {
-  const char *own = conf_value (cluster->pair, "etcd-ca");
-
-  return own != NULL && text_is (json_object_get (answer, "etcd"), "ca", own);
-}
-
-/* If the user has deleted the host's line, this host has the newer file. */
-static bool
-has_missed_addition (const struct cluster *cluster, const json_t *answer)
-{
-  return catch_up_lacks_host (cluster->pair,
-                              json_object_get (answer, "record")) &&
-    get_age_s (cluster->pair->path) > number_at (answer, "age_s");
-}
-
-static void
-adopt (struct cluster *cluster, const char *source, const json_t *answer)
-{
-  json_t *record = json_object_get (answer, "record");
   CLEANUP_CLOSE int pair_lock = lock_try_pair ();
 
   /* A running command has the lock, and stores the files itself. */
   if (pair_lock == -1)
-    return;
+    return false;
   CLEANUP_CLOSE int lock = sync_lock ();
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *before = describe_etcd (cluster->pair);
-  json_auto_t *now = pair != NULL ? describe_etcd (pair) : NULL;
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
-  if (lock == -1 || !json_equal (before, now) ||
-      typed_record (record).revision < typed_record (stored).revision)
-    return;
+  if (lock == -1 || !catch_up_has_same_etcd (pair, cluster->pair) ||
+      typed_record (offer->record).revision < typed_record (stored).revision)
+    return false;
   /* A removed host must lose its login here before the new keys arrive. */
-  if (!change_adopt_record (json_object_get (answer, "hosts")))
-    return;
+  if (!change_adopt_record (offer->host_list))
+    return false;
   complain ("this host has missed a change of the cluster.  It takes %s and "
             "the keys from %s.",
             cluster->pair->path, source);
   /* A backup may have the task of a change that has long been complete. */
   task_end (PAIR_NAME, TASK_APPLY);
-  if (has_same_etcd (cluster, answer)) {
-    store_files (answer);
-    return;
-  }
-  if (!follow_record (cluster, record) || !store_files (answer))
-    return;
+  if (has_etcd (cluster->pair, offer->ca))
+    return store_files (offer);
+  if (!follow_record (cluster, offer->record) || !store_files (offer))
+    return false;
   CLEANUP_CONF struct volume_conf *next = conf_files_read_pair ();
+  struct etcd_move move = etcd_move_parse (offer->record, next);
 
-  if (next != NULL && !etcd_move_awaits (record, next, cluster->me))
-    leave_previous_etcd (cluster, record);
+  if (next != NULL && etcd_move_part (&move, cluster->me) == PHASE_PART_NONE)
+    leave_previous_etcd (cluster, offer->record);
+  return true;
+}
+
+/* An interrupted host may have stored the record without its pair.conf.  Then
+ * it knows only the revisions before that move.
+ */
+static uint64_t
+find_known_revision (const struct volume_conf *pair)
+{
+  json_auto_t *stored = files_load (CLUSTER_COPY);
+  struct etcd_move move = etcd_move_parse (stored, pair);
+
+  return move.revision == 0 || move.is_current ? typed_record (stored).revision
+                                               : move.revision - 1;
+}
+
+bool
+catch_up_fetch (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+
+  if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
+    return false;
+  const struct volume_conf *pair = cluster.pair;
+  json_auto_t *request = json_pack (
+    "{s:s, s:o, s:s, s:o, s:i}", "step", "files", "revision",
+    number_json (find_known_revision (pair)), "host", cluster.me, "etcd",
+    describe_etcd (pair), "host_count", pair->node_count);
+
+  volume_foreach_other (node, pair) {
+    /* pair.conf may still list a host that is retired. */
+    json_auto_t *answer = record_find_name (node->name) != NULL &&
+        reach_has_ssh (node)
+      ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
+                     request)
+      : NULL;
+    struct offer offer = parse_offer (answer);
+
+    if (offer.files == NULL || offer.cluster_id != record_stored ()->id)
+      continue;
+    /* All members that this host knew may have been replaced. */
+    if (has_etcd (pair, offer.ca) && !offers_new_host (pair, &offer))
+      instance_store_urls (pair, offer.urls);
+    else if (adopt (&cluster, node->name, &offer))
+      return true;
+  }
+  return false;
+}
+
+/* ----------------------------------------------------------------- problems */
+
+/* Returns a host of the record without a line in pair.conf, or NULL. */
+static const char *
+find_unlisted_host (const struct cluster *cluster)
+{
+  object_foreach (id, host, cluster_hosts (cluster))
+    if (calls_node (cluster, id) == NULL)
+      return typed_host (host).name;
+  return NULL;
 }
 
 /* A cluster of 0.6 has no list until its next "duetctl host add". */
@@ -239,59 +343,18 @@ void
 catch_up_check (const struct cluster *cluster, json_t *problems)
 {
   const char *me = cluster_host_name (cluster, cluster->me);
+  const char *unlisted = find_unlisted_host (cluster);
 
-  if (catch_up_lacks_host (cluster->pair, cluster->record))
-    problems_advise (
-      problems, PROBLEM_UNFINISHED,
-      files_text ("%s:%s", me, cluster->pair->path),
-      ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
-      "this file lacks a host, as after a restore from a backup");
+  if (unlisted != NULL)
+    problems_advise (problems, PROBLEM_UNFINISHED,
+                     files_text ("%s:%s", me, cluster->pair->path),
+                     ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
+                     "this file lacks %s, as after a restore from a backup",
+                     unlisted);
   else if (lacks_login (cluster))
     problems_advise (
       problems, PROBLEM_UNFINISHED, files_text ("%s:ssh", me),
       ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
       "this host has missed the addition of another one, and may lack its "
       "keys for ssh");
-}
-
-/* A command stores pair.conf on all hosts at once.  So a file with an edit that
- * is not applied is newer than the others, and this host takes the oldest one.
- */
-void
-catch_up_run (struct cluster *cluster)
-{
-  json_auto_t *stored = files_load (CLUSTER_COPY);
-  json_auto_t *request = json_pack (
-    "{s:s, s:o, s:s, s:o, s:i}", "step", "files", "revision",
-    number_json (etcd_move_known_revision (stored, cluster->pair)), "host",
-    cluster->me, "etcd", describe_etcd (cluster->pair), "host_count",
-    cluster->pair->node_count);
-  json_auto_t *oldest = NULL;
-  const char *source = NULL;
-
-  volume_foreach_other (node, cluster->pair) {
-    json_auto_t *answer = reach_has_ssh (node)
-      ? remote_send (volume_via (cluster->pair), node,
-                     WORDS ("host", "--second"), request)
-      : NULL;
-    const json_t *etcd = json_object_get (answer, "etcd");
-
-    if (!has_key (answer, "files") ||
-        id_at (json_object_get (answer, "hosts"), "id") != record_stored ()->id)
-      continue;
-    /* All members that this host knew may have been replaced. */
-    if (has_same_etcd (cluster, answer) &&
-        !has_missed_addition (cluster, answer)) {
-      instance_store_urls (cluster->pair, text_at (etcd, "urls"));
-      return;
-    }
-    if (oldest == NULL ||
-        number_at (answer, "age_s") > number_at (oldest, "age_s")) {
-      json_decref (oldest);
-      oldest = json_incref (answer);
-      source = node->name;
-    }
-  }
-  if (oldest != NULL)
-    adopt (cluster, source, oldest);
 }

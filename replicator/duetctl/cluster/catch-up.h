@@ -8,12 +8,17 @@
 
 #include "cluster.h"
 
-/* Does the cluster's RECORD have a host without a line in PAIR? */
+/* Does the cluster's RECORD have a host whose line in PAIR this host has
+ * missed?  A line that the user has deleted does not count.
+ */
 bool catch_up_lacks_host (const struct volume_conf *pair, const json_t *record);
+/* A may be NULL. */
+bool catch_up_has_same_etcd (const struct volume_conf *a,
+                             const struct volume_conf *b);
 /* Adds to PROBLEMS what this host has missed, and cannot fetch by itself. */
 void catch_up_check (const struct cluster *cluster, json_t *problems);
-/* For the timer.  CLUSTER must have no record. */
-void catch_up_run (struct cluster *cluster);
+/* Asks the other hosts.  Returns true if pair.conf was replaced. */
+bool catch_up_fetch (void);
 /* Answers the REQUEST of such a host. */
 json_t *catch_up_answer (struct cluster *cluster, const json_t *request);
 

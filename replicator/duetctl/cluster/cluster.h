@@ -44,6 +44,8 @@ struct cluster {
   typed_report (json_object_get ((cluster)->reports, host))
 /* An object: for each host, the serial at which it got its copy. */
 #define entry_hosts(entry) json_object_get (entry, "hosts")
+/* The id in its metadata; 0: the volume is not complete yet. */
+#define entry_id(entry)    strtoull (typed_entry (entry).id, NULL, 16)
 /* Does the present sync leave out the volume KEY? */
 #define cluster_skips(cluster, key) \
   ((cluster)->changed != NULL && !has_key ((cluster)->changed, key))
@@ -355,6 +357,11 @@ struct move_guard {
 bool move_copy_guarded (struct cluster *cluster, const char *name,
                         const char *from, const char *to,
                         const struct move_guard *guard);
+
+/* For the timer: has the snapshots of a move deleted that a restore has brought
+ * back.  May lose cluster->record, like cluster_update.
+ */
+void move_snapshots_check (struct cluster *cluster);
 
 struct transfer;
 

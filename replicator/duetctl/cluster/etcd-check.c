@@ -10,6 +10,7 @@
 #include "cluster.h"
 #include "health/overview.h"
 #include "health/problems.h"
+#include "members.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
 
@@ -72,9 +73,9 @@ static const char *
 check_member (const struct cluster *cluster, const json_t *member,
               const struct ports *ports, json_t *problems)
 {
-  const json_t *lists[] = { json_object_get (member, "clientURLs"),
-                            json_object_get (member, "peerURLs") };
-  const char *name = text_at (member, "name");
+  const json_t *lists[] = { members_parse (member).client_urls,
+                            members_parse (member).peer_urls };
+  const char *name = members_parse (member).name;
   char here[CONF_HOST] = "";
 
   conf_this_node (cluster->pair, here);
@@ -111,14 +112,14 @@ check_member (const struct cluster *cluster, const json_t *member,
 static json_t *
 list_voters (const struct cluster *cluster)
 {
-  json_auto_t *answer = cluster->members != NULL
-    ? json_pack ("{s:O}", "members", cluster->members)
-    : etcd_ask_members (cluster->etcd, "list", json_object ());
+  json_auto_t *all = cluster->members != NULL ? json_incref (cluster->members)
+                                              : members_list (cluster->etcd);
   json_t *voters = json_array ();
 
-  list_foreach (member, json_object_get (answer, "members"))
-    if (!is_true (member, "isLearner") && has_key (member, "name") &&
-        has_key (member, "clientURLs"))
+  list_foreach (member, all)
+    if (!members_parse (member).is_learner &&
+        members_parse (member).name[0] != '\0' &&
+        members_parse (member).client_urls != NULL)
       json_array_append (voters, member);
   return voters;
 }
@@ -132,14 +133,14 @@ check_voters (const struct cluster *cluster, json_t *problems)
   struct ports ports = { .count = 0 };
 
   list_foreach (member, voters) {
-    add_ports (&ports, json_object_get (member, "clientURLs"));
-    add_ports (&ports, json_object_get (member, "peerURLs"));
+    add_ports (&ports, members_parse (member).client_urls);
+    add_ports (&ports, members_parse (member).peer_urls);
   }
   probe_all (ports.probes, ports.count, LIMIT_PROBE_NODE_MS);
   list_foreach (member, voters)
     json_array_append_new (
       states,
-      json_pack ("{s:s, s:s}", "host", text_at (member, "name"), "state",
+      json_pack ("{s:s, s:s}", "host", members_parse (member).name, "state",
                  check_member (cluster, member, &ports, problems)));
   return states;
 }

@@ -8,6 +8,7 @@
  */
 #include "arbiter/arbiter.h"
 #include "cluster.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 #include "duetctl/apply/apply.h"
@@ -18,6 +19,7 @@
 enum {
   /* After this step of the revision, each host refuses the previous etcd. */
   REVISION_STEP = 1000000,
+  CONNECT_MS = 3000,
 };
 
 /* ------------------------------------------------------------------ members */
@@ -210,24 +212,46 @@ newest_record (struct apply *apply)
     : fail_with (NULL, "neither etcd nor a host has the cluster's record.");
 }
 
-/* The move to another etcd needs connected nodes. */
+static bool
+is_connected (const struct node_state *node)
+{
+  return node->is_connected;
+}
+
+/* The survey is some seconds old, and a node may have just restarted. */
+static bool
+connects_soon (const json_t *entry)
+{
+  json_auto_t *status = AWAIT (.volume = typed_entry (entry).name,
+                               .is_on_any_host = true, .is_over = is_connected,
+                               .limit_ms = CONNECT_MS);
+
+  return node_state_of (status).is_connected;
+}
+
+/* If the previous etcd fails during the move, a node that serves alone has to
+ * wait for its peer.  A volume without service has nothing to lose, and the new
+ * node of a move or a rebuild connects by itself.
+ */
 static bool
 check_connected (const struct apply *apply, const json_t *entry)
 {
   const struct change *change = apply->change;
   unsigned staying = 0, connected = 0;
+  bool is_served = false;
   char id[ID_TEXT];
 
   for (size_t i = 0; i < change->facts.count; i++)
     if (has_key (entry_hosts (entry), id_text (change->plan.ids[i], id))) {
       const struct volume_copy *copy = decide_find_copy (
-        &change->facts.machines[i], id_at (entry, "id"),
-        typed_entry (entry).name);
+        &change->facts.machines[i], entry_id (entry), typed_entry (entry).name);
 
       staying++;
       connected += copy != NULL && copy->is_connected;
+      is_served |= copy != NULL && copy->is_ready;
     }
-  return staying < CONF_NODES || connected == staying ||
+  return staying < CONF_NODES || connected == staying || !is_served ||
+    typed_entry (entry).is_filling || connects_soon (entry) ||
     fail_with (false,
                "%s: its nodes are not connected.  Repair that first: duetctl "
                "status %s",
@@ -287,7 +311,7 @@ keep_hosts (const struct apply *apply, json_t *record, bool gives_up,
     json_object_del (entry, "next");
     object_foreach (host, since, hosts)
       if (!has_key (typed_record (record).hosts, host)) {
-        removed = text_at (json_object_get (before, host), "name");
+        removed = typed_host (json_object_get (before, host)).name;
         json_object_del (entry_hosts (entry), host);
         leaving++;
       }
@@ -360,8 +384,8 @@ fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
     return fail_with (false, "%s", error);
   object_foreach (key, entry, typed_record (record).volumes)
     if (unfenced == NULL && json_object_size (entry_hosts (entry)) == 1 &&
-        has_key (entry, "id") &&
-        !new_etcd_close_key (arbiter, id_at (entry, "id")))
+        entry_id (entry) != 0 &&
+        !etcd_move_close_key (arbiter, entry_id (entry)))
       unfenced = typed_entry (entry).name;
   arbiter_free (arbiter);
   return unfenced == NULL ||
@@ -378,6 +402,9 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
+  /* Such a task would bring back an etcd with an older record. */
+  if (!step_survey (apply, PAIR_NAME) || !step_replace_tasks (apply))
+    return NULL;
   waiting_set_step ("closing the record in the previous etcd");
   complain_silence (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
@@ -394,13 +421,8 @@ close_record (struct apply *apply, bool gives_up, bool *is_intact)
     return NULL;
   if (gives_up && *is_intact && !fence_dropped_copies (cluster.pair, record))
     return NULL;
-  /* A task on this host stays, until the command replaces it. */
-  json_t *pair = apply->task == NULL ? conf_files_text (apply->pair->path)
-                                     : NULL;
-
   if (!ask_all (apply,
-                json_pack ("{s:s, s:O, s:o*}", "step", "follow", "record",
-                           record, "pair", pair)))
+                json_pack ("{s:s, s:O}", "step", "follow", "record", record)))
     return NULL;
   json_object_del (record, "frozen");
   set_number (record, "revision", typed_record (record).revision + 1);
@@ -431,12 +453,8 @@ move_to_new_etcd (struct apply *apply, json_t *pair_record, bool gives_up)
   if (record != NULL &&
       cluster_connect (
         &next, edit_parse (text_at (apply->files, apply->pair->path)), NULL) &&
-      cluster_seed (&next, record)) {
-    apply->previous_id = has_previous ? previous.id : NULL;
-    apply->previous_has_keys = is_intact;
+      cluster_seed (&next, record))
     status = apply_execute (apply);
-    apply->previous_id = NULL;
-  }
   if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
     task_finish_later ();
   return status;
@@ -500,6 +518,7 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
       !apply_use_pair (apply, text) || !join_all (apply))
     return EXIT_REFUSED;
   apply->changes_witness = true;
+  apply->leave_etcd = etcd_move_key;
   bool keeps_etcd = can_keep_etcd (apply);
   json_auto_t *stored = files_load (CLUSTER_COPY);
 

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd-move.c: finishes an interrupted move to a new etcd.
+ * etcd-move.c: moves the keys and the nodes of the volumes to a new etcd.
  *
  * The command reserves the key of each volume in the new etcd
- * (apply/new-etcd.c), and no node continues alone with a reserved key.  So each
- * host takes the keys of its volumes over from the previous etcd, and restarts
- * the nodes that still use that one.  A volume then serves even if its other
- * host is lost.  Without the previous etcd, a key is released when both hosts
- * have restarted their nodes.
+ * (apply/new-etcd.c), and no node continues alone with a reserved key.  Then
+ * each key is closed in the previous etcd, its value is copied to the new one,
+ * and the nodes restart.  A volume then serves even if its other host is lost.
+ * Without the previous etcd, a key is released when both nodes have restarted.
+ *
+ * The command does that for one volume after the other.  If it ends early, each
+ * host does it for its own volumes.
  *
  * The record lists the hosts that are not done; see docs/disk-format.md.
  */
@@ -16,6 +18,7 @@
 #include "duetctl/decide/etcd-plan.h"
 #include "duetctl/host/unit-state.h"
 #include "duetctl/apply/apply.h"
+#include "duetctl/output/waiting.h"
 #include "duetctl/volume/create.h"
 #include "etcd-move.h"
 #include "health/problems.h"
@@ -23,18 +26,49 @@
 #define move_of(record)  json_object_get (record, "etcd_move")
 #define hosts_of(record) json_object_get (move_of (record), "hosts")
 
+enum { ATTEMPTS = 2 }; /* the second one outlasts the election of a leader */
+
 /* What a host has yet to move. */
 #define NODES "nodes"
 #define KEYS  "keys"
 
 struct work {
   struct cluster *cluster;
+  struct etcd_move move;
   struct arbiter *next, *previous; /* the second one may be NULL */
   json_t *problems;
   bool has_nodes, has_keys; /* that have not moved */
 };
 
+#define CLEANUP_WORK __attribute__ ((cleanup (close_work)))
+
 /* --------------------------------------------------------------- the record */
+
+/* An earlier release carries the entry unchanged into the next etcd. */
+struct etcd_move
+etcd_move_parse (const json_t *record, const struct volume_conf *pair)
+{
+  const json_t *move = move_of (record);
+  struct instance current;
+
+  return (struct etcd_move){
+    .from = text_at (move, "from"),
+    .revision = number_at (move, "revision"),
+    .has_keys = is_true (move, "has_keys"),
+    .is_current = move != NULL &&
+      instance_read (conf_value (pair, "etcd-ca"), &current) &&
+      text_is (move, "to", current.id),
+    .parts = hosts_of (record),
+  };
+}
+
+enum phase_part
+etcd_move_part (const struct etcd_move *move, const char *host)
+{
+  if (!move->is_current || !has_key (move->parts, host))
+    return PHASE_PART_NONE;
+  return text_is (move->parts, host, KEYS) ? PHASE_PART_KEYS : PHASE_PART_NODES;
+}
 
 void
 etcd_move_begin (json_t *record, const char *from, const char *to,
@@ -55,39 +89,6 @@ void
 etcd_move_end (json_t *record)
 {
   json_object_clear (hosts_of (record));
-}
-
-/* An earlier release carries the entry unchanged into the next etcd. */
-static bool
-is_for_this_etcd (const json_t *record, const struct volume_conf *pair)
-{
-  struct instance current;
-
-  return instance_read (conf_value (pair, "etcd-ca"), &current) &&
-    text_is (move_of (record), "to", current.id);
-}
-
-bool
-etcd_move_is_after (const json_t *record, const struct volume_conf *pair,
-                    uint64_t revision)
-{
-  return number_at (move_of (record), "revision") > revision &&
-    is_for_this_etcd (record, pair);
-}
-
-uint64_t
-etcd_move_known_revision (const json_t *record, const struct volume_conf *pair)
-{
-  if (move_of (record) == NULL || is_for_this_etcd (record, pair))
-    return typed_record (record).revision;
-  return number_at (move_of (record), "revision") - 1;
-}
-
-bool
-etcd_move_awaits (const json_t *record, const struct volume_conf *pair,
-                  const char *host)
-{
-  return has_key (hosts_of (record), host) && is_for_this_etcd (record, pair);
 }
 
 static bool
@@ -165,6 +166,62 @@ start_stopped_node (const char *name)
 
 /* ----------------------------------------------------------------- the keys */
 
+/* Returns a client of the instance ID, or NULL if that does not answer. */
+static struct arbiter *
+open_previous (const char *id)
+{
+  struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
+  struct instance instance;
+  char error[OPTION_ERROR];
+  struct arbiter *arbiter;
+
+  if (!instance_read_id (id, &instance))
+    return NULL;
+  arbiter = arbiter_new (
+    &(struct arbiter_config){ .etcd = { .urls = instance.url,
+                                        .ca = instance.path,
+                                        .cert = instance.path,
+                                        .cert_key = instance.path },
+                              .prefix = CLUSTER_PREFIX },
+    error, sizeof error);
+  if (arbiter != NULL)
+    arbiter_read (arbiter, 0, &answer);
+  if (answer.result == ARBITER_DONE)
+    return arbiter;
+  arbiter_free (arbiter);
+  return NULL;
+}
+
+/* Connects to both etcds.  Returns false after printing an error. */
+static bool
+open_work (struct work *work, bool needs_previous)
+{
+  char error[OPTION_ERROR];
+
+  work->next = survey_open_etcd (work->cluster->pair, error, sizeof error);
+  if (work->next == NULL)
+    return fail_with (false, "%s", error);
+  if (needs_previous && work->move.has_keys)
+    work->previous = open_previous (work->move.from);
+  return true;
+}
+
+static void
+close_work (struct work *work)
+{
+  arbiter_free (work->previous);
+  arbiter_free (work->next);
+}
+
+bool
+etcd_move_close_key (struct arbiter *previous, uint64_t id)
+{
+  for (int i = 0; i < ATTEMPTS; i++)
+    if (arbiter_close (previous, id))
+      return true;
+  return false;
+}
+
 static const char *
 find_peer (const struct cluster *cluster, const json_t *entry)
 {
@@ -184,23 +241,72 @@ find_id (const struct cluster *cluster, const json_t *entry)
     typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
   char id[ID_TEXT];
 
-  if (has_key (entry, "id"))
-    return id_at (entry, "id");
+  if (entry_id (entry) != 0)
+    return entry_id (entry);
   return existing_volume_id (NULL, file, id) ? strtoull (id, NULL, 16) : 0;
 }
 
-/* If the volume has changed its hosts since the move began, the key in the
- * previous etcd is outdated.
+/* If the volume has lost a host, or has changed its hosts since the move began,
+ * the key in the previous etcd is outdated.
  */
 static enum arbiter_transfer
 transfer_key (const struct work *work, const json_t *entry, uint64_t id)
 {
-  bool is_unchanged = typed_entry (entry).serial <
-    number_at (move_of (work->cluster->record), "revision");
+  bool is_unchanged = typed_entry (entry).serial < work->move.revision &&
+    json_object_size (entry_hosts (entry)) == CONF_NODES;
 
   return arbiter_transfer (work->next, is_unchanged ? work->previous : NULL,
                            id);
 }
+
+/* ----------------------------------------------------------- in the command */
+
+/* A host that is restored from a backup would use the previous etcd again.  If
+ * a key stays open there, that etcd stops on all hosts.  Running nodes still
+ * need its file.
+ */
+static bool
+stop_previous (struct apply *apply, const char *id)
+{
+  if (apply->has_stopped_etcd)
+    return true;
+  waiting_set_step ("stopping the previous etcd");
+  apply->has_stopped_etcd = step_run_all (apply,
+                                          json_pack ("{s:s, s:s, s:b}", "step",
+                                                     "forget", "witness", id,
+                                                     "keeps_file", true));
+  return apply->has_stopped_etcd;
+}
+
+bool
+etcd_move_key (struct apply *apply, const char *name, uint64_t id,
+               bool *has_left)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  CLEANUP_WORK struct work work = { .cluster = &cluster };
+  struct instance previous;
+  char key[ID_TEXT];
+
+  if (!cluster_open (&cluster))
+    return false;
+  work.move = etcd_move_parse (cluster.record, cluster.pair);
+  *has_left = work.move.is_current &&
+    instance_read_id (work.move.from, &previous);
+  if (!*has_left || id == 0)
+    return true;
+  if (!open_work (&work, !apply->has_stopped_etcd))
+    return false;
+  /* A key that is not copied stays reserved until both nodes have restarted. */
+  for (int i = 0; i < ATTEMPTS && view_find_volume (&cluster, name, key); i++)
+    if (transfer_key (&work, cluster_entry (&cluster, key), id) !=
+        KEY_TRANSFER_UNKNOWN)
+      break;
+  if (work.previous != NULL && etcd_move_close_key (work.previous, id))
+    return true;
+  return stop_previous (apply, previous.id);
+}
+
+/* ------------------------------------------------------------- on each host */
 
 static void
 restart_for_move (struct work *work, const char *name)
@@ -229,7 +335,7 @@ move_volume (struct work *work, const json_t *entry, uint64_t id,
     .has_key = result == KEY_TRANSFER_DONE,
     .is_node_stale = is_node_stale (name),
     .is_peer_up = has_key (cluster->reports, peer),
-    .has_peer_moved = !text_is (hosts_of (cluster->record), peer, NODES),
+    .has_peer_moved = etcd_move_part (&work->move, peer) != PHASE_PART_NODES,
   };
   unsigned steps = etcd_plan_volume (&volume);
 
@@ -282,46 +388,20 @@ move_volumes (struct work *work)
   }
   if (!work->has_nodes &&
       !(work->has_keys &&
-        text_is (hosts_of (cluster->record), cluster->me, KEYS)))
+        etcd_move_part (&work->move, cluster->me) == PHASE_PART_KEYS))
     cluster_update (cluster, note_progress, work);
 }
 
 void
-etcd_move_continue (struct cluster *cluster, json_t *problems)
+etcd_move_volumes (struct cluster *cluster, json_t *problems)
 {
-  const json_t *move = move_of (cluster->record);
-  const char *from = text_at (move, "from");
-  bool has_part = has_key (hosts_of (cluster->record), cluster->me);
-  struct work work = { .cluster = cluster, .problems = problems };
-  struct instance previous;
-  char error[OPTION_ERROR];
+  CLEANUP_CLOSE int lock = sync_lock ();
+  CLEANUP_WORK struct work work = {
+    .cluster = cluster,
+    .move = etcd_move_parse (cluster->record, cluster->pair),
+    .problems = problems,
+  };
 
-  if (!is_for_this_etcd (cluster->record, cluster->pair) ||
-      (!has_part &&
-       (json_object_size (hosts_of (cluster->record)) > 0 ||
-        !instance_read_id (from, &previous))))
-    return;
-  /* While the command runs, it has this lock on all hosts. */
-  CLEANUP_CLOSE int lock = lock_try_pair ();
-
-  if (lock == -1)
-    return;
-  if (!has_part) {
-    instance_delete_file (from);
-    return;
-  }
-  if (!is_true (move, "has_keys") && instance_read_id (from, &previous))
-    instance_remove_member (from);
-  CLEANUP_CLOSE int units_lock = sync_lock ();
-
-  if (units_lock == -1)
-    return;
-  work.next = survey_open_etcd (cluster->pair, error, sizeof error);
-  if (work.next == NULL)
-    return;
-  work.previous = is_true (move, "has_keys") ? new_etcd_open_previous (from)
-                                             : NULL;
-  move_volumes (&work);
-  arbiter_free (work.previous);
-  arbiter_free (work.next);
+  if (lock != -1 && open_work (&work, true))
+    move_volumes (&work);
 }

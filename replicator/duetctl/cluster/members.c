@@ -84,13 +84,33 @@ target_of (const struct members *members, int host)
 
 /* ----------------------------------------------------------------- the view */
 
+struct listed_member
+members_parse (const json_t *member)
+{
+  return (struct listed_member){
+    .id = text_at (member, "ID"),
+    .name = text_at (member, "name"),
+    .is_learner = is_true (member, "isLearner"),
+    .peer_urls = json_object_get (member, "peerURLs"),
+    .client_urls = json_object_get (member, "clientURLs"),
+  };
+}
+
+json_t *
+members_list (struct etcd *etcd)
+{
+  json_auto_t *answer = etcd_ask_members (etcd, "list", json_object ());
+
+  return json_incref (json_object_get (answer, "members"));
+}
+
 /* A member that has never started has only the URLs for its peers.  Its port
  * for clients is the one before.
  */
 static void
 append_client_urls (char **text, const json_t *member)
 {
-  list_foreach (one, json_object_get (member, "peerURLs")) {
+  list_foreach (one, members_parse (member).peer_urls) {
     const char *url = json_is_string (one) ? json_string_value (one) : "";
     const char *colon = strrchr (url, ':');
 
@@ -104,7 +124,7 @@ append_client_urls (char **text, const json_t *member)
 static int
 find_host (const struct members *members, const json_t *member)
 {
-  const char *name = text_at (member, "name");
+  const char *name = members_parse (member).name;
   CLEANUP_FREE char *urls = NULL;
 
   append_client_urls (&urls, member);
@@ -142,8 +162,8 @@ describe_host (const struct members *members, int host)
   return (struct etcd_host){
     .is_up = node != NULL &&
       (members->is_commanded || has_key (cluster->reports, id)),
-    .is_leaving = is_true (json_object_get (cluster_hosts (cluster), id),
-                           "leaving"),
+    .is_leaving = typed_host (json_object_get (cluster_hosts (cluster), id))
+                    .is_leaving,
     .is_held = maintenance_has_host (maintenance_of (cluster->record),
                                      cluster_host_name (cluster, id)),
     .has_failed = clock_ms () <
@@ -162,13 +182,13 @@ describe_members (struct members *members, bool asks_all)
 
   list_foreach (one, members->list) {
     struct etcd_member *member = &view->members[view->member_count++];
-    const char *id = text_at (one, "ID");
+    const char *id = members_parse (one).id;
     int host = find_host (members, one);
     bool is_asked = asks_all || host == NO_HOST || host == view->me ||
       !view->hosts[host].is_up;
 
     member->host = host;
-    member->is_learner = is_true (one, "isLearner");
+    member->is_learner = members_parse (one).is_learner;
     member->is_silent = is_asked && !member->is_learner && !answers (one);
     if (!member->is_silent)
       continue;
@@ -184,9 +204,7 @@ static bool
 survey (struct members *members, bool asks_all)
 {
   struct cluster *cluster = members->cluster;
-  json_auto_t *answer = etcd_ask_members (cluster->etcd, "list",
-                                          json_object ());
-  json_t *list = json_object_get (answer, "members");
+  json_auto_t *list = members_list (cluster->etcd);
   size_t hosts = json_object_size (cluster_hosts (cluster));
 
   if (json_array_size (list) == 0 || json_array_size (list) > ETCD_MEMBERS_MAX)
@@ -233,7 +251,7 @@ store_voters (const struct members *members)
   CLEANUP_FREE char *urls = NULL;
 
   list_foreach (member, members->list)
-    if (!is_true (member, "isLearner"))
+    if (!members_parse (member).is_learner)
       append_client_urls (&urls, member);
   return urls == NULL || instance_store_urls (members->cluster->pair, urls);
 }
@@ -354,20 +372,20 @@ static bool
 shows_result (struct members *members, const char *action,
               const json_t *request)
 {
-  json_auto_t *answer = etcd_ask_members (members->cluster->etcd, "list",
-                                          json_object ());
-  const json_t *list = json_object_get (answer, "members");
-  const json_t *found = list_find (list, "ID", text_at (request, "ID"));
-  const json_t *url = json_array_get (json_object_get (request, "peerURLs"), 0);
+  json_auto_t *list = members_list (members->cluster->etcd);
+  struct listed_member wanted = members_parse (request);
+  const char *url = json_string_value (json_array_get (wanted.peer_urls, 0));
+  bool removes = strcmp (action, "remove") == 0;
 
-  list_foreach (member, list)
-    if (url != NULL &&
-        list_has_text (json_object_get (member, "peerURLs"),
-                       json_string_value (url)))
+  list_foreach (one, list) {
+    struct listed_member member = members_parse (one);
+
+    if (url != NULL && list_has_text (member.peer_urls, url))
       return true;
-  if (strcmp (action, "remove") == 0)
-    return list != NULL && found == NULL;
-  return found != NULL && !is_true (found, "isLearner");
+    if (strcmp (member.id, wanted.id) == 0)
+      return !removes && !member.is_learner;
+  }
+  return removes && list != NULL;
 }
 
 /* Does etcd refuse ACTION with WHY because it has carried it out before?  The
@@ -407,7 +425,7 @@ change_by_id (struct members *members, const char *action, int member)
 {
   return change_member (
     members, action,
-    json_pack ("{s:s}", "ID", text_at (member_at (members, member), "ID")));
+    json_pack ("{s:s}", "ID", members_parse (member_at (members, member)).id));
 }
 
 static bool
@@ -439,9 +457,9 @@ add_learner (struct members *members, int host)
                                  "isLearner", true)))
     return false;
   list_foreach (member, members->list)
-    list_foreach (url, json_object_get (member, "peerURLs"))
+    list_foreach (url, members_parse (member).peer_urls)
       format_append (&peers, "%s%s=%s", peers != NULL ? "," : "",
-                     text_at (member, "name"), json_string_value (url));
+                     members_parse (member).name, json_string_value (url));
   if (!instance_add_member (&members->instance, &target, node, port, peers,
                             json_string_value (members->credentials)))
     return fail_with (false, "the new member of etcd does not start on %s.",

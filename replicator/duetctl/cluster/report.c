@@ -285,6 +285,7 @@ add_half_added_hosts (const struct cluster *cluster, json_t *problems)
     if (!has_key (cluster_hosts (cluster), id_text (stored->hosts[i].id, id)))
       problems_advise (problems, PROBLEM_UNFINISHED, name,
                        ADVISE ({ ADVICE_CONTINUE_ADDITION, name },
+                               { ADVICE_CANCEL_ADDITION, name },
                                { ADVICE_REMOVE_LOST, name }),
                        "the addition of this host is not complete");
   }

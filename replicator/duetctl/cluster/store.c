@@ -27,6 +27,22 @@ cluster_exists (void)
   return conf_is_cluster (pair);
 }
 
+/* The message has the name, because that of a remote call appears on the
+ * calling host.
+ */
+static bool
+refuse_retired (const struct volume_conf *pair)
+{
+  char here[CONF_HOST] = "";
+
+  conf_this_node (pair, here);
+  return fail_with (false,
+                    "%s is retired, because it was removed from the cluster.  "
+                    "Its data stays, and is outdated.  See \"A retired host\" "
+                    "in docs/recovery.md.",
+                    here);
+}
+
 bool
 cluster_connect (struct cluster *cluster, struct volume_conf *pair,
                  const char *urls)
@@ -53,7 +69,7 @@ cluster_connect (struct cluster *cluster, struct volume_conf *pair,
                       "this is a pair, and both hosts have each volume.  To "
                       "make it a cluster, run: duetctl host add root@HOST");
   if (record_retires_this_host ())
-    return fail_with (false, RECORD_RETIRED);
+    return refuse_retired (pair);
   cluster->etcd = etcd_new (&config, error, sizeof error);
   return cluster->etcd != NULL || fail_with (false, "%s", error);
 }

@@ -3,6 +3,7 @@
  * apply.c: the command "duetctl apply", and its continuation by duet-finish.
  */
 #include "duetctl/apply/apply.h"
+#include "duetctl/cluster/etcd-move.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/witness/witness.h"
@@ -47,12 +48,11 @@ execute (struct change *change, size_t machine)
   return apply_execute (change->context);
 }
 
-/* Is the text at KEY in the task the present pair.conf? */
+/* Is TEXT, which may be NULL, the present pair.conf? */
 static bool
-has_pair (const struct apply *apply, const char *key)
+has_pair (const struct apply *apply, const char *text)
 {
-  return json_equal (json_object_get (apply->task, key),
-                     json_object_get (apply->files, apply->pair->path));
+  return text != NULL && text_is (apply->files, apply->pair->path, text);
 }
 
 /* Loads the command that has written the task of KIND.  Returns EXIT_NO_VOLUME
@@ -69,14 +69,15 @@ load_task (struct apply *apply, enum task_kind kind)
     return EXIT_REFUSED;
   json_decref (apply->task);
   apply->task = json_incref (task);
-  apply->key_name = string_at (task, "key_name");
-  apply->previous_id = string_at (task, "previous_etcd");
-  apply->peer_via = format_get_text (task, "peer_via");
+  struct apply_task parsed = apply_parse_task (task);
+
+  apply->key_name = parsed.key_name;
+  apply->peer_via = parsed.peer_via;
   /* The command may have been killed before it stored its new pair.conf. */
-  if (has_pair (apply, "old_pair") &&
-      !apply_use_pair (apply, text_at (task, "pair")))
+  if (has_pair (apply, json_string_value (parsed.old_pair)) &&
+      !apply_use_pair (apply, parsed.pair))
     return EXIT_REFUSED;
-  if (kind == TASK_APPLY && !has_pair (apply, "pair"))
+  if (kind == TASK_APPLY && !has_pair (apply, parsed.pair))
     return fail_with (
       EXIT_REFUSED,
       "%s has changed since its plan was confirmed.  Run duetctl apply.",
@@ -104,7 +105,7 @@ undo_witness (struct change *change, size_t machine)
   struct apply *apply = change->context;
 
   (void) machine;
-  return instance_undo (apply, format_get_text (apply->task, "witness"))
+  return instance_undo (apply, apply_parse_task (apply->task).witness)
     ? EXIT_OK
     : EXIT_REFUSED;
 }
@@ -113,7 +114,7 @@ static int
 resume (const struct change_hooks *hooks)
 {
   struct change change = { .request.kind = REQUEST_RESUME, .hooks = hooks };
-  struct apply apply = { .change = &change };
+  struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
   int status;
 
   change.context = &apply;
@@ -209,7 +210,7 @@ run_apply (const struct command_line *line)
                                              preview,
                                              { [STEP_WORK] = execute } };
   struct change change = { .request.kind = REQUEST_APPLY, .hooks = &hooks };
-  struct apply apply = { .change = &change };
+  struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
   int status;
 
   if (is_given (line, OPTION_SECOND))

@@ -2,9 +2,11 @@
 /*
  * host-add.c: "duetctl host add" makes a pair a cluster, or a cluster larger.
  * It prepares each new host like the setup.  Without a new host, it is
- * "duetctl host repair".  It also gives the hosts other addresses, because etcd must move with them.
+ * "duetctl host repair".  It also gives the hosts other addresses, because
+ * etcd must move with them.
  */
 #include "duetctl/cluster/cluster.h"
+#include "duetctl/cluster/host-change.h"
 #include "duetctl/commands.h"
 #include "duetctl/setup/setup.h"
 #include "duetctl/apply/apply.h"
@@ -16,7 +18,9 @@ struct addition {
   struct setup setup;
   char *networks, *text; /* the text is the next pair.conf */
   const char *network;   /* --network, or empty */
-  const char *edited;    /* for "duetctl apply": the file that it applies */
+  json_t *record;        /* this host's copy; it has the next texts */
+  const char *recorded[HOSTS_MAX];
+  const char *edited; /* for "duetctl apply": the file that it applies */
 };
 
 /* A repeated command names hosts that pair.conf has already.  Returns false
@@ -106,6 +110,19 @@ survey_hosts (struct addition *addition)
     addresses_use_network (setup, addition->network);
 }
 
+static void
+list_recorded (struct addition *addition)
+{
+  struct texts *names = &addition->setup.change.request.recorded;
+
+  json_decref (addition->record);
+  addition->record = files_load (CLUSTER_COPY);
+  *names = (struct texts){ addition->recorded, 0 };
+  object_foreach (id, host, typed_record (addition->record).hosts)
+    if (names->count < HOSTS_MAX)
+      names->items[names->count++] = typed_host (host).name;
+}
+
 static int
 load (struct change *change)
 {
@@ -122,6 +139,7 @@ load (struct change *change)
                       setup->pair->path);
   change_add_hosts (change, setup->pair, volume_via (setup->pair));
   setup->members = change->facts.count;
+  list_recorded (addition);
   list_foreach (destination, setup->destinations)
     if (!add_destination (setup, json_string_value (destination)))
       return EXIT_REFUSED;
@@ -231,6 +249,10 @@ show_plan (const struct addition *addition)
         "  on %s, %s",
         host->name, host->addresses, host->name, space);
   }
+  for (size_t i = 0; i < setup->change.plan.retiring; i++)
+    printf (
+      "  cancel the interrupted addition of %s; it loses its login here\n",
+      setup->change.plan.record.retired[i].name);
   show_addresses (addition);
   printf (
     conf_is_cluster (setup->pair)
@@ -247,11 +269,8 @@ show_plan (const struct addition *addition)
 static bool
 check_hosts (struct setup *setup, const struct volume_conf *next)
 {
-  if (setup->change.request.accepts_moved) {
-    if (!addresses_check_clones (setup))
-      return false;
-    setup->apply.has_new_addresses = addresses_are_gone (setup);
-  }
+  if (!addresses_check_moved (&setup->apply))
+    return false;
   /* This comes first, because it finds out whether etcd is lost. */
   json_auto_t *record = etcd_hosts_find_record (&setup->apply);
 
@@ -311,11 +330,6 @@ work (struct change *change, size_t machine)
   struct addition *addition = change->context;
 
   (void) machine;
-  /* Now that it can log in, a host with a task must bring the next etcd. */
-  apply_foreach (host, &addition->setup.apply)
-    if (addition->setup.apply.has_lost_etcd &&
-        !plan_check_task (&addition->setup.apply, host))
-      return EXIT_REFUSED;
   if (addition->setup.sets_logins)
     addition->setup.apply.peer_via = "ssh";
   int status = etcd_hosts_apply (&addition->setup.apply, addition->text, false);
@@ -347,7 +361,9 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
     { [STEP_PREPARE] = prepare, [STEP_TRUST] = trust, [STEP_WORK] = work }
   };
   struct addition addition = {
-    .setup.change = { .request = { .kind = REQUEST_SETUP, .is_cluster = true },
+    .setup.change = { .request = { .kind = REQUEST_SETUP,
+                                   .is_cluster = true,
+                                   .cancels_additions = true },
                       .hooks = &hooks,
                       .context = &addition },
     .setup.apply.change = &addition.setup.change,
@@ -380,19 +396,30 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
   remote_find_keys_by_name (false);
   free (addition.networks);
   free (addition.text);
+  json_decref (addition.record);
   return status;
+}
+
+/* A host that is retired cannot return, so its removal is finished first. */
+static int
+finish_earlier_change (const struct command_line *line)
+{
+  host_change_advance_all ();
+  return host_remove_continue (line);
 }
 
 int
 host_add_run (const struct command_line *line, enum setup_mode mode)
 {
-  return add_hosts (line, mode, NULL);
+  int status = finish_earlier_change (line);
+
+  return status == EXIT_OK ? add_hosts (line, mode, NULL) : status;
 }
 
 int
 run_host_add (const struct command_line *line)
 {
-  return add_hosts (line, SETUP_ASK, NULL);
+  return host_add_run (line, SETUP_ASK);
 }
 
 /* Does FILE give a cluster other addresses?  run_apply reports its errors. */
@@ -418,7 +445,12 @@ run_apply_to_hosts (const struct command_line *line)
   struct command_line next = *line;
   int status;
 
-  if (is_given (line, OPTION_SECOND) || !changes_addresses (edited))
+  if (is_given (line, OPTION_SECOND))
+    return run_apply (line);
+  /* A file from --from would undo what these steps do to pair.conf. */
+  if (edited == path && (status = finish_earlier_change (line)) != EXIT_OK)
+    return status;
+  if (!changes_addresses (edited))
     return run_apply (line);
   next.options[OPTION_FROM] = NULL;
   next.from_count = 0;

@@ -13,7 +13,7 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
-#include "duetctl/cluster/etcd-move.h"
+#include "duetctl/cluster/host-change.h"
 #include "health/overview.h"
 #include "health/problems.h"
 #include "duetctl/cluster/members.h"
@@ -36,6 +36,8 @@ report_no_etcd (const struct cluster *cluster, const json_t *why)
                    text_is (why, "text", "") ? "etcd has stopped answering"
                                              : text_at (why, "text"));
   pool_health_add_problems (problems, cluster->pair);
+  if (cluster->pair != NULL)
+    host_change_check_addresses (cluster->pair, problems);
   report_failure (problems);
   if (cluster->pair != NULL && cluster->record == NULL)
     calls_confirm_names (cluster);
@@ -43,17 +45,15 @@ report_no_etcd (const struct cluster *cluster, const json_t *why)
     etcd_check_members (cluster, false, unused);
 }
 
+/* Sets *HAS_NEW_FILES if the run has ended early, with another pair.conf. */
 static int
-run_scheduled (void)
+run_once (bool *has_new_files)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   json_auto_t *problems = json_array (), *errors = NULL;
 
   if (!cluster_exists () || record_retires_this_host ())
     return EXIT_OK;
-  /* A command may be killed between its task file and the start of the unit. */
-  if (task_exists (PAIR_NAME, TASK_APPLY) && !task_is_locked (PAIR_NAME))
-    task_finish_later ();
   complain_collect (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
     errors = sync_host (&cluster);
@@ -62,10 +62,8 @@ run_scheduled (void)
   complain_collect (false);
   if (errors == NULL) {
     report_no_etcd (&cluster, why);
-    if (cluster.etcd != NULL && cluster.record == NULL) {
-      cluster_repeat_freeze (&cluster);
-      catch_up_run (&cluster);
-    }
+    *has_new_files = cluster.etcd != NULL &&
+      host_change_continue (&cluster, problems);
     return EXIT_UNREACHABLE;
   }
   object_foreach (key, text, errors)
@@ -75,7 +73,11 @@ run_scheduled (void)
                      "this host cannot follow the cluster's record: %s",
                      json_string_value (text));
   pool_health_add_problems (problems, cluster.pair);
-  etcd_move_continue (&cluster, problems);
+  host_change_check_addresses (cluster.pair, problems);
+  *has_new_files = host_change_continue (&cluster, problems);
+  if (*has_new_files)
+    return EXIT_UNREACHABLE;
+  move_snapshots_check (&cluster);
   members_watch (&cluster, problems);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
@@ -93,15 +95,16 @@ run_scheduled (void)
     return EXIT_UNREACHABLE;
   report_problems (&cluster, problems);
   report_publish (&cluster);
-  /* If the record is frozen, the other hosts may have left this etcd. */
-  bool may_be_behind = typed_record (cluster.record).is_frozen ||
-    catch_up_lacks_host (cluster.pair, cluster.record);
-
-  if (may_be_behind && !task_is_locked (PAIR_NAME)) {
-    json_decrefp (&cluster.record);
-    catch_up_run (&cluster);
-  }
   return EXIT_OK;
+}
+
+static int
+run_scheduled (void)
+{
+  bool has_new_files = false;
+  int status = run_once (&has_new_files);
+
+  return has_new_files ? run_once (&has_new_files) : status;
 }
 
 /* ---------------------------------------------------------- the other hosts */
@@ -134,20 +137,6 @@ follow (json_t *record)
     complain ("on %s: %s", cluster_host_name (&cluster, cluster.me),
               json_string_value (text));
   return json_incref (errors);
-}
-
-/* Another host moves the cluster to a new etcd.  If it starts from the
- * pair.conf of an interrupted command of this host, it does that work too.
- */
-static void
-hand_over_task (const json_t *request)
-{
-  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
-
-  if (json_equal (json_object_get (task, "pair"),
-                  json_object_get (request, "pair")) &&
-      !has_key (task, "key_name"))
-    task_end (PAIR_NAME, TASK_APPLY);
 }
 
 /* What this host has for a forced removal, which may find no etcd. */
@@ -198,10 +187,10 @@ answer (const json_t *request)
     return record_json (record_stored ());
   if (text_is (request, "step", "empty"))
     return describe_data (text_at (request, "volume"));
-  if (text_is (request, "step", "follow")) {
-    hand_over_task (request);
+  if (text_is (request, "step", "follow"))
     return follow (json_object_get (request, "record"));
-  }
+  if (text_is (request, "step", "advance"))
+    return host_change_answer ();
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return NULL;
   if (text_is (request, "step", "files"))

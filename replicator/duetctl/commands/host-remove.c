@@ -6,8 +6,10 @@
  */
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/apply/apply.h"
+#include "duetctl/cluster/host-change.h"
 #include "duetctl/commands.h"
 #include "duetctl/run/reach.h"
+#include "duetctl/setup/setup.h"
 #include "duetctl/cluster/spares.h"
 
 struct removal {
@@ -105,6 +107,10 @@ load (struct change *change)
 
   if (!apply_load (apply, volume_via (removal->pair)))
     return EXIT_REFUSED;
+  /* No other command can apply new addresses while a host is lost. */
+  change->request.accepts_moved = addresses_are_edited (apply->pair);
+  remote_find_keys_by_name (change->request.accepts_moved &&
+                            pair_text_is_own_via (apply->peer_via));
   for (size_t i = 0; i < apply->pair->count; i++)
     apply_foreach (host, apply)
       if (host->node->line == apply->pair->lines[i].line &&
@@ -322,23 +328,59 @@ check_dropped_copies (const struct removal *removal)
   return true;
 }
 
-/* Is the copy of ENTRY on one of its hosts known to be current? */
+/* Is the copy of ENTRY on a host that stays known to be current?  If IS_ALONE
+ * is true, it must also serve without its peer.
+ */
 static bool
-has_current_copy (const struct change *change, const json_t *entry)
+has_current_copy (const struct change *change, const json_t *entry,
+                  bool is_alone)
 {
   char id[ID_TEXT];
 
   for (size_t i = 0; i < change->facts.count; i++) {
     const struct volume_copy *copy = decide_find_copy (
-      &change->facts.machines[i], id_at (entry, "id"),
-      typed_entry (entry).name);
+      &change->facts.machines[i], entry_id (entry), typed_entry (entry).name);
 
     if (copy != NULL && !copy->is_outdated &&
-        (copy->is_ready || copy->is_connected) &&
+        (is_alone ? copy->is_ready && !copy->is_connected
+                  : copy->is_ready || copy->is_connected) &&
         has_key (entry_hosts (entry), id_text (change->plan.ids[i], id)))
       return true;
   }
   return false;
+}
+
+/* No copy can move while the RECORD is frozen.  But the outdated copies of lost
+ * hosts can be dropped, and are then rebuilt with the next etcd.
+ */
+static bool
+drop_outdated_copies (struct removal *removal, const json_t *record)
+{
+  bool is_outdated = !removal->has_running_host;
+
+  object_foreach (key, entry, typed_record (record).volumes)
+    is_outdated &= count_leaving (removal, record, entry) == 0 ||
+      has_current_copy (removal->apply.change, entry, true);
+  /* After the question, only what the plan has shown may be dropped. */
+  removal->drops_copies = is_outdated &&
+    (removal->apply.change->only_checks || removal->drops_copies);
+  if (removal->drops_copies)
+    return true;
+  return fail_advising (
+    false,
+    ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_CONTINUE_CHANGE, "" },
+            { ADVICE_GIVE_UP, removal->words }),
+    "no copy can move, because an earlier change of hosts is not complete.");
+}
+
+static void
+show_rebuilds (const struct removal *removal, const json_t *record)
+{
+  object_foreach (key, entry, typed_record (record).volumes)
+    if (count_leaving (removal, record, entry) > 0)
+      printf ("  continue %s with its current copy, and rebuild the other one "
+              "afterwards\n",
+              typed_entry (entry).name);
 }
 
 /* An interrupted removal has dropped outdated copies from RECORD.  Since then,
@@ -352,7 +394,7 @@ check_earlier_drops (const struct removal *removal, const json_t *record)
     return true;
   object_foreach (key, entry, typed_record (record).volumes)
     if (json_object_size (entry_hosts (entry)) == 1 &&
-        !has_current_copy (removal->apply.change, entry))
+        !has_current_copy (removal->apply.change, entry, false))
       return fail_advising (
         false,
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
@@ -428,9 +470,13 @@ show_plan (struct removal *removal, const json_t *record)
   printf ("The plan:\n");
   if (removal->gives_up)
     show_losses (removal, record);
+  else if (typed_record (record).is_frozen)
+    show_rebuilds (removal, record);
   else if (removal->needs_moves && !show_moves (removal))
     return false;
   plan_show_retired (removal->apply.change);
+  if (removal->apply.change->request.accepts_moved)
+    printf ("  use the new addresses in pair.conf\n");
   printf (
     "  install etcd anew, and restart the nodes of one volume at a time\n");
   if (removal->apply.host_count < 3)
@@ -446,6 +492,9 @@ static int
 preview (struct change *change)
 {
   struct removal *removal = change->context;
+
+  if (!addresses_check_moved (&removal->apply))
+    return EXIT_REFUSED;
   json_auto_t *record = etcd_hosts_find_record (&removal->apply);
   bool good = record != NULL;
 
@@ -464,14 +513,11 @@ preview (struct change *change)
                        "no copy can move without etcd.");
   }
   if (good && removal->needs_moves && typed_record (record).is_frozen)
-    good = fail_advising (
-      false,
-      ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_CONTINUE_CHANGE, "" },
-              { ADVICE_GIVE_UP, removal->words }),
-      "no copy can move, because an earlier change of hosts is not complete.");
+    good = drop_outdated_copies (removal, record);
   if (good)
     good = check_earlier_drops (removal, record);
-  if (good && !change->only_checks && removal->needs_moves)
+  if (good && !change->only_checks && removal->needs_moves &&
+      !typed_record (record).is_frozen)
     good = removal->drops_copies
       ? check_dropped_copies (removal)
       : fail_with (false, "a host that leaves has got a new copy meanwhile.");
@@ -481,6 +527,31 @@ preview (struct change *change)
 }
 
 /* ----------------------------------------------------------------- the work */
+
+static bool
+has_copy (const struct cluster *cluster, const char *key, const char *host)
+{
+  return has_key (entry_hosts (cluster_entry (cluster, key)), host);
+}
+
+/* The timers rebuild the copies of a lost host too, and may be faster. */
+static bool
+move_away (const struct removal *removal, struct cluster *cluster,
+           const char *key, const char *host)
+{
+  const char *name = files_text (
+    "%s", typed_entry (cluster_entry (cluster, key)).name);
+  const char *from = files_text ("%s", cluster_host_name (cluster, host));
+
+  if (move_copy (cluster, name, from, NULL))
+    return true;
+  /* This waits for the running steps of the timers. */
+  if (removal->has_running_host || !calls_sync_all (cluster, "") ||
+      has_copy (cluster, key, host))
+    return false;
+  printf ("%s: its copy on %s has been replaced meanwhile.\n", name, from);
+  return true;
+}
 
 static bool
 empty_hosts (struct removal *removal)
@@ -501,9 +572,8 @@ empty_hosts (struct removal *removal)
   object_foreach (key, entry, typed_record (record).volumes)
     object_foreach (id, host, typed_record (record).hosts)
       if (is_leaving (removal, typed_host (host).name) &&
-          has_key (entry_hosts (cluster_entry (&cluster, key)), id) &&
-          !move_copy (&cluster, typed_entry (entry).name,
-                      typed_host (host).name, NULL))
+          has_copy (&cluster, key, id) &&
+          !move_away (removal, &cluster, key, id))
         return fail_to_move (removal);
   json_auto_t *spares = spares_of_cluster (&cluster);
 
@@ -519,21 +589,42 @@ empty_hosts (struct removal *removal)
 }
 
 static int
+trust (struct change *change, size_t machine)
+{
+  const struct apply *apply = &((struct removal *) change->context)->apply;
+
+  (void) machine;
+  return !pair_text_is_own_via (apply->peer_via) ||
+      addresses_exchange_logins (apply)
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+static int
 work (struct change *change, size_t machine)
 {
   struct removal *removal = change->context;
 
+  int status = etcd_hosts_apply (&removal->apply, removal->text,
+                                 removal->gives_up || removal->drops_copies);
+
   (void) machine;
-  return etcd_hosts_apply (&removal->apply, removal->text,
-                           removal->gives_up || removal->drops_copies);
+  /* The previous etcd has needed these members to survive a failure.  If one
+   * stays, the teardown of its host removes it.
+   */
+  for (size_t i = 1; i < change->facts.count && status == EXIT_OK; i++)
+    if (change->facts.machines[i].role == ROLE_FORMER &&
+        decide_changes (&change->plan, i))
+      json_decref (facts_run_script (change, i, WORDS ("leave_cluster"), NULL));
+  return status;
 }
 
 static int
 run_change (struct removal *removal, bool only_checks)
 {
-  static const struct change_hooks hooks = { load,
-                                             preview,
-                                             { [STEP_WORK] = work } };
+  static const struct change_hooks hooks = {
+    load, preview, { [STEP_TRUST] = trust, [STEP_WORK] = work }
+  };
   struct change change = {
     .request = { .kind = REQUEST_APPLY,
                  .leaving = { removal->items,
@@ -546,6 +637,7 @@ run_change (struct removal *removal, bool only_checks)
 
   removal->apply.change = &change;
   status = change_hosts (&change);
+  remote_find_keys_by_name (false);
   removal->apply.change = NULL;
   apply_clear (&removal->apply);
   return status;
@@ -578,11 +670,13 @@ clear_removal (struct removal *removal)
   free (removal->text);
 }
 
-int
-run_host_remove (const struct command_line *line)
+/* Removes the hosts GIVEN, which may be NULL, and those of an earlier removal.
+ */
+static int
+remove_named (const struct command_line *line, const json_t *given)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_auto_t *given = list_split (line->words[0]), *names = json_array ();
+  json_auto_t *names = json_array ();
   __attribute__ ((cleanup (clear_removal))) struct removal removal = {
     .apply.line = line,
     .pair = pair,
@@ -590,15 +684,41 @@ run_host_remove (const struct command_line *line)
     .gives_up = is_given (line, OPTION_FORCE)
   };
 
-  if (!conf_is_cluster (pair))
-    return fail_with (EXIT_REFUSED,
-                      "this is no cluster.  To replace a host of a pair, run: "
-                      "duetctl setup NEW-HOST");
+  if (pair == NULL)
+    return EXIT_REFUSED;
   list_foreach (name, given)
     if (!add_name (&removal, json_string_value (name)))
       return EXIT_REFUSED;
   if (!add_retired_names (&removal))
     return EXIT_REFUSED;
+  if (json_array_size (names) == 0)
+    return EXIT_OK;
   setlinebuf (stdout);
+  if (given == NULL)
+    printf ("The removal of %s was interrupted, and is finished first.\n",
+            removal.words);
   return remove_hosts (&removal);
+}
+
+int
+host_remove_continue (const struct command_line *line)
+{
+  if (!cluster_exists () || record_retires_this_host ())
+    return EXIT_OK;
+  return remove_named (line, NULL);
+}
+
+int
+run_host_remove (const struct command_line *line)
+{
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  json_auto_t *given = list_split (line->words[0]);
+
+  if (!conf_is_cluster (pair))
+    return fail_with (EXIT_REFUSED,
+                      "this is no cluster.  To replace a host of a pair, run: "
+                      "duetctl setup NEW-HOST.  To cancel an interrupted "
+                      "duetctl host add, run: duetctl apply");
+  host_change_advance_all ();
+  return remove_named (line, given);
 }

@@ -489,11 +489,7 @@ choose_via (const struct command_line *line)
 void
 setup_clear (struct setup *setup)
 {
-  for (size_t i = 0; i < setup->host_count; i++) {
-    free (setup->hosts[i].output);
-    free (setup->hosts[i].missing);
-    free (setup->hosts[i].moved);
-  }
+  prepare_free_hosts (setup);
   json_decref (setup->destinations);
   conf_free (setup->pair);
   json_decref (setup->text);

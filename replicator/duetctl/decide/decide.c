@@ -186,6 +186,19 @@ check_unconnected (const struct facts *facts, size_t i, struct decision *plan)
                        i, NULL);
 }
 
+/* Has the addition of HOST ended before any host has stored its pair.conf? */
+static bool
+has_never_joined (const struct facts *facts,
+                  const struct change_request *request,
+                  const struct record_host *host)
+{
+  for_each_machine (i, facts)
+    if (standing_has_text (&facts->machines[i].node_names, host->name))
+      return false;
+  return request->cancels_additions &&
+    !standing_has_text (&request->recorded, host->name);
+}
+
 static void
 check_cluster (const struct facts *facts, const struct change_request *request,
                struct decision *plan)
@@ -211,7 +224,7 @@ check_cluster (const struct facts *facts, const struct change_request *request,
 
     for_each_machine (j, facts)
       is_named |= plan->ids[j] == host->id && !is_newcomer (plan, j);
-    if (!is_named)
+    if (!is_named && !has_never_joined (facts, request, host))
       standing_refuse (plan, REFUSAL_NOT_LEAVING, 0, host->name);
   }
 }
@@ -409,10 +422,14 @@ replace_hosts (const struct facts *facts, const struct change_request *request,
 
     for_each_machine (j, facts)
       stays |= plan->ids[j] == record->hosts[i].id && !is_newcomer (plan, j);
-    if (stays)
+    if (stays) {
       record->hosts[kept++] = record->hosts[i];
-    else
-      retire (facts, record->hosts[i], plan);
+      continue;
+    }
+    retire (facts, record->hosts[i], plan);
+    /* A new host gets the keys last, so they need not change. */
+    if (has_never_joined (facts, request, &record->hosts[i]))
+      memset (record->retired[0].secrets, 0, sizeof record->retired[0].secrets);
   }
   record->host_count = kept;
   for_each_machine (i, facts) {
@@ -630,7 +647,7 @@ plan_hosts (const struct facts *facts, const struct change_request *request,
     if (is_host (plan, i) && plan->ids[i] != facts->machines[i].id &&
         plan->standings[i] != STANDING_RETURNED)
       add_step (plan, STEP_IDENTIFY, i);
-  if (plan->retiring > 0 && is_replaced)
+  if (plan->retiring > 0 && is_replaced && !request->is_cluster)
     add_step (plan, STEP_END_TASKS, 0);
   add_record_steps (facts, plan);
   /* Only its old id shows that a host is retired.  So it keeps that id until it
@@ -645,7 +662,7 @@ plan_hosts (const struct facts *facts, const struct change_request *request,
   for_each_machine (i, facts)
     if (is_host (plan, i) && has_old_login (facts, plan, i))
       add_step (plan, STEP_REVOKE, i);
-  if (request->kind == REQUEST_SETUP)
+  if (request->kind == REQUEST_SETUP || request->accepts_moved)
     add_step (plan, STEP_TRUST, 0);
   add_step (plan, STEP_WORK, 0);
 }

@@ -112,6 +112,11 @@ struct change_request {
   bool accepts_moved; /* a member at other addresses keeps its id */
   size_t joining;
   struct texts leaving;
+  /* Cancels the addition of each host that is not among the RECORDED ones of
+   * the cluster's record, and that no pair.conf lists.
+   */
+  bool cancels_additions;
+  struct texts recorded;
 };
 
 /* -------------------------------------------------------------------- plan */

@@ -72,13 +72,3 @@ conf_files_write (const char *path, const char *text)
     return true;
   return fail_with (false, "%s: %s", path, fileio_error (errno, path));
 }
-
-bool
-conf_files_write_all (json_t *files)
-{
-  object_foreach (path, text, files)
-    if (!json_is_string (text) ||
-        !conf_files_write (path, json_string_value (text)))
-      return false;
-  return true;
-}

@@ -103,8 +103,6 @@ json_t *conf_files_text (const char *path);
  * keeps its timestamp.  Returns false after printing an error.
  */
 bool conf_files_write (const char *path, const char *text);
-/* The same for each path and text of the object FILES, in their order. */
-bool conf_files_write_all (json_t *files);
 
 /* ------------------------------------------------------------ conf-access.c */
 

@@ -181,13 +181,10 @@ build (const char *via, const char *const *options, const char *host,
  * NULL.  The caller frees it.  The setup has stored the key under the name too.
  */
 static char *
-key_alias (const struct record_host *host, const char *address)
+key_alias (const struct record_host *host)
 {
   if (!calls.finds_keys_by_name || host == NULL)
     return NULL;
-  for (size_t i = 0; i < HOST_ADDRESSES && host->addresses[i] != NULL; i++)
-    if (strcmp (host->addresses[i], address) == 0)
-      return NULL;
   return reach_ssh_port (host) == SSH_PORT
     ? format_text ("-oHostKeyAlias=%s", host->name)
     : format_text ("-oHostKeyAlias=[%s]:%u", host->name, host->ssh_port);
@@ -206,7 +203,7 @@ build_for_target (const struct remote_target *target, const char *program,
   else if (target->node != NULL) {
     host = reach_address (target->node);
     port = reach_ssh_port (record_find_name (target->node->name));
-    alias = key_alias (record_find_name (target->node->name), host);
+    alias = key_alias (record_find_name (target->node->name));
   }
   if (port != 0 && port != SSH_PORT && is_ssh (target->via))
     option = format_text ("-p%u", port);

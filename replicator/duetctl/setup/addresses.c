@@ -93,10 +93,7 @@ addresses_are_edited (const struct volume_conf *pair)
     const struct record_host *host = find_recorded (pair->nodes[i].name);
     json_auto_t *listed = list_split (pair->nodes[i].address);
 
-    /* The plan refuses a pair.conf with other hosts. */
-    if (host == NULL)
-      return false;
-    if (differs_from_record (listed, host))
+    if (host != NULL && differs_from_record (listed, host))
       return true;
     json_array_extend (all, listed);
   }
@@ -109,17 +106,17 @@ addresses_are_edited (const struct volume_conf *pair)
 /* -------------------------------------------------- addresses that are gone */
 
 static const struct record_host *
-record_of (const struct setup *setup, size_t i)
+record_of (const struct apply *apply, size_t i)
 {
-  return find_recorded (setup->apply.hosts[i].node->name);
+  return find_recorded (apply->hosts[i].node->name);
 }
 
 /* Returns the recorded addresses of member I that it no longer has. */
 static json_t *
-list_former (const struct setup *setup, size_t i)
+list_former (const struct apply *apply, size_t i)
 {
-  const struct machine *machine = &setup->change.facts.machines[i];
-  const struct record_host *host = record_of (setup, i);
+  const struct machine *machine = &apply->change->facts.machines[i];
+  const struct record_host *host = record_of (apply, i);
   json_t *former = json_array ();
 
   for (size_t j = 0;
@@ -130,41 +127,43 @@ list_former (const struct setup *setup, size_t i)
 }
 
 static bool
-is_gone (const struct setup *setup, const char *address)
+is_gone (const struct apply *apply, const char *address)
 {
-  for (size_t i = 0; i < setup->members; i++)
-    if (standing_has_text (&setup->change.facts.machines[i].addresses, address))
+  for (size_t i = 0; i < apply->host_count; i++)
+    if (standing_has_text (&apply->change->facts.machines[i].addresses,
+                           address))
       return false;
   return is_plain (address);
 }
 
-bool
-addresses_are_gone (const struct setup *setup)
+/* Do the nodes or etcd still use an address that its host no longer has? */
+static bool
+are_gone (const struct apply *apply)
 {
-  json_auto_t *of_etcd = list_of_etcd (setup->pair);
+  json_auto_t *of_etcd = list_of_etcd (apply->pair);
 
-  for (size_t i = 0; i < setup->members; i++) {
-    const struct texts *stored = &setup->change.facts.machines[i]
+  for (size_t i = 0; i < apply->host_count; i++) {
+    const struct texts *stored = &apply->change->facts.machines[i]
                                     .node_addresses;
-    json_auto_t *former = list_former (setup, i);
+    json_auto_t *former = list_former (apply, i);
 
     if (json_array_size (former) > 0)
       return true;
     for (size_t j = 0; j < stored->count; j++)
-      if (is_gone (setup, stored->items[j]))
+      if (is_gone (apply, stored->items[j]))
         return true;
   }
   list_foreach (address, of_etcd)
-    if (is_gone (setup, json_string_value (address)))
+    if (is_gone (apply, json_string_value (address)))
       return true;
   return false;
 }
 
 static bool
-answers_at (const struct setup *setup, const struct record_host *host,
+answers_at (const struct apply *apply, const struct record_host *host,
             const char *address)
 {
-  struct remote_target target = { .via = volume_via (setup->pair),
+  struct remote_target target = { .via = volume_via (apply->pair),
                                   .destination = address,
                                   .port = host->ssh_port,
                                   .is_quiet = true };
@@ -177,21 +176,46 @@ answers_at (const struct setup *setup, const struct record_host *host,
   return id != NULL && strtoull (json_string_value (id), NULL, 16) == host->id;
 }
 
-bool
-addresses_check_clones (const struct setup *setup)
+static bool
+check_clones (const struct apply *apply)
 {
-  for (size_t i = 0; i < setup->members; i++) {
-    json_auto_t *former = list_former (setup, i);
+  for (size_t i = 0; i < apply->host_count; i++) {
+    json_auto_t *former = list_former (apply, i);
 
     list_foreach (address, former)
-      if (answers_at (setup, record_of (setup, i), json_string_value (address)))
+      if (answers_at (apply, record_of (apply, i), json_string_value (address)))
         return fail_with (false,
                           "%s still runs at %s, so the machine at %s is a "
                           "clone.  Switch the clone off, and correct %s.",
-                          setup->hosts[i].name, json_string_value (address),
-                          setup->hosts[i].addresses, setup->pair->path);
+                          apply->hosts[i].node->name,
+                          json_string_value (address),
+                          apply->hosts[i].node->address, apply->pair->path);
   }
   return true;
+}
+
+bool
+addresses_check_moved (struct apply *apply)
+{
+  if (!apply->change->request.accepts_moved)
+    return true;
+  apply->has_new_addresses = are_gone (apply);
+  return check_clones (apply);
+}
+
+bool
+addresses_exchange_logins (const struct apply *apply)
+{
+  struct setup setup = { .change = *apply->change,
+                         .host_count = apply->host_count,
+                         .members = apply->host_count };
+  bool good = prepare_survey (&setup);
+
+  for (size_t i = 0; i < setup.host_count; i++)
+    setup.hosts[i].addresses = apply->hosts[i].node->address;
+  good = good && prepare_logins (&setup);
+  prepare_free_hosts (&setup);
+  return good;
 }
 
 /* ---------------------------------------------------------------- --network */

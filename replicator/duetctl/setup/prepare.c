@@ -114,6 +114,16 @@ prepare_survey (struct setup *setup)
   return good;
 }
 
+void
+prepare_free_hosts (struct setup *setup)
+{
+  for (size_t i = 0; i < setup->host_count; i++) {
+    free (setup->hosts[i].output);
+    free (setup->hosts[i].missing);
+    free (setup->hosts[i].moved);
+  }
+}
+
 char *
 prepare_find_networks (const struct setup *setup, const char *addresses,
                        const char *network)

@@ -33,9 +33,12 @@ append ()
 
 # --------------------------------------------------------------------- network
 
+# For IPv4, -temporary would also hide a second address in the same network.
 address_in ()
 {
-  ip -o address show to "$1" -temporary 2> /dev/null |
+  local flags=()
+  [[ $1 != *:* ]] || flags=(-temporary)
+  ip -o address show to "$1" "${flags[@]}" 2> /dev/null |
     sed -En '1s/.* inet6? ([0-9a-f.:]+).*/\1/p' || true
 }
 

@@ -61,9 +61,11 @@ struct setup {
 
 /* ------------------------------------------------------------------ setup.c */
 
-/* Returns the exit status.  So does host_add_run, in commands/host-add.c. */
+/* Returns the exit status.  So do the two functions for hosts. */
 int setup_run (const struct command_line *line, enum setup_mode mode);
 int host_add_run (const struct command_line *line, enum setup_mode mode);
+/* Finishes an interrupted removal of hosts, if there is one. */
+int host_remove_continue (const struct command_line *line);
 /* Checks the options of LINE, and sets setup->size.  Returns false after
  * printing an error.
  */
@@ -74,12 +76,13 @@ void setup_clear (struct setup *setup);
 
 /* Is PAIR the file of a cluster, with addresses that are not applied yet? */
 bool addresses_are_edited (const struct volume_conf *pair);
-/* Do the nodes or etcd still use an address that its host no longer has? */
-bool addresses_are_gone (const struct setup *setup);
-/* Refuses a member at a new address if its original still runs.  This function
- * and the next one return false after printing an error.
+/* If the change accepts members at new addresses, sets has_new_addresses of
+ * APPLY, and refuses a member whose original still runs.  This function and the
+ * next two return false after printing an error.
  */
-bool addresses_check_clones (const struct setup *setup);
+bool addresses_check_moved (struct apply *apply);
+/* Lets ssh on each host of APPLY accept the others at their new addresses. */
+bool addresses_exchange_logins (const struct apply *apply);
 /* Makes NETWORK the first path of the members. */
 bool addresses_use_network (struct setup *setup, const char *network);
 
@@ -120,6 +123,7 @@ char *prepare_find_paths (const struct setup *setup, size_t i,
                           const char *network);
 /* Fills setup->hosts.  Changes nothing. */
 bool prepare_survey (struct setup *setup);
+void prepare_free_hosts (struct setup *setup);
 /* Returns the lines of the plan about the space on host I, which the caller
  * frees.
  */

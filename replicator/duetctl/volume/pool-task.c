@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/fileio.h"
-#include "duetctl/host/files.h"
+#include "duetctl/host/applied.h"
 #include "duetctl/host/task.h"
 #include "volumes.h"
 
@@ -83,6 +83,8 @@ store_pair (const struct volume_conf *pair, const char *text)
 {
   struct stat old;
 
+  if (!applied_change (pair, text))
+    return false;
   if (stat (pair->path, &old) == 0 &&
       fileio_replace (pair->path, text, old.st_mode & 0777, old.st_gid) == 0)
     return true;

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * applied.c: stores pair.conf, and tells the user's edits from the rest.
+ */
+#include "applied.h"
+
+#define APPLIED files_text ("%s/" PAIR_NAME ".applied", conf_folder ())
+
+/* -------------------------------------------------------------------- merge */
+
+static json_t *
+split_lines (const char *text)
+{
+  json_t *lines = json_array ();
+
+  while (*text != '\0') {
+    size_t length = strcspn (text, "\n");
+
+    json_array_append_new (lines, json_stringn (text, length));
+    text += length + (text[length] == '\n');
+  }
+  return lines;
+}
+
+/* The lines node= and pool= are repeated, so their name is a part of the key.
+ */
+static size_t
+key_length (const char *line)
+{
+  bool has_name = strncmp (line, "node=", strlen ("node=")) == 0 ||
+    strncmp (line, "pool=", strlen ("pool=")) == 0;
+
+  return line[0] == '#' ? strlen (line)
+                        : strcspn (line, has_name ? " \t" : "=");
+}
+
+/* Returns the one of LINES that has the key of LINE, or NULL. */
+static const char *
+find_key (const json_t *lines, const char *line)
+{
+  size_t length = key_length (line);
+
+  list_foreach (one, lines) {
+    const char *other = json_string_value (one);
+
+    if (key_length (other) == length && strncmp (other, line, length) == 0)
+      return other;
+  }
+  return NULL;
+}
+
+char *
+applied_merge (const char *before, const char *after, const char *text)
+{
+  json_auto_t *old = split_lines (before), *new = split_lines (after);
+  json_auto_t *lines = split_lines (text);
+  char *result = format_text ("%s", "");
+
+  list_foreach (one, lines) {
+    const char *line = json_string_value (one);
+
+    if (list_has_text (old, line) && !list_has_text (new, line))
+      line = find_key (new, line);
+    if (line != NULL)
+      format_append (&result, "%s\n", line);
+  }
+  list_foreach (one, new) {
+    const char *line = json_string_value (one);
+
+    if (find_key (old, line) == NULL && find_key (lines, line) == NULL)
+      format_append (&result, "%s\n", line);
+  }
+  return result;
+}
+
+/* -------------------------------------------------------------------- files */
+
+static struct volume_conf *
+parse (const char *text)
+{
+  CLEANUP_FREE char *path = conf_path (PAIR_NAME);
+  char error[CONF_ERROR];
+
+  return text != NULL ? conf_parse (path, text, strlen (text), error) : NULL;
+}
+
+struct volume_conf *
+applied_conf (const struct volume_conf *pair)
+{
+  json_auto_t *text = conf_files_text (APPLIED);
+  struct volume_conf *conf = parse (json_string_value (text));
+  const char *applied = conf_value (conf, "etcd-ca");
+  const char *present = conf_value (pair, "etcd-ca");
+
+  /* An earlier release replaces pair.conf, and leaves this file alone. */
+  if (applied != NULL && present != NULL && strcmp (applied, present) == 0)
+    return conf;
+  conf_free (conf);
+  return NULL;
+}
+
+json_t *
+applied_text (const struct volume_conf *pair)
+{
+  CLEANUP_CONF struct volume_conf *conf = applied_conf (pair);
+
+  return conf != NULL ? conf_files_text (APPLIED) : NULL;
+}
+
+/* Returns TEXT with the edits of the present pair.conf, or NULL. */
+static char *
+add_edits (const char *path, const char *text)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  json_auto_t *applied = applied_text (pair), *present = conf_files_text (path);
+
+  if (applied == NULL || present == NULL || json_equal (applied, present))
+    return NULL;
+  CLEANUP_FREE char *merged = applied_merge (json_string_value (applied),
+                                             json_string_value (present), text);
+  CLEANUP_CONF struct volume_conf *conf = parse (merged);
+
+  return conf != NULL ? format_text ("%s", merged) : NULL;
+}
+
+/* pair.conf comes first.  If the second write is lost, the new text looks like
+ * an edit, and no edit is undone.
+ */
+static bool
+store_pair (const char *path, const char *text, bool keeps_edits)
+{
+  CLEANUP_FREE char *edited = keeps_edits ? add_edits (path, text) : NULL;
+  CLEANUP_CONF struct volume_conf *conf = parse (text);
+
+  return conf_files_write (path, edited != NULL ? edited : text) &&
+    (!conf_is_cluster (conf) || conf_files_write (APPLIED, text));
+}
+
+bool
+applied_store (json_t *files, bool keeps_edits)
+{
+  CLEANUP_FREE char *pair_path = conf_path (PAIR_NAME);
+
+  object_foreach (path, value, files) {
+    const char *text = json_string_value (value);
+
+    if (text == NULL ||
+        !(strcmp (path, pair_path) == 0 ? store_pair (path, text, keeps_edits)
+                                        : conf_files_write (path, text)))
+      return false;
+  }
+  return true;
+}
+
+bool
+applied_change (const struct volume_conf *pair, const char *text)
+{
+  json_auto_t *applied = applied_text (pair);
+  json_auto_t *present = conf_files_text (pair->path);
+
+  if (applied == NULL || present == NULL)
+    return true;
+  CLEANUP_FREE char *next = applied_merge (json_string_value (present), text,
+                                           json_string_value (applied));
+
+  return conf_files_write (APPLIED, next);
+}
