@@ -60,6 +60,7 @@ struct change {
   void *context;
   bool only_checks; /* the command ends after the preview */
   bool is_optional; /* the command does not wait for locks */
+  bool is_second;   /* the same command has finished another change before */
 
   struct remote_target targets[MACHINES_MAX];
   char addresses[MACHINES_MAX][CONF_HOST]; /* of the former hosts */

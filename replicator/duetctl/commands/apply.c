@@ -158,7 +158,7 @@ apply_change (struct apply *apply, const struct command_line *line)
   apply->line = line;
   status = change_hosts (change);
   if (status != EXIT_OK && !change->has_begun)
-    complain ("nothing was changed.%s",
+    complain ("nothing %swas changed.%s", change->is_second ? "else " : "",
               change->request.kind != REQUEST_APPLY || apply->old_pair != NULL
                 ? ""
                 : "  A node reads pair.conf when it starts, so undo any edit "

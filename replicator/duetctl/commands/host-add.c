@@ -350,10 +350,10 @@ show_result (const struct setup *setup)
   printf ("The cluster has %zu hosts.\n", setup->host_count);
 }
 
-/* EDITED is as in struct addition. */
+/* EDITED is as in struct addition, and IS_SECOND as in struct change. */
 static int
 add_hosts (const struct command_line *line, enum setup_mode mode,
-           const char *edited)
+           const char *edited, bool is_second)
 {
   static const struct change_hooks hooks = {
     load,
@@ -365,6 +365,7 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
                                    .is_cluster = true,
                                    .cancels_additions = true },
                       .hooks = &hooks,
+                      .is_second = is_second,
                       .context = &addition },
     .setup.apply.change = &addition.setup.change,
     .setup.via = is_given (line, OPTION_PEER_VIA) ? line->peer_via : "ssh",
@@ -402,18 +403,19 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
 
 /* A host that is retired cannot return, so its removal is finished first. */
 static int
-finish_earlier_change (const struct command_line *line)
+finish_earlier_change (const struct command_line *line, bool *has_run)
 {
   host_change_advance_all ();
-  return host_remove_continue (line);
+  return host_remove_continue (line, has_run);
 }
 
 int
 host_add_run (const struct command_line *line, enum setup_mode mode)
 {
-  int status = finish_earlier_change (line);
+  bool has_run = false;
+  int status = finish_earlier_change (line, &has_run);
 
-  return status == EXIT_OK ? add_hosts (line, mode, NULL) : status;
+  return status == EXIT_OK ? add_hosts (line, mode, NULL, has_run) : status;
 }
 
 int
@@ -443,18 +445,20 @@ run_apply_to_hosts (const struct command_line *line)
   const char *edited = is_given (line, OPTION_FROM) ? line->options[OPTION_FROM]
                                                     : path;
   struct command_line next = *line;
+  bool has_run = false;
   int status;
 
   if (is_given (line, OPTION_SECOND))
     return run_apply (line);
   /* A file from --from would undo what these steps do to pair.conf. */
-  if (edited == path && (status = finish_earlier_change (line)) != EXIT_OK)
+  if (edited == path &&
+      (status = finish_earlier_change (line, &has_run)) != EXIT_OK)
     return status;
-  if (!changes_addresses (edited))
+  if (!has_run && !changes_addresses (edited))
     return run_apply (line);
   next.options[OPTION_FROM] = NULL;
   next.from_count = 0;
-  status = add_hosts (&next, SETUP_ASK, edited);
+  status = add_hosts (&next, SETUP_ASK, edited, has_run);
   if (status == EXIT_OK && is_given (line, OPTION_NEW_KEYS))
     status = run_apply (&next);
   return status;

@@ -673,7 +673,8 @@ clear_removal (struct removal *removal)
 /* Removes the hosts GIVEN, which may be NULL, and those of an earlier removal.
  */
 static int
-remove_named (const struct command_line *line, const json_t *given)
+remove_named (const struct command_line *line, const json_t *given,
+              bool *has_run)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   json_auto_t *names = json_array ();
@@ -693,6 +694,7 @@ remove_named (const struct command_line *line, const json_t *given)
     return EXIT_REFUSED;
   if (json_array_size (names) == 0)
     return EXIT_OK;
+  *has_run = true;
   setlinebuf (stdout);
   if (given == NULL)
     printf ("The removal of %s was interrupted, and is finished first.\n",
@@ -701,11 +703,11 @@ remove_named (const struct command_line *line, const json_t *given)
 }
 
 int
-host_remove_continue (const struct command_line *line)
+host_remove_continue (const struct command_line *line, bool *has_run)
 {
   if (!cluster_exists () || record_retires_this_host ())
     return EXIT_OK;
-  return remove_named (line, NULL);
+  return remove_named (line, NULL, has_run);
 }
 
 int
@@ -720,5 +722,5 @@ run_host_remove (const struct command_line *line)
                       "duetctl setup NEW-HOST.  To cancel an interrupted "
                       "duetctl host add, run: duetctl apply");
   host_change_advance_all ();
-  return remove_named (line, given);
+  return remove_named (line, given, &(bool){ false });
 }

@@ -64,8 +64,10 @@ struct setup {
 /* Returns the exit status.  So do the two functions for hosts. */
 int setup_run (const struct command_line *line, enum setup_mode mode);
 int host_add_run (const struct command_line *line, enum setup_mode mode);
-/* Finishes an interrupted removal of hosts, if there is one. */
-int host_remove_continue (const struct command_line *line);
+/* Finishes an interrupted removal of hosts, if there is one.  Sets *HAS_RUN
+ * in that case.
+ */
+int host_remove_continue (const struct command_line *line, bool *has_run);
 /* Checks the options of LINE, and sets setup->size.  Returns false after
  * printing an error.
  */
