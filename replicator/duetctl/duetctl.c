@@ -102,6 +102,16 @@ choose_socket (const struct command_line *line, char volume[CONF_VOLUME])
   return find_node_current (line->volume, volume);
 }
 
+/* The message of a remote call appears on the calling host. */
+static void
+warn_retired (void)
+{
+  char name[CONF_HOST] = "";
+
+  gethostname (name, sizeof name - 1);
+  complain ("%s: " RECORD_RETIRED, name);
+}
+
 /* Runs the command on the node that -s or the VOLUME argument selects.  If
  * neither is given, uses the only node that runs on this machine.
  */
@@ -118,7 +128,7 @@ run_at_node (struct command_line *line)
       !is_given (line, OPTION_WATCH) && volumes_are_several ())
     return list_volumes (NULL, is_given (line, OPTION_JSON));
   if (record_retires_this_host ())
-    complain (RECORD_RETIRED);
+    warn_retired ();
   if (line->volume != NULL && !check_own_copy (line))
     return EXIT_USAGE;
   found = choose_socket (line, volume);

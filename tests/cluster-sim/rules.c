@@ -2,7 +2,6 @@
 /*
  * rules.c: the rules that hold at any time.  README.md lists them.
  */
-#include "duetctl/host/maintenance.h"
 #include "health/cluster-view.h"
 #include "queue.h"
 
@@ -302,7 +301,8 @@ check_maintenance (const json_t *before, const json_t *after)
   const struct host *host = world_find_host (text_at (state, "host"));
   bool begins = !json_equal (state, json_object_get (before, "maintenance"));
 
-  if (host == NULL || !maintenance_is_active (state))
+  /* A delayed transaction has no process that could call duetctl's code. */
+  if (host == NULL || number_at (state, "until") <= world.now_ms / SECOND)
     return;
   object_foreach (key, entry, json_object_get (after, "volumes")) {
     const json_t *next = entry_next (entry);
@@ -517,11 +517,12 @@ is_retired_anywhere (const struct host *host)
   return false;
 }
 
-/* The errors of a remote call appear on the calling host. */
+/* The errors of a remote call appear on the calling host, so they need a name.
+ */
 void
 rules_check_message (const char *bytes, size_t size)
 {
-  static const char text[] = "this host is retired";
+  static const char text[] = "duetctl: this host is retired";
   const struct host *host = running->parent_host != NULL ? running->parent_host
                                                          : running->host;
 
