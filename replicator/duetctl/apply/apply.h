@@ -21,6 +21,7 @@
 
 #include "duetctl/change/change.h"
 #include "duetctl/etcd/instance.h"
+#include "surveyed.h"
 
 struct command_line;
 

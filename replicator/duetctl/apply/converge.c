@@ -46,7 +46,7 @@ run_step (const struct work *work, int node, const char *step)
 static const json_t *
 status_of (const struct work *work, int node)
 {
-  return json_object_get (work->volume.entries[node], "status");
+  return surveyed_volume (work->volume.entries[node]).status;
 }
 
 /* Returns a copy of APPLY for the survey of one volume.  The surveys of all
@@ -211,7 +211,8 @@ converge_stops_both (const struct apply *apply,
   };
 
   for (int node = 0; node < CONF_NODES; node++) {
-    if (is_true (volume->entries[node], "old_keys") && apply->key_name == NULL)
+    if (surveyed_volume (volume->entries[node]).has_old_keys &&
+        apply->key_name == NULL)
       return true;
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
       if (survey_changes (volume->entries[node], keys[i]))
@@ -223,7 +224,7 @@ converge_stops_both (const struct apply *apply,
 static bool
 start_missing (const struct work *work, int node)
 {
-  return is_true (work->volume.entries[node], "runs") ||
+  return surveyed_volume (work->volume.entries[node]).runs ||
     run_step (work, node, "start");
 }
 
@@ -233,17 +234,18 @@ reload_proxies (const struct work *work)
   for (int node = 0; node < CONF_NODES; node++) {
     const json_t *volume = work->volume.entries[node];
 
-    if ((json_object_size (json_object_get (volume, "proxy")) > 0 ||
-         (is_true (volume, "old_keys") && work->apply->key_name == NULL)) &&
+    if ((json_object_size (surveyed_volume (volume).proxy) > 0 ||
+         (surveyed_volume (volume).has_old_keys &&
+          work->apply->key_name == NULL)) &&
         !run_step (work, node, "reload"))
       return false;
   }
   apply_foreach (host, work->apply) {
-    const json_t *proxies = json_object_get (host->survey, "proxies");
+    const json_t *proxies = surveyed_host (host->survey).proxies;
 
     if ((is_true (proxies, work->name) ||
          (has_key (proxies, work->name) && work->apply->key_name == NULL &&
-          is_true (work->volume.entries[OWN_NODE], "old_keys"))) &&
+          surveyed_volume (work->volume.entries[OWN_NODE]).has_old_keys)) &&
         !step_run (
           work->apply, host,
           json_pack ("{s:s, s:s}", "step", "reload", "volume", work->name)))
@@ -345,7 +347,7 @@ store_conf (const struct work *work, int node)
 {
   const json_t *volume = work->volume.entries[node];
 
-  if (volume != NULL && !is_true (volume, "converts"))
+  if (volume != NULL && !surveyed_volume (volume).converts)
     return true;
   if (volume == NULL)
     volume = work->volume.entries[peer_of (node)];
@@ -364,7 +366,7 @@ check_volume (const struct work *work)
   for (int node = 0; node < CONF_NODES; node++) {
     const json_t *volume = work->volume.entries[node];
 
-    if (volume != NULL ? !has_key (volume, "has_copy")
+    if (volume != NULL ? !surveyed_volume (volume).is_examined
                        : conf_is_cluster (work->apply->pair))
       return fail_with (false, "%s: its configuration has changed meanwhile.",
                         work->name);
@@ -373,8 +375,8 @@ check_volume (const struct work *work)
       return false;
     }
   }
-  if (is_true (work->volume.entries[OWN_NODE], "has_copy") ||
-      is_true (work->volume.entries[PEER_NODE], "has_copy"))
+  if (surveyed_volume (work->volume.entries[OWN_NODE]).has_copy ||
+      surveyed_volume (work->volume.entries[PEER_NODE]).has_copy)
     return true;
   /* Two blank nodes would create an empty volume under this name. */
   complain ("%s: not started, because neither host has its metadata.  Check "
@@ -394,10 +396,8 @@ resync_needs_change (const struct work *work)
       (work->has_left_etcd && new_etcd_any_is_pending (&work->volume)))
     return true;
   for (int node = 0; node < CONF_NODES; node++) {
-    const json_t *arbiter = json_object_get (status_of (work, node), "arbiter");
-
     if (survey_changes_arbiter (work->volume.entries[node]) &&
-        json_is_false (json_object_get (arbiter, "reached")))
+        node_details_of (status_of (work, node)).misses_etcd)
       return true;
   }
   return false;
@@ -419,7 +419,7 @@ is_only_rebuilding (const struct work *work)
     const json_t *volume = work->volume.entries[node];
     const json_t *status = status_of (work, node);
 
-    if (!is_true (volume, "runs") || survey_needs_restart (volume) ||
+    if (!surveyed_volume (volume).runs || survey_needs_restart (volume) ||
         !is_resyncing (status))
       return false;
     if (node_state_of (status).epoch == 0)

@@ -141,9 +141,10 @@ static void
 adopt_key_name (struct apply *apply)
 {
   apply_foreach (host, apply)
-    if (apply->key_name == NULL && string_at (host->survey, "key_name") != NULL)
+    if (apply->key_name == NULL &&
+        surveyed_host (host->survey).key_name != NULL)
       apply->key_name = apply->new_key_name = format_text (
-        "%s", text_at (host->survey, "key_name"));
+        "%s", surveyed_host (host->survey).key_name);
 }
 
 int

@@ -27,7 +27,7 @@ new_etcd_is_pending (const json_t *volume)
   unsigned count = 0;
 
   /* The differences have the old line and the new one. */
-  object_foreach (setting, is_new, json_object_get (volume, "node"))
+  object_foreach (setting, is_new, surveyed_volume (volume).node)
     count += strncmp (setting, "etcd=", strlen ("etcd=")) == 0;
   return count == 2;
 }
@@ -42,7 +42,7 @@ new_etcd_any_is_pending (const struct apply_volume *volume)
 static const json_t *
 entry_with_copy (const struct apply_volume *volume)
 {
-  return volume->entries[!is_true (volume->entries[0], "has_copy")];
+  return volume->entries[!surveyed_volume (volume->entries[0]).has_copy];
 }
 
 /* Repeats ACTION until it succeeds, if the volume gets an etcd.  After a
@@ -55,7 +55,7 @@ act_on_key (const struct apply *apply, const struct apply_volume *volume,
 {
   const char *name = volume->name;
   const json_t *entry = entry_with_copy (volume);
-  uint64_t id = id_at (entry, "id");
+  uint64_t id = surveyed_volume (entry).id;
   uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
   char error[CONF_ERROR];
   CLEANUP_FREE char *path = format_text ("%s/%s.conf", conf_folder (), name);
@@ -104,7 +104,8 @@ new_etcd_leave_previous (struct apply *apply, const struct apply_volume *volume,
       (!apply->changes_witness && !new_etcd_any_is_pending (volume)))
     return true;
   return apply->leave_etcd (apply, volume->name,
-                            id_at (entry_with_copy (volume), "id"), has_left);
+                            surveyed_volume (entry_with_copy (volume)).id,
+                            has_left);
 }
 
 bool

@@ -7,7 +7,7 @@
 #include "conf/inherit.h"
 #include "duetctl/run/reach.h"
 
-#define volumes_of(host) json_object_get ((host)->survey, "volumes")
+#define volumes_of(host) surveyed_host ((host)->survey).volumes
 
 json_t *
 plan_volumes (const struct apply *apply)
@@ -17,10 +17,11 @@ plan_volumes (const struct apply *apply)
   apply_foreach (host, apply)
     object_foreach (name, entry, volumes_of (host))
       if (id_at (names, name) == 0)
-        json_object_set_new (names, name, json_string (text_at (entry, "id")));
+        json_object_set_new (names, name,
+                             json_string (surveyed_volume (entry).id_text));
   apply_foreach (host, apply)
     object_foreach (name, entry, volumes_of (host))
-      if (has_key (entry, "skipped"))
+      if (surveyed_volume (entry).skipped != NULL)
         json_object_del (names, name);
   return names;
 }
@@ -34,8 +35,8 @@ plan_single_copies (const struct apply *apply)
   object_foreach (name, value, all) {
     struct apply_volume volume = survey_find_nodes (apply, name);
 
-    if (is_true (volume.entries[0], "has_copy") !=
-        is_true (volume.entries[1], "has_copy"))
+    if (surveyed_volume (volume.entries[0]).has_copy !=
+        surveyed_volume (volume.entries[1]).has_copy)
       json_object_set_new (names, name, json_true ());
   }
   return names;
@@ -67,8 +68,8 @@ may_change_arbiter (const struct apply *apply, const json_t *other)
   if (conf_is_cluster (apply->pair))
     return true;
   /* An interrupted command may have stopped or changed the OTHER node. */
-  return is_true (apply->hosts[0].survey, "applying") &&
-    is_true (other, "has_copy");
+  return surveyed_host (apply->hosts[0].survey).is_applying &&
+    surveyed_volume (other).has_copy;
 }
 
 static bool
@@ -76,9 +77,8 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 {
   const json_t *volume = nodes->entries[i], *other = nodes->entries[1 - i];
   const char *name = nodes->name, *here = nodes->hosts[i]->node->name;
-  const json_t *peer = json_object_get (json_object_get (volume, "status"),
-                                        "peer");
-  bool is_connected = is_true (peer, "connected");
+  bool is_connected = node_state_of (surveyed_volume (volume).status)
+                        .is_connected;
 
   if (loses_key (apply, volume))
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
@@ -107,11 +107,11 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
 static bool
 check_task (const struct apply *apply, const struct apply_host *host)
 {
-  if (host == apply->hosts || !is_true (host->survey, "applying"))
+  if (host == apply->hosts || !surveyed_host (host->survey).is_applying)
     return true;
   if (apply->change->request.is_cluster &&
       (apply->change->request.kind != REQUEST_RESUME ||
-       json_object_size (json_object_get (host->survey, "files")) == 0))
+       json_object_size (surveyed_host (host->survey).files) == 0))
     return true;
   return fail_with (false, "this command is not complete on %s.  Run it there.",
                     host->node->name);
@@ -137,9 +137,9 @@ plan_check (const struct apply *apply)
       struct apply_volume volume = survey_find_nodes (apply, name);
 
       /* In a cluster, this may be a host without a copy. */
-      if (string_at (entry, "refused") != NULL)
+      if (surveyed_volume (entry).refused != NULL)
         return fail_with (false, "%s on %s: %s", name, host->node->name,
-                          string_at (entry, "refused"));
+                          surveyed_volume (entry).refused);
       if (!check_node (apply, &volume, host == volume.hosts[1]))
         return false;
     }
@@ -154,12 +154,12 @@ plan_check_connected (const struct apply *apply)
 {
   json_auto_t *names = plan_volumes (apply);
 
-  if (is_true (apply->hosts[0].survey, "applying"))
+  if (surveyed_host (apply->hosts[0].survey).is_applying)
     return true;
   apply_foreach (host, apply)
     object_foreach (name, value, names) {
-      const json_t *status = json_object_get (
-        survey_volume (host->survey, name), "status");
+      const json_t
+        *status = surveyed_volume (survey_volume (host->survey, name)).status;
 
       if (json_is_object (status) && !node_state_of (status).is_connected)
         return fail_with (false,
@@ -178,7 +178,7 @@ show_settings (const json_t *volume, bool new)
 {
   const char *title = new ? " with" : " without";
 
-  object_foreach (setting, is_new, json_object_get (volume, "node"))
+  object_foreach (setting, is_new, surveyed_volume (volume).node)
     if (json_is_true (is_new) == new) {
       printf ("%s %s", title, setting);
       title = "";
@@ -191,10 +191,10 @@ show_settings (const json_t *volume, bool new)
 static bool
 show_steps (const char *host, const char *name, const json_t *volume)
 {
-  bool converts = is_true (volume, "converts");
-  bool starts = !is_true (volume, "runs");
+  bool converts = surveyed_volume (volume).converts;
+  bool starts = !surveyed_volume (volume).runs;
   bool restarts = survey_needs_restart (volume);
-  bool reloads = json_object_size (json_object_get (volume, "proxy")) > 0;
+  bool reloads = json_object_size (surveyed_volume (volume).proxy) > 0;
 
   if (converts)
     printf ("%s: on %s, remove the shared settings from %s.conf\n", name, host,
@@ -206,7 +206,8 @@ show_steps (const char *host, const char *name, const json_t *volume)
     printf ("%s: on %s, restart the node", name, host);
     show_settings (volume, true);
     show_settings (volume, false);
-    printf ("%s\n", is_true (volume, "old_keys") ? " (changed keys)" : "");
+    printf ("%s\n",
+            surveyed_volume (volume).has_old_keys ? " (changed keys)" : "");
   }
   if (reloads)
     printf ("%s: on %s, reload the proxy\n", name, host);
@@ -216,7 +217,7 @@ show_steps (const char *host, const char *name, const json_t *volume)
 static void
 show_own_settings (const char *name, const json_t *volume)
 {
-  object_foreach (key, value, json_object_get (volume, "own"))
+  object_foreach (key, value, surveyed_volume (volume).own)
     if (inherit_is_for_new_volumes (key))
       printf ("%s: %s= in pair.conf is only for new volumes\n", name, key);
     else
@@ -228,7 +229,7 @@ static bool
 show_volume (const struct apply *apply, const char *name)
 {
   struct apply_volume volume = survey_find_nodes (apply, name);
-  int source = !is_true (volume.entries[0], "has_copy");
+  int source = !surveyed_volume (volume.entries[0]).has_copy;
   bool any = false;
 
   show_own_settings (name, volume.entries[volume.entries[0] == NULL]);
@@ -236,8 +237,8 @@ show_volume (const struct apply *apply, const char *name)
     any |= show_steps (volume.hosts[i]->node->name, name, volume.entries[i]);
   if (converge_stops_both (apply, &volume))
     printf ("%s: clients wait while both nodes restart\n", name);
-  if (!is_true (volume.entries[source], "has_copy") ||
-      is_true (volume.entries[1 - source], "has_copy"))
+  if (!surveyed_volume (volume.entries[source]).has_copy ||
+      surveyed_volume (volume.entries[1 - source]).has_copy)
     return any;
   printf ("%s: copy data and snapshots from %s to %s, which has no copy\n",
           name, volume.hosts[source]->node->name,
@@ -297,19 +298,19 @@ plan_show (const struct apply *apply)
   bool any = apply->key_name != NULL;
 
   apply_foreach (host, apply) {
-    if (host != apply->hosts && is_true (host->survey, "applying")) {
+    if (host != apply->hosts && surveyed_host (host->survey).is_applying) {
       printf ("replace the interrupted command on %s\n", host->node->name);
       any = true;
     }
-    object_foreach (name, value, json_object_get (host->survey, "files"))
+    object_foreach (name, value, surveyed_host (host->survey).files)
       if (host != apply->hosts) {
         printf ("copy %s to %s\n", name, host->node->name);
         any = true;
       }
     object_foreach (name, value, volumes_of (host))
-      if (string_at (value, "skipped") != NULL)
+      if (surveyed_volume (value).skipped != NULL)
         printf ("%s: skipped, because on %s %s\n", name, host->node->name,
-                string_at (value, "skipped"));
+                surveyed_volume (value).skipped);
   }
   object_foreach (name, value, names)
     any |= show_volume (apply, name);

@@ -204,7 +204,7 @@ bool
 step_replace_tasks (struct apply *apply)
 {
   apply_foreach (host, apply)
-    if (host != apply->hosts && is_true (host->survey, "applying") &&
+    if (host != apply->hosts && surveyed_host (host->survey).is_applying &&
         !step_run (apply, host, json_pack ("{s:s}", "step", "replace")))
       return false;
   return true;

@@ -284,7 +284,7 @@ needs_etcd (const json_t *volume)
 {
   return survey_changes_arbiter (volume) ||
     (survey_needs_restart (volume) &&
-     text_is (json_object_get (volume, "status"), "durability", "flush"));
+     node_state_of (surveyed_volume (volume).status).resyncs_after_restart);
 }
 
 /* Describes a volume of the pair, whose file NOW has TEXT. */
@@ -365,7 +365,7 @@ describe_volume (const struct wanted *wanted, const char *name)
                        conf_value (conf, "nbd-tls-psk"));
   else
     entry = describe_converted (wanted, name, conf, text);
-  if (task_exists (name, TASK_CREATE) && !is_true (entry, "has_copy")) {
+  if (task_exists (name, TASK_CREATE) && !surveyed_volume (entry).has_copy) {
     json_decref (entry);
     entry = json_pack ("{s:s}", "skipped", "its creation is not complete");
   }
@@ -550,7 +550,7 @@ survey_host (const json_t *request)
 const json_t *
 survey_volume (const json_t *survey, const char *name)
 {
-  return json_object_get (json_object_get (survey, "volumes"), name);
+  return json_object_get (surveyed_host (survey).volumes, name);
 }
 
 struct apply_volume
@@ -562,7 +562,7 @@ survey_find_nodes (const struct apply *apply, const char *name)
 
   apply_foreach (host, apply)
     if (names == NULL)
-      names = json_object_get (survey_volume (host->survey, name), "hosts");
+      names = surveyed_volume (survey_volume (host->survey, name)).hosts;
   apply_foreach (host, apply)
     if (count < CONF_NODES &&
         (names != NULL ? list_has_text (names, host->node->name)
@@ -580,14 +580,14 @@ survey_find_nodes (const struct apply *apply, const char *name)
 bool
 survey_needs_restart (const json_t *volume)
 {
-  return json_object_size (json_object_get (volume, "node")) > 0 ||
-    is_true (volume, "old_keys");
+  return json_object_size (surveyed_volume (volume).node) > 0 ||
+    surveyed_volume (volume).has_old_keys;
 }
 
 bool
 survey_changes (const json_t *volume, const char *start)
 {
-  object_foreach (setting, is_new, json_object_get (volume, "node"))
+  object_foreach (setting, is_new, surveyed_volume (volume).node)
     if (strncmp (setting, start, strlen (start)) == 0)
       return true;
   return false;

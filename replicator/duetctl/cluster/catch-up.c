@@ -177,7 +177,7 @@ copy_without_own_changes (const json_t *record, const char *me)
 {
   json_t *copy = json_deep_copy (record);
 
-  object_foreach (key, entry, json_object_get (copy, "volumes"))
+  object_foreach (key, entry, typed_record (copy).volumes)
     if (strcmp (typed_next (entry).owner, me) == 0)
       json_object_del (entry, "next");
   return copy;

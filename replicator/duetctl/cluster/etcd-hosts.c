@@ -136,9 +136,9 @@ adopt_volume (const struct apply *apply, const char *name, const json_t *volume)
   char error[CONF_ERROR], first[ID_TEXT], second[ID_TEXT];
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
-    path, text_at (volume, "text"), NULL, error);
+    path, surveyed_volume (volume).text, NULL, error);
 
-  if (conf == NULL || id_at (volume, "id") == 0)
+  if (conf == NULL || surveyed_volume (volume).id == 0)
     return fail_with (NULL, "%s has no copy here.  First run: duetctl apply",
                       name);
   for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
@@ -152,10 +152,10 @@ adopt_volume (const struct apply *apply, const char *name, const json_t *volume)
                         path, fixed[i]);
   }
   return json_pack ("{s:s, s:s, s:s, s:s, s:i, s:{s:i, s:i}}", "name", name,
-                    "id", text_at (volume, "id"), "pool",
-                    pools_of_volume (conf), "text", text_at (volume, "text"),
-                    "serial", 0, "hosts", id_text (ids[0], first), 0,
-                    id_text (ids[1], second), 0);
+                    "id", surveyed_volume (volume).id_text, "pool",
+                    pools_of_volume (conf), "text",
+                    surveyed_volume (volume).text, "serial", 0, "hosts",
+                    id_text (ids[0], first), 0, id_text (ids[1], second), 0);
 }
 
 static json_t *
@@ -165,11 +165,12 @@ record_of_pair (struct apply *apply)
   json_auto_t *volumes = json_object ();
 
   apply_foreach (host, apply)
-    object_foreach (name, volume, json_object_get (host->survey, "volumes"))
-      if (has_key (volume, "skipped") &&
-          !text_is (volume, "skipped", SURVEY_FOREIGN))
+    object_foreach (name, volume, surveyed_host (host->survey).volumes)
+      if (surveyed_volume (volume).skipped != NULL &&
+          strcmp (surveyed_volume (volume).skipped, SURVEY_FOREIGN) != 0)
         return fail_with (NULL, "%s: %s.  First run on %s: duetctl finish",
-                          name, text_at (volume, "skipped"), host->node->name);
+                          name, surveyed_volume (volume).skipped,
+                          host->node->name);
   object_foreach (name, id, names)
     if (json_object_set_new (
           volumes, json_string_value (id),

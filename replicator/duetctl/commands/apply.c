@@ -13,8 +13,7 @@ enum { PORTS_S = 5 };
 static bool
 has_new_addresses (const struct apply *apply)
 {
-  object_foreach (name, volume,
-                  json_object_get (apply->hosts[0].survey, "volumes"))
+  object_foreach (name, volume, surveyed_host (apply->hosts[0].survey).volumes)
     if (survey_changes (volume, "peer=") || survey_changes (volume, "listen="))
       return true;
   return false;

@@ -79,8 +79,7 @@ health_check_pair (struct apply *apply)
 {
   bool good = survey_check_etcd (apply->pair) && step_survey (apply, NULL);
 
-  object_foreach (name, entry,
-                  json_object_get (apply->hosts[0].survey, "volumes")) {
+  object_foreach (name, entry, surveyed_host (apply->hosts[0].survey).volumes) {
     struct apply_volume volume = survey_find_nodes (apply, name);
 
     /* An interrupted command has yet to move this volume. */
@@ -89,7 +88,7 @@ health_check_pair (struct apply *apply)
       continue;
     for (int i = 0; good && i < CONF_NODES; i++)
       good = check_node (apply->pair, name,
-                         json_object_get (volume.entries[i], "status"));
+                         surveyed_volume (volume.entries[i]).status);
   }
   return good;
 }

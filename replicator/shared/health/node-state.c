@@ -109,6 +109,7 @@ node_details_of (const json_t *status)
     .is_healthy = is_true (status, "healthy"),
     .is_exclusive = is_true (status, "exclusive"),
     .reaches_etcd = is_true (arbiter, "reached"),
+    .misses_etcd = json_is_false (json_object_get (arbiter, "reached")),
     .overrules = is_true (status, "overrules"),
     .is_unconfirmed = is_true (status, "unconfirmed"),
     .may_have_written_alone = !json_is_false (

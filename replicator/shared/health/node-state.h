@@ -61,7 +61,8 @@ struct node_details {
   const char *missing_file; /* NULL, or a deleted file that it has open */
   const char *etcd_failure; /* NULL, or why it cannot use etcd */
   const char *rollback;     /* the snapshot of an unfinished one */
-  bool is_healthy, is_exclusive, reaches_etcd;
+  bool is_healthy, is_exclusive;
+  bool reaches_etcd, misses_etcd; /* both are false without such an arbiter */
   bool overrules, is_unconfirmed; /* see the status in duetctl(1) */
   bool may_have_written_alone;    /* older nodes do not report it */
   bool runs_installed_version;
