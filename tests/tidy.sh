@@ -134,6 +134,19 @@ done < <(
   sed -nE 's,^ *OWNED (struct|enum) (\w+) .*/\* ([a-z-]+\.c).*,\2 \3,p' \
     replicator/node/core/internal.h)
 
+# The facts that decisions need most are read by key only in their parsers, and
+# where they are printed or passed on.
+facts='serving|ready|healthy|in_sync|in_use|frozen|filling|leaving|one_copy'
+facts+='|exclusive|overrules|written_alone|served_by|read_only|has_copy'
+facts+='|guests_stopped|different_blocks|missing_file'
+readers='node-state|listed|typed|surveyed|volumes-status|status/status'
+readers+='|status/resyncs|commands/list|commands/verify'
+complain_lines < <(
+  grep -rnE "(_at|is_true|has_key|text_is|_get) \([^;]*\"($facts)\"" \
+    replicator/duetctl replicator/shared/health |
+    grep -vE "^[^:]*/($readers)\.c:" |
+    sed 's|$|: use the parsers in health/ or record/typed.h|')
+
 # ---------------------------------------------------------------- layers
 
 # shellcheck disable=SC2086  # a list, split on purpose
