@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * surveyed.h: the result of survey_host, as structs.  apply.h explains the keys.
+ * surveyed.h: the result of survey_host, as structs.  apply.h has the keys.
  * Each argument may be NULL.  The texts belong to the JSON value.
  */
 #ifndef DUET_DUETCTL_SURVEYED_H

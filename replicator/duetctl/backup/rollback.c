@@ -513,7 +513,7 @@ needed_bytes (const char *path, const char *name)
     changes = snapshot_ask_changes (path, name, NULL, &ignored);
   complain_silence (false);
   return least (snapshot_changed_bytes (changes),
-                used + node_snapshots_of (node).disk_bytes);
+                used + node_details_snapshots (node).disk_bytes);
 }
 
 static bool

@@ -173,7 +173,7 @@ calls_await_spares (struct cluster *cluster, const char *key)
       printf ("%s: the old copy %s stays, because %s.  See: duetctl list\n",
               name, place, typed_spare (spare).reason);
   }
-  return node_comparison_of (status).different_blocks == 0 ||
+  return node_details_comparison (status).different_blocks == 0 ||
     fail_with (false, "%s: its current copies differ.  See: duetctl list",
                name);
 }

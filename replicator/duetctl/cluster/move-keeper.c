@@ -71,7 +71,7 @@ verify_copies (const char *control)
     return false;
   json_auto_t *status = AWAIT (.control = control, .is_over = has_compared,
                                .limit_ms = AWAIT_NO_LIMIT);
-  struct node_comparison verify = node_comparison_of (status);
+  struct node_comparison verify = node_details_comparison (status);
 
   return verify.exists && !verify.is_cancelled &&
     node_state_of (status).is_in_sync;

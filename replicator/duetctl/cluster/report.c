@@ -32,7 +32,7 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
                const json_t *last)
 {
   struct listed_volume volume = listed_volume (entry);
-  struct node_snapshots snapshots = node_snapshots_of (entry);
+  struct node_snapshots snapshots = node_details_snapshots (entry);
   struct node_state node = node_state_of (entry);
   json_t *copy = json_pack (
     "{s:o, s:o, s:b, s:b, s:b}", "serial", number_json (conf->serial), "bytes",

@@ -62,7 +62,7 @@ spare_answers_describe_keeper (const char *name)
 static const char *
 comparison_of (const json_t *status)
 {
-  struct node_comparison last = node_comparison_of (status);
+  struct node_comparison last = node_details_comparison (status);
 
   if (node_state_of (status).state != STATE_PRIMARY)
     return NULL;

@@ -302,7 +302,7 @@ refuse_state (const char *word)
 static void
 report_timeout (const json_t *status, const char *word)
 {
-  struct node_snapshots snapshots = node_snapshots_of (status);
+  struct node_snapshots snapshots = node_details_snapshots (status);
 
   if (status == NULL)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
@@ -332,7 +332,7 @@ run_wait (const struct command_line *line)
       : ask_status_quietly (line->socket);
     bool reached = fulfils (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) ||
-       node_snapshots_of (status).are_replicated);
+       node_details_snapshots (status).are_replicated);
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&
         errno == EACCES) {

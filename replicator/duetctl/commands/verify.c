@@ -79,11 +79,11 @@ run_verify (const struct command_line *line)
       return status;
 
     const json_t *verify = json_object_get (answer, "verify");
-    if (!node_comparison_of (answer).exists)
+    if (!node_details_comparison (answer).exists)
       return fail_with (EXIT_REFUSED,
                         "the node was restarted during the comparison.  "
                         "Run the command again.");
-    active = node_comparison_of (answer).is_active ||
+    active = node_details_comparison (answer).is_active ||
       node_details_of (answer).has_resync;
     if (!json)
       show_comparison (verify, active);
@@ -95,8 +95,9 @@ run_verify (const struct command_line *line)
   json_t *verify = json_object_get (answer, "verify");
   if (commands_needs_text (line, verify))
     show_result (verify);
-  if (node_comparison_of (answer).is_cancelled)
+  if (node_details_comparison (answer).is_cancelled)
     return EXIT_REFUSED;
-  return node_comparison_of (answer).different_blocks == 0 ? EXIT_OK
-                                                           : EXIT_DIFFERENT;
+  return node_details_comparison (answer).different_blocks == 0
+    ? EXIT_OK
+    : EXIT_DIFFERENT;
 }

@@ -52,7 +52,7 @@ modified_s (const char *path)
 uint64_t
 problems_compared_s (const struct volume *volume, const json_t *status)
 {
-  uint64_t compared_s = node_comparison_of (status).time_s;
+  uint64_t compared_s = node_details_comparison (status).time_s;
 
   return compared_s != 0 ? compared_s : modified_s (volume->conf->path);
 }

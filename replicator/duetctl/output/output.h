@@ -14,6 +14,7 @@
 #include "format/reasons.h"
 #include "health/advice.h"
 #include "health/listed.h"
+#include "health/node-details.h"
 #include "health/node-state.h"
 
 /* Exit status; see duetctl(1). */

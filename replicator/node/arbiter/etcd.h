@@ -105,7 +105,7 @@ json_t *etcd_ask (struct etcd *etcd, const char *path, json_t *request);
  */
 json_t *etcd_ask_members (struct etcd *etcd, const char *action,
                           json_t *request);
-/* Lets the lease ID begin again.  Returns false if etcd has not confirmed it. */
+/* Lets the lease ID begin again.  Returns false unless etcd confirms it. */
 bool etcd_renew_lease (struct etcd *etcd, const char *id);
 
 /* Has an answer ever had an older revision, or come from another cluster?  Such

@@ -93,7 +93,7 @@ overview_find_silent (const struct volume_conf *pair)
 
 /* ----------------------------------------------------------------- problems */
 
-/* If the administrator has stopped the node of ENTRY, its problems are empty. */
+/* A node that the administrator has stopped has no problems in its ENTRY. */
 static void
 add_volume_problems (json_t *problems, const json_t *entry)
 {

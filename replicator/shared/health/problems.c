@@ -11,6 +11,7 @@
 #include "engine.h"
 #include "format/reasons.h"
 #include "listed.h"
+#include "node-details.h"
 #include "node-state.h"
 #include "problems.h"
 #include "base/temporary-snapshots.h"
@@ -192,7 +193,7 @@ check_return (json_t *problems, const json_t *status)
 static void
 check_copies (json_t *problems, const json_t *status)
 {
-  uint64_t different = node_comparison_of (status).left_bytes;
+  uint64_t different = node_details_comparison (status).left_bytes;
   uint64_t unreadable = node_details_of (status).unreadable_bytes;
   const char *reason = node_details_of (status).reason;
   char size[VALUES_TEXT];
@@ -237,9 +238,9 @@ check_paths (json_t *problems, const json_t *paths)
   size_t i;
 
   json_array_foreach (paths, i, path)
-    if (node_path_of (path).is_down)
+    if (node_details_path (path).is_down)
       problems_add (problems, PROBLEM_PATH, "", ENGINE_PATH_DOWN,
-                    node_path_of (path).address);
+                    node_details_path (path).address);
 }
 
 static void
@@ -287,7 +288,7 @@ problems_of_status (const json_t *status)
   json_array_extend (problems, node.problems);
   check_return (problems, status);
   check_copies (problems, status);
-  check_snapshots (problems, node.volume_name, node_snapshots_of (status));
+  check_snapshots (problems, node.volume_name, node_details_snapshots (status));
   /* Without a link, all paths are down, and the volume is degraded. */
   if (node_state_of (status).is_connected)
     check_paths (problems, node.paths);

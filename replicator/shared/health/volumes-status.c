@@ -18,6 +18,7 @@
 #include "net/control-query.h"
 #include "conf/nodes.h"
 #include "listed.h"
+#include "node-details.h"
 #include "node-state.h"
 #include "pool-state.h"
 #include "problems.h"

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * node-details.h: the facts in the status of a node beyond node-state.h.  The
+ * texts belong to the status.  A missing one is "", unless a comment allows
+ * NULL.
+ */
+#ifndef DUET_NODE_DETAILS_H
+#define DUET_NODE_DETAILS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node_details {
+  const char *reason;
+  const char *volume_id, *generation_id, *node_id;
+  const char *volume_name, *name, *peer_name, *holder;
+  const char *missing_file; /* NULL, or a deleted file that it has open */
+  const char *etcd_failure; /* NULL, or why it cannot use etcd */
+  const char *rollback;     /* the snapshot of an unfinished one */
+  bool is_healthy, is_exclusive;
+  bool reaches_etcd, misses_etcd; /* both are false without such an arbiter */
+  bool overrules, is_unconfirmed; /* see the status in duetctl(1) */
+  bool may_have_written_alone;    /* older nodes do not report it */
+  bool runs_installed_version;
+  bool has_resync, has_resize, has_space;
+  const char *resize_failure; /* may be NULL */
+  uint64_t size_bytes, used_bytes, free_bytes, total_bytes, unreadable_bytes;
+  uint64_t frames_received;
+  json_t *unreadable_ranges, *problems, *paths, *mirrors, *nbd_uris;
+  json_t *clients; /* their names; older nodes also list idle proxies */
+};
+
+/* The comparison of the copies. */
+struct node_comparison {
+  /* The last one since the start of the node. */
+  bool exists, is_active, is_cancelled;
+  uint64_t different_blocks;
+  /* What the last complete one has left. */
+  uint64_t left_blocks, left_bytes;
+  uint64_t time_s; /* 0: never */
+};
+
+struct node_snapshots {
+  uint64_t lost, damaged, disk_bytes;
+  uint64_t single; /* with one copy */
+  const char *single_names;
+  bool awaits_peer;
+  /* Nodes of older releases do not count copies.  Then this is true only if
+   * there is no snapshot.
+   */
+  bool are_replicated;
+};
+
+/* STATUS is as for node_state_of. */
+struct node_details node_details_of (const json_t *status);
+struct node_comparison node_comparison_of (const json_t *status);
+struct node_snapshots node_snapshots_of (const json_t *status);
+
+/* An item of node_details.paths. */
+struct node_path {
+  const char *address;
+  bool is_down; /* false while it is not tested */
+};
+
+struct node_path node_path_of (const json_t *path);
+
+#endif /* DUET_NODE_DETAILS_H */
