@@ -61,7 +61,7 @@ node_details_of (const json_t *status)
 }
 
 struct node_comparison
-node_comparison_of (const json_t *status)
+node_details_comparison (const json_t *status)
 {
   const json_t *verify = json_object_get (status, "verify");
   const json_t *compared = json_object_get (status, "compared");
@@ -78,7 +78,7 @@ node_comparison_of (const json_t *status)
 }
 
 struct node_snapshots
-node_snapshots_of (const json_t *status)
+node_details_snapshots (const json_t *status)
 {
   const json_t *all = json_object_get (status, "snapshots");
 
@@ -96,7 +96,7 @@ node_snapshots_of (const json_t *status)
 }
 
 struct node_path
-node_path_of (const json_t *path)
+node_details_path (const json_t *path)
 {
   return (struct node_path){ text_at (path, "address"),
                              json_is_false (json_object_get (path, "up")) };

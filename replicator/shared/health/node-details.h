@@ -54,8 +54,8 @@ struct node_snapshots {
 
 /* STATUS is as for node_state_of. */
 struct node_details node_details_of (const json_t *status);
-struct node_comparison node_comparison_of (const json_t *status);
-struct node_snapshots node_snapshots_of (const json_t *status);
+struct node_comparison node_details_comparison (const json_t *status);
+struct node_snapshots node_details_snapshots (const json_t *status);
 
 /* An item of node_details.paths. */
 struct node_path {
@@ -63,6 +63,6 @@ struct node_path {
   bool is_down; /* false while it is not tested */
 };
 
-struct node_path node_path_of (const json_t *path);
+struct node_path node_details_path (const json_t *path);
 
 #endif /* DUET_NODE_DETAILS_H */
