@@ -11,8 +11,8 @@
 /* In each pattern, the last group is the secret. */
 static const char *const patterns[] = {
   "(://[^][:space:]/:@\"]*:)([^[:space:]/\"]*)@",
-  "(passw[a-z]*|passphrase|secret|token)[a-z_-]*\"?[ \t]*[=:][ \t]*\"?"
-  "([^\"\n]+)",
+  ("(passw[a-z]*|passphrase|secret|token)[a-z_-]*\"?[ \t]*[=:][ \t]*\"?"
+   "([^\"\n]+)"),
   "(sshpass +-p *)([^[:space:]\"]+)",
 };
 
