@@ -273,7 +273,7 @@ mirror: deps-check
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 ##          proxies processor lines idle snapshots snapshot_scale mirror
-##          volumes cluster harddisk drbd"
+##          volumes cluster power harddisk ceph drbd"
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built

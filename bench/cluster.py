@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A cluster of four whole hosts.  tests/e2e/cluster/measure.sh runs them."""
+"""Clusters of whole hosts.  Scripts in tests/e2e/cluster/ run them."""
 
 import os
 import subprocess
@@ -16,15 +16,27 @@ HEAD = ['what', 'measured', 'goal']
 SKIPPED = 77  # exit status of a test that cannot run on this machine
 
 
-def run(bench: Any) -> dict[str, Any]:
-    bench.say('cluster')
+class Skipped(Exception):
+    """The hosts cannot run on this machine; the text says why."""
+
+
+def figures_of(bench: Any, script: str, *words: str) -> list[list[str]]:
     done = subprocess.run(
-        ['tests/e2e/cluster/measure.sh', *SIZES.get(bench.mode, FULL)], cwd=TOP,
+        [f'tests/e2e/cluster/{script}', *words], cwd=TOP,
         env=dict(os.environ, BUILD=bench.tools.build), check=False, text=True,
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if done.returncode == SKIPPED:
-        return {'skipped': done.stdout.strip().rpartition('skip: ')[2]}
+        raise Skipped(done.stdout.strip().rpartition('skip: ')[2])
     if done.returncode != 0:
-        raise Failure(f'cluster: {done.stdout}')
-    return {'rows': [line.split('|')[1:] for line in done.stdout.splitlines()
-                     if line.startswith('figure|')]}
+        raise Failure(f'{script}: {done.stdout}')
+    return [line.split('|')[1:] for line in done.stdout.splitlines()
+            if line.startswith('figure|')]
+
+
+def run(bench: Any) -> dict[str, Any]:
+    bench.say('cluster')
+    try:
+        return {'rows': figures_of(bench, 'measure.sh',
+                                   *SIZES.get(bench.mode, FULL))}
+    except Skipped as why:
+        return {'skipped': str(why)}

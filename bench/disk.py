@@ -64,6 +64,7 @@ class Target(NamedTuple):
     fio: list[str]
     files: list[str]
     pids: list[int]
+    cache: str = 'none'  # QEMU's cache mode
 
 
 def nbd_target(path: str, files: list[str], servers: list[Server]) -> Target:
@@ -107,7 +108,7 @@ def qemu_seconds(job: Job, target: Target, data: int, turn: int) -> float:
         'new': {'offset': data + first, 'size': amount}}
     image: dict[str, Any] = {'driver': 'raw', 'file': target.qemu,
                              **areas[job.area]}
-    words = ['qemu-img', 'bench', '-f', 'raw', '-t', 'none',
+    words = ['qemu-img', 'bench', '-f', 'raw', '-t', target.cache,
              '-s', str(job.size), '-d', str(job.depth),
              '-c', str(amount // job.size)]
     if job.size < MIB:

@@ -23,12 +23,14 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
+import ceph
 import commits
 import disk
 import drbd
 import harddisk
 import hosts
 import limits
+import power
 import snapshot_scale
 
 # The contents of results.json: the machine, and an entry for each part.
@@ -38,7 +40,7 @@ TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
          'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
-         'slow', 'cluster', 'harddisk')
+         'slow', 'cluster', 'harddisk', 'ceph', 'power')
 SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -255,6 +257,25 @@ def versus_drbd(results: Results) -> str:
     return table(*drbd.table(results['drbd']))
 
 
+def versus_ceph(results: Results) -> str:
+    return (table(ceph.HEAD, ceph.rows(results['ceph'])) + '\n'
+            + paragraph(ceph.summary(results['ceph'])))
+
+
+def power_cuts(results: Results) -> str:
+    return (table(power.HEAD, power.rows(results['power'])) + '\n'
+            + paragraph(power.summary(results['power'])))
+
+
+def summary_of_power_cuts(results: Results) -> str:
+    pauses = power.seconds(results['power'], *power.GUESTS)
+    return paragraph(
+        'If the copies were in sync, the guests of the other hosts only see a '
+        'pause. In a cluster with the default timeouts, it took '
+        f'[{min(pauses):.1f} to {max(pauses):.1f} seconds]'
+        '(docs/performance.md#failover).')
+
+
 def summary_of_disk(results: Results) -> str:
     """The README shows only this part, which has the settings of the setup."""
     servers = ('duet', 'daemon')
@@ -272,7 +293,8 @@ BLOCKS: dict[str, Callable[[Results], str]] = {
     'pauses': pauses, 'slow disks': slow_disks, 'resync': resync,
     'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'mirror': rounds_of_mirror, 'idle': idle,
-    'cluster': four_hosts, 'hard disk': hard_disk}
+    'cluster': four_hosts, 'hard disk': hard_disk, 'ceph': versus_ceph,
+    'power cuts': power_cuts, 'summary of power cuts': summary_of_power_cuts}
 
 
 def load(folders: list[Path]) -> tuple[Results, list[Path]]:

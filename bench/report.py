@@ -6,6 +6,7 @@ import os
 import statistics
 
 import cluster
+import ceph
 import commits
 import disk
 import drbd
@@ -15,6 +16,7 @@ import limits
 import idle
 import mirror
 import plot
+import power
 import proxies
 import reach
 import snapshot_scale
@@ -220,6 +222,20 @@ def disk_lines(results: dict) -> list[str]:
     return [*section('A guest on a real disk, with empty caches', disk.HEAD,
                      disk.rows(results['disk'])),
             '', disk.page_cache(results['disk'])]
+
+
+def ceph_lines(results: dict) -> list[str]:
+    if why := results['ceph'].get('skipped'):
+        return ['', f'Ceph RBD: skipped: {why}']
+    return [*section('Ceph RBD', ceph.HEAD, ceph.rows(results['ceph'])),
+            '', ceph.summary(results['ceph'])]
+
+
+def power_lines(results: dict) -> list[str]:
+    if why := results['power'].get('skipped'):
+        return ['', f'Power cuts: skipped: {why}']
+    return [*section('Power cuts', power.HEAD, power.rows(results['power'])),
+            '', power.summary(results['power'])]
 
 
 def limits_lines(results: dict) -> list[str]:
@@ -448,7 +464,8 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
          'volumes': volumes_lines, 'cluster': cluster_lines,
-         'harddisk': harddisk_lines, 'drbd': drbd_lines}
+         'harddisk': harddisk_lines, 'ceph': ceph_lines,
+         'power': power_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -8,7 +8,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 the folder of the data files, which must be on the disk that is meant;
 PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 proxies processor lines idle snapshots snapshot_scale mirror volumes cluster
-harddisk drbd" chooses.
+power harddisk ceph drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -24,6 +24,7 @@ import sys
 import tempfile
 import time
 
+import ceph
 import cluster
 import commits
 import counts
@@ -40,6 +41,7 @@ import lines
 import manual
 import mirror
 import pauses
+import power
 import processor
 import proxies
 import report
@@ -106,7 +108,7 @@ PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts, 'commits': commits,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
          'mirror': mirror, 'volumes': volumes, 'cluster': cluster,
-         'harddisk': harddisk, 'drbd': drbd}
+         'power': power, 'harddisk': harddisk, 'ceph': ceph, 'drbd': drbd}
 
 
 class Bench:

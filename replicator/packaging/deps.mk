@@ -24,7 +24,8 @@ DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
 DEPS_TIDY := $(DEPS_CHECK) clang-format cppcheck shellcheck flake8 mypy
 # For `make bench`: gnuplot, and the servers to compare with.
-DEPS_BENCH := $(DEPS_CHECK) gnuplot-nox haproxy qemu-system-common
+DEPS_BENCH := $(DEPS_CHECK) gnuplot-nox haproxy qemu-system-common \
+  ceph-mon ceph-osd ceph-common qemu-block-extra
 # For `make check-kernel`.  tests/tools/kernel-build.sh downloads the guest's
 # packages without installing them.
 DEPS_KERNEL := $(DEPS_CHECK) qemu-system-x86

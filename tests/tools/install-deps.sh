@@ -38,6 +38,9 @@ install='
     case $package in
       etcd-server | haproxy)
         systemctl disable "${package%-server}" > /dev/null 2>&1 || true ;;
+      ceph-mon | ceph-osd)
+        systemctl disable "$package.target" ceph-crash > /dev/null 2>&1 ||
+          true ;;
       openssh-server) systemctl disable ssh > /dev/null 2>&1 || true ;;
     esac
   done'

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# measure-pause.sh: prints the pause of a guest after the power cut of another
-# host, in a cluster of three with the default timeouts.  Each host fails once
-# in each round, so the cuts include etcd's leader.
+# measure-pause.sh [ROUNDS]: prints the pause of a guest after the power cut of
+# another host, for bench/cluster.py.  The cluster has three hosts and the
+# default timeouts.  Each host fails once in each round.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -20,6 +20,12 @@ start_guest ()
   wait_for 20 "[ \$($count) -gt 0 ]"
 }
 
+# pause_ms VOLUME
+pause_ms ()
+{
+  sed -n 's/.*longest pause \([0-9]*\) ms.*/\1/p' "$dir/$1.log"
+}
+
 # is_leader HOST
 is_leader ()
 {
@@ -31,7 +37,7 @@ is_leader ()
 
 start_blank_hosts alpha beta gamma
 succeeds alpha setup beta gamma --yes
-for ((round = 0; round < ${ROUNDS:-2}; round++)); do
+for ((round = 0; round < ${1:-2}; round++)); do
   for name in alpha beta gamma; do
     peer=${next[$name]} guests=()
     # The failing host has the backup of "near", and the primary of "far".
@@ -42,14 +48,13 @@ for ((round = 0; round < ${ROUNDS:-2}; round++)); do
     start_guest "${next[$peer]}" far
     succeeds "$name" switchover far --to="$name"
     await "$peer" near '.state == "primary"'
-    echo "$name fails; it is etcd's leader: $(is_leader "$name")"
+    leads=$(is_leader "$name")
     cut_power "$name"
     is_alive "${guests[0]}" || fail 'the cut came too late'
     for guest in "${guests[@]}"; do
       wait "$guest" || fail "$(cat "$dir"/{near,far}.log)"
     done
-    echo "  a guest with a copy: $(tail -n 1 "$dir/near.log")"
-    echo "  a guest without a copy: $(tail -n 1 "$dir/far.log")"
+    echo "figure|$leads|$(pause_ms near)|$(pause_ms far)"
     give_power "$name"
     all_is_well "$name" "$peer"
     for volume in near far; do

@@ -40,6 +40,10 @@ wrong=$(jq -r '
         all (.bytes_per_second[][]; . > 0)))),
     disk: (.disk | .skipped or (([.jobs[][][]] | length == 27 and
       all (.per_second > 0)) and all (.jobs[].duet[]; .cpu_us > 0))),
+    ceph: (.ceph | .skipped or (.memory_bytes.ceph * .memory_bytes.duet > 0 and
+      ([.jobs[][][][].per_second] | length == 40 and all (. > 0)))),
+    power: (.power | .skipped or (.cuts | length == 3 and
+      all (.backup_ms * .primary_ms > 0))),
     limits: (.limits | .skipped or
       (all (.jobs[][][]; sane) and all (.seconds_per_gib[]; . > 0))),
     hosts: (.hosts | .skipped or (.flush_ms["2"] |
@@ -91,8 +95,8 @@ for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
-  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster, .harddisk] |
-  all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
+  ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster, .harddisk,
+    .ceph, .power] | all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -q '^| block device, one writer | 0.25 ' \
     "$dir/pages/docs/performance.md" || fail 'the rate of DRBD is missing'
