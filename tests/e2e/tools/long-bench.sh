@@ -96,7 +96,8 @@ for plot in "${plots[@]}"; do
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
   ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster, .harddisk,
-    .ceph, .power] | all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
+    .ceph, .power] |
+  all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -q '^| block device, one writer | 0.25 ' \
     "$dir/pages/docs/performance.md" || fail 'the rate of DRBD is missing'
