@@ -7,6 +7,7 @@
 #include <fnmatch.h>
 #include <time.h>
 
+#include "duetctl/host/left-files.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/volume/create.h"
@@ -217,7 +218,9 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
                                           cluster->me);
   uint64_t since = number_at (entry_hosts (entry), cluster->me);
   struct spare_facts *facts = &spare->facts;
+  json_auto_t *left = left_files_load ();
 
+  facts->is_returning = has_key (left, spare->key);
   facts->is_empty = !files_exists (spare->file) ||
     existing_data_use (NULL, spare->file) == USE_NONE;
   facts->is_expected = is_locked || since == spare->serial ||
@@ -285,6 +288,7 @@ spares_may_erase (const struct cluster *cluster, const char *key,
 
 static const char *const reasons[] = {
   [SPARE_DELETE] = "it is about to be deleted",
+  [SPARE_AWAITS_NAME] = "its files are still being renamed",
   [SPARE_AWAITS_ANSWER] = "the hosts of the current copies have not confirmed "
                           "that these have all its data",
   [SPARE_AWAITS_COPIES] = "the volume does not have two complete copies yet",

@@ -99,6 +99,11 @@ spare_decide (const struct spare_facts *facts)
     return decide_incoming (facts);
   if (facts->kind == SPARE_NAMED && facts->is_in_record)
     return SPARE_IN_USE;
+  /* After an interrupted rename, the metadata of a current copy can be here
+   * without its data.
+   */
+  if (facts->is_returning)
+    return SPARE_AWAITS_NAME;
   if (facts->is_empty || facts->is_erased)
     return SPARE_DELETE;
   if (!facts->is_in_record)

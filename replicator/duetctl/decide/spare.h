@@ -54,6 +54,7 @@ struct spare_facts {
   /* The files. */
   bool is_empty;     /* nothing was ever stored, or the data file is deleted */
   bool is_expected;  /* a process fills it, or the record names its serial */
+  bool is_returning; /* its pool is back, and its files are being renamed */
   bool is_import;    /* from an image, which still exists */
   bool has_metadata; /* and that and the list of snapshots can be read */
   /* The volume. */
@@ -73,6 +74,7 @@ enum spare_verdict {
   SPARE_DELETE,
   /* The spare stays for now. */
   SPARE_IN_USE,
+  SPARE_AWAITS_NAME,
   SPARE_AWAITS_ANSWER,
   SPARE_AWAITS_COPIES,     /* nothing unique is known */
   SPARE_AWAITS_COMPARISON, /* likewise */
