@@ -50,7 +50,8 @@ static const struct {
   /* The new node has not connected yet.  A new volume has no id. */
   { ", 'filling': true, 'id': 'i'", SOURCE,
     JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
-  { ", 'filling': true, 'id': 'i'", SOURCE ", 'in_sync': true", "[]" },
+  { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'primary'", "[]" },
+  { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'waiting'", "[]" },
   { ", 'filling': true", SOURCE, "[]" },
   { ", 'next': {'owner': 'b', 'from': 'a', 'to': 'c', 'serial': 7}", SOURCE,
     JOB "'kind': 'rebuild', 'to': 'gamma'}]" },

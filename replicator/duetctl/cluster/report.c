@@ -398,7 +398,7 @@ describe_resync (const struct cluster *cluster, const char *key)
                            .resync;
   bool is_due = typed_entry (entry).is_filling && typed_entry (entry).has_id &&
     json_object_size (entry_hosts (entry)) == CONF_NODES &&
-    !typed_copy (view_copy (cluster, key, source)).is_in_sync;
+    node_state_of (view_copy (cluster, key, source)).state == STATE_SOLO;
 
   if (source[0] == '\0' || (resync == NULL && !is_due))
     return NULL;
