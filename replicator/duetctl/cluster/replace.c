@@ -77,10 +77,15 @@ reserve (struct cluster *cluster, void *argument)
   /* A rebuild takes the place of a move whose host is lost. */
   if (change->from == me && entry_next (entry) != NULL)
     return fail_with (false, "one of its copies is being moved.  Try later.");
-  /* A maintenance may have begun since the command has asked the gate. */
-  if (change->from == me &&
-      place_ask_gate (&cluster->view, volume, me) == GATE_OTHER_IN_MAINTENANCE)
-    return view_check_move (cluster, volume, me);
+  /* A maintenance may have begun since the command has asked the gate.  If its
+   * host is down already, the gate names another obstacle first.
+   */
+  int keeper = place_peer (volume, me);
+
+  if (change->from == me && keeper != NO_HOST &&
+      cluster->view.hosts[keeper].is_in_maintenance &&
+      !view_check_move (cluster, volume, me))
+    return false;
   change->to = view_choose (cluster, volume, change->to);
   change->serial = typed_record (cluster->record).revision;
   json_object_update_new (
