@@ -724,6 +724,15 @@ act_without_link (struct node *node)
     continue_alone (node);
 }
 
+/* NODE is in sync with its peer. */
+static void
+note_copies (struct node *node)
+{
+  rules_note_in_sync (node);
+  if (!node_has_own_snapshot (node) && !node_has_own_snapshot (node->peer))
+    node->volume->complete_ms = world.now_ms;
+}
+
 static void
 act (struct node *node)
 {
@@ -750,14 +759,12 @@ act (struct node *node)
            !has_trouble (node->host, POOL_FULL) &&
            may_replace_key (node->peer)) {
     finish_resync (node->peer, node);
-    rules_note_in_sync (node);
+    note_copies (node);
   }
   else if (node->state == NODE_IN_SYNC) {
     if (has_broken_disk (node) || has_broken_disk (node->peer))
       return;
-    rules_note_in_sync (node);
-    if (!node_has_own_snapshot (node) && !node_has_own_snapshot (node->peer))
-      node->volume->complete_ms = world.now_ms;
+    note_copies (node);
     if (world.now_ms >= node->fetches_ms)
       fetch_snapshots (node);
     if (is_true (node->verify, "active") &&
