@@ -304,7 +304,7 @@ switch_to (const struct work *work, int node)
     json_t *answer = switchover_ask (work->control,
                                      node == OWN_NODE ? "this" : "peer", false);
 
-    if (json_object_get (answer, "error") == NULL || clock_ms () > until_ms) {
+    if (node_details_result (answer).error == NULL || clock_ms () > until_ms) {
       json_decref (ask_check_answer (answer, &status));
       break;
     }

@@ -82,21 +82,45 @@ reload_proxy (const char *name)
   return is_done || units_reload_proxy (name);
 }
 
-/* Carries out any STEP but the survey. */
-static bool
-carry_out (const char *step, const json_t *request)
+/* Each step uses only some of the fields.  survey.c parses its own request. */
+struct step_request {
+  const char *step, *volume;
+  const char *text;    /* of VOLUME.conf */
+  const char *pair;    /* the text of pair.conf */
+  const char *witness; /* the id of an instance of etcd */
+  json_t *files;
+  bool keeps_edits, keeps_file;
+};
+
+static struct step_request
+parse_request (const json_t *request)
 {
-  const char *name = format_get_text (request, "volume");
+  return (struct step_request){
+    .step = format_get_text (request, "step"),
+    .volume = format_get_text (request, "volume"),
+    .text = format_get_text (request, "text"),
+    .pair = format_get_text (request, "pair"),
+    .witness = format_get_text (request, "witness"),
+    .files = json_object_get (request, "files"),
+    .keeps_edits = is_true (request, "keeps_edits"),
+    .keeps_file = is_true (request, "keeps_file"),
+  };
+}
+
+/* Carries out any step but the survey. */
+static bool
+carry_out (const struct step_request *request)
+{
+  const char *step = request->step, *name = request->volume;
 
   if (strcmp (step, "files") == 0)
-    return applied_store (json_object_get (request, "files"),
-                          is_true (request, "keeps_edits"));
+    return applied_store (request->files, request->keeps_edits);
   if (strcmp (step, "replace") == 0) {
     task_end (PAIR_NAME, TASK_APPLY);
     return true;
   }
   if (strcmp (step, "conf") == 0)
-    return store_conf (name, format_get_text (request, "text"));
+    return store_conf (name, request->text);
   if (strcmp (step, "start") == 0)
     return units_start (name) == EXIT_OK;
   if (strcmp (step, "stop") == 0 || strcmp (step, "restart") == 0)
@@ -106,10 +130,9 @@ carry_out (const char *step, const json_t *request)
   if (strcmp (step, "promote") == 0)
     return ask_volume_promote (name);
   if (strcmp (step, "etcd") == 0)
-    return check_etcd (format_get_text (request, "pair"));
+    return check_etcd (request->pair);
   if (strcmp (step, "forget") == 0)
-    return forget_instance (format_get_text (request, "witness"),
-                            is_true (request, "keeps_file"));
+    return forget_instance (request->witness, request->keeps_file);
   complain ("apply: the step \"%s\" is unknown here.  Install the same version "
             "on both hosts.",
             step);
@@ -119,11 +142,11 @@ carry_out (const char *step, const json_t *request)
 static json_t *
 ask_here (const json_t *request)
 {
-  const char *step = format_get_text (request, "step");
+  struct step_request parsed = parse_request (request);
 
-  if (strcmp (step, "survey") == 0)
+  if (strcmp (parsed.step, "survey") == 0)
     return survey_host (request);
-  return carry_out (step, request) ? json_object () : NULL;
+  return carry_out (&parsed) ? json_object () : NULL;
 }
 
 /* A node of a cluster must not start while its host sets the files aside.  On
@@ -132,9 +155,10 @@ ask_here (const json_t *request)
 static json_t *
 answer_other_host (const json_t *request)
 {
-  const char *name = format_get_text (request, "volume");
-  bool starts = text_is (request, "step", "start") ||
-    text_is (request, "step", "restart");
+  struct step_request parsed = parse_request (request);
+  const char *name = parsed.volume;
+  bool starts = strcmp (parsed.step, "start") == 0 ||
+    strcmp (parsed.step, "restart") == 0;
   CLEANUP_CONF struct volume_conf *conf = starts ? volume_read_conf (name)
                                                  : NULL;
 

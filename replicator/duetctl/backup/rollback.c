@@ -445,7 +445,7 @@ resume (struct rollback_request *request, const json_t *task)
                       "%s: the rollback waits until this copy is known to be "
                       "current.  See: duetctl status %s",
                       request->volume, request->volume);
-  request->no_undo = is_true (task, "no_undo");
+  request->no_undo = task_content_rollback (task).has_no_undo;
   request->options.name = node_state_of (node).is_rolling_back
     ? node_details_of (node).rollback
     : NULL;

@@ -139,8 +139,8 @@ receive_answer (struct group *group, struct member *member)
   }
   json_decref (member->answer);
   member->answer = answer;
-  if (has_key (answer, "error")) {
-    if (member->awaited && has_key (answer, "commands"))
+  if (node_details_result (answer).error != NULL) {
+    if (member->awaited && node_details_result (answer).is_unknown_here)
       complain ("%s: the node runs a version of duet that has no snapshots of "
                 "several\nvolumes.  Restart it with the new version: duetctl "
                 "upgrade.",

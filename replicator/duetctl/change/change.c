@@ -203,7 +203,7 @@ end_tasks (struct change *change, size_t machine)
       json_auto_t *task = task_read (name, kind);
 
       for (size_t i = 0; i < plan->retiring && status == EXIT_OK; i++)
-        if (names_is_host (text_at (task, "peer"),
+        if (names_is_host (task_content_peer (task).node.name,
                            plan->record.retired[i].name) &&
             json_object_del (task, "peer_via") == 0)
           status = !task_write (name, kind, task) ? EXIT_REFUSED

@@ -125,23 +125,39 @@ read_applied_files (const struct volume_conf *pair)
   return files;
 }
 
+/* What the host that asks has at present. */
+struct question {
+  const char *host;
+  json_t *etcd;
+  uint64_t host_count;
+  uint64_t revision; /* of its record; UINT64_MAX if it does not say */
+};
+
+static struct question
+parse_question (const json_t *request)
+{
+  return (struct question){
+    .host = text_at (request, "host"),
+    .etcd = json_object_get (request, "etcd"),
+    .host_count = number_at (request, "host_count"),
+    .revision = has_key (request, "revision") ? number_at (request, "revision")
+                                              : UINT64_MAX,
+  };
+}
+
 json_t *
 catch_up_answer (struct cluster *cluster, const json_t *request)
 {
   json_auto_t *etcd = describe_etcd (cluster->pair);
-  bool has_same_etcd = json_equal (etcd, json_object_get (request, "etcd"));
-  uint64_t host_count = number_at (request, "host_count");
-  uint64_t revision = has_key (request, "revision")
-    ? number_at (request, "revision")
-    : UINT64_MAX;
-  const char *host = text_at (request, "host");
+  struct question question = parse_question (request);
 
-  if (has_same_etcd && host_count >= (uint64_t) cluster->pair->node_count)
+  if (json_equal (etcd, question.etcd) &&
+      question.host_count >= (uint64_t) cluster->pair->node_count)
     return json_object ();
-  if (!find_record (cluster, revision) ||
+  if (!find_record (cluster, question.revision) ||
       typed_record (cluster->record).is_frozen ||
-      record_has_retired (strtoull (host, NULL, 16)) ||
-      !has_key (cluster_hosts (cluster), host))
+      record_has_retired (strtoull (question.host, NULL, 16)) ||
+      !has_key (cluster_hosts (cluster), question.host))
     return json_object ();
   return json_pack ("{s:O, s:O, s:o, s:o}", "etcd", etcd, "record",
                     cluster->record, "hosts", record_json (record_stored ()),

@@ -68,8 +68,9 @@ answers (const json_t *urls)
   return cluster_answers_at (list);
 }
 
-/* Returns the state of MEMBER, as in overview.h. */
-static const char *
+enum member_state { MEMBER_UP, MEMBER_UNREACHABLE, MEMBER_WITHOUT_QUORUM };
+
+static enum member_state
 check_member (const struct cluster *cluster, const json_t *member,
               const struct ports *ports, json_t *problems)
 {
@@ -97,15 +98,15 @@ check_member (const struct cluster *cluster, const json_t *member,
       "%s cannot reach this member of etcd at %s, port %u, so the next "
       "failure can stop all failovers",
       here, closed->address, closed->port);
-    return "unreachable";
+    return MEMBER_UNREACHABLE;
   }
   /* If no member has sent the record, further reads would only take long. */
   if (cluster->record != NULL && answers (lists[0]))
-    return "up";
+    return MEMBER_UP;
   problems_advise (problems, PROBLEM_ETCD, name, ADVISE ({ ADVICE_REPAIR, "" }),
                    "this member of etcd does not answer: see journalctl -u "
                    "'duet-witness-*' there");
-  return "no quorum";
+  return MEMBER_WITHOUT_QUORUM;
 }
 
 /* A learner has no vote, and a member without a name has never started. */
@@ -124,10 +125,16 @@ list_voters (const struct cluster *cluster)
   return voters;
 }
 
-/* Returns the "members" of overview.h. */
+/* Returns the "members" of overview.h.  Adds the names of those with a closed
+ * port to UNREACHABLE, which may be NULL.
+ */
 static json_t *
-check_voters (const struct cluster *cluster, json_t *problems)
+check_voters (const struct cluster *cluster, json_t *problems,
+              json_t *unreachable)
 {
+  static const char *const names[] = { [MEMBER_UP] = "up",
+                                       [MEMBER_UNREACHABLE] = "unreachable",
+                                       [MEMBER_WITHOUT_QUORUM] = "no quorum" };
   json_auto_t *voters = list_voters (cluster);
   json_t *states = json_array ();
   struct ports ports = { .count = 0 };
@@ -137,11 +144,15 @@ check_voters (const struct cluster *cluster, json_t *problems)
     add_ports (&ports, members_parse (member).peer_urls);
   }
   probe_all (ports.probes, ports.count, LIMIT_PROBE_NODE_MS);
-  list_foreach (member, voters)
+  list_foreach (member, voters) {
+    const char *host = members_parse (member).name;
+    enum member_state state = check_member (cluster, member, &ports, problems);
+
     json_array_append_new (
-      states,
-      json_pack ("{s:s, s:s}", "host", members_parse (member).name, "state",
-                 check_member (cluster, member, &ports, problems)));
+      states, json_pack ("{s:s, s:s}", "host", host, "state", names[state]));
+    if (state == MEMBER_UNREACHABLE)
+      json_array_append_new (unreachable, json_string (host));
+  }
   return states;
 }
 
@@ -149,12 +160,9 @@ json_t *
 etcd_check_list_unreachable (const struct cluster *cluster)
 {
   json_auto_t *problems = json_array ();
-  json_auto_t *states = check_voters (cluster, problems);
   json_t *names = json_array ();
 
-  list_foreach (member, states)
-    if (text_is (member, "state", "unreachable"))
-      json_array_append (names, json_object_get (member, "host"));
+  json_decref (check_voters (cluster, problems, names));
   return names;
 }
 
@@ -162,7 +170,7 @@ void
 etcd_check_members (const struct cluster *cluster, bool is_writable,
                     json_t *problems)
 {
-  json_auto_t *states = check_voters (cluster, problems);
+  json_auto_t *states = check_voters (cluster, problems, NULL);
   json_auto_t *result = json_pack ("{s:o, s:b, s:O}", "clock_ms",
                                    number_json (clock_ms ()), "writable",
                                    is_writable, "members", states);

@@ -84,6 +84,21 @@ target_of (const struct members *members, int host)
 
 /* ----------------------------------------------------------------- the view */
 
+/* The content of STATE_FILE. */
+struct memory {
+  json_t *failed;      /* by host: until when it gets no member */
+  json_t *silent;      /* by member: since when it has not answered */
+  const char *failure; /* NULL, or why a lost member is not replaced */
+};
+
+static struct memory
+parse_state (const json_t *state)
+{
+  return (struct memory){ .failed = json_object_get (state, "failed"),
+                          .silent = json_object_get (state, "silent"),
+                          .failure = string_at (state, "failure") };
+}
+
 struct listed_member
 members_parse (const json_t *member)
 {
@@ -167,7 +182,7 @@ describe_host (const struct members *members, int host)
     .is_held = maintenance_has_host (maintenance_of (cluster->record),
                                      cluster_host_name (cluster, id)),
     .has_failed = clock_ms () <
-      number_at (json_object_get (members->state, "failed"), id),
+      number_at (parse_state (members->state).failed, id),
     .is_listed = listed != NULL,
   };
 }
@@ -176,7 +191,7 @@ describe_host (const struct members *members, int host)
 static void
 describe_members (struct members *members, bool asks_all)
 {
-  const json_t *before = json_object_get (members->state, "silent");
+  const json_t *before = parse_state (members->state).silent;
   struct etcd_view *view = &members->view;
   json_t *silent = json_object ();
 
@@ -626,12 +641,12 @@ members_watch (struct cluster *cluster, json_t *problems)
   }
   if (is_complete (&members.view))
     json_object_del (members.state, "failure");
-  if (has_key (members.state, "failure"))
+  if (parse_state (members.state).failure != NULL)
     problems_advise (
       problems, PROBLEM_ETCD, "cluster",
       ADVISE ({ ADVICE_REPAIR, "" }, { ADVICE_REMOVE_ANY_LOST, "" }),
       "a lost member of etcd is not replaced, because %s",
-      text_at (members.state, "failure"));
+      parse_state (members.state).failure);
   if (!json_equal (before, members.state))
     files_save (STATE_FILE, members.state);
 }

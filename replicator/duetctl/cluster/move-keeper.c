@@ -17,10 +17,10 @@ enum {
 };
 
 json_t *
-move_keeper_scan (const struct cluster *cluster, const json_t *request)
+move_keeper_scan (const struct cluster *cluster, const char *key,
+                  uint64_t offset)
 {
-  const json_t *entry = cluster_entry (cluster, text_at (request, "key"));
-  uint64_t offset = number_at (request, "offset");
+  const json_t *entry = cluster_entry (cluster, key);
 
   if (entry == NULL)
     return fail_with (NULL, "the volume has changed meanwhile: duetctl list.");

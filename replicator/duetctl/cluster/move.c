@@ -290,7 +290,7 @@ ask_until_accepted (const struct move *move, bool pauses)
       ? ask_quietly (move->control, json_pack ("{s:s}", "command", "pause"))
       : switchover_ask (move->control, "peer", false);
 
-    if (answer != NULL && !has_key (answer, "error"))
+    if (answer != NULL && node_details_result (answer).error == NULL)
       return true;
     run_sleep_ms (POLL_MS);
   }

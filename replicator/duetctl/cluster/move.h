@@ -49,7 +49,8 @@ bool move_keeper_repair (const struct cluster *cluster, const char *key,
                          const char *own_control, const char *keeper_control,
                          bool (*may_continue) (void *opaque), void *opaque);
 /* The step "scan" on the keeper: reads the next part of its copy. */
-json_t *move_keeper_scan (const struct cluster *cluster, const json_t *request);
+json_t *move_keeper_scan (const struct cluster *cluster, const char *key,
+                          uint64_t offset);
 
 /* --------------------------------------------------------------- transfer.c */
 

@@ -11,8 +11,8 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 
-#define spare_of(cluster, key, note)                                       \
-  copy_spare_path ((cluster)->pair, note, key, number_at (note, "serial"), \
+#define spare_of(cluster, key, note)                                           \
+  copy_spare_path ((cluster)->pair, note, key, left_files_parse (note).serial, \
                    COPY_SUPERSEDED)
 
 bool
@@ -26,13 +26,13 @@ static bool
 set_aside (const struct cluster *cluster, json_t *notes, const char *key)
 {
   json_t *note = json_object_get (notes, key);
+  const char *file = left_files_parse (note).file;
 
-  if (!has_key (note, "file"))
+  if (file == NULL)
     return true;
-  if (!copy_files_rename_new (text_at (note, "file"),
-                              spare_of (cluster, key, note)))
+  if (!copy_files_rename_new (file, spare_of (cluster, key, note)))
     return false;
-  json_object_del (note, "file");
+  left_files_clear_file (note);
   return left_files_save (notes);
 }
 
@@ -53,12 +53,13 @@ take_back (const struct cluster *cluster, const char *key, const json_t *note)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   json_auto_t *task = json_object ();
+  bool stays = left_files_parse (note).stays;
 
   if (!volumes_list (&volumes))
     return false;
   const struct volume *volume = find_volume (&volumes, key);
 
-  if (volume == NULL && is_true (note, "stays"))
+  if (volume == NULL && stays)
     return fail_with (false,
                       "%s waits for its VOLUME.conf, which is invalid or "
                       "missing.  See: duetctl check",
@@ -67,8 +68,7 @@ take_back (const struct cluster *cluster, const char *key, const json_t *note)
     return true;
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
 
-  if (is_true (note, "stays") &&
-      !copy_files_rename_new (spare_of (cluster, key, note), file))
+  if (stays && !copy_files_rename_new (spare_of (cluster, key, note), file))
     return false;
   return task_write (volume->name, TASK_PLACE, task);
 }
@@ -85,7 +85,7 @@ has_pool (const struct cluster *cluster, const json_t *note)
 {
   json_auto_t *pools = pool_list (cluster->pair);
 
-  return list_has_text (pools, text_at (note, "pool"));
+  return list_has_text (pools, left_files_parse (note).pool);
 }
 
 void
@@ -97,8 +97,9 @@ pool_return_files (const struct cluster *cluster, json_t *errors)
   object_foreach (key, note, notes) {
     /* A pool can be removed only without volumes, and keeps its files. */
     if (!has_pool (cluster, note))
-      json_object_del (note, "file");
-    else if (pool_return_must_wait (cluster->pair, text_at (note, "pool")))
+      left_files_clear_file (note);
+    else if (pool_return_must_wait (cluster->pair,
+                                    left_files_parse (note).pool))
       continue;
     json_object_set (ready, key, note);
     if (!set_aside (cluster, notes, key)) {

@@ -119,10 +119,10 @@ weigh_snapshots (struct spare *spare, const json_t *answers)
       continue;
     id_text (snapshots->kept[i].id, id);
     list_foreach (answer, answers) {
-      const json_t *fates = typed_answer (answer).snapshots;
+      enum typed_fate fate = typed_fate (answer, id);
 
-      spare->facts.is_answered &= has_key (fates, id);
-      is_own &= text_is (fates, id, "missing");
+      spare->facts.is_answered &= fate != FATE_UNKNOWN;
+      is_own &= fate == FATE_MISSING;
     }
     if (is_own) {
       spare->snapshot = &snapshots->kept[i];

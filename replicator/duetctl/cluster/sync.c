@@ -625,7 +625,7 @@ finish_renames (const struct cluster *cluster, json_t *errors)
   list_foreach (one, names) {
     const char *name = json_string_value (one);
     json_auto_t *task = task_read (name, TASK_RENAME);
-    const char *new_name = text_at (task, "new_name");
+    const char *new_name = task_content_rename (task).new_name;
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
       is_volume (name) ? name : new_name);
 

@@ -451,14 +451,40 @@ check_room (const struct receiver *receiver)
   return false;
 }
 
-static bool
-receive_range (struct receiver *receiver, const json_t *message)
+/* A line from the sender.  A file is named by what follows the data's path. */
+struct message {
+  enum { INVALID, RANGE, OPEN, CLOSE, DELETE, SYNC } kind;
+  const char *suffix;      /* OPEN and DELETE */
+  uint64_t size;           /* OPEN */
+  uint64_t offset, length; /* RANGE */
+  bool is_zeros;           /* RANGE; otherwise its data follows */
+  uint64_t changed_ns;     /* CLOSE */
+};
+
+static struct message
+parse_message (const json_t *line)
 {
-  uint64_t at = number_at (message, "offset");
-  uint64_t length = number_at (message, "length");
+  if (has_key (line, "length"))
+    return (struct message){ RANGE, .offset = number_at (line, "offset"),
+                             .length = number_at (line, "length"),
+                             .is_zeros = is_true (line, "zeros") };
+  if (has_key (line, "open"))
+    return (struct message){ OPEN, .suffix = text_at (line, "open"),
+                             .size = number_at (line, "size") };
+  if (has_key (line, "close"))
+    return (struct message){ CLOSE, .changed_ns = number_at (line, "close") };
+  if (has_key (line, "delete"))
+    return (struct message){ DELETE, .suffix = text_at (line, "delete") };
+  return (struct message){ .kind = has_key (line, "sync") ? SYNC : INVALID };
+}
+
+static bool
+receive_range (struct receiver *receiver, const struct message *message)
+{
+  uint64_t at = message->offset, length = message->length;
 
   /* A node must be able to write its metadata on a full disk. */
-  if (is_true (message, "zeros"))
+  if (message->is_zeros)
     return (strcmp (receiver->path + strlen (receiver->file), ".duet") != 0 &&
             fallocate (receiver->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                        (off_t) at, (off_t) length) == 0) ||
@@ -473,15 +499,14 @@ receive_range (struct receiver *receiver, const json_t *message)
 }
 
 static bool
-open_file (struct receiver *receiver, const json_t *message)
+open_file (struct receiver *receiver, const struct message *message)
 {
-  files_format (receiver->path, "%s%s", receiver->file,
-                text_at (message, "open"));
+  files_format (receiver->path, "%s%s", receiver->file, message->suffix);
   cleanup_close (&receiver->fd);
   receiver->fd = open (receiver->path,
                        O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
   return receiver->fd != -1 &&
-    ftruncate (receiver->fd, (off_t) number_at (message, "size")) == 0;
+    ftruncate (receiver->fd, (off_t) message->size) == 0;
 }
 
 static bool
@@ -496,20 +521,20 @@ close_file (const struct receiver *receiver, uint64_t changed)
 }
 
 static bool
-receive (struct receiver *receiver, const json_t *message)
+receive (struct receiver *receiver, const json_t *line)
 {
-  if (has_key (message, "length"))
-    return receive_range (receiver, message);
-  if (has_key (message, "open"))
-    return open_file (receiver, message);
-  if (has_key (message, "close"))
-    return close_file (receiver, number_at (message, "close"));
-  if (has_key (message, "delete"))
-    return fileio_remove (files_text ("%s%s", receiver->file,
-                                      text_at (message, "delete"))) == 0;
-  errno = EPROTO;
-  return has_key (message, "sync") && fputs (DURABLE, stdout) >= 0 &&
-    fflush (stdout) == 0;
+  struct message message = parse_message (line);
+
+  switch (message.kind) {
+  case RANGE: return receive_range (receiver, &message);
+  case OPEN: return open_file (receiver, &message);
+  case CLOSE: return close_file (receiver, message.changed_ns);
+  case DELETE:
+    return fileio_remove (
+             files_text ("%s%s", receiver->file, message.suffix)) == 0;
+  case SYNC: return fputs (DURABLE, stdout) >= 0 && fflush (stdout) == 0;
+  default: errno = EPROTO; return false;
+  }
 }
 
 bool
@@ -521,7 +546,7 @@ transfer_receive (const char *file)
 
   act_as_node (true);
   /* The data file is first, so that copy_files_collect finds the rest. */
-  good = open_file (&receiver, NULL) &&
+  good = open_file (&receiver, &(struct message){ OPEN, .suffix = "" }) &&
     fileio_make_folder (files_text ("%s.snapshots", file), 0700) == 0;
   while (good && fgets (line, sizeof line, stdin) != NULL) {
     json_auto_t *message = json_loads (line, 0, NULL);

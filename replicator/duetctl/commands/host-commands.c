@@ -110,10 +110,8 @@ run_scheduled (void)
 /* ---------------------------------------------------------- the other hosts */
 
 static bool
-join (const json_t *request)
+join (const json_t *logins)
 {
-  const json_t *logins = json_object_get (request, "logins");
-
   if (logins != NULL && !files_save (CLUSTER_LOGINS, logins))
     return false;
   return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true);
@@ -170,45 +168,71 @@ describe_data (const char *volume)
                     location.is_here && location_is_empty (&location, 0));
 }
 
+/* What another host asks for.  Each step uses only some of the fields. */
+struct host_request {
+  const char *step;
+  const char *volume, *key;
+  json_t *logins, *record;
+  uint64_t serial, paused, offset;
+};
+
+static struct host_request
+parse_request (const json_t *request)
+{
+  return (struct host_request){
+    .step = text_at (request, "step"),
+    .volume = text_at (request, "volume"),
+    .key = text_at (request, "key"),
+    .logins = json_object_get (request, "logins"),
+    .record = json_object_get (request, "record"),
+    .serial = number_at (request, "serial"),
+    .paused = id_at (request, "paused"),
+    .offset = number_at (request, "offset"),
+  };
+}
+
 static json_t *
-answer (const json_t *request)
+answer (const json_t *received)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  struct replacement change = { .serial = number_at (request, "serial"),
-                                .paused = id_at (request, "paused") };
+  struct host_request request = parse_request (received);
+  struct replacement change = { .serial = request.serial,
+                                .paused = request.paused };
+  const char *step = request.step;
   json_t *result;
 
-  if (text_is (request, "step", "join"))
-    return join (request) ? json_object () : NULL;
-  if (text_is (request, "step", "record"))
+  if (strcmp (step, "join") == 0)
+    return join (request.logins) ? json_object () : NULL;
+  if (strcmp (step, "record") == 0)
     return (result = files_load (CLUSTER_COPY)) != NULL ? result
                                                         : json_object ();
-  if (text_is (request, "step", "hosts"))
+  if (strcmp (step, "hosts") == 0)
     return record_json (record_stored ());
-  if (text_is (request, "step", "empty"))
-    return describe_data (text_at (request, "volume"));
-  if (text_is (request, "step", "follow"))
-    return follow (json_object_get (request, "record"));
-  if (text_is (request, "step", "advance"))
+  if (strcmp (step, "empty") == 0)
+    return describe_data (request.volume);
+  if (strcmp (step, "follow") == 0)
+    return follow (request.record);
+  if (strcmp (step, "advance") == 0)
     return host_change_answer ();
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return NULL;
-  if (text_is (request, "step", "files"))
-    return catch_up_answer (&cluster, request);
-  if (text_is (request, "step", "remains"))
+  if (strcmp (step, "files") == 0)
+    return catch_up_answer (&cluster, received);
+  if (strcmp (step, "remains") == 0)
     return list_remains (&cluster);
-  if (text_is (request, "step", "scan"))
-    return cluster_read (&cluster) ? move_keeper_scan (&cluster, request)
-                                   : NULL;
-  if (text_is (request, "step", "sync")) {
-    if ((result = sync_changes (&cluster, text_at (request, "key"))) != NULL)
+  if (strcmp (step, "scan") == 0)
+    return cluster_read (&cluster)
+      ? move_keeper_scan (&cluster, request.key, request.offset)
+      : NULL;
+  if (strcmp (step, "sync") == 0) {
+    if ((result = sync_changes (&cluster, request.key)) != NULL)
       report_publish (&cluster);
     return result;
   }
   CLEANUP_CLOSE int lock = sync_lock ();
 
-  snprintf (change.key, ID_TEXT, "%s", text_at (request, "key"));
-  return text_is (request, "step", "commit") && lock != -1 &&
+  snprintf (change.key, ID_TEXT, "%s", request.key);
+  return strcmp (step, "commit") == 0 && lock != -1 &&
       cluster_read (&cluster) && replace_commit (&cluster, &change)
     ? json_object ()
     : NULL;

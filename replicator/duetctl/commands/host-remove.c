@@ -46,10 +46,13 @@ ask_for_name (const struct volume_conf *pair, const char *name)
       ? remote_send (volume_via (pair), node, WORDS ("host", "--second"),
                      request)
       : NULL;
+    struct record record;
 
-    list_foreach (one, json_object_get (list, "hosts"))
-      if (names_is_host (text_at (one, "name"), name))
-        return json_incref (json_object_get (one, "name"));
+    record_parse (list, &record);
+    free (record.volumes);
+    for (size_t i = 0; i < record.host_count; i++)
+      if (names_is_host (record.hosts[i].name, name))
+        return json_string (record.hosts[i].name);
   }
   return NULL;
 }

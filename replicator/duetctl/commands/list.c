@@ -105,7 +105,9 @@ is_exposed (const struct volume *volume)
 static bool
 is_in_row (const json_t *volume, const json_t *problem)
 {
-  return text_is (volume, "problem", listed_problem (problem).text);
+  const char *text = listed_volume (volume).problem;
+
+  return text != NULL && strcmp (text, listed_problem (problem).text) == 0;
 }
 
 /* Is PROBLEM, one of the host's, in the row of the volume that has it? */
@@ -116,8 +118,8 @@ is_in_table (const json_t *list, const json_t *problem)
 
   list_foreach (volume, list)
     if (is_in_row (volume, problem) &&
-        (text_is (volume, "volume", subject) ||
-         problems_find (json_object_get (volume, "problems"),
+        (strcmp (listed_volume (volume).name, subject) == 0 ||
+         problems_find (listed_volume (volume).problems,
                         listed_problem (problem).kind, subject) != NULL))
       return true;
   return false;

@@ -23,13 +23,30 @@
 #define RUNTIME_FOLDER "/run/duet-monitor"
 #define STATE_FILE     "/state.json"
 
+/* The content of STATE_FILE.  A time is 0 if there was no such event. */
+struct saved {
+  json_t *alerts;
+  int64_t mail_ms;   /* the last attempt to send a mail */
+  int64_t judged_ms; /* the last verdict about all hosts */
+};
+
+static struct saved
+parse_state (const json_t *state)
+{
+  return (struct saved){
+    .alerts = json_object_get (state, "alerts"),
+    .mail_ms = json_integer_value (json_object_get (state, "mail_ms")),
+    .judged_ms = json_integer_value (json_object_get (state, "judged_ms")),
+  };
+}
+
 /* Returns NULL if the file is missing or damaged. */
 static json_t *
 read_state (const char *path)
 {
   json_t *state = json_load_file (path, 0, NULL);
 
-  if (json_is_object (json_object_get (state, "alerts")))
+  if (json_is_object (parse_state (state).alerts))
     return state;
   json_decref (state);
   return NULL;
@@ -47,7 +64,7 @@ load_state (int64_t now_ms)
     return json_pack ("{s:{}}", "alerts");
   json_object_del (state, "mail_ms");
   json_object_del (state, "judged_ms");
-  alerts_reset_times (json_object_get (state, "alerts"), now_ms);
+  alerts_reset_times (parse_state (state).alerts, now_ms);
   return state;
 }
 
@@ -72,13 +89,12 @@ static int
 report (const struct settings *settings, json_t *state, int64_t now_ms,
         const json_t *cluster)
 {
-  json_t *alerts = json_object_get (state, "alerts");
-  const json_t *mail_ms = json_object_get (state, "mail_ms");
+  json_t *alerts = parse_state (state).alerts;
+  int64_t mail_ms = parse_state (state).mail_ms;
   bool sent;
 
   if (!alerts_need_mail (alerts, now_ms, settings->delay_ms) ||
-      (mail_ms != NULL &&
-       now_ms - json_integer_value (mail_ms) < settings->delay_ms))
+      (mail_ms != 0 && now_ms - mail_ms < settings->delay_ms))
     return EXIT_OK;
   json_object_set_new (state, "mail_ms", json_integer (now_ms));
   /* Each host of a cluster keeps all alerts, so any can send the next mail.
@@ -112,11 +128,11 @@ static bool
 is_verdict_due (json_t *state, const json_t *problems, int64_t now_ms)
 {
   enum { INTERVAL_MS = 3600 * 1000 };
-  json_auto_t *previous = alerts_problems (json_object_get (state, "alerts"));
+  struct saved saved = parse_state (state);
+  json_auto_t *previous = alerts_problems (saved.alerts);
 
   return json_array_size (problems) + json_array_size (previous) > 0 ||
-    !has_key (state, "judged_ms") ||
-    now_ms - (int64_t) number_at (state, "judged_ms") >= INTERVAL_MS;
+    saved.judged_ms == 0 || now_ms - saved.judged_ms >= INTERVAL_MS;
 }
 
 static void
@@ -143,7 +159,7 @@ check_host (const struct settings *settings)
 {
   int64_t now_ms = (int64_t) clock_ms ();
   json_auto_t *state = load_state (now_ms);
-  json_t *alerts = json_object_get (state, "alerts");
+  json_t *alerts = parse_state (state).alerts;
   json_auto_t *list = NULL;
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   json_auto_t *problems = find_problems (settings, alerts, &volumes, &list);

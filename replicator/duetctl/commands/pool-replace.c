@@ -3,18 +3,12 @@
  * pool-replace.c: "duetctl pool replace".  The first call stops the nodes of
  * the old disk.  A call that finds a new file system refills it.  No step
  * deletes a file, so each one can be repeated or cancelled.
- *
- * POOL_REPLACEMENT has these keys:
- *
- *   old_nodes    the ids in the metadata on the old disk, as far as readable
- *   generations  by volume: that of its node, before the command stopped it
- *   lose         the volumes whose loss the administrator has confirmed
- *   refills      the new file system was found
  */
 #include "base/clock.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool-health.h"
+#include "duetctl/host/pool-replacement.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/pair/pool-copies.h"
@@ -27,29 +21,21 @@ struct work {
   const char *pool;
   char mount[POOL_PATH];
   struct volumes volumes;
-  json_t *progress; /* the content of POOL_REPLACEMENT */
-  bool has_begun;   /* that file exists */
+  struct pool_replacement progress;
 };
-
-static bool
-save_progress (const struct work *work)
-{
-  return files_publish (POOL_REPLACEMENT (work->pool), work->progress);
-}
 
 /* Returns false after printing what the volumes would lose. */
 static bool
 check_losses (const struct work *work)
 {
-  json_auto_t *losses = pool_copies_find_losses (
-    work->pair, work->pool, json_object_get (work->progress, "generations"));
-  const json_t *confirmed = json_object_get (work->progress, "lose");
+  json_auto_t *losses = pool_copies_find_losses (work->pair, work->pool,
+                                                 work->progress.generations);
   CLEANUP_FREE char *names = NULL;
   bool is_confirmed = true;
 
   object_foreach (name, text, losses) {
     format_append (&names, "%s%s", names != NULL ? "," : "", name);
-    if (!list_has_text (confirmed, name))
+    if (!list_has_text (work->progress.lose, name))
       is_confirmed = fail_with (false, "%s: %s.", name,
                                 json_string_value (text));
   }
@@ -98,7 +84,7 @@ start_nodes (struct work *work)
 static int
 cancel (struct work *work)
 {
-  if (!files_save (POOL_REPLACEMENT (work->pool), NULL) || !start_nodes (work))
+  if (!pool_replacement_end (work->pool) || !start_nodes (work))
     return EXIT_REFUSED;
   printf ("pool %s: no replacement is pending, and its nodes are started.\n",
           work->pool);
@@ -109,19 +95,19 @@ cancel (struct work *work)
 static int
 release_old_disk (struct work *work, json_t *copies)
 {
-  json_t *old_nodes = child_at (work->progress, "old_nodes", json_array ());
-  json_t *generations = child_at (work->progress, "generations",
-                                  json_object ());
+  struct pool_replacement *progress = &work->progress;
   bool are_stopped = true;
 
-  object_foreach (name, copy, copies) {
-    if (has_key (copy, "node") &&
-        !list_has_text (old_nodes, text_at (copy, "node")))
-      json_array_append (old_nodes, json_object_get (copy, "node"));
-    json_object_set (generations, name, json_object_get (copy, "generation"));
+  object_foreach (name, one, copies) {
+    struct pool_copy copy = pool_copies_parse (one);
+
+    if (copy.node != NULL && !list_has_text (progress->old_nodes, copy.node))
+      json_array_append_new (progress->old_nodes, json_string (copy.node));
+    json_object_set (progress->generations, name, copy.generation);
   }
-  json_object_del (work->progress, "refills");
-  if (!check_losses (work) || !save_progress (work))
+  progress->refills = false;
+  if (!check_losses (work) ||
+      !pool_replacement_save (work->pool, &work->progress))
     return EXIT_REFUSED;
   for (size_t i = 0; i < work->volumes.count; i++)
     are_stopped &= pool_copies_stop_node (&work->volumes.list[i]);
@@ -144,19 +130,19 @@ release_old_disk (struct work *work, json_t *copies)
 static int
 refill (struct work *work)
 {
-  json_object_set_new (work->progress, "refills", json_true ());
-  if ((!work->has_begun && !check_losses (work)) || !save_progress (work) ||
+  work->progress.refills = true;
+  if ((!work->progress.has_begun && !check_losses (work)) ||
+      !pool_replacement_save (work->pool, &work->progress) ||
       !start_nodes (work))
     return EXIT_REFUSED;
-  int status = pool_refill_await (work->pair, work->pool,
-                                  json_object_get (work->progress, "lose"));
+  int status = pool_refill_await (work->pair, work->pool, work->progress.lose);
 
   if (status != EXIT_OK)
     return fail_with (status,
                       "pool %s: the new disk does not have all copies yet.  "
                       "The nodes continue.  To wait again, repeat the command.",
                       work->pool);
-  if (!files_save (POOL_REPLACEMENT (work->pool), NULL))
+  if (!pool_replacement_end (work->pool))
     return EXIT_REFUSED;
   printf ("pool %s: the replacement is complete.\n", work->pool);
   return EXIT_OK;
@@ -166,11 +152,11 @@ refill (struct work *work)
 static bool
 has_old_copy (const struct work *work, json_t *copies)
 {
-  object_foreach (name, copy, copies) {
-    bool is_old = work->has_begun
-      ? list_has_text (json_object_get (work->progress, "old_nodes"),
-                       text_at (copy, "node"))
-      : !is_true (copy, "blank");
+  object_foreach (name, one, copies) {
+    struct pool_copy copy = pool_copies_parse (one);
+    bool is_old = work->progress.has_begun
+      ? copy.node != NULL && list_has_text (work->progress.old_nodes, copy.node)
+      : !copy.is_blank;
 
     if (is_old)
       return true;
@@ -198,17 +184,16 @@ replace (struct work *work)
 static int
 replace_locked (const struct command_line *line, struct work *work)
 {
-  json_auto_t *stored = files_load (POOL_REPLACEMENT (work->pool));
-  json_auto_t *progress = json_is_object (stored) ? json_incref (stored)
-                                                  : json_object ();
   json_auto_t *lose = is_given (line, OPTION_LOSE)
     ? list_split (line->options[OPTION_LOSE])
     : json_array ();
 
-  work->progress = progress;
-  work->has_begun = stored != NULL;
-  json_array_extend (child_at (progress, "lose", json_array ()), lose);
-  return is_given (line, OPTION_STOP) ? cancel (work) : replace (work);
+  work->progress = pool_replacement_load (work->pool);
+  json_array_extend (work->progress.lose, lose);
+  int status = is_given (line, OPTION_STOP) ? cancel (work) : replace (work);
+
+  pool_replacement_free (&work->progress);
+  return status;
 }
 
 int

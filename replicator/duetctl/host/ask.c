@@ -200,14 +200,14 @@ ask_check_answer (json_t *answer, int *status)
   if (answer == NULL)
     return NULL;
 
-  const char *refused = string_at (answer, "error");
+  const char *refused = node_details_result (answer).error;
   *status = EXIT_OK;
   if (refused == NULL)
     return answer;
   *status = allows_role_change && format_has_reason (answer, REASON_NOT_PRIMARY)
     ? ASK_NOT_PRIMARY
     : fail_with (EXIT_REFUSED, "the node says: %s", refused);
-  if (is_true (answer, "undecided")) {
+  if (node_details_result (answer).is_undecided) {
     complain ("the command has begun, and its result is unknown.");
     *status = EXIT_TIMEOUT;
   }

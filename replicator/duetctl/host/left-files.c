@@ -10,6 +10,21 @@
 #define NOTES_FILE   files_text ("%s/cluster-left.json", conf_folder ())
 #define key_of(conf) id_text ((conf)->key, (char[ID_TEXT]){ "" })
 
+struct left_note
+left_files_parse (const json_t *note)
+{
+  return (struct left_note){ .pool = text_at (note, "pool"),
+                             .file = string_at (note, "file"),
+                             .serial = number_at (note, "serial"),
+                             .stays = is_true (note, "stays") };
+}
+
+void
+left_files_clear_file (json_t *note)
+{
+  json_object_del (note, "file");
+}
+
 json_t *
 left_files_load (void)
 {
@@ -33,7 +48,7 @@ left_files_note (const char *name, const struct volume_conf *conf, bool stays)
   CLEANUP_FREE char *file = volume_file (name, conf);
   json_t *note = json_object_get (notes, key_of (conf));
 
-  if (note != NULL && (stays || !is_true (note, "stays")))
+  if (note != NULL && (stays || !left_files_parse (note).stays))
     return true;
   note = child_at (notes, key_of (conf),
                    json_pack ("{s:s, s:s?, s:o}", "pool",
@@ -59,9 +74,12 @@ left_files_blocks (const char *name, const struct volume_conf *conf)
   json_auto_t *notes = left_files_load ();
   CLEANUP_FREE char *file = volume_file (name, conf);
 
-  object_foreach (key, note, notes)
+  object_foreach (key, note, notes) {
+    const char *left = left_files_parse (note).file;
+
     if (strcmp (key, key_of (conf)) == 0 ||
-        (file != NULL && text_is (note, "file", file)))
+        (file != NULL && left != NULL && strcmp (left, file) == 0))
       return true;
+  }
   return false;
 }

@@ -6,12 +6,6 @@
  * Such a host still follows the record.  It cannot rename or delete the files,
  * so it notes whose they are.  cluster/pool-return.c does that work when the
  * pool is back.  Until then, no node starts on these files.
- *
- * The notes are an object, with one of these for each key of a volume:
- *
- *   pool, file  where the copy is; "file" is missing once it was set aside
- *   serial      of the copy
- *   stays       this host still has that copy, perhaps under another name
  */
 #ifndef DUET_DUETCTL_LEFT_FILES_H
 #define DUET_DUETCTL_LEFT_FILES_H
@@ -20,7 +14,18 @@
 
 #include "conf/conf.h"
 
-/* Returns the notes, or an empty object. */
+struct left_note {
+  const char *pool;
+  const char *file; /* NULL once the copy was set aside */
+  uint64_t serial;
+  bool stays; /* this host still has that copy, perhaps under another name */
+};
+
+struct left_note left_files_parse (const json_t *note);
+/* Records in NOTE that its file needs no more work. */
+void left_files_clear_file (json_t *note);
+
+/* Returns an object with a note for each key of a volume.  It may be empty. */
 json_t *left_files_load (void);
 /* These two return false after printing an error. */
 bool left_files_save (const json_t *notes);

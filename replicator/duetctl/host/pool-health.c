@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "files.h"
+#include "pool-replacement.h"
 #include "pool.h"
 
 /* Returns NULL if the result is no problem.  A pool of a cluster need not be
@@ -43,10 +44,12 @@ store (const struct volume_conf *conf, const char *pool,
                                 pool_state_name (pool_judge (probe)),
                                 "clock_ms", number_json (clock_ms ()), "cause",
                                 describe_cause (conf, pool, probe));
+  const char *cause = pool_state_cause (now), *old = pool_state_cause (before);
 
-  if (!text_is (now, "cause", text_at (before, "cause")))
-    complain ("pool %s: its new state is %s%s%s.", pool, text_at (now, "state"),
-              has_key (now, "cause") ? ": " : "", text_at (now, "cause"));
+  if (strcmp (cause != NULL ? cause : "", old != NULL ? old : "") != 0)
+    complain ("pool %s: its new state is %s%s%s.", pool,
+              pool_state_name (pool_judge (probe)), cause != NULL ? ": " : "",
+              cause != NULL ? cause : "");
   return files_publish (files_text (POOL_STATE_FOLDER "/%s.json", pool), now);
 }
 
@@ -65,10 +68,10 @@ pool_health_check (const struct volume_conf *conf, const json_t *pools,
 bool
 pool_health_awaits_disk (const char *pool)
 {
-  const char *path = POOL_REPLACEMENT (pool);
-  json_auto_t *replacement = files_exists (path) ? files_load (path) : NULL;
+  struct pool_replacement replacement = pool_replacement_load (pool);
 
-  return replacement != NULL && !is_true (replacement, "refills");
+  pool_replacement_free (&replacement);
+  return replacement.has_begun && !replacement.refills;
 }
 
 bool

@@ -10,8 +10,8 @@ enum { RESULT_MS = 20000 }; /* how long to wait for a late result */
 const char *
 switchover_target (const char *to, const json_t *node)
 {
-  const char *here = format_get_text (node, "node_name");
-  const char *there = format_get_text (json_object_get (node, "peer"), "name");
+  const char *here = node_details_of (node).name;
+  const char *there = node_details_of (node).peer_name;
 
   if (strcmp (to, "other") == 0 || strcmp (to, "this") == 0 ||
       strcmp (to, "peer") == 0)
@@ -23,7 +23,7 @@ switchover_target (const char *to, const json_t *node)
   complain (
     "--to=%s: use --to=this, --to=peer, --to=other, or the name of a node: "
     "%s or %s.",
-    to, here, there);
+    to, here[0] != '\0' ? here : "-", there[0] != '\0' ? there : "-");
   return NULL;
 }
 
@@ -80,7 +80,7 @@ switchover_ask (const char *path, const char *to, bool end_plain)
   answer = ask (path,
                 json_pack ("{s:s, s:s, s:b}", "command", "switchover", "to", to,
                            "end_plain", end_plain));
-  if (is_true (answer, "undecided")) {
+  if (node_details_result (answer).is_undecided) {
     await_result (path, here, answer);
     set_number (answer, "took_us", clock_us () - began_us);
   }

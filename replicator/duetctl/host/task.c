@@ -102,7 +102,7 @@ task_has_port (unsigned port)
   list_foreach (name, names) {
     json_auto_t *task = task_read (json_string_value (name), TASK_DELETE);
 
-    if (list_has_number (json_object_get (task, "ports"), port))
+    if (list_has_number (task_content_deletion (task).ports, port))
       return true;
   }
   return false;

@@ -17,6 +17,7 @@
 #include <stdbool.h>
 
 #include "conf/conf.h"
+#include "task-content.h"
 
 /* "duetctl finish" works on the tasks in this order.  One name can have tasks
  * of several kinds.  For example, a volume is deleted and created again before

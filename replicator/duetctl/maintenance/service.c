@@ -50,8 +50,21 @@ service_close (struct service *service)
 
 /* ---------------------------------------------------------------- the state */
 
-/* A change has the "host" that it concerns, and its next "state" or none.  Sets
- * *NEXT to what follows PRESENT.  A host that was removed blocks no other one.
+/* The begin, renewal or end of a maintenance. */
+struct service_change {
+  const char *host; /* NULL if the text is invalid */
+  json_t *state;    /* the next one; NULL for an end */
+};
+
+static struct service_change
+parse_change (const json_t *change)
+{
+  return (struct service_change){ .host = string_at (change, "host"),
+                                  .state = json_object_get (change, "state") };
+}
+
+/* Sets *NEXT to the state that follows PRESENT.  A host that was removed blocks
+ * no other one.
  */
 static bool
 apply_change (const struct volume_conf *pair, json_t *present,
@@ -59,8 +72,8 @@ apply_change (const struct volume_conf *pair, json_t *present,
 {
   const char *host = maintenance_host (present);
 
-  *next = json_object_get (change, "state");
-  if (names_is_host (host, text_at (change, "host")))
+  *next = parse_change (change).state;
+  if (names_is_host (host, parse_change (change).host))
     return true;
   if (*next == NULL)
     *next = present;
@@ -102,7 +115,7 @@ edit_record (struct cluster *cluster, void *change)
 {
   json_t *next;
 
-  if (has_key (change, "state") && !service_check_moves (cluster))
+  if (parse_change (change).state != NULL && !service_check_moves (cluster))
     return false;
   if (!apply_change (cluster->pair, maintenance_of (cluster->record), change,
                      &next))
@@ -137,7 +150,7 @@ service_follow (const char *change)
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   json_auto_t *parsed = json_loads (change, 0, NULL);
 
-  if (!has_key (parsed, "host"))
+  if (parse_change (parsed).host == NULL)
     return fail_with (false, "--second is only for calls between the hosts.");
   return pair != NULL && edit_file (pair, parsed);
 }
@@ -167,7 +180,7 @@ send_to_peer (const struct volume_conf *pair, const json_t *change)
   int status = remote_run_quietly (
     via, peer, WORDS ("host", "maintenance", "--second", text));
 
-  if (status == EXIT_USAGE && has_key (change, "state"))
+  if (status == EXIT_USAGE && parse_change (change).state != NULL)
     warn_older (peer->name);
   if (status == EXIT_OK || status == EXIT_USAGE)
     return true;
@@ -185,7 +198,8 @@ store_in_cluster (struct cluster *cluster, json_t *change)
   /* The list and the mail read this host's copy of the record. */
   json_decref (sync_host (cluster));
   object_foreach (id, report, cluster->reports)
-    if (has_key (change, "state") && !typed_report (report).knows_maintenance)
+    if (parse_change (change).state != NULL &&
+        !typed_report (report).knows_maintenance)
       warn_older (cluster_host_name (cluster, id));
   return true;
 }
@@ -205,8 +219,7 @@ service_begin (struct service *service, uint64_t wanted_s)
     number_json (next.since_s), "until", number_json (next.until_s));
 
   if (json_object_size (service->offsets) > 0)
-    json_object_set (json_object_get (change, "state"), "offsets",
-                     service->offsets);
+    json_object_set (parse_change (change).state, "offsets", service->offsets);
   if (!files_save_text (SAME_BOOT_FILE, "", 0600))
     return false;
   if (conf_is_cluster (pair)) {
@@ -220,7 +233,7 @@ service_begin (struct service *service, uint64_t wanted_s)
     return false;
   }
   json_decref (service->state);
-  service->state = json_incref (json_object_get (change, "state"));
+  service->state = json_incref (parse_change (change).state);
   return true;
 }
 

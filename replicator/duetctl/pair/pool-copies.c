@@ -173,17 +173,12 @@ ask_peer (const struct volume *volume, const struct conf_node *peer,
   return json_object_get (json_object_get (answers, peer->name), volume->name);
 }
 
-/* The result of describe_copy, from any host. */
-struct described {
-  json_t *history; /* NULL: the metadata cannot be read */
-  json_t *kept, *ended;
-  bool is_blank, is_pool_down, has_unreadable_blocks;
-};
-
-static struct described
-parse (const json_t *copy)
+struct pool_copy
+pool_copies_parse (const json_t *copy)
 {
-  return (struct described){
+  return (struct pool_copy){
+    .node = string_at (copy, "node"),
+    .generation = json_object_get (copy, "generation"),
     .history = json_object_get (copy, "history"),
     .kept = json_object_get (copy, "kept"),
     .ended = json_object_get (copy, "ended"),
@@ -197,10 +192,11 @@ static enum gate_copy
 judge_copy (const json_t *copy)
 {
   struct node_state node = node_state_of (copy);
+  struct pool_copy described = pool_copies_parse (copy);
 
   if (!node.answers)
     return GATE_UNKNOWN;
-  if (parse (copy).history == NULL || parse (copy).is_pool_down)
+  if (described.history == NULL || described.is_pool_down)
     return GATE_OUTDATED;
   if (node.state == STATE_CANDIDATE)
     return GATE_CANDIDATE;
@@ -209,11 +205,11 @@ judge_copy (const json_t *copy)
 }
 
 static bool
-has_own_snapshots (const json_t *own, const json_t *other)
+has_own_snapshots (const struct pool_copy *own, const struct pool_copy *other)
 {
-  list_foreach (id, parse (own).kept)
-    if (!list_has_text (parse (other).kept, json_string_value (id)) &&
-        !list_has_text (parse (other).ended, json_string_value (id)))
+  list_foreach (id, own->kept)
+    if (!list_has_text (other->kept, json_string_value (id)) &&
+        !list_has_text (other->ended, json_string_value (id)))
       return true;
   return false;
 }
@@ -251,15 +247,17 @@ find_loss (const struct volume *volume, const char *pool,
                                      : NULL;
   struct gen_record record;
   json_auto_t *own = describe_copy (volume, pool, &record);
+  struct pool_copy here = pool_copies_parse (own);
+  struct pool_copy there = pool_copies_parse (other);
   struct gate_question question = {
     .step = GATE_REPLACE,
-    .own = parse (own).is_blank ? GATE_NO_COPY : judge_copy (own),
+    .own = here.is_blank ? GATE_NO_COPY : judge_copy (own),
     .other = peer != NULL ? judge_copy (other) : GATE_NO_COPY,
-    .is_broken = parse (own).history == NULL,
-    .is_known_to_other = list_has_text (parse (other).history, generation),
+    .is_broken = here.history == NULL,
+    .is_known_to_other = list_has_text (there.history, generation),
     .has_own_writes = spares_has_forked (&record, other),
-    .has_own_snapshots = has_own_snapshots (own, other),
-    .has_own_blocks = parse (other).has_unreadable_blocks,
+    .has_own_snapshots = has_own_snapshots (&here, &there),
+    .has_own_blocks = there.has_unreadable_blocks,
   };
 
   gate_facts_add_jobs (&question, volume->conf, cluster_record);

@@ -21,20 +21,27 @@ bool pool_copies_is_stored_in (const char *mount, const struct volume *volume);
  */
 bool pool_copies_stop_node (const struct volume *volume);
 
-/* Returns an object that describes each copy that POOL stores here, by name, or
- * NULL after printing an error.  The keys of a copy:
- *
- *   state, unreadable  from its node, if that answers
- *   generation         likewise
- *   pool_down          see pool_health_is_down
- *   blank              it has no data
- *   node, history      ids from its metadata, if that has a generation
- *   kept, ended        the ids of its snapshots
+/* A copy that a pool stores.  node_state_of reads the state of its node. */
+struct pool_copy {
+  /* Ids from its metadata; NULL if that has no generation or cannot be read. */
+  const char *node;
+  json_t *history;
+  json_t *generation;   /* from its node; NULL if that does not answer */
+  json_t *kept, *ended; /* the ids of its snapshots */
+  bool is_blank;        /* it has no data */
+  bool is_pool_down;    /* see pool_health_is_down */
+  bool has_unreadable_blocks;
+};
+
+/* COPY is an item of pool_copies_describe, from any host. */
+struct pool_copy pool_copies_parse (const json_t *copy);
+/* Returns an object with each copy that POOL stores here, by name, or NULL
+ * after printing an error.
  */
 json_t *pool_copies_describe (const struct volume_conf *pair, const char *pool);
 /* Asks the hosts of the other copies.  Returns an object with a sentence for
  * each volume that would lose something, or NULL after printing an error.
- * GENERATIONS has the last "generation" of the nodes of the old disk, by name.
+ * GENERATIONS has the last generation of the nodes of the old disk, by name.
  */
 json_t *pool_copies_find_losses (const struct volume_conf *pair,
                                  const char *pool, const json_t *generations);

@@ -125,9 +125,19 @@ typed_answer (const json_t *answer)
     .is_unconfirmed = is_true (answer, "unconfirmed"),
     .comparison = text_at (answer, "comparison"),
     .history = json_object_get (answer, "history"),
-    .snapshots = json_object_get (answer, "snapshots"),
     .unreadable = json_object_get (answer, "unreadable"),
   };
+}
+
+enum typed_fate
+typed_fate (const json_t *answer, const char *snapshot_id)
+{
+  const char *fate = string_at (json_object_get (answer, "snapshots"),
+                                snapshot_id);
+
+  if (fate == NULL)
+    return FATE_UNKNOWN;
+  return strcmp (fate, "missing") == 0 ? FATE_MISSING : FATE_KNOWN;
 }
 
 struct typed_spare

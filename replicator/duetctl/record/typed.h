@@ -80,7 +80,14 @@ struct typed_answer {
   uint32_t counter;
   bool is_unconfirmed;
   const char *comparison;
-  json_t *history, *snapshots, *unreadable;
+  json_t *history, *unreadable;
+};
+
+/* What that answer says about a snapshot. */
+enum typed_fate {
+  FATE_UNKNOWN,
+  FATE_MISSING, /* the current copy has never had it */
+  FATE_KNOWN,   /* it has the snapshot, or has deleted it */
 };
 
 /* A superseded or unused copy; see spares.h. */
@@ -99,6 +106,7 @@ struct typed_report typed_report (const json_t *report);
 struct typed_copy typed_copy (const json_t *copy);
 struct typed_resync typed_resync (const json_t *resync);
 struct typed_answer typed_answer (const json_t *answer);
+enum typed_fate typed_fate (const json_t *answer, const char *snapshot_id);
 struct typed_spare typed_spare (const json_t *spare);
 
 #endif /* DUET_DUETCTL_TYPED_H */

@@ -633,16 +633,17 @@ int
 create_finish (const char *name)
 {
   json_auto_t *task = task_read (name, TASK_CREATE);
+  struct task_creation begun = task_content_creation (task);
   struct volume_request request = {
     .name = name,
-    .size = string_at (task, "size"),
-    .from = string_at (task, "from"),
-    .format = string_at (task, "format"),
-    .pool = string_at (task, "pool"),
-    .peer_via = string_at (task, "peer_via"),
-    .keep = is_true (task, "keep"),
-    .second = is_true (task, "second"),
-    .number = (long) json_integer_value (json_object_get (task, "number")),
+    .size = begun.size,
+    .from = begun.from,
+    .format = begun.format,
+    .pool = begun.pool,
+    .peer_via = begun.peer_via,
+    .keep = begun.keeps,
+    .second = begun.is_second,
+    .number = begun.number,
   };
   int status = EXIT_OK;
 

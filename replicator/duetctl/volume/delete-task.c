@@ -22,10 +22,10 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
     if (ports_of_number (conf, keys[i], 0) != 0)
-      json_array_append_new (json_object_get (task, "ports"),
+      json_array_append_new (task_content_deletion (task).ports,
                              json_integer (ports_of_number (conf, keys[i], 0)));
   if (existing_volume_id (conf, file, id))
-    json_array_append_new (json_object_get (task, "ids"), json_string (id));
+    json_array_append_new (task_content_deletion (task).ids, json_string (id));
 }
 
 /* An interrupted create may have no VOLUME.conf yet.  Its task BEGUN then names
@@ -35,7 +35,7 @@ static char *
 find_file (const char *name, const struct volume_conf *conf,
            const json_t *begun)
 {
-  const char *pool = conf == NULL ? string_at (begun, "pool") : NULL;
+  const char *pool = conf == NULL ? task_content_creation (begun).pool : NULL;
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
 
   return pool != NULL ? volume_file_in_pool (name, pair, pool)
@@ -52,35 +52,33 @@ delete_make_task (const struct volume_request *request,
   struct leftover found = {
     .is_valid = conf != NULL,
     .is_begun = begun != NULL,
-    .keeps = is_true (begun, "keep"),
+    .keeps = task_content_creation (begun).keeps,
     .use = begun != NULL && file != NULL ? existing_data_use (conf, file)
                                          : USE_SERVED,
   };
-  struct leftover_erasure earlier = { is_true (before, "data"),
-                                      is_true (before, "unused") };
+  struct task_deletion old = task_content_deletion (before);
+  struct leftover_erasure earlier = { old.erases, old.only_unused };
   struct leftover_erasure erasure = leftover_choose_erasure (
     &found, before != NULL ? &earlier : NULL);
   /* A failed creation leaves a task for the other node only. */
-  bool is_here = before == NULL || string_at (before, "file") != NULL ||
-    begun != NULL || is_volume (request->name);
+  bool is_here = before == NULL || old.file != NULL || begun != NULL ||
+    is_volume (request->name);
+  const char *path = conf == NULL && old.file != NULL ? old.file : file;
+  struct task_peer there = { .via = request->peer_via };
+
+  if (there.via == NULL && old.peer.via != NULL)
+    there = old.peer;
+  else if (peer != NULL)
+    there.node = *peer;
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", is_here,
     "data", request->data || erasure.erases, "unused",
-    !request->data && erasure.only_unused, "file", is_here ? file : NULL,
-    "peer_via", request->peer_via, "peer", peer != NULL ? peer->name : NULL,
-    "address", peer != NULL ? peer->address : NULL, "ports", "ids");
+    !request->data && erasure.only_unused, "file", is_here ? path : NULL,
+    "peer_via", there.via, "peer", there.node.name, "address",
+    there.node.address, "ports", "ids");
 
-  if (conf == NULL && string_at (before, "file") != NULL)
-    json_object_set (task, "file", json_object_get (before, "file"));
-  if (request->peer_via == NULL && string_at (before, "peer_via") != NULL) {
-    json_object_set (task, "peer_via", json_object_get (before, "peer_via"));
-    json_object_set (task, "peer", json_object_get (before, "peer"));
-    json_object_set (task, "address", json_object_get (before, "address"));
-  }
-  json_array_extend (json_object_get (task, "ports"),
-                     json_object_get (before, "ports"));
-  json_array_extend (json_object_get (task, "ids"),
-                     json_object_get (before, "ids"));
+  json_array_extend (task_content_deletion (task).ports, old.ports);
+  json_array_extend (task_content_deletion (task).ids, old.ids);
   if (conf != NULL && file != NULL)
     add_volume (task, conf, file);
   return task;
@@ -91,12 +89,11 @@ delete_make_task (const struct volume_request *request,
 /* Deletes the volume on the other node.  Returns the exit status, or PEER_LOST.
  */
 static int
-delete_on_peer (const char *name, const json_t *task)
+delete_on_peer (const char *name, const struct task_deletion *task)
 {
-  struct conf_node peer = { .name = format_get_text (task, "peer"),
-                            .address = format_get_text (task, "address") };
+  const struct conf_node *peer = &task->peer.node;
   CLEANUP_FREE char *ids = NULL;
-  const char *via = format_get_text (task, "peer_via");
+  const char *via = task->peer.via;
   const char *words[9] = { "delete", name, "--yes", "--second" };
   size_t count = 4, older;
   /* The other node may have the volume under another name. */
@@ -104,29 +101,29 @@ delete_on_peer (const char *name, const json_t *task)
 
   if (status != EXIT_OK)
     return status;
-  if (is_true (task, "data"))
+  if (task->erases)
     words[count++] = "--data";
   older = count;
-  list_foreach (id, json_object_get (task, "ids"))
+  list_foreach (id, task->ids)
     format_append (&ids, "%s%s",
                    ids != NULL ? "," : "--ids=", json_string_value (id));
   if (ids != NULL)
     words[count++] = ids;
-  if (is_true (task, "unused"))
+  if (task->only_unused)
     words[count++] = "--unused";
-  if (is_true (task, "if_unused"))
+  if (task->checks_clients)
     words[count++] = "--if-unused";
-  status = remote_run (via, &peer, words);
+  status = remote_run (via, peer, words);
   /* An older duetctl does not know --if-unused, or even --ids. */
-  if (status == EXIT_USAGE && is_true (task, "if_unused")) {
+  if (status == EXIT_USAGE && task->checks_clients) {
     words[--count] = NULL;
-    status = remote_run (via, &peer, words);
+    status = remote_run (via, peer, words);
   }
-  if (status == EXIT_USAGE && !is_true (task, "unused")) {
+  if (status == EXIT_USAGE && !task->only_unused) {
     words[older] = NULL;
-    status = remote_run (via, &peer, words);
+    status = remote_run (via, peer, words);
   }
-  if (status == EXIT_REFUSED && !volume_is_on_peer (via, &peer, name, true))
+  if (status == EXIT_REFUSED && !volume_is_on_peer (via, peer, name, true))
     status = EXIT_OK;
   return status == EXIT_NO_VOLUME ? EXIT_OK : status;
 }
@@ -136,11 +133,12 @@ delete_on_peer (const char *name, const json_t *task)
 static int
 carry_out_here (const char *name, json_t *task)
 {
+  struct task_deletion deletion = task_content_deletion (task);
   int status = EXIT_OK;
 
-  if (is_true (task, "here")) {
+  if (deletion.is_here) {
     status = delete_here (name, format_get_text (task, "file"),
-                          is_true (task, "data"));
+                          deletion.erases);
     json_object_set_new (task, "here", json_false ());
     if (status == EXIT_OK && !task_write (name, TASK_DELETE, task))
       status = EXIT_REFUSED;
@@ -152,13 +150,14 @@ int
 delete_carry_out (const char *name, json_t *task, bool peer_is_away)
 {
   int status = carry_out_here (name, task);
+  struct task_deletion deletion = task_content_deletion (task);
 
-  if (status == EXIT_OK && string_at (task, "peer_via") != NULL) {
-    status = peer_is_away ? PEER_LOST : delete_on_peer (name, task);
+  if (status == EXIT_OK && deletion.peer.via != NULL) {
+    status = peer_is_away ? PEER_LOST : delete_on_peer (name, &deletion);
     if (status == PEER_LOST) {
       printf (
         "%s: %s cannot be reached.  It deletes the volume when it is back.\n",
-        name, format_get_text (task, "peer"));
+        name, deletion.peer.node.name);
       task_finish_later ();
     }
     else if (status != EXIT_OK)
@@ -166,7 +165,7 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
         "%s: not deleted on %s yet.  When that is fixed, run the same command "
         "again.\nOtherwise, duetctl finish deletes it there, at the latest "
         "after the next boot.",
-        name, format_get_text (task, "peer"));
+        name, deletion.peer.node.name);
   }
   if (status == EXIT_OK)
     task_end (name, TASK_DELETE);

@@ -145,7 +145,7 @@ loses_nothing (const char *name, const struct volume_conf *conf,
 {
   json_auto_t *begun = task_read (name, TASK_CREATE);
   struct leftover found = { .is_begun = begun != NULL,
-                            .keeps = is_true (begun, "keep"),
+                            .keeps = task_content_creation (begun).keeps,
                             .use = existing_data_use (conf, file) };
 
   return leftover_is_disposable (&found);
@@ -279,7 +279,8 @@ delete_first (const struct volume_request *request,
     json_object_set_new (task, "if_unused", json_true ());
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
-  if (status == EXIT_OK && peer != NULL && string_at (task, "peer_via") == NULL)
+  if (status == EXIT_OK && peer != NULL &&
+      task_content_deletion (task).peer.via == NULL)
     printf ("Run the same command on %s, unless this host is retired.\n",
             peer->name);
   return status == PEER_LOST ? EXIT_OK : status;

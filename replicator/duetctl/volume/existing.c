@@ -127,11 +127,11 @@ existing_find_volume (const struct creation *creation)
   struct existing found = {
     .exists = is_volume (name),
     .begun = task != NULL,
-    .keep = is_true (task, "keep"),
+    .keep = task_content_creation (task).keeps,
     .conf = volume_read_conf (name),
     .use = USE_SERVED,
   };
-  const char *pool = string_at (task, "pool");
+  const char *pool = task_content_creation (task).pool;
   CLEANUP_FREE char *file = volume_file (name, found.conf);
 
   if (found.conf != NULL || pool == NULL)

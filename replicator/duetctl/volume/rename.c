@@ -130,7 +130,8 @@ static bool
 check_no_tasks (const struct volume_request *request)
 {
   json_auto_t *task = task_read (request->name, TASK_RENAME);
-  bool is_repeated = text_is (task, "new_name", request->new_name);
+  bool is_repeated = strcmp (task_content_rename (task).new_name,
+                             request->new_name) == 0;
 
   return (is_repeated || check_no_task (request->name, TASK_RENAME)) &&
     check_no_task (request->name, TASK_CREATE) &&
@@ -158,35 +159,26 @@ check_here (const struct volume_request *request,
 
 /* -------------------------------------------------------------------- undo */
 
-/* The task has these keys:
- *
- *   new_name
- *   peer_via, peer, address  the other node may have the new name
- *   here                     this node may have changed something
- *   runs, attaches           the units, and duet-attach@, are enabled again
- */
-
 /* A node that is enabled and fails to start has a problem of its own. */
 static bool
-restore_units (const char *name, const json_t *task)
+restore_units (const char *name, const struct task_rename *task)
 {
   const char *attach[] = { ATTACH_UNIT (name), NULL };
 
-  if (is_true (task, "runs") && units_start (name) != EXIT_OK &&
-      !units_are_enabled (name))
+  if (task->runs && units_start (name) != EXIT_OK && !units_are_enabled (name))
     return false;
-  return !is_true (task, "attaches") || units_set_enabled (attach, true);
+  return !task->attaches || units_set_enabled (attach, true);
 }
 
 static bool
 undo_here (const char *name, json_t *task)
 {
-  struct volume_request back = { .name = format_get_text (task, "new_name"),
-                                 .new_name = name };
+  struct task_rename begun = task_content_rename (task);
+  struct volume_request back = { .name = begun.new_name, .new_name = name };
   CLEANUP_CONF struct volume_conf *conf = NULL;
   bool done;
 
-  if (!is_true (task, "here"))
+  if (!begun.is_here)
     return true;
   conf = volume_read_conf (is_volume (name) ? name : back.name);
   if (conf == NULL || (is_volume (name) && is_volume (back.name)))
@@ -196,25 +188,23 @@ undo_here (const char *name, json_t *task)
       "names must have a valid configuration: duetctl check",
       name, back.name);
   done = check_pool (conf) && units_stop (back.name) &&
-    move_volume (&back, conf) && restore_units (name, task);
+    move_volume (&back, conf) && restore_units (name, &begun);
   json_object_del (task, "here");
   return done && task_write (name, TASK_RENAME, task);
 }
 
 /* Returns the exit status, or PEER_LOST. */
 static int
-undo_on_peer (const char *name, const json_t *task)
+undo_on_peer (const char *name, const struct task_rename *task)
 {
-  struct conf_node peer = { .name = format_get_text (task, "peer"),
-                            .address = format_get_text (task, "address") };
-  const char *via = format_get_text (task, "peer_via");
-  int status = remote_run (
-    via, &peer,
-    WORDS ("rename", format_get_text (task, "new_name"), name, "--second"));
+  const struct conf_node *peer = &task->peer.node;
+  const char *via = task->peer.via;
+  int status = remote_run (via, peer,
+                           WORDS ("rename", task->new_name, name, "--second"));
 
   /* The other node may have refused, because another volume has the name. */
   if (status == EXIT_NO_VOLUME ||
-      (status == EXIT_REFUSED && volume_is_on_peer (via, &peer, name, false)))
+      (status == EXIT_REFUSED && volume_is_on_peer (via, peer, name, false)))
     return EXIT_OK;
   return status;
 }
@@ -225,11 +215,12 @@ static int
 undo (const char *name, json_t *task, bool on_peer)
 {
   int status = undo_here (name, task) ? EXIT_OK : EXIT_REFUSED;
+  struct task_rename begun = task_content_rename (task);
 
-  if (status == EXIT_OK && string_at (task, "peer_via") != NULL) {
+  if (status == EXIT_OK && begun.peer.via != NULL) {
     if (!on_peer)
       return status;
-    status = undo_on_peer (name, task);
+    status = undo_on_peer (name, &begun);
   }
   if (status == EXIT_OK)
     task_end (name, TASK_RENAME);
@@ -247,7 +238,8 @@ rename_undo (const char *name, bool on_peer)
     json_auto_t *task = task_read (old, TASK_RENAME);
 
     if (status == EXIT_OK && task != NULL &&
-        (strcmp (old, name) == 0 || text_is (task, "new_name", name)))
+        (strcmp (old, name) == 0 ||
+         strcmp (task_content_rename (task).new_name, name) == 0))
       status = undo (old, task, on_peer);
   }
   return status;
@@ -379,7 +371,8 @@ rename_both (const struct volume_request *request,
   if (status == EXIT_OK || status == EXIT_NO_VOLUME)
     status = rename_here (request, conf, task);
   /* If the other node has refused, it has undone its own steps. */
-  if (status == PEER_LOST || (status != EXIT_OK && is_true (task, "here")))
+  if (status == PEER_LOST ||
+      (status != EXIT_OK && task_content_rename (task).is_here))
     give_up (request->name, task, status);
   else
     task_end (request->name, TASK_RENAME);

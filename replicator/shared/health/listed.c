@@ -61,6 +61,16 @@ listed_pool (const json_t *pool)
   };
 }
 
+struct listed_mirror
+listed_mirror (const json_t *row)
+{
+  return (struct listed_mirror){ .mirror = text_at (row, "mirror"),
+                                 .volume = text_at (row, "volume"),
+                                 .text = text_at (row, "text"),
+                                 .is_late = is_true (row, "late"),
+                                 .is_at_risk = is_true (row, "warning") };
+}
+
 struct listed_problem
 listed_problem (const json_t *problem)
 {

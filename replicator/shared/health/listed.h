@@ -48,6 +48,12 @@ struct listed_pool {
   bool is_known, is_mounted, is_read_only;
 };
 
+/* The state of a volume at one mirror; see mirrors.h. */
+struct listed_mirror {
+  const char *mirror, *volume, *text;
+  bool is_late, is_at_risk;
+};
+
 /* See problems.h. */
 struct listed_problem {
   const char *kind, *subject, *text;
@@ -59,6 +65,7 @@ struct listed_problem {
 struct listed_volume listed_volume (const json_t *entry);
 struct listed_snapshot listed_snapshot (const json_t *snapshot);
 struct listed_pool listed_pool (const json_t *pool);
+struct listed_mirror listed_mirror (const json_t *row);
 struct listed_problem listed_problem (const json_t *problem);
 
 /* Returns the list in a node's ANSWER to the command "snapshots". */

@@ -19,7 +19,6 @@ node_details_of (const json_t *status)
     .reason = text_at (status, "reason"),
     .volume_id = text_at (status, "volume"),
     .generation_id = text_at (json_object_get (status, "generation"), "id"),
-    .node_id = text_at (status, "node"),
     .volume_name = text_at (status, "volume_name"),
     .name = text_at (status, "node_name"),
     .peer_name = text_at (peer, "name"),
@@ -100,4 +99,14 @@ node_details_path (const json_t *path)
 {
   return (struct node_path){ text_at (path, "address"),
                              json_is_false (json_object_get (path, "up")) };
+}
+
+struct node_result
+node_details_result (const json_t *answer)
+{
+  return (struct node_result){
+    .error = string_at (answer, "error"),
+    .is_undecided = is_true (answer, "undecided"),
+    .is_unknown_here = json_object_get (answer, "commands") != NULL,
+  };
 }

@@ -13,7 +13,7 @@
 
 struct node_details {
   const char *reason;
-  const char *volume_id, *generation_id, *node_id;
+  const char *volume_id, *generation_id;
   const char *volume_name, *name, *peer_name, *holder;
   const char *missing_file; /* NULL, or a deleted file that it has open */
   const char *etcd_failure; /* NULL, or why it cannot use etcd */
@@ -56,6 +56,15 @@ struct node_snapshots {
 struct node_details node_details_of (const json_t *status);
 struct node_comparison node_details_comparison (const json_t *status);
 struct node_snapshots node_details_snapshots (const json_t *status);
+
+/* What the ANSWER of a node to any command says about its success. */
+struct node_result {
+  const char *error;    /* NULL if the node has not refused */
+  bool is_undecided;    /* the refused command can still take effect */
+  bool is_unknown_here; /* the node's release does not have the command */
+};
+
+struct node_result node_details_result (const json_t *answer);
 
 /* An item of node_details.paths. */
 struct node_path {

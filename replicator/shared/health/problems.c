@@ -6,7 +6,7 @@
 #include <stdarg.h>
 
 #include "base/clock.h"
-#include "base/json-values.h"
+#include "base/json-lists.h"
 #include "base/values.h"
 #include "engine.h"
 #include "format/reasons.h"
@@ -261,20 +261,17 @@ void
 problems_add_mirrors (json_t *problems, const json_t *mirrors)
 {
   char subject[TEXT_MAX];
-  const json_t *row;
-  size_t i;
 
-  json_array_foreach (mirrors, i, row) {
-    const char *mirror = text_at (row, "mirror"), *text = text_at (row, "text");
+  list_foreach (item, mirrors) {
+    struct listed_mirror row = listed_mirror (item);
 
-    snprintf (subject, sizeof subject, "%s at %s", text_at (row, "volume"),
-              mirror);
-    if (is_true (row, "late"))
-      problems_add (problems, PROBLEM_LATE, subject, "mirror %s: %s", mirror,
-                    text);
-    if (is_true (row, "warning"))
-      problems_add (problems, PROBLEM_AT_RISK, subject, "mirror %s: %s", mirror,
-                    text);
+    snprintf (subject, sizeof subject, "%s at %s", row.volume, row.mirror);
+    if (row.is_late)
+      problems_add (problems, PROBLEM_LATE, subject, "mirror %s: %s",
+                    row.mirror, row.text);
+    if (row.is_at_risk)
+      problems_add (problems, PROBLEM_AT_RISK, subject, "mirror %s: %s",
+                    row.mirror, row.text);
   }
 }
 
