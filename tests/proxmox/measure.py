@@ -34,7 +34,7 @@ def main() -> None:
         while len(seconds) < count:
             seconds.append(
                 time_of(alpha, f"duetctl create disk{len(seconds)} 10G"))
-        # Enabling the units makes each host reload all of its units.
+        # Each host reloads all of its units once after new volumes.
         reload_s = statistics.median(time_of(alpha, "systemctl daemon-reload")
                                      for _ in range(3))
         time.sleep(10)  # the first flush is done, and spare threads have ended

@@ -18,8 +18,8 @@
 #define UNIT_FOLDER "/etc/systemd/system"
 
 enum {
-  UNITS_MAX = 4, /* units in one call of systemctl */
-  SETSID_MS = 5000,
+  UNITS_MAX = 4,            /* units in one call of systemctl */
+  RELOAD_MS = 5000,         /* to request a reload */
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
 
@@ -70,17 +70,27 @@ units_set_enabled (const char *const *units, bool enabled)
   return sync_links () && changed;
 }
 
+/* One reload serves all volumes that are created within a minute.  systemd-run
+ * fails if the timer exists already, or if its reload is running.
+ */
 static void
-reload_in_background (void)
+reload_later (void)
 {
   run_set_timeout (0);
-  run_limited (WORDS ("setsid", "--fork", "systemctl", "daemon-reload"),
-               RUN_SILENT, SETSID_MS);
+  if (run_limited (WORDS ("systemd-run", "--quiet", "--collect",
+                          "--unit=duet-reload", "--on-active=1min",
+                          "--description=duet: load the links of new volumes",
+                          "systemctl", "daemon-reload"),
+                   RUN_SILENT, RELOAD_MS) != 0 &&
+      !units_is_active ("duet-reload.timer"))
+    run_limited (WORDS ("setsid", "--fork", "systemctl", "daemon-reload"),
+                 RUN_SILENT, RELOAD_MS);
 }
 
-/* Enables the units with --root, which skips the slow reload of systemd.  A
- * node starts without the reload, so that happens once, after this command.
- * --no-reload would skip it too, but systemd 257 then warns about each unit.
+/* Enables the units with --root, which skips the reload of systemd.  That takes
+ * longer with each volume, and a node starts without it.  But until a reload,
+ * "systemctl isolate" would stop the new units.  --no-reload would skip it too,
+ * but systemd 257 then warns about each unit.
  */
 static bool
 enable_instances (const char *node, const char *socket)
@@ -88,7 +98,7 @@ enable_instances (const char *node, const char *socket)
   static bool will_reload;
 
   if (!will_reload && units_has_systemd ())
-    will_reload = atexit (reload_in_background) == 0;
+    will_reload = atexit (reload_later) == 0;
   return units_set_enabled (WORDS ("--root=/", node, socket), true);
 }
 
@@ -101,7 +111,7 @@ enable_instances (const char *node, const char *socket)
                       "--job-mode=ignore-dependencies", __VA_ARGS__))
 
 /* Enables and starts both units.  "duetctl finish" retries as long as the peer
- * is away, and each enable_instances ends with a reload of systemd.  So enabled
+ * is away, and each enable_instances causes a reload of systemd.  So enabled
  * units are only started.  The node's link spares a new volume the queries.
  */
 static bool

@@ -92,6 +92,8 @@ all=(alpha beta gamma delta)
 for ((i = 1; i < count; i++)); do
   seconds_of create "disk$i" 10G --to="${all[i % 4]},${all[(i + 1) % 4]}"
 done > "$dir/creations"
+echo "figure|create, $((count / 10)) volumes|$(
+  head -n $((count / 10 + 1)) "$dir/creations" | tail -n 5 | median) s|2 s"
 echo "figure|create, $count volumes|$(
   tail -n 5 "$dir/creations" | median) s|2 s"
 verdict_is 0 '' alpha
@@ -101,12 +103,3 @@ for command in list health; do
   done > "$dir/lists"
   echo "figure|$command, $count volumes|$(median < "$dir/lists") s|1 s"
 done
-
-# After a creation, each host reloads systemd, which delays the next creation.
-for i in 1 2 3 4 5; do
-  for name in "${all[@]}"; do
-    wait_for 60 "! on_machine $name pgrep -x systemctl"
-  done
-  seconds_of create "late$i" 10G
-done > "$dir/creations"
-echo "figure|create, when systemd is idle|$(median < "$dir/creations") s|2 s"
