@@ -65,6 +65,7 @@ try_answer (uint8_t which, const char *bytes, size_t size)
   case 'e':
     etcd_parse_refusal (bytes, size, refusal);
     etcd_parse_renewal (bytes, size, &(bool){ false });
+    etcd_parse_status (bytes, size, &header, &(struct etcd_status){ 0 });
     assert (strlen (refusal) < ETCD_REFUSAL_MAX);
     break;
   default: try_bytes (bytes, size);

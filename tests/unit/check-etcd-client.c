@@ -8,6 +8,7 @@
 
 #include "check-etcd-client.h"
 #include "arbiter/arbiter.h"
+#include "arbiter/etcd-internal.h"
 
 #define KEY    "/duet/0123456789abcdef"
 /* KEY in base64. */
@@ -595,6 +596,56 @@ START_TEST (a_probe_writes_nothing)
 }
 END_TEST
 
+/* Reads as if ETCD_PROBE_MS had passed.  Returns by how many entries the log of
+ * etcd has grown.
+ */
+static long
+read_later (struct etcd *etcd)
+{
+  long index[2];
+
+  for (int i = 0; i < 2; i++) {
+    etcd->probed_ms = 1;
+    if (i == 1)
+      ck_assert_int_eq (etcd_read (etcd, "/idle", &value), ETCD_DONE);
+    json_auto_t *status = etcd_ask (etcd, "/v3/maintenance/status",
+                                    json_object ());
+
+    ck_assert_ptr_nonnull (status);
+    index[i] = atol (json_string_value (json_object_get (status, "raftIndex")));
+  }
+  return index[1] - index[0];
+}
+
+/* Each entry of the log costs each member a sync of its disk. */
+START_TEST (an_unchanged_etcd_is_rarely_probed)
+{
+  struct server own;
+
+  server_start (&own);
+  struct etcd *etcd = client (own.url);
+
+  ck_assert_int_eq (read_later (etcd), 1);
+  /* The database of a new etcd can still grow for a moment. */
+  for (int tries = 0; read_later (etcd) != 0; tries++)
+    ck_assert_int_lt (tries, 10);
+  etcd->accepted_ms -= ETCD_PROBE_MAX_MS;
+  ck_assert_int_eq (read_later (etcd), 1);
+  etcd->accepted.size_bytes /= 2;
+  ck_assert_int_eq (read_later (etcd), 1);
+  ck_assert_str_eq (etcd_write_refusal (etcd), "");
+
+  /* Another client has filled it, and the database has not grown. */
+  json_decref (etcd_ask (etcd, "/v3/maintenance/alarm",
+                         json_pack ("{s:s, s:s, s:s}", "action", "ACTIVATE",
+                                    "memberID", "1", "alarm", "NOSPACE")));
+  read_later (etcd);
+  ck_assert_ptr_nonnull (strstr (etcd_write_refusal (etcd), "space exceeded"));
+  etcd_free (etcd);
+  server_stop (&own);
+}
+END_TEST
+
 /* One endpoint takes it and dies, the other does not know of it yet, then
  * says that it was done: by this attempt, since the bytes are its own.
  */
@@ -822,6 +873,7 @@ main (void)
   tcase_add_test (real, stopped_server_ends_in_time);
   tcase_add_test (real, logs_in);
   tcase_add_test (real, a_probe_writes_nothing);
+  tcase_add_test (real, an_unchanged_etcd_is_rarely_probed);
   tcase_add_loop_test (false_one, bad_answer_to_a_read, 0,
                        sizeof bad_ranges / sizeof bad_ranges[0]);
   tcase_add_loop_test (false_one, answer_to_a_swap, 0,

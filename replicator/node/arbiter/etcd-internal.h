@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd-internal.h: declarations for etcd.c and etcd-call.c only.
+ * etcd-internal.h: declarations for etcd.c, etcd-call.c and their test only.
  */
 #ifndef DUET_ETCD_INTERNAL_H
 #define DUET_ETCD_INTERNAL_H
@@ -38,6 +38,7 @@ struct call {
   const char *(*parse) (struct call *call, const char *text, size_t size);
   struct etcd_header header;
   struct etcd_value *value;
+  struct etcd_status *status;
   char *token;
   json_t *json;
   bool done;    /* the key was changed */
@@ -67,6 +68,9 @@ struct etcd {
   char refusal[ETCD_REASON_MAX];
   /* When etcd was last probed to see if it accepts writes. */
   uint64_t probed_ms;
+  /* The status just before the last probe, if etcd has accepted that. */
+  struct etcd_status accepted;
+  uint64_t accepted_ms;
   atomic_bool stopped;
 };
 

@@ -218,6 +218,25 @@ etcd_parse_members (const char *text, size_t size, struct etcd_header *header,
   return NULL;
 }
 
+const char *
+etcd_parse_status (const char *text, size_t size, struct etcd_header *header,
+                   struct etcd_status *status)
+{
+  json_auto_t *answer = NULL;
+  const char *wrong = etcd_parse_members (text, size, header, &answer);
+
+  *status = (struct etcd_status){
+    .has_errors = json_array_size (json_object_get (answer, "errors")) > 0,
+  };
+  if (wrong == NULL &&
+      !(hear_number (json_object_get (answer, "header"), "member_id",
+                     &status->member) &&
+        hear_number (answer, "raftTerm", &status->term) &&
+        hear_number (answer, "dbSize", &status->size_bytes)))
+    return NO_HEADER;
+  return wrong;
+}
+
 /* The answer is a stream, which can end with an error after the result. */
 const char *
 etcd_parse_renewal (const char *text, size_t size, bool *is_renewed)

@@ -36,6 +36,14 @@ struct etcd_header {
   uint64_t revision; /* of the whole store; only grows */
 };
 
+/* What one member says about itself. */
+struct etcd_status {
+  uint64_t member; /* its id; 0: unknown */
+  uint64_t term;   /* grows with each election */
+  uint64_t size_bytes;
+  bool has_errors; /* an alarm, or no leader */
+};
+
 /* Return the body of a request, which the caller frees, or NULL if there is no
  * memory or if a text is not UTF-8.  "swap" writes the value if the key still
  * has this REVISION, and otherwise returns the present value.
@@ -58,6 +66,10 @@ const char *etcd_parse_swap (const char *text, size_t size, const char *key,
 const char *etcd_parse_login (const char *text, size_t size,
                               struct etcd_header *header,
                               char token[ETCD_TOKEN_MAX]);
+/* A member may lag behind, so header->revision stays as it is. */
+const char *etcd_parse_status (const char *text, size_t size,
+                               struct etcd_header *header,
+                               struct etcd_status *status);
 
 /* Sets *ANSWER to the whole answer, or to NULL.  The caller frees it. */
 const char *etcd_parse_any (const char *text, size_t size,

@@ -264,6 +264,34 @@ begin (struct etcd *etcd)
   follow_members (etcd);
 }
 
+static const char *
+hear_status (struct call *call, const char *text, size_t size)
+{
+  return etcd_parse_status (text, size, &call->header, call->status);
+}
+
+/* Each member syncs its disk for a probe, but not for its status.  A database
+ * that has accepted a probe accepts the next one too, unless it has grown, has
+ * an alarm, or was restarted with another quota.  The status does not show the
+ * permissions of a user.
+ */
+static bool
+is_unchanged (struct etcd *etcd, struct etcd_status *status)
+{
+  struct call call = { .path = "/v3/maintenance/status",
+                       .parse = hear_status,
+                       .header = etcd->newest,
+                       .status = status };
+
+  if (etcd->user != NULL || !ask_as_user (etcd, &call, "{}"))
+    *status = (struct etcd_status){ .member = 0 };
+  return status->member != 0 && !status->has_errors &&
+    status->member == etcd->accepted.member &&
+    status->term == etcd->accepted.term &&
+    status->size_bytes == etcd->accepted.size_bytes &&
+    clock_ms () - etcd->accepted_ms < ETCD_PROBE_MAX_MS;
+}
+
 /* Tests whether etcd would accept a write.  Sends a swap whose condition is
  * never true, because no key has the highest possible revision.  etcd checks
  * its quota and the user's permission before the condition.  So it reports a
@@ -274,6 +302,7 @@ probe_writes (struct etcd *etcd, const char *key,
               const struct etcd_value *present)
 {
   struct etcd_value unused;
+  struct etcd_status status = { .member = 0 };
   struct call call = {
     .path = "/v3/kv/txn",
     .key = key,
@@ -281,17 +310,24 @@ probe_writes (struct etcd *etcd, const char *key,
     .value = &unused,
   };
   uint64_t now_ms = clock_ms ();
+  bool is_first = etcd->probed_ms == 0;
   char *body;
 
-  if (etcd->probed_ms != 0 && now_ms < etcd->probed_ms + ETCD_PROBE_MS)
+  if (!is_first && now_ms < etcd->probed_ms + ETCD_PROBE_MS)
     return;
+  etcd->probed_ms = now_ms;
+  if (!is_first && etcd->refusal[0] == '\0' && is_unchanged (etcd, &status))
+    return;
+  etcd->accepted = (struct etcd_status){ .member = 0 };
   body = etcd_say_swap (key, INT64_MAX, present->bytes, present->size);
-  if (ask_as_user (etcd, &call, body))
+  if (ask_as_user (etcd, &call, body)) {
     etcd->refusal[0] = '\0';
+    etcd->accepted = status;
+    etcd->accepted_ms = now_ms;
+  }
   else if (call.failed)
     memcpy (etcd->refusal, etcd->reason, sizeof etcd->refusal);
   free (body);
-  etcd->probed_ms = now_ms;
 }
 
 enum etcd_outcome

@@ -20,6 +20,7 @@ enum {
   ETCD_TOTAL_MS = 2000,   /* limit for a call */
   ETCD_PATIENCE_MS = 100, /* pause before the next endpoint gets the request */
   ETCD_PROBE_MS = 4000, /* interval of the tests whether writes are accepted */
+  ETCD_PROBE_MAX_MS = 15 * 60 * 1000, /* the same, if its status is unchanged */
   ETCD_REASON_MAX = 520,
 };
 

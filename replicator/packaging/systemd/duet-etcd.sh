@@ -29,6 +29,11 @@ start ()
       'duetctl host repair.  For a pair, run: duetctl witness replace' >&2
     exit 78
   fi
+  # By default, a change costs two more syncs for the database, which wear the
+  # disk.  After a crash, etcd repeats the changes from its log.
+  case $options in
+    *--initial-cluster=*) options="$options --backend-batch-interval=30s" ;;
+  esac
   # shellcheck disable=SC2086  # a list, split on purpose
   exec /usr/bin/etcd $options
 }
