@@ -5,13 +5,14 @@
  */
 #include "check-suite.h"
 #include "splitmix.h"
+#include "duetctl/mirror/entry.c"
 #include "duetctl/mirror/life.c"
 
 enum { MIXTURE = 0 }; /* the content during a round or a rollback */
 
 /* Each content is a number. */
 struct model {
-  json_t *entry;
+  struct entry *entry;
   unsigned content, newest_state, last_number;
   unsigned served; /* what clients have left, until a state has it, or 0 */
   bool has_old_name, is_ordinary, rolls_back;
@@ -58,27 +59,37 @@ run_step (struct model *model, bool completes)
   }
 }
 
-/* Sets the keys as round.c does if it has no segments. */
+/* Sets the fields as round.c does if it has no segments. */
 static void
-note_round (json_t *entry, bool completes)
+note_round (struct entry *entry, bool completes)
 {
   life_forget_content (entry);
   if (!completes)
     return;
-  json_object_del (entry, "writing");
-  json_object_del (entry, "compares");
-  set_number (entry, "took_s", 0);
+  entry->is_writing = entry->compares = false;
+  entry->has_duration = true;
+}
+
+/* Each command is a new process, which reads the catalog. */
+static void
+store_and_load (struct model *model)
+{
+  json_auto_t *stored = json_deep_copy (entry_json (model->entry));
+
+  entry_free (model->entry);
+  model->entry = entry_new (stored);
 }
 
 static void
 run_command (struct model *model, enum life_command command, bool completes)
 {
-  json_auto_t *before = json_deep_copy (model->entry);
-  enum life_phase next = life_next (life_phase (before), command);
+  store_and_load (model);
+  json_auto_t *before = json_deep_copy (entry_json (model->entry));
+  enum life_phase next = life_next (life_phase (model->entry), command);
 
   if (next == LIFE_REFUSED) {
     ck_assert (!life_apply (model->entry, command));
-    ck_assert (json_equal (before, model->entry));
+    ck_assert (json_equal (before, entry_json (model->entry)));
     return;
   }
   if (command == LIFE_RESCUE && !life_needs_rescue (model->entry))
@@ -133,9 +144,15 @@ return_as_earlier_release (struct model *model)
 {
   if (life_phase (model->entry) != LIFE_PROMOTED)
     return;
-  json_object_del (model->entry, "saves_returns");
-  json_object_del (model->entry, "promoted");
-  json_object_del (model->entry, "took_s");
+  json_t *stored = entry_json (model->entry);
+
+  json_object_del (stored, "saves_returns");
+  json_object_del (stored, "promoted");
+  json_object_del (stored, "took_s");
+  struct entry *returned = entry_new (stored);
+
+  entry_free (model->entry);
+  model->entry = returned;
   model->is_ordinary = model->has_old_name = false;
   ck_assert (life_needs_rescue (model->entry));
   run_command (model, LIFE_RESCUE, true);
@@ -143,9 +160,9 @@ return_as_earlier_release (struct model *model)
 
 START_TEST (only_an_undo_loses_served_content)
 {
-  json_auto_t *entry = json_pack ("{s:s, s:[i], s:i}", "volume", "vm1",
-                                  "states", 1, "took_s", 0);
-  struct model model = { entry, 1, 1, 1, .served = 0 };
+  json_auto_t *stored = json_pack ("{s:s, s:[i], s:i}", "volume", "vm1",
+                                   "states", 1, "took_s", 0);
+  struct model model = { entry_new (stored), 1, 1, 1, .served = 0 };
   uint64_t seed = (uint64_t) _i;
   bool was_seen[LIFE_PHASES] = { false };
 
@@ -160,7 +177,7 @@ START_TEST (only_an_undo_loses_served_content)
       run_command (
         &model, choice < LIFE_COMMANDS ? (enum life_command) choice : LIFE_STEP,
         splitmix_next (&seed) % 3 != 0);
-    was_seen[life_phase (entry)] = true;
+    was_seen[life_phase (model.entry)] = true;
     if (splitmix_next (&seed) % 50 != 0)
       continue;
     /* From each phase, a promotion serves the newest content. */
@@ -169,11 +186,12 @@ START_TEST (only_an_undo_loses_served_content)
     finish (&model);
     run_command (&model, LIFE_PROMOTE, true);
     finish (&model);
-    ck_assert (life_phase (entry) == LIFE_PROMOTED && model.is_ordinary);
+    ck_assert (life_phase (model.entry) == LIFE_PROMOTED && model.is_ordinary);
     ck_assert (newest == 0 || model.content == newest);
   }
   for (int phase = LIFE_MIRRORED; phase < LIFE_PHASES; phase++)
     ck_assert_msg (was_seen[phase], "phase %d was not reached", phase);
+  entry_free (model.entry);
 }
 END_TEST
 
@@ -190,11 +208,55 @@ START_TEST (earlier_catalogs_keep_their_phases)
   };
 
   for (size_t i = 0; i < sizeof earlier / sizeof earlier[0]; i++) {
-    json_auto_t *entry = json_pack ("{s:s, s:i, s:s*}", "promoted", "vm1",
-                                    "deleted", 1, "step", earlier[i].step);
+    json_auto_t *stored = json_pack ("{s:s, s:i, s:s*}", "promoted", "vm1",
+                                     "deleted", 1, "step", earlier[i].step);
+    struct entry *entry = entry_new (stored);
 
     ck_assert_int_eq (life_phase (entry), earlier[i].phase);
+    entry_free (entry);
   }
+}
+END_TEST
+
+/* Other releases read and write the same catalog. */
+START_TEST (an_entry_keeps_its_keys)
+{
+  json_auto_t *stored = json_loads (
+    "{\"id\": \"00000000000000a1\", \"volume\": \"vm1\", \"group\": \"\", "
+    "\"copy\": \"m.vm1.1\", \"states\": [7], \"segments\": [], "
+    "\"dropped\": [], \"written\": false, \"damaged\": 0, \"took_s\": 0, "
+    "\"summing\": [7, 0, 65536, -2], \"settings\": null, "
+    "\"promoted\": \"vm1\", \"step\": \"newer\", \"newer\": [1]}",
+    0, NULL);
+  json_auto_t *expected = json_deep_copy (stored);
+  struct entry *entry = entry_new (stored);
+
+  ck_assert (entry_is_valid (stored));
+  ck_assert_int_eq (life_phase (entry), LIFE_PROMOTED);
+  ck_assert_uint_eq (entry->summing.value, UINT64_MAX - 1);
+  ck_assert (json_equal (entry_json (entry), expected));
+  entry->is_writing = true;
+  entry->has_duration = false;
+  json_object_set_new (expected, "writing", json_true ());
+  json_object_del (expected, "took_s");
+  ck_assert (json_equal (entry_json (entry), expected));
+  entry_free (entry);
+}
+END_TEST
+
+/* An entry that is not valid makes the whole catalog count as damaged. */
+START_TEST (a_new_entry_is_valid)
+{
+  struct entry *entry = entry_new (NULL);
+
+  entry_set_text (entry->volume, "vm1");
+  entry_set_text (entry->copy, "m.vm1.1");
+  ck_assert (entry_is_valid (entry_json (entry)));
+  /* The other site chooses the id.  This one is cut within a character. */
+  entry_set_text (entry->id, "000000000000000\xc3\xa4");
+  ck_assert (entry_is_valid (entry_json (entry)));
+  ck_assert_str_eq (text_at (entry_json (entry), "id"), entry->id);
+  entry_free (entry);
 }
 END_TEST
 
@@ -209,6 +271,8 @@ main (void)
     tcase, only_an_undo_loses_served_content, 0,
     getenv ("LONG") != NULL && *getenv ("LONG") != '\0' ? 300 : 10);
   tcase_add_test (tcase, earlier_catalogs_keep_their_phases);
+  tcase_add_test (tcase, an_entry_keeps_its_keys);
+  tcase_add_test (tcase, a_new_entry_is_valid);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -10,7 +10,7 @@
 enum { ALPHA = 1, BETA, DELTA, PAIR, OTHER_PAIR };
 
 static bool
-admits (json_t *catalog, uint64_t pair, int revision, uint64_t host,
+admits (json_t **known, uint64_t pair, int revision, uint64_t host,
         uint64_t retired)
 {
   json_auto_t *sender = json_pack (
@@ -19,39 +19,39 @@ admits (json_t *catalog, uint64_t pair, int revision, uint64_t host,
     revision, "host", id_json (host), "retired",
     retired != 0 ? id_json (retired) : NULL);
 
-  return sender_admit (catalog, sender);
+  return sender_admit (known, sender);
 }
 
 START_TEST (the_newest_record_decides)
 {
-  json_auto_t *catalog = json_object ();
+  json_auto_t *known = NULL;
 
-  ck_assert (admits (catalog, PAIR, 1, BETA, 0));
-  ck_assert (admits (catalog, PAIR, 2, DELTA, BETA));
-  ck_assert (!admits (catalog, PAIR, 1, BETA, 0));
+  ck_assert (admits (&known, PAIR, 1, BETA, 0));
+  ck_assert (admits (&known, PAIR, 2, DELTA, BETA));
+  ck_assert (!admits (&known, PAIR, 1, BETA, 0));
   /* A member that lags, or has an older release, does not undo that. */
-  ck_assert (sender_admit (catalog, NULL));
-  ck_assert (admits (catalog, PAIR, 1, ALPHA, 0));
-  ck_assert (!admits (catalog, PAIR, 2, BETA, 0));
+  ck_assert (sender_admit (&known, NULL));
+  ck_assert (admits (&known, PAIR, 1, ALPHA, 0));
+  ck_assert (!admits (&known, PAIR, 2, BETA, 0));
   /* After the loss of the site, a new pair gets the volumes. */
-  ck_assert (admits (catalog, OTHER_PAIR, 1, BETA, 0));
+  ck_assert (admits (&known, OTHER_PAIR, 1, BETA, 0));
 }
 END_TEST
 
 START_TEST (a_sender_without_an_id_is_no_member_once_all_have_one)
 {
-  json_auto_t *catalog = json_object ();
+  json_auto_t *known = NULL;
 
-  ck_assert (admits (catalog, PAIR, 1, ALPHA, 0));
-  ck_assert (admits (catalog, PAIR, 1, BETA, 0));
-  ck_assert (sender_admit (catalog, NULL)); /* no host is retired */
-  ck_assert (admits (catalog, PAIR, 2, ALPHA, BETA));
-  ck_assert (sender_admit (catalog, NULL)); /* this may be delta */
-  ck_assert (admits (catalog, PAIR, 2, DELTA, BETA));
-  ck_assert (!sender_admit (catalog, NULL));
-  sender_forget_seen (catalog);
-  ck_assert (sender_admit (catalog, NULL));
-  ck_assert (!admits (catalog, PAIR, 1, BETA, 0));
+  ck_assert (admits (&known, PAIR, 1, ALPHA, 0));
+  ck_assert (admits (&known, PAIR, 1, BETA, 0));
+  ck_assert (sender_admit (&known, NULL)); /* no host is retired */
+  ck_assert (admits (&known, PAIR, 2, ALPHA, BETA));
+  ck_assert (sender_admit (&known, NULL)); /* this may be delta */
+  ck_assert (admits (&known, PAIR, 2, DELTA, BETA));
+  ck_assert (!sender_admit (&known, NULL));
+  sender_forget_seen (known);
+  ck_assert (sender_admit (&known, NULL));
+  ck_assert (!admits (&known, PAIR, 1, BETA, 0));
 }
 END_TEST
 

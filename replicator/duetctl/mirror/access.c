@@ -123,7 +123,7 @@ struct line *
 access_connect (const struct mirror *mirror, size_t i)
 {
   const char *host = json_string_value (
-    json_array_get (json_object_get (mirror->settings, "hosts"), i));
+    json_array_get (mirror_file_settings (mirror->settings).hosts, i));
   const char *options[] = {
     "-T",
     "-i",

@@ -8,18 +8,18 @@
 
 /* Takes the states of ENTRY from the SNAPSHOTS of its copy. */
 static void
-adopt_snapshots (const struct mirror *mirror, json_t *entry,
+adopt_snapshots (const struct mirror *mirror, struct entry *entry,
                  const json_t *snapshots)
 {
   json_t *states = json_array ();
-  json_t *listed = json_object_get (entry, "states");
+  json_t *listed = entry->states;
   size_t missing = json_array_size (listed);
   uint64_t summed = 0;
 
   list_foreach (one, snapshots) {
     uint64_t time = mirror_time_of (listed_snapshot (one).name);
 
-    if (time == 0 || list_has_number (json_object_get (entry, "dropped"), time))
+    if (time == 0 || list_has_number (entry->dropped, time))
       continue;
     json_array_append_new (states, number_json (time));
     if (list_has_number (listed, time))
@@ -31,45 +31,43 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
     /* The newest adopted state knows the names of those that have expired. */
     json_auto_t *sum = disk_read (mirror, entry, summed, DISK_SUM);
 
-    json_array_extend (child_at (entry, "used", json_array ()),
-                       json_object_get (sum, "used"));
-    json_array_clear (json_object_get (entry, "segments"));
-    json_object_del (entry, "made");
+    json_array_extend (entry->used, disk_sum_of (sum).used);
+    json_array_clear (entry->segments);
+    entry->made = 0;
   }
   if (missing > 0)
-    json_object_set_new (entry, "missing", json_true ());
-  json_object_set_new (entry, "states", states);
+    entry->has_lost_states = true;
+  entry_set_value (&entry->states, states);
   damage_adopt (mirror, entry, snapshots);
 }
 
 bool
-adopt_states (const struct mirror *mirror, json_t *entry)
+adopt_states (const struct mirror *mirror, struct entry *entry)
 {
-  const char *copy = text_at (entry, "copy");
+  const char *copy = entry->copy;
   json_auto_t *status = copy_start (copy, 0) ? mirror_status (copy) : NULL;
   json_auto_t *snapshots = status != NULL ? mirror_snapshots (copy) : NULL;
-  json_t *node = json_object_get (status, "node");
-  json_t *known = json_object_get (entry, "node");
-  uint64_t damaged = number_at (entry, "damaged");
+  const char *node = mirror_node_id (status);
+  uint64_t damaged = entry->damaged;
 
   if (catalog_newest (entry) != 0 && !files_exists (copy_image (copy)))
     adopt_snapshots (mirror, entry, NULL);
   if (snapshots == NULL)
     return false;
   adopt_snapshots (mirror, entry, snapshots);
-  set_number (entry, "damaged", catalog_count (mirror, entry, DISK_DAMAGED));
+  entry->damaged = catalog_count (mirror, entry, DISK_DAMAGED);
   /* Without segments, the next transfer compares all data.  It also fetches the
    * pieces that cannot be read.
    */
-  if (number_at (entry, "damaged") > damaged ||
-      (!is_true (entry, "compares") &&
+  if (entry->damaged > damaged ||
+      (!entry->compares &&
        disk_has (mirror, entry, catalog_newest (entry), DISK_DAMAGED)) ||
-      (known != NULL && !json_equal (known, node)) ||
-      (!is_true (entry, "writing") && catalog_newest (entry) != 0 &&
+      (entry->node[0] != '\0' && strcmp (entry->node, node) != 0) ||
+      (!entry->is_writing && catalog_newest (entry) != 0 &&
        !mirror_is_unchanged (copy, mirror_time_text (catalog_newest (entry)))))
-    json_array_clear (json_object_get (entry, "segments"));
-  json_object_set (entry, "node", node);
-  json_object_set (entry, "copy_id", json_object_get (status, "volume"));
+    json_array_clear (entry->segments);
+  entry_set_text (entry->node, node);
+  entry_set_text (entry->copy_id, node_details_of (status).volume_id);
   return true;
 }
 
@@ -80,24 +78,30 @@ static void
 adopt_copy (const struct mirror *mirror, const char *copy)
 {
   const char *name = copy + strlen (mirror->name) + 1;
-  json_t *entry = catalog_add_entry (mirror, copy);
-  json_auto_t *origin = json_pack ("{s:s, s:s, s:n, s:s%}", "id", "", "group",
-                                   "", "settings", "volume", name,
-                                   (size_t) (strrchr (copy, '.') - name));
+  struct entry *entry = catalog_add_entry (mirror, copy);
+  char id[ID_TEXT] = "";
 
+  entry_set_text (
+    entry->volume,
+    files_text ("%.*s", (int) (strrchr (copy, '.') - name), name));
+  entry->settings = json_null ();
   copy_configure (copy, 0, true);
   adopt_states (mirror, entry);
-  list_foreach (state, json_object_get (entry, "states")) {
-    json_auto_t *sum = disk_read (
+  list_foreach (state, entry->states) {
+    json_auto_t *file = disk_read (
       mirror, entry, (uint64_t) json_integer_value (state), DISK_SUM);
-    json_t *stored = json_object_get (sum, "origin");
+    struct disk_sum sum = disk_sum_of (file);
 
-    if (conf_is_volume (text_at (stored, "volume")))
-      json_object_update_existing (origin, stored);
+    if (!conf_is_volume (sum.volume))
+      continue;
+    entry_set_text (id, sum.id);
+    entry_set_text (entry->volume, sum.volume);
+    entry_set_text (entry->group, sum.group);
+    if (sum.settings != NULL)
+      entry_set_value (&entry->settings, json_incref (sum.settings));
   }
-  if (catalog_find (mirror, "id", text_at (origin, "id")) != NULL)
-    json_object_del (origin, "id");
-  json_object_update (entry, origin);
+  if (catalog_find (mirror, id, id) == NULL)
+    entry_set_text (entry->id, id);
   life_forget_content (entry);
 }
 
@@ -105,20 +109,23 @@ adopt_copy (const struct mirror *mirror, const char *copy)
  * has deleted it.  Another volume may have its name now.
  */
 static bool
-follow_promoted (json_t *entry)
+follow_promoted (struct entry *entry)
 {
   char name[CONF_VOLUME];
 
-  snprintf (name, sizeof name, "%s", text_at (entry, "promoted"));
+  entry_set_text (name, entry->promoted);
   const char *id = mirror_id_of (name);
 
-  if (files_exists (copy_image (text_at (entry, "copy"))) ||
+  if (files_exists (copy_image (entry->copy)) ||
       (id[0] == '\0' && (is_volume (name) || files_exists (copy_image (name)))))
     return true;
   /* Earlier releases have not recorded the id. */
-  child_at (entry, "copy_id", json_string (id));
-  return mirror_find_volume (text_at (entry, "copy_id"), name) &&
-    json_object_set_new (entry, "promoted", json_string (name)) == 0;
+  if (entry->copy_id[0] == '\0')
+    entry_set_text (entry->copy_id, id);
+  if (!mirror_find_volume (entry->copy_id, name))
+    return false;
+  entry_set_text (entry->promoted, name);
+  return true;
 }
 
 /* Adopts the copies that the catalog or this machine lacks, or ALL.  Without
@@ -130,19 +137,18 @@ adopt_copies (const struct mirror *mirror, bool all)
   json_auto_t *copies = disk_copies (mirror->name);
   size_t count = 0;
 
-  for (size_t i = json_array_size (catalog_entries (mirror)); i-- > 0;) {
-    json_t *one = json_array_get (catalog_entries (mirror), i);
+  for (size_t i = catalog_entries (mirror)->count; i-- > 0;) {
+    struct entry *one = catalog_entries (mirror)->at[i];
 
-    if (has_key (one, "promoted") && !follow_promoted (one))
+    if (entry_is_promoted (one) && !follow_promoted (one))
       count += mirror->lock == NULL || disk_remove_entry (mirror, i);
   }
   list_foreach (one, copies) {
     const char *copy = json_string_value (one);
-    json_t *entry = catalog_find (mirror, "copy", copy);
+    struct entry *entry = catalog_find (mirror, copy, copy);
 
     if (entry != NULL &&
-        (has_key (entry, "promoted") ||
-         (!all && mirror_this_node (copy) != -1)))
+        (entry_is_promoted (entry) || (!all && mirror_this_node (copy) != -1)))
       continue;
     count++;
     if (mirror->lock != NULL && entry == NULL)
@@ -157,22 +163,21 @@ adopt_copies (const struct mirror *mirror, bool all)
  * state of VOLUME, which is a part of the last report on the system disk.
  */
 static void
-check_reported (const struct mirror *mirror, const json_t *volume)
+check_reported (const struct mirror *mirror, struct mirror_volume volume)
 {
-  json_t *entry = catalog_find (mirror, "copy", text_at (volume, "copy"));
-  uint64_t newest = number_at (volume, "newest");
+  struct entry *entry = catalog_find (mirror, copy, volume.copy);
 
-  if (newest == 0 || is_true (volume, "promoted") ||
-      has_key (entry, "promoted") ||
-      list_has_number (json_object_get (entry, "states"), newest))
+  if (volume.newest == 0 || volume.is_promoted ||
+      (entry != NULL &&
+       (entry_is_promoted (entry) ||
+        list_has_number (entry->states, volume.newest))))
     return;
   if (entry == NULL) {
-    entry = catalog_add_entry (mirror, text_at (volume, "copy"));
-    json_object_set (entry, "volume", json_object_get (volume, "volume"));
+    entry = catalog_add_entry (mirror, volume.copy);
+    entry_set_text (entry->volume, volume.name);
   }
-  json_array_append_new (json_object_get (entry, "states"),
-                         number_json (newest));
-  copy_configure (text_at (entry, "copy"), 0, true);
+  json_array_append_new (entry->states, number_json (volume.newest));
+  copy_configure (entry->copy, 0, true);
   adopt_states (mirror, entry);
 }
 
@@ -191,8 +196,8 @@ adopt_lock (struct mirror *mirror, bool wait)
   adopt_copies (mirror, wait);
   json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
 
-  list_foreach (volume, json_object_get (report, "volumes"))
-    check_reported (mirror, volume);
+  list_foreach (volume, mirror_file_report (report).volumes)
+    check_reported (mirror, mirror_file_volume (volume));
   return true;
 }
 

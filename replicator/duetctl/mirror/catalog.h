@@ -2,49 +2,44 @@
 /*
  * catalog.h: what the mirror has.  A state exists from the moment at which the
  * catalog lists it.  The catalog is replaced atomically, so the volumes of a
- * group get a state together.  Its array "volumes" has an entry for each copy:
- *
- *   id, volume, group   the volume on the pair; the id is "" if it is unknown
- *   settings            its own lines of VOLUME.conf (settings.c)
- *   copy, node          the name of its copy, and the id of that copy's node
- *   copy_id             the copy's own volume id, which a promotion keeps
- *   added, deleted      since when the pair has, or lacks, the volume
- *   states              the times of the complete states, in order of creation
- *   dropped             the times of snapshots that are to be deleted
- *   born                for each state, the run time (retain.h) at its creation
- *   made                what the clock showed for the newest state
- *   used                the names of earlier states (retain.h)
- *   segments, writing   what the copy contains now (transfer.h)
- *   compares, compared  the next state, and those that were compared in full
- *   summing, damaged    the progress of sums.c; the number of damaged states
- *   missing, warning    states were lost; what the newest state lacks
- *   deleted_run_s, expires_run_s   run times of these events
- *   error, took_s       the result of the last round
- *   left_bytes, left_s  what remains of the running round
- *   promoted, step      the name of the promoted volume; see life.h
- *   saves_returns       no earlier release has returned it since its last round
- *   is_doubtful         the content that is rescued may be a mixture
- *   is_late, late_state it was written after its return; the state with that
- *   returning           a return may have begun to overwrite the pair's volume
- *   only_on             the host of the pair that has it, unless both have it
- *   written             the pair has written it since its last round or return
- *
- * The catalog also has the keys "format", "settings", "clock" (the run time),
- * "number" (of the newest copy), "unconfirmed" (see setup.c), "record" (see
- * sender.h) and "error", which says why the last connection has failed.
+ * group get a state together.  It has an entry for each copy.
  */
 #ifndef DUET_DUETCTL_CATALOG_H
 #define DUET_DUETCTL_CATALOG_H
 
 #include "base/piece-set.h"
-#include "life.h"
+#include "entry.h"
 #include "line.h"
 
-#define catalog_entries(mirror) json_object_get ((mirror)->catalog, "volumes")
-#define catalog_find(mirror, key, text) \
-  list_find (catalog_entries (mirror), key, text)
-#define catalog_foreach(mirror, entry) \
-  list_foreach (entry, catalog_entries (mirror))
+/* The catalog owns its entries and its JSON values, which may be NULL. */
+struct catalog {
+  struct entry_list entries;
+  uint64_t number; /* of the newest copy */
+  struct {
+    uint64_t run_ms;      /* the run time (retain.h) */
+    uint64_t up_ms, time; /* the uptime and the date at its last advance */
+  } clock;
+  bool is_unconfirmed; /* the next survey must check the pair; see setup.c */
+  json_t *settings;    /* a copy of the mirror's */
+  json_t *record;      /* see sender.h */
+  json_t *error;       /* why the last connection has failed */
+  json_t *stored;      /* keeps the keys that this release does not know */
+  const char *via;     /* on the pair, in a return: how it reaches its peer */
+};
+
+/* The list is empty on a machine without a catalog. */
+static inline const struct entry_list *
+catalog_entries (const struct mirror *mirror)
+{
+  static const struct entry_list none = { .count = 0 };
+
+  return mirror->catalog != NULL ? &mirror->catalog->entries : &none;
+}
+
+#define catalog_find(mirror, field, text) \
+  entry_find (catalog_entries (mirror), field, text)
+#define catalog_foreach(mirror, one) \
+  entry_foreach (one, catalog_entries (mirror))
 
 /* ------------------------------------------------------------------ disk.c */
 
@@ -53,6 +48,18 @@
 /* The files that belong to one state. */
 enum disk_file { DISK_GUEST, DISK_SUM, DISK_HELD, DISK_DAMAGED, DISK_FILES };
 
+/* A file of the kind DISK_SUM.  With it, adopt.c can rebuild the catalog. */
+struct disk_sum {
+  bool is_valid;
+  uint64_t value;
+  /* These fields of the entry at that time.  A value may be NULL. */
+  const char *id, *volume, *group;
+  json_t *settings, *used;
+};
+
+/* Parses STORED.  If that is NULL, the catalog is empty. */
+struct catalog *disk_new_catalog (json_t *stored);
+void disk_free_catalog (struct catalog *catalog);
 /* Reads mirror->catalog, which stays NULL on the pair.  A catalog that is
  * missing or damaged is replaced by an empty one, which adopt.c fills.
  */
@@ -68,14 +75,18 @@ void disk_migrate (struct mirror *mirror);
 json_t *disk_copies (const char *name);
 
 /* In these functions, ENTRY and TIME select a state. */
-bool disk_has (const struct mirror *mirror, const json_t *entry, uint64_t time,
-               enum disk_file file);
+bool disk_has (const struct mirror *mirror, const struct entry *entry,
+               uint64_t time, enum disk_file file);
 /* Returns NULL without a message if the file cannot be read. */
-json_t *disk_read (const struct mirror *mirror, const json_t *entry,
+json_t *disk_read (const struct mirror *mirror, const struct entry *entry,
                    uint64_t time, enum disk_file file);
 /* If CONTENT is NULL, deletes the file. */
-bool disk_write (const struct mirror *mirror, const json_t *entry,
+bool disk_write (const struct mirror *mirror, const struct entry *entry,
                  uint64_t time, enum disk_file file, const json_t *content);
+/* The result borrows its pointers from FILE, which may be NULL. */
+struct disk_sum disk_sum_of (const json_t *file);
+bool disk_write_sum (const struct mirror *mirror, const struct entry *entry,
+                     uint64_t time, uint64_t value);
 /* Deletes an entry of the catalog, and the files of all its states. */
 bool disk_remove_entry (const struct mirror *mirror, size_t index);
 
@@ -105,37 +116,41 @@ bool catalog_check_pair (const struct mirror *mirror, const json_t *volumes);
  */
 void catalog_update (const struct mirror *mirror, const json_t *volumes,
                      const char *peer);
-json_t *catalog_add_entry (const struct mirror *mirror, const char *copy);
+struct entry *catalog_add_entry (const struct mirror *mirror, const char *copy);
 /* The same with a new name for the copy of VOLUME.  Fails without a message. */
-json_t *catalog_add_volume (const struct mirror *mirror, const json_t *volume);
+struct entry *catalog_add_volume (const struct mirror *mirror,
+                                  const char *volume);
 
 /* Does the pair have the volume of ENTRY, and is its copy not promoted? */
 #define catalog_is_mirrored(entry) life_allows (entry, LIFE_ROUND)
 #define catalog_is_only_on(entry, host) \
-  ((host)[0] != '\0' && text_is (entry, "only_on", host))
+  ((host)[0] != '\0' && strcmp ((entry)->only_on, host) == 0)
 /* Returns the name of the volume on this machine that has the states. */
-const char *catalog_local_name (const json_t *entry);
+const char *catalog_local_name (const struct entry *entry);
 /* Return the name of the newest state, or what the clock showed for it.  Return
  * 0 if ENTRY has no state.
  */
-uint64_t catalog_newest (const json_t *entry);
-uint64_t catalog_made (const json_t *entry);
+uint64_t catalog_newest (const struct entry *entry);
+uint64_t catalog_made (const struct entry *entry);
 /* Counts the states that have FILE. */
-uint64_t catalog_count (const struct mirror *mirror, const json_t *entry,
+uint64_t catalog_count (const struct mirror *mirror, const struct entry *entry,
                         enum disk_file file);
 /* Returns what the administrator must know about ENTRY's states, or NULL. */
-json_t *catalog_warning (const struct mirror *mirror, const json_t *entry);
+json_t *catalog_warning (const struct mirror *mirror,
+                         const struct entry *entry);
 
-/* Returns a name for the next state of the array of entries GROUP.  This is the
- * present time, unless an earlier state had that name.  PAIR_TIME may be 0.
+/* Returns a name for the next state of GROUP.  This is the present time,
+ * unless an earlier state had that name.  PAIR_TIME may be 0.
  */
-uint64_t catalog_name_state (const struct mirror *mirror, const json_t *group,
+uint64_t catalog_name_state (const struct mirror *mirror,
+                             const struct entry_list *group,
                              uint64_t pair_time);
 /* Adds the state TIME to GROUP, whose copies have this content now.  TAKEN is
  * the answer to "snapshot".  The caller saves the catalog.
  */
-bool catalog_add_state (const struct mirror *mirror, json_t *group,
-                        uint64_t time, const json_t *taken);
+bool catalog_add_state (const struct mirror *mirror,
+                        const struct entry_list *group, uint64_t time,
+                        const json_t *taken);
 
 /* ----------------------------------------------------------------- adopt.c */
 
@@ -150,29 +165,29 @@ bool adopt_for_reading (struct mirror *mirror, bool always);
 /* Starts the copy of ENTRY, and takes the states from its snapshots.  Clears
  * the segments unless the copy is what they describe.
  */
-bool adopt_states (const struct mirror *mirror, json_t *entry);
+bool adopt_states (const struct mirror *mirror, struct entry *entry);
 
 /* ---------------------------------------------------------------- damage.c */
 
 /* Returns the unreadable ranges of the state TIME.  SNAPSHOT is NULL, or the
  * node's description of that state, which may have more ranges.
  */
-json_t *damage_ranges (const struct mirror *mirror, const json_t *entry,
+json_t *damage_ranges (const struct mirror *mirror, const struct entry *entry,
                        uint64_t time, const json_t *snapshot);
 /* Marks the state TIME as damaged, with these pieces, which may be none.  This
  * function and the next one return true if they have changed a file.
  */
-bool damage_mark (const struct mirror *mirror, const json_t *entry,
+bool damage_mark (const struct mirror *mirror, const struct entry *entry,
                   uint64_t time, const struct piece_set *unreadable);
 /* Marks the states that are damaged according to the node's SNAPSHOTS. */
-bool damage_adopt (const struct mirror *mirror, const json_t *entry,
+bool damage_adopt (const struct mirror *mirror, const struct entry *entry,
                    const json_t *snapshots);
 /* Returns what follows the word "damaged" in a message: the first MOST RANGES,
  * or "".  The text is valid until the next call.
  */
 const char *damage_text (const json_t *ranges, size_t most);
 /* Names the damaged states of ENTRY and their ranges.  NULL: there are none. */
-json_t *damage_warning (const struct mirror *mirror, const json_t *entry);
+json_t *damage_warning (const struct mirror *mirror, const struct entry *entry);
 
 /* ---------------------------------------------------------------- expire.c */
 
@@ -181,8 +196,9 @@ size_t expire_count (const struct mirror *mirror, const json_t *settings);
 /* Moves the expired states of GROUP to "dropped".  The caller saves the
  * catalog, and then calls expire_delete_dropped.
  */
-void expire_states (const struct mirror *mirror, const json_t *group);
-void expire_delete_dropped (const struct mirror *mirror, json_t *entry);
+void expire_states (const struct mirror *mirror,
+                    const struct entry_list *group);
+void expire_delete_dropped (const struct mirror *mirror, struct entry *entry);
 /* Deletes the copies of deleted volumes whose time is over. */
 void expire_deleted (const struct mirror *mirror);
 
@@ -214,7 +230,7 @@ bool copy_configure (const char *name, uint64_t size, bool is_copy);
 /* Works for about MIRROR_STEP_MS on the states of ENTRY that have no checksum.
  * Returns true if there is more to do.  The caller saves the catalog.
  */
-bool sums_step (const struct mirror *mirror, json_t *entry);
+bool sums_step (const struct mirror *mirror, struct entry *entry);
 
 /* Compares all states with their checksums, and marks the damaged ones.  Rounds
  * continue meanwhile.  LINE is NULL, or a line whose other side waits.  Returns

@@ -41,8 +41,8 @@ ranges_of (const struct piece_set *set)
 }
 
 json_t *
-damage_ranges (const struct mirror *mirror, const json_t *entry, uint64_t time,
-               const json_t *snapshot)
+damage_ranges (const struct mirror *mirror, const struct entry *entry,
+               uint64_t time, const json_t *snapshot)
 {
   json_auto_t *stored = disk_read (mirror, entry, time, DISK_DAMAGED);
   struct piece_set set = { 0 };
@@ -56,7 +56,7 @@ damage_ranges (const struct mirror *mirror, const json_t *entry, uint64_t time,
 }
 
 static bool
-store (const struct mirror *mirror, const json_t *entry, uint64_t time,
+store (const struct mirror *mirror, const struct entry *entry, uint64_t time,
        const json_t *ranges)
 {
   json_auto_t *stored = disk_read (mirror, entry, time, DISK_DAMAGED);
@@ -67,8 +67,8 @@ store (const struct mirror *mirror, const json_t *entry, uint64_t time,
 }
 
 bool
-damage_mark (const struct mirror *mirror, const json_t *entry, uint64_t time,
-             const struct piece_set *unreadable)
+damage_mark (const struct mirror *mirror, const struct entry *entry,
+             uint64_t time, const struct piece_set *unreadable)
 {
   json_auto_t *ranges = ranges_of (unreadable);
 
@@ -76,7 +76,7 @@ damage_mark (const struct mirror *mirror, const json_t *entry, uint64_t time,
 }
 
 bool
-damage_adopt (const struct mirror *mirror, const json_t *entry,
+damage_adopt (const struct mirror *mirror, const struct entry *entry,
               const json_t *snapshots)
 {
   bool has_changed = false;
@@ -84,7 +84,7 @@ damage_adopt (const struct mirror *mirror, const json_t *entry,
   list_foreach (one, snapshots) {
     uint64_t time = mirror_time_of (listed_snapshot (one).name);
 
-    if (!list_has_number (json_object_get (entry, "states"), time) ||
+    if (!list_has_number (entry->states, time) ||
         (strcmp (listed_snapshot (one).state, "kept") == 0 &&
          json_array_size (listed_snapshot (one).damaged) == 0))
       continue;
@@ -109,12 +109,12 @@ damage_text (const json_t *ranges, size_t most)
 }
 
 json_t *
-damage_warning (const struct mirror *mirror, const json_t *entry)
+damage_warning (const struct mirror *mirror, const struct entry *entry)
 {
   struct piece_set set = { 0 };
   uint64_t first = 0, last = 0, count = 0;
 
-  list_foreach (state, json_object_get (entry, "states")) {
+  list_foreach (state, entry->states) {
     uint64_t time = (uint64_t) json_integer_value (state);
 
     if (!disk_has (mirror, entry, time, DISK_DAMAGED))

@@ -15,9 +15,9 @@ enum { RESERVE_BYTES = 2 * 1024 * 1024 };
 #define home_path(mirror, file)                               \
   ((mirror)->is_format_1 ? mirror_path ((mirror)->name, file) \
                          : data_path (mirror, file))
-#define state_path(mirror, entry, time, file)                                \
-  home_path (mirror,                                                         \
-             files_text ("%s/%s/%s", folders[file], text_at (entry, "copy"), \
+#define state_path(mirror, entry, time, file)                      \
+  home_path (mirror,                                               \
+             files_text ("%s/%s/%s", folders[file], (entry)->copy, \
                          mirror_time_text (time)))
 
 static const char *const folders[DISK_FILES] = { "guests", "sums", "held",
@@ -58,20 +58,77 @@ has_states (const char *name)
 
 /* The user duet can replace the catalog, and root uses its names in paths. */
 static bool
-is_whole (const json_t *catalog)
+is_whole (const json_t *stored)
 {
-  const json_t *entries = json_object_get (catalog, "volumes");
+  const json_t *entries = json_object_get (stored, "volumes");
   bool whole = json_is_array (entries);
 
   list_foreach (entry, entries)
-    whole &= conf_is_volume (text_at (entry, "copy")) &&
-      conf_is_volume (text_at (entry, "volume")) &&
-      (!has_key (entry, "promoted") ||
-       conf_is_volume (text_at (entry, "promoted"))) &&
-      json_is_string (json_object_get (entry, "id")) &&
-      json_is_array (json_object_get (entry, "states")) &&
-      json_is_array (json_object_get (entry, "segments"));
+    whole &= entry_is_valid (entry);
   return whole;
+}
+
+struct catalog *
+disk_new_catalog (json_t *stored)
+{
+  struct catalog *catalog = malloc (sizeof *catalog);
+  const json_t *clock = json_object_get (stored, "clock");
+
+  if (catalog == NULL)
+    abort ();
+  *catalog = (struct catalog){
+    .number = number_at (stored, "number"),
+    .clock = { number_at (clock, "run_ms"), number_at (clock, "up_ms"),
+               number_at (clock, "time") },
+    .is_unconfirmed = is_true (stored, "unconfirmed"),
+    .settings = json_incref (json_object_get (stored, "settings")),
+    .record = json_incref (json_object_get (stored, "record")),
+    .error = json_incref (json_object_get (stored, "error")),
+    .stored = stored != NULL ? json_incref (stored) : json_object (),
+  };
+  list_foreach (entry, json_object_get (stored, "volumes"))
+    entry_list_add (&catalog->entries, entry_new (entry));
+  return catalog;
+}
+
+void
+disk_free_catalog (struct catalog *catalog)
+{
+  if (catalog == NULL)
+    return;
+  entry_foreach (entry, &catalog->entries)
+    entry_free (entry);
+  entry_list_clear (&catalog->entries);
+  json_decref (catalog->settings);
+  json_decref (catalog->record);
+  json_decref (catalog->error);
+  json_decref (catalog->stored);
+  free (catalog);
+}
+
+/* The reverse of disk_new_catalog.  The catalog owns the result. */
+static json_t *
+catalog_json (const struct catalog *catalog, int format)
+{
+  json_t *stored = catalog->stored, *entries = json_array ();
+
+  entry_foreach (entry, &catalog->entries)
+    json_array_append (entries, entry_json (entry));
+  json_object_del (stored, "unconfirmed");
+  json_object_del (stored, "error");
+  json_object_update_new (
+    stored,
+    json_pack ("{s:o, s:i, s:o, s:o*, s:O*, s:O*, s:O*}", "volumes", entries,
+               "format", format, "number", number_json (catalog->number),
+               "unconfirmed", catalog->is_unconfirmed ? json_true () : NULL,
+               "settings", catalog->settings, "record", catalog->record,
+               "error", catalog->error));
+  json_t *clock = child_at (stored, "clock", json_object ());
+
+  set_number (clock, "run_ms", catalog->clock.run_ms);
+  set_number (clock, "up_ms", catalog->clock.up_ms);
+  set_number (clock, "time", catalog->clock.time);
+  return stored;
 }
 
 bool
@@ -92,10 +149,10 @@ disk_load_catalog (struct mirror *mirror)
   mirror->is_format_1 = number_at (role, "format") == 1 && is_whole (role) &&
     !files_exists (path);
   mirror->lacks_disk = has_role && !has_disk && !mirror->is_format_1;
-  json_decref (mirror->catalog);
-  mirror->catalog = is_whole (catalog) ? json_incref (catalog)
-    : is_whole (role)                  ? json_incref (role)
-    : has_role || has_disk             ? json_pack ("{s:[]}", "volumes")
+  disk_free_catalog (mirror->catalog);
+  mirror->catalog = is_whole (catalog) ? disk_new_catalog (catalog)
+    : is_whole (role)                  ? disk_new_catalog (role)
+    : has_role || has_disk             ? disk_new_catalog (NULL)
                                        : NULL;
   return true;
 }
@@ -104,21 +161,22 @@ bool
 disk_save_catalog (const struct mirror *mirror)
 {
   disk_make_room (mirror, false);
-  set_number (mirror->catalog, "format",
-              mirror->is_format_1 ? 1 : MIRROR_FORMAT);
-  return files_save (home_path (mirror, MIRRORS_CATALOG), mirror->catalog);
+  return files_save (
+    home_path (mirror, MIRRORS_CATALOG),
+    catalog_json (mirror->catalog, mirror->is_format_1 ? 1 : MIRROR_FORMAT));
 }
 
 bool
 disk_save_role (const struct mirror *mirror)
 {
-  json_auto_t *role = json_pack ("{s:i, s:[], s:O*}", "format", MIRROR_FORMAT,
-                                 "volumes", "record",
-                                 json_object_get (mirror->catalog, "record"));
+  json_t *promoted = json_array ();
+  json_auto_t *role = json_pack ("{s:i, s:o, s:O*}", "format", MIRROR_FORMAT,
+                                 "volumes", promoted, "record",
+                                 mirror->catalog->record);
 
-  list_foreach (entry, catalog_entries (mirror))
-    if (has_key (entry, "promoted"))
-      json_array_append (json_object_get (role, "volumes"), entry);
+  catalog_foreach (mirror, entry)
+    if (entry_is_promoted (entry))
+      json_array_append (promoted, entry_json (entry));
   return mirror->is_format_1 ||
     files_save (mirror_path (mirror->name, MIRRORS_CATALOG), role);
 }
@@ -153,22 +211,22 @@ disk_migrate (struct mirror *mirror)
 /* ----------------------------------------------------------------- states */
 
 bool
-disk_has (const struct mirror *mirror, const json_t *entry, uint64_t time,
+disk_has (const struct mirror *mirror, const struct entry *entry, uint64_t time,
           enum disk_file file)
 {
   return files_exists (state_path (mirror, entry, time, file));
 }
 
 json_t *
-disk_read (const struct mirror *mirror, const json_t *entry, uint64_t time,
-           enum disk_file file)
+disk_read (const struct mirror *mirror, const struct entry *entry,
+           uint64_t time, enum disk_file file)
 {
   return files_load (state_path (mirror, entry, time, file));
 }
 
 bool
-disk_write (const struct mirror *mirror, const json_t *entry, uint64_t time,
-            enum disk_file file, const json_t *content)
+disk_write (const struct mirror *mirror, const struct entry *entry,
+            uint64_t time, enum disk_file file, const json_t *content)
 {
   const char *path = state_path (mirror, entry, time, file);
 
@@ -177,15 +235,46 @@ disk_write (const struct mirror *mirror, const json_t *entry, uint64_t time,
     files_save (path, content);
 }
 
+struct disk_sum
+disk_sum_of (const json_t *file)
+{
+  const json_t *origin = json_object_get (file, "origin");
+
+  return (struct disk_sum){
+    .is_valid = strlen (text_at (file, "sum")) == ID_TEXT - 1,
+    .value = id_at (file, "sum"),
+    .id = text_at (origin, "id"),
+    .volume = text_at (origin, "volume"),
+    .group = text_at (origin, "group"),
+    .settings = json_object_get (origin, "settings"),
+    .used = json_object_get (file, "used"),
+  };
+}
+
+bool
+disk_write_sum (const struct mirror *mirror, const struct entry *entry,
+                uint64_t time, uint64_t value)
+{
+  json_auto_t *file = json_pack (
+    "{s:o, s:O, s:{s:s, s:s, s:s, s:O*}}", "sum", id_json (value), "used",
+    entry->used, "origin", "id", entry->id, "volume", entry->volume, "group",
+    entry->group, "settings", entry->settings);
+
+  return disk_write (mirror, entry, time, DISK_SUM, file);
+}
+
 bool
 disk_remove_entry (const struct mirror *mirror, size_t index)
 {
-  const json_t *entry = json_array_get (catalog_entries (mirror), index);
+  struct entry_list *list = &mirror->catalog->entries;
 
   for (enum disk_file file = 0; file < DISK_FILES; file++)
     files_remove (home_path (
-      mirror, files_text ("%s/%s", folders[file], text_at (entry, "copy"))));
-  return json_array_remove (catalog_entries (mirror), index) == 0;
+      mirror, files_text ("%s/%s", folders[file], list->at[index]->copy)));
+  entry_free (list->at[index]);
+  for (list->count--; index < list->count; index++)
+    list->at[index] = list->at[index + 1];
+  return true;
 }
 
 /* ------------------------------------------------------------ a full disk */

@@ -11,30 +11,29 @@ enum { NOTICE_S = 3 * 24 * 3600 };
 static const json_t *
 rules_of (const struct mirror *mirror)
 {
-  return json_object_get (catalog_settings (mirror), "retain");
+  return mirror_file_settings (catalog_settings (mirror)).retain;
 }
 
 /* Returns the run time at which the state TIME was created.  For an adopted
  * state, records an estimate.  One whose date IS_WRONG counts as new.
  */
 static uint64_t
-born_s (const struct mirror *mirror, json_t *entry, uint64_t time,
+born_s (const struct mirror *mirror, struct entry *entry, uint64_t time,
         bool is_wrong)
 {
-  json_t *born = child_at (entry, "born", json_object ());
   uint64_t newest = catalog_newest (entry), run_s = catalog_run_s (mirror);
   uint64_t age_s = is_wrong ? 0 : least (newest - least (time, newest), run_s);
 
-  return (uint64_t) json_integer_value (
-    child_at (born, mirror_time_text (time), number_json (run_s - age_s)));
+  return (uint64_t) json_integer_value (child_at (
+    entry->born, mirror_time_text (time), number_json (run_s - age_s)));
 }
 
 /* Appends the states of ENTRY that RULES keep at RUN_S to the array KEPT. */
 static void
-choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
+choose (const struct mirror *mirror, struct entry *entry, const json_t *rules,
         uint64_t run_s, json_t *kept)
 {
-  const json_t *times = json_object_get (entry, "states");
+  const json_t *times = entry->states;
   size_t count = json_array_size (times);
   uint64_t latest = 0;
   CLEANUP_FREE struct retain_state *states = calloc (count + 1, sizeof *states);
@@ -59,11 +58,11 @@ choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
 size_t
 expire_count (const struct mirror *mirror, const json_t *settings)
 {
-  const json_t *rules = json_object_get (settings, "retain");
-  const json_t *volumes = json_object_get (settings, "volumes");
-  bool selects = json_is_array (volumes) &&
+  const json_t *rules = mirror_file_settings (settings).retain;
+  const json_t *volumes = mirror_file_settings (settings).volumes;
+  bool selects = volumes != NULL &&
     !json_equal (volumes,
-                 json_object_get (catalog_settings (mirror), "volumes"));
+                 mirror_file_settings (catalog_settings (mirror)).volumes);
   size_t count = 0;
 
   catalog_foreach (mirror, entry) {
@@ -75,8 +74,8 @@ expire_count (const struct mirror *mirror, const json_t *settings)
     if (!is_mirrored &&
         retain_longest_s (rules) >= retain_longest_s (rules_of (mirror)))
       continue;
-    if (!has_key (entry, "deleted") &&
-        (!selects || list_has_text (volumes, text_at (entry, "volume"))))
+    if (entry->deleted == 0 &&
+        (!selects || list_has_text (volumes, entry->volume)))
       choose (mirror, entry, rules, INT64_MAX, after);
     for (size_t k = 0; k < json_array_size (before); k++)
       count += !list_has_number (after, list_number_at (before, k)) &&
@@ -89,25 +88,23 @@ expire_count (const struct mirror *mirror, const json_t *settings)
  * a disk that was added later would have its first state alone.
  */
 void
-expire_states (const struct mirror *mirror, const json_t *group)
+expire_states (const struct mirror *mirror, const struct entry_list *group)
 {
   json_auto_t *kept = json_array ();
 
-  list_foreach (entry, group) {
+  entry_foreach (entry, group) {
     choose (mirror, entry, rules_of (mirror), catalog_run_s (mirror), kept);
     /* sums.c still needs these. */
-    for (size_t i = 0; i < 2; i++)
-      json_array_append (
-        kept, json_array_get (json_object_get (entry, "summing"), i));
-    json_array_extend (kept, json_object_get (entry, "compared"));
+    json_array_append_new (kept, number_json (entry->summing.time));
+    json_array_append_new (kept, number_json (entry->summing.base));
+    json_array_extend (kept, entry->compared);
   }
-  list_foreach (entry, group) {
-    json_t *states = json_object_get (entry, "states");
+  entry_foreach (entry, group) {
+    json_t *states = entry->states;
 
     for (size_t k = json_array_size (states); k-- > 0;)
       if (!list_has_number (kept, list_number_at (states, k))) {
-        json_array_append (child_at (entry, "dropped", json_array ()),
-                           json_array_get (states, k));
+        json_array_append (entry->dropped, json_array_get (states, k));
         json_array_remove (states, k);
       }
   }
@@ -115,11 +112,11 @@ expire_states (const struct mirror *mirror, const json_t *group)
 
 /* A snapshot that is being read stays until a later round. */
 void
-expire_delete_dropped (const struct mirror *mirror, json_t *entry)
+expire_delete_dropped (const struct mirror *mirror, struct entry *entry)
 {
-  json_t *dropped = json_object_get (entry, "dropped");
+  json_t *dropped = entry->dropped;
   json_auto_t *snapshots = NULL;
-  const char *copy = text_at (entry, "copy");
+  const char *copy = entry->copy;
 
   complain_silence (true);
   if (json_array_size (dropped) > 0)
@@ -132,43 +129,43 @@ expire_delete_dropped (const struct mirror *mirror, json_t *entry)
         mirror_snapshot (copy, "delete", name)) {
       for (enum disk_file file = 0; file < DISK_FILES; file++)
         disk_write (mirror, entry, time, file, NULL);
-      json_object_del (json_object_get (entry, "born"), name);
+      json_object_del (entry->born, name);
       json_array_remove (dropped, i);
     }
   }
   complain_silence (false);
 }
 
-/* Is the time of a deleted volume over?  The key "expires_run_s" announces the
- * end, so the mail always precedes the deletion by the full notice.
+/* Is the time of a deleted volume over?  "expires_run_s" announces the end, so
+ * the mail always precedes the deletion by the full notice.
  */
 static bool
-has_expired (const struct mirror *mirror, json_t *entry)
+has_expired (const struct mirror *mirror, struct entry *entry)
 {
   uint64_t longest_s = retain_longest_s (rules_of (mirror));
   uint64_t notice_s = least (NOTICE_S, longest_s / 2);
   uint64_t run_s = catalog_run_s (mirror);
 
-  child_at (entry, "deleted_run_s", number_json (run_s));
+  if (entry->deleted_run_s == 0)
+    entry->deleted_run_s = run_s;
   if (longest_s == 0 || catalog_count (mirror, entry, DISK_HELD) > 0 ||
-      run_s + notice_s < number_at (entry, "deleted_run_s") + longest_s) {
-    json_object_del (entry, "expires_run_s");
+      run_s + notice_s < entry->deleted_run_s + longest_s) {
+    entry->expires_run_s = 0;
     return false;
   }
-  child_at (entry, "expires_run_s", number_json (run_s + notice_s));
-  return run_s >= number_at (entry, "expires_run_s");
+  if (entry->expires_run_s == 0)
+    entry->expires_run_s = run_s + notice_s;
+  return run_s >= entry->expires_run_s;
 }
 
 void
 expire_deleted (const struct mirror *mirror)
 {
-  json_t *entries = catalog_entries (mirror);
-
-  for (size_t i = json_array_size (entries); i-- > 0;) {
-    json_t *entry = json_array_get (entries, i);
+  for (size_t i = catalog_entries (mirror)->count; i-- > 0;) {
+    struct entry *entry = catalog_entries (mirror)->at[i];
 
     if (life_allows (entry, LIFE_EXPIRE) && has_expired (mirror, entry) &&
-        copy_delete (text_at (entry, "copy")))
+        copy_delete (entry->copy))
       disk_remove_entry (mirror, i);
   }
 }

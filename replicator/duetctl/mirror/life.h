@@ -6,7 +6,9 @@
 #ifndef DUET_DUETCTL_LIFE_H
 #define DUET_DUETCTL_LIFE_H
 
-#include "base/json-lists.h"
+#include <stdbool.h>
+
+struct entry;
 
 /* Each phase after LIFE_PROMOTED names a step that promote.c must run next.  A
  * step can be repeated, so the catalog records it first.
@@ -29,7 +31,8 @@ enum life_phase {
   LIFE_UNDO_RENAME,   /* finish the rename */
   LIFE_UNDO_COPY,
   LIFE_UNDO_RENAME_BACK,
-  LIFE_PHASES
+  LIFE_PHASES,
+  LIFE_NO_STEP = LIFE_REFUSED /* only in the field "step" of an entry */
 };
 
 /* "hold", "states" and the checksums work in all phases, and change none. */
@@ -47,18 +50,18 @@ enum life_command {
   LIFE_COMMANDS
 };
 
-enum life_phase life_phase (const json_t *entry);
+enum life_phase life_phase (const struct entry *entry);
 /* Returns the phase after COMMAND, or LIFE_REFUSED. */
 enum life_phase life_next (enum life_phase phase, enum life_command command);
 /* Records the next phase in ENTRY.  Returns true if it is another phase.  After
  * LIFE_UNLISTED, the caller sets "deleted" to the time.
  */
-bool life_apply (json_t *entry, enum life_command command);
+bool life_apply (struct entry *entry, enum life_command command);
 
 /* Records that only the states count, and not the copy's present content. */
-void life_forget_content (json_t *entry);
-/* Does ENTRY need LIFE_RESCUE? */
-bool life_needs_rescue (const json_t *entry);
+void life_forget_content (struct entry *entry);
+/* Does ENTRY need LIFE_RESCUE, if it has states and no segments? */
+bool life_needs_rescue (const struct entry *entry);
 
 #define life_allows(entry, command) \
   (life_next (life_phase (entry), command) != LIFE_REFUSED)

@@ -386,6 +386,21 @@ line_call (struct line *line, json_t *request)
   return line_send (line, request, NULL) ? line_receive (line, NULL) : NULL;
 }
 
+bool
+line_send_error (struct line *line, const char *text)
+{
+  return line_send (line, json_pack ("{s:s}", "error", text), NULL);
+}
+
+bool
+line_send_handshake (struct line *line, enum round_mode mode)
+{
+  return line_send (
+    line,
+    json_pack ("{s:i, s:i}", "duet-mirror", ROUND_PROTOCOL, "mode", (int) mode),
+    NULL);
+}
+
 enum round_mode
 line_receive_handshake (struct line *line)
 {

@@ -6,6 +6,7 @@
 #ifndef DUET_DUETCTL_LINE_H
 #define DUET_DUETCTL_LINE_H
 
+#include "message.h"
 #include "mirror.h"
 
 enum { LINE_PAYLOAD = 1024 * 1024 }; /* longest payload */
@@ -58,6 +59,12 @@ bool line_send (struct line *line, json_t *message,
 json_t *line_receive (struct line *line, struct line_payload *payload);
 /* Sends REQUEST, frees it, and returns the answer. */
 json_t *line_call (struct line *line, json_t *request);
+/* The same with the fields of a struct message_request. */
+#define line_ask(line, ...) \
+  line_call (line, message_request ((struct message_request){ __VA_ARGS__ }))
+/* Refuses the last request. */
+bool line_send_error (struct line *line, const char *text);
+bool line_send_handshake (struct line *line, enum round_mode mode);
 /* Reads the first message.  Returns ROUND_MODES after printing an error. */
 enum round_mode line_receive_handshake (struct line *line);
 
@@ -78,7 +85,7 @@ bool access_remove (const char *name);
 
 bool access_check_host (const char *host);
 #define access_count_hosts(mirror) \
-  json_array_size (json_object_get ((mirror)->settings, "hosts"))
+  json_array_size (mirror_file_settings ((mirror)->settings).hosts)
 /* Connects to host number I of the mirror's settings. */
 struct line *access_connect (const struct mirror *mirror, size_t i);
 

@@ -68,7 +68,7 @@ void
 mirror_close (struct mirror *mirror)
 {
   json_decref (mirror->settings);
-  json_decref (mirror->catalog);
+  disk_free_catalog (mirror->catalog);
   mirror_unlock (mirror);
 }
 

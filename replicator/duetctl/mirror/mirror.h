@@ -10,6 +10,7 @@
 #define DUET_DUETCTL_MIRROR_H
 
 #include "base/clock.h"
+#include "health/mirror-files.h"
 #include "health/mirrors.h"
 #include "duetctl/host/host.h"
 #include "duetctl/host/files.h"
@@ -30,11 +31,11 @@ enum {
 /* A mirror, as one machine knows it. */
 struct mirror {
   const char *name;
-  json_t *settings; /* NULL if the mirror was removed */
-  json_t *catalog;  /* NULL on the pair */
-  FILE *lock;       /* NULL unless this process has the lock */
-  bool is_format_1; /* the catalog is still on the system disk */
-  bool lacks_disk;  /* the data disk is new, or is not mounted */
+  json_t *settings;        /* for mirror_file_settings; NULL: it was removed */
+  struct catalog *catalog; /* NULL on the pair */
+  FILE *lock;              /* NULL unless this process has the lock */
+  bool is_format_1;        /* the catalog is still on the system disk */
+  bool lacks_disk;         /* the data disk is new, or is not mounted */
 };
 
 /* Like json_auto_t, this type is released at the end of its scope. */
@@ -127,6 +128,8 @@ uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
 #define mirror_is_unchanged(volume, snapshot) \
   (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
 json_t *mirror_status (const char *volume);
+/* Returns the id of the node that has sent STATUS, or "". */
+const char *mirror_node_id (const json_t *status);
 /* Returns the array that "duetctl snapshot list --json" prints. */
 json_t *mirror_snapshots (const char *volume);
 /* WHAT is "create", "delete" or "release". */

@@ -128,6 +128,12 @@ mirror_status (const char *volume)
   return ask_volume_current (volume, json_pack ("{s:s}", "command", "status"));
 }
 
+const char *
+mirror_node_id (const json_t *status)
+{
+  return text_at (status, "node");
+}
+
 json_t *
 mirror_snapshots (const char *volume)
 {

@@ -25,29 +25,28 @@ room_refresh (void)
 
 /* A new volume is appended to the view, which must have room for it. */
 static void
-add_to_view (struct cluster *cluster, const json_t *entry)
+add_to_view (struct cluster *cluster, const struct entry *entry)
 {
   struct place_view *view = &cluster->view;
   struct place_volume *volume = NULL;
   char key[ID_TEXT];
 
-  if (view_find_volume (cluster, text_at (entry, "found"), key))
+  if (view_find_volume (cluster, entry->arrival.found, key))
     for (size_t i = 0; i < view->count; i++)
       if (view->volumes[i].key != NULL &&
           strcmp (view->volumes[i].key, key) == 0)
         volume = &view->volumes[i];
-  if (volume == NULL && has_key (entry, "found"))
+  if (volume == NULL && entry->arrival.found[0] != '\0')
     return;
   if (volume == NULL) {
     volume = &view->volumes[view->count++];
-    *volume = view_new_volume (cluster, text_at (entry, "copy"),
-                               text_at (entry, "pool"));
+    *volume = view_new_volume (cluster, entry->copy, entry->arrival.pool);
   }
-  volume->incoming_bytes = number_at (entry, "needed_bytes");
+  volume->incoming_bytes = entry->arrival.needed_bytes;
 }
 
 static bool
-choose_hosts (json_t *entries)
+choose_hosts (const struct entry_list *entries)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
@@ -56,34 +55,34 @@ choose_hosts (json_t *entries)
   struct place_view *view = view_build (&cluster);
   size_t next = view->count;
 
-  view->volumes = reallocarray (
-    view->volumes, next + json_array_size (entries) + 1, sizeof *view->volumes);
+  view->volumes = reallocarray (view->volumes, next + entries->count + 1,
+                                sizeof *view->volumes);
   if (view->volumes == NULL)
     abort ();
   for (int host = 0; host < view->host_count; host++)
     calls_confirm_host (&cluster, host);
-  list_foreach (entry, entries)
+  entry_foreach (entry, entries)
     add_to_view (&cluster, entry);
   const struct place_volume *left = place_new_volumes (view, next);
 
-  list_foreach (entry, entries) {
+  entry_foreach (entry, entries) {
     const struct place_volume *volume = &view->volumes[next];
 
-    if (has_key (entry, "found"))
+    if (entry->arrival.found[0] != '\0')
       continue;
     next++;
     if (volume == left) {
       complain ("%s needs %s on two hosts of the pool %s, beside the other "
                 "volumes.  Make room, or start or add a host.",
-                text_at (entry, "copy"), SIZE_AT (entry, "needed_bytes"),
-                text_at (entry, "pool"));
+                entry->copy, SIZE_OF (entry->arrival.needed_bytes),
+                entry->arrival.pool);
       view_choose (&cluster, volume, NO_HOST);
     }
     else if (left == NULL)
-      json_object_set_new (
-        entry, "hosts",
-        json_sprintf ("%s,%s", view_name (&cluster, volume->hosts[0]),
-                      view_name (&cluster, volume->hosts[1])));
+      entry_set_text (entry->arrival.hosts,
+                      files_text ("%s,%s",
+                                  view_name (&cluster, volume->hosts[0]),
+                                  view_name (&cluster, volume->hosts[1])));
   }
   return left == NULL;
 }
@@ -91,49 +90,50 @@ choose_hosts (json_t *entries)
 /* ---------------------------------------------------------------- each host */
 
 static bool
-gets_copy (const json_t *entry, const char *host)
+gets_copy (const struct entry *entry, const char *host)
 {
-  if (has_key (entry, "found")) {
+  if (entry->arrival.found[0] != '\0') {
     CLEANUP_LOCATION struct location location = location_find (
-      text_at (entry, "found"));
+      entry->arrival.found);
 
     return location_copy_on (&location, host) != -1;
   }
-  json_auto_t *hosts = list_split (text_at (entry, "hosts"));
+  json_auto_t *hosts = list_split (entry->arrival.hosts);
 
   list_foreach (one, hosts)
     if (names_is_host (json_string_value (one), host))
       return true;
-  return !has_key (entry, "hosts");
+  return entry->arrival.hosts[0] == '\0';
 }
 
 /* HOST is from "duetctl pool list".  If its free space is unknown, it passes.
  */
 static bool
-check_host (const json_t *entries, const char *pool, const json_t *host)
+check_host (const struct entry_list *entries, const char *pool,
+            const json_t *host)
 {
   uint64_t bytes = 0;
 
-  list_foreach (entry, entries)
-    if (text_is (entry, "pool", pool) &&
+  entry_foreach (entry, entries)
+    if (strcmp (entry->arrival.pool, pool) == 0 &&
         gets_copy (entry, listed_pool (host).host))
-      bytes += number_at (entry, "needed_bytes");
+      bytes += entry->arrival.needed_bytes;
   if (bytes <= listed_pool (host).free_bytes || !listed_pool (host).is_known)
     return true;
   return fail_with (false,
                     "the volumes need %s in the pool %s, and %s has room "
                     "for %s.  Mount the pool, or make room in it.",
                     SIZE_OF (bytes), pool, listed_pool (host).host,
-                    SIZE_AT (host, "free_bytes"));
+                    SIZE_OF (listed_pool (host).free_bytes));
 }
 
 /* The default pool may be too small, or may lack the encryption. */
 static bool
-check_pool_exists (const json_t *pools, const json_t *entry)
+check_pool_exists (const json_t *pools, const struct entry *entry)
 {
-  const char *name = text_at (entry, "copy"), *pool = text_at (entry, "pool");
+  const char *name = entry->copy, *pool = entry->arrival.pool;
 
-  if (has_key (entry, "found") || list_find (pools, "pool", pool) != NULL)
+  if (entry->arrival.found[0] != '\0' || listed_find_pool (pools, pool) != NULL)
     return true;
   return fail_with (false,
                     "%s was in the pool %s, which the pair lacks.  Add "
@@ -142,7 +142,7 @@ check_pool_exists (const json_t *pools, const json_t *entry)
 }
 
 bool
-room_check (json_t *entries, const char *via)
+room_check (const struct entry_list *entries, const char *via)
 {
   json_auto_t *pools = is_volume (PAIR_NAME)
     ? run_for_json (WORDS ("/proc/self/exe", "pool", "list", "--json",
@@ -150,12 +150,17 @@ room_check (json_t *entries, const char *via)
     : NULL;
   bool fits = true;
 
-  list_foreach (entry, entries)
+  entry_foreach (entry, entries)
     fits &= pools == NULL || check_pool_exists (pools, entry);
   if (cluster_exists () && (!fits || !choose_hosts (entries)))
     return false;
-  list_foreach (pool, pools)
-    list_foreach (host, json_object_get (pool, "hosts"))
-      fits &= check_host (entries, text_at (pool, "pool"), host);
+  entry_foreach (entry, entries) {
+    const char *pool = entry->arrival.pool;
+
+    /* Each pool is checked once. */
+    if (entry_find (entries, arrival.pool, pool) == entry)
+      list_foreach (host, listed_find_pool (pools, pool))
+        fits &= check_host (entries, pool, host);
+  }
   return fits;
 }

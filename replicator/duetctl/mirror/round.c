@@ -23,7 +23,7 @@ enum { REPORT_MS = 60 * 1000, REPORT_AWAY_MS = 10 * REPORT_MS };
 bool
 round_is_due (const struct mirror *mirror, uint64_t newest)
 {
-  uint64_t interval_s = number_at (mirror->settings, "interval_s");
+  uint64_t interval_s = mirror_file_settings (mirror->settings).interval_s;
 
   return interval_s == 0 ||
     newest / interval_s != (uint64_t) time (NULL) / interval_s;
@@ -38,21 +38,20 @@ save (struct round *round)
 
 /* ---------------------------------------------------------------- one job */
 
-/* Returns a request that names the snapshots which the source must keep. */
+/* Sends a request that names the snapshots which the source must keep. */
 static json_t *
-request_for (const struct job *job, const char *what)
+ask_to_keep (struct line *line, const struct job *job, enum message_kind kind)
 {
-  json_t *keep = json_object ();
+  json_auto_t *keep = json_object ();
 
-  list_foreach (entry, job->entries) {
+  entry_foreach (entry, &job->entries) {
     json_t *times = json_array ();
 
-    list_foreach (segment, json_object_get (entry, "segments"))
+    list_foreach (segment, entry->segments)
       json_array_append (times, json_array_get (segment, 1));
-    json_object_set_new (keep, text_at (entry, "id"), times);
+    json_object_set_new (keep, entry->id, times);
   }
-  return json_pack ("{s:s, s:o, s:o}", "do", what, "time",
-                    number_json (job->time), "keep", keep);
+  return line_ask (line, kind, .time = job->time, .keep = keep);
 }
 
 bool
@@ -60,7 +59,7 @@ round_take_snapshots (struct round *round, struct job *job)
 {
   job->made = (uint64_t) time (NULL);
   job->began_ms = clock_ms ();
-  job->taken = line_call (round->line, request_for (job, "snapshot"));
+  job->taken = ask_to_keep (round->line, job, DO_SNAPSHOT);
   return job->taken != NULL;
 }
 
@@ -68,42 +67,41 @@ round_take_snapshots (struct round *round, struct job *job)
  * example by a forced promotion.  Then it has lost that round's snapshot too.
  */
 static bool
-check_segments (struct round *round, const json_t *entry, json_t *segments)
+check_segments (struct round *round, const struct entry *entry,
+                json_t *segments)
 {
   if (json_array_size (segments) < 2)
     return true;
-  json_auto_t *plan = line_call (
-    round->line,
-    json_pack ("{s:s, s:s, s:O}", "do", "plan", "id", text_at (entry, "id"),
-               "since", json_array_get (json_array_get (segments, 0), 1)));
+  json_auto_t *plan = line_ask (
+    round->line, DO_PLAN, entry->id,
+    .since = list_number_at (json_array_get (segments, 0), 1));
 
-  if (is_true (plan, "compare"))
+  if (message_plan_of (plan).compares)
     json_array_clear (segments);
   return plan != NULL;
 }
 
 static bool
-begin_copy (struct round *round, struct job *job, json_t *entry)
+begin_copy (struct round *round, struct job *job, struct entry *entry)
 {
-  uint64_t size = number_at (job_taken (job, entry), "size");
-  json_t *segments = json_object_get (entry, "segments");
+  uint64_t size = job_size (job, entry);
+  json_t *segments = entry->segments;
 
-  if (!copy_start (text_at (entry, "copy"), size) ||
-      !adopt_states (round->mirror, entry) ||
+  if (!copy_start (entry->copy, size) || !adopt_states (round->mirror, entry) ||
       !check_segments (round, entry, segments))
     return false;
   if (json_array_size (segments) == 0 || job->verifies)
     life_forget_content (entry);
   else
     transfer_set_segment (segments, 0, job->time);
-  json_object_set_new (entry, "writing", json_true ());
+  entry->is_writing = true;
   return save (round);
 }
 
 static enum transfer_result
 step_volume (struct round *round, struct job *job)
 {
-  json_t *entry = json_array_get (job->entries, job->index);
+  struct entry *entry = job->entries.at[job->index];
   struct transfer *transfer = &job->transfer;
 
   if (transfer->line == NULL) {
@@ -111,21 +109,22 @@ step_volume (struct round *round, struct job *job)
       return TRANSFER_FAILED;
     *transfer = (struct transfer){
       .line = round->line,
-      .id = text_at (entry, "id"),
-      .volume = text_at (entry, "copy"),
-      .rollback = string_at (entry, "rollback"),
+      .id = entry->id,
+      .volume = entry->copy,
+      .rollback = entry->arrival.rollback[0] != '\0' ? entry->arrival.rollback
+                                                     : NULL,
       .time = job->time,
-      .size = number_at (job_taken (job, entry), "size"),
-      .segments = job->verifies ? NULL : json_object_get (entry, "segments"),
+      .size = job_size (job, entry),
+      .segments = job->verifies ? NULL : entry->segments,
     };
   }
   enum transfer_result result = transfer_step (transfer);
 
-  set_number (entry, "left_bytes", transfer->progress.left_bytes);
-  set_number (entry, "left_s", progress_left_s (&transfer->progress));
+  entry->left_bytes = transfer->progress.left_bytes;
+  entry->left_s = progress_left_s (&transfer->progress);
   if (result != TRANSFER_DONE)
     return result;
-  set_number (job_taken (job, entry), "written_bytes", transfer->written_bytes);
+  entry->written_bytes = transfer->written_bytes;
   if (job->verifies)
     round->different_bytes += transfer->written_bytes;
   transfer_end (&job->transfer);
@@ -137,17 +136,17 @@ step_volume (struct round *round, struct job *job)
 static bool
 commit (struct round *round, struct job *job)
 {
-  if (!catalog_add_state (round->mirror, job->entries, job->time, job->taken))
+  if (!catalog_add_state (round->mirror, &job->entries, job->time, job->taken))
     return false;
-  list_foreach (entry, job->entries) {
+  entry_foreach (entry, &job->entries) {
     /* The first transfer and a comparison say nothing about the interval. */
-    bool counts = has_key (entry, "took_s") && round->mode != ROUND_VERIFY;
+    bool counts = entry->has_duration && round->mode != ROUND_VERIFY;
 
-    set_number (entry, "made", job->made);
-    set_number (entry, "took_s",
-                counts ? (clock_ms () - job->began_ms) / 1000 : 0);
-    if (!list_has_text (round->done, text_at (entry, "copy")))
-      json_array_append (round->done, json_object_get (entry, "copy"));
+    entry->made = job->made;
+    entry->took_s = counts ? (clock_ms () - job->began_ms) / 1000 : 0;
+    entry->has_duration = true;
+    if (!list_has_text (round->done, entry->copy))
+      json_array_append_new (round->done, json_string (entry->copy));
   }
   return true;
 }
@@ -159,22 +158,22 @@ step_job (struct round *round, struct job *job)
 
   /* A return has taken all its snapshots before. */
   if (job->taken == NULL) {
-    job->time = catalog_name_state (round->mirror, job->entries,
+    job->time = catalog_name_state (round->mirror, &job->entries,
                                     round->pair_time);
     if (!disk_reserve (round->mirror) || !round_take_snapshots (round, job))
       return TRANSFER_FAILED;
   }
-  while (result == TRANSFER_DONE && job->index < json_array_size (job->entries))
+  while (result == TRANSFER_DONE && job->index < job->entries.count)
     result = step_volume (round, job);
   return result;
 }
 
 /* The writes of a job may have met a bad sector. */
 static void
-note_damage (const struct round *round, json_t *entry)
+note_damage (const struct round *round, struct entry *entry)
 {
   json_auto_t *snapshots = catalog_newest (entry) != 0
-    ? mirror_snapshots (text_at (entry, "copy"))
+    ? mirror_snapshots (entry->copy)
     : NULL;
 
   if (damage_adopt (round->mirror, entry, snapshots))
@@ -183,16 +182,16 @@ note_damage (const struct round *round, json_t *entry)
 
 /* Rounds that fail also do this, because a full disk needs the room. */
 static void
-thin_out (struct round *round, const json_t *group)
+thin_out (struct round *round, const struct entry_list *group)
 {
-  list_foreach (entry, group) {
+  entry_foreach (entry, group) {
     if (catalog_newest (entry) != 0 && !mirror_is_wanted (round->mirror))
       sums_step (round->mirror, entry);
     note_damage (round, entry);
   }
   expire_states (round->mirror, group);
   if (save (round))
-    list_foreach (entry, group)
+    entry_foreach (entry, group)
       expire_delete_dropped (round->mirror, entry);
 }
 
@@ -203,18 +202,18 @@ end_copies (struct round *round, struct job *job, bool is_complete)
   bool has_state = is_complete && commit (round, job);
   json_auto_t *error = complain_take ();
 
-  list_foreach (entry, job->entries) {
-    json_object_del (entry, "left_bytes");
+  entry_foreach (entry, &job->entries) {
+    entry->left_bytes = 0;
     if (has_state)
-      json_object_del (entry, "error");
+      entry_set_value (&entry->error, NULL);
     else if (json_string_length (error) > 0)
-      json_object_set (entry, "error", error);
+      entry_set_value (&entry->error, json_incref (error));
   }
   /* The source may drop a snapshot only if the saved catalog does not need it.
    */
   if (save (round)) {
-    json_decref (line_call (round->line, request_for (job, "tidy")));
-    thin_out (round, job->entries);
+    json_decref (ask_to_keep (round->line, job, DO_TIDY));
+    thin_out (round, &job->entries);
   }
   /* The next job repeats a "tidy" that has failed. */
   if (!round->has_failed && (has_state || !line_is_lost (round->line)))
@@ -229,8 +228,7 @@ end_job (struct round *round, struct job **at, bool is_complete)
   transfer_end (&job->transfer);
   round->receiver->end (round, job, is_complete);
   *at = job->next;
-  json_decref (job->name);
-  json_decref (job->entries);
+  entry_list_clear (&job->entries);
   json_decref (job->taken);
   free (job);
 }
@@ -238,35 +236,33 @@ end_job (struct round *round, struct job **at, bool is_complete)
 /* --------------------------------------------------------------- all jobs */
 
 static bool
-has_job (const struct round *round, const json_t *entry)
+has_job (const struct round *round, const struct entry *entry)
 {
   for (const struct job *job = round->jobs; job != NULL; job = job->next)
-    list_foreach (one, job->entries)
-      if (one == entry ||
-          json_equal (job->name, json_object_get (entry, "group")))
+    entry_foreach (one, &job->entries)
+      if (one == entry || strcmp (job->group, entry->group) == 0)
         return true;
   return false;
 }
 
 static bool
-is_elsewhere (const struct round *round, const json_t *entry)
+is_elsewhere (const struct round *round, const struct entry *entry)
 {
   return catalog_is_only_on (entry, round->peer);
 }
 
 /* A volume that only the other host has must not hold up its group. */
 static bool
-is_available (const struct round *round, const json_t *entry)
+is_available (const struct round *round, const struct entry *entry)
 {
   return catalog_is_mirrored (entry) && !has_job (round, entry) &&
     !is_elsewhere (round, entry);
 }
 
 static bool
-is_due (const struct round *round, const json_t *entry)
+is_due (const struct round *round, const struct entry *entry)
 {
-  const char *group = text_at (entry, "group");
-  uint64_t tried = number_at (round->tried, group);
+  uint64_t tried = number_at (round->tried, entry->group);
 
   if (!is_available (round, entry))
     return false;
@@ -274,71 +270,73 @@ is_due (const struct round *round, const json_t *entry)
     return round_is_due (round->mirror, tried);
   return round->mode == ROUND_SCHEDULED
     ? round_is_due (round->mirror, catalog_made (entry))
-    : !list_has_text (round->done, text_at (entry, "copy"));
+    : !list_has_text (round->done, entry->copy);
 }
 
 static void
-add_job (struct round *round, json_t *name)
+add_job (struct round *round, const char *group)
 {
   struct job *job = calloc (1, sizeof *job), **last = &round->jobs;
 
   if (job == NULL)
     abort ();
-  job->name = json_incref (name);
-  job->entries = json_array ();
-  job->is_first = !has_key (round->tried, json_string_value (name));
+  entry_set_text (job->group, group);
+  job->is_first = !has_key (round->tried, group);
   catalog_foreach (round->mirror, entry)
-    if (is_available (round, entry) &&
-        json_equal (json_object_get (entry, "group"), name))
-      json_array_append (job->entries, entry);
-  set_number (round->tried, json_string_value (name), (uint64_t) time (NULL));
+    if (is_available (round, entry) && strcmp (entry->group, group) == 0)
+      entry_list_add (&job->entries, entry);
+  set_number (round->tried, group, (uint64_t) time (NULL));
   while (*last != NULL)
     last = &(*last)->next;
   *last = job;
 }
 
-/* Returns the request WHAT, with the report. */
+/* Returns a request with the report. */
 static json_t *
-with_report (const struct round *round, const char *what)
+with_report (const struct round *round, enum message_kind kind)
 {
-  return json_pack ("{s:s, s:o}", "do", what, "report",
-                    catalog_report (round->mirror));
+  json_auto_t *report = catalog_report (round->mirror);
+
+  return message_request ((struct message_request){ kind, .report = report });
+}
+
+/* If a node is stopped, only the other host knows the id. */
+static void
+note_listed (struct round *round, struct message_volume volume)
+{
+  if (conf_is_volume (volume.name) &&
+      json_object_size (round->listed) < 2 * MIRROR_VOLUMES_MAX &&
+      (volume.id[0] != '\0' || !has_key (round->listed, volume.name)))
+    json_object_set_new (round->listed, volume.name, json_string (volume.id));
 }
 
 static bool
 survey (struct round *round)
 {
-  json_auto_t *answer = line_call (round->line, with_report (round, "survey"));
-  json_t *volumes = json_object_get (answer, "volumes");
-  json_t *catalog = round->mirror->catalog;
+  json_auto_t *message = line_call (round->line,
+                                    with_report (round, DO_SURVEY));
+  struct message_survey answer = message_survey_of (message);
+  struct catalog *catalog = round->mirror->catalog;
 
-  if (answer == NULL ||
-      (is_true (catalog, "unconfirmed") &&
-       !catalog_check_pair (round->mirror, volumes)))
+  if (message == NULL ||
+      (catalog->is_unconfirmed &&
+       !catalog_check_pair (round->mirror, answer.volumes)))
     return false;
-  json_auto_t *record = json_deep_copy (json_object_get (catalog, "record"));
+  json_auto_t *record = json_deep_copy (catalog->record);
 
-  round->is_retired = !sender_admit (catalog,
-                                     json_object_get (answer, "sender"));
-  round->has_id = has_key (answer, "sender");
+  round->is_retired = !sender_admit (&catalog->record, answer.sender);
+  round->has_id = answer.sender != NULL;
   if (round->is_retired)
     return false;
-  if (has_key (catalog, "record") &&
-      !json_equal (record, json_object_get (catalog, "record")))
+  if (catalog->record != NULL && !json_equal (record, catalog->record))
     disk_save_role (round->mirror);
-  json_object_del (catalog, "unconfirmed");
-  json_object_del (catalog, "error");
-  snprintf (round->peer, sizeof round->peer, "%s", text_at (answer, "peer"));
-  catalog_update (round->mirror, volumes, round->peer);
-  /* If a node is stopped, only the other host knows the id. */
-  list_foreach (one, volumes)
-    if (conf_is_volume (text_at (one, "volume")) &&
-        json_object_size (round->listed) < 2 * MIRROR_VOLUMES_MAX &&
-        (string_at (one, "id") != NULL ||
-         !has_key (round->listed, text_at (one, "volume"))))
-      json_object_set_new (round->listed, text_at (one, "volume"),
-                           json_string (text_at (one, "id")));
-  round->pair_time = number_at (answer, "time");
+  catalog->is_unconfirmed = false;
+  entry_set_value (&catalog->error, NULL);
+  snprintf (round->peer, sizeof round->peer, "%s", answer.peer);
+  catalog_update (round->mirror, answer.volumes, round->peer);
+  list_foreach (one, answer.volumes)
+    note_listed (round, message_volume_of (one));
+  round->pair_time = answer.time;
   return save (round);
 }
 
@@ -354,7 +352,7 @@ round_add_jobs (struct round *round)
 {
   catalog_foreach (round->mirror, entry)
     if (round->mode != ROUND_SURVEY && is_due (round, entry))
-      add_job (round, json_object_get (entry, "group"));
+      add_job (round, entry->group);
 }
 
 /* A round stops at its next checkpoint if another command waits for the lock.
@@ -389,7 +387,7 @@ report_to_others (struct round *round, size_t end)
 
       line_set_guard (line, delays_command, round->mirror);
       is_away |= line_receive_handshake (line) == ROUND_MODES;
-      line_send (line, with_report (round, "end"), NULL);
+      line_send (line, with_report (round, DO_END), NULL);
     }
   complain_silence (false);
   round->report_ms = clock_ms () + (is_away ? REPORT_AWAY_MS : REPORT_MS);
@@ -445,7 +443,8 @@ static void
 run_line (struct round *round, struct line *line)
 {
   json_auto_t *tried = json_object ();
-  uint64_t interval_s = number_at (round->mirror->settings, "interval_s");
+  struct mirror_settings settings = mirror_file_settings (
+    round->mirror->settings);
   bool is_listed;
 
   round->line = line;
@@ -461,14 +460,14 @@ run_line (struct round *round, struct line *line)
   is_listed = is_listed && round_run_jobs (round);
   if (!round->is_retired &&
       (!is_listed || round->has_failed || line_is_lost (line)))
-    json_object_set_new (round->mirror->catalog, "error", complain_take ());
+    entry_set_value (&round->mirror->catalog->error, complain_take ());
   round_end_jobs (round);
   /* Missing checksums get at most one interval of each round. */
-  uint64_t until_ms = clock_ms () + 1000 * interval_s;
+  uint64_t until_ms = clock_ms () + 1000 * settings.interval_s;
 
   catalog_foreach (round->mirror, entry)
     while (is_listed && round->mode != ROUND_SURVEY &&
-           !has_key (entry, "promoted") && can_continue (round) &&
+           !entry_is_promoted (entry) && can_continue (round) &&
            clock_ms () < until_ms && sums_step (round->mirror, entry))
       is_listed = checkpoint (round);
   complain_collect (false);
@@ -481,14 +480,14 @@ run_line (struct round *round, struct line *line)
 static const char *
 why_left_out (const struct mirror *mirror, const char *name, const char *id)
 {
-  const json_t *entry = catalog_find (mirror, "id", id);
+  const struct entry *entry = catalog_find (mirror, id, id);
 
   catalog_foreach (mirror, one)
-    if (id[0] == '\0' && text_is (one, "volume", name) &&
+    if (id[0] == '\0' && strcmp (one->volume, name) == 0 &&
         catalog_is_mirrored (one))
       entry = one;
   /* A volume may have been deleted during the round. */
-  if (entry != NULL && !has_key (entry, "promoted"))
+  if (entry != NULL && !entry_is_promoted (entry))
     return NULL;
   if (entry != NULL)
     return "it is promoted at the mirror.  See \"Return\" in docs/mirror.md.";
@@ -511,7 +510,7 @@ add_elsewhere (const struct round *round, json_t *errors)
         errors,
         json_sprintf ("%s: no new state: only %s has it.  Run the command "
                       "there too.",
-                      text_at (entry, "volume"), round->peer));
+                      entry->volume, round->peer));
   return count == 0 && json_array_size (errors) > 0;
 }
 
@@ -519,23 +518,21 @@ static json_t *
 result_of (const struct round *round)
 {
   const struct mirror *mirror = round->mirror;
-  json_t *errors = json_array ();
-  json_t *general = json_object_get (mirror->catalog, "error");
+  json_auto_t *errors = json_array (), *report = catalog_report (mirror);
+  json_t *general = mirror->catalog->error;
 
   catalog_foreach (mirror, entry) {
-    json_t *error = json_object_get (entry, "error");
-
     if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
         (!round->connects && is_elsewhere (round, entry)) ||
-        list_has_text (round->done, text_at (entry, "copy")) ||
+        list_has_text (round->done, entry->copy) ||
         (round->mode == ROUND_SCHEDULED &&
          !round_is_due (mirror, catalog_made (entry))))
       continue;
     json_array_append_new (
       errors,
-      json_sprintf ("%s: no new state: %s", text_at (entry, "volume"),
-                    error != NULL       ? json_string_value (error)
-                      : general != NULL ? json_string_value (general)
+      json_sprintf ("%s: no new state: %s", entry->volume,
+                    entry->error != NULL ? json_string_value (entry->error)
+                      : general != NULL  ? json_string_value (general)
                       : mirror_is_wanted (mirror)
                       ? "another command has stopped the round."
                       : "the pair did not have it when the round began."));
@@ -556,10 +553,13 @@ result_of (const struct round *round)
     json_array_append (errors, general);
   bool is_left = add_elsewhere (round, errors) && round->mode == ROUND_VERIFY;
 
-  return json_pack ("{s:s, s:o, s:o, s:b, s:o, s:b}", "do", "end", "report",
-                    catalog_report (mirror), "errors", errors, "busy", is_left,
-                    "different_bytes", number_json (round->different_bytes),
-                    "idle", json_array_size (round->done) == 0);
+  return message_end ((struct message_end){
+    .report = report,
+    .errors = errors,
+    .different_bytes = round->different_bytes,
+    .is_idle = json_array_size (round->done) == 0,
+    .is_busy = is_left,
+  });
 }
 
 static json_t *
@@ -567,11 +567,14 @@ result_for_sender (const struct round *round)
 {
   if (!round->is_retired)
     return result_of (round);
-  return json_pack (
-    "{s:s, s:b, s:[s]}", "do", "end", "retired", round->has_id, "errors",
+  json_auto_t *errors = json_pack (
+    "[s]",
     round->has_id ? RECORD_RETIRED
                   : "this host has sent no id, and may be retired.  If it "
                     "is a member, run duetctl mirror add again.");
+
+  return message_end (
+    (struct message_end){ .errors = errors, .is_retired = round->has_id });
 }
 
 /* Asks each host in turn.  Usually the first one has all volumes, and the other
@@ -608,7 +611,7 @@ round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
 
   /* A round that was killed has left its progress. */
   catalog_foreach (mirror, entry)
-    json_object_del (entry, "left_bytes");
+    entry->left_bytes = 0;
   if (line == NULL)
     fetch_all (&round);
   else

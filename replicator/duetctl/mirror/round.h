@@ -11,8 +11,8 @@
 
 struct job {
   struct job *next;
-  json_t *name;                  /* of the group */
-  json_t *entries;               /* its volumes in the catalog */
+  char group[ENTRY_TEXT];
+  struct entry_list entries;     /* its volumes in the catalog */
   json_t *taken;                 /* the answer to "snapshot" */
   uint64_t time, made, began_ms; /* "made" is what the clock showed */
   bool is_first; /* the first job of this group on this connection */
@@ -21,9 +21,9 @@ struct job {
   struct transfer transfer;
 };
 
-/* What the source has answered about the snapshot of ENTRY. */
-#define job_taken(job, entry) \
-  json_object_get ((job)->taken, text_at (entry, "id"))
+/* The size of the snapshot of ENTRY, as the source has answered it. */
+#define job_size(job, entry) \
+  message_snapshot_of ((job)->taken, (entry)->id).size
 
 /* A round of the mirror can use both hosts of the pair in turn. */
 struct round {
@@ -50,7 +50,7 @@ struct round {
 /* What differs between the mirror and the pair. */
 struct receiver {
   /* Prepares the copy of ENTRY, which is the next one of JOB. */
-  bool (*begin) (struct round *round, struct job *job, json_t *entry);
+  bool (*begin) (struct round *round, struct job *job, struct entry *entry);
   /* If IS_COMPLETE is true, all copies of JOB equal their snapshots. */
   void (*end) (struct round *round, struct job *job, bool is_complete);
   bool (*checkpoint) (struct round *round); /* may be NULL */

@@ -7,6 +7,26 @@
 #include "base/json-lists.h"
 #include "duetctl/record/record.h"
 
+/* What a sender describes, or what the catalog has kept of that. */
+struct known {
+  const char *host, *pair;
+  uint64_t revision;
+  json_t *hosts, *retired, *seen;
+};
+
+static struct known
+known_of (const json_t *json)
+{
+  return (struct known){
+    .host = text_at (json, "host"),
+    .pair = text_at (json, "pair"),
+    .revision = number_at (json, "revision"),
+    .hosts = json_object_get (json, "hosts"),
+    .retired = json_object_get (json, "retired"),
+    .seen = json_object_get (json, "seen"),
+  };
+}
+
 json_t *
 sender_describe (void)
 {
@@ -39,73 +59,69 @@ copy_ids (const json_t *ids)
   return copy;
 }
 
-/* Returns the members of RECORD that are HOST, or that are in SEEN. */
+/* Returns the MEMBERS that are HOST, or that are in SEEN. */
 static json_t *
-seen_members (const json_t *record, const json_t *seen, const char *host)
+seen_members (const json_t *members, const json_t *seen, const char *host)
 {
-  json_t *members = json_array ();
+  json_t *found = json_array ();
 
-  list_foreach (id, json_object_get (record, "hosts"))
+  list_foreach (id, members)
     if (json_is_string (id) &&
         (strcmp (json_string_value (id), host) == 0 ||
          list_has_text (seen, json_string_value (id))))
-      json_array_append (members, id);
-  return members;
+      json_array_append (found, id);
+  return found;
 }
 
 static bool
-admits_older_release (const json_t *known)
+admits_older_release (struct known known)
 {
-  size_t hosts = json_array_size (json_object_get (known, "hosts"));
+  size_t hosts = json_array_size (known.hosts);
 
-  return hosts == 0 ||
-    json_array_size (json_object_get (known, "retired")) == 0 ||
-    json_array_size (json_object_get (known, "seen")) < hosts;
+  return hosts == 0 || json_array_size (known.retired) == 0 ||
+    json_array_size (known.seen) < hosts;
 }
 
 bool
-sender_admit (json_t *catalog, const json_t *sender)
+sender_admit (json_t **known, const json_t *sender)
 {
-  json_t *known = json_object_get (catalog, "record");
-  json_auto_t *seen = json_incref (json_object_get (known, "seen"));
+  json_auto_t *before = json_incref (*known);
+  struct known old = known_of (before), sent = known_of (sender);
 
   if (sender == NULL)
-    return admits_older_release (known);
-  if (!text_is (known, "pair", text_at (sender, "pair")) ||
-      number_at (sender, "revision") > number_at (known, "revision")) {
-    known = json_pack ("{s:o, s:o, s:o, s:o}", "pair",
-                       id_json (id_at (sender, "pair")), "revision",
-                       number_json (number_at (sender, "revision")), "hosts",
-                       copy_ids (json_object_get (sender, "hosts")), "retired",
-                       copy_ids (json_object_get (sender, "retired")));
-    json_object_set_new (catalog, "record", known);
+    return admits_older_release (old);
+  if (strcmp (old.pair, sent.pair) != 0 || sent.revision > old.revision) {
+    json_decref (*known);
+    *known = json_pack (
+      "{s:o, s:o, s:o, s:o}", "pair", id_json (strtoull (sent.pair, NULL, 16)),
+      "revision", number_json (sent.revision), "hosts", copy_ids (sent.hosts),
+      "retired", copy_ids (sent.retired));
   }
-  json_object_set_new (known, "seen",
-                       seen_members (known, seen, text_at (sender, "host")));
-  return !list_has_text (json_object_get (known, "retired"),
-                         text_at (sender, "host"));
+  json_object_set_new (
+    *known, "seen",
+    seen_members (known_of (*known).hosts, old.seen, sent.host));
+  return !list_has_text (sender_retired (*known), sent.host);
 }
 
 void
-sender_forget_seen (json_t *catalog)
+sender_forget_seen (json_t *known)
 {
-  json_object_del (json_object_get (catalog, "record"), "seen");
+  json_object_del (known, "seen");
 }
 
 json_t *
-sender_report (const json_t *catalog)
+sender_retired (const json_t *known)
 {
-  return json_incref (
-    json_object_get (json_object_get (catalog, "record"), "retired"));
+  return known_of (known).retired;
 }
 
-/* The report of an older release has no such key. */
+/* An older release reports no ids. */
 bool
-sender_must_report (const json_t *report)
+sender_must_report (const json_t *reported)
 {
   const struct record *record = record_stored ();
 
-  return record->retired_count > 0 && has_key (report, "retired") &&
-    !list_has_text (json_object_get (report, "retired"),
+  return record->retired_count > 0 && reported != NULL &&
+    !list_has_text (reported,
                     id_text (record->retired[0].id, (char[ID_TEXT]){ "" }));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * sender.h: only the members of a pair or cluster speak for it.  A retired host
- * may not know that it is retired, so the catalog has the key "record":
+ * may not know that it is retired, so the catalog keeps a record of its own:
  * the newest "pair", "revision", "hosts" and "retired" that a sender has named,
  * and the hosts that have been "seen" since the last "mirror add".
  */
@@ -16,18 +16,18 @@
  * ones.  NULL: it has no record.
  */
 json_t *sender_describe (void);
-/* Returns false if a newer record has retired SENDER.  Otherwise, CATALOG keeps
- * the newest record.
+/* Returns false if a newer record has retired SENDER.  Otherwise, *KNOWN
+ * becomes the newest record.  It is NULL at first.
  *
  * SENDER is NULL for an older release.  That counts as a retired host if there
  * is one, and if all members have been seen with a newer release.
  */
-bool sender_admit (json_t *catalog, const json_t *sender);
+bool sender_admit (json_t **known, const json_t *sender);
 /* Admits older releases again, until all members have been seen. */
-void sender_forget_seen (json_t *catalog);
-/* Has this host retired a host that the mirror's REPORT does not know yet? */
-bool sender_must_report (const json_t *report);
-/* Returns the value of the key "retired" for that report, or NULL. */
-json_t *sender_report (const json_t *catalog);
+void sender_forget_seen (json_t *known);
+/* Returns the ids of the retired hosts, or NULL.  The mirror reports them. */
+json_t *sender_retired (const json_t *known);
+/* Has this host retired a host that is not among these REPORTED ids yet? */
+bool sender_must_report (const json_t *reported);
 
 #endif /* DUET_DUETCTL_MIRROR_SENDER_H */

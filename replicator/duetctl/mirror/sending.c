@@ -72,11 +72,12 @@ sending_close (struct sending **at)
 }
 
 json_t *
-sending_plan (struct sending *sending, const json_t *request, const char *since)
+sending_plan (struct sending *sending, const struct message_request *request,
+              const char *since)
 {
   WATCHDOG (sending->volume);
   struct snapshot_source changes = { .nodes = &sending->nodes };
-  uint64_t end = least (number_at (request, "end"), sending->size), bytes = 0;
+  uint64_t end = least (request->end, sending->size), bytes = 0;
   bool known, planned;
 
   snapshot_source_name (&changes, sending->snapshot, since);
@@ -85,16 +86,14 @@ sending_plan (struct sending *sending, const json_t *request, const char *since)
   planned = (known ||
              snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0)) &&
     mirror_plan (&sending->plan, known ? changes.nbd : sending->source.nbd,
-                 known ? PLAN_CHANGED : PLAN_DATA,
-                 number_at (request, "offset"), end);
+                 known ? PLAN_CHANGED : PLAN_DATA, request->offset, end);
   snapshot_source_close (&changes);
   if (!planned)
     return NULL;
   for (size_t i = 0; i < sending->plan.count; i++)
     bytes += sending->plan.list[i].zero ? 0 : sending->plan.list[i].length;
   sending->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
-  return json_pack ("{s:b, s:o}", "compare", !known, "bytes",
-                    number_json (bytes));
+  return message_plan ((struct message_plan){ !known, bytes });
 }
 
 /* ------------------------------------------------------------ one answer */
@@ -120,12 +119,14 @@ static bool
 send_ranges (struct stream *stream)
 {
   const struct line_payload payload = { stream->payload, stream->length };
+  char sum[ID_TEXT];
   json_t *message;
 
   if (json_array_size (stream->ranges) == 0)
     return true;
-  message = json_pack ("{s:o, s:o}", "ranges", stream->ranges, "sum",
-                       id_json (XXH3_64bits (payload.bytes, payload.length)));
+  id_text (XXH3_64bits (payload.bytes, payload.length), sum);
+  message = message_data ((struct message_data){ stream->ranges, .sum = sum });
+  json_decref (stream->ranges);
   stream->ranges = json_array ();
   stream->length = 0;
   return line_send (stream->line, message, &payload);
@@ -228,16 +229,17 @@ advance (struct stream *stream, uint64_t until_ms)
 }
 
 json_t *
-sending_read (struct sending *sending, struct line *line, const json_t *request,
-              struct line_payload hashes)
+sending_read (struct sending *sending, struct line *line,
+              const struct message_request *request, struct line_payload hashes)
 {
   WATCHDOG (sending->volume);
-  uint64_t at = number_at (request, "offset");
-  uint64_t end = least (number_at (request, "end"), sending->plan.size);
-  bool compares = is_true (request, "compare");
-  struct stream stream = {
-    sending, line, hashes, at, end, compares, .ranges = json_array ()
-  };
+  struct stream stream = { sending,
+                           line,
+                           hashes,
+                           request->offset,
+                           least (request->end, sending->plan.size),
+                           request->compares,
+                           .ranges = json_array () };
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
   bool sent = true;
 
@@ -246,7 +248,8 @@ sending_read (struct sending *sending, struct line *line, const json_t *request,
   sent = sent && send_ranges (&stream);
   json_decref (stream.ranges);
   progress_show (&sending->progress, files_text ("%.20s ", sending->volume));
-  return sent ? json_pack ("{s:o, s:o}", "next", number_json (stream.at),
-                           "left", number_json (sending->progress.left_bytes))
-              : NULL;
+  return sent
+    ? message_data ((struct message_data){
+        .next = stream.at, .left_bytes = sending->progress.left_bytes })
+    : NULL;
 }

@@ -6,6 +6,7 @@
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/thin-status.h"
 #include "duetctl/record/record.h"
+#include "catalog.h"
 #include "sender.h"
 #include "source.h"
 
@@ -34,32 +35,33 @@ source_volume (const char *name, const char *group, unsigned guest)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   json_auto_t *status = find_node_status (name);
+  json_auto_t *settings = conf != NULL ? settings_of (conf, false) : NULL;
 
-  return json_pack ("{s:s, s:s*, s:o*, s:O?, s:o}", "volume", name, "only_on",
-                    only_host (conf, pair), "settings",
-                    conf != NULL ? settings_of (conf, false) : NULL, "id",
-                    json_object_get (status, "volume"), "group",
-                    group != NULL  ? json_string (group)
-                      : guest != 0 ? json_sprintf ("guest %u", guest)
-                                   : json_sprintf ("volume %s", name));
+  return message_volume ((struct message_volume){
+    .name = name,
+    .id = node_details_of (status).volume_id,
+    .group = group != NULL ? group
+      : guest != 0         ? files_text ("guest %u", guest)
+                           : files_text ("volume %s", name),
+    .only_on = only_host (conf, pair),
+    .settings = settings,
+  });
 }
 
 /* With --volumes, the ids of the volumes are remembered, so that the mirror
  * follows a rename.
  */
 static bool
-is_chosen (struct mirror *mirror, const json_t *volume)
+is_chosen (struct mirror *mirror, struct message_volume volume)
 {
-  json_t *ids = json_object_get (mirror->settings, "ids");
-  json_t *id = json_object_get (volume, "id");
+  struct mirror_settings settings = mirror_file_settings (mirror->settings);
 
-  if (list_has_text (ids, text_at (volume, "id")))
+  if (list_has_text (settings.ids, volume.id))
     return true;
-  if (!list_has_text (json_object_get (mirror->settings, "volumes"),
-                      text_at (volume, "volume")))
+  if (!list_has_text (settings.volumes, volume.name))
     return false;
-  if (json_is_string (id)) {
-    json_array_append (ids, id);
+  if (!volume.is_stopped) {
+    json_array_append_new (settings.ids, json_string (volume.id));
     files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
                    mirror->settings);
   }
@@ -69,7 +71,7 @@ is_chosen (struct mirror *mirror, const json_t *volume)
 json_t *
 source_list_pair (struct mirror *mirror)
 {
-  bool all = !json_is_array (json_object_get (mirror->settings, "volumes"));
+  bool all = mirror_file_settings (mirror->settings).volumes == NULL;
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   json_t *list;
 
@@ -87,7 +89,7 @@ source_list_pair (struct mirror *mirror)
         volumes.list[i].name, all ? NULL : "all",
         guests_user_of (guests, volumes.list[i].name));
 
-      if (all || is_chosen (mirror, volume))
+      if (all || is_chosen (mirror, message_volume_of (volume)))
         json_array_append (list, volume);
     }
   return list;
@@ -116,9 +118,8 @@ guest_json (const char *volume)
       "%s is not mirrored: %s", path,
       error != NULL ? error : "it is larger than 256 KiB.  Shorten it"));
   else
-    guest = json_pack ("{s:i, s:b, s:o}", "number", (int) number, "container",
-                       strstr (path, "/lxc/") != NULL, "text",
-                       text_json (file.text));
+    guest = message_guest ((struct message_guest){
+      number, strstr (path, "/lxc/") != NULL, file.text });
   textfile_free (&file);
   return guest;
 }
@@ -228,10 +229,10 @@ fills_host (void *source)
 static const char *
 name_of (const struct source *source, const char *id)
 {
-  json_t *volume = list_find (source->volumes, "id", id);
+  json_t *volume = message_find_id (source->volumes, id);
 
   if (volume != NULL)
-    return text_at (volume, "volume");
+    return message_volume_of (volume).name;
   return fail_with (
     NULL, "the volume was deleted, or its node was stopped, during the round.");
 }
@@ -248,55 +249,68 @@ find_sending (struct source *source, const char *id)
 }
 
 static void
-save_report (const struct source *source, const json_t *request)
+save_report (const struct source *source, json_t *report)
 {
-  json_t *report = json_object_get (request, "report");
+  const struct mirror_report changes = { .received = (uint64_t) time (NULL) };
 
   if (source->mirror->catalog == NULL &&
-      set_number (report, "received", (uint64_t) time (NULL)) == 0 &&
+      mirror_file_amend_report (report, changes) &&
       json_dumpb (report, NULL, 0, JSON_COMPACT) <= REPORT_MAX)
     mirror_save_report (source->mirror, report);
 }
 
-static json_t *
-answer_survey (struct source *source, const json_t *request)
+/* Has the mirror promoted VOLUME, and has this side written it too? */
+static bool
+is_written (const struct source *source, struct message_volume volume,
+            const json_t *report)
 {
-  json_t *reported = json_object_get (json_object_get (request, "report"),
-                                      "volumes");
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  const struct conf_node *peer = volume_other_node (pair);
+  const json_t *reported = mirror_file_find_id (
+    mirror_file_report (report).volumes, volume.id);
   char last[OWN_NAME];
 
-  if (source->begin_return != NULL && has_key (request, "sender") &&
-      !sender_admit (source->mirror->catalog,
-                     json_object_get (request, "sender")))
+  return mirror_file_volume (reported).is_promoted &&
+    (own_newest (source->mirror, volume.name, last) == 0 ||
+     !mirror_is_unchanged (volume.name, last));
+}
+
+static json_t *
+answer_survey (struct source *source, const struct message_request *request)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  const struct conf_node *peer = volume_other_node (pair);
+
+  if (source->begin_return != NULL && request->sender != NULL &&
+      !sender_admit (&source->mirror->catalog->record, request->sender))
     return fail_with (NULL, RECORD_RETIRED);
   json_decref (source->volumes);
   source->volumes = source->list (source->mirror);
   if (source->volumes == NULL)
     return NULL;
-  list_foreach (one, source->volumes)
-    if (is_true (list_find (reported, "id", text_at (one, "id")), "promoted") &&
-        (own_newest (source->mirror, text_at (one, "volume"), last) == 0 ||
-         !mirror_is_unchanged (text_at (one, "volume"), last)))
-      json_object_set_new (one, "written", json_true ());
-  save_report (source, request);
+  list_foreach (one, source->volumes) {
+    struct message_volume volume = message_volume_of (one);
+
+    volume.is_written = is_written (source, volume, request->report);
+    json_array_set_new (source->volumes, one_i, message_volume (volume));
+  }
+  save_report (source, request->report);
   /* For fills_host.  A survey follows each checkpoint. */
   thin_status_renew ();
   if (source->sendings != NULL && clock_ms () >= source->query_ms)
     query_other_hosts (source);
-  return json_pack ("{s:O, s:s*, s:I, s:o*}", "volumes", source->volumes,
-                    "peer", peer != NULL ? peer->name : NULL, "time",
-                    (json_int_t) time (NULL), "sender", sender_describe ());
+  json_auto_t *sender = sender_describe ();
+
+  return message_survey ((struct message_survey){
+    source->volumes, sender, peer != NULL ? peer->name : NULL,
+    (uint64_t) time (NULL) });
 }
 
 /* A snapshot that cannot be released or deleted does not stop the rounds.  For
  * example, a host that has lost its power counts as a reader for a minute.
  */
 static json_t *
-answer_tidy (struct source *source, const json_t *request)
+answer_tidy (struct source *source, const struct message_request *request)
 {
-  object_foreach (id, times, json_object_get (request, "keep")) {
+  object_foreach (id, times, request->keep) {
     sending_close (find_sending (source, id));
     if (!json_is_array (times) || json_array_size (times) > MIRROR_SEGMENTS)
       return NULL;
@@ -389,16 +403,17 @@ open_snapshot (struct source *source, const char *id, const char *name)
   *find_sending (source, id) = sending;
   if (source->begin_return != NULL && !check_readable (sending))
     return NULL;
-  return json_pack ("{s:o, s:o?}", "size", number_json (sending->size), "guest",
-                    guest_json (sending->volume));
+  json_auto_t *guest = guest_json (sending->volume);
+
+  return message_snapshot ((struct message_snapshot){ sending->size, guest });
 }
 
 static json_t *
-answer_snapshot (struct source *source, const json_t *request)
+answer_snapshot (struct source *source, const struct message_request *request)
 {
-  json_t *keep = json_object_get (request, "keep");
+  json_t *keep = request->keep;
   json_auto_t *answer = answer_tidy (source, request);
-  uint64_t time = number_at (request, "time");
+  uint64_t time = request->time;
   const char *name = own_name (source->mirror, time);
   /* own.c must recognize the name. */
   bool done = answer != NULL && time != 0 &&
@@ -413,7 +428,7 @@ answer_snapshot (struct source *source, const json_t *request)
 
 static json_t *
 answer_read (struct source *source, struct sending *sending,
-             const json_t *request, struct line_payload hashes)
+             const struct message_request *request, struct line_payload hashes)
 {
   json_t *answer = sending_read (sending, source->line, request, hashes);
 
@@ -435,23 +450,23 @@ answer_read (struct source *source, struct sending *sending,
 }
 
 static json_t *
-answer_request (struct source *source, const json_t *request,
+answer_request (struct source *source, const struct message_request *request,
                 struct line_payload payload)
 {
-  const char *what = text_at (request, "do");
-  struct sending *sending = *find_sending (source, text_at (request, "id"));
-  uint64_t since = number_at (request, "since");
+  enum message_kind kind = request->kind;
+  struct sending *sending = *find_sending (source, request->id);
+  uint64_t since = request->since;
 
-  if (strcmp (what, "survey") == 0)
+  if (kind == DO_SURVEY)
     return answer_survey (source, request);
-  if (strcmp (what, "snapshot") == 0)
+  if (kind == DO_SNAPSHOT)
     return answer_snapshot (source, request);
-  if (strcmp (what, "tidy") == 0)
+  if (kind == DO_TIDY)
     return answer_tidy (source, request);
-  if (strcmp (what, "plan") == 0 && sending != NULL)
+  if (kind == DO_PLAN && sending != NULL)
     return sending_plan (sending, request,
                          since != 0 ? own_name (source->mirror, since) : NULL);
-  bool begins = strcmp (what, "begin") == 0, reads = strcmp (what, "read") == 0;
+  bool begins = kind == DO_BEGIN, reads = kind == DO_READ;
 
   if ((begins || reads) && sending != NULL && source->begin_return != NULL &&
       !source->begin_return (source, sending->volume))
@@ -467,28 +482,31 @@ json_t *
 source_serve (struct source *source, enum round_mode mode)
 {
   struct line_payload payload;
-  json_t *request, *answer;
+  json_t *message;
 
-  line_send (
-    source->line,
-    json_pack ("{s:i, s:i}", "duet-mirror", ROUND_PROTOCOL, "mode", (int) mode),
-    NULL);
+  line_send_handshake (source->line, mode);
   line_set_guard (source->line, fills_host, source);
-  while ((request = line_receive (source->line, &payload)) != NULL &&
-         !text_is (request, "do", "end")) {
+  while ((message = line_receive (source->line, &payload)) != NULL) {
+    struct message_request request = message_request_of (message);
+
+    if (request.kind == DO_END)
+      break;
     complain_collect (true);
-    answer = answer_request (source, request, payload);
-    if (answer == NULL)
-      answer = json_pack ("{s:o}", "error", complain_take ());
+    json_t *answer = answer_request (source, &request, payload);
+    json_auto_t *error = answer == NULL ? complain_take () : json_string ("");
+
     complain_collect (false);
     if (line_is_lost (source->line))
-      complain ("%s", text_at (answer, "error"));
-    line_send (source->line, answer, NULL);
-    json_decref (request);
+      complain ("%s", json_string_value (error));
+    if (answer != NULL)
+      line_send (source->line, answer, NULL);
+    else
+      line_send_error (source->line, json_string_value (error));
+    json_decref (message);
   }
   line_set_guard (source->line, NULL, NULL);
-  save_report (source, request);
-  return request;
+  save_report (source, message_end_of (message).report);
+  return message;
 }
 
 void

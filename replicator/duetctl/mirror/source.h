@@ -29,9 +29,9 @@ struct source {
 json_t *source_serve (struct source *source, enum round_mode mode);
 void source_end (struct source *source);
 
-/* Lists the volumes that a mirror covers, with the keys "volume", "id" (null if
- * the node does not answer), "settings" and "group".  If MIRROR has no
- * settings, lists all, and the disks of a guest of Proxmox VE form a group.
+/* Lists the volumes that a mirror covers, for message_volume_of.  If MIRROR
+ * has no settings, lists all, and the disks of a guest of Proxmox VE form a
+ * group.
  */
 json_t *source_list_pair (struct mirror *mirror);
 
@@ -109,10 +109,11 @@ struct sending *sending_open (const char *volume, const char *snapshot,
 /* Frees *AT, unless it is NULL, and removes it from its list. */
 void sending_close (struct sending **at);
 /* Answers "plan".  SINCE is the name of an older snapshot, or NULL. */
-json_t *sending_plan (struct sending *sending, const json_t *request,
-                      const char *since);
+json_t *sending_plan (struct sending *sending,
+                      const struct message_request *request, const char *since);
 /* Sends the data for "read", and returns the final answer. */
 json_t *sending_read (struct sending *sending, struct line *line,
-                      const json_t *request, struct line_payload hashes);
+                      const struct message_request *request,
+                      struct line_payload hashes);
 
 #endif /* DUET_DUETCTL_SOURCE_H */

@@ -116,38 +116,24 @@ advance (struct sum *sum, const char *volume)
 
 /* Returns false if the state TIME has no readable checksum. */
 static bool
-load_sum (const struct mirror *mirror, const json_t *entry, uint64_t time,
+load_sum (const struct mirror *mirror, const struct entry *entry, uint64_t time,
           uint64_t *value)
 {
   json_auto_t *file = disk_read (mirror, entry, time, DISK_SUM);
 
-  *value = strtoull (text_at (file, "sum"), NULL, 16);
-  return strlen (text_at (file, "sum")) == ID_TEXT - 1;
+  *value = disk_sum_of (file).value;
+  return disk_sum_of (file).is_valid;
 }
 
 /* ------------------------------------------------------------- new states */
-
-/* With "used" and "origin", adopt.c can rebuild the catalog. */
-static bool
-save_sum (const struct mirror *mirror, const json_t *entry,
-          const struct sum *sum)
-{
-  json_auto_t *file = json_pack (
-    "{s:o, s:O*, s:{s:s, s:s, s:s, s:O*}}", "sum", id_json (sum->value), "used",
-    json_object_get (entry, "used"), "origin", "id", text_at (entry, "id"),
-    "volume", text_at (entry, "volume"), "group", text_at (entry, "group"),
-    "settings", json_object_get (entry, "settings"));
-
-  return disk_write (mirror, entry, sum->time, DISK_SUM, file);
-}
 
 /* Begins the oldest missing checksum.  A comparison with the pair may have
  * replaced damaged pieces, so the checksum after it has no base.
  */
 static struct sum
-next_sum (const struct mirror *mirror, const json_t *entry)
+next_sum (const struct mirror *mirror, const struct entry *entry)
 {
-  const json_t *states = json_object_get (entry, "states");
+  const json_t *states = entry->states;
   struct sum sum = { .time = 0 };
 
   for (size_t i = 0; i < json_array_size (states) && sum.time == 0; i++) {
@@ -160,46 +146,46 @@ next_sum (const struct mirror *mirror, const json_t *entry)
     else
       sum.time = time;
   }
-  if (list_has_number (json_object_get (entry, "compared"), sum.time) ||
+  if (list_has_number (entry->compared, sum.time) ||
       !load_sum (mirror, entry, sum.base, &sum.value))
     sum = (struct sum){ .time = sum.time };
   return sum;
 }
 
 bool
-sums_step (const struct mirror *mirror, json_t *entry)
+sums_step (const struct mirror *mirror, struct entry *entry)
 {
-  const json_t *saved = json_object_get (entry, "summing");
-  struct sum sum = { list_number_at (saved, 0), list_number_at (saved, 1),
-                     list_number_at (saved, 2), list_number_at (saved, 3),
-                     NULL };
+  struct sum sum = { entry->summing.time, entry->summing.base,
+                     entry->summing.offset, entry->summing.value, NULL };
   struct piece_set unreadable = { 0 };
   enum sum_result result;
 
-  json_object_del (entry, "summing");
-  if (!list_has_number (json_object_get (entry, "states"), sum.time))
+  memset (&entry->summing, 0, sizeof entry->summing);
+  if (!list_has_number (entry->states, sum.time))
     sum = next_sum (mirror, entry);
   if (sum.time == 0) {
-    json_object_del (entry, "compared");
+    json_array_clear (entry->compared);
     return false;
   }
   sum.unreadable = &unreadable;
-  result = advance (&sum, text_at (entry, "copy"));
+  result = advance (&sum, entry->copy);
   if (result == SUM_UNREADABLE || unreadable.count > 0) {
     bool is_marked = damage_mark (mirror, entry, sum.time, &unreadable);
 
     piece_set_clear (&unreadable);
     return is_marked && adopt_states (mirror, entry);
   }
-  if (result == SUM_CONTINUES)
-    json_object_set_new (
-      entry, "summing",
-      json_pack ("[I, I, I, I]", (json_int_t) sum.time, (json_int_t) sum.base,
-                 (json_int_t) sum.offset, (json_int_t) sum.value));
-  if (result != SUM_DONE || !save_sum (mirror, entry, &sum))
+  if (result == SUM_CONTINUES) {
+    entry->summing.time = sum.time;
+    entry->summing.base = sum.base;
+    entry->summing.offset = sum.offset;
+    entry->summing.value = sum.value;
+  }
+  if (result != SUM_DONE ||
+      !disk_write_sum (mirror, entry, sum.time, sum.value))
     return result == SUM_CONTINUES;
   if (sum.time == catalog_newest (entry))
-    json_object_del (entry, "compared");
+    json_array_clear (entry->compared);
   return sum.time != catalog_newest (entry);
 }
 
@@ -219,7 +205,7 @@ struct check {
 
 /* Reads the state TIME into check->last. */
 static enum sum_result
-read_state (struct check *check, const json_t *entry, uint64_t time)
+read_state (struct check *check, const struct entry *entry, uint64_t time)
 {
   struct sum sum = { time, check->last.time, 0, check->last.value,
                      &check->unreadable };
@@ -231,13 +217,13 @@ read_state (struct check *check, const json_t *entry, uint64_t time)
            SUM_CONTINUES &&
          !run_was_interrupted ())
     if (check->line != NULL) /* a request restarts the other side's limit */
-      json_decref (line_call (check->line, json_pack ("{s:s}", "do", "tidy")));
+      json_decref (line_ask (check->line, .kind = DO_TIDY));
   check->last = result == SUM_DONE ? sum : (struct sum){ .time = 0 };
   return result;
 }
 
 static void
-check_state (struct check *check, const json_t *entry, uint64_t time)
+check_state (struct check *check, const struct entry *entry, uint64_t time)
 {
   const struct mirror *mirror = check->mirror;
   bool was_damaged = disk_has (mirror, entry, time, DISK_DAMAGED), is_damaged;
@@ -263,18 +249,20 @@ check_state (struct check *check, const json_t *entry, uint64_t time)
     check->status = fail_with (
       EXIT_DIFFERENT,
       "%s: the state %s is damaged%s.  Check the disks of the mirror.",
-      text_at (entry, "volume"), mirror_time_text (time),
+      entry->volume, mirror_time_text (time),
       damage_text (ranges, SHOWN_RANGES));
-  else if (is_read && !has_sum && save_sum (mirror, entry, &check->last)) {
+  else if (is_read && !has_sum &&
+           disk_write_sum (mirror, entry, check->last.time,
+                           check->last.value)) {
     complain ("%s: the checksum of the state %s could not be read, and was "
               "computed again.  Check the disks of the mirror.",
-              text_at (entry, "volume"), mirror_time_text (time));
+              entry->volume, mirror_time_text (time));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
   /* A state without this file is new, or has just expired. */
   else if (result != SUM_DONE && disk_has (mirror, entry, time, DISK_SUM)) {
     complain ("%s: the state %s cannot be checked: see duetctl status %s.",
-              text_at (entry, "volume"), mirror_time_text (time),
+              entry->volume, mirror_time_text (time),
               catalog_local_name (entry));
     check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
@@ -290,8 +278,8 @@ sums_verify (struct mirror *mirror, struct line *line)
     return EXIT_REFUSED;
   catalog_foreach (mirror, entry) {
     check.last = (struct sum){ .time = 0 };
-    count += json_array_size (json_object_get (entry, "states"));
-    list_foreach (state, json_object_get (entry, "states"))
+    count += json_array_size (entry->states);
+    list_foreach (state, entry->states)
       if (!run_was_interrupted ())
         check_state (&check, entry, (uint64_t) json_integer_value (state));
   }

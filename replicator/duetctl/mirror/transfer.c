@@ -168,15 +168,15 @@ write_batch (struct transfer *transfer, struct batch *batch)
 
 static bool
 add_message (struct transfer *transfer, struct batch *batch,
-             const json_t *message, struct line_payload payload)
+             struct message_data data, struct line_payload payload)
 {
-  json_t *ranges = json_object_get (message, "ranges");
+  json_t *ranges = data.ranges;
   char sum[ID_TEXT];
 
   if (!is_valid (transfer, ranges, payload.length, &batch->at))
     return line_refuse (transfer->line, "data that was not requested");
   if (strcmp (id_text (XXH3_64bits (payload.bytes, payload.length), sum),
-              text_at (message, "sum")) != 0)
+              data.sum) != 0)
     return complain_of_memory (transfer, ranges);
   if ((json_array_size (batch->ranges) >= RANGES_MAX ||
        batch->length + payload.length > sizeof batch->data) &&
@@ -223,11 +223,12 @@ list_hashes (struct transfer *transfer, struct line_payload *hashes,
 }
 
 static json_t *
-request_for (const struct transfer *transfer, const char *what, uint64_t end)
+request_for (const struct transfer *transfer, enum message_kind kind,
+             uint64_t end, uint64_t since)
 {
-  return json_pack ("{s:s, s:s, s:o, s:o, s:b}", "do", what, "id", transfer->id,
-                    "offset", number_json (transfer->offset), "end",
-                    number_json (end), "compare", transfer->compares);
+  return message_request (
+    (struct message_request){ kind, transfer->id, transfer->offset, end,
+                              .since = since, .compares = transfer->compares });
 }
 
 /* After an error, the rest of the answer is dropped, so that the line stays
@@ -243,21 +244,22 @@ read_next (struct transfer *transfer)
   json_t *message;
 
   if ((transfer->compares && !list_hashes (transfer, &payload, &end)) ||
-      !line_send (transfer->line, request_for (transfer, "read", end),
+      !line_send (transfer->line, request_for (transfer, DO_READ, end, 0),
                   &payload))
     return false;
   batch.ranges = json_array ();
   batch.at = transfer->offset;
   batch.length = 0;
   while ((message = line_receive (transfer->line, &payload)) != NULL &&
-         has_key (message, "ranges")) {
-    applied = applied && add_message (transfer, &batch, message, payload);
+         message_data_of (message).ranges != NULL) {
+    applied = applied &&
+      add_message (transfer, &batch, message_data_of (message), payload);
     json_decref (message);
   }
   applied = applied && write_batch (transfer, &batch);
   json_decref (batch.ranges);
-  next = number_at (message, "next");
-  transfer->progress.left_bytes = number_at (message, "left");
+  next = message_data_of (message).next;
+  transfer->progress.left_bytes = message_data_of (message).left_bytes;
   json_decref (message);
   if (message == NULL || !applied)
     return false;
@@ -275,7 +277,6 @@ begin_segment (struct transfer *transfer)
 {
   const json_t *segment = NULL;
   json_auto_t *answer = NULL;
-  json_t *request;
 
   list_foreach (one, transfer->segments)
     if (segment == NULL && list_number_at (one, 0) > transfer->offset)
@@ -283,11 +284,11 @@ begin_segment (struct transfer *transfer)
   transfer->end = segment != NULL
     ? least (list_number_at (segment, 0), transfer->size)
     : transfer->size;
-  request = request_for (transfer, "plan", transfer->end);
-  set_number (request, "since", list_number_at (segment, 1));
-  answer = line_call (transfer->line, request);
-  transfer->compares = is_true (answer, "compare");
-  uint64_t bytes = number_at (answer, "bytes");
+  answer = line_call (transfer->line,
+                      request_for (transfer, DO_PLAN, transfer->end,
+                                   list_number_at (segment, 1)));
+  transfer->compares = message_plan_of (answer).compares;
+  uint64_t bytes = message_plan_of (answer).bytes;
 
   transfer->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
   return answer != NULL &&

@@ -15,6 +15,7 @@
 
 #include "base/json-lists.h"
 #include "base/values.h"
+#include "mirror-files.h"
 #include "mirrors.h"
 #include "conf/volumes.h"
 
@@ -33,14 +34,17 @@ enum {
 /* The files of one mirror. */
 struct files {
   const char *name;
-  json_t *settings, *report; /* either may be NULL */
-  bool is_mirror;            /* this machine has the states */
-  char error[TEXT_MAX];      /* why a file cannot be read, or "" */
+  json_t *settings_file, *report_file; /* either may be NULL */
+  struct mirror_settings settings;
+  struct mirror_report report;
+  bool is_mirror;       /* this machine has the states */
+  char error[TEXT_MAX]; /* why a file cannot be read, or "" */
 };
 
 /* One volume in a report, at the present time. */
 struct view {
-  const json_t *report, *volume;
+  struct mirror_volume volume;
+  const char *error; /* of the last connection */
   uint64_t interval_s, age_s, left_bytes;
   bool has_state, is_late, is_slow;
   const char *warning;
@@ -56,29 +60,27 @@ seconds_between (uint64_t earlier, uint64_t later)
  * part on the mirror's clock, and one on this machine's.
  */
 static struct view
-view_of (const struct files *files, const json_t *report, const json_t *volume)
+view_of (const struct files *files, struct mirror_report report,
+         struct mirror_volume volume)
 {
   struct view view = {
-    report,
     volume,
-    .interval_s = number_at (files->settings != NULL ? files->settings : report,
-                             "interval_s"),
-    .has_state = number_at (volume, "state") != 0,
-    .warning = text_at (has_key (report, "warning") ? report : volume,
-                        "warning"),
+    report.error,
+    .interval_s = files->settings.is_valid ? files->settings.interval_s
+                                           : report.interval_s,
+    .has_state = volume.made != 0,
+    .warning = report.warning != NULL ? report.warning : volume.warning,
   };
-  uint64_t now = (uint64_t) time (NULL), sent = number_at (report, "time");
-  uint64_t received = has_key (report, "received")
-    ? number_at (report, "received")
-    : sent;
-  uint64_t made = number_at (volume, view.has_state ? "state" : "added");
+  uint64_t now = (uint64_t) time (NULL), sent = report.time;
+  uint64_t received = report.received != 0 ? report.received : sent;
+  uint64_t made = view.has_state ? volume.made : volume.added;
   uint64_t slack_s = view.interval_s < SLACK_S ? view.interval_s : SLACK_S;
 
   view.age_s = seconds_between (made, sent) + seconds_between (received, now);
   if (seconds_between (received, now) < RUNNING_S)
-    view.left_bytes = number_at (volume, "left_bytes");
-  view.is_slow = number_at (volume, "took_s") > view.interval_s;
-  if (is_true (volume, "deleted"))
+    view.left_bytes = volume.left_bytes;
+  view.is_slow = volume.took_s > view.interval_s;
+  if (volume.is_deleted)
     return view;
   view.is_late = view.age_s > 2 * view.interval_s + slack_s &&
     (view.has_state || view.left_bytes == 0);
@@ -106,16 +108,16 @@ print_time (FILE *out, uint64_t seconds)
 static const char *
 reason_of (const struct view *view)
 {
-  if (is_true (view->volume, "deleted"))
+  if (view->volume.is_deleted)
     return "the pair has deleted the volume";
-  if (is_true (view->volume, "promoted"))
+  if (view->volume.is_promoted)
     return "promoted at the mirror; see \"Return\" in docs/mirror.md";
-  if (text_at (view->volume, "error")[0] != '\0')
-    return text_at (view->volume, "error");
+  if (view->volume.error[0] != '\0')
+    return view->volume.error;
   if (view->left_bytes > 0 || view->age_s <= view->interval_s)
     return "";
-  if (text_at (view->report, "error")[0] != '\0' || !view->is_late)
-    return text_at (view->report, "error");
+  if (view->error[0] != '\0' || !view->is_late)
+    return view->error;
   return "no round succeeds: duetctl mirror sync NAME shows why, on the side "
          "that connects";
 }
@@ -136,13 +138,13 @@ describe (const struct view *view)
   if (view->left_bytes > 0)
     fprintf (out, "; %s left",
              values_human_size (view->left_bytes, false, size));
-  if (view->left_bytes > 0 && number_at (view->volume, "left_s") > 0) {
+  if (view->left_bytes > 0 && view->volume.left_s > 0) {
     fprintf (out, ", about ");
-    print_time (out, number_at (view->volume, "left_s"));
+    print_time (out, view->volume.left_s);
   }
   if (view->is_slow) {
     fprintf (out, "; the line is too slow for the interval: a round takes ");
-    print_time (out, number_at (view->volume, "took_s"));
+    print_time (out, view->volume.took_s);
   }
   if (reason[0] != '\0')
     fprintf (out, "; %s", reason);
@@ -155,17 +157,14 @@ describe (const struct view *view)
 static json_t *
 view_json (const char *mirror, const struct view *view)
 {
-  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}",
-                    "mirror", text_json (mirror), "volume",
-                    text_json (text_at (view->volume, "volume")), "time",
-                    view->has_state
-                      ? number_json (number_at (view->volume, "state"))
-                      : json_null (),
-                    "age_s", number_json (view->age_s), "interval_s",
-                    number_json (view->interval_s), "left_bytes",
-                    number_json (view->left_bytes), "late", view->is_late,
-                    "too_slow", view->is_slow, "warning",
-                    view->warning[0] != '\0', "text", describe (view));
+  return json_pack (
+    "{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}", "mirror",
+    text_json (mirror), "volume", text_json (view->volume.name), "time",
+    view->has_state ? number_json (view->volume.made) : json_null (), "age_s",
+    number_json (view->age_s), "interval_s", number_json (view->interval_s),
+    "left_bytes", number_json (view->left_bytes), "late", view->is_late,
+    "too_slow", view->is_slow, "warning", view->warning[0] != '\0', "text",
+    describe (view));
 }
 
 /* ------------------------------------------------------------------ files */
@@ -184,23 +183,21 @@ has_file (const struct files *files, const char *file)
     errno != ENOENT;
 }
 
-/* Returns FILE if it has KEY.  Otherwise sets files->error, and returns NULL.
- */
-static json_t *
-load (struct files *files, const char *file, const char *key)
+#define load(files, file) \
+  json_load_file (path_of (files, file, (char[PATH_MAX]){ "" }), 0, NULL)
+
+/* Sets files->error, because FILE has no valid content. */
+static void
+note_unreadable (struct files *files, const char *file)
 {
   char path[PATH_MAX];
-  json_auto_t *content = json_load_file (path_of (files, file, path), 0, NULL);
-  int error = access (path, R_OK) == 0 ? 0 : errno;
+  int error = access (path_of (files, file, path), R_OK) == 0 ? 0 : errno;
 
-  if (has_key (content, key))
-    return json_incref (content);
   /* With older releases, only root could read the settings. */
   if (error != EACCES || geteuid () == 0)
     snprintf (files->error, sizeof files->error,
               "%.400s cannot be read: %s.  Run duetctl mirror add again", path,
               error != 0 ? strerror (error) : "it is damaged");
-  return NULL;
 }
 
 /* Returns false if the mirror was removed. */
@@ -212,9 +209,14 @@ read_files (struct files *files)
   if (!has_report && !has_file (files, MIRRORS_SETTINGS))
     return false;
   files->is_mirror = has_file (files, MIRRORS_CATALOG);
-  if (has_report || files->is_mirror)
-    files->report = load (files, MIRRORS_REPORT, "volumes");
-  files->settings = load (files, MIRRORS_SETTINGS, "interval_s");
+  files->report_file = load (files, MIRRORS_REPORT);
+  files->report = mirror_file_report (files->report_file);
+  files->settings_file = load (files, MIRRORS_SETTINGS);
+  files->settings = mirror_file_settings (files->settings_file);
+  if (files->report.volumes == NULL && (has_report || files->is_mirror))
+    note_unreadable (files, MIRRORS_REPORT);
+  if (!files->settings.is_valid)
+    note_unreadable (files, MIRRORS_SETTINGS);
   return true;
 }
 
@@ -241,10 +243,10 @@ mirrors_can_cover (const struct volume_conf *conf)
 static bool
 is_expected (const struct files *files, const char *name)
 {
-  const json_t *chosen = json_object_get (files->settings, "volumes");
+  const json_t *chosen = files->settings.volumes;
 
-  if (files->is_mirror || files->settings == NULL ||
-      (json_is_array (chosen) && !list_has_text (chosen, name)))
+  if (files->is_mirror || !files->settings.is_valid ||
+      (chosen != NULL && !list_has_text (chosen, name)))
     return false;
   char error[CONF_ERROR], *path = conf_path (name);
   struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
@@ -256,8 +258,8 @@ is_expected (const struct files *files, const char *name)
 }
 
 static json_t *
-reported_row (const struct files *files, const json_t *report,
-              const json_t *volume)
+reported_row (const struct files *files, struct mirror_report report,
+              struct mirror_volume volume)
 {
   struct view view = view_of (files, report, volume);
 
@@ -274,13 +276,12 @@ missing_row (const struct files *files, const char *name)
   uint64_t created = time_of_change (path);
   uint64_t set_up = time_of_change (
     path_of (files, MIRRORS_SETTINGS, settings));
-  json_auto_t *volume = json_pack (
-    "{s:o, s:o}", "volume", text_json (name), "added",
-    number_json (created > set_up ? created : set_up));
-  json_auto_t *report = json_pack ("{s:I, s:s}", "time",
-                                   (json_int_t) time (NULL), "error",
-                                   text_at (files->report, "error"));
+  struct mirror_volume volume = mirror_file_volume (NULL);
+  const struct mirror_report report = { .time = (uint64_t) time (NULL),
+                                        .error = files->report.error };
 
+  volume.name = name;
+  volume.added = created > set_up ? created : set_up;
   free (path);
   return reported_row (files, report, volume);
 }
@@ -300,17 +301,17 @@ static json_t *
 verify_row (const struct files *files)
 {
   char text[TEXT_MAX];
-  json_auto_t *last = json_load_file (
-    path_of (files, MIRRORS_VERIFIED, (char[PATH_MAX]){ "" }), 0, NULL);
+  json_auto_t *last = load (files, MIRRORS_VERIFIED);
+  const char *problem = mirror_file_verified (last).problem;
 
-  if (!has_key (last, "problem"))
+  if (problem == NULL)
     return NULL;
   json_t *row = missing_row (files, "*");
 
   snprintf (text, sizeof text,
             "the monthly verify %.100s: journalctl -u duet-verify shows more.  "
             "Fix the cause, and run here: duetctl mirror verify %.100s",
-            text_at (last, "problem"), files->name);
+            problem, files->name);
   json_object_update_new (row,
                           json_pack ("{s:b, s:b, s:o}", "late", false,
                                      "warning", true, "text",
@@ -328,12 +329,14 @@ add_all (json_t *list, const struct files *files)
   if (files->error[0] != '\0')
     json_array_append_new (list, error_row (files, "*"));
   json_array_append_new (list, verify_row (files));
-  list_foreach (volume, json_object_get (files->report, "volumes")) {
-    if (volume_i == VOLUMES_MAX)
+  list_foreach (one, files->report.volumes) {
+    struct mirror_volume volume = mirror_file_volume (one);
+
+    if (one_i == VOLUMES_MAX)
       break;
     json_array_append_new (list, reported_row (files, files->report, volume));
-    if (!is_true (volume, "deleted"))
-      json_array_append (reported, json_object_get (volume, "volume"));
+    if (!volume.is_deleted)
+      json_array_append_new (reported, json_string (volume.name));
   }
   if (files->error[0] != '\0' || !volumes_read (&volumes, error))
     return;
@@ -350,16 +353,16 @@ add_all (json_t *list, const struct files *files)
 static json_t *
 one_row (const struct files *files, const char *id, const char *name)
 {
-  const json_t *volumes = json_object_get (files->report, "volumes");
-  const json_t *volume = files->is_mirror ? list_find (volumes, "copy", name)
-                                          : list_find (volumes, "id", id);
+  const json_t *volumes = files->report.volumes;
+  const json_t *found = files->is_mirror ? mirror_file_find_copy (volumes, name)
+                                         : mirror_file_find_id (volumes, id);
+  struct mirror_volume volume = mirror_file_volume (found);
 
   if (files->error[0] != '\0')
     return error_row (files, name);
-  if ((volume == NULL || is_true (volume, "deleted")) &&
-      is_expected (files, name))
+  if ((found == NULL || volume.is_deleted) && is_expected (files, name))
     return missing_row (files, name);
-  return volume != NULL ? reported_row (files, files->report, volume) : NULL;
+  return found != NULL ? reported_row (files, files->report, volume) : NULL;
 }
 
 /* If NAME is NULL, lists all volumes. */
@@ -371,7 +374,8 @@ list_matching (const char *id, const char *name)
 
   if (glob (MIRRORS_FOLDER "/*/", GLOB_ERR, NULL, &found) == GLOB_ABORTED &&
       errno != ENOENT && geteuid () == 0) {
-    const struct files all = { "*", .error = MIRRORS_FOLDER " cannot be read" };
+    const struct files all = { "*", .report = mirror_file_report (NULL),
+                               .error = MIRRORS_FOLDER " cannot be read" };
 
     json_array_append_new (list, error_row (&all, "*"));
   }
@@ -384,8 +388,8 @@ list_matching (const char *id, const char *name)
       add_all (list, &files);
     else
       json_array_append_new (list, one_row (&files, id, name));
-    json_decref (files.settings);
-    json_decref (files.report);
+    json_decref (files.settings_file);
+    json_decref (files.report_file);
   }
   globfree (&found);
   return list;

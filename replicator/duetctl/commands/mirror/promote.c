@@ -38,34 +38,35 @@ rename_to (const char *old, const char *new)
  * because it comes from the pair, and can make Proxmox VE run programs.
  */
 static bool
-save_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
+save_guest (const struct mirror *mirror, const struct entry *entry,
+            uint64_t time)
 {
-  json_auto_t *guest = disk_read (mirror, entry, time, DISK_GUEST);
+  json_auto_t *stored = disk_read (mirror, entry, time, DISK_GUEST);
+  struct message_guest guest = message_guest_of (stored);
   const char *file = files_text (RECOVERED "/%s/%" PRIu64 ".conf",
-                                 is_true (guest, "container") ? "lxc"
-                                                              : "qemu-server",
-                                 number_at (guest, "number"));
+                                 guest.is_container ? "lxc" : "qemu-server",
+                                 guest.number);
 
-  if (guest == NULL && disk_has (mirror, entry, time, DISK_GUEST))
+  if (stored == NULL && disk_has (mirror, entry, time, DISK_GUEST))
     complain ("%s: the configuration of its guest cannot be read.  Take that "
               "of another state from " DATA_FOLDER "/%s" DISK_END "/guests.",
-              text_at (entry, "volume"), mirror->name);
-  return guest == NULL ||
-    files_save_text (mirror_path (mirror->name, file), text_at (guest, "text"),
-                     0600);
+              entry->volume, mirror->name);
+  return stored == NULL ||
+    files_save_text (mirror_path (mirror->name, file), guest.text, 0600);
 }
 
 /* If a return was interrupted here, a guest may have started again, and the
  * pair lacks its writes.  Only the list of the return's changes shows that.
  */
 static bool
-note_late_writes (const struct mirror *mirror, json_t *entry, const char *name)
+note_late_writes (const struct mirror *mirror, struct entry *entry,
+                  const char *name)
 {
   char sent[OWN_NAME];
 
   if (own_newest (mirror, name, sent) == 0 || mirror_is_unchanged (name, sent))
     return true;
-  json_object_set_new (entry, "is_late", json_true ());
+  entry->is_late = true;
   return promote_save (mirror);
 }
 
@@ -73,11 +74,11 @@ note_late_writes (const struct mirror *mirror, json_t *entry, const char *name)
  * That is only the rest of a round, and its snapshot would need room.
  */
 static bool
-run_step (const struct mirror *mirror, json_t *entry)
+run_step (const struct mirror *mirror, struct entry *entry)
 {
-  const char *copy = text_at (entry, "copy");
-  const char *name = text_at (entry, "promoted");
-  uint64_t time = number_at (entry, "step_state");
+  const char *copy = entry->copy;
+  const char *name = entry->promoted;
+  uint64_t time = entry->step_state;
   const char *state = mirror_time_text (time);
 
   switch (life_phase (entry)) {
@@ -110,7 +111,7 @@ run_step (const struct mirror *mirror, json_t *entry)
 
 /* Stops at LIFE_SAVE, which is a step of the whole group. */
 static bool
-run_steps (const struct mirror *mirror, json_t *entry)
+run_steps (const struct mirror *mirror, struct entry *entry)
 {
   bool done = promote_save (mirror);
 
@@ -121,11 +122,11 @@ run_steps (const struct mirror *mirror, json_t *entry)
   if (!done)
     complain (
       "%s is not %s yet.  Fix the error, and run the same command again.",
-      text_at (entry, "volume"),
+      entry->volume,
       life_goes_back (entry) ? "a part of the mirror" : "promoted");
   else if (life_phase (entry) == LIFE_PROMOTED)
-    printf ("%s: promoted, with the state %s\n", text_at (entry, "promoted"),
-            mirror_time_text (number_at (entry, "step_state")));
+    printf ("%s: promoted, with the state %s\n", entry->promoted,
+            mirror_time_text (entry->step_state));
   return done;
 }
 
@@ -134,52 +135,52 @@ run_steps (const struct mirror *mirror, json_t *entry)
  * pair lacks is held.
  */
 static bool
-save_group (const struct mirror *mirror, const json_t *first)
+save_group (const struct mirror *mirror, const struct entry *first)
 {
-  json_auto_t *group = json_array (), *taken = json_object ();
+  entry_list_auto_t group = { .count = 0 };
+  json_auto_t *taken = json_object ();
   bool is_late = false;
 
   catalog_foreach (mirror, entry) {
-    if (!text_is (entry, "group", text_at (first, "group")) ||
+    if (strcmp (entry->group, first->group) != 0 ||
         life_phase (entry) < LIFE_COPY || life_phase (entry) > LIFE_SAVE)
       continue;
-    if (life_phase (entry) != LIFE_SAVE ||
-        !copy_start (text_at (entry, "copy"), 0))
+    if (life_phase (entry) != LIFE_SAVE || !copy_start (entry->copy, 0))
       return false;
-    json_array_append (group, entry);
-    is_late |= is_true (entry, "is_late");
+    json_auto_t *guest = disk_read (mirror, entry, entry->step_state,
+                                    DISK_GUEST);
+
+    entry_list_add (&group, entry);
+    is_late |= entry->is_late;
     json_object_set_new (
-      taken, text_at (entry, "id"),
-      json_pack ("{s:o?}", "guest",
-                 disk_read (mirror, entry, number_at (entry, "step_state"),
-                            DISK_GUEST)));
+      taken, entry->id,
+      message_snapshot ((struct message_snapshot){ .guest = guest }));
   }
   disk_make_room (mirror, true);
-  uint64_t state = catalog_name_state (mirror, group, 0);
+  uint64_t state = catalog_name_state (mirror, &group, 0);
   bool is_marked = true;
 
-  list_foreach (entry, group)
+  entry_foreach (entry, &group)
     is_marked &= (!is_late ||
                   disk_write (mirror, entry, state, DISK_HELD, json_true ())) &&
-      (!is_true (entry, "is_doubtful") ||
+      (!entry->is_doubtful ||
        disk_write (mirror, entry, state, DISK_DAMAGED, json_true ()));
-  if (!is_marked || !catalog_add_state (mirror, group, state, taken))
+  if (!is_marked || !catalog_add_state (mirror, &group, state, taken))
     return fail_with (false,
                       "%s: its returned content is not a state yet.  Fix the "
                       "error, and run: duetctl finish %s",
-                      text_at (first, "volume"), mirror->name);
-  list_foreach (entry, group) {
-    set_number (entry, "made", (uint64_t) time (NULL));
+                      first->volume, mirror->name);
+  entry_foreach (entry, &group) {
+    entry->made = (uint64_t) time (NULL);
     life_apply (entry, LIFE_STEP);
-    json_object_del (entry, "is_doubtful");
-    json_object_del (entry, "is_late");
+    entry->is_doubtful = entry->is_late = false;
     if (is_late)
-      set_number (entry, "late_state", state);
+      entry->late_state = state;
   }
   if (is_late)
     complain ("%s: its guest may have written here after the return.  Only the "
               "held state %s has these writes.",
-              text_at (first, "volume"), mirror_time_text (state));
+              first->volume, mirror_time_text (state));
   return promote_save (mirror) && !is_late;
 }
 
@@ -192,20 +193,20 @@ promote_finish (const struct mirror *mirror, bool all)
    * But only a machine with a pair.conf can have promoted it since.
    */
   catalog_foreach (mirror, entry)
-    if (life_needs_rescue (entry) &&
-        (number_at (entry, "added") <= catalog_newest (entry) ||
-         is_volume (PAIR_NAME))) {
-      if (is_true (entry, "writing") && is_true (entry, "compares")) {
-        json_object_set_new (entry, "is_doubtful", json_true ());
+    if (life_needs_rescue (entry) && json_array_size (entry->states) > 0 &&
+        json_array_size (entry->segments) == 0 &&
+        (entry->added <= catalog_newest (entry) || is_volume (PAIR_NAME))) {
+      if (entry->is_writing && entry->compares) {
+        entry->is_doubtful = true;
         complain ("%s: an earlier release has interrupted a round before or "
                   "after the last return.  So the next state may be a mixture, "
                   "and counts as damaged.",
-                  text_at (entry, "volume"));
+                  entry->volume);
       }
-      set_number (entry, "step_state", catalog_newest (entry));
+      entry->step_state = catalog_newest (entry);
       life_apply (entry, LIFE_RESCUE);
       printf ("%s: its content after the last return or undo becomes a state\n",
-              text_at (entry, "volume"));
+              entry->volume);
     }
   catalog_foreach (mirror, entry)
     if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
@@ -222,11 +223,11 @@ promote_finish (const struct mirror *mirror, bool all)
  * last one, because an earlier one may have a wrong date.
  */
 static uint64_t
-state_until (const json_t *entry, uint64_t until)
+state_until (const struct entry *entry, uint64_t until)
 {
   uint64_t found = 0;
 
-  list_foreach (state, json_object_get (entry, "states")) {
+  list_foreach (state, entry->states) {
     uint64_t time = (uint64_t) json_integer_value (state);
 
     found = time <= until && time > found ? time : found;
@@ -236,20 +237,20 @@ state_until (const json_t *entry, uint64_t until)
 
 /* Did the pair have the volume of ENTRY at the time UNTIL? */
 static bool
-has_existed (const json_t *entry, uint64_t until)
+has_existed (const struct entry *entry, uint64_t until)
 {
-  uint64_t deleted = number_at (entry, "deleted");
-
-  return state_until (entry, until) != 0 && (deleted == 0 || deleted > until);
+  return state_until (entry, until) != 0 &&
+    (entry->deleted == 0 || entry->deleted > until);
 }
 
 /* Returns the state whose hold "hold --undo" ends, or 0. */
 static uint64_t
-held_state (const struct mirror *mirror, const json_t *entry, uint64_t until)
+held_state (const struct mirror *mirror, const struct entry *entry,
+            uint64_t until)
 {
   uint64_t found = 0;
 
-  list_foreach (state, json_object_get (entry, "states")) {
+  list_foreach (state, entry->states) {
     uint64_t time = (uint64_t) json_integer_value (state);
 
     if (disk_has (mirror, entry, time, DISK_HELD) &&
@@ -262,82 +263,85 @@ held_state (const struct mirror *mirror, const json_t *entry, uint64_t until)
 /* Finds the volume NAME, or the copy NAME.  A name that several volumes have
  * had selects none of them.
  */
-static json_t *
+static struct entry *
 find_named (const struct mirror *mirror, const char *name, uint64_t until)
 {
-  json_auto_t *found = json_array ();
+  entry_list_auto_t found = { .count = 0 };
 
   catalog_foreach (mirror, entry)
-    if ((text_is (entry, "volume", name) || text_is (entry, "copy", name) ||
-         text_is (entry, "promoted", name)) &&
+    if ((strcmp (entry->volume, name) == 0 || strcmp (entry->copy, name) == 0 ||
+         strcmp (entry->promoted, name) == 0) &&
         state_until (entry, until) != 0)
-      json_array_append (found, entry);
-  if (json_array_size (found) == 1)
-    return json_array_get (found, 0);
-  if (json_array_size (found) == 0)
+      entry_list_add (&found, entry);
+  if (found.count == 1)
+    return found.at[0];
+  if (found.count == 0)
     return fail_with (NULL,
                       "%s: the mirror has no such state of this volume.  See: "
                       "duetctl mirror states %s",
                       name, mirror->name);
   complain ("%s: several volumes have had this name.  Select one:", name);
-  list_foreach (entry, found)
-    complain ("--volumes=%s: %s, with the newest state %s",
-              text_at (entry, "copy"),
-              has_key (entry, "promoted")    ? "promoted"
-                : has_key (entry, "deleted") ? "deleted"
-                                             : "on the pair",
+  entry_foreach (entry, &found)
+    complain ("--volumes=%s: %s, with the newest state %s", entry->copy,
+              entry_is_promoted (entry) ? "promoted"
+                : entry->deleted != 0   ? "deleted"
+                                        : "on the pair",
               mirror_time_text (catalog_newest (entry)));
   return NULL;
 }
 
-/* Returns an array with the entries that the command line selects. */
-static json_t *
+/* Adds the entries that the command line selects to CHOSEN. */
+static bool
 choose_entries (const struct mirror *mirror, const char *volumes,
-                uint64_t until)
+                uint64_t until, struct entry_list *chosen)
 {
-  json_auto_t *chosen = json_array ();
   json_auto_t *names = volumes != NULL ? list_split (volumes) : NULL;
   bool found = true;
 
-  list_foreach (one, names)
-    found &= !json_array_append (
-      chosen, find_named (mirror, json_string_value (one), until));
+  list_foreach (name, names) {
+    struct entry *entry = find_named (mirror, json_string_value (name), until);
+
+    found &= entry != NULL;
+    if (entry != NULL)
+      entry_list_add (chosen, entry);
+  }
   catalog_foreach (mirror, one)
     if (names == NULL && has_existed (one, until))
-      json_array_append (chosen, one);
+      entry_list_add (chosen, one);
     else if (names == NULL && state_until (one, until) != 0)
-      printf ("%s: left out: deleted; use --volumes=%s\n",
-              text_at (one, "volume"), text_at (one, "copy"));
+      printf ("%s: left out: deleted; use --volumes=%s\n", one->volume,
+              one->copy);
     else if (names == NULL)
-      printf ("%s: left out: it has no such state\n", text_at (one, "volume"));
-  if (found && json_array_size (chosen) == 0)
+      printf ("%s: left out: it has no such state\n", one->volume);
+  if (found && chosen->count == 0)
     return fail_with (
-      NULL, "%s: the mirror has no such state.  See: duetctl mirror states %s",
+      false, "%s: the mirror has no such state.  See: duetctl mirror states %s",
       mirror->name, mirror->name);
-  return found ? json_incref (chosen) : NULL;
+  return found;
 }
 
 static bool
-check_phase (const struct mirror *mirror, const json_t *entry,
+check_phase (const struct mirror *mirror, const struct entry *entry,
              enum life_command command)
 {
   return life_allows (entry, command) ||
     fail_with (false,
                "%s is still on its way back into the mirror.  Fix the error, "
                "and run: duetctl finish %s",
-               text_at (entry, "volume"), mirror->name);
+               entry->volume, mirror->name);
 }
 
 /* Checks that the name of ENTRY is free, and that its state is whole. */
 static bool
 check_promotion (const struct mirror *mirror, const struct command_line *line,
-                 const json_t *chosen, const json_t *entry, uint64_t until)
+                 const struct entry_list *chosen, const struct entry *entry,
+                 uint64_t until)
 {
-  const char *name = text_at (entry, "volume");
-  const json_t *first = list_find (chosen, "group", text_at (entry, "group"));
+  const char *name = entry->volume;
+  const struct entry *first = entry_find (chosen, group, entry->group);
   uint64_t time = state_until (entry, until);
   bool is_taken = is_volume (name) ||
-    list_find (chosen, "volume", name) != entry;
+    entry_find (chosen, volume, name) != entry;
   bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
   json_auto_t *ranges = damage_ranges (mirror, entry, time, NULL);
   json_auto_t *warning = catalog_warning (mirror, entry);
@@ -346,7 +350,7 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
   if (first != NULL && state_until (first, until) != time)
     complain ("%s: its state is from another time than that of %s.  To get "
               "one time, select the earlier state with --state.",
-              name, text_at (first, "volume"));
+              name, first->volume);
   if (is_given (line, OPTION_DRY_RUN))
     printf ("%s: would get the state %s\n", name, state);
   if (is_taken)
@@ -366,40 +370,41 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
 
 /* Records the promotions.  From then on, rounds leave these copies alone. */
 static bool
-begin_promotions (const struct mirror *mirror, json_t *chosen, uint64_t until)
+begin_promotions (const struct mirror *mirror, const struct entry_list *chosen,
+                  uint64_t until)
 {
   bool is_full = disk_make_room (mirror, true);
 
   /* The rest of a first round is no state, so it gives way. */
   catalog_foreach (mirror, entry)
-    if (catalog_newest (entry) == 0 && is_true (entry, "writing") && is_full &&
+    if (catalog_newest (entry) == 0 && entry->is_writing && is_full &&
         adopt_states (mirror, entry) && catalog_newest (entry) == 0)
-      copy_delete (text_at (entry, "copy"));
-  list_foreach (entry, chosen)
+      copy_delete (entry->copy);
+  entry_foreach (entry, chosen)
     if (life_apply (entry, LIFE_PROMOTE)) {
-      set_number (entry, "step_state", state_until (entry, until));
-      json_array_clear (json_object_get (entry, "segments"));
+      entry->step_state = state_until (entry, until);
+      json_array_clear (entry->segments);
     }
-    else if (!is_volume (text_at (entry, "promoted")))
+    else if (!is_volume (entry->promoted))
       life_apply (entry, LIFE_REINSTALL);
   return copy_prepare_pair () && promote_save (mirror);
 }
 
 static bool
 promote_chosen (struct mirror *mirror, const struct command_line *line,
-                json_t *chosen, uint64_t until)
+                const struct entry_list *chosen, uint64_t until)
 {
   const char *path = mirror_path (mirror->name, RECOVERED);
   bool done = true;
 
-  list_foreach (entry, chosen)
+  entry_foreach (entry, chosen)
     if (!check_phase (mirror, entry, LIFE_PROMOTE))
       done = false;
     else if (life_changes (entry, LIFE_PROMOTE))
       done &= check_promotion (mirror, line, chosen, entry, until);
     else if (life_phase (entry) == LIFE_PROMOTED)
       printf ("%s: promoted already.  For another state, first use --undo.\n",
-              text_at (entry, "promoted"));
+              entry->promoted);
   if (!done || is_given (line, OPTION_DRY_RUN))
     return done;
   if (!begin_promotions (mirror, chosen, until))
@@ -414,39 +419,39 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
 
 static bool
 hold_chosen (struct mirror *mirror, const struct command_line *line,
-             json_t *chosen, uint64_t until)
+             const struct entry_list *chosen, uint64_t until)
 {
   bool holds = !is_given (line, OPTION_UNDO);
 
-  list_foreach (entry, chosen) {
+  entry_foreach (entry, chosen) {
     uint64_t time = holds ? state_until (entry, until)
                           : held_state (mirror, entry, until);
 
     if (time == 0) {
-      printf ("%s: no such state is held\n", text_at (entry, "volume"));
+      printf ("%s: no such state is held\n", entry->volume);
       continue;
     }
     if (!disk_write (mirror, entry, time, DISK_HELD,
                      holds ? json_true () : NULL))
       return false;
-    json_object_del (entry, "expires_run_s");
-    printf ("%s: the state %s %s\n", text_at (entry, "volume"),
-            mirror_time_text (time), holds ? "is held" : "can expire again");
+    entry->expires_run_s = 0;
+    printf ("%s: the state %s %s\n", entry->volume, mirror_time_text (time),
+            holds ? "is held" : "can expire again");
   }
   return catalog_save (mirror);
 }
 
 /* Returns the line that reports the undo, or NULL if it is not possible. */
 static json_t *
-check_undo (const json_t *entry)
+check_undo (const struct entry *entry)
 {
-  const char *name = text_at (entry, "promoted");
-  const char *state = mirror_time_text (number_at (entry, "step_state"));
+  const char *name = entry->promoted;
+  const char *state = mirror_time_text (entry->step_state);
 
   if (is_volume (name) &&
       (!mirror_check_idle (name, mirror_via ()) || !copy_check_peer (name)))
     return NULL;
-  if (is_true (entry, "returning"))
+  if (entry->is_returning)
     complain ("%s: its return is unfinished.  After the undo, duetctl list on "
               "the pair shows how to go back to the old content.",
               name);
@@ -466,19 +471,19 @@ check_undo (const json_t *entry)
  * one volume is refused, all stay promoted.
  */
 static bool
-undo_chosen (const struct mirror *mirror, const json_t *chosen)
+undo_chosen (const struct mirror *mirror, const struct entry_list *chosen)
 {
   json_auto_t *lines = json_array ();
   bool done = true;
 
-  list_foreach (entry, chosen)
+  entry_foreach (entry, chosen)
     done &= check_phase (mirror, entry, LIFE_UNDO) &&
       (!life_changes (entry, LIFE_UNDO) ||
        json_array_append_new (lines, check_undo (entry)) == 0);
   if (!done)
     return false;
   disk_make_room (mirror, true);
-  list_foreach (entry, chosen)
+  entry_foreach (entry, chosen)
     life_apply (entry, LIFE_UNDO);
   if (!promote_finish (mirror, false))
     return false;
@@ -514,7 +519,7 @@ promote_or_hold (const struct command_line *line, bool holds)
   uint64_t until = state != NULL ? read_time (state) : UINT64_MAX;
   bool undoes = !holds && is_given (line, OPTION_UNDO);
   mirror_auto_t mirror = { .name = NULL };
-  json_auto_t *chosen = NULL;
+  entry_list_auto_t chosen = { .count = 0 };
 
   if (until == 0)
     return EXIT_USAGE;
@@ -525,12 +530,13 @@ promote_or_hold (const struct command_line *line, bool holds)
   /* A volume whose steps fail is refused below.  The others can continue. */
   if (mirror.lock != NULL)
     promote_finish (&mirror, false);
-  chosen = undoes && volumes == NULL ? json_incref (catalog_entries (&mirror))
-                                     : choose_entries (&mirror, volumes, until);
-  return chosen != NULL &&
-      (undoes    ? undo_chosen (&mirror, chosen)
-         : holds ? hold_chosen (&mirror, line, chosen, until)
-                 : promote_chosen (&mirror, line, chosen, until))
+  if (undoes && volumes == NULL)
+    return undo_chosen (&mirror, catalog_entries (&mirror)) ? EXIT_OK
+                                                            : EXIT_REFUSED;
+  return choose_entries (&mirror, volumes, until, &chosen) &&
+      (undoes    ? undo_chosen (&mirror, &chosen)
+         : holds ? hold_chosen (&mirror, line, &chosen, until)
+                 : promote_chosen (&mirror, line, &chosen, until))
     ? EXIT_OK
     : EXIT_REFUSED;
 }

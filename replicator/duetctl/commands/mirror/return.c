@@ -27,18 +27,21 @@
 
 /* ------------------------------------------------------------- the mirror */
 
-/* Adds to VOLUME what the pair needs.  "origin" is its id on the pair. */
-static void
-describe_promoted (json_t *volume, json_t *entry)
+/* Adds to VOLUME what the pair needs. */
+static json_t *
+describe_promoted (const struct mirror *mirror, struct message_volume volume)
 {
-  const char *state = mirror_time_text (number_at (entry, "step_state"));
-
-  json_object_set (volume, "origin", json_object_get (entry, "id"));
-  json_object_set (volume, "settings",
-                   child_at (entry, "settings", json_null ()));
-  set_number (
-    volume, "changed_bytes",
-    mirror_changed_bytes (text_at (volume, "volume"), state, UINT64_MAX));
+  volume.origin = "none";
+  catalog_foreach (mirror, entry)
+    if (strcmp (entry->promoted, volume.name) == 0 &&
+        life_changes (entry, LIFE_RETURN)) {
+      volume.origin = entry->id;
+      volume.settings = entry->settings != NULL ? entry->settings
+                                                : json_null ();
+      volume.changed_bytes = mirror_changed_bytes (
+        volume.name, mirror_time_text (entry->step_state), UINT64_MAX);
+    }
+  return message_volume (volume);
 }
 
 /* Lists the promoted volumes, and the disks that their guests have got here. */
@@ -50,37 +53,34 @@ list_promoted (struct mirror *mirror)
   json_auto_t *list = json_array (), *groups = json_object ();
 
   catalog_foreach (mirror, entry) {
-    const char *name = text_at (entry, "promoted");
-    json_t *volume = list_find (all, "volume", name);
+    const char *name = entry->promoted;
+    const json_t *found = message_find_name (all, name);
+    const char *group = message_volume_of (found).group;
 
     if (!life_allows (entry, LIFE_RETURN))
       return fail_with (NULL,
                         "%s is not promoted yet.  First run at the mirror: "
                         "duetctl finish %s",
                         name, mirror->name);
-    if (life_changes (entry, LIFE_RETURN) && volume == NULL)
+    if (life_changes (entry, LIFE_RETURN) && found == NULL)
       printf ("%s: left out: it is no volume of the mirror's machine\n", name);
-    else if (life_changes (entry, LIFE_RETURN)) {
-      describe_promoted (volume, entry);
-      json_object_set (
-        groups, text_at (volume, "group"),
-        json_object_get (text_is (entry, "group", "all") ? entry : volume,
-                         "group"));
-    }
+    else if (life_changes (entry, LIFE_RETURN))
+      json_object_set_new (
+        groups, group,
+        json_string (strcmp (entry->group, "all") == 0 ? "all" : group));
   }
-  list_foreach (volume, all)
-    if (json_object_set (volume, "group",
-                         json_object_get (groups, text_at (volume, "group"))) ==
-        -1)
-      printf ("%s: left out: it does not come from this mirror\n",
-              text_at (volume, "volume"));
-    else if (string_at (volume, "id") == NULL)
+  list_foreach (one, all) {
+    struct message_volume volume = message_volume_of (one);
+
+    volume.group = string_at (groups, volume.group);
+    if (volume.group == NULL)
+      printf ("%s: left out: it does not come from this mirror\n", volume.name);
+    else if (volume.is_stopped)
       return fail_with (NULL, "%s: its node does not answer.  Start it.",
-                        text_at (volume, "volume"));
-    else {
-      child_at (volume, "origin", json_string ("none"));
-      json_array_append (list, volume);
-    }
+                        volume.name);
+    else
+      json_array_append_new (list, describe_promoted (mirror, volume));
+  }
   if (json_array_size (list) > 0)
     return json_incref (list);
   return fail_with (
@@ -93,11 +93,12 @@ list_promoted (struct mirror *mirror)
 static bool
 begin_return (struct source *source, const char *volume)
 {
-  json_t *entry = catalog_find (source->mirror, "promoted", volume);
+  struct entry *entry = catalog_find (source->mirror, promoted, volume);
 
-  return entry == NULL || is_true (entry, "returning") ||
-    (json_object_set_new (entry, "returning", json_true ()) == 0 &&
-     promote_save (source->mirror));
+  if (entry == NULL || entry->is_returning)
+    return true;
+  entry->is_returning = true;
+  return promote_save (source->mirror);
 }
 
 /* Has the pair got the last write of the volume that SENDING has sent? */
@@ -116,40 +117,40 @@ is_final (const struct sending *sending)
   return false;
 }
 
-/* Returns the entry of VOLUME.  A disk that was added here gets a new one, or
- * NULL if its data is not on the mirror's disk.
+/* Returns the entry of the volume NAME.  A disk that was added here gets a new
+ * one, or NULL if its data is not on the mirror's disk.
  */
-static json_t *
-entry_of (const struct mirror *mirror, const json_t *volume, bool adds)
+static struct entry *
+entry_of (const struct mirror *mirror, const char *name, bool adds)
 {
-  const char *name = text_at (volume, "volume");
-  json_t *entry = catalog_find (mirror, "promoted", name);
+  struct entry *entry = catalog_find (mirror, promoted, name);
 
   if (entry != NULL || !adds)
     return entry;
   if (files_exists (copy_image (name)))
-    entry = catalog_add_volume (mirror, volume);
-  if (json_object_set_new (entry, "promoted", json_string (name)) == -1)
+    entry = catalog_add_volume (mirror, name);
+  if (entry != NULL)
+    entry_set_text (entry->promoted, name);
+  else
     printf ("%s: its volume at the mirror is left over.  Delete it.\n", name);
   return entry;
 }
 
 /* From now on, the pair's volume ID belongs to ENTRY, and to no other one. */
 static void
-note_return (const struct mirror *mirror, json_t *entry, const json_t *volume,
-             const char *id)
+note_return (const struct mirror *mirror, struct entry *entry,
+             struct message_volume volume, const char *id)
 {
   catalog_foreach (mirror, other)
-    if (other != entry && text_is (other, "id", id)) {
-      json_object_set_new (other, "id", json_string ("replaced"));
+    if (other != entry && strcmp (other->id, id) == 0) {
+      entry_set_text (other->id, "replaced");
       if (life_apply (other, LIFE_UNLISTED))
-        set_number (other, "deleted", (uint64_t) time (NULL));
+        other->deleted = (uint64_t) time (NULL);
     }
-  json_object_set_new (entry, "id", json_string (id));
-  json_object_set (entry, "volume", json_object_get (volume, "volume"));
-  json_object_set (entry, "group", json_object_get (volume, "group"));
-  json_object_del (entry, "written");
-  json_object_del (entry, "returning");
+  entry_set_text (entry->id, id);
+  entry_set_text (entry->volume, volume.name);
+  entry_set_text (entry->group, volume.group);
+  entry->is_written = entry->is_returning = false;
 }
 
 /* RETURNED has the id that each volume has on the pair.  If one volume of a
@@ -162,31 +163,31 @@ note_returns (const struct source *source, const json_t *returned,
   json_auto_t *groups = json_object (); /* that stay */
   bool done = true;
 
-  list_foreach (volume, source->volumes) {
-    const char *id = text_at (volume, "id");
+  list_foreach (one, source->volumes) {
+    struct message_volume volume = message_volume_of (one);
     const struct sending *sending = source->sendings;
 
-    while (sending != NULL && strcmp (sending->id, id) != 0)
+    while (sending != NULL && strcmp (sending->id, volume.id) != 0)
       sending = sending->next;
-    if (sending != NULL && string_at (returned, id) != NULL &&
+    if (sending != NULL && string_at (returned, volume.id) != NULL &&
         is_final (sending)) {
       if (copy_check_peer (sending->volume))
         continue;
       done = false;
     }
-    json_object_set (groups, text_at (volume, "group"), json_true ());
+    json_object_set (groups, volume.group, json_true ());
   }
-  list_foreach (volume, source->volumes) {
-    const char *id = string_at (returned, text_at (volume, "id"));
-    bool stays = has_key (groups, text_at (volume, "group"));
-    json_t *entry = entry_of (source->mirror, volume, !stays);
+  list_foreach (one, source->volumes) {
+    struct message_volume volume = message_volume_of (one);
+    const char *id = string_at (returned, volume.id);
+    bool stays = has_key (groups, volume.group);
+    struct entry *entry = entry_of (source->mirror, volume.name, !stays);
 
     if (entry != NULL && id != NULL)
       note_return (source->mirror, entry, volume, id);
     if (stays) {
-      printf ("%s: stays promoted, as all of its group\n",
-              text_at (volume, "volume"));
-      json_array_append (staying, json_object_get (volume, "volume"));
+      printf ("%s: stays promoted, as all of its group\n", volume.name);
+      json_array_append_new (staying, json_string (volume.name));
     }
     else if (entry != NULL)
       life_apply (entry, LIFE_RETURN);
@@ -199,39 +200,29 @@ send_volumes (struct mirror *mirror, struct line *line)
 {
   struct source source = { mirror, line, list_promoted,
                            .begin_return = begin_return };
-  json_t *staying = json_array ();
+  json_auto_t *staying = json_array ();
 
   disk_make_room (mirror, true);
   json_auto_t *result = source_serve (&source, ROUND_NOW);
 
   disk_make_room (mirror, true);
   terminal_clear_line ();
-  bool done = note_returns (&source, json_object_get (result, "returned"),
-                            staying);
+  bool done = note_returns (&source, message_end_of (result).returned, staying);
 
   source_end (&source);
   if (result == NULL)
     complain ("the return is unfinished.  Run the same command again.  If the "
               "host of the pair is lost, use another one.");
-  done &= promote_finish (mirror, false) && is_true (result, "complete");
+  done &= promote_finish (mirror, false) && message_end_of (result).is_complete;
   fflush (stdout);
-  line_send (
-    line, json_pack ("{s:b, s:o}", "complete", done, "staying", staying), NULL);
+  line_send (line,
+             message_end (
+               (struct message_end){ .is_complete = done, .staying = staying }),
+             NULL);
   return done;
 }
 
 /* ------------------------------------------------------ the pair: checks */
-
-/* Besides those of catalog.h, the entries on the pair have these keys:
- *
- *   found, old_size  the volume that gets the data, if it exists, and its size
- *   last             its list of the changes since the last return
- *   rollback         the snapshot of its old content
- *   resumes          an interrupted command has created that snapshot
- *   used_bytes, changed_bytes   for the estimate of needed_bytes
- *   pool, needed_bytes, hosts   see room.h
- */
-#define via_of(mirror) text_at ((mirror)->catalog, "via")
 
 /* Checks that a node can serve the volume, and that it has no client.  During
  * an unfinished return, the nodes refuse all other clients.  So a holder that
@@ -258,36 +249,35 @@ check_idle (const char *name, const json_t *status, const char *via)
  * idle.  Sets *NOW to a time after its last return.
  */
 static bool
-describe_found (const struct mirror *mirror, json_t *entry, const char *found,
-                uint64_t *now)
+describe_found (const struct mirror *mirror, struct entry *entry,
+                const char *found, uint64_t *now)
 {
   WATCHDOG (found);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (found);
   json_auto_t *status = mirror_status (found);
-  const char *running = node_details_of (status).rollback;
+  struct node_details node = node_details_of (status);
+  struct arrival *arrival = &entry->arrival;
   char last[OWN_NAME];
 
-  if (status == NULL || !check_idle (found, status, via_of (mirror)))
+  if (status == NULL || !check_idle (found, status, mirror->catalog->via))
     return false;
   uint64_t time = own_newest (mirror, found, last);
 
-  json_object_update_new (
-    entry,
-    json_pack (
-      "{s:s, s:s, s:O*, s:O*}", "found", found, "pool",
-      conf_find (conf, "file") == NULL ? pools_of_volume (conf) : "",
-      "old_size", json_object_get (status, "size_bytes"), "used_bytes",
-      json_object_get (json_object_get (status, "space"), "used_bytes")));
-  if (snapshot_is_of_return (running))
-    json_object_update_new (
-      entry, json_pack ("{s:s, s:b}", "rollback", running, "resumes", true));
-  if (strcmp (last, own_return_name (mirror, text_at (entry, "id"), time)) != 0)
+  entry_set_text (arrival->found, found);
+  entry_set_text (arrival->pool,
+                  conf_find (conf, "file") == NULL ? pools_of_volume (conf)
+                                                   : "");
+  arrival->old_size = node.size_bytes;
+  arrival->used_bytes = node.used_bytes;
+  arrival->resumes = snapshot_is_of_return (node.rollback);
+  if (arrival->resumes)
+    entry_set_text (arrival->rollback, node.rollback);
+  if (strcmp (last, own_return_name (mirror, entry->id, time)) != 0)
     return true;
   *now = MAX (*now, time + 1);
-  return json_object_update_new (entry,
-                                 json_pack ("{s:s, s:[[o, o]]}", "last", last,
-                                            "segments", number_json (INT64_MAX),
-                                            number_json (time))) == 0;
+  entry_set_text (arrival->last, last);
+  transfer_set_segment (entry->segments, INT64_MAX, time);
+  return true;
 }
 
 /* A copy that is being rebuilt may be empty although the volume has data. */
@@ -305,33 +295,32 @@ is_empty (const char *name)
  * or if a return has written it.  An earlier release sends no id.
  */
 static bool
-add_arrival (const struct mirror *mirror, const json_t *volume, uint64_t *now)
+add_arrival (const struct mirror *mirror, struct message_volume volume,
+             uint64_t *now)
 {
-  const char *name = text_at (volume, "volume"),
-             *id = text_at (volume, "origin");
+  const char *name = volume.name, *id = volume.origin;
   char found[CONF_VOLUME];
 
   if (!names_check_new (name))
     return false;
   snprintf (found, sizeof found, "%s", name);
   bool is_origin = mirror_find_volume (id, found);
-  bool is_ambiguous = catalog_find (mirror, "found", found) != NULL ||
+  bool is_ambiguous = catalog_find (mirror, arrival.found, found) != NULL ||
     (strcmp (found, name) != 0 && is_volume (name));
-  json_t *settings = json_object_get (volume, "settings");
-  json_t *entry = json_pack (
-    "{s:s, s:s, s:s, s:O?, s:s, s:o, s:[]}", "id", text_at (volume, "id"),
-    "copy", name, "group", text_at (volume, "group"), "settings", settings,
-    "pool", settings_pool (settings), "changed_bytes",
-    number_json (number_at (volume, "changed_bytes")), "segments");
+  struct entry *entry = catalog_add_entry (mirror, name);
 
-  json_array_append_new (catalog_entries (mirror), entry);
+  entry_set_text (entry->id, volume.id);
+  entry_set_text (entry->group, volume.group);
+  entry->settings = json_incref (volume.settings);
+  entry_set_text (entry->arrival.pool, settings_pool (volume.settings));
+  entry->arrival.changed_bytes = volume.changed_bytes;
   if (!is_volume (found))
     return true;
   if (!describe_found (mirror, entry, found, now))
     return false;
   if (!is_ambiguous &&
-      (is_origin || id[0] == '\0' || has_key (entry, "last") ||
-       is_true (entry, "resumes") || is_empty (found)))
+      (is_origin || id[0] == '\0' || entry->arrival.last[0] != '\0' ||
+       entry->arrival.resumes || is_empty (found)))
     return true;
   return fail_with (false,
                     "%s: on the pair, another volume has this name.  Rename "
@@ -343,22 +332,16 @@ add_arrival (const struct mirror *mirror, const json_t *volume, uint64_t *now)
  * is unknown, so the changes at the mirror stand for it.
  */
 static uint64_t
-needed_bytes (struct line *line, const json_t *entry)
+needed_bytes (struct line *line, const struct entry *entry)
 {
-  const json_t *segment = json_array_get (json_object_get (entry, "segments"),
-                                          0);
-  json_auto_t *plan = line_call (
-    line,
-    json_pack ("{s:s, s:s, s:o, s:o}", "do", "plan", "id",
-               text_at (entry, "id"), "end", number_json (INT64_MAX), "since",
-               number_json (list_number_at (segment, 1))));
-  uint64_t bytes = number_at (plan, "bytes");
-  uint64_t changed = is_true (entry, "resumes")
-    ? 0
-    : number_at (entry, "changed_bytes");
+  const json_t *segment = json_array_get (entry->segments, 0);
+  json_auto_t *plan = line_ask (line, DO_PLAN, entry->id, .end = INT64_MAX,
+                                .since = list_number_at (segment, 1));
+  uint64_t bytes = message_plan_of (plan).bytes;
+  uint64_t changed = entry->arrival.resumes ? 0 : entry->arrival.changed_bytes;
 
-  return is_true (plan, "compare")
-    ? MAX (bytes - least (bytes, number_at (entry, "used_bytes")),
+  return message_plan_of (plan).compares
+    ? MAX (bytes - least (bytes, entry->arrival.used_bytes),
            least (bytes, changed))
     : bytes;
 }
@@ -367,24 +350,26 @@ static bool
 check_room (const struct mirror *mirror, struct line *line)
 {
   catalog_foreach (mirror, entry)
-    set_number (entry, "needed_bytes", needed_bytes (line, entry));
+    entry->arrival.needed_bytes = needed_bytes (line, entry);
   return !line_is_lost (line) &&
-    room_check (catalog_entries (mirror), via_of (mirror));
+    room_check (catalog_entries (mirror), mirror->catalog->via);
 }
 
 /* -------------------------------------------------------- the pair: jobs */
 
 /* Gives the pair a volume with the name of ENTRY. */
 static bool
-provide_volume (json_t *entry, uint64_t size, const char *via)
+provide_volume (struct entry *entry, uint64_t size, const char *via)
 {
-  const char *name = text_at (entry, "copy"),
-             *found = string_at (entry, "found");
+  struct arrival *arrival = &entry->arrival;
+  const char *name = entry->copy, *found = arrival->found;
 
-  if (found == NULL)
-    return set_number (entry, "old_size", size) == 0 &&
-      settings_create (name, size, json_object_get (entry, "settings"),
-                       string_at (entry, "hosts"), via);
+  if (found[0] == '\0') {
+    arrival->old_size = size;
+    return settings_create (name, size, entry->settings,
+                            arrival->hosts[0] != '\0' ? arrival->hosts : NULL,
+                            via);
+  }
   if (strcmp (found, name) == 0)
     return true;
   printf ("%s: its name on the pair was %s\n", name, found);
@@ -412,45 +397,44 @@ take_over (const char *name, const char *via)
  */
 static bool
 begin_arrival (const struct mirror *mirror, const struct job *job,
-               json_t *entry)
+               struct entry *entry)
 {
-  const char *via = via_of (mirror);
-  const char *name = text_at (entry, "copy");
-  const char *old = json_string_value (
-    child_at (entry, "rollback",
-              json_sprintf (RETURN_SNAPSHOT "%s.%s",
-                            mirror_time_text (job->time), mirror->name)));
-  uint64_t size = number_at (job_taken (job, entry), "size");
+  const char *via = mirror->catalog->via;
+  const char *name = entry->copy;
+  const char *old = entry->arrival.rollback;
+  bool resumes = entry->arrival.resumes;
+  uint64_t size = job_size (job, entry);
 
+  if (!resumes)
+    entry_set_text (entry->arrival.rollback,
+                    files_text (RETURN_SNAPSHOT "%s.%s",
+                                mirror_time_text (job->time), mirror->name));
   if (!provide_volume (entry, size, via) || !take_over (name, via))
     return false;
-  uint64_t old_size = number_at (entry, "old_size");
-  bool has_old = !is_true (entry, "resumes")
-    ? mirror_snapshot (name, "create", old)
-    : old_size >= size ||
+  uint64_t old_size = entry->arrival.old_size;
+  bool has_old = !resumes ? mirror_snapshot (name, "create", old)
+                          : old_size >= size ||
       mirror_duetctl ("snapshot", "rollback", old, name, "--no-undo");
 
   if (!has_old || !mirror_enlarge (name, old_size, size) ||
       !mirror_set_rollback (name, old, MAX (old_size, size)))
     return false;
-  if (mirror_changed_bytes (name, text_at (entry, "last"), old_size) != 0)
-    json_array_clear (json_object_get (entry, "segments"));
+  if (mirror_changed_bytes (name, entry->arrival.last, old_size) != 0)
+    json_array_clear (entry->segments);
   return true;
 }
 
 static bool
-begin_group (struct round *round, struct job *job, json_t *next)
+begin_group (struct round *round, struct job *job, struct entry *next)
 {
-  if (next != json_array_get (job->entries, 0))
+  if (next != job->entries.at[0])
     return true;
   /* An earlier release refuses this request. */
   complain_silence (true);
-  list_foreach (entry, job->entries)
-    json_decref (line_call (
-      round->line,
-      json_pack ("{s:s, s:s}", "do", "begin", "id", text_at (entry, "id"))));
+  entry_foreach (entry, &job->entries)
+    json_decref (line_ask (round->line, DO_BEGIN, .id = entry->id));
   complain_silence (false);
-  list_foreach (entry, job->entries)
+  entry_foreach (entry, &job->entries)
     if (line_is_lost (round->line) ||
         !begin_arrival (round->mirror, job, entry))
       return false;
@@ -459,24 +443,24 @@ begin_group (struct round *round, struct job *job, json_t *next)
 
 /* Starts the list of changes for the next return, and admits clients. */
 static bool
-end_arrival (const struct mirror *mirror, const struct job *job, json_t *entry)
+end_arrival (const struct mirror *mirror, const struct job *job,
+             struct entry *entry)
 {
-  const char *name = text_at (entry, "copy"),
-             *old = text_at (entry, "rollback");
-  const json_t *taken = job_taken (job, entry);
+  const char *name = entry->copy, *old = entry->arrival.rollback;
+  uint64_t size = job_size (job, entry);
   json_auto_t *keep = json_pack ("[o]", number_json (job->time));
 
   mirror_snapshot (name, "create",
-                   own_return_name (mirror, text_at (entry, "id"), job->time));
-  if (!mirror_set_rollback (name, "", number_at (taken, "size")))
+                   own_return_name (mirror, entry->id, job->time));
+  if (!mirror_set_rollback (name, "", size))
     return false;
   own_tidy (mirror, name, keep, 0);
   printf ("%s: returned; %s were written\n", name,
-          SIZE_AT (taken, "written_bytes"));
-  settings_show_missing (name, json_object_get (entry, "settings"));
-  if (has_key (entry, "found") &&
-      (number_at (taken, "written_bytes") > 0 || is_true (entry, "resumes") ||
-       number_at (entry, "old_size") > number_at (taken, "size")))
+          SIZE_OF (entry->written_bytes));
+  settings_show_missing (name, entry->settings);
+  if (entry->arrival.found[0] != '\0' &&
+      (entry->written_bytes > 0 || entry->arrival.resumes ||
+       entry->arrival.old_size > size))
     printf ("%s: the snapshot %s has its old content\n", name, old);
   else
     mirror_snapshot (name, "delete", old);
@@ -489,16 +473,15 @@ static void
 end_group (struct round *round, struct job *job, bool is_complete)
 {
   terminal_clear_line ();
-  list_foreach (entry, job->entries)
+  entry_foreach (entry, &job->entries)
     is_complete = is_complete && end_arrival (round->mirror, job, entry);
-  list_foreach (entry, job->entries)
+  entry_foreach (entry, &job->entries)
     if (is_complete)
-      json_object_set_new (
-        round->done, text_at (entry, "id"),
-        json_string (mirror_id_of (text_at (entry, "copy"))));
-    else if (has_key (entry, "rollback"))
+      json_object_set_new (round->done, entry->id,
+                           json_string (mirror_id_of (entry->copy)));
+    else if (entry->arrival.rollback[0] != '\0')
       complain ("%s may refuse clients until its return is finished.",
-                text_at (entry, "copy"));
+                entry->copy);
 }
 
 /* Checks all volumes, and takes their snapshots.  Changes nothing here. */
@@ -506,15 +489,15 @@ static bool
 prepare_jobs (struct round *round)
 {
   uint64_t now = (uint64_t) time (NULL);
+  json_auto_t *sender = sender_describe ();
   json_auto_t *survey = line_receive_handshake (round->line) != ROUND_MODES
-    ? line_call (
-        round->line,
-        json_pack ("{s:s, s:o*}", "do", "survey", "sender", sender_describe ()))
+    ? line_ask (round->line, DO_SURVEY, .sender = sender)
     : NULL;
   bool is_possible = survey != NULL && room_refresh ();
 
-  list_foreach (volume, json_object_get (survey, "volumes"))
-    is_possible &= add_arrival (round->mirror, volume, &now);
+  list_foreach (volume, message_survey_of (survey).volumes)
+    is_possible &= add_arrival (round->mirror, message_volume_of (volume),
+                                &now);
   round_add_jobs (round);
   for (struct job *job = round->jobs; job != NULL; job = job->next) {
     job->time = now;
@@ -533,27 +516,26 @@ receive_volumes (struct mirror *mirror, struct line *line, const char *via)
   CLEANUP_CLOSE int lock = task_lock (files_text ("%s.return", mirror->name),
                                       true);
 
-  mirror->catalog = json_pack ("{s:[], s:s}", "volumes", "via", via);
+  mirror->catalog = disk_new_catalog (NULL);
+  mirror->catalog->via = via;
   bool done = lock != -1 && prepare_jobs (&round) && round_run_jobs (&round) &&
-    json_object_size (ids) == json_array_size (catalog_entries (mirror));
+    json_object_size (ids) == catalog_entries (mirror)->count;
 
   round_end_jobs (&round);
   if (!done)
     complain ("%s returned.  Fix the error, and run the same command again.",
               json_object_size (ids) == 0 ? "no volume was"
                                           : "not all volumes were");
-  json_auto_t *answer = line_call (line,
-                                   json_pack ("{s:s, s:O, s:b}", "do", "end",
-                                              "returned", ids, "complete",
-                                              done));
+  json_auto_t *answer = line_call (
+    line,
+    message_end ((struct message_end){ .is_complete = done, .returned = ids }));
 
   /* A list costs time for each write, so it stays only for the next return. */
   catalog_foreach (mirror, entry)
-    if (answer != NULL && has_key (ids, text_at (entry, "id")) &&
-        !list_has_text (json_object_get (answer, "staying"),
-                        text_at (entry, "copy")))
-      own_tidy (mirror, text_at (entry, "copy"), OWN_NONE, 0);
-  return is_true (answer, "complete");
+    if (answer != NULL && has_key (ids, entry->id) &&
+        !list_has_text (message_end_of (answer).staying, entry->copy))
+      own_tidy (mirror, entry->copy, OWN_NONE, 0);
+  return message_end_of (answer).is_complete;
 }
 
 /* ------------------------------------------------------------ the command */

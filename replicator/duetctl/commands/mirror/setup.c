@@ -3,20 +3,10 @@
  * setup.c: duetctl mirror add and remove.  They reach the other machines with
  * the administrator's own ssh login.  Both can be repeated.
  *
- * The settings have the keys "interval_s", "rate", "retain", "volumes" (null
- * for all), "ids" (see source.c) and, on the side that connects, "hosts".
- *
- * "add" sends each machine an order with these keys:
- *
- *   is_mirror, yes   its role; the option --yes
- *   changes          the settings that the command line gives
- *   settings         all settings, for a machine that has none yet
- *   pair             all volumes of the pair, which identify it
- *   key, host_keys   for the side that connects; the other gets "public_key"
- *
- * The answer is an array with the machine's host keys, followed by an object
- * with its "settings" and "pair".  Format 1 lacks "changes", "yes", "pair" and
- * that object.  Then the first survey checks the pair ("unconfirmed").
+ * "add" sends each machine an order.  The answer is an array with the machine's
+ * host keys, followed by an object with its "settings" and "pair".  Format 1
+ * has no "changes", "yes" and "pair", and its answer has no such object.  Then
+ * the first survey checks the pair ("is_unconfirmed" in catalog.h).
  */
 #include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
@@ -33,6 +23,52 @@
 
 enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
 enum { ATTEMPTS_MAX = 45 }; /* of duetctl finish, which pauses for 20 s */
+
+/* The pointers are borrowed from the JSON value, and may be NULL. */
+struct order {
+  bool is_mirror, has_yes; /* the machine's role; the option --yes */
+  json_t *changes;         /* the settings that the command line gives */
+  json_t *settings;        /* all settings, for a machine that has none yet */
+  json_t *pair;            /* all volumes of the pair, which identify it */
+  json_t *key, *host_keys; /* for the side that connects */
+  const char *public_key;  /* for the other side */
+};
+
+/* The task is stored before the first change, so that the next boot repeats an
+ * interrupted command.
+ */
+struct add_task {
+  json_t *order, *hosts;
+  const char *peer_via; /* NULL: only this host of the pair is set up */
+  uint64_t attempts;
+};
+
+/* Also parses the object at the end of an answer. */
+static struct order
+order_of (const json_t *order)
+{
+  return (struct order){
+    .is_mirror = is_true (order, "is_mirror"),
+    .has_yes = is_true (order, "yes"),
+    .changes = json_object_get (order, "changes"),
+    .settings = json_object_get (order, "settings"),
+    .pair = json_object_get (order, "pair"),
+    .key = json_object_get (order, "key"),
+    .host_keys = json_object_get (order, "host_keys"),
+    .public_key = string_at (order, "public_key"),
+  };
+}
+
+static struct add_task
+add_task_of (const json_t *task)
+{
+  return (struct add_task){
+    .order = json_object_get (task, "order"),
+    .hosts = json_object_get (task, "hosts"),
+    .peer_via = string_at (task, "peer_via"),
+    .attempts = number_at (task, "attempts"),
+  };
+}
 
 /* "add" and "remove" also work with a new data disk. */
 static bool
@@ -115,11 +151,12 @@ update_settings (json_t *settings, const json_t *from)
 static bool
 check_on_pair (const struct mirror *mirror, json_t *settings)
 {
-  json_t *volumes = json_object_get (settings, "volumes");
+  struct mirror_settings old = mirror_file_settings (mirror->settings);
+  const json_t *volumes = mirror_file_settings (settings).volumes;
 
-  if (json_equal (json_object_get (mirror->settings, "volumes"), volumes))
-    json_object_set (settings, "ids",
-                     json_object_get (mirror->settings, "ids"));
+  if (old.is_valid &&
+      (volumes == old.volumes || json_equal (volumes, old.volumes)))
+    json_object_set (settings, "ids", old.ids);
   else
     list_foreach (volume, volumes)
       if (!volume_check_exists (json_string_value (volume)))
@@ -128,18 +165,18 @@ check_on_pair (const struct mirror *mirror, json_t *settings)
 }
 
 static bool
-check_at_mirror (const struct mirror *mirror, const json_t *order)
+check_at_mirror (const struct mirror *mirror, struct order order)
 {
-  const json_t *pair = json_object_get (order, "pair");
-  bool is_released = mirror->settings == NULL && is_true (order, "yes");
-  size_t count = expire_count (mirror, json_object_get (order, "settings"));
+  const json_t *pair = order.pair;
+  bool is_released = mirror->settings == NULL && order.has_yes;
+  size_t count = expire_count (mirror, order.settings);
 
   if (!pool_check_mounted (NULL, POOL_DEFAULT) ||
       (pair != NULL && !is_released && !catalog_check_pair (mirror, pair)))
     return false;
-  json_object_set_new (mirror->catalog, "unconfirmed",
-                       json_boolean (pair == NULL && !is_released));
-  if (count == 0 || is_true (order, "yes"))
+  if (mirror->catalog != NULL)
+    mirror->catalog->is_unconfirmed = pair == NULL && !is_released;
+  if (count == 0 || order.has_yes)
     return true;
   return fail_with (false,
                     "%s: with these settings, %zu of the kept states "
@@ -149,43 +186,43 @@ check_at_mirror (const struct mirror *mirror, const json_t *order)
 
 /* Completes the settings in ORDER, and checks that this machine can take it. */
 static bool
-check_order (const struct mirror *mirror, const json_t *order)
+check_order (const struct mirror *mirror, struct order order)
 {
-  json_t *settings = json_object_get (order, "settings");
+  json_t *settings = order.settings;
 
-  if (has_key (order, "changes"))
+  if (order.changes != NULL)
     update_settings (settings, catalog_settings (mirror));
-  update_settings (settings, json_object_get (order, "changes"));
-  if (is_true (order, "is_mirror")
-        ? mirror->catalog == NULL && mirror->settings != NULL
-        : mirror->catalog != NULL)
+  update_settings (settings, order.changes);
+  if (order.is_mirror ? mirror->catalog == NULL && mirror->settings != NULL
+                      : mirror->catalog != NULL)
     return fail_with (false,
                       "%s: this machine is the other side of a mirror of "
                       "this name.  Choose another name.",
                       mirror->name);
-  return is_true (order, "is_mirror") ? check_at_mirror (mirror, order)
-                                      : check_on_pair (mirror, settings);
+  return order.is_mirror ? check_at_mirror (mirror, order)
+                         : check_on_pair (mirror, settings);
 }
 
 static bool
-save_order (struct mirror *mirror, const json_t *order)
+save_order (struct mirror *mirror, struct order order)
 {
-  const json_t *key = json_object_get (order, "key");
-
   json_decref (mirror->settings);
-  mirror->settings = json_incref (json_object_get (order, "settings"));
-  if (is_true (order, "is_mirror") && mirror->catalog == NULL)
-    mirror->catalog = json_pack ("{s:[]}", "volumes");
-  sender_forget_seen (mirror->catalog);
+  mirror->settings = json_incref (order.settings);
+  if (order.is_mirror && mirror->catalog == NULL)
+    mirror->catalog = disk_new_catalog (NULL);
+  if (mirror->catalog != NULL)
+    sender_forget_seen (mirror->catalog->record);
   catalog_foreach (mirror, entry)
-    if (json_object_del (entry, "missing") == 0)
+    if (entry->has_lost_states) {
       complain ("%s: the mirror has lost states, and continues without them.",
-                text_at (entry, "volume"));
+                entry->volume);
+      entry->has_lost_states = false;
+    }
   return (mirror->catalog == NULL ||
           (disk_save_catalog (mirror) && disk_save_role (mirror))) &&
-    (key == NULL ||
-     access_save (mirror->name, key, json_object_get (order, "host_keys"))) &&
-    access_authorize (mirror->name, string_at (order, "public_key")) &&
+    (order.key == NULL ||
+     access_save (mirror->name, order.key, order.host_keys)) &&
+    access_authorize (mirror->name, order.public_key) &&
     sync_set_timer (mirror->name, true) &&
     files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
                    mirror->settings) &&
@@ -200,7 +237,8 @@ install (const char *name, const json_t *order, bool saves)
 
   return mirror_read (&mirror, name) &&
     (mirror.catalog == NULL || lock_any_disk (&mirror)) &&
-    check_order (&mirror, order) && (!saves || save_order (&mirror, order));
+    check_order (&mirror, order_of (order)) &&
+    (!saves || save_order (&mirror, order_of (order)));
 }
 
 /* Returns the answer of HOST. */
@@ -224,14 +262,13 @@ add_second (const char *name)
 {
   json_auto_t *order = json_loadf (stdin, 0, NULL);
   json_auto_t *keys = access_host_keys ();
-  bool installed = json_is_object (json_object_get (order, "settings")) &&
+  bool installed = json_is_object (order_of (order).settings) &&
     install (name, order, true);
 
   json_array_append_new (
     keys,
-    json_pack ("{s:O?, s:o*}", "settings", json_object_get (order, "settings"),
-               "pair",
-               is_true (order, "is_mirror")
+    json_pack ("{s:O?, s:o*}", "settings", order_of (order).settings, "pair",
+               order_of (order).is_mirror
                  ? NULL
                  : source_list_pair (&(struct mirror){ .name = name })));
   if (installed)
@@ -243,15 +280,13 @@ add_second (const char *name)
 static void
 note_answer (json_t *order, const json_t *keys)
 {
-  const json_t *answer = json_array_get (keys, json_array_size (keys) - 1);
-  json_t *pair = json_object_get (answer, "pair");
+  struct order answer = order_of (
+    json_array_get (keys, json_array_size (keys) - 1));
+  struct order own = order_of (order);
 
-  update_settings (
-    json_object_get (order,
-                     is_true (order, "is_mirror") ? "settings" : "changes"),
-    json_object_get (answer, "settings"));
-  if (pair != NULL)
-    json_array_extend (child_at (order, "pair", json_array ()), pair);
+  update_settings (own.is_mirror ? own.settings : own.changes, answer.settings);
+  if (answer.pair != NULL)
+    json_array_extend (child_at (order, "pair", json_array ()), answer.pair);
 }
 
 /* Sets up the HOSTS to which this machine connects, and then this machine.
@@ -260,13 +295,13 @@ note_answer (json_t *order, const json_t *keys)
 static bool
 install_all (const char *name, json_t *hosts, json_t *order)
 {
-  json_t *settings = json_object_get (order, "settings"), *public_key;
+  json_t *settings = order_of (order).settings, *public_key;
   json_t *host_keys = json_array (), *key = access_key (name, &public_key);
   json_auto_t *theirs = json_deep_copy (order);
   bool done = json_object_set_new (order, "key", key) == 0;
 
   json_object_set_new (theirs, "is_mirror",
-                       json_boolean (!is_true (order, "is_mirror")));
+                       json_boolean (!order_of (order).is_mirror));
   json_object_set_new (theirs, "public_key", public_key);
   list_foreach (host, hosts) {
     json_t *keys = done ? install_at (name, "ssh", node_of (host), theirs)
@@ -296,7 +331,7 @@ read_hosts (const struct command_line *line, bool *is_mirror)
   if (!sends && line->from_count == 0 && mirror_read (&old, line->words[0])) {
     *is_mirror = old.catalog != NULL;
     json_array_extend (hosts,
-                       json_object_get (catalog_settings (&old), "hosts"));
+                       mirror_file_settings (catalog_settings (&old)).hosts);
   }
   bool valid = json_array_size (hosts) > 0 && !(sends && line->from_count > 0);
 
@@ -328,30 +363,26 @@ start_mirror (const char *name)
   return status;
 }
 
-/* TASK has the keys "order", "hosts" and "peer_via".  It is stored before the
- * first change, so that the next boot repeats an interrupted command.
- */
 static int
-run_task (const char *name, const json_t *task)
+run_task (const char *name, const json_t *stored)
 {
-  json_auto_t *order = json_deep_copy (json_object_get (task, "order"));
+  struct add_task task = add_task_of (stored);
+  json_auto_t *order = json_deep_copy (task.order);
   int status = EXIT_OK;
-  bool is_mirror = is_true (order, "is_mirror");
-  CLEANUP_CONF struct volume_conf *conf = is_mirror ||
-      !has_key (task, "peer_via")
+  bool is_mirror = order_of (order).is_mirror;
+  CLEANUP_CONF struct volume_conf *conf = is_mirror || task.peer_via == NULL
     ? NULL
     : find_hosts ();
 
   if (!is_mirror)
     json_object_set_new (order, "pair",
                          source_list_pair (&(struct mirror){ .name = name }));
-  if (!task_write (name, TASK_MIRROR, task) || !install (name, order, false) ||
-      !install_all (name, json_object_get (task, "hosts"), order))
+  if (!task_write (name, TASK_MIRROR, stored) ||
+      !install (name, order, false) || !install_all (name, task.hosts, order))
     return EXIT_REFUSED;
   /* Each host connects to the mirror, so that any can fail. */
   volume_foreach_other (peer, conf) {
-    json_auto_t *answer = install_at (name, text_at (task, "peer_via"), peer,
-                                      order);
+    json_auto_t *answer = install_at (name, task.peer_via, peer, order);
 
     status = answer != NULL ? status : EXIT_UNREACHABLE;
   }
@@ -366,12 +397,13 @@ mirror_finish_add (const char *name)
 {
   CLEANUP_CLOSE int lock = task_lock (name, true);
   json_auto_t *task = task_read (name, TASK_MIRROR);
-  uint64_t attempts = number_at (task, "attempts") + 1;
+  uint64_t attempts = add_task_of (task).attempts + 1;
 
   if (lock == -1)
     return EXIT_REFUSED;
   set_number (task, "attempts", attempts);
-  int status = has_key (task, "order") ? run_task (name, task) : EXIT_OK;
+  int status = add_task_of (task).order != NULL ? run_task (name, task)
+                                                : EXIT_OK;
 
   if (status == EXIT_OK || attempts >= ATTEMPTS_MAX)
     task_end (name, TASK_MIRROR);
@@ -452,13 +484,13 @@ static bool
 remove_at_mirror (struct mirror *mirror, bool with_data)
 {
   json_auto_t *hosts = json_incref (
-    json_object_get (mirror->settings, "hosts"));
+    mirror_file_settings (mirror->settings).hosts);
   bool done = lock_any_disk (mirror), deleted = done;
 
   list_foreach (host, hosts)
     done &= remove_at (mirror->name, "ssh", node_of (host));
   catalog_foreach (mirror, one)
-    deleted = deleted && with_data && copy_delete (text_at (one, "copy"));
+    deleted = deleted && with_data && copy_delete (one->copy);
   if (with_data)
     done &= deleted &&
       files_remove (files_text (DATA_FOLDER "/%s" DISK_END, mirror->name)) &&

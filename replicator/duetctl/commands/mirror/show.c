@@ -50,27 +50,28 @@ run_mirror_list (const struct command_line *line)
 
 /* Adds the states of ENTRY that its node has. */
 static bool
-add_states (const struct mirror *mirror, json_t *list, const json_t *entry)
+add_states (const struct mirror *mirror, json_t *list,
+            const struct entry *entry)
 {
   const char *local = catalog_local_name (entry);
   json_auto_t *snapshots = mirror_snapshots (local);
 
   list_foreach (snapshot, snapshots) {
-    const char *name = text_at (snapshot, "name");
+    const char *name = listed_snapshot (snapshot).name;
     uint64_t time = mirror_time_of (name);
 
-    if (!list_has_number (json_object_get (entry, "states"), time))
+    if (!list_has_number (entry->states, time))
       continue;
     json_t *ranges = damage_ranges (mirror, entry, time, snapshot);
 
     json_array_append_new (
       list,
-      json_pack ("{s:O, s:s, s:O, s:b, s:b, s:o, s:s, s:o}", "volume",
-                 json_object_get (entry, "volume"), "state", name, "size_bytes",
+      json_pack ("{s:s, s:s, s:O, s:b, s:b, s:o, s:s, s:o}", "volume",
+                 entry->volume, "state", name, "size_bytes",
                  json_object_get (snapshot, "size_bytes"), "held",
                  disk_has (mirror, entry, time, DISK_HELD), "damaged",
                  disk_has (mirror, entry, time, DISK_DAMAGED) ||
-                   !text_is (snapshot, "state", "kept") ||
+                   strcmp (listed_snapshot (snapshot).state, "kept") != 0 ||
                    json_array_size (ranges) > 0,
                  "damaged_ranges", ranges, "copy", local, "uri",
                  json_sprintf ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
@@ -116,8 +117,8 @@ run_mirror_states (const struct command_line *line)
   done = adopt_for_reading (&mirror, false);
   catalog_foreach (&mirror, entry)
     if (catalog_newest (entry) != 0 &&
-        (names == NULL || list_has_text (names, text_at (entry, "volume")) ||
-         list_has_text (names, text_at (entry, "copy"))))
+        (names == NULL || list_has_text (names, entry->volume) ||
+         list_has_text (names, entry->copy)))
       done &= add_states (&mirror, list, entry);
   if (is_given (line, OPTION_JSON))
     terminal_show_json (list);

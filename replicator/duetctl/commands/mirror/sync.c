@@ -29,16 +29,16 @@ sync_set_timer (const char *name, bool on)
 static int
 show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 {
-  uint64_t different = number_at (result, "different_bytes");
-  const json_t *errors = json_object_get (result, "errors");
-  int status = result == NULL                      ? EXIT_UNREACHABLE
-    : is_true (result, "damaged") || different > 0 ? EXIT_DIFFERENT
-    : is_true (result, "busy")                     ? EXIT_TAKEN
-    : json_array_size (errors) > 0                 ? EXIT_REFUSED
-                                                   : EXIT_OK;
+  struct message_end end = message_end_of (result);
+  uint64_t different = end.different_bytes;
+  int status = result == NULL          ? EXIT_UNREACHABLE
+    : end.is_damaged || different > 0  ? EXIT_DIFFERENT
+    : end.is_busy                      ? EXIT_TAKEN
+    : json_array_size (end.errors) > 0 ? EXIT_REFUSED
+                                       : EXIT_OK;
 
   terminal_clear_line ();
-  list_foreach (error, errors) {
+  list_foreach (error, end.errors) {
     json_auto_t *text = text_json (
       json_is_string (error) ? json_string_value (error) : "");
 
@@ -48,7 +48,7 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
     complain ("%s: %s differed from the pair.  The new state is repaired, but "
               "older states may be damaged.  Check the disks of the mirror.",
               mirror->name, SIZE_OF (different));
-  if (status == EXIT_OK && mode >= ROUND_NOW && is_true (result, "idle"))
+  if (status == EXIT_OK && mode >= ROUND_NOW && end.is_idle)
     printf ("%s: the pair has no volume for this mirror\n", mirror->name);
   else if (status == EXIT_OK && mode >= ROUND_NOW)
     printf ("%s: the mirror has a new state%s\n", mirror->name,
@@ -63,25 +63,29 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 static bool
 is_any_due (const struct mirror *mirror)
 {
-  json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
-  bool due = round_is_due (mirror, number_at (report, "time")) ||
-    (mirror->catalog == NULL && sender_must_report (report));
+  json_auto_t *file = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
+  struct mirror_report report = mirror_file_report (file);
+  bool due = round_is_due (mirror, report.time) ||
+    (mirror->catalog == NULL && sender_must_report (report.retired));
 
-  list_foreach (volume, json_object_get (report, "volumes"))
-    due |= !is_true (volume, "deleted") && !is_true (volume, "promoted") &&
-      round_is_due (mirror, number_at (volume, "state"));
+  list_foreach (one, report.volumes) {
+    struct mirror_volume volume = mirror_file_volume (one);
+
+    due |= !volume.is_deleted && !volume.is_promoted &&
+      round_is_due (mirror, volume.made);
+  }
   return due;
 }
 
-/* Adds TEXT to the last report, because no round can write a new one. */
+/* Adds CHANGES to the last report, because no round can write a new one. */
 static void
-amend_report (const struct mirror *mirror, const char *key, const char *text)
+amend_report (const struct mirror *mirror, struct mirror_report changes)
 {
   const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
   json_auto_t *report = files_exists (path) ? files_load (path)
                                             : json_pack ("{s:[]}", "volumes");
 
-  if (json_object_set_new (report, key, text_json (text)) == 0)
+  if (mirror_file_amend_report (report, changes))
     mirror_save_report (mirror, report);
 }
 
@@ -98,11 +102,16 @@ lock_and_run (struct mirror *mirror, enum round_mode mode, struct line *line)
     promote_finish (mirror, false);
     return round_run (mirror, mode, line);
   }
-  if (json_string_length (error) == 0)
-    return json_pack ("{s:s, s:o}", "do", "end", "report",
-                      catalog_report (mirror));
-  amend_report (mirror, "warning", json_string_value (error));
-  return json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
+  if (json_string_length (error) == 0) {
+    json_auto_t *report = catalog_report (mirror);
+
+    return message_end ((struct message_end){ .report = report });
+  }
+  json_auto_t *errors = json_pack ("[O]", error);
+
+  amend_report (mirror,
+                (struct mirror_report){ .warning = json_string_value (error) });
+  return message_end ((struct message_end){ .errors = errors });
 }
 
 /* A mirror that lies can stop only its own rounds, and the monitor reports
@@ -112,7 +121,7 @@ static void
 stop_as_retired (const struct mirror *mirror)
 {
   sync_set_timer (mirror->name, false);
-  amend_report (mirror, "warning", RECORD_RETIRED);
+  amend_report (mirror, (struct mirror_report){ .warning = RECORD_RETIRED });
 }
 
 /* Returns the result of the round, or NULL if the line is lost. */
@@ -122,10 +131,10 @@ serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
   struct source source = { mirror, line, source_list_pair, .volumes = NULL };
   json_t *result;
 
-  line_set_rate (line, number_at (mirror->settings, "rate"));
+  line_set_rate (line, mirror_file_settings (mirror->settings).rate);
   result = source_serve (&source, mode);
   source_end (&source);
-  if (is_true (result, "retired"))
+  if (message_end_of (result).is_retired)
     stop_as_retired (mirror);
   return result;
 }
@@ -137,12 +146,12 @@ sync_mirror (struct mirror *mirror, enum round_mode mode)
     return show_result (mirror, mode, lock_and_run (mirror, mode, NULL));
   line_auto_t *line = access_connect (mirror, 0);
   json_t *result = serve_mirror (mirror, line, mode);
+  const char *error = files_text (
+    "no connection to the mirror: journalctl -u duet-mirror@%s shows why",
+    mirror->name);
 
   if (result == NULL)
-    amend_report (mirror, "error",
-                  files_text ("no connection to the mirror: journalctl -u "
-                              "duet-mirror@%s shows why",
-                              mirror->name));
+    amend_report (mirror, (struct mirror_report){ .error = error });
   return show_result (mirror, mode, result);
 }
 
@@ -158,11 +167,13 @@ serve_pair (struct mirror *mirror, struct line *line)
   if (mode == ROUND_VERIFY &&
       files_lock (mirror_path (mirror->name, "verify"), LOCK_EX | LOCK_NB) ==
         NULL) {
-    line_send (line,
-               json_pack ("{s:s, s:b, s:[s]}", "do", "end", "busy", true,
-                          "errors",
-                          "another verify runs.  Wait for its result."),
-               NULL);
+    json_auto_t *errors = json_pack (
+      "[s]", "another verify runs.  Wait for its result.");
+
+    line_send (
+      line,
+      message_end ((struct message_end){ .errors = errors, .is_busy = true }),
+      NULL);
     return;
   }
   complain_collect (true);
@@ -170,15 +181,15 @@ serve_pair (struct mirror *mirror, struct line *line)
   json_auto_t *error = complain_take ();
 
   complain_collect (false);
-  json_t *result = lock_and_run (mirror, mode, line);
+  json_auto_t *result = lock_and_run (mirror, mode, line);
+  struct message_end end = message_end_of (result);
 
   if (status != EXIT_OK) {
-    json_array_append (json_object_get (result, "errors"), error);
-    json_object_del (result, "busy");
+    json_array_append (end.errors, error);
+    end.is_busy = false;
   }
-  json_object_set_new (result, "damaged",
-                       json_boolean (status == EXIT_DIFFERENT));
-  line_send (line, result, NULL);
+  end.is_damaged = status == EXIT_DIFFERENT;
+  line_send (line, message_end (end), NULL);
 }
 
 static int
@@ -247,22 +258,24 @@ static int
 compare (struct mirror *mirror, bool is_scheduled)
 {
   const char *path = mirror_path (mirror->name, MIRRORS_VERIFIED);
-  json_auto_t *last = files_load (path), *record = json_object ();
+  json_auto_t *last = files_load (path);
+  struct mirror_verified verified = { .time = 0 };
   uint64_t now = (uint64_t) time (NULL);
 
-  if (is_scheduled && now - number_at (last, "time") < RECENT_S)
+  if (is_scheduled && now - mirror_file_verified (last).time < RECENT_S)
     return EXIT_OK;
   int status = sync_opened (mirror, false, ROUND_VERIFY);
 
   if (status == EXIT_TAKEN)
     status = is_scheduled ? EXIT_OK : EXIT_REFUSED;
   if (status == EXIT_OK || status == EXIT_DIFFERENT)
-    set_number (record, "time", now);
+    verified.time = now;
   if (status != EXIT_OK)
-    json_object_set_new (record, "problem",
-                         json_string (status == EXIT_DIFFERENT
-                                        ? "has found a difference or a damage"
-                                        : "could not compare with the pair"));
+    verified.problem = status == EXIT_DIFFERENT
+      ? "has found a difference or a damage"
+      : "could not compare with the pair";
+  json_auto_t *record = mirror_file_pack_verified (verified);
+
   if (status == EXIT_OK || (is_scheduled && !run_was_interrupted ()))
     files_publish (path, record);
   return status;
