@@ -16,6 +16,7 @@
 #include "pool.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
+#define RELOAD_FILE "/run/duet-reload"
 
 enum {
   UNITS_MAX = 4,            /* units in one call of systemctl */
@@ -71,20 +72,20 @@ units_set_enabled (const char *const *units, bool enabled)
 }
 
 /* One reload serves all volumes that are created within a minute.  systemd-run
- * fails if the timer exists already, or if its reload is running.
+ * fails if the unit is running, and that unit then finds the file.  systemd 252
+ * would warn about a semicolon in the script.
  */
 static void
 reload_later (void)
 {
   run_set_timeout (0);
-  if (run_limited (WORDS ("systemd-run", "--quiet", "--collect",
-                          "--unit=duet-reload", "--on-active=1min",
-                          "--description=duet: load the links of new volumes",
-                          "systemctl", "daemon-reload"),
-                   RUN_SILENT, RELOAD_MS) != 0 &&
-      !units_is_active ("duet-reload.timer"))
-    run_limited (WORDS ("setsid", "--fork", "systemctl", "daemon-reload"),
-                 RUN_SILENT, RELOAD_MS);
+  if (files_save_text (RELOAD_FILE, "", 0600))
+    run_limited (
+      WORDS ("systemd-run", "--quiet", "--collect", "--unit=duet-reload",
+             "--description=duet: reload systemd after new volumes", "sh", "-c",
+             "while sleep 60 && rm " RELOAD_FILE " 2> /dev/null\n"
+             "do systemctl daemon-reload\ndone"),
+      RUN_SILENT, RELOAD_MS);
 }
 
 /* Enables the units with --root, which skips the reload of systemd.  That takes
