@@ -374,6 +374,25 @@ remove_dead_host_without_room (struct node *node)
   recovery_end_faults ();
 }
 
+/* The nodes of a volume cannot connect, and a third host is lost. */
+static void
+remove_dead_host_beside_broken_copy (struct node *node)
+{
+  struct host *broken = node->host, *other = node->peer->host, *lost;
+  CLEANUP_FREE char *metadata = format_text ("%s.duet", node->file);
+
+  do
+    lost = any_other_host (broken);
+  while (lost == other);
+  world_cut_power (broken, 10 * SECOND);
+  disk_remove (broken->disk, metadata);
+  process_sleep (20 * SECOND);
+  world_lose_host (lost);
+  command_await (command (other, "host remove %s --force --yes", lost->name));
+  require (!is_recorded_host (lost),
+           "status: a volume blocks the removal of %s", lost->name);
+}
+
 static char *
 find_host_with_previous_etcd (void)
 {
@@ -507,6 +526,17 @@ has_stopped_node (const struct model_volume *volume)
   return false;
 }
 
+static char *
+find_stopped_node (void)
+{
+  model_volume_foreach (volume)
+    object_foreach (id, since, entry_hosts (entry_of (volume)))
+      if (world_find_host (id)->is_on &&
+          node_find (world_find_host (id), volume->name) == NULL)
+        return format_text ("a node of %s stays stopped", volume->name);
+  return NULL;
+}
+
 /* The command's host is lost between the stop and the start of a node. */
 static void
 lose_host_during_restart (struct node *node)
@@ -516,6 +546,8 @@ lose_host_during_restart (struct node *node)
   while (!removal->is_done && !has_stopped_node (node->volume))
     process_sleep (1);
   world_lose_host (removal->host);
+  if (quorum_exists (world.etcd))
+    expect_without_command (find_stopped_node);
 }
 
 /* The previous etcd still runs, and must not let the restored node serve. */
@@ -816,6 +848,7 @@ static const struct {
   DRILL (leave_question_open),
   DRILL (service_host),
   DRILL (remove_dead_host_without_room),
+  DRILL (remove_dead_host_beside_broken_copy),
   DRILL (restore_to_before_removal),
   DRILL (restore_to_before_addition),
   DRILL (edit_during_removal),

@@ -472,13 +472,18 @@ converge (struct work *work)
     done = reload_proxies (work);
   }
   else if (converge_stops_both (work->apply, &work->volume)) {
+    bool was_connected = node_state_of (status_of (work, OWN_NODE))
+                           .is_connected;
+
     /* Let a resync finish first: its source has the only current copy. */
-    if (node_state_of (status_of (work, OWN_NODE)).is_connected &&
-        !resync_needs_change (work) && !wait_in_sync (work))
+    if (was_connected && !resync_needs_change (work) && !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     if (!restart_together (work))
       return CONVERGE_FAILED;
     done = wait_in_sync (work);
+    /* The fault is older than this change, so the other volumes can follow. */
+    if (!done && !was_connected && conf_is_cluster (work->apply->pair))
+      return CONVERGE_DEGRADED;
   }
   else if (!start_missing (work, OWN_NODE) ||
            !start_missing (work, PEER_NODE) || !wait_in_sync (work))

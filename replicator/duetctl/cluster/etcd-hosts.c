@@ -260,22 +260,28 @@ check_connected (const struct apply *apply, const json_t *entry)
 }
 
 static bool
+only_removes_lost_hosts (const struct change *change)
+{
+  for (size_t i = 0; i < change->facts.count; i++)
+    if (change->facts.machines[i].role == ROLE_FORMER &&
+        decide_changes (&change->plan, i))
+      return false;
+  return change->request.leaving.count > 0;
+}
+
+/* The repair of a volume may need a working etcd and all hosts.  So a change
+ * that restores these must not wait for that repair.
+ */
+static bool
 check_all_connected (const struct apply *apply, const json_t *record)
 {
-  if (apply->task != NULL || apply->has_new_addresses || apply->has_lost_etcd)
+  if (apply->task != NULL || apply->has_new_addresses || apply->has_lost_etcd ||
+      only_removes_lost_hosts (apply->change))
     return true;
   object_foreach (key, entry, typed_record (record).volumes)
     if (!check_connected (apply, entry))
       return false;
   return true;
-}
-
-/* Does the command neither add nor remove a host? */
-static bool
-only_repairs (const struct apply *apply)
-{
-  return apply->change->request.joining == 0 &&
-    !apply->change->plan.needs_witness;
 }
 
 json_t *
@@ -287,8 +293,8 @@ etcd_hosts_find_record (struct apply *apply)
   bool is_connected = check_all_connected (apply, record);
 
   complain_silence (false);
-  /* Unconnected nodes may be what the command repairs. */
-  if (is_connected || (only_repairs (apply) && can_keep_etcd (apply)))
+  /* Unconnected nodes may need this repair, or a new host for a rebuild. */
+  if (is_connected || (cluster_exists () && can_keep_etcd (apply)))
     return json_incref (record);
   return check_all_connected (apply, record) ? json_incref (record) : NULL;
 }
@@ -524,7 +530,8 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
   json_auto_t *stored = files_load (CLUSTER_COPY);
 
   /* etcd_hosts_find_record may have expected to keep this etcd. */
-  if (!keeps_etcd && only_repairs (apply) &&
+  if (!keeps_etcd && pair_record == NULL &&
+      !apply->change->plan.needs_witness &&
       !check_all_connected (apply, stored))
     return EXIT_REFUSED;
   status = keeps_etcd ? keep_etcd (apply)
