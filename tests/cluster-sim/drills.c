@@ -163,6 +163,32 @@ lose_both_hosts_during_move (struct node *node)
   process_sleep (2 * REBUILD_MS);
 }
 
+/* The hosts that know of a move's commit are lost, and its source is restored.
+ */
+static void
+lose_commit_of_move (struct node *node)
+{
+  struct model_volume *volume = node->volume;
+  struct host *source = node->host, *target = NULL;
+
+  world_back_up_host (source);
+  world_write (volume);
+  struct process *move = start_move (node);
+
+  while (!move->is_done &&
+         has_key (entry_hosts (entry_of (volume)), source->id)) {
+    if (entry_next (entry_of (volume)) != NULL)
+      target = world_find_host (text_at (entry_next (entry_of (volume)), "to"));
+    process_sleep (1);
+  }
+  host_foreach (host)
+    if (host != source && host != target && is_recorded_host (host))
+      world_lose_host (host);
+  world_restore_host (source);
+  /* The restored record names this copy again. */
+  volume->is_restored = volume->was_restored = true;
+}
+
 /* The new copy gets a wrong block, which only a comparison can show. */
 static void
 move_onto_faulty_disk (struct node *node)
@@ -838,6 +864,7 @@ static const struct {
   DRILL (cancel_running_move),
   DRILL (give_up_queued_move),
   DRILL (lose_both_hosts_during_move),
+  DRILL (lose_commit_of_move),
   DRILL (create_beside_read_only_pool),
   DRILL (delete_template_after_return),
   DRILL (lose_member),

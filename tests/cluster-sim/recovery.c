@@ -10,7 +10,7 @@ enum {
   POLL_MS = 2 * SECOND,
   ROUND_MS = 24 * SECOND, /* between two looks at the list */
   ROUNDS = 16,
-  REFUSALS = 4, /* so many refusals are followed in a round */
+  REFUSALS = 8, /* in a round; each one may name only one more lost host */
 };
 
 static const struct job *last_refusal;

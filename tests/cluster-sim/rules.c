@@ -86,13 +86,14 @@ was_damaged (uint64_t content)
 }
 
 /* --force has chosen a restored copy, and has said that newer writes are lost.
- * The files of a cancelled move may still have some of them.
+ * The incomplete copy of a cancelled move may still have some of them.
  */
 static bool
 was_given_up (const struct model_volume *volume, const char *path)
 {
   return volume->is_forced && volume->was_restored &&
-    strstr (path, "." COPY_NEW) != NULL;
+    strstr (path, "." COPY_NEW) != NULL &&
+    disk_find (running->host->disk, files_text ("%s.duet", path)) == NULL;
 }
 
 /* PATH is what duetctl has deleted, or NULL if the simulator has done that. */

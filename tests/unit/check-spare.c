@@ -158,6 +158,19 @@ START_TEST (an_unknown_generation_counts_as_written)
 }
 END_TEST
 
+START_TEST (only_a_later_promotion_is_missed)
+{
+  struct gen_record spare = backup_copy ().record;
+
+  ck_assert (!spare_misses_promotion (&spare, 0));
+  ck_assert (spare_misses_promotion (&spare, 13));
+  ck_assert (!spare_misses_promotion (&(struct gen_record){ 0 }, 13));
+  gen_advance (&spare, GEN_FORCE, 13, 0, 0);
+  gen_advance (&spare, GEN_JOIN, 14, 0, 0);
+  ck_assert (!spare_misses_promotion (&spare, 13));
+}
+END_TEST
+
 START_TEST (a_spare_lacks_its_own_bad_blocks)
 {
   struct spare_metadata spare = backup_copy ();
@@ -182,6 +195,7 @@ main (void)
   tcase_add_test (tcase, nothing_unique_is_deleted_without_a_command);
   tcase_add_loop_test (tcase, a_restored_keeper_is_noticed, 0, COUNT (keepers));
   tcase_add_test (tcase, an_unknown_generation_counts_as_written);
+  tcase_add_test (tcase, only_a_later_promotion_is_missed);
   tcase_add_test (tcase, a_spare_lacks_its_own_bad_blocks);
   suite_add_tcase (suite, tcase);
 

@@ -5,6 +5,7 @@
  *
  *   node, counter  see struct spare_keeper
  *   history        the ids of its generations
+ *   forced         the id of the newest forced one, if there is any
  *   snapshots      by id, for those of the spares: "kept", "ended" or "missing"
  *   unreadable     its ranges, as in the node's status
  *   comparison     on the primary: "none", "running", "equal" or "different"
@@ -101,8 +102,12 @@ answer_for (const char *key, const char *name, const json_t *spares)
   json_t *history = child_at (answer, "history", json_array ());
   json_t *fates = child_at (answer, "snapshots", json_object ());
 
-  for (uint32_t i = 0; i < record->history_count; i++)
+  for (uint32_t i = 0; i < record->history_count; i++) {
     json_array_append_new (history, id_json (record->history[i].gen.id));
+    if (record->history[i].kind == GEN_FORCE && !has_key (answer, "forced"))
+      json_object_set_new (answer, "forced",
+                           id_json (record->history[i].gen.id));
+  }
   list_foreach (spare, spares)
     list_foreach (id,
                   strcmp (typed_spare (spare).key, key) == 0

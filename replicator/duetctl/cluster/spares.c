@@ -167,6 +167,9 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
       continue;
     json_array_append (answers, answer);
     facts->has_own_writes |= is_ahead_of (spare, answer) ||
+      (facts->kind == SPARE_INCOMING &&
+       spare_misses_promotion (&spare->contents.meta.record,
+                               typed_answer (answer).forced)) ||
       spares_has_forked (&spare->contents.meta.record, answer);
     weigh_blocks (spare, answer);
     if (strcmp (comparison, "different") == 0)

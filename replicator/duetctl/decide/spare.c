@@ -53,6 +53,15 @@ spare_has_forked (const struct gen_record *spare, const uint64_t *history,
 }
 
 bool
+spare_misses_promotion (const struct gen_record *spare, uint64_t forced)
+{
+  for (uint32_t i = 0; i < spare->history_count; i++)
+    if (spare->history[i].gen.id == forced)
+      return false;
+  return forced != 0 && !is_incomplete (spare);
+}
+
+bool
 spare_may_read (const struct spare_metadata *spare, uint64_t offset,
                 uint64_t length)
 {

@@ -121,6 +121,7 @@ typed_answer (const json_t *answer)
 {
   return (struct typed_answer){
     .node = id_at (answer, "node"),
+    .forced = id_at (answer, "forced"),
     .counter = (uint32_t) number_at (answer, "counter"),
     .is_unconfirmed = is_true (answer, "unconfirmed"),
     .comparison = text_at (answer, "comparison"),

@@ -77,6 +77,7 @@ struct typed_resync {
 /* What a current copy has, for the hosts of spares; see spare-answers.c. */
 struct typed_answer {
   uint64_t node;
+  uint64_t forced; /* the id of a generation; 0: none */
   uint32_t counter;
   bool is_unconfirmed;
   const char *comparison;
