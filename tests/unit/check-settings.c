@@ -171,6 +171,23 @@ START_TEST (a_line_that_repeats_pair_conf_is_accepted)
 }
 END_TEST
 
+START_TEST (the_third_host_of_a_cluster_has_a_peer)
+{
+  struct outcome outcome = { "", "" };
+  struct volume_conf *pair = conf_parse_in_pair (
+    "/etc/duet/pair.conf",
+    "etcd-prefix=" CLUSTER_PREFIX
+    "\narbiter=etcd\netcd=https://192.0.2.1:2390\n"
+    "node=gamma 192.0.2.3\nnode=beta 192.0.2.2\nnode=alpha 192.0.2.1\n",
+    NULL, outcome.refusal);
+
+  ck_assert_msg (pair != NULL, "%s", outcome.refusal);
+  add_command (&outcome, pair, false);
+  ck_assert_ptr_nonnull (strstr (outcome.commands, "peer=192.0.2.3"));
+  conf_free (pair);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -181,6 +198,7 @@ main (void)
   tcase_add_loop_test (tests, each_setting_works_or_is_refused_with_its_place,
                        0, 3);
   tcase_add_test (tests, a_line_that_repeats_pair_conf_is_accepted);
+  tcase_add_test (tests, the_third_host_of_a_cluster_has_a_peer);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

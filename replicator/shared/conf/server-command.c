@@ -187,7 +187,8 @@ add_node (struct command *command, const struct volume_conf *conf,
       conf_find (conf, "resync-queue") == NULL)
     add (command, "resync-queue=%s", queue);
   add_address (command, "listen", &conf->nodes[me], conf->link_port);
-  add_address (command, "peer", &conf->nodes[1 - me], conf->link_port);
+  /* duetctl check also comes here with the pair.conf of a cluster. */
+  add_address (command, "peer", &conf->nodes[me == 0 ? 1 : 0], conf->link_port);
 }
 
 /* Returns the user name of the first key in the PSK file that LINE names.  The
