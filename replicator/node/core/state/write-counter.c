@@ -552,14 +552,16 @@ write_counter_set_behind (struct core *core)
   own (core)->behind = true;
 }
 
-/* Called when this node has adopted the peer's generation.  The local copy is
- * now up to date.
+/* Called when this node has adopted the peer's generation.  A restored node
+ * can adopt a missed switchover before the peer has checked its counter.  That
+ * counter must stay low until then, so that the next link shows the restore too.
  */
 void
 write_counter_joined (struct core *core)
 {
   own (core)->known = own (core)->behind = false;
-  write_counter_begin (core);
+  if (core->record.history[0].kind != GEN_SWITCH)
+    write_counter_begin (core);
 }
 
 /* Called when a local write has failed.  The write may have succeeded on the
