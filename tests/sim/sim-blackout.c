@@ -11,6 +11,8 @@
  *   - The same holds for the other copy, once it has acknowledged a write.
  *   - If no client has sent a write, the good copy wins without a command.
  *   - If the copies have diverged, discarding either one repairs the pair.
+ *   - If the good node has missed a switchover that etcd has approved, the pair
+ *     may also keep both copies, or wait for "duetctl witness recover".
  */
 #include "sim.h"
 
@@ -18,6 +20,8 @@ enum {
   COUNTERS_SYNCED_MS = 3000, /* then the write counters cover all writes */
   ALONE_MS = 6000,
   MISHAP_MS = 30,
+  SWITCH_POLL_US = 100,
+  SWITCH_POLLS = 1000,
 };
 
 static bool
@@ -149,7 +153,7 @@ weaken (struct sim *sim, struct gen_record *record)
 }
 
 /* Could etcd have a generation that only the bad node knows?  After a restore,
- * nothing would show that it was unused, so the pair must wait for a command.
+ * nothing shows that it was unused.
  */
 static bool
 is_ahead_in_etcd (struct sim *sim)
@@ -168,14 +172,13 @@ cut_power (struct sim *sim, const struct sim_event *event)
   struct node *bad = bad_node (sim), *good = good_node (sim);
   bool restores = restore_fits (sim, bad->index) && !sim_chance (sim, 4);
 
-  if (restores && is_ahead_in_etcd (sim)) {
-    sim_after (sim, SIM_MS, *event);
-    return;
-  }
+  (void) event;
   sim->repairs--;
+  blackout->may_wait = is_ahead_in_etcd (sim);
   sim->old_served = sim->may_split = true;
   blackout->may_diverge = blackout->changes_late = !restores &&
     sim_chance (sim, 2);
+  blackout->may_diverge |= blackout->may_wait;
   node_crash (sim, good, true);
   if (!blackout->changes_late) {
     node_crash (sim, bad, true);
@@ -196,6 +199,24 @@ cut_power (struct sim *sim, const struct sim_event *event)
   schedule (sim, ALONE_MS, start_good_node);
 }
 
+/* Begins a switchover, and cuts the power as soon as etcd has approved it.
+ * EVENT->a counts the calls.
+ */
+static void
+cut_power_in_switchover (struct sim *sim, const struct sim_event *event)
+{
+  const struct core_command command = { .kind = ADMIN_SWITCH };
+  struct sim_event next = *event;
+
+  if (next.a++ == 0)
+    admin_ask (sim, bad_node (sim), &command);
+  if (next.a < SWITCH_POLLS &&
+      gen_knows (&good_node (sim)->disk.record, sim->etcd.value.gen))
+    sim_after (sim, SWITCH_POLL_US, next);
+  else
+    cut_power (sim, event);
+}
+
 /* Called at the end of a run.  Returns true if a blackout follows. */
 bool
 blackout_begin (struct sim *sim)
@@ -208,8 +229,12 @@ blackout_begin (struct sim *sim)
   sim->blackout.has_begun = true;
   sim->read_next = 0;
   sim->repairs++;
-  sim_after (sim, COUNTERS_SYNCED_MS * SIM_MS,
-             (struct sim_event){ .run = cut_power, .node = -1 });
+  bool switches = sim->model->arbiter == ARBITER_ETCD && sim_chance (sim, 3);
+
+  sim_after (
+    sim, COUNTERS_SYNCED_MS * SIM_MS,
+    (struct sim_event){ .run = switches ? cut_power_in_switchover : cut_power,
+                        .node = -1 });
   return true;
 }
 
@@ -260,6 +285,22 @@ blackout_check_equal (struct sim *sim)
     sim_fail (sim, "an old or changed copy counts as in sync");
 }
 
+/* The operator follows the advice of a good node that waits for etcd's key. */
+static void
+recover_key (struct sim *sim)
+{
+  struct node *good = good_node (sim);
+  struct core_view view;
+
+  if (!sim->blackout.may_wait || !good->alive)
+    return;
+  core_view (good->core, &view);
+  if (view.reason != REASON_ETCD_BOTH_BEHIND)
+    return;
+  sim->blackout.may_wait = false;
+  etcd_recover (sim, good);
+}
+
 /* The operator discards a copy if they have diverged, but sometimes gives that
  * command on both nodes.  Returns true until the blackout's faults are over.
  */
@@ -272,6 +313,7 @@ blackout_poll (struct sim *sim)
 
   if (sim->repairs > 0)
     return true;
+  recover_key (sim);
   if (!check_diverged (sim))
     return false;
   if (!blackout->may_diverge && !sim->hosts.overruled)

@@ -181,6 +181,14 @@ etcd_ask (struct sim *sim, struct node *node, const struct core_action *action)
              event);
 }
 
+void
+etcd_recover (struct sim *sim, const struct node *node)
+{
+  sim->etcd.value = core_arbiter_value_of (&node->disk.record);
+  sim->etcd.revision = ++sim->etcd.clock;
+  trace_value (sim, "is recovered");
+}
+
 /* ------------------------------------------------------------ invariants */
 
 /* What NODE asks etcd to set. */

@@ -447,8 +447,9 @@ dial_failed (struct sim *sim, struct node *node)
   if (!node->replaced || !node->alive)
     return;
   record = core_record (node->core);
-  /* The refusals continue until the node can record one. */
-  node->replaced = record->attempt.kind != GEN_NONE || node->disk.fail_meta ||
+  /* A node that cannot record the refusal forgets it at its next start. */
+  node->old |= node->disk.fail_meta;
+  node->replaced = record->attempt.kind != GEN_NONE ||
     (record->cached && !node->disk.record.cached);
 }
 

@@ -411,6 +411,28 @@ depends_on_clone (const struct node *peer, const struct node *clone)
 }
 
 static void
+repair_metadata (struct sim *sim, const struct sim_event *event)
+{
+  struct node *node = &sim->nodes[event->a];
+
+  sim->repairs--;
+  node->disk.fail_meta = false;
+  if (node->alive) {
+    node_crash (sim, node, false);
+    node_start (sim, node);
+  }
+}
+
+/* The original of a clone cannot record that its peer has refused it. */
+static void
+break_metadata (struct sim *sim, struct node *node)
+{
+  sim_trace (sim, "%c: its metadata cannot be written", 'A' + node->index);
+  sim->store_fault = node->disk.fail_meta = true;
+  schedule_repair (sim, 1000, repair_metadata, node->index);
+}
+
+static void
 end_clone (struct sim *sim, const struct sim_event *event)
 {
   struct clone *clone = &sim->clone;
@@ -435,6 +457,9 @@ end_clone (struct sim *sim, const struct sim_event *event)
     clone->missed = gen_current (&other->disk.record);
   if (was_alive)
     node_start (sim, node);
+  if (was_alive && clone->linked && sim->both_fail && !sim->old_release &&
+      sim_chance (sim, 2))
+    break_metadata (sim, node);
   if (!other->alive || !clone->linked || sim_chance (sim, 3))
     return;
   node_crash (sim, other, sim_chance (sim, 2));

@@ -186,6 +186,7 @@ struct blackout {
   bool differs;      /* the good copy has data that the other one has lost */
   bool is_written;   /* the other copy has acknowledged a write alone */
   bool may_diverge;  /* the nodes must assume that it was written */
+  bool may_wait;     /* only etcd may know the newest generation */
 };
 
 /* One node gets another host (sim-replace.c). */
@@ -931,6 +932,8 @@ void etcd_check_action (struct sim *sim, struct node *node,
                         const struct core_action *action);
 void etcd_check_record (struct sim *sim, int node,
                         const struct gen_record *record);
+/* Does what "duetctl witness recover" does on NODE. */
+void etcd_recover (struct sim *sim, const struct node *node);
 void etcd_check_served (struct sim *sim, int node, struct gen_id gen);
 
 /* sim-node.c */
