@@ -13,7 +13,8 @@ heading, and otherwise to recovery.md.
 
 The files REFUSALS have duetctl's table of refusals, and the macros in it.  They
 become one more section.  So do the errors and problems that the C files in the
-folder CLUSTER and the commands for hosts report.
+folder CLUSTER and the commands for hosts report.  That section omits messages
+that have only common words, or that a table in DOCUMENT explains.
 """
 
 import re
@@ -39,6 +40,10 @@ REPORTERS = {'complain': 0, 'fail_with': 1, 'problems_add': 3,
 CALL = re.compile(rf'\b({"|".join(REPORTERS)}) \(')
 TOKEN = re.compile(rf"{LITERAL}|'(?:[^'\\]|\\.)'|[(),]")
 CONVERSION = re.compile(r'(?:%[-.*\d]*[lz]*[a-z])+')
+# A reader cannot find a message by these words.
+COMMON = set('a as be because cannot changed command complete exists has is '
+             'not nothing reached read renamed saved sent text the '
+             'was'.split())
 PLACEHOLDERS = {'$H': 'HOST', '$R': 'HOST', '$V': 'VOLUME'}
 
 
@@ -125,19 +130,22 @@ def find_messages(source: str, macros: dict[str, str]) -> Iterator[str]:
         for string in re.findall(STRING, argument):
             text = ''.join(part[1:-1] for part in re.findall(LITERAL, string))
             text = CONVERSION.sub('...', text.replace('\\n', ' '))
+            words = re.findall(r'[a-z]+', text.lower())
             # Shorter texts only pass on another message.
-            if len(re.findall(r'[a-z]+', text)) > 2:
+            if len(words) > 2 and not COMMON.issuperset(words):
                 yield '"' + re.sub(r'\.{4}(?!\w)', '...', text) + '"'
 
 
-def cluster_as_section(folder: Path) -> str:
+def cluster_as_section(folder: Path, document: str) -> str:
     """Returns the messages of a cluster in the format of REASON_TABLE."""
     paths = [*folder.glob('*.[ch]'), *folder.parent.glob('commands/host-*.c')]
     source = ''.join(path.read_text('utf-8') for path in sorted(paths))
     messages = sorted(set(find_messages(source, find_macros(source))),
                       key=lambda text: (text.lstrip('".: ').lower(), text))
+    explained = BLOCK.sub('', document)
     return '\n/* --- A cluster */\n' + ''.join(
-        f'REASON (CLUSTER, {message})\n' for message in messages)
+        f'REASON (CLUSTER, {message})\n' for message in messages
+        if f'`{unquote(message)}`' not in explained)
 
 
 def fill_blocks(source: str, document: str) -> str:
@@ -166,10 +174,10 @@ def main() -> None:
     try:
         refusals = refusals_as_section(
             ''.join(path.read_text('utf-8') for path in others))
-        text = fill_blocks(
-            source.read_text('utf-8') + refusals + cluster_as_section(cluster),
-            document.read_text('utf-8'))
-        document.write_text(text, 'utf-8')
+        text = document.read_text('utf-8')
+        sections = refusals + cluster_as_section(cluster, text)
+        document.write_text(
+            fill_blocks(source.read_text('utf-8') + sections, text), 'utf-8')
     except Mismatch as mismatch:
         sys.exit(f'{source}: {mismatch}')
     except OSError as error:

@@ -45,6 +45,17 @@ done < <("${CC:-gcc}" -E -P '-DREASON(name, text)=text@' \
   fail 'a refusal is missing'
 ! grep -E '^\* `.*(\$[A-Z]|%[a-z])' $document || fail 'a placeholder is left'
 
+# The code still has each message that the table for a cluster explains.
+explained='/^## A cluster/,/From cluster/{/^| `/'
+sed "${explained}d}" $document > "$dir/without.md"
+sed -n "${explained}p}" $document | sed 's/^| //; s/ | .*//; s/<br>/\n/g' \
+  > "$dir/explained"
+[ -s "$dir/explained" ] || fail 'no message of a cluster is explained'
+document=$dir/without.md generate '' || fail "$(cat "$dir/error")"
+while IFS= read -r message; do
+  grep -qxF "* $message" "$dir/new.md" || fail "no code prints $message"
+done < "$dir/explained"
+
 # recovery.md explains each kind of problem.
 sed -n 's/^#define PROBLEM_.*"\(.*\)"$/\1/p' \
   replicator/shared/base/problem-kinds.h > "$dir/kinds"
@@ -74,6 +85,7 @@ complain (is (a, ',') ? LONG : "%s has %" PRIu64 " new " "copies", "a value");
 fail_with (f (1, 2), "a (failed), %d step");
 problems_add (list, KIND, "not the text", "a lasting problem");
 complain ("%s", passed_on);
+complain ("%s cannot be saved.", no_word_to_search_for);
 END
 generate '' || fail "$(cat "$dir/error")"
 printf '* `%s`\n' 'a (failed), ... step' 'a lasting problem' \
