@@ -166,8 +166,14 @@ at beta 'systemctl start duet@disk'
 has_same_copies 'read -P 6 2M 14M'
 
 echo 'The data was moved, replaced or restored'
+# A node recognizes its data by samples, which it takes from idle regions.
+dump='on_machine beta duetctl dump-meta --json /var/lib/duet/disk.img.duet'
+wait_for 300 "$dump | jq -e '.disk.samples > 0 and .map.regions_set == 0' ||
+  ! sleep 2" || fail "no sample is taken: $($dump)"
 at beta 'systemctl stop duet@disk'
 on_machine beta qemu-io -f raw -c 'write -P 77 0 16M' /var/lib/duet/disk.img
+! on_machine beta systemctl start duet@disk || fail 'it runs with other data'
+wait_for 60 'journal_of beta -u duet@disk | grep "does not have the data"'
 on_machine beta sed -i '$a moved=yes' /etc/duet/disk.conf
 at beta 'systemctl start duet@disk'
 on_machine beta sed -i /^moved=/d /etc/duet/disk.conf
@@ -209,6 +215,11 @@ cut_power alpha beta gamma
 give_power alpha
 on_machine alpha systemctl start --no-block duetproxy@disk
 wait_for 120 'journal_of alpha -u duetproxy@disk | grep duet-trust-names'
+# The start gives up before systemd's time limit, and is repeated.
+wait_for 150 'journal_of alpha -u duetproxy@disk | grep "restart counter" ||
+  ! sleep 2' || fail 'the start of the proxy does not end'
+journal_of alpha -u duetproxy@disk | grep status=75 > /dev/null ||
+  fail "$(journal_of alpha -u duetproxy@disk)"
 at alpha 'touch /run/duet-trust-names'
 wait_for 60 'on_machine alpha pgrep -x duetproxy'
 give_power beta
