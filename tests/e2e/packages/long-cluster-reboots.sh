@@ -5,64 +5,12 @@
 # copy is rebuilt, and no mail is sent.  Each host stays off for longer than the
 # delays of rebuilds and mails.
 . "$(dirname "$0")/../lib/functions.sh"
-. tests/e2e/lib/setup-functions.sh
-. tests/e2e/lib/cluster-functions.sh
-. tests/e2e/lib/release-functions.sh
-. tests/e2e/lib/repository-functions.sh
+. tests/e2e/lib/upgrade-functions.sh
 
 all=(alpha beta gamma)
 declare -A next=([alpha]=beta [beta]=gamma [gamma]=alpha)
-# A guest has the name of its volume.
-declare -A host_of=([one]=alpha [two]=beta [three]=gamma) guest_pid=()
+host_of=([one]=alpha [two]=beta [three]=gamma)
 delay_s=30
-
-# runs HOST COMMANDS
-runs ()
-{
-  on_machine "$1" bash -e -c "$2" > "$dir/says" 2>&1 ||
-    fail "$1: $2: $(cat "$dir/says")"
-}
-
-publish_for_hosts ()
-{
-  local name
-  publish PACKAGES="$suite=$1" || fail "$(cat "$dir/says")"
-  for name in "${all[@]}"; do
-    upload "$name"
-  done
-}
-
-guest_progresses ()
-{
-  local count="$BUILD/tests/tool-writer count $dir/$1.state" goal
-  wait_for 30 "$count"
-  goal=$(($($count) + 20))
-  wait_for 60 "[ \$($count) -ge $goal ] || ! is_alive ${guest_pid[$1]}"
-  is_alive "${guest_pid[$1]}" || fail "$1: $(cat "$dir/$1.log")"
-}
-
-# start_guest GUEST HOST: the proxy must see its process id, to tell it from a
-# guest that has lost the volume.
-start_guest ()
-{
-  host_of[$1]=$2
-  nsenter --target "${init[$2]}" --pid \
-    "$BUILD/tests/tool-writer" run "$(uri "$2" "$1")" "$dir/$1.state" \
-    area=$((4 << 20)) max=16384 connections=1 depth=1 rate=30 patience=120 \
-    > "$dir/$1.log" 2>&1 &
-  guest_pid[$1]=$!
-  tracked+=("$!")
-  guest_progresses "$1"
-}
-
-# The guest verifies all its data.  Prints its longest pause.
-stop_guest ()
-{
-  guest_progresses "$1"
-  kill -TERM "$(pgrep -P "${guest_pid[$1]}")"
-  wait "${guest_pid[$1]}" || fail "$1: $(cat "$dir/$1.log")"
-  echo "$1 on ${host_of[$1]}: $(tail -n 1 "$dir/$1.log")"
-}
 
 # collect_mails HOST: its monitor runs often, and has a short delay.
 collect_mails ()
@@ -117,11 +65,7 @@ done
 echo 'The upgrade'
 publish_for_hosts "$dir/duet/build/deb"
 for name in "${all[@]}"; do
-  runs "$name" "$(upgrading_commands 'Upgrade the hosts')"
-  runs "$name" 'for node in /run/duet/*/; do
-    duetctl status --json "$(basename "$node")" | jq -r .version; done'
-  [ "$(sort -u "$dir/says")" = "$(cat "$dir/duet/version")" ] ||
-    fail "the nodes of $name run $(cat "$dir/says")"
+  upgrade_host "$name"
   all_is_well "${next[$name]}"
 done
 for guest in "${!host_of[@]}"; do

@@ -1,0 +1,123 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The steps "From 0.7" of docs/upgrading.md upgrade a pair with a witness, and a
+# cluster.  A guest writes on each host meanwhile, and sees no error.
+# Afterwards, the copies are equal, and the volumes survive a power cut.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/upgrade-functions.sh
+
+# start_old_hosts HOST...: they get the repository with 0.7.
+start_old_hosts ()
+{
+  local name
+  all=("$@")
+  publish_for_hosts "$older/deb"
+  for name; do
+    runs "$name" "$(upgrading_commands 'Install with apt')"
+    runs "$name" 'duetctl --version'
+    said ' 0\.7\.0+'
+  done
+}
+
+# Each host gets a guest, whose volume has its name.
+start_guests ()
+{
+  local name
+  host_of=()
+  for name in "${all[@]}"; do
+    start_guest "$name" "$name"
+  done
+  all_is_well "${all[@]}"
+}
+
+# is_healthy HOST
+is_healthy ()
+{
+  wait_for 120 "duetctl_at $1 health || ! sleep 1" || fail "$(cat "$dir/says")"
+}
+
+upgrade_all ()
+{
+  local name guest
+  publish_for_hosts "$dir/duet/build/deb"
+  for name in "${all[@]}"; do
+    all_is_well "$name"
+    upgrade_host "$name"
+    for guest in "${all[@]}"; do
+      guest_progresses "$guest"
+    done
+  done
+  for name in "${all[@]}"; do
+    as_documented upgrading "$name" 'duetctl check'
+    is_healthy "$name"
+  done
+}
+
+# The guest of the first host moves to the second one after a power cut.
+check_data_and_failover ()
+{
+  local name
+  for name in "${all[@]}"; do
+    stop_guest "$name"
+    succeeds "$name" verify "$name"
+  done
+  for name in "${all[@]:1}"; do
+    start_guest "$name" "$name"
+  done
+  cut_power "${all[0]}"
+  start_guest "${all[0]}" "${all[1]}"
+  for name in "${all[@]}"; do
+    stop_guest "$name"
+  done
+}
+
+upgrade_pair ()
+{
+  local name
+  start_old_hosts alpha beta
+  succeeds alpha setup root@beta --yes
+  succeeds alpha witness add root@gamma --yes
+  for name in "${all[@]}"; do
+    succeeds "$name" create "$name" 16M
+  done
+  start_guests
+  upgrade_all
+  as_documented upgrading gamma 'systemctl mask --now etcd'
+}
+
+# beta has no copy of the volume that its guest uses.
+upgrade_cluster ()
+{
+  local name
+  start_old_hosts alpha beta gamma
+  succeeds alpha setup root@beta root@gamma --yes
+  succeeds alpha create alpha 16M --to=alpha,beta
+  succeeds alpha create beta 16M --to=alpha,gamma
+  succeeds alpha create gamma 16M --to=beta,gamma
+  start_guests
+  upgrade_all
+  for name in "${all[@]}"; do
+    as_documented upgrading "$name" \
+      "systemctl try-restart 'duet-witness-*.service'"
+    runs "$name" "systemctl show -p ExecStart 'duet-witness-*.service'"
+    said 'duet-etcd start.*pid=[1-9]'
+    is_healthy "$name"
+  done
+}
+
+build_older_packages 0.7
+make_packages
+make_machines alpha beta gamma
+upgrade_pair
+check_data_and_failover
+
+echo 'The same machines with new disks become a cluster'
+give_power alpha
+for name in alpha beta gamma; do
+  reinstall "$name"
+  cp "$hosts_dir/key" "$(root_of "$name")/root/.ssh/id_ed25519"
+  tests/proxmox/prepare-host.sh trust "$hosts_dir/$name"
+done
+rm -r "$repository" "$dir"/*.state
+upgrade_cluster
+check_data_and_failover
