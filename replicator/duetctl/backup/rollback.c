@@ -231,7 +231,8 @@ check_unchanged (const struct rollback *rollback, int *status)
 {
   json_auto_t *changes = snapshot_ask_changes (rollback->socket,
                                                rollback->safety, NULL, status);
-  const json_t *first = json_array_get (json_object_get (changes, "ranges"), 0);
+  const json_t *first = json_array_get (snapshot_parse_changes (changes).ranges,
+                                        0);
   uint64_t offset = list_number_at (first, 0);
   bool only_added = rollback->snapshot_size > rollback->size &&
     offset + CHANGE_BYTES > rollback->size;
@@ -329,7 +330,7 @@ restore_changes (struct rollback *rollback, int *status)
     complain ("the changes are unknown: comparing the whole volume.");
   rollback->job.replace = replace_damaged;
   rollback->job.opaque = rollback;
-  if (!restore_run (&rollback->job, json_object_get (changes, "ranges")))
+  if (!restore_run (&rollback->job, snapshot_parse_changes (changes).ranges))
     return false;
   nbd_shutdown (rollback->job.volume, 0);
   return send_rollback (rollback, "", final_size (rollback), status);

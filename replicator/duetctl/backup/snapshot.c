@@ -26,6 +26,16 @@ snapshot_list (const char *path, const char *name, int *status)
   return found;
 }
 
+struct snapshot_changes
+snapshot_parse_changes (const json_t *changes)
+{
+  return (struct snapshot_changes){
+    .ranges = json_object_get (changes, "ranges"),
+    .size_bytes = number_at (changes, "size_bytes"),
+    .next = number_at (changes, "next"),
+  };
+}
+
 json_t *
 snapshot_ask_changes (const char *path, const char *from, const char *to,
                       int *status)
@@ -42,7 +52,7 @@ snapshot_ask_changes (const char *path, const char *from, const char *to,
 
     if (answer == NULL)
       return NULL;
-    next = json_integer_value (json_object_get (answer, "next"));
+    next = (json_int_t) snapshot_parse_changes (answer).next;
     if (next != 0 && next <= after) {
       complain ("the node's answer is invalid.");
       *status = EXIT_REFUSED;
@@ -52,8 +62,8 @@ snapshot_ask_changes (const char *path, const char *from, const char *to,
     if (all == NULL)
       all = json_incref (answer);
     else
-      json_array_extend (json_object_get (all, "ranges"),
-                         json_object_get (answer, "ranges"));
+      json_array_extend (snapshot_parse_changes (all).ranges,
+                         snapshot_parse_changes (answer).ranges);
   } while (after != 0);
   json_object_del (all, "next");
   return json_incref (all);
@@ -64,7 +74,7 @@ snapshot_changed_bytes (const json_t *changes)
 {
   uint64_t bytes = 0;
 
-  list_foreach (range, json_object_get (changes, "ranges"))
+  list_foreach (range, snapshot_parse_changes (changes).ranges)
     bytes += list_number_at (range, 1);
   return bytes;
 }

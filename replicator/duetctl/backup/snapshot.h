@@ -14,8 +14,15 @@
 json_t *snapshot_request (const char *what, const char *name);
 /* Lists the snapshots with the name or id NAME, or all if NAME is NULL. */
 json_t *snapshot_list (const char *path, const char *name, int *status);
+
+struct snapshot_changes {
+  json_t *ranges; /* pairs of offset and length */
+  uint64_t size_bytes;
+  uint64_t next; /* where the next part of a node's answer begins; 0: none */
+};
+
+struct snapshot_changes snapshot_parse_changes (const json_t *changes);
 /* Returns what was written between two snapshots, or since FROM if TO is NULL.
- * The answer has "ranges" with pairs of offset and length, and "size_bytes".
  */
 json_t *snapshot_ask_changes (const char *path, const char *from,
                               const char *to, int *status);

@@ -179,11 +179,12 @@ ask_ranges (const struct move *move, const char *since, const char *until)
 {
   json_auto_t *changes = snapshot_ask_changes (move->control, since, until,
                                                &(int){ 0 });
-  json_t *ranges = json_object_get (changes, "ranges");
+  json_t *ranges = snapshot_parse_changes (changes).ranges;
 
   json_array_append_new (
     ranges,
-    json_pack ("[o, o]", number_json (number_at (changes, "size_bytes")),
+    json_pack ("[o, o]",
+               number_json (snapshot_parse_changes (changes).size_bytes),
                number_json (INT64_MAX)));
   return json_incref (ranges);
 }

@@ -153,15 +153,15 @@ ask_other_hosts (const struct volume_conf *pair, const char *via,
 
 /* The events of a whole host concern each of its volumes. */
 static bool
-matches (const struct filter *filter, const json_t *event)
+matches (const struct filter *filter, const json_t *stored)
 {
-  uint64_t time_s = number_at (event, "time_us") / 1000000;
+  struct journal_event event = history_parse_event (stored);
+  uint64_t time_s = event.time_us / 1000000;
 
   return time_s >= filter->since_s && time_s <= filter->until_s &&
-    (filter->host == NULL ||
-     names_is_host (text_at (event, "host"), filter->host)) &&
-    (filter->volume == NULL || text_is (event, "volume", filter->volume) ||
-     text_is (event, "kind", KIND_HOST));
+    (filter->host == NULL || names_is_host (event.host, filter->host)) &&
+    (filter->volume == NULL || strcmp (event.kind, KIND_HOST) == 0 ||
+     (event.volume != NULL && strcmp (event.volume, filter->volume) == 0));
 }
 
 static void

@@ -33,6 +33,8 @@ struct history_page {
 
 #define CLEANUP_PAGE __attribute__ ((cleanup (history_free_page)))
 
+/* The texts belong to EVENT.  Only "volume" and "subject" can be NULL. */
+struct journal_event history_parse_event (const json_t *event);
 /* Returns the name of this host in events. */
 const char *history_this_host (void);
 /* The events include the copies from other hosts.  Prints an error if they are

@@ -25,18 +25,19 @@ compare_events (const void *a, const void *b)
 
 /* LAST has the newest listed event of each problem. */
 static bool
-is_known_problem (json_t *last, json_t *event)
+is_known_problem (json_t *last, json_t *stored)
 {
-  const char *subject = string_at (event, "subject");
-  const json_t *before = subject != NULL ? json_object_get (last, subject)
-                                         : NULL;
+  struct journal_event event = history_parse_event (stored);
 
-  if (text_is (before, "kind", text_at (event, "kind")) &&
-      number_at (event, "time_us") - number_at (before, "time_us") <
-        SAME_PROBLEM_US)
+  if (event.subject == NULL)
+    return false;
+  struct journal_event before = history_parse_event (
+    json_object_get (last, event.subject));
+
+  if (strcmp (before.kind, event.kind) == 0 &&
+      event.time_us - before.time_us < SAME_PROBLEM_US)
     return true;
-  if (subject != NULL)
-    json_object_set (last, subject, event);
+  json_object_set (last, event.subject, stored);
   return false;
 }
 

@@ -4,6 +4,8 @@
  */
 #include <stdarg.h>
 
+#include "health/listed.h"
+#include "health/problems.h"
 #include "history.h"
 
 /* With DUET_CONF_DIR, the command does not concern this host's services. */
@@ -30,25 +32,25 @@ history_note (const char *kind, const char *volume, const char *format, ...)
 static bool
 has_problem (const json_t *problems, const json_t *wanted)
 {
-  list_foreach (problem, problems)
-    if (text_is (problem, "kind", text_at (wanted, "kind")) &&
-        text_is (problem, "subject", text_at (wanted, "subject")))
-      return true;
-  return false;
+  struct listed_problem problem = listed_problem (wanted);
+
+  return problems_find (problems, problem.kind, problem.subject) != NULL;
 }
 
 static void
 note_problem (const char *kind, const json_t *problem, bool has_text)
 {
-  const char *subject = text_at (problem, "subject");
-  const char *name = files_text ("%s: %s", text_at (problem, "kind"), subject);
+  const char *subject = listed_problem (problem).subject;
+  const char *name = files_text ("%s: %s", listed_problem (problem).kind,
+                                 subject);
 
   store (&(struct journal_event){
     .kind = kind,
     .volume = is_volume (subject) ? subject : NULL,
     .subject = name,
-    .text = has_text ? files_text ("%s: %s", name, text_at (problem, "text"))
-                     : name });
+    .text = has_text
+      ? files_text ("%s: %s", name, listed_problem (problem).text)
+      : name });
 }
 
 void
@@ -65,17 +67,14 @@ history_note_problems (const json_t *before, const json_t *now)
 bool
 history_store_copies (const json_t *events)
 {
-  list_foreach (event, events)
-    if (!journal_store (
-          &(struct journal_event){ .kind = text_at (event, "kind"),
-                                   .text = text_at (event, "text"),
-                                   .volume = string_at (event, "volume"),
-                                   .subject = string_at (event, "subject"),
-                                   .host = format_get_text (event, "host"),
-                                   .time_us = number_at (event, "time_us") }))
+  list_foreach (one, events) {
+    struct journal_event event = history_parse_event (one);
+
+    if (!journal_store (&event))
       return fail_with (false,
                         "the journal takes no entries: %s.  See: systemctl "
                         "status systemd-journald",
                         strerror (errno));
+  }
   return true;
 }

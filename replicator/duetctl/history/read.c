@@ -171,3 +171,14 @@ history_free_page (struct history_page *page)
   json_decref (page->events);
   json_decref (page->cursor);
 }
+
+struct journal_event
+history_parse_event (const json_t *event)
+{
+  return (struct journal_event){ .kind = text_at (event, "kind"),
+                                 .text = text_at (event, "text"),
+                                 .volume = string_at (event, "volume"),
+                                 .subject = string_at (event, "subject"),
+                                 .host = format_get_text (event, "host"),
+                                 .time_us = number_at (event, "time_us") };
+}

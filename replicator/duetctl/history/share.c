@@ -30,7 +30,7 @@ list_new (const char *cursor)
   json_auto_t *own = json_array ();
 
   list_foreach (event, page.events)
-    if (text_is (event, "host", history_this_host ()))
+    if (strcmp (history_parse_event (event).host, history_this_host ()) == 0)
       json_array_append (own, event);
   return page.events != NULL ? history_merge (own) : NULL;
 }

@@ -30,6 +30,21 @@ service_answer (void)
   return true;
 }
 
+/* What another host says before a maintenance. */
+struct host_answer {
+  json_int_t time_s;   /* by its clock */
+  json_t *unreachable; /* the members of etcd that it cannot reach */
+};
+
+static struct host_answer
+parse_answer (const json_t *answer)
+{
+  return (struct host_answer){
+    .time_s = (json_int_t) number_at (answer, "time_s"),
+    .unreachable = json_object_get (answer, "unreachable"),
+  };
+}
+
 void
 service_ask_hosts (struct service *service)
 {
@@ -45,13 +60,12 @@ service_ask_hosts (struct service *service)
       ? remote_ask_quietly (via, node,
                             WORDS ("host", "maintenance", "--second"))
       : NULL;
-    json_int_t offset_s = (json_int_t) number_at (answer, "time_s") -
-      time (NULL);
+    json_int_t offset_s = parse_answer (answer).time_s - time (NULL);
 
     if (answer == NULL)
       continue;
     json_object_set (service->unreachable, node->name,
-                     json_object_get (answer, "unreachable"));
+                     parse_answer (answer).unreachable);
     if (imaxabs (offset_s) >= LEAST_OFFSET_S)
       json_object_set_new (service->offsets, node->name,
                            json_integer (offset_s));

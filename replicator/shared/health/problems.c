@@ -36,12 +36,10 @@ const json_t *
 problems_find (const json_t *problems, const char *kind, const char *subject)
 {
   char line[TEXT_MAX];
-  const json_t *problem;
-  size_t i;
 
   snprintf (line, sizeof line, "%s", subject != NULL ? subject : "");
   make_line (line);
-  json_array_foreach (problems, i, problem)
+  list_foreach (problem, problems)
     if (listed_problem_is (problem, kind) &&
         (subject == NULL ||
          strcmp (listed_problem (problem).subject, line) == 0))
