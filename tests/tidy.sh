@@ -25,9 +25,6 @@ pure_imports='
 # Only these may also make text.
 text_objects='wire exportname'
 text_imports='snprintf __snprintf_chk'
-# Only this one may also read and change JSON values in memory.
-json_objects='life'
-json_imports='json_(array|object|string|integer)(_[a-z_]+)? json_true'
 
 faults=0
 
@@ -245,7 +242,6 @@ for object in $PURE; do
   name=$(basename "$object" .o)
   allowed="$pure_imports $own"
   [[ " $text_objects " != *" $name "* ]] || allowed+=" $text_imports"
-  [[ " $json_objects " != *" $name "* ]] || allowed+=" $json_imports"
   complain_lines < <(
     nm -u "$object" | awk '{ print $NF }' |
       grep -vxE -f <(tr -s ' \n' '\n' <<< "$allowed" | grep .) |
