@@ -184,6 +184,20 @@ START_TEST (each_cause_is_named_once)
 }
 END_TEST
 
+START_TEST (a_stop_is_not_explained_by_an_old_report)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("nny", "yyyy", volumes);
+  json_auto_t *problems = json_array ();
+
+  volumes[0].problem = "serving alone";
+  verdict_judge (&view, problems);
+  ck_assert_ptr_nonnull (
+    strstr (text_at (problems_find (problems, PROBLEM_STOPPED, "vm1"), "text"),
+            "(none of its hosts answers)"));
+}
+END_TEST
+
 static const struct {
   const char *hosts;
   int64_t offsets_s[3];
@@ -285,6 +299,7 @@ main (void)
   tcase_add_loop_test (tests, each_cause_is_named_once, 0, COUNT (views));
   tcase_add_loop_test (tests, each_host_names_the_same_wrong_clock, 0,
                        COUNT (clocks));
+  tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
   tcase_add_test (tests, a_rebuild_needs_room_on_a_third_host);
   tcase_add_test (tests,
                   the_rebuilds_of_a_lost_host_are_one_problem_and_one_note);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * alerts.c: decides when a mail is due.  An alert is stored as its problem, with
- * further keys.  It has these phases:
+ * alerts.c: decides when a mail is due.  An alert is stored as its problem,
+ * with further keys.  It has these phases:
  *
  *   NEW ---- a mail ----> REPORTED ---- absent for the hold time ----> GONE
  *   NEW ------------------------------- absent for delay= -----------> GONE

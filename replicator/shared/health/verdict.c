@@ -72,6 +72,17 @@ has_stopped (const struct health_view *view, const struct health_volume *volume)
   return volume->copy_count > 0 && volume->problem != NULL;
 }
 
+/* The last report of a host that is down can say that its node serves. */
+static const char *
+explain_stop (const struct health_view *view,
+              const struct health_volume *volume)
+{
+  for (size_t i = 0; i < volume->copy_count; i++)
+    if (view->hosts[volume->copies[i].host].is_up != FACT_NO)
+      return volume->problem;
+  return "none of its hosts answers";
+}
+
 static bool
 has_clock (const struct health_host *host)
 {
@@ -270,7 +281,7 @@ verdict_judge (const struct health_view *view, json_t *problems)
       problems_add (problems, PROBLEM_STOPPED, view->volumes[i].name,
                     "no node serves it (%s).  See \"No node serves\" in "
                     "docs/recovery.md",
-                    view->volumes[i].problem);
+                    explain_stop (view, &view->volumes[i]));
   check_clocks (view, problems);
   verdict_explain (view, problems);
 }

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
-seconds=${2:-240}
+seconds=${2:-480}
 
 # A commit of the database syncs twice.
 count_syncs ()
@@ -26,7 +26,7 @@ for ((i = 0; i < ${1:-20}; i++)); do
   succeeds alpha create "vm$i" 8M
 done
 all_is_well alpha
-# New nodes test etcd more often.
+# The nodes test etcd more often while its database still grows.
 sleep "$seconds"
 before=$(count_syncs)
 sleep "$seconds"
