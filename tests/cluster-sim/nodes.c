@@ -689,7 +689,9 @@ shake_hands (struct node *node, struct node *peer)
       peer->record.data == DATA_BLANK && !node->volume->is_restored)
     return false;
   if (is_restored (node, peer)) {
-    if (!may_replace_key (node) || !etcd_model_takes_writes (peer->etcd))
+    /* This handshake is a link, so a missing key may be replaced. */
+    if ((state != KEY_ABSENT && !may_replace_key (node)) ||
+        !etcd_model_takes_writes (peer->etcd))
       return false;
     begin_generation (peer, NULL, GEN_FORCE);
     begin_resync (peer, node);
