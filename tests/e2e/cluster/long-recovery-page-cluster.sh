@@ -171,7 +171,11 @@ dump='on_machine beta duetctl dump-meta --json /var/lib/duet/disk.img.duet'
 wait_for 300 "$dump | jq -e '.disk.samples > 0 and .map.regions_set == 0' ||
   ! sleep 2" || fail "no sample is taken: $($dump)"
 at beta 'systemctl stop duet@disk'
-on_machine beta qemu-io -f raw -c 'write -P 77 0 16M' /var/lib/duet/disk.img
+# The node's own file with other data would count as changed, and not as moved.
+on_machine beta sh -ec 'cd /var/lib/duet
+  cp -a disk.img other
+  qemu-io -f raw -c "write -P 77 0 16M" other
+  mv other disk.img'
 ! on_machine beta systemctl start duet@disk || fail 'it runs with other data'
 wait_for 60 'journal_of beta -u duet@disk | grep "does not have the data"'
 on_machine beta sed -i '$a moved=yes' /etc/duet/disk.conf
@@ -260,7 +264,7 @@ does beta disk 'write -P 6 0 1M'
 lists gamma 'alpha: this host does not report'
 at gamma 'duetctl host remove alpha'
 on_machine beta sh -c 'cd /etc/duet
-  tar -cf /root/old.tar pair.conf pair.json cluster-logins.json'
+  tar -cf /root/old.tar pair.conf pair.applied pair.json cluster-logins.json'
 at gamma 'duetctl host add root@delta'
 all_is_well beta gamma delta
 does delta disk 'read -P 6 0 1M'
