@@ -15,6 +15,7 @@ SIZE=128M
 guest_cpus=1
 start_pair
 boot_guest
+# On a busy host, an emulated guest can need over a second for each handshake.
 start_guest_proxy timeout=$silence_ms
 in_guest 'attach nbd0 -connections 2'
 in_guest 'make_fs ext4'
