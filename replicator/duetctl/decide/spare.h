@@ -36,8 +36,8 @@ bool spare_is_ahead (const struct spare_metadata *spare,
 bool spare_has_forked (const struct gen_record *spare, const uint64_t *history,
                        uint32_t count);
 /* Is FORCED, the id of a forced generation or 0, missing in the history of
- * SPARE?  The commit of a move may be lost with its etcd.  If the source of that
- * move is restored and promoted, only the target has the last writes.
+ * SPARE?  The commit of a move may be lost with its etcd.  If the source of
+ * that move is restored and promoted, only the target has the last writes.
  */
 bool spare_misses_promotion (const struct gen_record *spare, uint64_t forced);
 /* Might SPARE be able to read a block of this range? */

@@ -554,7 +554,7 @@ write_counter_set_behind (struct core *core)
 
 /* Called when this node has adopted the peer's generation.  A restored node
  * can adopt a missed switchover before the peer has checked its counter.  That
- * counter must stay low until then, so that the next link shows the restore too.
+ * counter must stay low until then, so that the next link shows the restore.
  */
 void
 write_counter_joined (struct core *core)
