@@ -8,8 +8,6 @@
 #include "duetctl/host/applied.h"
 #include "duetctl/host/task.h"
 
-enum { RELOAD_ATTEMPTS = 10 };
-
 /* Checks that no other volume has the ports of the new file PATH with TEXT.
  * After an interrupted rename, the volume is here under its other name.
  */
@@ -67,21 +65,6 @@ forget_instance (const char *id, bool keeps_file)
   return keeps_file ? instance_remove_member (id) : instance_delete_file (id);
 }
 
-/* A proxy refuses a reload if no node flushes its writes within 2 s.  A node
- * that has just restarted may not serve yet, and then gets these writes again.
- */
-static bool
-reload_proxy (const char *name)
-{
-  bool is_done = false;
-
-  complain_silence (true);
-  for (int i = 1; i < RELOAD_ATTEMPTS && !is_done; i++)
-    is_done = units_reload_proxy (name);
-  complain_silence (false);
-  return is_done || units_reload_proxy (name);
-}
-
 /* Each step uses only some of the fields.  survey.c parses its own request. */
 struct step_request {
   const char *step, *volume;
@@ -126,7 +109,7 @@ carry_out (const struct step_request *request)
   if (strcmp (step, "stop") == 0 || strcmp (step, "restart") == 0)
     return units_run_job (step, "duet", name);
   if (strcmp (step, "reload") == 0)
-    return reload_proxy (name);
+    return units_reload_proxy_patiently (name);
   if (strcmp (step, "promote") == 0)
     return ask_volume_promote (name);
   if (strcmp (step, "etcd") == 0)

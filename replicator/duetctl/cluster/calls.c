@@ -118,7 +118,8 @@ calls_sync_all (struct cluster *cluster, const char *key)
                                                    COMMAND, request);
   }
   errors = sync_changes (cluster, key);
-  good = errors != NULL && check_errors ("this host", errors, key);
+  good = errors != NULL &&
+    check_errors (cluster_host_name (cluster, cluster->me), errors, key);
   for (int i = 0; i < pair->node_count; i++)
     if (!check_errors (pair->nodes[i].name, remote_send_end (calls[i]), key) &&
         has_part[i])

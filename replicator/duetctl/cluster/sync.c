@@ -294,7 +294,7 @@ start_units (const struct own *own)
     return false;
   restart_end (own->name);
   if ((has_node && is_single && !confirm_only_copy (own)) ||
-      (own->local.has_conf && !units_reload_proxy (own->name)))
+      (own->local.has_conf && !units_reload_proxy_patiently (own->name)))
     return false;
   task_end (own->name, TASK_PLACE);
   return true;

@@ -142,6 +142,8 @@ bool units_stop (const char *name);
  */
 bool units_stop_node (const char *name);
 bool units_reload_proxy (const char *name);
+/* The same after a restart of a node, which may not serve at once. */
+bool units_reload_proxy_patiently (const char *name);
 /* Stops the node, which stays enabled.  Returns false after printing an error.
  */
 bool units_halt_node (const char *name);

@@ -19,7 +19,8 @@
 #define RELOAD_FILE "/run/duet-reload"
 
 enum {
-  UNITS_MAX = 4,            /* units in one call of systemctl */
+  UNITS_MAX = 4, /* units in one call of systemctl */
+  PROXY_RELOAD_ATTEMPTS = 10,
   RELOAD_MS = 5000,         /* to request a reload */
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
@@ -393,4 +394,19 @@ units_reload_proxy (const char *name)
 {
   return units_main_pid ("duetproxy", name) == 0 ||
     units_run_job ("reload", "duetproxy", name);
+}
+
+/* A proxy refuses a reload if no node flushes its writes within 2 s.  A node
+ * that has just restarted may not serve yet, and then gets these writes again.
+ */
+bool
+units_reload_proxy_patiently (const char *name)
+{
+  bool is_done = false;
+
+  complain_silence (true);
+  for (int i = 1; i < PROXY_RELOAD_ATTEMPTS && !is_done; i++)
+    is_done = units_reload_proxy (name);
+  complain_silence (false);
+  return is_done || units_reload_proxy (name);
 }
