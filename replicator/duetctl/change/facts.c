@@ -61,7 +61,10 @@ facts_list_copies (void)
     if (!facts_is_of_pair (volume->conf, pair) ||
         conf_is_elsewhere (volume->conf))
       continue;
-    if (file != NULL && metadata_read (volume->conf, file, &meta))
+    /* The timer surveys this host too, and must not wait for a disk. */
+    if (file != NULL &&
+        pool_state_of (pools_of_volume (volume->conf)) != POOL_IS_HUNG &&
+        metadata_read (volume->conf, file, &meta))
       json_object_update_new (
         entry,
         json_pack ("{s:o, s:o, s:o, s:o, s:b}", "id", id_json (meta.volume),
