@@ -242,6 +242,8 @@ engine_poll_snapshots (struct engine *engine, bool send)
                 "old content could not be read, so snapshots of this node are "
                 "damaged: duetctl snapshot list shows the ranges");
   engine->snapshots.damaged_count = damaged_count;
+  if (damaged_count > 0)
+    engine_fetch_locked (engine);
   engine_note_missed_locked (engine, missed, missed_count);
   if (rollback != engine->snapshots.rollback ||
       limit != engine->snapshots.limit || !is_same_list (now, local)) {

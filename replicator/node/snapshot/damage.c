@@ -18,6 +18,18 @@ damage_is_local (const struct snapshots *snapshots, int error)
   return is_local;
 }
 
+uint64_t
+damage_count_pieces (const struct snapshot *snapshot)
+{
+  uint64_t count = 0;
+
+  for (uint64_t piece = piece_file_next_damaged (snapshot->file, 0);
+       piece != NO_PIECE;
+       piece = piece_file_next_damaged (snapshot->file, piece + 1))
+    count++;
+  return count;
+}
+
 /* Adds PIECE to SET if entry I reads it from entry SOURCE.  Needs "lock". */
 static void
 add_if_shared (const struct chain *chain, uint32_t i, uint32_t source,

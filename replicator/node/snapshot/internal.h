@@ -57,6 +57,8 @@ struct snapshot {
   /* "pieces" may have more than the peer's list, and is to be fetched again. */
   bool is_inexact;
   bool peer_lacks_content; /* the peer could not send the content either */
+  /* The peer could not repair the file while it had so many damaged pieces. */
+  uint64_t hopeless_count;
 };
 
 struct entry {
@@ -346,6 +348,8 @@ int read_piece (struct snapshots *snapshots, uint64_t id, enum read_rule rule,
 /* damage.c */
 /* A piece could not be read because of ERROR.  Is only that piece affected? */
 bool damage_is_local (const struct snapshots *snapshots, int error);
+/* Counts the pieces that the file of SNAPSHOT records as damaged. */
+uint64_t damage_count_pieces (const struct snapshot *snapshot);
 
 /* changes.c */
 struct changes {
@@ -409,6 +413,7 @@ struct plan {
     PLAN_INSERT,  /* this node does not have the snapshot, or has lost it */
     PLAN_REFILL,  /* a released snapshot needs its content again */
     PLAN_CORRECT, /* the list of changes is inexact */
+    PLAN_REPAIR,  /* the file has damaged pieces */
   } kind;
 };
 /* Returns false if there is nothing to fetch.  Needs "lock". */

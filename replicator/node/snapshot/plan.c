@@ -10,8 +10,8 @@
  * it.  So those need their content first.  If neither node has that content,
  * the snapshot is placed behind them instead.
  *
- * When nothing is missing, the lists of changes that install.c has made inexact
- * are fetched again.
+ * When nothing is missing, the files with damaged pieces are fetched again, and
+ * then the lists of changes that install.c has made inexact.
  */
 #include "internal.h"
 
@@ -101,6 +101,37 @@ find_at_peer (const struct snapshot_peer *peer, uint64_t id)
   return j;
 }
 
+/* A void list may lack pieces that the other node's file has.  The pieces of a
+ * deleted snapshot get their turn when reclaim.c has moved them to a head.
+ */
+static bool
+plan_repair (const struct chain *chain, const struct snapshot_peer *peer,
+             struct plan *plan)
+{
+  for (uint32_t i = 0; i < chain->count; i++) {
+    const struct entry *entry = &chain->entries[i];
+
+    if (entry->state > SNAPSHOT_RELEASED || entry->is_void ||
+        !chain_is_read_through (chain, i) ||
+        chain_head_after (chain, i) != i + 1 ||
+        damage_count_pieces (entry->snapshot) <=
+          entry->snapshot->hopeless_count)
+      continue;
+    uint64_t base = id_at (chain, i + 1);
+    uint32_t from = find_at_peer (peer, entry->snapshot->label.id);
+    uint32_t to = base != 0 ? find_at_peer (peer, base) : peer->count;
+    bool is_usable = from < to && (base == 0 || to < peer->count);
+
+    for (uint32_t j = from; j < to; j++)
+      is_usable &= !peer->list[j].is_void;
+    if (is_usable) {
+      *plan = (struct plan){ peer->list[from], base, true, PLAN_REPAIR };
+      return true;
+    }
+  }
+  return false;
+}
+
 static bool
 plan_correction (const struct chain *chain, const struct snapshot_peer *peer,
                  struct plan *plan)
@@ -140,5 +171,7 @@ plan_next (const struct chain *chain, const struct snapshot_peer *peer,
     }
   int r = plan_missing (&walk, plan);
 
-  return r == 1 || (r == 0 && plan_correction (chain, peer, plan));
+  return r == 1 ||
+    (r == 0 &&
+     (plan_repair (chain, peer, plan) || plan_correction (chain, peer, plan)));
 }

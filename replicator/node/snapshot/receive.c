@@ -37,6 +37,9 @@ struct receive {
   struct plan plan;
   uint64_t before; /* plan.base, or the barrier */
   struct snapshot *snapshot;
+  /* With PLAN_REPAIR, the present file, and its count of damaged pieces. */
+  struct snapshot *damaged;
+  uint64_t damaged_count;
   uint64_t batch_ms; /* when the batch began */
   uint32_t batch_data;
 };
@@ -92,6 +95,26 @@ end_batch (struct receive *receive)
   return r;
 }
 
+/* CONTENT is NULL if the peer cannot read the piece.  The file that the new one
+ * replaces may still have it.
+ */
+static int
+put_piece (const struct receive *receive, uint64_t piece,
+           const uint8_t *content)
+{
+  struct piece_file *file = receive->snapshot->file;
+  uint8_t own[SNAPSHOT_PIECE];
+
+  if (!receive->plan.content)
+    return piece_file_put (file, piece, NULL);
+  if (content == NULL && receive->plan.kind != PLAN_INSERT &&
+      read_piece (receive->snapshots, receive->plan.info.label.id,
+                  READ_RELEASED, piece, own) == 0)
+    content = own;
+  return content != NULL ? piece_file_put (file, piece, content)
+                         : piece_file_put_damaged (file, piece);
+}
+
 static int
 store_answer (struct receive *receive, struct difference *answer)
 {
@@ -104,9 +127,7 @@ store_answer (struct receive *receive, struct difference *answer)
       (size_t) (answer->end - answer->at))
     return result_of (ENOSPC);
   while ((r = difference_next (answer, &piece, &content)) == 1) {
-    if ((!receive->plan.content ? piece_file_put (file, piece, NULL)
-           : content != NULL    ? piece_file_put (file, piece, content)
-                                : piece_file_put_damaged (file, piece)) == -1)
+    if (put_piece (receive, piece, content) == -1)
       return batch_end (receive->snapshots, receive->snapshot, -1);
     receive->batch_data += content != piece_file_zeros;
     if ((piece_file_batched (file) == PIECE_FILE_BATCH ||
@@ -201,6 +222,31 @@ probe (struct receive *receive, struct difference *answer)
   return r;
 }
 
+/* A repair fetches the whole file, so it begins only if the peer can read one of
+ * the damaged pieces.  Otherwise this fails with ENODATA.
+ */
+static int
+probe_damaged (const struct receive *receive)
+{
+  struct piece_file *file = receive->damaged->file;
+  struct difference answer;
+  const uint8_t *content;
+  uint64_t found;
+
+  for (uint64_t piece = piece_file_next_damaged (file, 0); piece != NO_PIECE;
+       piece = piece_file_next_damaged (file, piece + 1)) {
+    struct piece_range one = { piece, piece + 1 };
+    int r = ask (receive, true, one, &answer) == 0
+      ? difference_next (&answer, &found, &content)
+      : -1;
+
+    /* If the peer does not list the piece, the new file does not need it. */
+    if (r != 1 || content != NULL)
+      return r == -1 ? -1 : 0;
+  }
+  return result_of (ENODATA);
+}
+
 /* ----------------------------------------------------------- the barrier */
 
 static int
@@ -227,7 +273,8 @@ fetch (struct receive *receive)
   struct difference answer;
   uint64_t size;
 
-  if (probe (receive, &answer) == -1 || index_ensure (snapshots) == -1)
+  if (probe (receive, &answer) == -1 || index_ensure (snapshots) == -1 ||
+      (plan->kind == PLAN_REPAIR && probe_damaged (receive) == -1))
     return -1;
   /* If both lists are inexact, only one node corrects its list.  Otherwise the
    * nodes could swap them.
@@ -238,7 +285,7 @@ fetch (struct receive *receive)
         folder_disk_bytes (snapshots, plan->info.label.id, FOLDER_NEW) <=
       (plan->content ? answer.disk_bytes : 0))
     return result_of (ENOSPC);
-  if (plan->kind == PLAN_INSERT)
+  if (plan->kind == PLAN_INSERT || plan->kind == PLAN_REPAIR)
     receive->peer->began (receive->peer->opaque, &plan->info.label);
   receive->before = plan->base;
   if (plan->base == 0 && raise_barrier (receive) == -1)
@@ -284,6 +331,12 @@ begin (struct receive *receive)
   pthread_mutex_lock (&snapshots->lock);
   bool found = plan_next (&snapshots->chain, receive->peer, &receive->plan);
 
+  if (found && receive->plan.kind == PLAN_REPAIR) {
+    uint32_t i = chain_find (&snapshots->chain, receive->plan.info.label.id);
+
+    receive->damaged = chain_hold (snapshots->chain.entries[i].snapshot);
+    receive->damaged_count = damage_count_pieces (receive->damaged);
+  }
   pthread_mutex_unlock (&snapshots->lock);
   snapshots->keeps_released = found && receive->plan.kind != PLAN_CORRECT;
   if (found) {
@@ -313,7 +366,9 @@ finish (const struct receive *receive, bool gives_up)
   if (barrier < chain->count)
     chain->entries[barrier].snapshot->is_barrier = false;
   chain_update_any (snapshots);
-  if (gives_up && i < chain->count) {
+  if (gives_up && receive->plan.kind == PLAN_REPAIR)
+    receive->damaged->hopeless_count = receive->damaged_count;
+  else if (gives_up && i < chain->count) {
     chain->entries[i].snapshot->peer_lacks_content |= receive->plan.kind ==
       PLAN_REFILL;
     chain->entries[i].snapshot->is_inexact = false;
@@ -338,6 +393,7 @@ snapshots_receive (struct snapshots *snapshots,
     folder_empty (snapshots, receive.plan.info.label.id, FOLDER_NEW);
   finish (&receive, gives_up);
   chain_put (receive.snapshot);
+  chain_put (receive.damaged);
   return error == 0 || gives_up ? 1 : result_of (error);
 }
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A write over a bad sector damages 64 KiB of a snapshot, on that node only.  A
-# backup and a rollback read the range from the other node, and a new node gets
-# the rest of the snapshot.  With one node, a rollback makes the range fail.
+# A write over a bad sector damages 64 KiB of a snapshot, on that node only.  The
+# node fetches the range from its peer.  While it cannot, a backup and a rollback
+# read it from the other node.  A new node gets the rest of the snapshot.  With
+# one node, a rollback makes the range fail.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/snapshot-functions.sh
@@ -12,14 +13,34 @@ CACHE= # the preloaded library cannot fail a read of io_uring
 SIZE=8M
 range='[[1048576,65536]]'
 
-# damage NODE: takes the snapshot "old", and overwrites a bad sector of NODE.
+# spoil NODE BLOCK
+spoil ()
+{
+  mkdir -p "$dir/$1.img.bad"
+  touch "$dir/$1.img.bad/$2"
+}
+
+# damage NODE: takes the snapshot "old", and overwrites a bad sector of NODE.  A
+# folder in the place of the new file prevents the repair.
 damage ()
 {
   fill "$(node_uri a)" a 0 4
   snapshot a create old
-  mkdir -p "$dir/$1.img.bad"
-  touch "$dir/$1.img.bad/257"
+  mkdir "$dir/$1.img.snapshots/$(snapshots_of "$1" .id).new"
+  spoil "$1" 257
   fill "$(node_uri a)" b 0 4
+}
+
+# are_repaired: both nodes have each snapshot whole.
+are_repaired ()
+{
+  local node
+  for node in a b; do
+    wait_for 20 "[ \$(node_status $node .snapshots.damaged) = 0 ]" ||
+      fail "$node: $(snapshots_of $node .)"
+    snapshot_contains $node first 0 cccc
+    snapshot_contains $node second 0 ddcc
+  done
 }
 
 # has_damage NODE JSON
@@ -32,6 +53,31 @@ has_damage ()
 start_fragile_node a
 start_fragile_node b
 wait_insync
+
+echo 'each node loses other ranges, in an older snapshot and in the newest'
+fill "$(node_uri a)" c 0 4
+snapshot a create first
+spoil a 1
+fill "$(node_uri a)" d 0 2
+snapshot a create second
+spoil a 513
+spoil b 769
+fill "$(node_uri a)" e 0 4
+for node in a b; do
+  wait_grep 'the snapshot "second" was fetched' "$dir/$node.log" ||
+    fail "$node has not repaired its snapshot"
+done
+are_repaired
+stop_node a
+stop_node b
+start_fragile_node a
+start_fragile_node b
+wait_insync
+are_repaired
+snapshot a delete first
+snapshot a delete second
+
+echo 'the repair is not possible'
 damage a
 has_damage a "$range"
 has_damage b '[]'
