@@ -178,15 +178,29 @@ has_full_system_disk (void)
     (uint64_t) disk.f_bfree * disk.f_frsize < FULL_BYTES;
 }
 
+/* Adds the present problems of the pools to those of the timer's last run, which
+ * may be NULL.  So the end of a disk's replacement counts at once.
+ */
+static json_t *
+with_pools (const struct cluster *cluster, json_t *of_timer)
+{
+  json_t *problems = json_array ();
+
+  json_array_extend (problems, of_timer);
+  pool_health_add_problems (problems, cluster->pair);
+  return problems;
+}
+
 bool
 report_send (struct cluster *cluster)
 {
   json_auto_t *last = files_load (LAST_REPORT);
+  json_auto_t *of_timer = files_load (LAST_PROBLEMS);
   json_auto_t *report = json_pack (
     "{s:s, s:O?, s:{}, s:{}, s:{}, s:o?, s:o*}", "host", cluster->me,
     "revision", json_object_get (cluster->record, "revision"), "pools",
-    "copies", "other_data", "problems", files_load (LAST_PROBLEMS), "monitor",
-    problems_of_monitor ());
+    "copies", "other_data", "problems", with_pools (cluster, of_timer),
+    "monitor", problems_of_monitor ());
   json_auto_t *pools = pool_list (cluster->pair);
 
   json_object_set (report, "load", json_object_get (last, "load"));
@@ -214,8 +228,8 @@ report_send (struct cluster *cluster)
 void
 report_problems (const struct cluster *cluster, json_t *problems)
 {
-  json_object_set (json_object_get (cluster->reports, cluster->me), "problems",
-                   problems);
+  json_object_set_new (json_object_get (cluster->reports, cluster->me),
+                       "problems", with_pools (cluster, problems));
   files_save (LAST_PROBLEMS, problems);
 }
 

@@ -72,7 +72,6 @@ run_once (bool *has_new_files)
                      json_incref (json_object_get (cluster.advice, key)),
                      "this host cannot follow the cluster's record: %s",
                      json_string_value (text));
-  pool_health_add_problems (problems, cluster.pair);
   host_change_check_addresses (cluster.pair, problems);
   *has_new_files = host_change_continue (&cluster, problems);
   if (*has_new_files)

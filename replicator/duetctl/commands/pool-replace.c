@@ -127,6 +127,19 @@ release_old_disk (struct work *work, json_t *copies)
   return EXIT_OK;
 }
 
+/* The list shows the last report of this host. */
+static void
+renew_report (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  json_auto_t *errors = cluster_exists () && cluster_open (&cluster)
+    ? sync_host (&cluster)
+    : NULL;
+
+  if (errors != NULL)
+    report_publish (&cluster);
+}
+
 static int
 refill (struct work *work)
 {
@@ -144,6 +157,7 @@ refill (struct work *work)
                       work->pool);
   if (!pool_replacement_end (work->pool))
     return EXIT_REFUSED;
+  renew_report ();
   printf ("pool %s: the replacement is complete.\n", work->pool);
   return EXIT_OK;
 }

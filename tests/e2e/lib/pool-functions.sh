@@ -147,4 +147,6 @@ replace_dead_disk ()
   said 'the replacement is complete'
   [ "$(grep -c 'in sync, with all snapshots' "$dir/says")" = ${#volumes[@]} ] ||
     fail "$(cat "$dir/says")"
+  succeeds beta list
+  ! grep 'replacement of its disk' "$dir/says" || fail 'an outdated problem'
 }
