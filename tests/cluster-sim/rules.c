@@ -178,6 +178,14 @@ rules_note_in_sync (const struct node *node)
   for (unsigned block = 0; block < BLOCKS && volume->is_restored; block++)
     if (volume->writes[block] != disk_read_block (node->data, block))
       volume->lost_blocks |= 1u << block;
+  /* The restore may have erased each trace of the newest generation. */
+  if (volume->is_restored) {
+    volume->gen = gen_current (&node->record);
+    volume->members[0] = node->record.node;
+    volume->members[1] = node->peer->record.node;
+    volume->hosts[0] = node->host;
+    volume->hosts[1] = node->peer->host;
+  }
   volume->is_restored = false;
 }
 
