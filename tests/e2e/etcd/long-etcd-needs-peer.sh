@@ -34,8 +34,16 @@ node_args=(insecure=yes arbiter=etcd etcd="$etcd_urls" dead=10s lease=20s
 restart_node a
 restart_node b
 wait_insync
-cp "$dir/b.img" "$dir/c.img"
-cp "$dir/b.img.duet" "$dir/c.img.duet"
+# A copy of a running node's file counts as replaced, unlike a cloned disk.  So
+# b stops first, at a time when a cannot continue alone.
+kill_nodes
+restart_node b
+stop_node b
+cp -a "$dir/b.img" "$dir/c.img"
+cp -a "$dir/b.img.duet" "$dir/c.img.duet"
+restart_node a
+restart_node b
+wait_insync
 start_copy "${node_args[@]:1}"
 advises 'in place of this one'
 kill_nodes
