@@ -55,6 +55,8 @@ def upgrade(scene: Scene, machine: Machine, packages: str) -> None:
     """The commands of docs/upgrading.md."""
     scene.log("UPGRADE: %s" % machine)
     machine.install(packages)
+    # A node restarts only after the timer has undone an interrupted move.
+    scene.run(machine, "systemctl start duet-cluster.{service,timer}")
     if machine.has_file("*.img"):
         scene.run(machine, "duetctl upgrade")
     scene.run(machine, "systemctl reload 'duetproxy@*.service'")
@@ -133,7 +135,6 @@ def play(scene: Scene, packages: str) -> None:
     if not first.has_file("*.superseded") or not second.has_file("*.incoming"):
         raise Broken("the older release has left no files")
     upgrade(scene, first, packages)
-    scene.run(first, "systemctl start duet-cluster.timer")
     for machine in scene.random.sample([second, third, fourth], 3):
         wait_until_replicated(scene)
         use_commands(scene, machine)

@@ -17,10 +17,11 @@ from cluster import Member
 from rules import PATIENCE, Broken, wait_for
 from world import World
 
-# A retired host may learn from a refusal that it is retired.
+# A retired host may learn from a refusal that it is retired.  After an upgrade,
+# the timer that checks the pools creates each VOLUME.node.
 STATE = """exec 2> /dev/null
     find /etc/duet /root/.ssh /usr/share/perl5/PVE/Storage/Custom -type f \\
-      -size +0 ! -name "$ignored" -exec cksum {} + | sort
+      -size +0 ! -name "$ignored" ! -name '*.node' -exec cksum {} + | sort
     dpkg-query -W 'duet*' nbdkit-plugin-duet
     ls /var/lib/duet/*.img /var/lib/duet-witness
     [ -n "$ignored" ] || ps -C nbdkit -o pid=
