@@ -170,7 +170,7 @@ rules_note_force (const struct host *host)
 }
 
 void
-rules_note_in_sync (const struct node *node)
+rules_note_in_sync (struct node *node)
 {
   struct model_volume *volume = node->volume;
 
@@ -178,8 +178,10 @@ rules_note_in_sync (const struct node *node)
   for (unsigned block = 0; block < BLOCKS && volume->is_restored; block++)
     if (volume->writes[block] != disk_read_block (node->data, block))
       volume->lost_blocks |= 1u << block;
-  /* The restore may have erased each trace of the newest generation. */
-  if (volume->is_restored) {
+  /* A restore and a new etcd may have erased each trace of a generation. */
+  if (volume->was_restored &&
+      !gen_id_equal (volume->gen, gen_current (&node->record)) &&
+      node_is_confirmed (node)) {
     volume->gen = gen_current (&node->record);
     volume->members[0] = node->record.node;
     volume->members[1] = node->peer->record.node;

@@ -536,7 +536,7 @@ void rules_note_damage (void);
 void rules_note_restore (const struct host *host);
 void rules_note_force (const struct host *host);
 /* Both copies of the volume of NODE are in sync. */
-void rules_note_in_sync (const struct node *node);
+void rules_note_in_sync (struct node *node);
 void rules_check_removed (const char *path);
 /* The administrator has taken out the disk at MOUNT, as duetctl has allowed. */
 void rules_check_exchanged (const char *mount);
