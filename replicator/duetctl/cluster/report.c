@@ -178,8 +178,8 @@ has_full_system_disk (void)
     (uint64_t) disk.f_bfree * disk.f_frsize < FULL_BYTES;
 }
 
-/* Adds the present problems of the pools to those of the timer's last run, which
- * may be NULL.  So the end of a disk's replacement counts at once.
+/* Adds the present problems of the pools to those of the timer's last run,
+ * which may be NULL.  So the end of a disk's replacement counts at once.
  */
 static json_t *
 with_pools (const struct cluster *cluster, json_t *of_timer)

@@ -456,7 +456,11 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
 {
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
   bool has_copy = !conf_is_elsewhere (volume->conf);
+  /* A change of hosts would start the node again, until VOLUME.conf is gone. */
+  CLEANUP_CLOSE int lock = task_lock (volume->name, true);
 
+  if (lock == -1)
+    return false;
   task_end (volume->name, TASK_PLACE);
   restart_end (volume->name);
   if (has_copy && !must_leave_files (volume->conf))

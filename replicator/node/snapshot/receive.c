@@ -222,8 +222,8 @@ probe (struct receive *receive, struct difference *answer)
   return r;
 }
 
-/* A repair fetches the whole file, so it begins only if the peer can read one of
- * the damaged pieces.  Otherwise this fails with ENODATA.
+/* A repair fetches the whole file, so it begins only if the peer can read one
+ * of the damaged pieces.  Otherwise this fails with ENODATA.
  */
 static int
 probe_damaged (const struct receive *receive)

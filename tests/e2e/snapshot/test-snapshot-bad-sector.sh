@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A write over a bad sector damages 64 KiB of a snapshot, on that node only.  The
-# node fetches the range from its peer.  While it cannot, a backup and a rollback
-# read it from the other node.  A new node gets the rest of the snapshot.  With
-# one node, a rollback makes the range fail.
+# A write over a bad sector damages 64 KiB of a snapshot, on that node only.
+# The node fetches the range from its peer.  While it cannot, a backup and a
+# rollback read it from the other node.  A new node gets the rest of the
+# snapshot.  With one node, a rollback makes the range fail.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/snapshot-functions.sh

@@ -27,9 +27,9 @@ wait_for 40 'is_wanted vm4' || fail 'systemd does not know the new links'
 reloads=$(($(count_reloads) - before))
 ((reloads >= 1 && reloads <= allowed + 1)) || fail "$reloads reloads"
 
-pid=$(on_machine beta systemctl show -P MainPID duet@vm4)
+node_pid=$(on_machine beta systemctl show -P MainPID duet@vm4)
 on_machine beta systemctl isolate multi-user.target
-[ "$(on_machine beta systemctl show -P MainPID duet@vm4)" = "$pid" ] ||
+[ "$(on_machine beta systemctl show -P MainPID duet@vm4)" = "$node_pid" ] ||
   fail 'isolate has stopped the node'
 if on_machine beta journalctl -q -b -p warning | grep duet-reload; then
   fail 'the reload has logged a problem'
