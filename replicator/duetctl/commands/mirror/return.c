@@ -24,6 +24,7 @@
 #include "duetctl/mirror/round.h"
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source.h"
+#include "duetctl/volume/volumes.h"
 
 /* ------------------------------------------------------------- the mirror */
 
@@ -386,10 +387,17 @@ take_over (const char *name, const char *via)
 {
   WATCHDOG (name);
   json_auto_t *status = mirror_status (name);
+  struct node_state node = node_state_of (status);
+  const char *host = node_details_of (status).name;
 
-  return status != NULL && check_idle (name, status, via) &&
-    (node_state_of (status).is_ready ||
-     mirror_duetctl ("switchover", name, "--to=this"));
+  if (status == NULL || !check_idle (name, status, via))
+    return false;
+  /* After an interrupted creation, the nodes wait for their first client. */
+  if (node.state == STATE_BACKUP && node.peer_state == STATE_BACKUP)
+    create_use_once (name);
+  return node.is_ready ||
+    mirror_duetctl ("switchover", name,
+                    files_text ("--to=%s", host[0] != '\0' ? host : "this"));
 }
 
 /* Afterwards, the volume refuses clients until it has the new content.  A
