@@ -36,7 +36,9 @@ def read_other (block):
     fd = os.open ('$dir/a.disk/other', os.O_RDONLY | os.O_DIRECT)
     while is_busy:
         os.preadv (fd, [mmap.mmap (-1, 4096)], block * 16384)
-# A write of the metadata would need several passes through the queue.
+# A write of the metadata would need several passes through the queue.  The
+# first request of a client causes one.
+h.pread (512, 0)
 before = None
 while before != counts ():
     before = counts ()
@@ -57,7 +59,7 @@ none_was_given_up 'on a busy disk'
 
 slow_disk a $((dead_ms / 2 + 250))
 slow_disk b $((dead_ms / 2 + 250))
-timeout $((60 * patience)) nbdinfo --size "$proxy_uri" > /dev/null ||
+timeout $((60 * patience)) qemu-io -f raw -c 'read 0 512' "$proxy_uri" ||
   fail 'the client does not get the volume'
 grep -q 'holder of the volume is being recorded' "$dir/a.log" ||
   fail 'the disks were too fast for this test'
