@@ -294,6 +294,14 @@ publish_generation (struct node *node)
     etcd_model_publish (node->etcd->instance, &node->record);
 }
 
+/* Has neither a copy nor the present etcd the volume's newest generation? */
+static bool
+is_forgotten (struct node *node)
+{
+  return gen_id_equal (node->volume->gen, node->volume->erased_gen) &&
+    node->etcd != NULL && classify_key (node) != KEY_AHEAD;
+}
+
 /* SECOND is NULL if the primary is the only member. */
 static void
 begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
@@ -302,7 +310,8 @@ begin_generation (struct node *primary, struct node *second, enum gen_kind kind)
   struct model_volume *volume = primary->volume;
 
   require (kind == GEN_FORCE || volume->gen.epoch == 0 || volume->is_restored ||
-             gen_id_equal (gen_current (record), volume->gen),
+             gen_id_equal (gen_current (record), volume->gen) ||
+             is_forgotten (primary),
            "data: the outdated copy of %s on %s takes over", primary->name,
            primary->host->name);
   trace ("%s: generation %s on %s %s", primary->name, gen_kind_name (kind),

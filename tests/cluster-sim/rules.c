@@ -157,9 +157,12 @@ has_copy_on (const struct model_volume *volume, const struct host *host)
 void
 rules_note_restore (const struct host *host)
 {
-  model_volume_foreach (volume)
+  model_volume_foreach (volume) {
     if (has_copy_on (volume, host))
       volume->is_restored = volume->was_restored = true;
+    if (volume->hosts[0] == host && volume->hosts[1] == NULL)
+      volume->erased_gen = volume->gen;
+  }
 }
 
 void

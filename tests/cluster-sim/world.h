@@ -510,6 +510,7 @@ struct model_volume {
    */
   bool is_restored, was_restored;
   unsigned lost_blocks;
+  struct gen_id erased_gen; /* a restore has hit its only member */
   bool is_forced; /* "host remove --force" has named a host with a copy */
   uint64_t renamed_ms, in_sync_ms;
   uint64_t complete_ms; /* like in_sync_ms, and both nodes had all snapshots */
