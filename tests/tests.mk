@@ -122,7 +122,7 @@ DATA_PATH := $(filter $(foreach folder,writes disk failover resync linear \
 WITH_BUILTIN := $(call chosen,durable-before-reply fsync-per-write \
   kill-primary kill-backup kill-both kill-frame-ack kill-resync-source \
   kill-resync-target stop-primary linear-nodes linear-cable linear-proxies \
-  linear-plain disk-error proxy-upgrade flush-fua)
+  linear-plain disk-error proxy-upgrade proxy-mtu flush-fua)
 WITH_WRITE := $(call chosen,kill-both linear-nodes witness-interrupted)
 ifneq ($(LONG),)
 WITH_BUILTIN := $(DATA_PATH)

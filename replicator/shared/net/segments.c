@@ -41,6 +41,16 @@ loses_large_packets (const struct tcp_info *info)
     info->tcpi_snd_wnd >= info->tcpi_snd_mss;
 }
 
+/* A full window is the receiver's fault only if the data has reached it.  On a
+ * new connection, one large request fills the window, also if it is lost.
+ */
+static uint64_t
+busy_us (const struct tcp_info *info)
+{
+  return info->tcpi_busy_time -
+    (info->tcpi_bytes_acked < NEW_BYTES ? 0 : info->tcpi_rwnd_limited);
+}
+
 struct segments
 segments_of (const struct tcp_info *info)
 {
@@ -52,7 +62,7 @@ segments_of (const struct tcp_info *info)
     .ack_age_ms = info->tcpi_last_ack_recv,
     .data_age_ms = info->tcpi_last_data_recv,
     .acked_bytes = info->tcpi_bytes_acked,
-    .busy_ms = (info->tcpi_busy_time - info->tcpi_rwnd_limited) / 1000,
+    .busy_ms = busy_us (info) / 1000,
   };
 }
 
