@@ -104,7 +104,7 @@ pool_health_add_problems (json_t *problems, const struct volume_conf *conf)
       pool, conf != NULL && me != -1 ? conf->nodes[me].name : host);
     json_auto_t *stored = pool_state_load (pool);
 
-    if (files_exists (POOL_REPLACEMENT (pool)))
+    if (pool_replacement_has_begun (pool))
       problems_advise (problems, PROBLEM_UNFINISHED, subject,
                        ADVISE ({ ADVICE_CONTINUE_REPLACEMENT, pool }),
                        "the replacement of its disk is not complete");

@@ -9,10 +9,6 @@
 #include "health/problems.h"
 #include "pool-probe.h"
 
-/* "duetctl pool replace" keeps its progress in this file. */
-#define POOL_REPLACEMENT(pool) \
-  files_text ("%s/pool-%s.replacing", conf_folder (), pool)
-
 /* The subject of a pool's problem.  HOST is its name in pair.conf. */
 #define POOL_SUBJECT(pool, host) files_text (PROBLEMS_POOL_SUBJECT, pool, host)
 

@@ -1,16 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool-replacement.c: reads and writes the file POOL_REPLACEMENT.
+ * pool-replacement.c: the file in which "duetctl pool replace" keeps its
+ * progress.
  */
 #include "pool-replacement.h"
 
+#include "conf/conf.h"
 #include "files.h"
-#include "pool-health.h"
+
+#define PATH_OF(pool) files_text ("%s/pool-%s.replacing", conf_folder (), pool)
+
+bool
+pool_replacement_has_begun (const char *pool)
+{
+  return files_exists (PATH_OF (pool));
+}
 
 struct pool_replacement
 pool_replacement_load (const char *pool)
 {
-  const char *path = POOL_REPLACEMENT (pool);
+  const char *path = PATH_OF (pool);
   json_auto_t *stored = files_exists (path) ? files_load (path) : NULL;
   struct pool_replacement replacement = {
     .has_begun = stored != NULL,
@@ -45,11 +54,11 @@ pool_replacement_save (const char *pool,
     replacement->old_nodes, "generations", replacement->generations, "refills",
     replacement->refills ? json_true () : NULL);
 
-  return stored != NULL && files_publish (POOL_REPLACEMENT (pool), stored);
+  return stored != NULL && files_publish (PATH_OF (pool), stored);
 }
 
 bool
 pool_replacement_end (const char *pool)
 {
-  return files_save (POOL_REPLACEMENT (pool), NULL);
+  return files_save (PATH_OF (pool), NULL);
 }

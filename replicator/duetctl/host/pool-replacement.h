@@ -19,6 +19,7 @@ struct pool_replacement {
   json_t *lose;
 };
 
+bool pool_replacement_has_begun (const char *pool);
 /* The lists of the result are never NULL.  The caller frees it. */
 struct pool_replacement pool_replacement_load (const char *pool);
 void pool_replacement_free (struct pool_replacement *replacement);

@@ -5,6 +5,7 @@
  * and nothing is deleted here.
  */
 #include "catalog.h"
+#include "health/node-details.h"
 
 /* Takes the states of ENTRY from the SNAPSHOTS of its copy. */
 static void
@@ -47,7 +48,7 @@ adopt_states (const struct mirror *mirror, struct entry *entry)
   const char *copy = entry->copy;
   json_auto_t *status = copy_start (copy, 0) ? mirror_status (copy) : NULL;
   json_auto_t *snapshots = status != NULL ? mirror_snapshots (copy) : NULL;
-  const char *node = mirror_node_id (status);
+  const char *node = node_details_of (status).node_id;
   uint64_t damaged = entry->damaged;
 
   if (catalog_newest (entry) != 0 && !files_exists (copy_image (copy)))

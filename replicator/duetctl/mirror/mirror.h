@@ -128,8 +128,6 @@ uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
 #define mirror_is_unchanged(volume, snapshot) \
   (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
 json_t *mirror_status (const char *volume);
-/* Returns the id of the node that has sent STATUS, or "". */
-const char *mirror_node_id (const json_t *status);
 /* Returns the array that "duetctl snapshot list --json" prints. */
 json_t *mirror_snapshots (const char *volume);
 /* WHAT is "create", "delete" or "release". */

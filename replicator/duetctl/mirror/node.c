@@ -128,12 +128,6 @@ mirror_status (const char *volume)
   return ask_volume_current (volume, json_pack ("{s:s}", "command", "status"));
 }
 
-const char *
-mirror_node_id (const json_t *status)
-{
-  return text_at (status, "node");
-}
-
 json_t *
 mirror_snapshots (const char *volume)
 {
@@ -178,7 +172,7 @@ mirror_changed_bytes (const char *volume, const char *snapshot, uint64_t end)
     : NULL;
 
   complain_silence (false);
-  list_foreach (range, json_object_get (changes, "ranges"))
+  list_foreach (range, snapshot_parse_changes (changes).ranges)
     bytes += least (list_number_at (range, 1),
                     end - least (end, list_number_at (range, 0)));
   return changes != NULL ? bytes : UINT64_MAX;

@@ -18,6 +18,7 @@ node_details_of (const json_t *status)
   return (struct node_details){
     .reason = text_at (status, "reason"),
     .volume_id = text_at (status, "volume"),
+    .node_id = text_at (status, "node"),
     .generation_id = text_at (json_object_get (status, "generation"), "id"),
     .volume_name = text_at (status, "volume_name"),
     .name = text_at (status, "node_name"),

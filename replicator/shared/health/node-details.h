@@ -13,7 +13,7 @@
 
 struct node_details {
   const char *reason;
-  const char *volume_id, *generation_id;
+  const char *volume_id, *node_id, *generation_id;
   const char *volume_name, *name, *peer_name, *holder;
   const char *missing_file; /* NULL, or a deleted file that it has open */
   const char *etcd_failure; /* NULL, or why it cannot use etcd */
