@@ -121,8 +121,9 @@ run_one ()
   log=$logs/$name.log
   # Linux shares the processors evenly among sessions.  So a test with many busy
   # threads cannot starve another test, or a backup that runs at nice 19.
-  { time in_own_mounts setsid -w timeout -k 20 "$TIMEOUT" "$test" \
-      > "$log" 2>&1 < /dev/null
+  # Ctrl-C reaches only setsid.  Its death ends the test, which then cleans up.
+  { time in_own_mounts setsid --fork --wait setpriv --pdeathsig TERM \
+      timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null
   } 2> "$logs/$name.time" || status=$?
   # In tenths.
   read -r wall user system < <(tail -n 1 "$logs/$name.time" | tr -d .,)
