@@ -19,6 +19,9 @@
 
 set -eEu -o pipefail
 export LC_ALL=C
+# The servers of a test are local.  apt and debootstrap ignore this pattern, and
+# still use the machine's HTTP proxy.
+export no_proxy='*' NO_PROXY='*'
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 BUILD=$(realpath "${BUILD:-build}")
