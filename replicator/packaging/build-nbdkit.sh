@@ -139,7 +139,9 @@ if [ -n "$system" ] && is_sound "$system"; then
 fi
 
 case $cache in
-  *[[:space:]]*) die "cannot build below a path with blanks: $cache" ;;
+  *[[:space:]]*)
+    die "cannot build below a path with blanks: $cache.  Move the checkout."
+    ;;
 esac
 exec 9> "$cache/lock"
 flock 9
