@@ -450,6 +450,24 @@ follow_volume (struct cluster *cluster, const char *key)
 
 /* ---------------------------------------------------------- names that end */
 
+/* A command that changes one volume can also find the deletion of another one.
+ * It prints only its own result.
+ */
+static bool
+remove_with_copy (const struct cluster *cluster, const struct volume *volume,
+                  const char *key, const char *file)
+{
+  bool erases = spares_may_erase (cluster, key, volume->conf, file);
+
+  if (!delete_from_host (volume->name, file, &erases))
+    return false;
+  if (cluster->changed == NULL)
+    printf ("%s: it was deleted in the cluster, and this host follows%s\n",
+            volume->name,
+            erases ? "" : files_text ("; %s is still there", file));
+  return true;
+}
+
 static bool
 remove_volume (const struct cluster *cluster, const struct volume *volume,
                const char *key)
@@ -464,9 +482,7 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
   task_end (volume->name, TASK_PLACE);
   restart_end (volume->name);
   if (has_copy && !must_leave_files (volume->conf))
-    return delete_here (volume->name, file,
-                        spares_may_erase (cluster, key, volume->conf, file)) ==
-      EXIT_OK;
+    return remove_with_copy (cluster, volume, key, file);
   return units_stop (volume->name) &&
     (!has_copy || left_files_note (volume->name, volume->conf, false)) &&
     delete_default_proxy_state (volume->name) &&

@@ -155,9 +155,8 @@ delete_in_cluster (struct cluster *cluster, struct work *work,
   work->erases = request->data;
   if (!change_everywhere (cluster, work, delete_entry))
     return false;
-  if (conf_is_elsewhere (clients->conf))
-    printf ("%s: deleted%s\n", request->name,
-            request->data ? "" : "; its hosts still have the data");
+  printf ("%s: deleted%s\n", request->name,
+          request->data ? "" : "; its hosts still have the data");
   return true;
 }
 

@@ -151,24 +151,32 @@ loses_nothing (const char *name, const struct volume_conf *conf,
   return leftover_is_disposable (&found);
 }
 
-int
-delete_here (const char *name, const char *file, bool with_data)
+bool
+delete_from_host (const char *name, const char *file, bool *with_data)
 {
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  bool data = with_data || loses_nothing (name, conf, file);
 
+  *with_data = *with_data || loses_nothing (name, conf, file);
   if (!pool_check_mounted (conf, pools_of_volume (conf)) || !units_stop (name))
-    return EXIT_REFUSED;
-  if (data &&
+    return false;
+  if (*with_data &&
       (!delete_copy (conf, file) || !delete_default_proxy_state (name) ||
        !delete_proxy_state (conf_value (conf, "proxy-state"))))
-    return EXIT_REFUSED;
+    return false;
   if ((path != NULL && !files_save (path, NULL)) || !metadata_forget (name))
-    return EXIT_REFUSED;
+    return false;
   task_end (name, TASK_CREATE);
+  return true;
+}
+
+int
+delete_here (const char *name, const char *file, bool with_data)
+{
+  if (!delete_from_host (name, file, &with_data))
+    return EXIT_REFUSED;
   printf ("%s: deleted%s\n", name,
-          data ? "" : files_text ("; %s is still there", file));
+          with_data ? "" : files_text ("; %s is still there", file));
   return EXIT_OK;
 }
 

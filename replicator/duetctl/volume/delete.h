@@ -25,8 +25,11 @@ bool delete_copy (const struct volume_conf *conf, const char *file);
 bool delete_data (const char *name, const char *file);
 /* Removes the volume's units and configuration from this node, along with any
  * task file that an unfinished create has left.  Also deletes the data if
- * WITH_DATA or leftover_is_disposable is true.  Returns the exit status.
+ * *WITH_DATA or leftover_is_disposable is true, and stores whether it did.
+ * Returns false after printing an error.
  */
+bool delete_from_host (const char *name, const char *file, bool *with_data);
+/* The same, and prints the result.  Returns the exit status. */
 int delete_here (const char *name, const char *file, bool with_data);
 
 /* Builds the task (task.h) for this deletion, including the remaining steps of

@@ -164,8 +164,16 @@ is_on vm-7-disk-2 alpha,beta
 
 echo 'The end'
 refused_at 1 'still has volumes' alpha teardown --yes
+# Simultaneous commands do each other's work, but each prints its own result.
+declare -A deletion=()
 for name in data clone single vm-7-disk-{0,1,2}; do
-  succeeds beta delete "$name" --data --yes
+  on_machine beta duetctl delete "$name" --data --yes > "$dir/$name.out" 2>&1 &
+  deletion[$name]=$!
+done
+for name in "${!deletion[@]}"; do
+  wait "${deletion[$name]}" &&
+    [ "$(grep ': deleted' "$dir/$name.out")" = "$name: deleted" ] ||
+    fail "delete $name: $(cat "$dir/$name.out")"
 done
 succeeds alpha teardown --yes
 for name in alpha beta gamma; do
