@@ -10,7 +10,8 @@
 all=(alpha beta gamma)
 declare -A next=([alpha]=beta [beta]=gamma [gamma]=alpha)
 host_of=([one]=alpha [two]=beta [three]=gamma)
-delay_s=30
+# A solved problem passes the timers of three hosts, which can take 50 seconds.
+delay_s=60
 
 # collect_mails HOST: its monitor runs often, and has a short delay.
 collect_mails ()
@@ -88,6 +89,8 @@ for name in "${all[@]}"; do
   off_s=$((delay_s + 15))
   # alpha sends the mails until its last report is 45 seconds old.
   [ "$name" != alpha ] || off_s=$((off_s + 45))
+  # The last report of the other host can still be about the previous restart.
+  sleep $((delay_s / 2))
   wait_for 120 "jq -e '[.copies[].alone_ms] | max > $off_s * 1000' \
     $(root_of "$other")/run/duet-report.json || ! sleep 2" ||
     fail "$(on_machine "$other" duetctl list)"
