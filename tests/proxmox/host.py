@@ -182,6 +182,8 @@ def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
     shutil.copytree(HERE + "/PVE", perl, dirs_exist_ok=True)
     shutil.copy(HERE + "/call.pl", programs + "/pve-call")
     shutil.copy(source + "/pve-storage/src/bin/pvesm", programs)
+    # A test host has no udev, but sees the events of this machine's devices.
+    os.symlink("/usr/bin/true", programs + "/udevadm")
     shutil.copy(plugin, perl + "/Storage/Custom")
     for package in packages:
         shutil.copy(package, host.folder + "/home")
