@@ -36,13 +36,6 @@ note (struct engine *engine, const char *kind, const char *format, ...)
   jobs_add (engine->log_jobs, run_note, milestone);
 }
 
-static bool
-is_planned (enum reason reason)
-{
-  return reason == REASON_PEER_STOPPED || reason == REASON_PAUSED_HERE ||
-    reason == REASON_PAUSED_THERE;
-}
-
 void
 engine_note_generation_locked (struct engine *engine,
                                const struct core_view *view)
@@ -57,7 +50,8 @@ engine_note_generation_locked (struct engine *engine,
   case GEN_SOLO:
     /* A solo node also begins a generation for each new client. */
     if (engine->events.had_backup)
-      note (engine, is_planned (view->link_reason) ? KIND_STOP : KIND_FAILURE,
+      note (engine,
+            reason_is_planned (view->link_reason) ? KIND_STOP : KIND_FAILURE,
             "this copy continues alone: %s", why);
     break;
   case GEN_TAKEOVER:

@@ -61,3 +61,10 @@ reason_of_text (const char *text)
   }
   return found;
 }
+
+bool
+reason_is_planned (enum reason reason)
+{
+  return reason == REASON_PEER_STOPPED || reason == REASON_PAUSED_HERE ||
+    reason == REASON_PAUSED_THERE;
+}

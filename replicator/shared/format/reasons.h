@@ -6,6 +6,8 @@
 #ifndef DUET_CORE_REASONS_H
 #define DUET_CORE_REASONS_H
 
+#include <stdbool.h>
+
 #define REASON(name, what)       REASON_##name,
 #define ADVICE(name, what, todo) REASON (name, what)
 enum reason {
@@ -24,5 +26,7 @@ const char *reason_text (enum reason reason);
 const char *reason_name (enum reason reason);
 /* Returns the reason with whose sentence TEXT begins, or REASON_NONE. */
 enum reason reason_of_text (const char *text);
+/* Has a command ended the link for this reason, and not a failure? */
+bool reason_is_planned (enum reason reason);
 
 #endif /* DUET_CORE_REASONS_H */

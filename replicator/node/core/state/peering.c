@@ -168,10 +168,17 @@ peering_switch_granted (struct core *core, bool granted)
   own (core)->switch_granted = granted;
 }
 
+/* A peer that is being stopped can accept a connection and never answer it.
+ * Like a refused connection, that does not turn a planned end into a failure.
+ */
 void
 peering_lost (struct core *core, enum reason reason)
 {
-  peer_of (core)->lost = reason;
+  bool is_unanswered = !core->peering.hello_received &&
+    (reason == REASON_LINK_LOST || reason == REASON_PEER_SLOW_TO_ANSWER);
+
+  if (!is_unanswered || !reason_is_planned (core->peer.lost))
+    peer_of (core)->lost = reason;
   *own (core) = (struct peering){ .relation = REL_NONE };
 }
 
