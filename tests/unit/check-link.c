@@ -382,6 +382,56 @@ START_TEST (drop_while_sending)
 }
 END_TEST
 
+/* Queues more than the sockets hold, then a BYE, and drops the connection. */
+static void
+say_bye_behind_writes (struct node *a, struct node *b, int count, uint64_t why)
+{
+  struct packet *bye;
+
+  pair_connect (a, b);
+  b->gate = true;
+  for (int i = 0; i < count; i++)
+    node_send (a, WIRE_PAYLOAD_MAX);
+  WAIT (b->at_gate == 1);
+  ck_assert_uint_lt (a->done, a->queued);
+  bye = packet_new (a, 0, on_done_free);
+  bye->frame.frame = (struct wire_frame){ .type = WIRE_BYE, .arg = why };
+  node_queue (a, bye);
+  link_flush (a->link);
+  link_drop (a->link, a->up);
+}
+
+static const uint64_t planned_ends[] = { WIRE_BYE_STOP, WIRE_BYE_PAUSE };
+
+START_TEST (planned_end_reaches_a_busy_peer)
+{
+  enum { COUNT = 12 };
+  struct node a;
+  struct node b;
+
+  pair_start (&a, &b);
+  say_bye_behind_writes (&a, &b, COUNT, planned_ends[_i]);
+  b.gate = false;
+  WAIT (a.up == 0 && b.up == 0);
+  ck_assert_uint_eq (b.frames, COUNT + 1);
+  pair_stop (&a, &b);
+}
+END_TEST
+
+START_TEST (planned_end_gives_up_on_a_hung_peer)
+{
+  struct node a;
+  struct node b;
+
+  pair_start (&a, &b);
+  say_bye_behind_writes (&a, &b, 40, planned_ends[_i]);
+  WAIT (a.up == 0);
+  ck_assert_uint_eq (a.done, a.queued);
+  b.gate = false;
+  pair_stop (&a, &b);
+}
+END_TEST
+
 static void *
 storm_main (void *argument)
 {
@@ -466,6 +516,8 @@ main (void)
   tcase_add_test (tests, no_frame_is_stranded);
   tcase_add_test (tests, flush_never_blocks);
   tcase_add_test (tests, drop_while_sending);
+  tcase_add_loop_test (tests, planned_end_reaches_a_busy_peer, 0, 2);
+  tcase_add_loop_test (tests, planned_end_gives_up_on_a_hung_peer, 0, 2);
   tcase_add_test (tests, storm);
   tcase_add_test (tests, stop_in_the_middle);
   tcase_set_timeout (tests, 30);

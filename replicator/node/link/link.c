@@ -13,6 +13,10 @@
  *   closed      done() was called for each frame in the queue, the socket is
  *               closed, and down() was called
  *
+ * After the BYE frame of a planned end, "ended" shuts down only the receiving
+ * side at first.  Under load, that frame waits behind writes.  If it were lost,
+ * the peer would report a failure.
+ *
  * The mutex is held only for a few instructions.  While it is held, no callback
  * is called and no other lock is taken.
  */
@@ -55,6 +59,8 @@ struct link {
   bool stopping;     /* under the mutex */
   bool started;      /* the threads are running */
   uint32_t last_id;  /* only the receiver's thread uses it */
+  /* The last connection on which a planned end was announced; 0: none. */
+  _Atomic uint32_t goodbye_id;
   /* If one of the next so many connections loses large packets too, the
    * segments are limited.  Only the receiver's thread uses this field.
    */
@@ -72,7 +78,10 @@ end_present_locked (struct link *link, const char *why)
     return;
   link->why = why;
   atomic_store (&link->ended, true);
-  channel_shutdown (&link->present);
+  if (atomic_load (&link->goodbye_id) == link->id)
+    channel_shutdown_receive (&link->present);
+  else
+    channel_shutdown (&link->present);
 }
 
 /* --------------------------------------- from the connector's thread */
@@ -260,6 +269,9 @@ use_connection (struct link *link)
   stuck = path_is_stuck (&link->path, channel->fd);
   pthread_mutex_unlock (&link->mutex);
 
+  if (atomic_load (&link->goodbye_id) == id)
+    sender_deliver (link->sender, LINK_GOODBYE_MS);
+  channel_shutdown (channel);
   limit_segments (link, stuck);
   sender_close (link->sender);
 
@@ -406,9 +418,18 @@ link_drop (struct link *link, uint32_t id)
   pthread_mutex_unlock (&link->mutex);
 }
 
+static bool
+is_planned_end (const struct wire_frame *frame)
+{
+  return frame->type == WIRE_BYE &&
+    (frame->arg == WIRE_BYE_STOP || frame->arg == WIRE_BYE_PAUSE);
+}
+
 void
 link_queue (struct link *link, struct link_frame *frame)
 {
+  if (is_planned_end (&frame->frame))
+    atomic_store (&link->goodbye_id, frame->link);
   sender_queue (link->sender, frame);
 }
 

@@ -39,6 +39,7 @@ struct link_frame {
 enum {
   LINK_PAUSE = 1,
   LINK_RECEIVE_MS = 500,
+  LINK_GOODBYE_MS = 1000, /* enough for CORE_SENT_BYTES_MAX at 1 Gbit/s */
 };
 
 /* Why an attempt to connect has failed. */
@@ -123,7 +124,8 @@ void link_free (struct link *link);
  */
 void link_connect (struct link *link, uint32_t timeout_ms);
 /* Shuts the connection down if its id is still ID.  Never blocks.  The
- * receiver's thread calls down later.
+ * receiver's thread calls down later.  If the BYE frame of a stop or a pause is
+ * in the queue, that thread first waits up to LINK_GOODBYE_MS for its delivery.
  */
 void link_drop (struct link *link, uint32_t id);
 

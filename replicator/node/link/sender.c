@@ -35,12 +35,15 @@
  */
 #include <assert.h>
 #include <errno.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
 #include "sender.h"
+#include "base/clock.h"
 #include "base/thread.h"
 
 enum {
@@ -440,6 +443,33 @@ bool
 sender_failed (const struct sender *sender)
 {
   return atomic_load (&sender->failed);
+}
+
+/* The queue is checked before the lock: the thread that has taken the last
+ * frame holds the lock until that frame is in the socket.
+ */
+static bool
+is_delivered (struct sender *sender)
+{
+  int unacknowledged = 0;
+
+  if (!is_queue_empty (sender) || atomic_load (&sender->lock) != LOCK_FREE)
+    return false;
+  ioctl (sender->channel->fd, SIOCOUTQ, &unacknowledged);
+  return unacknowledged == 0;
+}
+
+void
+sender_deliver (struct sender *sender, uint32_t timeout_ms)
+{
+  /* Without events, poll returns early only if the connection has ended. */
+  struct pollfd end = { .fd = sender->channel->fd };
+  uint64_t deadline_ms = clock_ms () + timeout_ms;
+
+  sender_flush (sender);
+  while (!is_delivered (sender) && clock_ms () < deadline_ms)
+    if (poll (&end, 1, 1) == 1)
+      return;
 }
 
 void

@@ -35,6 +35,12 @@ void sender_close (struct sender *sender);
  */
 bool sender_failed (const struct sender *sender);
 
+/* Waits until the peer's kernel has all frames in the queue, the connection has
+ * ended, or TIMEOUT_MS have passed.  Only the thread that calls open and close
+ * may call this, between the two.
+ */
+void sender_deliver (struct sender *sender, uint32_t timeout_ms);
+
 /* See link_queue and link_flush.  Neither blocks. */
 void sender_queue (struct sender *sender, struct link_frame *frame);
 void sender_flush (struct sender *sender);
