@@ -66,5 +66,5 @@ bool
 reason_is_planned (enum reason reason)
 {
   return reason == REASON_PEER_STOPPED || reason == REASON_PAUSED_HERE ||
-    reason == REASON_PAUSED_THERE;
+    reason == REASON_PAUSED_THERE || reason == REASON_PEER_RESIGNED;
 }

@@ -59,7 +59,11 @@ said '^move: data from beta to gamma: .* of .*iB$'
 succeeds alpha snapshot rollback small data --no-undo
 end_move 'are in sync'
 ! grep -q 'again\|cannot' "$dir/move" ||
-  fail "the files were not the source: $(cat "$dir/move")"
+  fail "the files were not the source: $(cat "$dir/move")
+$(on_machine beta duetctl history data)"
+succeeds beta history data --json
+jq -e 'all(.events[]; .kind != "failure")' "$dir/says" > /dev/null ||
+  fail "a move is listed as a failure: $(cat "$dir/says")"
 ! grep 'has not read' "$dir/move" || fail 'a good copy was repaired'
 succeeds alpha resize 96M data
 succeeds gamma switchover data --to=this

@@ -52,6 +52,11 @@ said '^2 of 2 volumes have equal copies'
 succeeds alpha restart vm1
 soon_answers beta '[.events[].kind] | index("stop") and index("failure") == null
   ' history vm1
+succeeds alpha pause vm1
+succeeds alpha resume vm1
+succeeds alpha wait insync vm1 --timeout=60
+soon_answers beta 'all(.events[]; .kind != "failure") and
+  any(.events[]; .kind == "stop" and (.text | test("resigned")))' history vm1
 
 echo 'Names stay text'
 mkdir -p "$(root_of alpha)/etc/pve/nodes/alpha/qemu-server"
