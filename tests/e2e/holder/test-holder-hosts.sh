@@ -126,12 +126,13 @@ same_data
 # A program that reconnects automatically stays fenced until it exits, even if
 # its proxy is restarted.
 mkfifo "$(root_of alpha)/tmp/commands"
+said=$(root_of alpha)/tmp/said
+touch "$said"
 disk=driver=raw,file.driver=nbd,file.reconnect-delay=30
 disk+=,file.server.type=unix,file.server.path=/run/duetproxy/vm.sock
 on_machine alpha bash -c 'qemu-io --image-opts "$1" \
   < /tmp/commands > /tmp/said 2>&1 &' - "$disk"
 exec {commands}> "$(root_of alpha)/tmp/commands"
-said=$(root_of alpha)/tmp/said
 
 # tell COMMAND ANSWER: sends COMMAND to qemu-io, whose reply must match ANSWER.
 tell ()
