@@ -265,7 +265,11 @@ class Pair:
         self.link_port = {node: free_port() for node in 'ab'}
         self.address = {node: '127.0.0.1' for node in 'ab'}
         self.proxy_servers = []
-        self.is_local = self.has_local_socket()
+        self.is_local = self.has_parameter('local-socket')
+        # Several programs of a benchmark may write at the same time.
+        if self.has_parameter('clients') and not any(
+                one.startswith('clients=') for one in self.parameters):
+            self.parameters.append('clients=any')
 
     def path(self, node, suffix):
         return self.tools.path(f'{self.name}-{node}.{suffix}')
@@ -281,9 +285,9 @@ class Pair:
             return ['-U', self.path(node, 'sock')]
         return ['-i', '127.0.0.1', '-p', str(self.port[node])]
 
-    def has_local_socket(self) -> bool:
-        """An older build, in bench-compare, has none."""
-        return 'local-socket=' in subprocess.run(
+    def has_parameter(self, name: str) -> bool:
+        """An older build, in bench-compare, may not know it."""
+        return name + '=' in subprocess.run(
             [self.tools.nbdkit_program, self.tools.duet, '--help'],
             capture_output=True, text=True, check=False).stdout
 

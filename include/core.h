@@ -127,7 +127,7 @@ enum core_durability {
 
 /* Values of the option clients=. */
 enum core_clients {
-  CLIENTS_ANY, /* all clients may write concurrently (the default) */
+  CLIENTS_ANY, /* all clients may write concurrently */
   /* When a client writes, clients that were attached before it are fenced. */
   CLIENTS_ONE,
 };

@@ -9,12 +9,12 @@
 #include <stdint.h>
 
 /* Raise this for each release, and list its changes in docs/upgrading.md. */
-#define DUET_VERSION "0.8.0"
+#define DUET_VERSION "0.9.0"
 
 enum { VERSION_TEXT = 48 };
 
 /* The release and the time of the last change of the sources, from
- * packaging/version.sh, for example "0.8.0+20270105.120000".  Test programs
+ * packaging/version.sh, for example "0.9.0+20270105.120000".  Test programs
  * have only the release.
  */
 extern const char duet_version[];

@@ -60,6 +60,7 @@ static void
 duet_load (void)
 {
   heap_map_large_blocks ();
+  options_begin (&node_table, &options);
   options_print_help (&node_table, help);
 }
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# after-install.sh UNITS SYSUSERS TMPFILES LIBEXEC: runs after `make install`
-# into these folders.  Like the installation of a Debian package, it creates the
-# user duet and /etc/duet, guards the pools, makes systemd load the units, and
-# enables the timers.
+# after-install.sh UNITS SYSUSERS TMPFILES LIBEXEC [OLD-VERSION]: runs after
+# `make install` into these folders.  Like the installation of a Debian package,
+# it creates the user duet and /etc/duet, keeps the defaults of OLD-VERSION for
+# existing volumes, guards the pools, makes systemd load the units, and enables
+# the timers.
 # Without root, it only prints the commands.
 set -euo pipefail
 
@@ -22,6 +23,7 @@ case $units in
                "ln -sf $units/$wants/duet* /etc/systemd/system/$wants/")
     ;;
 esac
+[ -z "${5:-}" ] || commands+=("$4/duet/duet-start --after-upgrade $5")
 commands+=("$4/duet/duet-start --after-install")
 [ ! -d /run/systemd/system ] || commands+=('systemctl daemon-reload')
 # An etcd that runs already has not started the target.

@@ -43,6 +43,10 @@ own_place = $(prefix)/lib/duet/nbdkit
 own_nbdkit = $(patsubst %/sbin/nbdkit,%,\
   $(filter %/inst/sbin/nbdkit,$(realpath $(BUILD)/nbdkit)))
 
+# make expands this before the recipe replaces the program.
+old_version = $(if $(DESTDIR),,\
+  $(word 2,$(shell $(bindir)/duetctl --version 2> /dev/null)))
+
 .PHONY: install-files
 install-files: installed
 	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
@@ -98,7 +102,7 @@ install-files: installed
 	install -m 644 README.md $(DESTDIR)$(docdir)
 	install -m 644 $(DOCUMENTS) $(DESTDIR)$(docdir)/docs
 	@[ -n '$(DESTDIR)' ] || $(PACKAGING)/after-install.sh $(unitdir) \
-	  $(sysusersdir) $(tmpfilesdir) $(libexecdir)
+	  $(sysusersdir) $(tmpfilesdir) $(libexecdir) $(old_version)
 
 # Volumes, configuration and keys stay.
 .PHONY: uninstall-files

@@ -75,7 +75,8 @@ def set_up(options: argparse.Namespace, seed: int, may_mount: bool) -> World:
             if profile.large else 16 * MIB)
     print(f'seed {seed}: {size} bytes, {profile}', flush=True)
     pair = Pair(options, [f'size={size}', f'when-full={profile.when_full}',
-                          f'resync-rate={RESYNC_RATE}'], profile.in_memory)
+                          f'resync-rate={RESYNC_RATE}', 'clients=any'],
+                profile.in_memory)
     for name in FOLDERS:
         os.mkdir(pair.path(name))
     with open(pair.path('conf/disk.conf'), 'w', encoding='utf-8') as conf:

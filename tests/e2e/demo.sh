@@ -18,6 +18,7 @@
 
 SIZE=1G
 . "$(dirname "$0")/lib/functions.sh"
+CLIENTS='' WHEN_FULL=''
 
 image_mib=256              # of the disk image, at the start of the volume
 fio_mib=128                # written by fio, behind the image

@@ -156,7 +156,7 @@ start_node ()
   start_nbdkit "$1" -i 127.0.0.1 -p $((10810 + $2)) \
     /duet/nbdkit-duet-plugin.so file="/mnt/nodes/$1.img" size="$3" \
     listen=127.0.0.1:$((7100 + $2)) peer=127.0.0.1:$((7103 - $2)) \
-    control="/run/$1.ctl"
+    control="/run/$1.ctl" clients=any
 }
 
 kill_nbdkit ()

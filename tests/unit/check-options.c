@@ -69,7 +69,7 @@ default_text (const struct conf_option *option, char text[VALUES_TEXT])
   char why[OPTION_ERROR];
   uint64_t number;
 
-  if (option->type == TYPE_WORD)
+  if (option->type == TYPE_WORD && option->initial == NULL)
     return option->words[0];
   if (option->type != TYPE_MS && option->type != TYPE_SECONDS)
     return option->initial;

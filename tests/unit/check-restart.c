@@ -25,6 +25,9 @@ static const struct {
     "n,dead=3,peer=none" },
   { "n,dead=3,peer=none", "n,dead=9," LINK ",peer=c", false,
     "n,dead=3," LINK ",peer=c" },
+  { "n,peer=b", "n,clients=any,peer=b", false, "n,clients=any,peer=b" },
+  { "n,clients=one,peer=b", "n,clients=any,peer=b", false,
+    "n,clients=one,peer=b" },
   { "n,--tls-psk=x/control.keys,peer=b", "n,--tls-psk=y/control.keys,peer=b",
     true, "n,--tls-psk=y/control.keys,peer=b" },
 };

@@ -15,6 +15,7 @@
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
 #include "duetctl/host/files.h"
+#include "duetctl/host/keep-defaults.h"
 #include "duetctl/host/left-files.h"
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool.h"
@@ -84,6 +85,8 @@ start_main (int count, char **words)
 
   if (count == 2 && strcmp (words[1], "--after-install") == 0)
     return pool_repair_host () ? EX_OK : EX_CANTCREAT;
+  if (count == 3 && strcmp (words[1], "--after-upgrade") == 0)
+    return keep_defaults (words[2]) ? EX_OK : EX_CANTCREAT;
   if (count == 3 && strcmp (words[1], "--after-mount") == 0)
     return pool_start_nodes (words[2]) ? EX_OK : EX_UNAVAILABLE;
   words += 1 + print;

@@ -47,7 +47,7 @@ present_node (const char *name, const struct volume_conf *conf)
 bool
 metadata_remember (const char *name, const struct volume_conf *conf)
 {
-  if (conf == NULL || conf->pair == NULL || files_exists (node_file (name)))
+  if (conf == NULL || files_exists (node_file (name)))
     return true;
   uint64_t node = present_node (name, conf);
   json_auto_t *first = json_pack ("{s:o}", "node", id_json (node));
@@ -87,8 +87,6 @@ is_in_cluster_record (const struct volume_conf *conf)
 bool
 metadata_has_existed (const char *name, const struct volume_conf *conf)
 {
-  if (conf->pair == NULL)
-    return false;
   json_auto_t *first = files_load (node_file (name));
 
   return (first != NULL &&

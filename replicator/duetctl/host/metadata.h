@@ -5,7 +5,7 @@
  *
  * After the loss of their disks, the nodes of a volume look like those of a new
  * one.  So VOLUME.node, beside VOLUME.conf, has the id of the first node that
- * has run here.  Only volumes that inherit from pair.conf have that file.
+ * has run here.
  */
 #ifndef DUET_DUETCTL_METADATA_H
 #define DUET_DUETCTL_METADATA_H

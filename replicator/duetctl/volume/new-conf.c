@@ -48,6 +48,7 @@ new_conf_text (const struct creation *creation)
                    ports_of_number (pair, ports[i], creation->number));
   object_foreach (key, value, settings)
     append_value (&text, key, json_string_value (value));
+  /* The other host may run a release before 0.9, with another default. */
   if (conf_find (pair, "clients") == NULL && !has_key (settings, "clients"))
     append_value (&text, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */

@@ -63,8 +63,9 @@ take_is_exclusive (const struct volume_conf *conf, const json_t *node)
 {
   const char *clients = conf_value (conf, "clients");
 
-  return node != NULL ? node_details_of (node).is_exclusive
-                      : clients != NULL && strcmp (clients, "one") == 0;
+  return node != NULL
+    ? node_details_of (node).is_exclusive
+    : conf != NULL && (clients == NULL || strcmp (clients, "one") == 0);
 }
 
 bool

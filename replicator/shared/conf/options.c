@@ -151,6 +151,17 @@ is_set (const struct conf_option *option, const void *target)
 
 /* ------------------------------------------------------------- the struct */
 
+void
+options_begin (const struct option_table *table, void *target)
+{
+  for (size_t i = 0; i < table->count; i++) {
+    const struct conf_option *option = &table->options[i];
+
+    if (option->type == TYPE_WORD && option->initial != NULL)
+      store_number (option, target, options_default (table, option->name));
+  }
+}
+
 int
 options_set (const struct option_table *table, void *target, const char *name,
              const char *value, char error[OPTION_ERROR])
@@ -205,7 +216,7 @@ options_complete (const struct option_table *table, void *target,
                 strchr (option->needs, '=') == NULL ? "=" : "");
       return -1;
     }
-    if (!given && option->initial != NULL &&
+    if (!given && option->initial != NULL && option->type != TYPE_WORD &&
         options_set (table, target, option->name, option->initial, error) == -1)
       return -1;
   }
@@ -253,8 +264,9 @@ options_print_help (const struct option_table *table, char help[OPTIONS_HELP])
 
   for (size_t i = 0; i < table->count; i++) {
     const struct conf_option *option = &table->options[i];
-    const char *initial = option->type == TYPE_WORD ? option->words[0]
-                                                    : option->initial;
+    const char *initial = option->type == TYPE_WORD && option->initial == NULL
+      ? option->words[0]
+      : option->initial;
     char words[OPTION_WORDS_TEXT], name[2 * OPTION_WORDS_TEXT];
     int width = snprintf (name, sizeof name, "%s=%s", option->name,
                           placeholder (option, words));

@@ -27,7 +27,7 @@ enum option_type {
   TYPE_ADDRESS, /* HOST:PORT */
   TYPE_LISTEN,  /* HOST:PORT; ":PORT" and "*:PORT" mean all addresses */
   TYPE_LIST,    /* const char *[]: the option may be repeated */
-  TYPE_WORD,    /* an enum: index into conf_option.words; default 0 */
+  TYPE_WORD,    /* an enum: index into conf_option.words */
   TYPE_YES_NO,  /* bool; the default is no */
   TYPE_NUMBER,  /* uint32_t or uint64_t, as for all types below */
   TYPE_PORT,
@@ -100,11 +100,13 @@ void option_join_words (const struct conf_option *option, const char *between,
 
 /* -------------------------------------------------------------- a table */
 
-/* Fill the struct TARGET, which the caller has set to zeros.  options_set sets
- * one option.  After the last one, call options_complete: it checks the
- * dependencies between options ("needs"), and sets the defaults.  Both return
- * 0, or -1 with a message in ERROR.
+/* Fill the struct TARGET, which the caller has set to zeros.  options_begin sets
+ * the defaults of TYPE_WORD, for which zero is a value.  options_set sets one
+ * option.  After the last one, call options_complete: it checks the
+ * dependencies between options ("needs"), and sets the other defaults.  These
+ * two return 0, or -1 with a message in ERROR.
  */
+void options_begin (const struct option_table *table, void *target);
 int options_set (const struct option_table *table, void *target,
                  const char *name, const char *value, char error[OPTION_ERROR]);
 int options_complete (const struct option_table *table, void *target,

@@ -66,7 +66,7 @@ on_machine beta systemctl is-active duetproxy@shared ||
 
 # A volume with clients=any is not taken.
 for name in alpha beta; do
-  sed -i /^clients=/d "$(root_of $name)"/etc/duet/own.conf
+  sed -i s/=one$/=any/ "$(root_of $name)"/etc/duet/own.conf
   on_machine $name systemctl restart duet@own
 done
 hook alpha prepare

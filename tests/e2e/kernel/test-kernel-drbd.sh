@@ -73,7 +73,7 @@ start_duet ()
   in_guest "start_nbdkit $2 -p 10811 /duet/nbdkit-duet-plugin.so \
     file=/dev/vdc meta=/mnt/meta/$2.duet control=/run/$2.ctl insecure=yes \
     listen=10.0.3.$1:7101 peer=10.0.3.$((3 - $1)):7101 \
-    local-socket=/run/$2.local"
+    local-socket=/run/$2.local clients=any"
 }
 
 # cpu_ms N: prints the CPU time that machine N has used.

@@ -42,6 +42,9 @@ case ${SETTINGS:=setup} in
   builtin) LOCAL= DURABILITY= CACHE= ;;
   *) echo "SETTINGS=$SETTINGS: give setup, write or builtin" >&2; exit 2 ;;
 esac
+# Most tests write with several clients at once, and expect that a full disk
+# costs the snapshots.  An empty value is the built-in default.
+CLIENTS=any WHEN_FULL=drop-snapshots
 
 dir=$(mktemp -d "${TMPDIR:-/tmp}/duet-test.XXXXXX")
 declare -A pid=()          # name -> pid of each nbdkit that was not waited for
@@ -448,7 +451,8 @@ start_plugin ()
   local -A place=()
   for arg in ${LOCAL:+local-socket="$dir/$name.local"} \
              ${DURABILITY:+durability="$DURABILITY"} \
-             ${CACHE:+cache="$CACHE"} "${@:2}"; do
+             ${CACHE:+cache="$CACHE"} ${CLIENTS:+clients="$CLIENTS"} \
+             ${WHEN_FULL:+when-full="$WHEN_FULL"} "${@:2}"; do
     if [[ $arg = -* ]]; then
       options+=("$arg")
     else

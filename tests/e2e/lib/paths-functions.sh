@@ -69,6 +69,7 @@ write_conf ()
     proxy-state="$dir/proxy.state" dead=$silence_ms \
     ${DURABILITY:+durability="$DURABILITY"} ${CACHE:+cache="$CACHE"} \
     proxy-timeout=$silence_ms "$@" > "$dir/disk.conf"
+  [[ " $*" = *" clients="* ]] || echo "clients=$CLIENTS" >> "$dir/disk.conf"
   ln -s "$DUETCTL" "$dir/duet-start"
 }
 

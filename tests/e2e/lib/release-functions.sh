@@ -42,10 +42,12 @@ build_older ()
   exec {lock}>&-
 }
 
-# Releases before 0.6 do not know cache=.
+# Releases before 0.6 do not know cache=, and the first ones have no clients=
+# and when-full=.
 start_older_node ()
 {
-  CACHE='' DUET=$older/nbdkit-duet-plugin.so start_node "$@"
+  CACHE='' CLIENTS='' WHEN_FULL='' DUET=$older/nbdkit-duet-plugin.so \
+    start_node "$@"
 }
 
 # build_older_packages RELEASE: the packages of that release are in $older/deb.

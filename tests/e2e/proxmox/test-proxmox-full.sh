@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The storage of Proxmox VE is full on both hosts.  Without
-# when-full=keep-snapshots, a snapshot is lost, and the plugin reports that.
-# duet-proxmox adds the setting to the disk of a running guest.  Then a write
+# The storage of Proxmox VE is full on both hosts.  With
+# when-full=drop-snapshots, a snapshot is lost, and the plugin reports that.
+# duet-proxmox gives the disk of a running guest keep-snapshots.  Then a write
 # gets ENOSPC, and deleting a snapshot gives both hosts room to continue.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
@@ -35,6 +35,9 @@ setup
 grep -q 'keep-snapshots is not set.* too old on beta' "$dir/says" ||
   fail "$(cat "$dir/says")"
 rm "$(root_of beta)/usr/local/bin/duetctl"
+pair_files=("$(root_of alpha)/etc/duet/pair.conf"
+            "$(root_of beta)/etc/duet/pair.conf")
+echo when-full=drop-snapshots | tee -a "${pair_files[@]}"
 
 belongs 100 alpha
 does alpha alloc_image shop conf 100 raw $disk 16384
@@ -59,6 +62,7 @@ grep -q "warning: $disk: lost snapshots: 1" "$dir/says" ||
   fail "$(cat "$dir/says")"
 does alpha volume_snapshot_delete conf shop $disk dropped
 
+sed -i /^when-full=/d "${pair_files[@]}"
 setup
 does alpha volume_snapshot conf shop $disk first
 guest_does alpha $disk 'write -P 3 0 12M'

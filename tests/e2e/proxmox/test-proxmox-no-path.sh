@@ -21,7 +21,7 @@ start_guest beta $open
 on_machine alpha duetctl create any 16M --peer-via=ssh
 for host in alpha beta; do
   on_machine $host duetctl detach --proxy any
-  sed -i /^clients=/d "$(root_of $host)/etc/duet/any.conf"
+  sed -i s/=one$/=any/ "$(root_of $host)/etc/duet/any.conf"
   on_machine $host systemctl restart duet@any
 done
 on_machine alpha duetctl wait insync any --timeout=60

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# With when-full=keep-snapshots, a full disk destroys no snapshot.  If one disk
+# With the default of when-full=, a full disk destroys no snapshot.  If one disk
 # is full, the other node continues.  If both are full, a write or a discard
 # gets ENOSPC, and succeeds when there is room again.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -10,7 +10,7 @@
 
 LOCAL=${LOCAL:+with-port} # the proxy reads snapshots
 
-SIZE=16M
+SIZE=16M WHEN_FULL=''
 
 is_whole ()
 {
@@ -38,7 +38,7 @@ except nbd.Error as error:
 
 for name in a b; do
   mount_disk "$name" 80M
-  start_node "$name" file="$dir/$name/img" when-full=keep-snapshots
+  start_node "$name" file="$dir/$name/img"
 done
 start_proxy state="$dir/proxy.state"
 fill "$proxy_uri" a 0 8

@@ -64,7 +64,7 @@ done
 node 'flush-after= needs durability=flush' flush-after=1M
 node 'flush-every= needs durability=flush' durability=write flush-every=3
 node 'durability=flush with arbiter=etcd needs clients=one' durability=flush \
-  arbiter=etcd etcd=http://127.0.0.1:2379
+  arbiter=etcd etcd=http://127.0.0.1:2379 clients=any
 
 # HTTP.
 for bad in 127.0.0.1 127.0.0.1:0 ''; do
