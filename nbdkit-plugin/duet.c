@@ -75,7 +75,6 @@ duet_config_complete (void)
 {
   char error[MESSAGE];
 
-  server_address_remove_old ();
   if (node_parameters_complete (&options) == -1)
     return -1;
   if (options.nbd_listen != NULL &&
@@ -83,7 +82,7 @@ duet_config_complete (void)
     nbdkit_error ("%s", error);
     return -1;
   }
-  return 0;
+  return server_address_prepare (options.config.insecure);
 }
 
 static void
@@ -212,10 +211,6 @@ duet_get_ready (void)
                     &options.config.names.peer);
   options.config.names.uris = server_address_uris ();
   options.config.names.exposure = server_address_exposure ();
-  /* Record the listening sockets inherited from systemd before the plugin opens
-   * its own.  nbdkit opens its other sockets later.
-   */
-  client_sockets_note (true);
   if (!open_http (error, sizeof error))
     return refuse_start (error);
   engine = engine_new (&options.config, error, sizeof error);
@@ -257,7 +252,8 @@ duet_after_fork (void)
   char error[MESSAGE];
 
   process_prepare_threads ();
-  server_address_find ("duet");
+  if (server_address_find ("duet") == -1)
+    return -1;
   if (engine_start (engine, error, sizeof error) == -1) {
     nbdkit_error ("%s", error);
     return -1;
@@ -301,6 +297,7 @@ duet_unload (void)
     control_free (control);
   local_free (local);
   engine_free (engine);
+  server_address_free ();
   options_free (&node_table, &options);
 }
 
@@ -324,7 +321,8 @@ duet_list_exports (int readonly, int is_tls, struct nbdkit_exports *exports)
   char text[EXPORTNAME_DESCRIPTION_MAX];
 
   (void) readonly;
-  (void) is_tls;
+  if (!server_address_admits (is_tls))
+    return -1;
   engine_describe_list (engine, text);
   if (nbdkit_add_export (exports, "", text) == -1)
     return -1;
@@ -348,11 +346,14 @@ duet_preconnect (int readonly)
 static void *
 duet_open (int readonly)
 {
-  struct handle *h = calloc (1, sizeof *h);
   const char *name = nbdkit_export_name ();
   char error[MESSAGE];
+  struct handle *h;
 
   (void) readonly;
+  if (!server_address_admits (nbdkit_is_tls () == 1))
+    return NULL;
+  h = calloc (1, sizeof *h);
   if (h == NULL) {
     nbdkit_error ("calloc: %m");
     return NULL;

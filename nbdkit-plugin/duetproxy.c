@@ -29,6 +29,7 @@
 #include "proxy/http.h"
 #include "proxy/status.h"
 #include "proxy/proxy.h"
+#include "proxy/tls-files.h"
 #include "server-address.h"
 #include "version.h"
 
@@ -67,8 +68,10 @@ duetproxy_config (const char *key, const char *value)
 static int
 duetproxy_config_complete (void)
 {
-  server_address_remove_old ();
-  return parameters_complete_proxy (&options);
+  if (parameters_complete_proxy (&options) == -1 ||
+      tls_files_check_nodes (&options.config) == -1)
+    return -1;
+  return server_address_prepare (options.insecure);
 }
 
 static int
@@ -110,10 +113,6 @@ duetproxy_get_ready (void)
   }
   if (options.http.address == NULL)
     return 0;
-  /* Record the listening sockets inherited from systemd before the plugin opens
-   * its own.  nbdkit opens its other sockets later.
-   */
-  client_sockets_note (true);
   http = proxy_http_new (proxy, options.http.address, options.http.expose,
                          error, sizeof error);
   if (http == NULL)
@@ -132,7 +131,8 @@ static int
 duetproxy_after_fork (void)
 {
   process_prepare_threads ();
-  server_address_find ("duetproxy");
+  if (server_address_find ("duetproxy") == -1)
+    return -1;
   if (proxy_start (proxy) == -1 || (http != NULL && http_start (http) == -1) ||
       connections_start (NULL, end_requests) == -1) {
     nbdkit_error ("cannot start a thread: %m");
@@ -158,6 +158,7 @@ duetproxy_unload (void)
   http_free (http);
   if (proxy != NULL)
     proxy_free (proxy);
+  server_address_free ();
   options_free (&proxy_table, &options);
 }
 
@@ -348,13 +349,14 @@ static int
 duetproxy_list_exports (int readonly, int is_tls,
                         struct nbdkit_exports *exports)
 {
+  if (!server_address_admits (is_tls))
+    return -1;
   struct reader *reader = open_reader ("");
   const uint8_t *export;
   size_t at = 0, length, name_length;
   int result = nbdkit_add_export (exports, "", NULL);
 
   (void) readonly;
-  (void) is_tls;
   if (reader == NULL)
     return result;
   while (result == 0 &&
@@ -429,6 +431,8 @@ duetproxy_open (int readonly)
   };
   int error;
 
+  if (!server_address_admits (nbdkit_is_tls () == 1))
+    return NULL;
   if (name != NULL && exportname_snapshot (name) != NULL)
     return open_snapshot (name);
   if (options.snapshots_only) {

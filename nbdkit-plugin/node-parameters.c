@@ -151,8 +151,6 @@ complete (struct node_options *options, char error[OPTION_ERROR])
   wrong = check_required (config);
   if (wrong == NULL)
     wrong = check_etcd_options (config);
-  if (wrong == NULL && config->insecure && tls_context_is_wanted (&config->tls))
-    wrong = "insecure=yes and the tls- parameters exclude each other";
   if (wrong != NULL) {
     snprintf (error, OPTION_ERROR, "%s", wrong);
     return -1;

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * server-address.c: inspects nbdkit's sockets to find the addresses on which it
- * listens.  The TLS options are read from nbdkit's command line.  The path of
- * the unix socket is also read from there, because the path is needed before
- * the socket exists.
+ * listens.  The TLS options are read from nbdkit's command line.  So are the
+ * addresses before the sockets exist: nbdkit opens them so late that a refusal
+ * would come after the command has succeeded.
  */
 #include "server-address.h"
 
 #include <arpa/inet.h>
+#include <getopt.h>
+#include <netdb.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,62 +20,183 @@
 #include "client-sockets.h"
 #include "conf/exposure.h"
 #include "conf/node-uri.h"
+#include "conf/parameters.h"
 #include "net/socketfile.h"
 #include "base/notice.h"
 
 enum { URIS = 4096, QUERY = 1024 };
 
 static char uris[URIS], exposure[EXPOSURE_TEXT];
+static bool is_insecure;
 
 /* ------------------------------------------------------- the command line */
 
-/* Matches the command-line argument WORD against the option NAME and its short
- * form LETTER, which may be bundled with flags, as in -fU.  Returns the
- * option's value, "" if the value is in the next argument, or NULL if WORD does
- * not match.
- */
-static const char *
-value_in (const char *word, const char *name, char letter)
-{
-  size_t length = strlen (name), letters;
+/* The options of nbdkit that say where it listens, and for whom. */
+enum server_option {
+  UNIX,
+  ADDRESS,
+  PORT,
+  SINGLE,
+  RUN,
+  VSOCK,
+  TLS,
+  PSK,
+  CERTIFICATES,
+  VERIFY,
+  OPTIONS
+};
 
-  if (strncmp (word, name, length) == 0 &&
-      (word[length] == '\0' || word[length] == '='))
-    return word + length + (word[length] == '=');
-  letters = word[0] == '-' ? 1 + strspn (word + 1, "fnorsv") : 0;
-  return letters > 0 && letter != '\0' && word[letters] == letter
-    ? word + letters + 1
-    : NULL;
+/* Their last values.  NULL: not given; "": the option has no value. */
+static char *given[OPTIONS];
+
+static void
+parse_words (int count, char **words)
+{
+  static const struct option names[] = {
+    { "unix", required_argument, NULL, 'U' },
+    { "ipaddr", required_argument, NULL, 'i' },
+    { "ip-addr", required_argument, NULL, 'i' },
+    { "port", required_argument, NULL, 'p' },
+    { "single", no_argument, NULL, 's' },
+    { "stdin", no_argument, NULL, 's' },
+    { "run", required_argument, NULL, 'R' },
+    { "vsock", no_argument, NULL, 'S' },
+    { "tls", required_argument, NULL, 'T' },
+    { "tls-psk", required_argument, NULL, 'K' },
+    { "tls-certificates", required_argument, NULL, 'C' },
+    { "tls-verify-peer", no_argument, NULL, 'Y' },
+    { NULL, 0, NULL, 0 },
+  };
+  static const char letters[] = "UipsRSTKCY"; /* by enum server_option */
+  const int old_index = optind, old_errors = opterr;
+  int letter;
+
+  optind = opterr = 0;
+  while ((letter = getopt_long (count, words, "46D:e:fg:i:nop:P:rst:u:U:vV",
+                                names, NULL)) != -1) {
+    const char *known = strchr (letters, letter);
+
+    if (known != NULL) {
+      free (given[known - letters]);
+      given[known - letters] = strdup (optarg != NULL ? optarg : "");
+    }
+  }
+  optind = old_index;
+  opterr = old_errors;
 }
 
-/* Returns the value of an option of nbdkit, or NULL.  The caller frees it. */
-static char *
-find_option (const char *name, char letter)
+static void
+read_command_line (void)
 {
-  FILE *words = fopen ("/proc/self/cmdline", "re");
-  const char *value = NULL;
-  char *word = NULL, *copy;
-  size_t size = 0;
+  FILE *file = fopen ("/proc/self/cmdline", "re");
+  char **words = NULL, **more, *word = NULL;
+  size_t size = 0, count = 0;
 
-  while (words != NULL && (value == NULL || value[0] == '\0') &&
-         getdelim (&word, &size, '\0', words) != -1)
-    value = value != NULL ? word : value_in (word, name, letter);
-  copy = value != NULL ? strdup (value) : NULL;
+  while (file != NULL && getdelim (&word, &size, '\0', file) != -1 &&
+         (more = reallocarray (words, count + 1, sizeof *words)) != NULL) {
+    words = more;
+    words[count++] = word;
+    word = NULL;
+  }
   free (word);
-  if (words != NULL)
-    fclose (words);
-  return copy;
+  if (file != NULL)
+    fclose (file);
+  if (count > 0)
+    parse_words ((int) count, words);
+  while (count > 0)
+    free (words[--count]);
+  free (words);
+}
+
+/* With --tls=on, the user lets clients do without TLS. */
+static bool
+requires_tls (void)
+{
+  if (given[TLS] == NULL)
+    return given[PSK] != NULL || given[CERTIFICATES] != NULL ||
+      given[VERIFY] != NULL;
+  return strncasecmp (given[TLS], "require", 7) == 0 ||
+    strcasecmp (given[TLS], "force") == 0;
+}
+
+static bool
+needs_key (void)
+{
+  return requires_tls () && (given[PSK] != NULL || given[VERIFY] != NULL);
+}
+
+bool
+server_address_admits (bool is_tls)
+{
+  if (is_tls || !requires_tls ())
+    return true;
+  notice_error ("this server has a key, and a client has connected without "
+                "TLS: use nbds:// in its URI");
+  return false;
 }
 
 void
-server_address_remove_old (void)
+server_address_free (void)
 {
-  char *path = find_option ("--unix", 'U'), error[256];
+  for (size_t i = 0; i < OPTIONS; i++)
+    free (given[i]);
+}
 
+/* ---------------------------------------------------------- open NBD ports */
+
+static void
+check_listener (const struct sockaddr *address, void *count)
+{
+  if (count != NULL)
+    ++*(unsigned *) count;
+  if (!needs_key () && exposure[0] == '\0')
+    exposure_of_listener (address, is_insecure, exposure);
+}
+
+/* Checks the TCP port that nbdkit is going to open.  With only --run, that
+ * depends on its version, and server_address_find decides.
+ */
+static void
+check_own_port (void)
+{
+  const struct addrinfo hints = { .ai_flags = AI_PASSIVE,
+                                  .ai_socktype = SOCK_STREAM };
+  struct addrinfo *found;
+
+  if (given[UNIX] != NULL || given[SINGLE] != NULL || given[VSOCK] != NULL ||
+      (given[RUN] != NULL && given[ADDRESS] == NULL && given[PORT] == NULL) ||
+      getaddrinfo (given[ADDRESS], given[PORT] != NULL ? given[PORT] : "10809",
+                   &hints, &found) != 0)
+    return;
+  for (const struct addrinfo *one = found; one != NULL; one = one->ai_next)
+    check_listener (one->ai_addr, NULL);
+  freeaddrinfo (found);
+}
+
+static int
+refuse_open_port (void)
+{
+  return exposure[0] == '\0' || is_insecure
+    ? 0
+    : parameters_refuse (&node_table, NULL, exposure);
+}
+
+int
+server_address_prepare (bool insecure)
+{
+  unsigned inherited = 0;
+  char error[256];
+
+  is_insecure = insecure;
+  read_command_line ();
   /* If the socket cannot be deleted, nbdkit reports the error. */
-  if (path != NULL && strcmp (path, "-") != 0)
-    socketfile_remove_stale (path, "-U", error, sizeof error);
-  free (path);
+  if (given[UNIX] != NULL && strcmp (given[UNIX], "-") != 0)
+    socketfile_remove_stale (given[UNIX], "-U", error, sizeof error);
+  client_sockets_note (true);
+  client_sockets_listeners (check_listener, &inherited);
+  if (inherited == 0)
+    check_own_port ();
+  return refuse_open_port ();
 }
 
 /* ------------------------------------------------------------------- URIs */
@@ -83,34 +206,24 @@ struct security {
   const char *scheme; /* "s" for nbds://, "" for nbd:// */
   char *user;         /* user name of the pre-shared key, or NULL */
   char query[QUERY];  /* "tls-...=PATH" or "" */
-  bool needs_key;     /* a client without a key or certificate is refused */
 };
 
 static void
 find_security (struct security *security)
 {
-  char *tls = find_option ("--tls", '\0');
-  char *psk = find_option ("--tls-psk", '\0');
-  char *certificates = find_option ("--tls-certificates", '\0');
-  char *verify = find_option ("--tls-verify-peer", '\0');
-  const char *file = psk != NULL ? psk : certificates, *wrong;
-  bool off = tls == NULL || strcmp (tls, "off") == 0 || file == NULL;
+  const char *psk = given[PSK], *wrong;
+  const char *file = psk != NULL ? psk : given[CERTIFICATES];
+  bool off = file == NULL ||
+    (given[TLS] != NULL && strcmp (given[TLS], "off") == 0);
   char *path = off ? NULL : node_uri_escape (file);
 
   *security = (struct security){ .scheme = off ? "" : "s" };
-  /* With --tls=on, a client may do without TLS. */
-  security->needs_key = tls != NULL && (psk != NULL || verify != NULL) &&
-    (strncasecmp (tls, "require", 7) == 0 || strcasecmp (tls, "force") == 0);
   if (path != NULL)
     snprintf (security->query, sizeof security->query, "%s=%s",
               psk != NULL ? "tls-psk-file" : "tls-certificates", path);
   if (path != NULL && psk != NULL)
     security->user = node_uri_user (psk, &wrong);
   free (path);
-  free (verify);
-  free (certificates);
-  free (psk);
-  free (tls);
 }
 
 /* Adds a URI, unless there is no room left. */
@@ -154,8 +267,7 @@ add_listener (const struct sockaddr *address, void *opaque)
   char host[INET6_ADDRSTRLEN], *uri = NULL, *path;
   int length = -1;
 
-  if (!security->needs_key && exposure[0] == '\0')
-    exposure_of_listener (address, exposure);
+  check_listener (address, NULL);
   if (address->sa_family == AF_UNIX && un->sun_path[0] == '/') {
     path = node_uri_escape (un->sun_path);
     length = path == NULL
@@ -178,7 +290,7 @@ add_listener (const struct sockaddr *address, void *opaque)
   }
 }
 
-void
+int
 server_address_find (const char *who)
 {
   struct security security;
@@ -187,8 +299,9 @@ server_address_find (const char *who)
   find_security (&security);
   client_sockets_listeners (add_listener, &security);
   free (security.user);
-  if (exposure[0] != '\0')
+  if (exposure[0] != '\0' && is_insecure)
     notice (who, exposure);
+  return refuse_open_port ();
 }
 
 const char *

@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * tls-files.c: chooses the files with the TLS keys of an NBD connection, in the
- * same way as libnbd and nbdkit.
+ * same way as libnbd and nbdkit.  Unlike libnbd, a client always verifies its
+ * server.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "conf/parameters.h"
+#include "conf/uri.h"
 #include "net/tls-keys.h"
 #include "net/tls.h"
 #include "tls-files.h"
+
+#define NO_AUTHORITY                                                       \
+  "nothing can verify this server: add ?tls-psk-file=FILE to the URI, or " \
+  "?tls-certificates=FOLDER with its authority in FOLDER/ca-cert.pem"
 
 enum { PATH = 4096, FOLDER = PATH - 32 };
 
@@ -52,14 +59,13 @@ load (struct tls_context *context, const struct tls_files *files,
     return tls_keys_load (context, &keys, error, error_size);
   context->verify_peer = files->verify_peer;
   if (is_client) {
-    /* Without a certificate folder, there is no CA certificate to verify the
-     * server against.  So any server is accepted, as in libnbd.
-     */
-    if (folder == NULL && !find_folder (found))
-      return tls_keys_load (context, &keys, error, error_size);
+    if (folder == NULL && !find_folder (found)) {
+      snprintf (error, error_size, NO_AUTHORITY);
+      return -1;
+    }
     if (folder == NULL)
       folder = found;
-    context->verify_peer = files->host != NULL;
+    context->verify_peer = true;
     context->peer_name = files->host;
   }
   snprintf (ca, sizeof ca, "%s/ca-cert.pem", folder);
@@ -86,6 +92,29 @@ tls_files_load (const struct tls_files *files, bool is_client, char *error,
     return context;
   tls_files_free (context);
   return NULL;
+}
+
+int
+tls_files_check_nodes (const struct proxy_config *config)
+{
+  char folder[FOLDER], error[OPTION_ERROR];
+
+  for (size_t i = 0; i < config->nodes; i++) {
+    struct uri uri;
+
+    if (uri_parse (config->uris[i], &uri) != NULL)
+      continue;
+    bool is_unverified = uri.has_tls && uri.psk == NULL &&
+      uri.certificates == NULL && !find_folder (folder);
+
+    uri_free (&uri);
+    if (is_unverified) {
+      snprintf (error, sizeof error, "node=%.500s: " NO_AUTHORITY,
+                config->uris[i]);
+      return parameters_refuse (&proxy_table, NULL, error);
+    }
+  }
+  return 0;
 }
 
 void

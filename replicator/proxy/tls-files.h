@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct proxy_config;
 struct tls_context;
 
 struct tls_files {
@@ -32,5 +33,9 @@ struct tls_context *tls_files_load (const struct tls_files *files,
                                     bool is_client, char *error,
                                     size_t error_size);
 void tls_files_free (struct tls_context *context);
+
+/* Refuses a node with TLS that the proxy could not verify, and then returns -1.
+ */
+int tls_files_check_nodes (const struct proxy_config *config);
 
 #endif /* DUET_TLS_FILES_H */

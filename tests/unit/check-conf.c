@@ -13,6 +13,7 @@
 #include "check-suite.h"
 #include "conf/conf.h"
 #include "conf/inherit.h"
+#include "conf/old-defaults.h"
 #include "base/textfile.h"
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))
@@ -275,6 +276,32 @@ START_TEST (a_repeated_list_adds_up)
 }
 END_TEST
 
+static const struct {
+  const char *text;
+  bool is_exposed;
+} units[] = {
+  { "", false },
+  { "[Socket]\nListenStream=\nListenStream=/run/a.sock\n", false },
+  { "[Socket]\n#ListenStream=10809\nListenStream=127.0.0.1:10809", false },
+  { "ListenStream=[::1]:10809\n", false },
+  { "[Socket]\n\nListenStream=10809", true },
+  { "[Socket]\n ListenStream = [::]:10809\n", true },
+};
+
+START_TEST (an_upgrade_finds_the_port_of_a_proxy)
+{
+  char error[CONF_ERROR];
+  struct volume_conf *conf = parse (
+    "node=a ::1\nclients=one\nwhen-full=keep-snapshots\n", error);
+  char *lines = old_defaults_lines (
+    conf, old_defaults_unit_is_exposed (units[_i].text));
+
+  ck_assert_str_eq (lines, units[_i].is_exposed ? "proxy-insecure=yes\n" : "");
+  free (lines);
+  conf_free (conf);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -295,5 +322,7 @@ main (void)
   tcase_add_test (tcase, a_converted_file_keeps_its_own_lines);
   tcase_add_test (tcase, utf8_is_validated);
   tcase_add_test (tcase, a_repeated_list_adds_up);
+  tcase_add_loop_test (tcase, an_upgrade_finds_the_port_of_a_proxy, 0,
+                       COUNT (units));
   return run_suite (suite);
 }

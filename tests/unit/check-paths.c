@@ -40,7 +40,8 @@ START_TEST (node_and_proxy_get_all_addresses)
 {
   char error[CONF_ERROR] = "";
   struct volume_conf *conf = parse (
-    "node=alpha 192.0.2.1 , [fe80::1%eth0],a.example.\nnode=beta 192.0.2.2\n",
+    "node=alpha 192.0.2.1 , [fe80::1%eth0],a.example.\nnode=beta 192.0.2.2\n"
+    "insecure=yes\n",
     error);
 
   ck_assert_msg (conf != NULL, "%s", error);

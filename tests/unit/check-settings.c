@@ -10,7 +10,7 @@
 #include "conf/pools.h"
 #include "conf/server-command.h"
 
-#define NODES "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n"
+#define NODES "node=alpha 127.0.0.1\nnode=beta 127.0.0.2\n"
 
 enum { TEXT = 4096 };
 
@@ -53,7 +53,7 @@ add_command (struct outcome *outcome, const struct volume_conf *conf,
   struct command *command = server_command_new (conf, "disk", proxy);
   FILE *out = fmemopen (outcome->commands, TEXT, "a");
 
-  /* The test has no file with the proxy's key. */
+  /* The test has no key for the proxy, or for the port of nbd-listen=. */
   ck_assert_msg (command->error == NULL ||
                    strstr (command->error, "nbd-tls-psk") != NULL,
                  "%s", command->error);

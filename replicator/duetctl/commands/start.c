@@ -191,7 +191,7 @@ check_volume (const char *volume)
   good = good && (!is_node || check_key_files (conf));
   good = good && conf_files_check_places (conf) &&
     conf_access_check (conf, NULL);
-  if (exposure_of_conf (conf))
+  if (good && exposure_of_conf (conf))
     printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
             ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",
             conf->path);

@@ -7,14 +7,41 @@
 #include <sys/stat.h>
 
 #include "base/fileio.h"
+#include "conf/exposure.h"
 #include "conf/old-defaults.h"
+#include "duetctl/apply/apply.h"
 #include "files.h"
+
+/* Has the user given the proxy of the volume NAME a TCP port? */
+static bool
+proxy_is_exposed (const char *name)
+{
+  const char *const instances[] = { "", name },
+                    *const ends[] = { "", ".d/*.conf" };
+
+  for (size_t i = 0; i < 4; i++) {
+    json_auto_t *paths = files_glob (
+      files_text ("/etc/systemd/system/duetproxy@%s.socket%s", instances[i / 2],
+                  ends[i % 2]));
+
+    list_foreach (path, paths) {
+      json_auto_t *text = conf_files_text (json_string_value (path));
+
+      if (text != NULL &&
+          old_defaults_unit_is_exposed (json_string_value (text)))
+        return true;
+    }
+  }
+  return false;
+}
 
 /* A link, the mode and the group of the file stay as the user has set them. */
 static bool
-append (const char *link, const char *lines)
+append (const struct volume_conf *conf, const char *lines)
 {
-  CLEANUP_FREE char *path = realpath (link, NULL);
+  const struct conf_line *insecure = conf_find (conf, "insecure");
+  const char *changes[CONF_LINES_MAX] = { NULL };
+  CLEANUP_FREE char *path = realpath (conf->path, NULL);
   CLEANUP_FREE char *text = NULL;
   struct textfile old;
   struct stat file;
@@ -22,9 +49,14 @@ append (const char *link, const char *lines)
   if (path == NULL || stat (path, &file) == -1 ||
       textfile_read (path, &old) != NULL)
     return false;
-  text = format_text (
-    "%s%s# Before duet 0.9, this volume had these settings by default:\n%s",
-    old.text, old.text[old.length - 1] == '\n' ? "" : "\n", lines);
+  /* A key can occur only once, and insecure=no applied only to the link. */
+  if (insecure != NULL && insecure->path == conf->path &&
+      old_defaults_opens_node (conf))
+    changes[insecure - conf->lines] = "";
+  text = edit_pair (conf, old.text, changes);
+  format_append (
+    &text, "# Before duet 0.9, this volume had these settings by default:\n%s",
+    lines);
   textfile_free (&old);
   return fileio_replace (path, text, file.st_mode & 0777, file.st_gid) == 0;
 }
@@ -43,11 +75,11 @@ keep_for_volume (const char *name)
               error);
     return true;
   }
-  CLEANUP_FREE char *lines = old_defaults_lines (conf);
+  CLEANUP_FREE char *lines = old_defaults_lines (conf, proxy_is_exposed (name));
 
   if (lines[0] == '\0')
     return true;
-  if (!append (path, lines))
+  if (!append (conf, lines))
     return fail_with (
       false,
       "%s cannot be written: %s.  It needs these lines, because "
@@ -55,6 +87,10 @@ keep_for_volume (const char *name)
       path, strerror (errno), lines);
   printf ("duet: to keep the old defaults, %s now has these lines:\n%s", path,
           lines);
+  if (strstr (lines, "insecure=") != NULL)
+    printf ("duet: WARNING: %s has an NBD port without a key, so " EXPOSURE_RISK
+            ".  See \"From 0.8\" in upgrading.md.\n",
+            name);
   return true;
 }
 

@@ -75,20 +75,21 @@ static struct clients clients;
 static struct tls_context *keys;
 /* The error message if the HTTP server failed to start after a live upgrade. */
 static char without_http[MESSAGE];
-static bool ending; /* shutting down; used only by the loop */
+static char exposure[EXPOSURE_TEXT]; /* a warning for the log, or "" */
+static bool ending;                  /* shutting down; used only by the loop */
 static sem_t ended; /* posted when all clients have disconnected */
 /* The loop sends SIGIO to the main thread when it changes this. */
 static atomic_bool disk_hangs;
 
 /* ------------------------------------------------------------ command line */
 
-/* Parses the option for TLS.  As in nbdkit, TLS is on if there are keys. */
+/* Parses the option for TLS.  If there are keys, TLS is required by default. */
 static void
 read_tls (const char *word)
 {
   static const char *const words[] = { "off", "on", "require" };
   bool has_keys = command.keys.certificates != NULL || command.keys.psk != NULL;
-  unsigned tls = has_keys ? NBD_TLS_ON : NBD_TLS_OFF;
+  unsigned tls = has_keys ? NBD_TLS_REQUIRE : NBD_TLS_OFF;
 
   if (word != NULL)
     for (tls = 0; tls < 3 && strcmp (word, words[tls]) != 0; tls++)
@@ -189,7 +190,9 @@ read_parameters (char **words)
     notice_error ("--exit-with-parent needs -f");
     return -1;
   }
-  return parameters_complete_proxy (&options);
+  return parameters_complete_proxy (&options) == 0
+    ? tls_files_check_nodes (&options.config)
+    : -1;
 }
 
 /* ------------------------------------------------------------------- start */
@@ -215,6 +218,29 @@ open_sockets (void)
     return 0;
   return listen_tcp (&listeners, command.address,
                      command.port != NULL ? command.port : "10809");
+}
+
+/* Refuses a port that other machines can use without a key.  A live upgrade
+ * only warns, because a refusal would end the connections of the clients.
+ */
+static int
+check_exposure (void)
+{
+  bool is_allowed = options.insecure || upgrade_inherited () != NULL;
+
+  if (command.tls == NBD_TLS_REQUIRE &&
+      (command.keys.psk != NULL || command.keys.verify_peer))
+    return 0;
+  for (size_t i = 0; i < listeners.count; i++) {
+    struct sockaddr_storage address;
+    socklen_t length = sizeof address;
+
+    if (getsockname (listeners.sockets[i].fd, (void *) &address, &length) ==
+          0 &&
+        exposure_of_listener ((void *) &address, is_allowed, exposure))
+      return is_allowed ? 0 : parameters_refuse (&proxy_table, NULL, exposure);
+  }
+  return 0;
 }
 
 /* Reads the TLS keys for client connections. */
@@ -260,7 +286,7 @@ get_ready (void)
   char error[MESSAGE];
 
   process_prepare ();
-  if (open_sockets () == -1)
+  if (open_sockets () == -1 || check_exposure () == -1)
     return -1;
   proxy = proxy_new (&options.config, error, sizeof error);
   if (proxy != NULL && options.http.address != NULL)
@@ -413,28 +439,6 @@ handle_signals (void)
   }
 }
 
-/* Logs a warning if other machines can connect without a key. */
-static void
-warn_of_exposure (void)
-{
-  char warning[EXPOSURE_TEXT];
-
-  if (command.tls == NBD_TLS_REQUIRE &&
-      (command.keys.psk != NULL || command.keys.verify_peer))
-    return;
-  for (size_t i = 0; i < listeners.count; i++) {
-    struct sockaddr_storage address;
-    socklen_t length = sizeof address;
-
-    if (getsockname (listeners.sockets[i].fd, (void *) &address, &length) ==
-          0 &&
-        exposure_of_listener ((void *) &address, warning)) {
-      notice ("duetproxy", warning);
-      return;
-    }
-  }
-}
-
 int
 main (int argc, char **argv)
 {
@@ -473,7 +477,8 @@ main (int argc, char **argv)
       (!command.foreground && go_into_background () == -1))
     return EXIT_FAILURE;
   upgrade_take_clients ();
-  warn_of_exposure ();
+  if (exposure[0] != '\0')
+    notice ("duetproxy", exposure);
   if (proxy_start (proxy) == -1 || (http != NULL && http_start (http) == -1)) {
     notice_error ("cannot start a thread: %m");
     return EXIT_FAILURE;

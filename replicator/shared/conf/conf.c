@@ -391,6 +391,17 @@ conf_value (const struct volume_conf *conf, const char *key)
 }
 
 bool
+conf_is_yes (const struct volume_conf *conf, const char *key)
+{
+  const struct conf_line *line = conf_find (conf, key);
+  char why[OPTION_ERROR];
+  uint64_t number;
+
+  return line != NULL &&
+    option_parse (line->option, line->value, &number, why) && number != 0;
+}
+
+bool
 conf_is_cluster (const struct volume_conf *conf)
 {
   const char *prefix = conf_value (

@@ -93,6 +93,8 @@ const struct conf_line *conf_find (const struct volume_conf *conf,
                                    const char *key);
 /* Returns the value of KEY, or NULL if there is none. */
 const char *conf_value (const struct volume_conf *conf, const char *key);
+/* Is KEY, an option with the values yes and no, set to yes? */
+bool conf_is_yes (const struct volume_conf *conf, const char *key);
 /* Is CONF the pair.conf of a cluster, or does it inherit from one?  CONF may be
  * NULL, also for conf_is_elsewhere.
  */

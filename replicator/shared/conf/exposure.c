@@ -34,14 +34,26 @@ has_nbdkit_option (const struct volume_conf *conf, const char *option)
   return false;
 }
 
+bool
+exposure_has_implied_tls (const struct volume_conf *conf)
+{
+  return (has_nbdkit_option (conf, "--tls-psk") ||
+          has_nbdkit_option (conf, "--tls-certificates")) &&
+    !has_nbdkit_option (conf, "--tls=") &&
+    conf_find (conf, "nbd-tls-psk") == NULL &&
+    conf_find (conf, "nbd-tls-certificates") == NULL;
+}
+
 static bool
 needs_key (const struct volume_conf *conf)
 {
+  if (has_nbdkit_option (conf, "--tls=on") ||
+      has_nbdkit_option (conf, "--tls=off"))
+    return false;
   return conf_find (conf, "nbd-tls-psk") != NULL ||
     conf_find (conf, "nbd-tls-certificates") != NULL ||
-    (has_nbdkit_option (conf, "--tls=require") &&
-     (has_nbdkit_option (conf, "--tls-psk") ||
-      has_nbdkit_option (conf, "--tls-verify-peer")));
+    has_nbdkit_option (conf, "--tls-psk") ||
+    has_nbdkit_option (conf, "--tls-verify-peer");
 }
 
 bool
@@ -49,6 +61,9 @@ exposure_of_conf (const struct volume_conf *conf)
 {
   if (needs_key (conf))
     return false;
+  if (conf_find (conf, "nbd-listen") != NULL ||
+      has_nbdkit_option (conf, "-i") || has_nbdkit_option (conf, "--ip"))
+    return true;
   for (int i = 0; i < conf->node_count; i++) {
     struct paths_text list;
 
@@ -61,21 +76,32 @@ exposure_of_conf (const struct volume_conf *conf)
 }
 
 bool
-exposure_of_listener (const struct sockaddr *address,
-                      char warning[EXPOSURE_TEXT])
+exposure_is_refused (const struct volume_conf *conf)
+{
+  return exposure_of_conf (conf) && !conf_is_yes (conf, "insecure");
+}
+
+bool
+exposure_of_listener (const struct sockaddr *address, bool is_allowed,
+                      char text[EXPOSURE_TEXT])
 {
   bool v6 = address->sa_family == AF_INET6;
-  char text[ADDRESS_TEXT];
+  char port[ADDRESS_TEXT];
 
   if ((!v6 && address->sa_family != AF_INET) || address_is_local (address))
     return false;
   address_format (
     address, v6 ? sizeof (struct sockaddr_in6) : sizeof (struct sockaddr_in),
-    text);
-  snprintf (warning, EXPOSURE_TEXT,
-            "the NBD port %s needs no key, so " EXPOSURE_RISK
-            ": set nbd-tls-psk= in VOLUME.conf (on a command line: "
-            "--tls=require --tls-psk=FILE), or listen on loopback",
-            text);
+    port);
+  snprintf (text, EXPOSURE_TEXT,
+            is_allowed
+              ? "the NBD port %s needs no key, so " EXPOSURE_RISK
+                ": set nbd-tls-psk= in VOLUME.conf (on a command "
+                "line: --tls-psk=FILE), or listen on loopback"
+              : "the NBD port %s needs no key, so " EXPOSURE_RISK
+                ": add --tls-psk=FILE, or listen only at -U SOCKET or "
+                "-i 127.0.0.1.  If you trust the whole network, add "
+                "insecure=yes (for a proxy in VOLUME.conf: proxy-insecure=yes)",
+            port);
   return true;
 }

@@ -12,17 +12,23 @@
 
 #define EXPOSURE_RISK "anybody who reaches it can read and write the volume"
 
-enum { EXPOSURE_TEXT = 400 };
+enum { EXPOSURE_TEXT = 512 };
 
 /* Does CONF give a node such a port?  Asks no name server, so each host name
  * except "localhost" counts as reachable from other machines.
  */
 bool exposure_of_conf (const struct volume_conf *conf);
+/* Is it such a port, and does CONF lack insecure=yes? */
+bool exposure_is_refused (const struct volume_conf *conf);
+/* Has CONF a key in a line nbdkit=, but does not say whether TLS is required?
+ */
+bool exposure_has_implied_tls (const struct volume_conf *conf);
 
 /* For a server that needs no key from its clients and listens at ADDRESS.  If
- * other machines can reach ADDRESS, writes a WARNING and returns true.
+ * other machines can reach ADDRESS, writes the problem and its remedy to TEXT,
+ * and returns true.  Unless IS_ALLOWED, the text is for a refused start.
  */
-bool exposure_of_listener (const struct sockaddr *address,
-                           char warning[EXPOSURE_TEXT]);
+bool exposure_of_listener (const struct sockaddr *address, bool is_allowed,
+                           char text[EXPOSURE_TEXT]);
 
 #endif /* DUET_EXPOSURE_H */

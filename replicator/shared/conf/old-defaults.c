@@ -4,10 +4,12 @@
  */
 #include "old-defaults.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "inherit.h"
+#include "exposure.h"
 #include "version.h"
 
 bool
@@ -18,8 +20,26 @@ old_defaults_apply_to (const char *version)
   return number != 0 && number < version_number ("0.9.0");
 }
 
+/* A line nbdkit= in the volume's file hides all those of pair.conf. */
+static void
+keep_optional_tls (FILE *out, const struct volume_conf *conf)
+{
+  for (size_t i = 0; i < conf->count; i++)
+    if (strcmp (conf->lines[i].key, "nbdkit") == 0 &&
+        conf->lines[i].path != conf->path)
+      fprintf (out, "nbdkit=%s\n", conf->lines[i].value);
+  fputs ("nbdkit=--tls=on\n", out);
+}
+
+bool
+old_defaults_opens_node (const struct volume_conf *conf)
+{
+  return (exposure_has_implied_tls (conf) || exposure_of_conf (conf)) &&
+    !conf_is_yes (conf, "insecure");
+}
+
 char *
-old_defaults_lines (const struct volume_conf *conf)
+old_defaults_lines (const struct volume_conf *conf, bool proxy_is_exposed)
 {
   char *lines = NULL;
   size_t size;
@@ -27,14 +47,35 @@ old_defaults_lines (const struct volume_conf *conf)
 
   if (out == NULL)
     abort ();
-  /* A line in pair.conf would also apply to new volumes. */
-  if (!inherit_is_pair_file (conf)) {
-    if (conf_find (conf, "clients") == NULL)
-      fputs ("clients=any\n", out);
-    if (conf_find (conf, "when-full") == NULL)
-      fputs ("when-full=drop-snapshots\n", out);
-  }
+  if (conf_find (conf, "clients") == NULL)
+    fputs ("clients=any\n", out);
+  if (conf_find (conf, "when-full") == NULL)
+    fputs ("when-full=drop-snapshots\n", out);
+  if (exposure_has_implied_tls (conf))
+    keep_optional_tls (out, conf);
+  if (old_defaults_opens_node (conf))
+    fputs ("insecure=yes\n", out);
+  if (proxy_is_exposed && conf_find (conf, "proxy-insecure") == NULL)
+    fputs ("proxy-insecure=yes\n", out);
   if (fclose (out) != 0)
     abort ();
   return lines;
+}
+
+bool
+old_defaults_unit_is_exposed (const char *text)
+{
+  while (*text != '\0') {
+    int start = 0;
+
+    sscanf (text, " ListenStream =%n", &start);
+    const char *value = text + start + strspn (text + start, " \t");
+
+    if (start > 0 && (isdigit ((unsigned char) *value) || *value == '[') &&
+        strncmp (value, "127.", 4) != 0 && strncmp (value, "[::1]", 5) != 0)
+      return true;
+    text += strcspn (text, "\n");
+    text += *text == '\n';
+  }
+  return false;
 }

@@ -26,6 +26,7 @@ struct node_options {
 struct proxy_options {
   struct proxy_config config;
   struct http_options http;
+  bool insecure;
   bool snapshots_only;
   uint64_t given; /* for parameters_note_given */
 };

@@ -102,6 +102,7 @@ measure_amplification ()
 {
   local large
   in_guest "start_nbdkit a -i 0.0.0.0 -p 10811 /duet/nbdkit-duet-plugin.so \
+    insecure=yes \
     file=$2 meta=/var/lib/duet/meta size=32M durability=flush dead=60s \
     peer=none"
   disk_bytes client "fill($((writes / 8)))"

@@ -141,7 +141,7 @@ start_node ()
     -i 0.0.0.0 -p $((10810 + number)) $programs/nbdkit-duet-plugin.so \
     file=${folder_of[$1]}/vm.img size=$SIZE control=/run/$1.ctl dead=60s \
     listen=127.0.0.1:$((7100 + number)) peer=127.0.0.1:$((7103 - number)) \
-    clients=$CLIENTS when-full=$WHEN_FULL ${*:2}"
+    insecure=yes clients=$CLIENTS when-full=$WHEN_FULL ${*:2}"
 }
 
 stop_node () { in_guest "stop_nbdkit $1"; }

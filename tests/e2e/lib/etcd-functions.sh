@@ -233,8 +233,7 @@ restart_node ()
 start_pair_with_clients ()
 {
   LOCAL='' DURABILITY=write
-  node_args+=("$@")
-  [[ " $* " == *" tls-psk="* ]] || node_args+=(insecure=yes)
+  node_args+=(insecure=yes "$@")
   restart_node a
   restart_node b
   wait_insync

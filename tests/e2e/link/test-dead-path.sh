@@ -31,8 +31,8 @@ move ()
 
 lay_cable $far $side
 
-within $far start_node a --ip-addr=0.0.0.0
-within $far start_node b --ip-addr=0.0.0.0
+within $far start_node a --ip-addr=0.0.0.0 insecure=yes
+within $far start_node b --ip-addr=0.0.0.0 insecure=yes
 wait_insync
 within $side start_proxy_to proxy "nbd://10.9.0.1:${nbd_port[a]}" \
   "nbd://10.9.0.1:${nbd_port[b]}" -- timeout=500

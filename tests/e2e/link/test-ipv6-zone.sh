@@ -7,7 +7,7 @@
 
 ip addr add fe80::d/64 dev lo nodad 2> /dev/null || skip 'no IPv6 here'
 
-start_node a --ip-addr=fe80::d%lo peer=none listen=127.0.0.1:"${link_port[a]}"
+start_node a --ip-addr=fe80::d%lo peer=none insecure=yes
 for zone in %25lo %lo; do
   start_proxy_to proxy "nbd://[fe80::d$zone]:${nbd_port[a]}"
   nbdsh "$proxy_uri" 'h.pwrite (b"x" * 4096, 0)' ||

@@ -40,7 +40,7 @@ is_refused apt-get remove -y nbdkit
 
 if [[ " ${packages[*]} " = *' duet-nbdkit '* ]]; then
   echo "A newer nbdkit of the system replaces duet's own"
-  printf 'node=%s\n' 'alpha 192.0.2.1' 'beta 192.0.2.2' \
+  printf 'node=%s\n' 'alpha 127.0.0.1' 'beta 127.0.0.2' \
     > "$(root_of alpha)/etc/duet/disk.conf"
   printf '%s\n' '#!/bin/sh' 'echo has nbdkit_disconnect' \
     > "$(root_of alpha)/usr/bin/nbdkit"

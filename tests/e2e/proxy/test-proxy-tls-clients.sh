@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Clients of duetproxy can use TLS with a pre-shared key or certificates, as
-# with nbdkit.  Large and small requests transfer the right data.  With
-# --tls=require, clients without TLS are refused.
+# with nbdkit.  Large and small requests transfer the right data.  Clients without
+# TLS are refused, unless --tls=on allows them.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxy-functions.sh
 . tests/e2e/lib/volume-functions.sh
@@ -33,7 +33,7 @@ start_server a
 new_psk "$dir/key"
 new_psk "$dir/wrong"
 at="127.0.0.1:${nbd_port[a]}"
-start_duetproxy proxy --tls=require --tls-psk="$dir/key" -i 127.0.0.1 \
+start_duetproxy proxy --tls-psk="$dir/key" -i 127.0.0.1 \
   -p "${nbd_port[a]}" "node=$(server_uri a)"
 exercise "nbds://duet@$at/?tls-psk-file=$dir/key"
 for uri in "nbd://$at" "nbds://duet@$at/?tls-psk-file=$dir/wrong"; do
@@ -53,7 +53,7 @@ stop_nbdkit proxy
 
 new_pki
 start_duetproxy proxy --tls-certificates="$dir/pki" --tls-verify-peer \
-  -i 127.0.0.1 -p "${nbd_port[a]}" "node=$(server_uri a)"
+  --tls=on -i 127.0.0.1 -p "${nbd_port[a]}" "node=$(server_uri a)"
 exercise "nbds://$at/?tls-certificates=$dir/pki"
 nbdsh "nbd://$at" 'h.pread (512, 0)'
 rm "$dir/pki/client-cert.pem" "$dir/pki/client-key.pem"

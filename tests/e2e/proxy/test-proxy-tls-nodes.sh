@@ -41,8 +41,25 @@ expect_refusal "$uri&tls-hostname=other.example" \
 expect_refusal "nbd://$at" 'refused: it requires TLS: write node=nbds://'
 expect_refusal "nbds://$at/?tls-certificates=$dir/none" \
   "cannot be reached: $dir/none/ca-cert.pem: "
+# No authority, no proxy.  libnbd's default folders would supply one.
+if [ ! -e /etc/pki/libnbd ]; then
+  ! HOME=$dir timeout 20 "$BUILD/duetproxy" -f -U "$dir/x.sock" \
+      node="nbds://$at" 2> "$dir/says" || fail 'a proxy accepts any server'
+  grep -q 'nothing can verify this server' "$dir/says" ||
+    fail "$(cat "$dir/says")"
+fi
 rm "$dir/pki/client-cert.pem" "$dir/pki/client-key.pem"
 expect_refusal "$uri" 'refused: '
 stop_nbdkit a
 start_tls_server
 expect_refusal "$uri" 'cannot be reached: it has no TLS'
+stop_nbdkit a
+
+# A unix socket has no host name, but its certificate is verified too.
+preload=()
+start_nbdkit a -U "$dir/a.sock" --tls=require \
+  --tls-certificates="$dir/pki" file "$dir/disk"
+mkdir "$dir/other"
+new_ca other/ca-cert
+expect_refusal "nbds+unix:///?socket=$dir/a.sock&tls-certificates=$dir/other" \
+  'cannot be reached: its certificate'

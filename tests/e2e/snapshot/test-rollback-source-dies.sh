@@ -30,8 +30,9 @@ rollback ()
 
 require_command qemu-io
 run_in=(ip netns exec "$servers")
-start_node a --ip-addr=10.9.0.1
-start_node b --ip-addr=10.9.0.3 --filter=log --filter=delay rdelay=3600 \
+start_node a --ip-addr=10.9.0.1 insecure=yes
+start_node b --ip-addr=10.9.0.3 insecure=yes \
+  --filter=log --filter=delay rdelay=3600 \
   logfile="$dir/requests"
 wait_insync
 io 'write -P 1 0 1M' flush

@@ -27,6 +27,7 @@ END
 chmod +x "$dir/bin/nbdkit"
 ln -s "$BUILD/duetproxy" "$dir/bin/duetproxy"
 two=$'node=alpha 192.0.2.1\nnode=beta 2001:db8::2'
+open=$two$'\ninsecure=yes'
 
 start ()
 {
@@ -55,8 +56,8 @@ wrong node "$two"$'\nhttp-expose=yes' 'node: http-expose=yes needs http='
 wrong proxy "$two"$'\nproxy-connections=99' \
   'bad.conf:3: proxy-connections=99: must be 1 to 16'
 # Errors that the plugins detect.
-wrong node "$two"$'\narbiter=etcd\netcd=x' 'bad.conf:4: that is etcd=x'
-wrong node "$two"$'\nbeat=1s\ndead=1s' 'bad.conf: correct it'
+wrong node "$open"$'\narbiter=etcd\netcd=x' 'bad.conf:5: that is etcd=x'
+wrong node "$open"$'\nbeat=1s\ndead=1s' 'bad.conf: correct it'
 # Errors that the plugins detect later: an invalid key file, a link without TLS.
 echo nothing > "$dir/key"
 chmod 600 "$dir/key"
@@ -64,12 +65,14 @@ here=$'node=alpha 127.0.0.1\nnode=beta 127.0.0.2\nfile='$dir/x.img
 here+=$'\ncontrol='$dir/x.ctl$'\nlink-port='${link_port[a]}
 here+=$'\nnbd-port='${nbd_port[a]}
 wrong node "$here"$'\ntls-psk='"$dir/key" 'line 1: write NAME:KEY'
-wrong node "${here/127.0.0.2/192.0.2.2}" 'the link has no TLS'
+new_psk "$dir/nbd.psk"
+wrong node "${here/127.0.0.2/192.0.2.2}"$'\nnbd-tls-psk='"$dir/nbd.psk" \
+  'the link has no TLS'
 
 # The same configuration in plain form, and as saved on Windows.
-printf '%s\n' '# comment' "$two" '' region=8M 'proxy-connections=2' \
+printf '%s\n' '# comment' "$open" '' region=8M 'proxy-connections=2' \
   'nbdkit=-t4' > "$dir/conf/good.conf"
-node='nbdkit -f -i 192.0.2.1 -p 10809 -t4 duet region=8M
+node='nbdkit -f -i 192.0.2.1 -p 10809 -t4 duet insecure=yes region=8M
 file=/var/lib/duet/good.img control=/run/duet/good/control
 listen=192.0.2.1:7100 peer=\[2001:db8::2\]:7100 '
 proxy='duetproxy -f -U /run/duetproxy/good.sock
@@ -102,7 +105,7 @@ status=0
 grep -q 'good.conf: volume good' "$dir/out" || fail "$(cat "$dir/out")"
 
 # pair.conf is checked, but is not shown as a volume.
-echo "$two" > "$dir/conf/pair.conf"
+echo "$open" > "$dir/conf/pair.conf"
 "$DUETCTL" check pair > "$dir/out"
 grep -q 'pair.conf: settings for all' "$dir/out" || fail "$(cat "$dir/out")"
 ! grep 'would run' "$dir/out" || fail 'pair.conf is shown as a volume'

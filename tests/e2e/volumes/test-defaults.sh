@@ -24,6 +24,12 @@ nodes=$'node=alpha 127.0.0.1\nnode=beta 127.0.0.2'
 printf '%s\n' "$nodes" clients=any > pair.conf
 printf '%s\n' link-port=7101 nbd-port=10810 clients=one > inherits.conf
 printf '%s\n' "$nodes" clients=one when-full=keep-snapshots > chosen.conf
+# Other machines reach these NBD ports without a key.
+far=('node=alpha 192.0.2.1' 'node=beta 192.0.2.2' clients=one
+     when-full=keep-snapshots "tls-psk=$dir/key")
+printf '%s\n' "${far[@]}" insecure=no > open.conf
+printf '%s\n' "${far[@]}" "nbdkit=--tls-psk=$dir/key" > optional.conf
+printf '%s\n' "${far[@]}" "nbd-tls-psk=$dir/key" > closed.conf
 echo size=large > broken.conf
 printf %s "$nodes" > "$dir/linked"
 chmod 604 "$dir/linked"
@@ -36,12 +42,12 @@ upgrade_from ()
     fail "$(cat "$dir/says")"
 }
 
-# gets VOLUME WORDS: the command of its node has these two settings.
+# gets VOLUME WORDS: the command of its node has these settings.
 gets ()
 {
   local found
   found=$( (exec -a duet-start "$DUETCTL" --print node "$1") |
-             grep -oE '(clients|when-full)=[a-z-]+' | xargs)
+             grep -oE '(clients|when-full|insecure|--tls)=[a-z-]+' | xargs)
   [ "$found" = "$2" ] || fail "$1 has '$found'"
 }
 
@@ -52,12 +58,16 @@ upgrade_from "$("$DUETCTL" --version | cut -d ' ' -f 2)"
 upgrade_from 0.8.0+20270105.104511
 gets plain 'clients=any when-full=drop-snapshots'
 gets inherits 'clients=one when-full=drop-snapshots'
-for part in plain.conf inherits.conf clients=any broken.conf:1; do
+safe='clients=one when-full=keep-snapshots'
+gets open "$safe insecure=yes"
+gets optional "--tls=on $safe insecure=yes"
+for part in plain.conf inherits.conf clients=any broken.conf:1 'WARNING: open'
+do
   grep -qF "$part" "$dir/says" || fail "no $part in: $(cat "$dir/says")"
 done
 [ -L plain.conf ] && [ "$(stat -Lc %a plain.conf)" = 604 ] ||
   fail 'the link or the mode is lost'
-grep -E 'pair|chosen|broken' <<< "$before" | md5sum -c --quiet
+grep -E 'pair|chosen|closed|broken' <<< "$before" | md5sum -c --quiet
 
 before=$(md5sum ./*.conf)
 upgrade_from 0.1.0

@@ -100,7 +100,6 @@ node 'tls-name= is for certificates' tls-name=b
 node 'tls-name= is for certificates' tls-name=b tls-psk="$dir/psk"
 node 'tls-name=: the value is missing' "${x509[@]}" tls-name=
 node "insecure=maybe: must be yes or no" insecure=maybe
-node 'insecure=yes and the tls- parameters exclude' insecure=yes "${x509[@]}"
 for which in psk ca cert key; do
   node "tls-$which=: the value is missing" tls-$which=
 done

@@ -160,7 +160,7 @@ upgrade_after ()
 }
 guard=$(root_of gamma)/etc/systemd/system/duet@.service.d/pool.conf
 on_machine gamma bash -ec '
-  printf "%s\n" "node=gamma 192.0.2.3" size=1M > /etc/duet/vm.conf
+  printf "%s\n" "node=gamma 127.0.0.1" size=1M > /etc/duet/vm.conf
   systemctl enable --quiet duet@vm
   touch -h -d yesterday /etc/systemd/system/multi-user.target.wants/duet@vm.*
   touch /var/lib/duet/vm.img'
