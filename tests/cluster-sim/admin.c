@@ -50,7 +50,7 @@ static void
 delete_volume_somewhere (void)
 {
   const char *name = any_used_name (), *yes = maybe ("--yes", 3);
-  const char *option = pick (3) != 0 ? "--data" : "--if-unused";
+  const char *option = pick (3) != 0 ? "--data --force" : "";
 
   command (any_running_host (), "delete %s %s %s", name, option, yes);
 }

@@ -34,6 +34,13 @@ static const struct {
   { { VALID, .keeps = true, .use = USE_SERVED }, 0 },
   { { VALID, .keeps = true, .has_same_port = true, .use = USE_SERVED },
     SECOND },
+  /* A guest may wait in the proxy while its node restarts. */
+  { { VALID, .keeps = true, .has_same_port = true, .is_in_use = true,
+      .use = USE_SERVED },
+    0 },
+  { { VALID, .keeps = true, .is_begun = true, .is_in_use = true,
+      .use = USE_SERVED },
+    0 },
   { { VALID, .keeps = true, .has_same_port = true, .is_in_charge = true,
       .use = USE_SERVED },
     0 },

@@ -11,6 +11,7 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
+#include "duetctl/volume/delete.h"
 
 enum { SERVE_MS = 60000 };
 
@@ -150,7 +151,7 @@ delete_in_cluster (struct cluster *cluster, struct work *work,
             request->data ? "is deleted" : "stays");
   }
   if ((!request->confirmed && !confirm_deletion (work)) ||
-      (request->if_unused && !clients_check_none (clients)))
+      !delete_check_clients (request, clients))
     return fail_with (false, "%s: nothing was changed.", request->name);
   work->erases = request->data;
   if (!change_everywhere (cluster, work, delete_entry))

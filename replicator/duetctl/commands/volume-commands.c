@@ -25,8 +25,6 @@ volume_request (const struct command_line *line)
     .ids = line->options[OPTION_IDS],
     .number = -1,
     .timeout_ms = line->timeout_ms,
-    .if_unused = is_given (line, OPTION_IF_UNUSED) &&
-      !take_is_abandoned (line->words[0], line->options[OPTION_OTHER_HOST]),
     .unused = is_given (line, OPTION_UNUSED),
     .second = is_given (line, OPTION_SECOND),
     .attempt = is_given (line, OPTION_ATTEMPT),
@@ -103,8 +101,18 @@ run_create (const struct command_line *line)
 int
 run_delete (const struct command_line *line)
 {
-  const struct volume_request request = volume_request (line);
+  struct volume_request request = volume_request (line);
+  bool is_strict = is_given (line, OPTION_IF_UNUSED);
 
+  if (is_strict && is_given (line, OPTION_FORCE))
+    return fail_with (EXIT_USAGE, "give --force or --if-unused, but not both.");
+  /* The first host passes its choice on with --if-unused, because an older
+   * release does not know --force.
+   */
+  request.if_unused = (is_strict ||
+                       (!request.second && !is_given (line, OPTION_FORCE))) &&
+    !take_is_abandoned (request.name, line->options[OPTION_OTHER_HOST]);
+  request.is_fenced |= !is_strict;
   return change_volume (REQUEST_DELETE, &request);
 }
 

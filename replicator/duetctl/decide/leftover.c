@@ -23,7 +23,7 @@ leftover_is_unfinished (const struct leftover *found, bool is_second)
 {
   if (!found->exists)
     return found->is_begun;
-  if (!found->is_valid)
+  if (!found->is_valid || found->is_in_use)
     return false;
   if (found->keeps)
     return found->is_begun ||

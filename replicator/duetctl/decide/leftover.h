@@ -25,6 +25,7 @@ struct leftover {
   bool keeps;            /* that create, or the present one, has --keep */
   bool is_recorded;      /* the pair's record lists it as complete */
   bool is_in_charge, is_connected;
+  bool is_in_use;     /* by a client, which may be waiting in its proxy */
   bool has_same_port; /* as the volume that is being created */
   enum existing_data_use use;
 };

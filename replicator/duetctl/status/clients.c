@@ -113,9 +113,13 @@ this_host (const struct client_query *query)
   char name[CONF_HOST] = "this host";
   json_auto_t *status = volume_ask_status (query->volume, query->conf);
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
+  json_int_t count = clients_count_here (query->volume);
 
+  /* A guest in a container may wait in the proxy while no node knows it. */
+  if (count == 0 && geteuid () == 0 && units_has_systemd ())
+    count = clients_exist_here (query->volume);
   return host_json (me != -1 ? query->conf->nodes[me].name : name,
-                    json_integer (clients_count_here (query->volume)), status);
+                    json_integer (count), status);
 }
 
 static json_t *

@@ -28,6 +28,7 @@
 #include "delete.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/run/reach.h"
+#include "duetctl/status/clients.h"
 #include "duetctl/host/task.h"
 #include "base/values.h"
 
@@ -151,6 +152,25 @@ await_peer (const struct creation *creation)
   return ready ? EXIT_OK : EXIT_TIMEOUT;
 }
 
+/* Rewrites the configuration of a volume that may run, and starts its units.
+ * Its clients wait in the proxy meanwhile.  Returns the exit status.
+ */
+static int
+reconfigure (struct creation *creation)
+{
+  const char *name = creation->request->name;
+  bool is_in_use = units_has_systemd () && clients_exist_here (name);
+
+  if (!(is_in_use ? units_halt_node (name) : units_stop (name)) ||
+      !new_conf_rewrite (creation))
+    return EXIT_REFUSED;
+  int status = units_start (name);
+
+  if (status == EXIT_OK && is_in_use && !units_reload_proxy_patiently (name))
+    return EXIT_REFUSED;
+  return status;
+}
+
 /* Starts the node without a peer, so that it serves at once.  After that,
  * writes the configuration with both nodes.
  */
@@ -164,11 +184,7 @@ start_alone (struct creation *creation)
   if (new_conf_rewrite (creation) && units_start (name) == EXIT_OK)
     status = await_peer (creation);
   creation->alone = false;
-  if (status != EXIT_OK)
-    return status;
-  if (!units_stop (name) || !new_conf_rewrite (creation))
-    return EXIT_REFUSED;
-  return units_start (name);
+  return status == EXIT_OK ? reconfigure (creation) : status;
 }
 
 /* ---------------------------------------------------------------- the peer */
@@ -477,11 +493,9 @@ resume_creation (struct creation *creation, const struct volume_conf *conf)
 
   creation->conf_written = true;
   creation->number = (long) conf->link_port - (long) creation->pair->link_port;
-  if (conf->node_count != creation->pair->node_count) {
-    if (!units_stop (name) || !new_conf_rewrite (creation))
-      return EXIT_REFUSED;
-  }
-  status = units_start (name);
+  status = conf->node_count != creation->pair->node_count
+    ? reconfigure (creation)
+    : units_start (name);
   if (status == EXIT_OK)
     status = finish_on_peer (creation);
   if (status == PEER_LOST)

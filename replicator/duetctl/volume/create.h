@@ -79,6 +79,7 @@ struct existing {
   bool exists, begun;
   bool keep; /* the interrupted command had --keep */
   bool in_other_pool;
+  bool is_in_use; /* a client is connected to its proxy */
   struct volume_conf *conf;
   enum existing_data_use use;
 };

@@ -201,9 +201,10 @@ delete_plan_on_peer (const struct creation *creation, const char *id)
   if (task_exists (request->name, TASK_DELETE))
     return false;
   json_auto_t *task = json_pack (
-    "{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[s*]}", "here", 0, "data",
-    !creation->keeps_data, "unused", id == NULL, "peer_via", request->peer_via,
-    "peer", peer->name, "address", peer->address, "ports",
+    "{s:b, s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[s*]}", "here", 0,
+    "if_unused", 1, "data", !creation->keeps_data, "unused", id == NULL,
+    "peer_via", request->peer_via, "peer", peer->name, "address", peer->address,
+    "ports",
     (int) ports_of_number (creation->pair, "link-port", creation->number),
     "ids", id);
   return task != NULL && task_write (request->name, TASK_DELETE, task);

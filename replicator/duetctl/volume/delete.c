@@ -250,6 +250,17 @@ delete_second (const struct volume_request *request,
   return status;
 }
 
+bool
+delete_check_clients (const struct volume_request *request,
+                      const struct client_query *clients)
+{
+  return !request->if_unused || clients_check_none (clients) ||
+    fail_with (false,
+               "To end its clients and delete it anyway: duetctl delete %s%s "
+               "--force",
+               request->name, request->data ? " --data" : "");
+}
+
 /* Asks the user, and checks the clients, as far as the options demand. */
 static bool
 may_delete (const struct volume_request *request,
@@ -262,14 +273,15 @@ may_delete (const struct volume_request *request,
     if (!terminal_confirm ("Delete it?"))
       return false;
   }
-  return !request->if_unused || clients_check_none (clients);
+  return delete_check_clients (request, clients);
 }
 
 static int
 delete_first (const struct volume_request *request,
               const struct volume_conf *conf, const struct conf_node *peer)
 {
-  struct client_query clients = { request->name, conf, peer, NULL, false };
+  struct client_query clients = { request->name, conf, peer, NULL,
+                                  request->is_fenced };
   enum peer_answer answer = PEER_READY;
   int status = EXIT_REFUSED;
 
@@ -282,8 +294,8 @@ delete_first (const struct volume_request *request,
   if (answer == PEER_REFUSES || !may_delete (request, &clients))
     return fail_with (status, "%s: nothing was changed.", request->name);
   json_auto_t *task = delete_make_task (request, conf, peer);
-  /* The other host checks its own clients when it is back. */
-  if (request->if_unused && answer == PEER_AWAY)
+  /* The other host checks its own clients, also if it follows much later. */
+  if (request->if_unused)
     json_object_set_new (task, "if_unused", json_true ());
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
@@ -302,7 +314,7 @@ delete_there (const struct volume_request *request,
               const struct conf_node *peer)
 {
   struct client_query clients = { request->name, NULL, peer, request->peer_via,
-                                  false };
+                                  request->is_fenced };
   const char *words[] = { "delete",
                           request->name,
                           "--yes",

@@ -32,6 +32,14 @@ bool delete_from_host (const char *name, const char *file, bool *with_data);
 /* The same, and prints the result.  Returns the exit status. */
 int delete_here (const char *name, const char *file, bool with_data);
 
+struct client_query;
+
+/* Refuses a volume that is in use, unless the user has given --force.  Returns
+ * false after printing an error.
+ */
+bool delete_check_clients (const struct volume_request *request,
+                           const struct client_query *clients);
+
 /* Builds the task (task.h) for this deletion, including the remaining steps of
  * an earlier deletion.  The caller writes the task before the first change.
  * PEER may be NULL.

@@ -13,6 +13,7 @@
 #include "create.h"
 #include "duetctl/host/task.h"
 #include "duetctl/record/record.h"
+#include "duetctl/status/clients.h"
 
 /* Returns the volume on this node whose data is FILE, or NULL.  The caller
  * frees the result.
@@ -138,7 +139,9 @@ existing_find_volume (const struct creation *creation)
     pool = pools_of_volume (found.conf);
   found.in_other_pool = (found.conf != NULL || found.begun) &&
     strcmp (pool, creation->pool) != 0;
-  if (file != NULL)
+  found.is_in_use = found.exists && units_has_systemd () &&
+    clients_exist_here (name);
+  if (file != NULL && !found.is_in_use)
     found.use = existing_data_use (found.conf, file);
   return found;
 }
@@ -172,6 +175,7 @@ existing_is_unfinished (const struct creation *creation,
     .is_valid = found->conf != NULL,
     .is_begun = found->begun,
     .keeps = request->keep || found->keep,
+    .is_in_use = found->is_in_use,
     .is_recorded = is_in_record (request->name),
     .use = found->use,
   };

@@ -187,6 +187,12 @@ undo_here (const char *name, json_t *task)
       "%s: its rename to %s cannot be undone.  Exactly one of these "
       "names must have a valid configuration: duetctl check",
       name, back.name);
+  if (units_has_systemd () && clients_exist_here (back.name))
+    return fail_with (false,
+                      "%s: its interrupted rename to %s cannot be undone, "
+                      "because a client uses the new name.  Stop that client, "
+                      "and run: duetctl finish",
+                      name, back.name);
   done = check_pool (conf) && units_stop (back.name) &&
     move_volume (&back, conf) && restore_units (name, &begun);
   json_object_del (task, "here");

@@ -238,7 +238,7 @@ try_rollback ()
   works snapshot rollback --dry-run one data
   hold_open alpha qemu-io -f raw nbd:unix:/run/duetproxy/data.sock
   is_refused 1 'clients are connected' snapshot rollback one data
-  is_refused 1 'in use' delete data --data --yes --if-unused
+  is_refused 1 'in use' delete data --data --yes
   let_go
   await_idle alpha data
   works snapshot rollback one data --no-undo

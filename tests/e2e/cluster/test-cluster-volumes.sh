@@ -62,7 +62,7 @@ done
 
 echo 'Moves, while a client writes'
 start_paced_writer "$(uri gamma data)"
-refused_at 1 'in use' beta delete data --data --yes --if-unused
+refused_at 1 'in use' beta delete data --data --yes
 refused_at 1 'in use' alpha rename data other
 as_documented cluster alpha 'duetctl move data --from=beta --to=gamma'
 is_on data alpha,gamma

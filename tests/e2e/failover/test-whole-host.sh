@@ -36,7 +36,7 @@ for name in alpha beta; do
 done
 refused_at 1 'beta: 1 client connection to the proxy' alpha delete two \
   --peer-via=ssh < /dev/null
-refused_at 1 'two is in use' alpha delete two --yes --if-unused --peer-via=ssh
+refused_at 1 'two is in use' alpha delete two --yes --peer-via=ssh
 refused_at 1 'two may be in use' alpha delete two --yes --if-unused
 refused_at 1 'two is in use' alpha rename two "$long" --peer-via=ssh
 # The client leaves while the answer to the second query is delayed.
