@@ -230,6 +230,7 @@ int run_promote (const struct command_line *line);
 int run_discard (const struct command_line *line);
 int run_resync (const struct command_line *line);
 int run_verify (const struct command_line *line);
+int run_verify_repair (const struct command_line *line);
 int run_verify_stop (const struct command_line *line);
 int run_resize (const struct command_line *line);
 int run_snapshots (const struct command_line *line);

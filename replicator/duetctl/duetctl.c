@@ -71,8 +71,10 @@ static bool
 check_own_copy (const struct command_line *line)
 {
   const char *to = line->options[OPTION_TO];
+  const char *from = line->options[OPTION_FROM];
   bool means_this = line->command->run == run_discard ||
     line->command->run == run_promote ||
+    (from != NULL && strcmp (from, "this") == 0) ||
     (to != NULL && (strcmp (to, "this") == 0 || strcmp (to, "peer") == 0));
 
   return !means_this || volume_check_copy (line->volume);

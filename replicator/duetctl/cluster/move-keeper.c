@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "move.h"
 #include "spares.h"
-#include "duetctl/host/await.h"
+#include "duetctl/host/compare.h"
 
 enum {
   PART_MS = 30000, /* well within the time limit of a call */
@@ -55,28 +55,6 @@ reads_all (const struct cluster *cluster, const char *key,
   return true;
 }
 
-static bool
-has_compared (const struct node_state *node)
-{
-  return !node->is_connected ||
-    (!node->is_verifying && (node->is_in_sync || !await_resync_runs (node)));
-}
-
-/* Returns true if the primary at CONTROL has compared both copies to the end.
- */
-static bool
-verify_copies (const char *control)
-{
-  if (ask_to (control, json_pack ("{s:s}", "command", "verify")) != EXIT_OK)
-    return false;
-  json_auto_t *status = AWAIT (.control = control, .is_over = has_compared,
-                               .limit_ms = AWAIT_NO_LIMIT);
-  struct node_comparison verify = node_details_comparison (status);
-
-  return verify.exists && !verify.is_cancelled &&
-    node_state_of (status).is_in_sync;
-}
-
 bool
 move_keeper_repair (const struct cluster *cluster, const char *key,
                     const struct conf_node *keeper, const char *own_control,
@@ -94,10 +72,7 @@ move_keeper_repair (const struct cluster *cluster, const char *key,
   printf ("%s: %s has not read all its data, so the copies are compared and "
           "repaired\n",
           name, keeper->name);
-  json_auto_t *own = ask_status_quietly (own_control);
-
-  if (verify_copies (node_state_of (own).is_in_charge ? own_control
-                                                      : keeper_control))
+  if (compare_copies (name, own_control, keeper_control).is_complete)
     return true;
   return fail_advising (
     false, ADVISE ({ ADVICE_VERIFY, name }),

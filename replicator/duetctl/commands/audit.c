@@ -51,7 +51,7 @@ changes_something (const struct command_line *line)
   if (line->command->run == run_verify ||
       line->command->run == run_verify_all ||
       line->command->run == run_verify_hosts)
-    return is_given (line, OPTION_REPAIR);
+    return false;
   return !is_routine (line) &&
     !is_among (line,
                WORDS ("health", "status", "list", "clients", "events", "top",

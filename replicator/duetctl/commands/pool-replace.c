@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool-replace.c: "duetctl pool replace".  The first call stops the nodes of
- * the old disk.  A call that finds a new file system refills it.  No step
- * deletes a file, so each one can be repeated or cancelled.
+ * pool-replace.c: "duetctl pool replace".  The first call reads and repairs the
+ * copies that stay, and stops the nodes of the old disk.  A call that finds a
+ * new file system refills it.  No step deletes a file, so each one can be
+ * repeated or cancelled.
  */
 #include "base/clock.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/compare.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool-replacement.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/pair/pool-copies.h"
 #include "duetctl/pair/pool-refill.h"
+#include "duetctl/volume/volumes.h"
 
 enum { TAKEOVER_MS = 30000, POLL_MS = 500 };
 
@@ -22,14 +25,15 @@ struct work {
   char mount[POOL_PATH];
   struct volumes volumes;
   struct pool_replacement progress;
+  bool will_read; /* read_copies may still repair unreadable blocks */
 };
 
 /* Returns false after printing what the volumes would lose. */
 static bool
 check_losses (const struct work *work)
 {
-  json_auto_t *losses = pool_copies_find_losses (work->pair, work->pool,
-                                                 work->progress.generations);
+  json_auto_t *losses = pool_copies_find_losses (
+    work->pair, work->pool, &work->progress, work->will_read);
   CLEANUP_FREE char *names = NULL;
   bool is_confirmed = true;
 
@@ -91,12 +95,77 @@ cancel (struct work *work)
   return EXIT_OK;
 }
 
-/* The check is repeated, because a peer may have failed just after it. */
-static int
-release_old_disk (struct work *work, json_t *copies)
+/* Can the old disk still supply the blocks that the other copy cannot read? */
+static bool
+is_current (const struct work *work, const struct volume *volume)
+{
+  json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+
+  return node_state_of (status).is_in_sync &&
+    !pool_health_is_down (volume->conf, work->pool, NULL);
+}
+
+/* A bad sector of the other copy stays unnoticed until something reads it.  The
+ * refill would be too late for that.
+ */
+static bool
+read_volume (struct work *work, const struct volume *volume)
+{
+  const char *name = volume->name;
+  const struct conf_node *peer = volume_other_node (volume->conf);
+  CLEANUP_FREE char *own = volume_control (name, volume->conf);
+  CLEANUP_FREE char *keeper = find_node_on (name, volume->conf, peer);
+  json_auto_t *status = volume_ask_status (name, volume->conf);
+  struct comparison result = { .is_complete = false };
+
+  printf ("%s: reading and repairing the copy that stays on %s\n", name,
+          peer->name);
+  /* Until a client comes, the nodes may have no primary. */
+  if (!node_state_of (status).is_in_charge &&
+      !node_state_of (status).peer_is_in_charge)
+    create_use_once (name);
+  if (keeper != NULL)
+    result = compare_copies (name, own, keeper);
+  if (result.different_blocks > 0)
+    return fail_with (
+      false,
+      "%s: its copies differ, so the old disk may have the only good content of a block.  First run: duetctl verify %s --repair --from=HOST.  To give that content up instead, add --lose=%s",
+      name, name, name);
+  if (result.is_complete)
+    set_number (work->progress.unreadable, name, result.lost_bytes);
+  /* The old disk may have failed under this load. */
+  return result.is_complete || !is_current (work, volume) ||
+    fail_with (
+           false,
+           "%s: the copy on %s was not read to its end, and may have bad sectors.  Run the command again.  To take that risk instead, add --lose=%s",
+           name, peer->name, name);
+}
+
+static bool
+read_copies (struct work *work)
+{
+  work->will_read = true;
+  bool are_read = check_losses (work);
+
+  work->will_read = false;
+  for (size_t i = 0; i < work->volumes.count && are_read; i++) {
+    const struct volume *volume = &work->volumes.list[i];
+
+    if (pool_copies_is_stored_in (work->mount, volume) &&
+        volume_other_node (volume->conf) != NULL &&
+        !list_has_text (work->progress.lose, volume->name) &&
+        is_current (work, volume))
+      are_read = read_volume (work, volume);
+  }
+  return are_read;
+}
+
+/* Remembers which nodes and generations belong to the old disk. */
+static bool
+note_copies (struct work *work)
 {
   struct pool_replacement *progress = &work->progress;
-  bool are_stopped = true;
+  json_auto_t *copies = pool_copies_describe (work->pair, work->pool);
 
   object_foreach (name, one, copies) {
     struct pool_copy copy = pool_copies_parse (one);
@@ -105,8 +174,25 @@ release_old_disk (struct work *work, json_t *copies)
       json_array_append_new (progress->old_nodes, json_string (copy.node));
     json_object_set (progress->generations, name, copy.generation);
   }
-  progress->refills = false;
-  if (!check_losses (work) ||
+  return copies != NULL;
+}
+
+/* The check is repeated, because a peer may have failed just after it. */
+static int
+release_old_disk (struct work *work)
+{
+  bool are_stopped = true;
+
+  work->progress.refills = false;
+  if (!note_copies (work))
+    return EXIT_REFUSED;
+  if (!read_copies (work))
+    return run_timed_out () ? EXIT_TIMEOUT : EXIT_REFUSED;
+  /* The reading can take hours. */
+  volumes_free (&work->volumes);
+  work->volumes = (struct volumes){ .count = 0 };
+  if (!pool_copies_list (work->pair, work->pool, work->mount, &work->volumes) ||
+      !note_copies (work) || !check_losses (work) ||
       !pool_replacement_save (work->pool, &work->progress))
     return EXIT_REFUSED;
   for (size_t i = 0; i < work->volumes.count; i++)
@@ -192,7 +278,7 @@ replace (struct work *work)
     return EXIT_REFUSED;
   return probe.has_ended && probe.error == 0 && !has_old_copy (work, copies)
     ? refill (work)
-    : release_old_disk (work, copies);
+    : release_old_disk (work);
 }
 
 static int

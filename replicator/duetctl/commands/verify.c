@@ -2,8 +2,17 @@
 /*
  * verify.c: starts a comparison of both copies, and shows its progress and
  * result.  The node continues even if this command is interrupted.
+ *
+ * No block has a checksum, so only the user can know which of two different
+ * blocks is right.  A repair sends those of the primary.  It follows a snapshot,
+ * in which each node keeps its own old content.
  */
+#include "duetctl/backup/snapshot.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/files.h"
+#include "duetctl/volume/volumes.h"
+
+#define BEFORE_REPAIR "before-repair."
 
 enum { PROGRESS_MS = 200 };
 
@@ -47,16 +56,18 @@ show_result (const json_t *verify)
             blocks == 1 ? "block differed and was"
                         : "blocks differed and were");
   else
-    printf ("%" PRIu64 " %s; --repair sends the primary's data\n", blocks,
-            blocks == 1 ? "block differs" : "blocks differ");
+    printf ("%" PRIu64 " %s; --repair --from=HOST copies those of HOST\n",
+            blocks, blocks == 1 ? "block differs" : "blocks differ");
   if (ended != NULL)
     complain ("the comparison was not completed: %s.", ended);
 }
 
-int
-run_verify (const struct command_line *line)
+/* Compares at the primary on PATH.  Sets *RESULT to the node's report, if
+ * there is one.  Returns the exit status.
+ */
+static int
+compare (const struct command_line *line, const char *path, json_t **result)
 {
-  const char *path = line->socket;
   int status;
   bool active = true, json = is_given (line, OPTION_JSON);
   json_t *request = json_pack ("{s:s, s:b, s:I}", "command", "verify", "repair",
@@ -92,12 +103,144 @@ run_verify (const struct command_line *line)
       "duetctl verify --stop ends it.");
   }
 
-  json_t *verify = json_object_get (answer, "verify");
-  if (commands_needs_text (line, verify))
-    show_result (verify);
+  *result = json_incref (json_object_get (answer, "verify"));
   if (node_details_comparison (answer).is_cancelled)
     return EXIT_REFUSED;
   return node_details_comparison (answer).different_blocks == 0
     ? EXIT_OK
     : EXIT_DIFFERENT;
+}
+
+int
+run_verify (const struct command_line *line)
+{
+  json_auto_t *result = NULL;
+  int status = compare (line, line->socket, &result);
+
+  if (result != NULL && commands_needs_text (line, result))
+    show_result (result);
+  return status;
+}
+
+/* ------------------------------------------------------------------ repair */
+
+static int
+create_snapshot (const char *path, char name[CONF_VOLUME])
+{
+  struct timespec now;
+  struct tm utc;
+
+  clock_gettime (CLOCK_REALTIME, &now);
+  size_t length = strftime (name, CONF_VOLUME, BEFORE_REPAIR "%Y%m%d-%H%M%S",
+                            gmtime_r (&now.tv_sec, &utc));
+
+  snprintf (name + length, CONF_VOLUME - length, ".%03ld",
+            now.tv_nsec / 1000000);
+  int status = ask_to (path, snapshot_request ("create", name));
+  json_auto_t *found = status == EXIT_OK ? snapshot_list (path, name, &status)
+                                         : NULL;
+
+  if (strcmp (listed_snapshot (json_array_get (found, 0)).peer_state, "kept") ==
+      0)
+    return EXIT_OK;
+  if (found != NULL)
+    ask_to (path, snapshot_request ("delete", name));
+  return fail_with (status != EXIT_OK ? status : EXIT_REFUSED,
+                    "nothing was repaired, because no snapshot can keep the "
+                    "blocks that would be overwritten.  Check that the copies "
+                    "are in sync, and that both hosts have room.");
+}
+
+/* The node on PATH is the primary, and has the right copy. */
+static int
+repair_at_primary (const struct command_line *line, const char *path)
+{
+  char snapshot[CONF_VOLUME];
+  json_auto_t *result = NULL;
+  int status = create_snapshot (path, snapshot);
+
+  if (status != EXIT_OK)
+    return status;
+  status = compare (line, path, &result);
+  bool is_needed = result == NULL || number_at (result, "different_blocks") > 0;
+
+  if (is_needed)
+    json_object_set_new (result, "snapshot", json_string (snapshot));
+  else
+    ask_to (path, snapshot_request ("delete", snapshot));
+  if (result != NULL && commands_needs_text (line, result))
+    show_result (result);
+  if (is_needed && !is_given (line, OPTION_JSON))
+    printf (
+      "On the other host, the snapshot %s has the old content.  Delete it when you have checked the guest's data.\n",
+      snapshot);
+  return status;
+}
+
+/* The node on PATH has the right copy.  It is the primary during the repair. */
+static int
+repair_from (const struct command_line *line, const char *path)
+{
+  int status;
+  json_auto_t *node = ask_for_status (path, &status);
+  struct node_state state = node_state_of (node);
+
+  if (node == NULL)
+    return status;
+  if (!state.is_in_sync || state.is_verifying)
+    return fail_with (
+      EXIT_REFUSED, "nothing was repaired, because %s.",
+      state.is_verifying
+        ? "a comparison runs.  Wait for its end, or run: duetctl verify --stop"
+        : "the copies are not in sync.  Wait for that: duetctl wait insync");
+  if (!state.is_in_charge && (status = switchover_here (path, node)) != EXIT_OK)
+    return status;
+  status = repair_at_primary (line, path);
+  if (state.peer_is_in_charge)
+    json_decref (switchover_ask (path, "peer", false));
+  return status;
+}
+
+static int
+repair_from_peer (const struct command_line *line, const char *host)
+{
+  CLEANUP_CONF struct volume_conf *conf = line->peer_via != NULL
+    ? volume_read_conf (line->volume)
+    : NULL;
+  const struct conf_node *node = conf != NULL ? volume_find_node (conf, host)
+                                              : NULL;
+
+  if (node == NULL)
+    return fail_with (
+      EXIT_REFUSED,
+      "the node on %s cannot be reached from here.  Run the command there.",
+      host);
+  CLEANUP_FREE char *path = find_node_on (line->volume, conf, node);
+
+  return path != NULL ? repair_from (line, path) : EXIT_UNREACHABLE;
+}
+
+int
+run_verify_repair (const struct command_line *line)
+{
+  const char *from = line->options[OPTION_FROM];
+  int status;
+  json_auto_t *node = ask_for_status (line->socket, &status);
+  const char *here = node_details_of (node).name;
+  const char *there = node_details_of (node).peer_name;
+
+  if (node == NULL)
+    return status;
+  /* Nodes that were started by hand on one machine can have the same name. */
+  bool is_here = from != NULL && names_is_host (from, here);
+  bool is_there = from != NULL && names_is_host (from, there);
+
+  if (from != NULL && (strcmp (from, "this") == 0 || (is_here && !is_there)))
+    return repair_from (line, line->socket);
+  if (is_there && !is_here)
+    return repair_from_peer (line, there);
+  return fail_with (
+    EXIT_USAGE,
+    "--repair overwrites blocks of one copy, and duet cannot know which copy is right.  Name the host with the right one: --from=%s or --from=%s, or --from=this on that host.  See \"Repair a difference\" in docs/integrity.md.",
+    here[0] != '\0' ? here : "HOST", there[0] != '\0' ? there : "PEER");
 }

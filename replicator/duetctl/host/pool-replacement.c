@@ -26,6 +26,7 @@ pool_replacement_load (const char *pool)
     .refills = is_true (stored, "refills"),
     .old_nodes = json_array (),
     .generations = json_object (),
+    .unreadable = json_object (),
     .lose = json_array (),
   };
 
@@ -33,6 +34,8 @@ pool_replacement_load (const char *pool)
                      json_object_get (stored, "old_nodes"));
   json_object_update (replacement.generations,
                       json_object_get (stored, "generations"));
+  json_object_update (replacement.unreadable,
+                      json_object_get (stored, "unreadable"));
   json_array_extend (replacement.lose, json_object_get (stored, "lose"));
   return replacement;
 }
@@ -42,6 +45,7 @@ pool_replacement_free (struct pool_replacement *replacement)
 {
   json_decrefp (&replacement->old_nodes);
   json_decrefp (&replacement->generations);
+  json_decrefp (&replacement->unreadable);
   json_decrefp (&replacement->lose);
 }
 
@@ -50,8 +54,9 @@ pool_replacement_save (const char *pool,
                        const struct pool_replacement *replacement)
 {
   json_auto_t *stored = json_pack (
-    "{s:O, s:O, s:O, s:o*}", "lose", replacement->lose, "old_nodes",
-    replacement->old_nodes, "generations", replacement->generations, "refills",
+    "{s:O, s:O, s:O, s:O, s:o*}", "unreadable", replacement->unreadable, "lose",
+    replacement->lose, "old_nodes", replacement->old_nodes, "generations",
+    replacement->generations, "refills",
     replacement->refills ? json_true () : NULL);
 
   return stored != NULL && files_publish (PATH_OF (pool), stored);

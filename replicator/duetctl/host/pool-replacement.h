@@ -15,6 +15,8 @@ struct pool_replacement {
   json_t *old_nodes;
   /* By volume: the generation of its node, before the command stopped it. */
   json_t *generations;
+  /* By volume: the bytes that neither copy could read. */
+  json_t *unreadable;
   /* The volumes whose loss the administrator has confirmed. */
   json_t *lose;
 };

@@ -113,9 +113,10 @@ describe_copy (const struct volume *volume, const char *pool,
 {
   json_auto_t *status = volume_ask_status (volume->name, volume->conf);
   json_t *copy = json_pack (
-    "{s:s*, s:b, s:b}", "state", string_at (status, "state"), "pool_down",
+    "{s:s*, s:b, s:b, s:o}", "state", string_at (status, "state"), "pool_down",
     pool_health_is_down (volume->conf, pool, NULL), "unreadable",
-    node_details_of (status).unreadable_bytes > 0);
+    node_details_of (status).unreadable_bytes > 0, "unreadable_bytes",
+    number_json (node_details_of (status).unreadable_bytes));
 
   json_object_set (
     copy, "generation",
@@ -184,7 +185,9 @@ pool_copies_parse (const json_t *copy)
     .ended = json_object_get (copy, "ended"),
     .is_blank = is_true (copy, "blank"),
     .is_pool_down = is_true (copy, "pool_down"),
-    .has_unreadable_blocks = is_true (copy, "unreadable"),
+    .unreadable_bytes = has_key (copy, "unreadable_bytes")
+      ? number_at (copy, "unreadable_bytes")
+      : is_true (copy, "unreadable"),
   };
 }
 
@@ -236,10 +239,12 @@ describe_loss (enum gate_answer loss, const char *peer)
   }
 }
 
-/* Returns NULL if VOLUME loses nothing.  GENERATION may be "". */
+/* Returns NULL if VOLUME loses nothing.  GENERATION may be "".  The old disk is
+ * known to lack LOST_BYTES of those that the other copy cannot read.
+ */
 static json_t *
 find_loss (const struct volume *volume, const char *pool,
-           const char *generation, json_t *answers,
+           const char *generation, uint64_t lost_bytes, json_t *answers,
            const json_t *cluster_record)
 {
   const struct conf_node *peer = volume_other_node (volume->conf);
@@ -257,7 +262,7 @@ find_loss (const struct volume *volume, const char *pool,
     .is_known_to_other = list_has_text (there.history, generation),
     .has_own_writes = spares_has_forked (&record, other),
     .has_own_snapshots = has_own_snapshots (&here, &there),
-    .has_own_blocks = there.has_unreadable_blocks,
+    .has_own_blocks = there.unreadable_bytes > lost_bytes,
   };
 
   gate_facts_add_jobs (&question, volume->conf, cluster_record);
@@ -294,7 +299,8 @@ add_spares (const struct volume_conf *pair, const char *pool, json_t *losses)
 
 json_t *
 pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
-                         const json_t *generations)
+                         const struct pool_replacement *progress,
+                         bool ignores_blocks)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   json_auto_t *answers = json_object (), *record = report_newest_record ();
@@ -305,12 +311,17 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
   json_t *losses = json_object ();
 
   add_spares (pair, pool, losses);
-  for (size_t i = 0; i < volumes.count; i++)
+  for (size_t i = 0; i < volumes.count; i++) {
+    const char *name = volumes.list[i].name;
+    uint64_t lost_bytes = ignores_blocks
+      ? UINT64_MAX
+      : number_at (progress->unreadable, name);
+
     if (pool_copies_is_stored_in (mount, &volumes.list[i]))
-      json_object_set_new (
-        losses, volumes.list[i].name,
-        find_loss (&volumes.list[i], pool,
-                   text_at (generations, volumes.list[i].name), answers,
-                   record));
+      json_object_set_new (losses, name,
+                           find_loss (&volumes.list[i], pool,
+                                      text_at (progress->generations, name),
+                                      lost_bytes, answers, record));
+  }
   return losses;
 }

@@ -8,6 +8,7 @@
 
 #include "duetctl/decide/pool.h"
 #include "duetctl/host/host.h"
+#include "duetctl/host/pool-replacement.h"
 
 /* Finds the MOUNT point of POOL, and the VOLUMES whose nodes need it.  Returns
  * false after printing an error.
@@ -26,11 +27,11 @@ struct pool_copy {
   /* Ids from its metadata; NULL if that has no generation or cannot be read. */
   const char *node;
   json_t *history;
-  json_t *generation;   /* from its node; NULL if that does not answer */
-  json_t *kept, *ended; /* the ids of its snapshots */
-  bool is_blank;        /* it has no data */
-  bool is_pool_down;    /* see pool_health_is_down */
-  bool has_unreadable_blocks;
+  json_t *generation;        /* from its node; NULL if that does not answer */
+  json_t *kept, *ended;      /* the ids of its snapshots */
+  bool is_blank;             /* it has no data */
+  bool is_pool_down;         /* see pool_health_is_down */
+  uint64_t unreadable_bytes; /* an older release reports at most 1 */
 };
 
 /* COPY is an item of pool_copies_describe, from any host. */
@@ -41,9 +42,11 @@ struct pool_copy pool_copies_parse (const json_t *copy);
 json_t *pool_copies_describe (const struct volume_conf *pair, const char *pool);
 /* Asks the hosts of the other copies.  Returns an object with a sentence for
  * each volume that would lose something, or NULL after printing an error.
- * GENERATIONS has the last generation of the nodes of the old disk, by name.
+ * While the copies are still to be read, IGNORES_BLOCKS is true.
  */
 json_t *pool_copies_find_losses (const struct volume_conf *pair,
-                                 const char *pool, const json_t *generations);
+                                 const char *pool,
+                                 const struct pool_replacement *progress,
+                                 bool ignores_blocks);
 
 #endif /* DUET_DUETCTL_POOL_COPIES_H */

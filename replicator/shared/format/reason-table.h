@@ -61,13 +61,13 @@ REASON (JOINING_THERE, "the peer is becoming a member")
 REASON (GENERATION_SAVING, "a new generation is being made durable")
 
 /* A disk or another program has changed a copy. Find out which, from the
- * application's data or the disks' logs. If the peer's copy is correct, run
- * `duetctl switchover` first.
+ * application's data or the disks' logs. Then
+ * [repair the difference](integrity.md#repair-a-difference).
  */
 ADVICE (SYNC_DIFFERENT,
         "both copies hold all acknowledged writes, but a comparison has found "
         "blocks that differ",
-        "duetctl verify --repair sends them to the peer")
+        "name the right copy with duetctl verify --repair --from=HOST")
 
 /* This follows a crash. Requests for these blocks wait. */
 REASON (SYNC_RECONCILING,

@@ -201,9 +201,10 @@ check_copies (json_t *problems, const json_t *status)
   else if (is_degraded (status))
     problems_add (problems, PROBLEM_DEGRADED, "", "%s", reason);
   if (different > 0)
-    problems_add (problems, PROBLEM_DIFFERENT, "",
-                  "%s differ between the copies; see \"verify\" in duetctl(1)",
-                  values_human_size (different, true, size));
+    problems_add (
+      problems, PROBLEM_DIFFERENT, "",
+      "%s differ between the copies; see \"Repair a difference\" in docs/integrity.md",
+      values_human_size (different, true, size));
   if (unreadable > 0)
     problems_add (
       problems, PROBLEM_UNREADABLE, "",

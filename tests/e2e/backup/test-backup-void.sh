@@ -86,7 +86,7 @@ both_list ''
 
 echo 'a verify repairs the backup with data that no client has written'
 plant a 3
-ctl a verify --repair || [ $? = 5 ] || fail "$(cat "$dir/says")"
+ctl a verify --repair --from=this || [ $? = 5 ] || fail "$(cat "$dir/says")"
 both_list 0+8
 back_up a
 

@@ -99,7 +99,7 @@ succeeds alpha list --json
   fail "$(cat "$dir/says")"
 on_machine alpha sh -c "rm -r $(jq -r '.[] | select (.volume == "snapped") |
   .superseded[].file' "$dir/says")*"
-refused_at 5 'sent again' beta verify --repair differs
+refused_at 5 'sent again' beta verify --repair --from=beta differs
 all_is_well alpha beta gamma
 
 echo 'The source of a rebuild is lost'

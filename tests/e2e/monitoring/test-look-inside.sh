@@ -81,7 +81,7 @@ printf x | dd of="$(root_of beta)/var/lib/duet/vm-100-disk-0.img" bs=1 \
   seek=3000000 conv=notrunc status=none
 refused_at 5 'The copies differ: vm-100-disk-0' gamma verify --hosts
 said '^2 of 3 volumes'
-refused_at 5 '' gamma verify --repair vm-100-disk-0
+refused_at 5 '' gamma verify --repair --from=alpha vm-100-disk-0
 
 echo 'The report has no secret'
 key=$(sed 's/.*://' "$(root_of alpha)/etc/duet/pair.psk")

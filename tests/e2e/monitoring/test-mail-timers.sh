@@ -105,7 +105,7 @@ END
 chmod +x "$root/root/sendmail"
 expect_mail 'copies differ (1)'
 refused_at 5 'verify has failed for 1 of 3' alpha verify --all
-refused_at 5 'sent again' alpha verify --repair one
+refused_at 5 'sent again' alpha verify --repair --from=alpha one
 expect_mail 'all problems are resolved'
 
 echo 'a volume that cannot be compared'

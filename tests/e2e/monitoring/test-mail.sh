@@ -233,7 +233,7 @@ has mail '4 KiB differ'
 ctl a switchover
 after 10
 ctl b switchover
-ctl a verify --repair || [ $? = 5 ]
+ctl a verify --repair --from=this || [ $? = 5 ]
 after 5 "$over"
 kill_node b
 nbdsh "$(node_uri a)" 'h.pwrite(b"a" * 4096, 0)'

@@ -45,7 +45,7 @@ plant b $((size - 1))
 planted="[[$((page - 4096)), 4096], [$((3 * page)), 4096],
   [$((size - 904)), 904]]"
 compare 5 "$planted"
-compare 5 "$planted" --repair
+compare 5 "$planted" --repair --from=this
 compare 0 '[]'
 
 echo 'a full resync'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # duetctl verify compares both copies under a verifying load: it finds a
-# planted difference and nothing else, --repair sends it from the primary,
+# planted difference and nothing else, --repair needs the right copy,
 # and --rate and --stop do what they say.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -51,7 +51,10 @@ grep -q 'compared    12 KiB differ, found 20.*, not repaired' "$dir/says" ||
 [ "$(node_status "$first" '[.healthy, (.reason | test ("blocks that differ")),
   .compared.different_blocks] | @text')" = '[false,true,3]' ] ||
   fail "$(node_status "$first")"
-compare 5 --repair
+compare 2 --repair
+grep -q 'cannot know which copy is right' "$dir/says" ||
+  fail "$(cat "$dir/says")"
+compare 5 --repair --from=this
 grep -q '3 blocks differed and were sent again' "$dir/says" ||
   fail "$(cat "$dir/says")"
 [ "$(node_status "$first" '[.healthy, .compared.different_blocks,
