@@ -189,7 +189,7 @@ struct core_config {
   uint64_t primary_delay_ms;
   char host[GEN_HOST];
   enum core_overruled overruled;
-  /* How long a snapshot keeps the overruled state; 0: no snapshot is made. */
+  /* Unused: overruled-keep= is only accepted, for existing files. */
   uint64_t overruled_keep_ms;
   /* Only with DURABILITY_FLUSH, else 0.  The node flushes when flush_bytes are
    * unflushed, or when the oldest unflushed write is flush_ms old.  Both are at

@@ -380,7 +380,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 19 + PATHS_MAX,
+  ENGINE_WARNINGS = 20 + PATHS_MAX,
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
 };

@@ -573,7 +573,6 @@ node_start (struct sim *sim, struct node *node)
     .working_set_bytes = sim->working_set * cell_offset (sim->region_cells),
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
     .overruled = sim->overruled,
-    .overruled_keep_ms = 1,
   };
   struct gen_record record;
 

@@ -180,12 +180,14 @@ run_discard (const struct command_line *line)
   /* The user has named this copy, and may give it up although it is in use. */
   if (obstacle == GATE_IN_USE)
     complain ("warning: clients use this copy.  Stop them first.");
+  else if (format_has_reason (answer, REASON_OVERRULED_NO_SNAPSHOT))
+    complain ("warning: no snapshot has the overruled writes of this copy.");
   else if (obstacle != GATE_OPEN)
     return fail_with (
       EXIT_REFUSED,
       "this node is %s, not diverged: there is nothing to discard.",
       format_get_text (answer, "state"));
-  if (!is_given (line, OPTION_JSON))
+  if (!is_given (line, OPTION_JSON) && node.has_diverged)
     show_loss (answer);
   return confirm_and_resync (line, "Discard this copy?",
                              json_pack ("{s:s}", "command", "discard"));

@@ -835,12 +835,11 @@ bool engine_snapshot_is_ordered (uint64_t what);
 void engine_poll_snapshots (struct engine *engine, bool send);
 /* Is this the snapshot of an overruled state?  It stays on one node. */
 bool engine_is_overruled (const struct snapshot_label *label);
-/* Makes the snapshot ID of the overruled state, and logs the result. */
-void engine_keep_overruled (struct engine *engine, uint64_t id);
-/* Deletes one snapshot of an overruled state from LIST if it is due. */
-void engine_expire_overruled (struct engine *engine,
-                              const struct engine_snapshot_list *list,
-                              bool nearly_full);
+/* Makes the snapshot ID of the overruled state.  Returns 0, or -1 with errno. */
+int engine_keep_overruled (struct engine *engine, uint64_t id);
+/* Reports the oldest such snapshot as a problem. */
+void engine_warn_of_overruled_locked (const struct engine *engine,
+                                      struct engine_status *status);
 /* Queues a job for an ACT_SNAPSHOT; LOCK is held. */
 void engine_snapshot_locked (struct engine *engine,
                              const struct core_action *action);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * snapshot-overruled.c: with overruled=resync, keeps the state of an overruled
- * copy in a snapshot, and deletes that snapshot when its time is over or the
- * disk is nearly full.  Only this node has the snapshot.
+ * copy in a snapshot.  Only this node has the snapshot.  It is a problem of the
+ * volume until the administrator deletes it.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "internal.h"
-#include "base/fileio.h"
+#include "base/problem-kinds.h"
 
 #define PREFIX "overruled."
 
@@ -38,61 +38,36 @@ engine_is_overruled (const struct snapshot_label *label)
   return strcmp (name, label->name) == 0;
 }
 
-static void
-log_kept (struct engine *engine, const struct snapshot_label *label)
-{
-  time_t seconds = (time_t) ((label->made_ms +
-                              engine->config.core.overruled_keep_ms) /
-                             1000);
-  struct tm local = { 0 };
-  char until[32];
-
-  localtime_r (&seconds, &local);
-  strftime (until, sizeof until, "%F %T", &local);
-  engine_log (engine,
-              "the overruled state of this copy is kept on this node in the "
-              "snapshot \"%s\", until %s or until the disk is nearly full",
-              label->name, until);
-}
-
-void
+int
 engine_keep_overruled (struct engine *engine, uint64_t id)
 {
   struct snapshot_label label = { .id = id, .made_ms = engine_wall_ms () };
 
   format_name (label.made_ms, label.name);
-  if (snapshots_make (engine->snapshots.store, &label) == 0)
-    log_kept (engine, &label);
-  else if (errno != EEXIST)
-    engine_log (engine, "the overruled state of this copy cannot be kept: %s",
-                errno == EMFILE ? "there are too many snapshots"
-                                : fileio_error (errno, engine->config.file));
+  /* A node that has restarted before the resync may have the snapshot. */
+  if (snapshots_make (engine->snapshots.store, &label) == -1)
+    return errno == EEXIST ? 0 : -1;
+  engine_log (engine,
+              "the overruled state of this copy is kept on this node in the "
+              "snapshot \"%s\", until you delete it",
+              label.name);
+  return 0;
 }
 
 void
-engine_expire_overruled (struct engine *engine,
-                         const struct engine_snapshot_list *list,
-                         bool nearly_full)
+engine_warn_of_overruled_locked (const struct engine *engine,
+                                 struct engine_status *status)
 {
-  const struct core_config *config = &engine->config.core;
+  const struct engine_snapshot_list *list = &engine->snapshots.local;
 
-  for (uint32_t i = 0; i < list->count && config->overruled != OVERRULED_KEEP;
-       i++) {
-    const struct snapshot_label *label = &list->list[i].label;
-    bool is_old = engine_wall_ms () >=
-      label->made_ms + config->overruled_keep_ms;
-
-    if (!is_old && !nearly_full)
-      continue;
-    /* While a client reads the snapshot, the deletion fails.  The next poll
-     * tries again.
-     */
-    if (!engine_is_overruled (label) ||
-        snapshots_delete (engine->snapshots.store, label->id) == -1)
-      continue;
-    engine_log (
-      engine, "the snapshot \"%s\" was deleted, because %s", label->name,
-      is_old ? "it is older than overruled-keep=" : "the disk is nearly full");
-    return;
-  }
+  for (uint32_t i = 0; i < list->count; i++)
+    if (engine_is_overruled (&list->list[i].label)) {
+      status->warning_kinds[status->warning_count] = PROBLEM_OVERRULED;
+      snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
+                "take --fence has overruled writes of this node, and only its "
+                "snapshot %s has them: save what you need, and delete the "
+                "snapshot; see \"Writes were overruled\" in docs/recovery.md",
+                list->list[i].label.name);
+      return;
+    }
 }

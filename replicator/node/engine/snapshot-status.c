@@ -117,6 +117,7 @@ engine_snapshot_status_locked (const struct engine *engine,
   if (all->nearly_full)
     snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
               engine_snapshots_full_text (engine));
+  engine_warn_of_overruled_locked (engine, status);
   if (engine->config.core.alone)
     return;
   memcpy (status->snapshot_receiving, all->fetch.name, SNAPSHOT_NAME);

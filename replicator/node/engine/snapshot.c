@@ -256,7 +256,6 @@ engine_poll_snapshots (struct engine *engine, bool send)
   pthread_mutex_unlock (&engine->snapshots.polling);
   engine_unlock_and_send (engine);
   engine_send_missed (engine, send);
-  engine_expire_overruled (engine, now, nearly_full);
   if (snapshots_may_reclaim (engine->snapshots.store))
     queue_reclaim (engine);
   free (now);
@@ -304,10 +303,8 @@ carry_out (struct engine *engine, const struct core_action *action)
   struct snapshots *snapshots = engine->snapshots.store;
   struct snapshot_label label;
 
-  if (action->slot == SNAPSHOT_OVERRULED) {
-    engine_keep_overruled (engine, action->seq);
-    return 0;
-  }
+  if (action->slot == SNAPSHOT_OVERRULED)
+    return engine_keep_overruled (engine, action->seq);
   switch ((enum wire_snapshot) action->version) {
   case WIRE_SNAPSHOT_DELETE: return delete_one (engine, action);
   case WIRE_SNAPSHOT_RELEASE: return release_one (engine, action);

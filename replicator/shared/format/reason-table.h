@@ -285,12 +285,21 @@ ADVICE (DIVERGED_FAILED,
 REASON (DISCARDED_WAITS,
         "this copy is outdated, and waits for a resync from the peer")
 
-/* **Lost:** writes that this host acknowledged without its peer. The log names
- * a [snapshot](failover.md#after-fencing) that has them.
+/* The volume lacks the writes that this host acknowledged without its peer. A
+ * [snapshot](recovery.md#writes-were-overruled) has them.
  */
 REASON (OVERRULED,
         "this copy was overruled by take --fence on the other host, and waits "
         "for a resync from the peer")
+
+/* The log says why the snapshot has failed. Usually the disk is full, or the
+ * volume has too many snapshots. Until then, the volume has one copy.
+ */
+ADVICE (
+  OVERRULED_NO_SNAPSHOT,
+  "this copy was overruled by take --fence, and no snapshot can keep its "
+  "writes",
+  "make room and run duetctl resume, or give them up with duetctl discard")
 
 ADVICE (DISCARDED_BOTH, "both copies were discarded",
         "run duetctl promote --force on the node whose copy you want to keep")

@@ -134,13 +134,56 @@ proxy b b a
 reads b 6
 reads b 5 "snapshot/$name"
 
-# Only that snapshot expires.
-"$DUETCTL" -s "$dir/a.ctl" snapshot create overruled.20200101-000000
+# That snapshot is a problem until it is deleted.  A similar name is none.
+is_reported ()
+{
+  [ "$(node_status b 'any(.problems[]; .kind == "overruled writes")')" = true ]
+}
+ctl a snapshot create overruled.20200101-000000
 stop_node b
 start b overruled=resync overruled-keep=1s
-wait_for 20 '[ "$(snapshots_of b)" = overruled.20200101-000000 ]' ||
-  fail "snapshots: $(snapshots_of b)"
 wait_insync
+is_reported || fail "no problem: $(node_status b .problems)"
+reads b 5 "snapshot/$name"
+wait_for 20 "ctl b snapshot delete $name" || fail "$(cat "$dir/says")"
+wait_for 20 '! is_reported' || fail "$(node_status b .problems)"
+ctl a snapshot delete overruled.20200101-000000
+
+b_waits ()
+{
+  wait_for 20 '[[ $(node_status b .reason) = *"no snapshot can keep"* ]]' ||
+    fail "$(node_status b .reason)"
+}
+
+# get_stuck OLD NEW: b is overruled, and has no place for another snapshot.  It
+# keeps its copy, and a continues.
+get_stuck ()
+{
+  fence_b "$1" "$2"
+  start b overruled=resync
+  b_waits
+  reads a "$2"
+  [ "$(head -c 4097 "$dir/b.img" | tail -c 1)" = "$1" ] ||
+    fail 'the overruled writes are gone'
+}
+for ((i = 0; i < 256; i++)); do
+  ctl a snapshot create "full$i" || fail "$(cat "$dir/says")"
+done
+get_stuck x y
+ctl b resume
+b_waits
+ctl b discard --yes || fail "$(cat "$dir/says")"
+wait_insync
+identical
+! is_reported || fail 'discard has kept a snapshot'
+
+get_stuck v w
+ctl b snapshot delete full0 || fail "$(cat "$dir/says")"
+ctl b resume
+wait_insync
+proxy b b a
+reads b w
+reads b v "snapshot/$(snapshots_of b | grep overruled)"
 
 # If both hosts were fenced, neither copy is overwritten.
 fence_b 7 8

@@ -25,6 +25,7 @@
 #include "core/state/disk.h"
 #include "core/state/etcd-key.h"
 #include "core/state/link.h"
+#include "core/state/overruled.h"
 #include "core/state/peering.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
@@ -412,6 +413,10 @@ advance_discard (struct core *core)
 {
   enum reason why;
 
+  if (!core->admin.asked && overruled_is_stuck (core)) {
+    own (core)->asked = true;
+    discard_without_snapshot (core);
+  }
   if (!core->admin.asked) {
     why = discard_refusal (core);
     if (why != REASON_NONE) {

@@ -12,8 +12,8 @@
  *
  * The node records its copy as outdated and drops the link.  The next handshake
  * makes it the target of a resync.  For an overruled copy, that handshake waits
- * until a snapshot has the overruled state.  The resync goes ahead if the
- * snapshot fails, because the cluster has decided against this copy.
+ * until a snapshot has the overruled state.  If the snapshot fails, only
+ * duetctl discard lets the resync go ahead without it.
  *
  * A proxy that was served in a discarded generation still sends it, and no node
  * accepts that.  So the record lists these generations, and the refusal tells
@@ -95,6 +95,17 @@ discard_begin (struct core *core, bool overruled)
     record_give_up (core);
   note_generations (core, overruled);
   client_requests_end_conns (core, true, ESHUTDOWN);
+}
+
+/* Gives up the writes of an overruled copy that no snapshot can keep. */
+void
+discard_without_snapshot (struct core *core)
+{
+  struct gen_discarded discarded = core->record.discarded;
+
+  discarded.overruled = false;
+  record_discard (core, &discarded);
+  link_pause_end (core);
 }
 
 /* Gives up this copy, which was restored or changed.  Returns the reason. */

@@ -9,6 +9,7 @@
 
 uint32_t discard_fencing (const struct core *core);
 void discard_begin (struct core *core, bool overruled);
+void discard_without_snapshot (struct core *core);
 enum reason discard_doubtful (struct core *core);
 bool discard_cancel_both (struct core *core);
 bool discard_is_overruled (const struct core *core);

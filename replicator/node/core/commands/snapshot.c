@@ -56,6 +56,7 @@
 #include "core/state/record.h"
 #include "core/state/role.h"
 #include "core/state/rollback.h"
+#include "link-pause.h"
 #include "resize.h"
 #include "snapshot.h"
 
@@ -806,7 +807,9 @@ snapshot_on_store_done (struct core *core, const struct core_event *event)
   struct snapshot *snapshot = own (core);
 
   if (event->slot == SNAPSHOT_OVERRULED) {
-    overruled_snapshot_done (core, event->seq);
+    overruled_snapshot_done (core, event->seq, event->error == 0);
+    if (event->error != 0 && overruled_is_pending (core))
+      link_pause_begin (core);
     return;
   }
   if (event->slot == SNAPSHOT_FOR_ME) {

@@ -168,6 +168,7 @@ state_without_etcd (const struct core *core, enum reason *reason)
   }
   if (core->record.outdated && core->record.data == DATA_CURRENT) {
     *reason = core->peer.refused != REASON_NONE ? core->peer.refused
+      : overruled_is_stuck (core)               ? REASON_OVERRULED_NO_SNAPSHOT
       : link_pause_reason (core) != REASON_NONE ? link_pause_reason (core)
       : core->counters.behind                   ? REASON_RESTORED_HERE
       : core->pause.resigning != RESIGN_NONE    ? REASON_RESIGNING

@@ -17,6 +17,7 @@
 #include "core/state/heartbeat.h"
 #include "core/state/lease.h"
 #include "core/state/link.h"
+#include "core/state/overruled.h"
 #include "core/state/peering.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
@@ -284,6 +285,11 @@ decide (struct core *core)
   }
   if (discard_cancel_both (core)) {
     link_drop_now (core, REASON_DISCARD_CANCELLED);
+    return;
+  }
+  /* A pause has ended since the hello, so the snapshot is tried again. */
+  if (overruled_awaits_snapshot (core)) {
+    link_drop_now (core, REASON_OVERRULED);
     return;
   }
   if (check_freshness (core, &verdict))

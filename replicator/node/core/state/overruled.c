@@ -2,6 +2,9 @@
 /*
  * overruled.c: if take --fence has overruled this copy (discard.c), creates a
  * snapshot of it before the resync.  Only this file changes core->overruled.
+ *
+ * If the snapshot fails, the node pauses the link, so that the peer serves
+ * undisturbed.  The end of that pause begins the next attempt.
  */
 #include "core/internal.h"
 #include "action.h"
@@ -26,6 +29,14 @@ overruled_is_pending (const struct core *core)
      record_has_discarded (record, gen_current (record)));
 }
 
+/* Has the snapshot failed, so that the node waits for the administrator? */
+bool
+overruled_is_stuck (const struct core *core)
+{
+  return overruled_is_pending (core) && core->pause.here &&
+    core->overruled.snapshot_failed == gen_current (&core->record).id;
+}
+
 /* The snapshot has the id of the overruled generation.  So a node that was
  * restarted in between does not make a second snapshot.
  */
@@ -33,7 +44,7 @@ bool
 overruled_awaits_snapshot (const struct core *core)
 {
   return core->overruled.snapshot_busy ||
-    (overruled_is_pending (core) && core->config.overruled_keep_ms > 0 &&
+    (overruled_is_pending (core) && !overruled_is_stuck (core) &&
      core->overruled.snapshot_done != gen_current (&core->record).id &&
      !core->disk.failed && !core->stopping);
 }
@@ -54,8 +65,9 @@ overruled_advance (struct core *core)
 }
 
 void
-overruled_snapshot_done (struct core *core, uint64_t id)
+overruled_snapshot_done (struct core *core, uint64_t id, bool is_made)
 {
   assert (core->overruled.snapshot_busy);
-  *own (core) = (struct overruled){ .snapshot_done = id };
+  *own (core) = is_made ? (struct overruled){ .snapshot_done = id }
+                        : (struct overruled){ .snapshot_failed = id };
 }
