@@ -122,6 +122,11 @@ int change_volumes (const struct change_work *work);
  */
 bool facts_survey (struct change *change);
 void facts_free (struct change *change);
+/* Revokes root's login at the witness DESTINATION, for the retired hosts that
+ * have the present witness's key.  Returns false after printing an error.
+ */
+bool facts_revoke_at_witness (const struct change *change,
+                              const char *destination);
 /* Runs a function of machine.sh on machine I, with the standard INPUT, which
  * may be NULL.  Returns the output, or NULL after an error.
  */

@@ -223,6 +223,42 @@ read_logins (json_t *answer, struct machine *machine)
   machine->login_count = json_array_size (lines);
 }
 
+bool
+facts_revoke_at_witness (const struct change *change, const char *destination)
+{
+  const struct machine *self = &change->facts.machines[0];
+  const struct remote_target target = { .via = "ssh",
+                                        .destination = destination };
+  CLEANUP_FREE char *keys = NULL;
+
+  if (!standing_shares_secret (&self->record, self, SECRET_WITNESS))
+    return true;
+  json_auto_t *output = remote_script (&target, script,
+                                       WORDS ("describe_logins"), STEP_MS);
+  json_auto_t *answer = output != NULL
+    ? split_lines (json_string_value (output))
+    : NULL;
+  struct machine witness = { .role = ROLE_WITNESS };
+
+  if (answer == NULL)
+    return false;
+  read_logins (answer, &witness);
+  for (size_t i = 0; i < witness.login_count; i++)
+    if (decide_revokes_at_witness (&change->facts, &witness.logins[i]))
+      format_append (&keys, "%s\n",
+                     json_string_value (
+                       json_array_get (lines_at (answer, "login-keys"), i)));
+  free (witness.logins);
+  if (keys == NULL)
+    return true;
+  printf ("Revoking the login of the retired host on %s\n", destination);
+  CLEANUP_FREE char *text = format_text ("%s%s", script, keys);
+  json_auto_t *revoked = remote_script (&target, text, WORDS ("revoke"),
+                                        STEP_MS);
+
+  return revoked != NULL;
+}
+
 const char *
 facts_login_key (const struct change *change, size_t i, size_t index)
 {

@@ -110,7 +110,9 @@ work (struct change *change, size_t machine)
   (void) machine;
   if (!move->needs_instance)
     return apply_execute (apply);
-  if (instance_remove_unused (apply, true) &&
+  /* The monitor reports the retired host until the witness has a new key. */
+  if (facts_revoke_at_witness (change, move->destination) &&
+      instance_remove_unused (apply, true) &&
       instance_install (apply, move->destination, &instance) &&
       instance_use (apply, &instance))
     status = preview_rest (apply);

@@ -349,6 +349,23 @@ decide_revokes (const struct facts *facts, const struct decision *plan,
   return false;
 }
 
+bool
+decide_revokes_at_witness (const struct facts *facts, const struct login *login)
+{
+  const struct machine *self = &facts->machines[0];
+  uint64_t witness = self->secrets[SECRET_WITNESS];
+
+  for_each_machine (i, facts)
+    if (facts->machines[i].role == ROLE_HOST &&
+        owns_key (&facts->machines[i], login->key))
+      return false;
+  for (size_t i = 0; i < self->record.retired_count && witness != 0; i++)
+    if (self->record.retired[i].secrets[SECRET_WITNESS] == witness &&
+        is_login_of (&self->record.retired[i], login))
+      return true;
+  return false;
+}
+
 static bool
 has_old_login (const struct facts *facts, const struct decision *plan, size_t i)
 {

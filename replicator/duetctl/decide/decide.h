@@ -210,7 +210,12 @@ void decide_free (struct decision *plan);
 /* Is LOGIN on MACHINE that of a host that PLAN retires, or has retired? */
 bool decide_revokes (const struct facts *facts, const struct decision *plan,
                      size_t machine, const struct login *login);
-/* The same, or that of another host of the pair. */
+/* Is LOGIN, on the machine of the witness, that of a retired host which still
+ * has the witness's key?
+ */
+bool decide_revokes_at_witness (const struct facts *facts,
+                                const struct login *login);
+/* Like decide_revokes, but also true for another host of the pair. */
 bool decide_forgets (const struct facts *facts, const struct decision *plan,
                      size_t machine, const struct login *login);
 /* Returns the copy that has this ID, or this NAME if ID is 0.  May be NULL. */

@@ -2,19 +2,38 @@
 /*
  * access.c: creates, installs and uses the ssh key of a mirror.
  */
-#include <pwd.h>
-
 #include "base/fileio.h"
+#include "duetctl/host/root-keys.h"
+#include "duetctl/record/record.h"
 #include "line.h"
 
-#define KEY_FILE   "key"
-#define HOSTS_FILE "known_hosts"
-#define HOST_ALIAS "duet-mirror-%zu"
+#define KEY_FILE      "key"
+#define NEXT_KEY_FILE "key.next"
+#define HOSTS_FILE    "known_hosts"
+#define HOST_ALIAS    "duet-mirror-%zu"
 
-json_t *
-access_key (const char *name, json_t **public_key)
+const char *
+access_last_retired (char id[ID_TEXT])
 {
-  const char *path = mirror_path (name, KEY_FILE);
+  const struct record *record = record_stored ();
+
+  return record->retired_count > 0 ? id_text (record->retired[0].id, id) : "";
+}
+
+bool
+access_is_exposed (const char *name, const json_t *settings)
+{
+  const char *retired = access_last_retired ((char[ID_TEXT]){ "" });
+
+  return retired[0] != '\0' && files_exists (mirror_path (name, KEY_FILE)) &&
+    strcmp (retired, mirror_file_settings (settings).key_after) != 0;
+}
+
+/* Until the mirror has accepted a new key, the rounds need the present one. */
+json_t *
+access_key (const char *name, bool renews, json_t **public_key)
+{
+  const char *path = mirror_path (name, renews ? NEXT_KEY_FILE : KEY_FILE);
   const char *create[] = { "ssh-keygen", "-q", "-t", "ed25519", "-N", "",
                            "-C",         "",   "-f", path,      NULL };
   const char *derive[] = { "ssh-keygen", "-y", "-f", path, NULL };
@@ -22,54 +41,44 @@ access_key (const char *name, json_t **public_key)
   /* A power cut can leave a damaged key.  ssh-keygen needs the folder, and
    * would ask before it overwrites.
    */
-  if (run_quietly (derive) != 0 && files_save_text (path, "", 0600) &&
-      unlink (path) == 0)
+  if ((renews || run_quietly (derive) != 0) &&
+      files_save_text (path, "", 0600) && unlink (path) == 0)
     run_program (create);
+  /* ssh refuses a key beside the public part of another one. */
+  unlink (files_text ("%s.pub", path));
   *public_key = fileio_commit (path) == 0 ? run_for_text (derive, "", 0) : NULL;
-  if (*public_key != NULL)
-    return conf_files_text (path);
-  return fail_with (NULL, "%s cannot be created.  Install openssh-client.",
-                    path);
+  json_t *key = *public_key != NULL ? conf_files_text (path) : NULL;
+
+  if (renews)
+    unlink (path);
+  if (key == NULL)
+    complain ("%s cannot be created.  Install openssh-client.", path);
+  return key;
 }
 
 bool
 access_authorize (const char *name, const char *public_key)
 {
-  const struct passwd *user = getpwuid (getuid ());
   const char *end = files_text (" duet-mirror-%s", name);
-  const char *folder = files_text ("%s/.ssh", user != NULL ? user->pw_dir : "");
-  const char *link = files_text ("%s/authorized_keys", folder);
-  CLEANUP_FREE char *text = format_text ("%s", ""), *line = NULL;
-  char real[PATH_MAX];
-  /* On Proxmox VE, the file is a link into the cluster's file system. */
-  const char *path = realpath (link, real) != NULL ? real : link;
-  size_t room;
-  FILE *in = fopen (path, "re");
-  bool done = in != NULL || errno == ENOENT, had_key = false;
+  json_auto_t *lines = root_keys_read_lines (), *kept = json_array ();
 
-  if (user == NULL)
-    abort ();
-  while (in != NULL && getline (&line, &room, in) != -1) {
-    size_t count = strcspn (line, "\n");
+  if (lines == NULL)
+    return false;
+  list_foreach (line, lines) {
+    size_t count = json_string_length (line);
 
-    line[count] = '\0';
-    if (count >= strlen (end) && strcmp (line + count - strlen (end), end) == 0)
-      had_key = true;
-    else
-      format_append (&text, "%s\n", line);
+    if (count < strlen (end) ||
+        strcmp (json_string_value (line) + count - strlen (end), end) != 0)
+      json_array_append (kept, line);
   }
-  done &= in == NULL || !ferror (in);
-  if (in != NULL)
-    fclose (in);
-  if (public_key != NULL) {
-    fileio_make_folder (folder, 0700);
-    format_append (
-      &text, "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s\n",
-      name, (int) strcspn (public_key, "\n"), public_key, end);
-  }
-  if (!done)
-    return fail_with (false, "%s cannot be read.", path);
-  return (public_key == NULL && !had_key) || files_save_text (path, text, 0600);
+  if (public_key != NULL)
+    json_array_append_new (
+      kept,
+      json_sprintf (
+        "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s", name,
+        (int) strcspn (public_key, "\n"), public_key, end));
+  return (public_key == NULL && json_equal (kept, lines)) ||
+    root_keys_write_lines (kept);
 }
 
 json_t *
@@ -94,8 +103,9 @@ access_save (const char *name, const json_t *key, const json_t *host_keys)
         format_append (&text, HOST_ALIAS " %.*s\n", keys_i,
                        (int) strcspn (json_string_value (one), "\n"),
                        json_string_value (one));
-  return files_save_text (mirror_path (name, KEY_FILE), json_string_value (key),
-                          0600) &&
+  return files_save (mirror_path (name, KEY_FILE ".pub"), NULL) &&
+    files_save_text (mirror_path (name, KEY_FILE), json_string_value (key),
+                     0600) &&
     files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
 }
 

@@ -6,6 +6,7 @@
 #include "catalog.h"
 #include "retain.h"
 #include "sender.h"
+#include "source-login.h"
 
 enum { GROUP_MAX = CONF_VOLUME, SETTINGS_MAX = 8192, SLACK_S = 300 };
 
@@ -108,8 +109,9 @@ catalog_warning (const struct mirror *mirror, const struct entry *entry)
   if (entry->damaged > 0 && (damage = damage_warning (mirror, entry)) != NULL)
     return damage;
   if (entry->has_lost_states)
-    return json_string ("states are missing on the data disk of the mirror.  "
-                        "To accept that, run duetctl mirror add again");
+    return json_string (
+      "states are missing on the data disk of the mirror.  "
+      "To accept that, run duetctl mirror add again at the mirror");
   if (late != 0 && disk_has (mirror, entry, late, DISK_HELD))
     return json_sprintf (
       "its guest may have written at the mirror after the return, and only a "
@@ -126,6 +128,7 @@ catalog_report (const struct mirror *mirror)
 {
   const struct catalog *catalog = mirror->catalog;
   json_auto_t *volumes = json_array ();
+  json_auto_t *logins = source_login_list (mirror->name);
 
   catalog_foreach (mirror, entry) {
     json_auto_t *warning = catalog_warning (mirror, entry);
@@ -149,6 +152,7 @@ catalog_report (const struct mirror *mirror)
   }
   return mirror_file_pack_report ((struct mirror_report){
     .volumes = volumes,
+    .logins = logins,
     .retired = catalog != NULL ? sender_retired (catalog->record) : NULL,
     .time = (uint64_t) time (NULL),
     .interval_s = mirror_file_settings (mirror->settings).interval_s,

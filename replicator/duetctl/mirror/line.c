@@ -182,6 +182,12 @@ line_set_guard (struct line *line, bool (*must_end) (void *opaque),
 }
 
 bool
+line_has_begun (const struct line *line)
+{
+  return line->has_begun;
+}
+
+bool
 line_is_lost (const struct line *line)
 {
   return line->is_lost;

@@ -46,6 +46,8 @@ void line_set_rate (struct line *line, uint64_t rate);
  */
 void line_set_guard (struct line *line, bool (*must_end) (void *opaque),
                      void *opaque);
+/* Has the other side sent anything?  If not, the login may have failed. */
+bool line_has_begun (const struct line *line);
 bool line_is_lost (const struct line *line);
 /* Ends the line, because the other side has broken the protocol. */
 bool line_refuse (struct line *line, const char *what);
@@ -71,9 +73,13 @@ enum round_mode line_receive_handshake (struct line *line);
 /* ---------------------------------------------------------------- access.c */
 
 /* Returns the private key of the mirror NAME, and sets *PUBLIC_KEY.  Creates
- * the key if there is none.
+ * the key if there is none.  With RENEWS, returns a new one for access_save.
  */
-json_t *access_key (const char *name, json_t **public_key);
+json_t *access_key (const char *name, bool renews, json_t **public_key);
+/* Returns the id of the host that was retired last, or "". */
+const char *access_last_retired (char id[ID_TEXT]);
+/* Can a retired host of this source have the private key of the mirror NAME? */
+bool access_is_exposed (const char *name, const json_t *settings);
 /* Lets PUBLIC_KEY log in to this machine.  NULL removes the mirror's key. */
 bool access_authorize (const char *name, const char *public_key);
 /* Returns an array with the ssh host keys of this machine. */

@@ -72,6 +72,7 @@ message_survey_of (const json_t *message)
   return (struct message_survey){
     .volumes = json_object_get (message, "volumes"),
     .sender = json_object_get (message, "sender"),
+    .root_keys = json_object_get (message, "root_keys"),
     .peer = text_at (message, "peer"),
     .time = number_at (message, "time"),
   };
@@ -80,7 +81,8 @@ message_survey_of (const json_t *message)
 json_t *
 message_survey (struct message_survey survey)
 {
-  return json_pack ("{s:O, s:s*, s:o, s:O*}", "volumes", survey.volumes, "peer",
+  return json_pack ("{s:O*, s:O, s:s*, s:o, s:O*}", "root_keys",
+                    survey.root_keys, "volumes", survey.volumes, "peer",
                     survey.peer, "time", number_json (survey.time), "sender",
                     survey.sender);
 }

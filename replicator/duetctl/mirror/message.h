@@ -39,6 +39,7 @@ struct message_survey {
   json_t *sender;  /* see sender.h */
   const char *peer;
   uint64_t time;
+  json_t *root_keys; /* see source-login.h */
 };
 
 struct message_volume {

@@ -14,6 +14,7 @@
 #include "duetctl/record/record.h"
 #include "round.h"
 #include "sender.h"
+#include "source-login.h"
 
 /* Pause between reports during a long round.  An attempt to reach a host that
  * is away stops the round for some seconds, so it is repeated less often.
@@ -324,6 +325,7 @@ survey (struct round *round)
     return false;
   json_auto_t *record = json_deep_copy (catalog->record);
 
+  source_login_note (round->mirror->name, answer.root_keys);
   round->is_retired = !sender_admit (&catalog->record, answer.sender);
   round->has_id = answer.sender != NULL;
   if (round->is_retired)

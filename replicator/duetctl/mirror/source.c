@@ -8,6 +8,7 @@
 #include "duetctl/record/record.h"
 #include "catalog.h"
 #include "sender.h"
+#include "source-login.h"
 #include "source.h"
 
 enum { REPORT_MAX = 256 * 1024, GUEST_MAX = 256 * 1024 };
@@ -297,11 +298,11 @@ answer_survey (struct source *source, const struct message_request *request)
   thin_status_renew ();
   if (source->sendings != NULL && clock_ms () >= source->query_ms)
     query_other_hosts (source);
-  json_auto_t *sender = sender_describe ();
+  json_auto_t *sender = sender_describe (), *keys = source_login_describe ();
 
   return message_survey ((struct message_survey){
     source->volumes, sender, peer != NULL ? peer->name : NULL,
-    (uint64_t) time (NULL) });
+    (uint64_t) time (NULL), keys });
 }
 
 /* A snapshot that cannot be released or deleted does not stop the rounds.  For

@@ -5,6 +5,7 @@
  *
  *   settings.c  reads /etc/duet/monitor.rc
  *   problems.c  finds the current problems
+ *   open-logins.c  finds the hosts that can log in where they should not
  *   expected.c  leaves out those that a maintenance explains
  *   causes.c    adds the verdict (all-hosts.h), and names each cause once
  *   alerts.c    decides when a mail is due
@@ -40,6 +41,8 @@ void settings_read (struct settings *settings);
 json_t *problems_of_host (const struct settings *settings,
                           const struct volumes *volumes, json_t **list,
                           const json_t *previous);
+/* Adds the logins of a mirror's source, and those of retired hosts. */
+void open_logins_add (json_t *problems);
 /* Is the node of VOLUME stopped, and its unit disabled? */
 bool problems_is_disabled (const struct volume *volume);
 /* Returns the Unix time at which the node with STATUS has compared the copies.

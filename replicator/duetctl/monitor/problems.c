@@ -384,6 +384,7 @@ problems_of_host (const struct settings *settings,
     check_volume (&search, &volumes->list[i], json_array_get (*list, i));
   check_tasks (&search);
   check_record (&search);
+  open_logins_add (search.problems);
   check_cluster (&search);
   /* The units belong to the default folder. */
   if (getenv ("DUET_CONF_DIR") == NULL) {

@@ -25,6 +25,7 @@ mirror_file_settings (const json_t *content)
     .volumes = json_is_array (volumes) ? volumes : NULL,
     .ids = json_object_get (content, "ids"),
     .hosts = json_object_get (content, "hosts"),
+    .key_after = text_at (content, "key_after"),
   };
 }
 
@@ -34,6 +35,7 @@ mirror_file_report (const json_t *content)
   return (struct mirror_report){
     .volumes = json_object_get (content, "volumes"),
     .retired = json_object_get (content, "retired"),
+    .logins = json_object_get (content, "logins"),
     .time = number_at (content, "time"),
     .interval_s = number_at (content, "interval_s"),
     .received = number_at (content, "received"),
@@ -45,10 +47,11 @@ mirror_file_report (const json_t *content)
 json_t *
 mirror_file_pack_report (struct mirror_report report)
 {
-  return json_pack ("{s:o, s:O*, s:o?, s:s?, s:O}", "time",
-                    number_json (report.time), "retired", report.retired,
-                    "interval_s", number_or_none (report.interval_s), "error",
-                    report.error, "volumes", report.volumes);
+  return json_pack ("{s:O*, s:o, s:O*, s:o?, s:s?, s:O}", "logins",
+                    report.logins, "time", number_json (report.time), "retired",
+                    report.retired, "interval_s",
+                    number_or_none (report.interval_s), "error", report.error,
+                    "volumes", report.volumes);
 }
 
 bool

@@ -20,12 +20,14 @@ struct mirror_settings {
   json_t *volumes; /* the names that --volumes has chosen; NULL: all volumes */
   json_t *ids;     /* the ids that these names have had */
   json_t *hosts;   /* only on the side that connects */
+  const char *key_after; /* the last retired host that cannot have the key */
 };
 
 /* MIRRORS_REPORT.  Its times are those of the mirror's clock. */
 struct mirror_report {
   json_t *volumes; /* for mirror_file_volume; NULL: the file is damaged */
   json_t *retired; /* ids of hosts; an older release sends none */
+  json_t *logins;  /* the hosts of the source that can log in as root */
   uint64_t time, interval_s;
   uint64_t received;   /* by the clock of the pair; 0 at the mirror */
   const char *error;   /* of the last connection */

@@ -142,3 +142,46 @@ install_from ()
     succeeds alpha wait insync "$volume" --timeout=120
   done
 }
+
+# own_keys HOST...: root of each host gets a key of its own.
+own_keys ()
+{
+  local name
+  for name; do
+    on_machine "$name" sh -c 'rm -f .ssh/id_* .ssh/authorized*
+      ssh-keygen -q -t ed25519 -N "" -f .ssh/id_ed25519'
+  done
+}
+
+# allow HOST OTHER...: root of HOST may log in on each OTHER.
+allow ()
+{
+  local name
+  for name in "${@:2}"; do
+    cat "$(root_of "$1")/root/.ssh/id_ed25519.pub" \
+      >> "$(root_of "$name")/root/.ssh/authorized_keys"
+  done
+}
+
+# has_login HOST OTHER [OPTION...]
+has_login ()
+{
+  on_machine "$1" ssh -oBatchMode=yes "${@:3}" "$2" true < /dev/null
+}
+
+# open_logins HOST: writes these problems of its health to $dir/says.
+open_logins ()
+{
+  { on_machine "$1" duetctl health || true; } | sed -n '/open login/p' \
+    > "$dir/says"
+}
+
+# no_open_login HOST...
+no_open_login ()
+{
+  local name
+  for name; do
+    open_logins "$name"
+    [ ! -s "$dir/says" ] || fail "$name: $(cat "$dir/says")"
+  done
+}

@@ -99,7 +99,8 @@ succeeds alpha mirror sync offsite
 newest_has vm1 'read -P 7 0 1M'
 succeeds alpha monitor
 says 'states are missing'
-from_table alpha 'mirror add offsite'
+from_table gamma 'mirror add offsite'
+succeeds alpha mirror sync offsite
 says 'vm1: the mirror has lost states'
 mirror_is_well alpha gamma
 

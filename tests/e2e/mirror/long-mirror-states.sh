@@ -54,7 +54,7 @@ rm "$(root_of gamma)/usr/sbin/duetctl"
 echo 'other settings'
 succeeds alpha mirror add offsite --rate=5M
 refused_at 1 '[1-9] of the kept states expire.*--yes' \
-  alpha mirror add offsite --retain=daily=1
+  gamma mirror add offsite --retain=daily=1
 on_machine beta jq -e '.retain == { daily: 4 } and .rate == 5242880' \
   /var/lib/duet-mirror/offsite/settings.json || fail 'other settings'
 

@@ -7,6 +7,9 @@
  * host keys, followed by an object with its "settings" and "pair".  Format 1
  * has no "changes", "yes" and "pair", and its answer has no such object.  Then
  * the first survey checks the pair ("is_unconfirmed" in catalog.h).
+ *
+ * The last order for the mirror has only "root_keys", which it revokes.  So later
+ * changes of the retention are made on the mirror's machine.
  */
 #include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
@@ -15,6 +18,7 @@
 #include "duetctl/run/reach.h"
 #include "duetctl/mirror/retain.h"
 #include "duetctl/mirror/sender.h"
+#include "duetctl/mirror/source-login.h"
 #include "duetctl/mirror/source.h"
 
 #define service_of(name) files_text ("duet-mirror@%s.service", name)
@@ -32,6 +36,7 @@ struct order {
   json_t *pair;            /* all volumes of the pair, which identify it */
   json_t *key, *host_keys; /* for the side that connects */
   const char *public_key;  /* for the other side */
+  json_t *root_keys;       /* of the source's hosts; see source-login.h */
 };
 
 /* The task is stored before the first change, so that the next boot repeats an
@@ -56,6 +61,7 @@ order_of (const json_t *order)
     .key = json_object_get (order, "key"),
     .host_keys = json_object_get (order, "host_keys"),
     .public_key = string_at (order, "public_key"),
+    .root_keys = json_object_get (order, "root_keys"),
   };
 }
 
@@ -165,23 +171,44 @@ check_on_pair (const struct mirror *mirror, json_t *settings)
 }
 
 static bool
-check_at_mirror (const struct mirror *mirror, struct order order)
+check_expiry (const struct mirror *mirror, const json_t *settings, bool has_yes)
 {
-  const json_t *pair = order.pair;
-  bool is_released = mirror->settings == NULL && order.has_yes;
-  size_t count = expire_count (mirror, order.settings);
+  size_t count = expire_count (mirror, settings);
 
-  if (!pool_check_mounted (NULL, POOL_DEFAULT) ||
-      (pair != NULL && !is_released && !catalog_check_pair (mirror, pair)))
-    return false;
-  if (mirror->catalog != NULL)
-    mirror->catalog->is_unconfirmed = pair == NULL && !is_released;
-  if (count == 0 || order.has_yes)
+  if (count == 0 || has_yes)
     return true;
   return fail_with (false,
                     "%s: with these settings, %zu of the kept states "
                     "expire.  If you want that, add --yes.",
                     mirror->name, count);
+}
+
+static bool
+refuse_retention (const char *name)
+{
+  return fail_with (false,
+                    "%s: the source cannot change the retention.  Run on the "
+                    "mirror's machine: duetctl mirror add %s --retain=LIST",
+                    name, name);
+}
+
+static bool
+check_at_mirror (const struct mirror *mirror, struct order order)
+{
+  const json_t *pair = order.pair;
+  const json_t *old = mirror_file_settings (mirror->settings).retain;
+  bool is_released = mirror->settings == NULL && order.has_yes;
+  bool is_from_source = order.public_key != NULL;
+
+  if (!pool_check_mounted (NULL, POOL_DEFAULT) ||
+      (pair != NULL && !is_released && !catalog_check_pair (mirror, pair)))
+    return false;
+  if (is_from_source && old != NULL &&
+      !json_equal (old, mirror_file_settings (order.settings).retain))
+    return refuse_retention (mirror->name);
+  if (mirror->catalog != NULL)
+    mirror->catalog->is_unconfirmed = pair == NULL && !is_released;
+  return check_expiry (mirror, order.settings, order.has_yes);
 }
 
 /* Completes the settings in ORDER, and checks that this machine can take it. */
@@ -203,13 +230,10 @@ check_order (const struct mirror *mirror, struct order order)
                          : check_on_pair (mirror, settings);
 }
 
-static bool
-save_order (struct mirror *mirror, struct order order)
+/* The administrator has read the reports of the mirror. */
+static void
+accept_changes (const struct mirror *mirror)
 {
-  json_decref (mirror->settings);
-  mirror->settings = json_incref (order.settings);
-  if (order.is_mirror && mirror->catalog == NULL)
-    mirror->catalog = disk_new_catalog (NULL);
   if (mirror->catalog != NULL)
     sender_forget_seen (mirror->catalog->record);
   catalog_foreach (mirror, entry)
@@ -218,6 +242,16 @@ save_order (struct mirror *mirror, struct order order)
                 entry->volume);
       entry->has_lost_states = false;
     }
+}
+
+static bool
+save_order (struct mirror *mirror, struct order order)
+{
+  json_decref (mirror->settings);
+  mirror->settings = json_incref (order.settings);
+  if (order.is_mirror && mirror->catalog == NULL)
+    mirror->catalog = disk_new_catalog (NULL);
+  accept_changes (mirror);
   return (mirror->catalog == NULL ||
           (disk_save_catalog (mirror) && disk_save_role (mirror))) &&
     (order.key == NULL ||
@@ -252,22 +286,59 @@ install_at (const char *name, const char *via, const struct conf_node *host,
   if (keys == NULL)
     complain ("%s: not set up on %s.  If no reason is shown, check that \"%s "
               "%s duetctl --version\" works as root, and prints this version.  "
+              "A password or a forwarded agent is enough for that login.  "
               "Then run the same command again.",
               name, host->name, via, reach_address (host));
   return keys;
+}
+
+/* Revokes root's login of the source on this machine.  KEYS may be NULL.
+ * Returns an object with a "text" for the user, or NULL.
+ */
+static json_t *
+revoke_here (const char *name, const json_t *keys)
+{
+  mirror_auto_t mirror = { .name = NULL };
+
+  if (!mirror_open_catalog (&mirror, name) || !adopt_lock (&mirror, true))
+    return NULL;
+  source_login_note (name, keys);
+  json_auto_t *text = source_login_revoke (name);
+
+  return text != NULL && catalog_save (&mirror)
+    ? json_pack ("{s:O}", "text", text)
+    : NULL;
+}
+
+static bool
+show_revocation (const char *name, const json_t *result)
+{
+  if (text_at (result, "text")[0] != '\0')
+    printf ("%s: %s\n", name, text_at (result, "text"));
+  return result != NULL;
 }
 
 static int
 add_second (const char *name)
 {
   json_auto_t *order = json_loadf (stdin, 0, NULL);
+
+  if (order_of (order).settings == NULL && order_of (order).root_keys != NULL) {
+    json_auto_t *result = revoke_here (name, order_of (order).root_keys);
+
+    if (result != NULL)
+      terminal_show_json (result);
+    return result != NULL ? EXIT_OK : EXIT_REFUSED;
+  }
   json_auto_t *keys = access_host_keys ();
   bool installed = json_is_object (order_of (order).settings) &&
     install (name, order, true);
 
   json_array_append_new (
     keys,
-    json_pack ("{s:O?, s:o*}", "settings", order_of (order).settings, "pair",
+    json_pack ("{s:o*, s:O?, s:o*}", "root_keys",
+               order_of (order).is_mirror ? NULL : source_login_describe (),
+               "settings", order_of (order).settings, "pair",
                order_of (order).is_mirror
                  ? NULL
                  : source_list_pair (&(struct mirror){ .name = name })));
@@ -276,12 +347,17 @@ add_second (const char *name)
   return installed ? EXIT_OK : EXIT_REFUSED;
 }
 
+static struct order
+answer_of (const json_t *keys)
+{
+  return order_of (json_array_get (keys, json_array_size (keys) - 1));
+}
+
 /* Adds to ORDER what another machine knows.  The mirror's settings win. */
 static void
 note_answer (json_t *order, const json_t *keys)
 {
-  struct order answer = order_of (
-    json_array_get (keys, json_array_size (keys) - 1));
+  struct order answer = answer_of (keys);
   struct order own = order_of (order);
 
   update_settings (own.is_mirror ? own.settings : own.changes, answer.settings);
@@ -290,13 +366,17 @@ note_answer (json_t *order, const json_t *keys)
 }
 
 /* Sets up the HOSTS to which this machine connects, and then this machine.
- * Completes ORDER, which is the order for this machine.
+ * Completes ORDER, which is the order for this machine, and ROOT_KEYS.
  */
 static bool
-install_all (const char *name, json_t *hosts, json_t *order)
+install_all (const char *name, json_t *hosts, json_t *order, json_t *root_keys)
 {
+  mirror_auto_t old = { .name = NULL };
+  bool renews = mirror_read (&old, name) && old.catalog == NULL &&
+    access_is_exposed (name, old.settings);
   json_t *settings = order_of (order).settings, *public_key;
-  json_t *host_keys = json_array (), *key = access_key (name, &public_key);
+  json_t *host_keys = json_array (),
+         *key = access_key (name, renews, &public_key);
   json_auto_t *theirs = json_deep_copy (order);
   bool done = json_object_set_new (order, "key", key) == 0;
 
@@ -309,9 +389,13 @@ install_all (const char *name, json_t *hosts, json_t *order)
 
     done = json_array_append_new (host_keys, keys) == 0;
     note_answer (order, keys);
+    json_object_update (root_keys, answer_of (keys).root_keys);
   }
   json_object_set_new (order, "host_keys", host_keys);
   json_object_set (settings, "hosts", hosts);
+  json_object_set_new (
+    settings, "key_after",
+    json_string (access_last_retired ((char[ID_TEXT]){ "" })));
   return done && install (name, order, true);
 }
 
@@ -344,17 +428,41 @@ read_hosts (const struct command_line *line, bool *is_mirror)
   return valid ? json_incref (hosts) : NULL;
 }
 
-/* Tests the new key, and starts the first round. */
+/* Runs a round that only lists the volumes, and renews the reports. */
 static int
-start_mirror (const char *name)
+survey (const char *name)
 {
   mirror_auto_t mirror = { .name = NULL };
-  int status;
 
-  if (!mirror_open (&mirror, name))
-    return EXIT_REFUSED;
-  status = sync_mirror (&mirror, ROUND_SURVEY);
-  mirror_unlock (&mirror);
+  return mirror_open (&mirror, name) ? sync_mirror (&mirror, ROUND_SURVEY)
+                                     : EXIT_REFUSED;
+}
+
+/* MIRROR is NULL on its own machine. */
+static bool
+revoke_login (const char *name, const json_t *mirror, json_t *root_keys)
+{
+  json_auto_t *order = json_pack ("{s:O}", "root_keys", root_keys);
+  json_auto_t *result = mirror == NULL
+    ? revoke_here (name, root_keys)
+    : remote_send ("ssh", node_of (mirror),
+                   WORDS ("mirror", "add", name, "--second"), order);
+
+  return show_revocation (name, result) ||
+    fail_with (
+           false,
+           "%s: root of the source may still log in at the mirror, and erase its states.  If the mirror has an older release, upgrade it.  Then run there: duetctl mirror add %s",
+           name, name);
+}
+
+/* Root's login is revoked only after the new key has worked. */
+static int
+start_mirror (const char *name, const json_t *mirror, json_t *root_keys)
+{
+  int status = survey (name);
+
+  if (status == EXIT_OK && revoke_login (name, mirror, root_keys))
+    status = survey (name);
   if (status == EXIT_OK &&
       run_program (
         WORDS ("systemctl", "start", "--no-block", service_of (name))) == 0)
@@ -363,8 +471,9 @@ start_mirror (const char *name)
   return status;
 }
 
+/* Adds the keys of the source's other hosts to ROOT_KEYS. */
 static int
-run_task (const char *name, const json_t *stored)
+run_task (const char *name, const json_t *stored, json_t *root_keys)
 {
   struct add_task task = add_task_of (stored);
   json_auto_t *order = json_deep_copy (task.order);
@@ -378,36 +487,94 @@ run_task (const char *name, const json_t *stored)
     json_object_set_new (order, "pair",
                          source_list_pair (&(struct mirror){ .name = name }));
   if (!task_write (name, TASK_MIRROR, stored) ||
-      !install (name, order, false) || !install_all (name, task.hosts, order))
+      !install (name, order, false) ||
+      !install_all (name, task.hosts, order, root_keys))
     return EXIT_REFUSED;
   /* Each host connects to the mirror, so that any can fail. */
   volume_foreach_other (peer, conf) {
     json_auto_t *answer = install_at (name, task.peer_via, peer, order);
 
+    json_object_update (root_keys, answer_of (answer).root_keys);
     status = answer != NULL ? status : EXIT_UNREACHABLE;
   }
   return status;
 }
 
 /* Root's login may need a password, so the attempts have a limit.  If no round
- * works afterwards, the monitor reports that.
+ * works afterwards, or if that login remains, the monitor reports that.
  */
 int
 mirror_finish_add (const char *name)
 {
   CLEANUP_CLOSE int lock = task_lock (name, true);
-  json_auto_t *task = task_read (name, TASK_MIRROR);
+  json_auto_t *task = task_read (name, TASK_MIRROR), *keys = json_object ();
   uint64_t attempts = add_task_of (task).attempts + 1;
 
   if (lock == -1)
     return EXIT_REFUSED;
   set_number (task, "attempts", attempts);
-  int status = add_task_of (task).order != NULL ? run_task (name, task)
+  int status = add_task_of (task).order != NULL ? run_task (name, task, keys)
                                                 : EXIT_OK;
 
   if (status == EXIT_OK || attempts >= ATTEMPTS_MAX)
     task_end (name, TASK_MIRROR);
   return status;
+}
+
+/* Makes CHANGES, which have at most the retention, on the mirror's machine. */
+static bool
+change_at_mirror (struct mirror *mirror, const json_t *changes, bool has_yes)
+{
+  if (!pool_check_mounted (NULL, POOL_DEFAULT) || !adopt_lock (mirror, true))
+    return false;
+  json_auto_t *settings = json_deep_copy (mirror->settings);
+
+  update_settings (settings, changes);
+  if (!check_expiry (mirror, settings, has_yes))
+    return false;
+  entry_set_value (&mirror->settings, json_incref (settings));
+  accept_changes (mirror);
+  if (!disk_save_role (mirror) ||
+      !files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS), settings) ||
+      !catalog_save (mirror))
+    return false;
+  mirror_unlock (mirror);
+  json_auto_t *result = revoke_here (mirror->name, NULL);
+
+  return show_revocation (mirror->name, result);
+}
+
+/* Carries out a command that needs no other machine.  Returns the exit status,
+ * or -1 for any other command.
+ */
+static int
+add_locally (const struct command_line *line)
+{
+  mirror_auto_t mirror = { .name = NULL };
+  bool sets_retention = is_given (line, OPTION_RETAIN);
+
+  if (is_given (line, OPTION_TO) || line->from_count > 0 ||
+      !mirror_read (&mirror, line->words[0]) || mirror.settings == NULL)
+    return -1;
+  if (mirror.catalog == NULL)
+    return sets_retention && !refuse_retention (mirror.name) ? EXIT_REFUSED
+                                                             : -1;
+  json_auto_t *changes = read_changes (line);
+  bool concerns_source = json_object_size (changes) > sets_retention;
+
+  if (changes == NULL)
+    return EXIT_USAGE;
+  if (access_count_hosts (&mirror) > 0 && (concerns_source || !sets_retention))
+    return -1;
+  if (concerns_source)
+    return fail_with (
+      EXIT_USAGE,
+      "%s: only --retain is changed here.  For the other settings, run the command on the source.",
+      mirror.name);
+  if (!change_at_mirror (&mirror, changes, is_given (line, OPTION_YES)))
+    return EXIT_REFUSED;
+  printf ("%s: the settings are saved.\n", mirror.name);
+  return EXIT_OK;
 }
 
 int
@@ -422,6 +589,8 @@ run_mirror_add (const struct command_line *line)
     return EXIT_USAGE;
   if (is_given (line, OPTION_SECOND))
     return add_second (name);
+  if ((status = add_locally (line)) != -1)
+    return status;
   hosts = read_hosts (line, &is_mirror);
   order = json_pack (
     "{s:o, s:{s:i, s:i, s:o, s:n, s:[]}, s:b, s:b}", "changes",
@@ -434,10 +603,16 @@ run_mirror_add (const struct command_line *line)
                     "peer_via", peer_via (line));
   if ((lock = task_lock (name, true)) == -1)
     return EXIT_REFUSED;
-  status = run_task (name, task);
+  json_auto_t *root_keys = is_mirror ? json_object ()
+                                     : source_login_describe ();
+
+  status = run_task (name, task, root_keys);
   task_end (name, TASK_MIRROR);
   close (lock);
-  return status == EXIT_OK ? start_mirror (name) : status;
+  return status == EXIT_OK
+    ? start_mirror (name, is_mirror ? NULL : json_array_get (hosts, 0),
+                    root_keys)
+    : status;
 }
 
 /* ----------------------------------------------------------------- remove */

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * source-login.h: root of the source could erase the states if it could log in
+ * at the mirror.  So each host of the source names its own keys, and the mirror
+ * reports those that it accepts.  Only "mirror add" revokes them, because a
+ * round must not be able to lock anybody out.
+ */
+#ifndef DUET_DUETCTL_MIRROR_SOURCE_LOGIN_H
+#define DUET_DUETCTL_MIRROR_SOURCE_LOGIN_H
+
+#include "mirror.h"
+
+/* On the source: returns an object that maps root's keys to this host's name.
+ */
+json_t *source_login_describe (void);
+
+/* The other functions run at the mirror NAME. */
+
+/* Remembers those of the described KEYS that can log in.  KEYS may be NULL. */
+void source_login_note (const char *name, const json_t *keys);
+/* Returns an array with the hosts whose keys can still log in. */
+json_t *source_login_list (const char *name);
+/* Revokes these keys, unless they are needed.  Returns a sentence about the
+ * result, which is empty if there was no login.  Returns NULL after an error.
+ */
+json_t *source_login_revoke (const char *name);
+
+#endif /* DUET_DUETCTL_MIRROR_SOURCE_LOGIN_H */

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * open-logins.c: reports the logins and keys that duet could not revoke.  Each
+ * problem lasts until its login is gone.
+ */
+#include <libgen.h>
+
+#include "duetctl/host/root-keys.h"
+#include "duetctl/mirror/line.h"
+#include "duetctl/mirror/source-login.h"
+#include "duetctl/record/record.h"
+#include "monitor.h"
+
+/* The mirror knows the present logins, and the source those of its last round.
+ */
+static void
+check_mirror (json_t *problems, const char *name)
+{
+  json_auto_t *settings = files_load (mirror_path (name, MIRRORS_SETTINGS));
+  json_auto_t *report = files_load (mirror_path (name, MIRRORS_REPORT));
+  bool is_mirror = files_exists (mirror_path (name, MIRRORS_CATALOG));
+  json_auto_t *hosts = is_mirror
+    ? source_login_list (name)
+    : json_incref (mirror_file_report (report).logins);
+  CLEANUP_FREE char *names = NULL;
+
+  list_foreach (host, hosts)
+    if (host_i < HOSTS_MAX && json_is_string (host))
+      format_append (&names, "%s%.64s", names != NULL ? ", " : "",
+                     json_string_value (host));
+  if (names != NULL)
+    problems_add (
+      problems, PROBLEM_LOGIN, files_text ("mirror %s", name),
+      "root of %s can log in at the mirror, and erase its states.  Give yourself another login there, and run there: duetctl mirror add %s.  See \"Root's login\" in docs/mirror.md",
+      names, name);
+  if (!is_mirror && access_is_exposed (name, settings))
+    problems_add (
+      problems, PROBLEM_LOGIN, files_text ("key of mirror %s", name),
+      "the retired host %s may have this key.  To replace it, run: duetctl mirror add %s",
+      record_stored ()->retired[0].name, name);
+}
+
+/* A running member of the Proxmox cluster needs its login. */
+static bool
+is_online_in_proxmox (const char *name)
+{
+  json_auto_t *members = files_load ("/etc/pve/.members");
+  const json_t *nodes = json_object_get (members, "nodelist");
+
+  return number_at (json_object_get (nodes, name), "online") != 0;
+}
+
+/* Proxmox VE manages the logins of its hosts, and keeps those of a deleted node.
+ * If a successor has the retired host's name, only that host knows its own keys.
+ */
+static void
+check_proxmox (json_t *problems, const struct record_host *retired)
+{
+  const struct record_host *successor = record_find_name (retired->name);
+
+  if (successor != NULL ? successor->id != record_own_id ()
+                        : is_online_in_proxmox (retired->name))
+    return;
+  json_auto_t *authorized = root_keys_authorized (), *own = root_keys_own ();
+
+  object_foreach (key, host, authorized)
+    if (strcasecmp (json_string_value (host), retired->name) == 0 &&
+        !list_has_text (own, key))
+      problems_add (
+        problems, PROBLEM_LOGIN, retired->name,
+        "this retired host can still log in as root.  Delete its node from the Proxmox cluster, and the line of its key, which ends in %s, from /etc/pve/priv/authorized_keys",
+        key + strlen (key) - least (strlen (key), 12));
+}
+
+void
+open_logins_add (json_t *problems)
+{
+  const struct record *record = record_stored ();
+
+  if (geteuid () != 0 || record_retires_this_host ())
+    return;
+  json_auto_t *paths = files_glob (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
+
+  list_foreach (path, paths)
+    check_mirror (
+      problems,
+      basename (dirname (files_text ("%s", json_string_value (path)))));
+  for (size_t i = 0; i < record->retired_count && root_keys_are_shared (); i++)
+    check_proxmox (problems, &record->retired[i]);
+}
