@@ -148,8 +148,9 @@ pool_measure (const struct volume_conf *conf, const char *pool,
     "{s:s, s:s, s:b, s:s, s:o?, s:o?}", "host", host, "folder", folder,
     "mounted", mounted, "state",
     pool_state_name (mounted ? pool_state_of (pool) : POOL_IS_MISSING),
-    "free_bytes", known ? number_json (space.free_bytes) : NULL, "total_bytes",
-    known ? number_json (space.total_bytes) : NULL);
+    "free_bytes",
+    known ? number_json (space.free_bytes - space.margin_bytes) : NULL,
+    "total_bytes", known ? number_json (space.total_bytes) : NULL);
 }
 
 bool

@@ -303,11 +303,11 @@ plan_space ()
   [ -z "$listed" ] || [ "$listed" = "/dev/${pool%/*}/duet" ] ||
     fail "$data is in /etc/fstab, but not mounted.  Mount it."
   if [ -z "$1" ] && [ "$mount" = / ]; then
-    echo "store volumes in $data, on the ROOT file system, which they can fill"
+    echo "store volumes in $data, on the ROOT file system, except for a margin"
     if [ -n "$(list_pools)" ] && [ -z "$(ls -A $data/ 2> /dev/null)" ]; then
       echo '    (--size=500G would give them a file system of their own)'
     else
-      echo '    (to avoid that, mount a file system there first)'
+      echo '    (for a file system of their own, mount one there first)'
     fi
   elif [ -z "$1" ]; then
     echo "store volumes in $data, on the file system $mount"

@@ -27,6 +27,9 @@
 /* How zeros can be written without sending them to the disk. */
 enum zero_way { WAY_PUNCH, WAY_RANGE, WAY_ZEROOUT, WAY_COUNT };
 
+/* Why a part of the file system stays free, see store-space.c. */
+enum store_margin { MARGIN_NONE, MARGIN_ZFS, MARGIN_SYSTEM };
+
 enum {
   STORE_WHY = 512,
   STORE_WROTE = 1024, /* entries for the last write of a region */
@@ -78,8 +81,8 @@ struct store {
   bool meta_created;    /* store_open has created the metadata file */
   uint64_t old_size;    /* size of the data file before store_open */
   char *meta_path;
-  bool is_nfs;           /* the data is on NFS */
-  bool has_margin;       /* the data is on ZFS; see store-space.c */
+  bool is_nfs; /* the data is on NFS */
+  enum store_margin margin;
   const char *in_memory; /* the path of the file that is in memory, or NULL */
   uint64_t file_size;    /* size of the data file or device */
   uint64_t align;        /* alignment for fallocate on a device */
@@ -117,6 +120,9 @@ struct store {
   _Atomic uint32_t pages; /* pages of the region map */
   atomic_bool grow_stop;
 
+  /* With MARGIN_SYSTEM: so much may be written before the next measurement. */
+  _Atomic int64_t credit_bytes;
+
   /* What the file system or device does not support.  Each value becomes true
    * once.  A thread that sees this late makes one useless system call.
    */
@@ -134,6 +140,9 @@ int store_keep_old (struct store *store, uint64_t offset, uint64_t length,
  */
 int store_overwrite (struct store *store, const void *buffer, uint64_t offset,
                      uint64_t length);
+
+/* From store-space.c: */
+enum store_margin store_choose_margin (const struct store *store);
 
 /* From store-rescue.c, for store.c: */
 /* Call these around each change of the data file.  RESULT is that of the

@@ -488,7 +488,7 @@ open_volume (struct store *store, const struct store_config *config,
     return refuse_access (message, store->path);
   probe_zeros (store);
   store->is_nfs = !store->is_device && filesystem_is_nfs (store->fd);
-  store->has_margin = !store->is_device && filesystem_is_zfs (store->fd);
+  store->margin = store_choose_margin (store);
   if (!store->is_device && filesystem_is_memory (store->fd))
     store->in_memory = store->path;
   else if (metafile_is_memory (store->meta))

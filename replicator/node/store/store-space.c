@@ -7,6 +7,9 @@
  * nodes cannot record which of them continues, so all requests would wait.  ZFS
  * cannot reserve space for a file either.  So there, a margin stays free, and a
  * write that needs new space fails before ZFS is full.
+ *
+ * A margin also stays free on a file system that the host or etcd needs.  The
+ * reserve of ext4 is no help there, because a node has CAP_SYS_RESOURCE.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +20,7 @@
 
 #include "base/fileio.h"
 #include "base/free-space.h"
+#include "filesystem.h"
 #include "store-internal.h"
 #include "store.h"
 
@@ -30,6 +34,11 @@ enum {
    * OpenZFS 2.3 limits these to about 1/600 of the quota.
    */
   MARGIN_PART = 128,
+  /* One measurement allows this part of the room, up to CREDIT_BYTES.  So even
+   * a thousand nodes together use at most the room that they have seen.
+   */
+  CREDIT_PART = 1024,
+  CREDIT_BYTES = 4 * 1024 * 1024,
 };
 
 /* Opens the folder that really has the data file: file= may be a link. */
@@ -59,23 +68,51 @@ measure (const struct store *store, dev_t device, struct free_space *space)
   return known;
 }
 
+enum store_margin
+store_choose_margin (const struct store *store)
+{
+  if (store->is_device)
+    return MARGIN_NONE;
+  if (filesystem_is_zfs (store->fd))
+    return MARGIN_ZFS;
+  return free_space_is_system (store->fd) ? MARGIN_SYSTEM : MARGIN_NONE;
+}
+
+static uint64_t
+smaller (uint64_t a, uint64_t b)
+{
+  return a < b ? a : b;
+}
+
 /* Returns the part of FREE_BYTES that is outside the margin. */
 static uint64_t
-without_margin (uint64_t free_bytes, uint64_t total_bytes)
+without_margin (const struct store *store, uint64_t free_bytes,
+                uint64_t total_bytes)
 {
-  uint64_t margin = total_bytes / MARGIN_PART;
+  uint64_t margin = 0;
 
-  return free_bytes > margin ? free_bytes - margin : 0;
+  if (store->margin == MARGIN_ZFS)
+    margin = total_bytes / MARGIN_PART;
+  else if (store->margin == MARGIN_SYSTEM)
+    margin = free_space_margin (total_bytes);
+  return free_bytes - smaller (free_bytes, margin);
 }
 
 int
-store_check_margin (const struct store *store, uint64_t length)
+store_check_margin (struct store *store, uint64_t length)
 {
   struct statvfs fs;
 
-  if (!store->has_margin || fstatvfs (store->fd, &fs) == -1 ||
-      without_margin ((uint64_t) fs.f_bavail * fs.f_frsize,
-                      (uint64_t) fs.f_blocks * fs.f_frsize) >= length)
+  if (store->margin == MARGIN_NONE ||
+      (store->margin == MARGIN_SYSTEM &&
+       (store->credit_bytes -= (int64_t) length) >= 0) ||
+      fstatvfs (store->fd, &fs) == -1 || fs.f_blocks == 0)
+    return 0;
+  uint64_t room = without_margin (store, (uint64_t) fs.f_bavail * fs.f_frsize,
+                                  (uint64_t) fs.f_blocks * fs.f_frsize);
+
+  store->credit_bytes = (int64_t) smaller (room / CREDIT_PART, CREDIT_BYTES);
+  if (room >= length)
     return 0;
   errno = ENOSPC;
   return -1;
@@ -92,9 +129,7 @@ store_space (const struct store *store)
       !measure (store, st.st_dev, &disk))
     return space;
   space.used_bytes = (uint64_t) st.st_blocks * 512;
-  space.free_bytes = store->has_margin
-    ? without_margin (disk.free_bytes, disk.total_bytes)
-    : disk.free_bytes;
+  space.free_bytes = without_margin (store, disk.free_bytes, disk.total_bytes);
   space.size_bytes = disk.total_bytes;
   return space;
 }

@@ -366,9 +366,14 @@ has_room (struct store *store, uint64_t offset, uint64_t length)
 {
   uint64_t end = offset + length;
 
-  return store->allocation == NULL ||
-    allocation_next_hole (store->allocation, offset, end) == end ||
-    store_check_margin (store, length) == 0 || make_room (store);
+  if (store->allocation != NULL)
+    return allocation_next_hole (store->allocation, offset, end) == end ||
+      store_check_margin (store, length) == 0 || make_room (store);
+  if (store_check_margin (store, length) == 0 ||
+      lseek (store->fd, (off_t) offset, SEEK_HOLE) >= (off_t) end)
+    return true;
+  errno = ENOSPC;
+  return make_room (store);
 }
 
 int
@@ -624,6 +629,9 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   check_range (store, offset, length);
   if (length == 0)
     return 0;
+  /* Zeros without a hole would take space, but a hole reads the same. */
+  if (!punch && store->margin == MARGIN_SYSTEM)
+    punch = store_check_margin (store, length) == -1;
   if (detector_begin_writes (store->detector) == -1 ||
       store_keep_old (store, offset, length, true) == -1)
     return -1;

@@ -263,9 +263,10 @@ struct store_space {
 };
 struct store_space store_space (const struct store *store);
 /* Fails with ENOSPC if LENGTH new bytes in the file system of the data file
- * would use the margin that keeps the metadata writable on ZFS.
+ * would use its margin, which keeps the metadata writable on ZFS, and the
+ * system running if it shares that file system.
  */
-int store_check_margin (const struct store *store, uint64_t length);
+int store_check_margin (struct store *store, uint64_t length);
 /* Is PATH in the file system of the data file? */
 bool store_shares_disk (const struct store *store, const char *path);
 /* Reserves space for the metadata, see reserve.c.  Call this now and then. */

@@ -27,6 +27,9 @@ enum {
   /* A block of a pool's metadata maps 252 chunks, and may be half empty. */
   CHUNKS_PER_METADATA_BLOCK = 126,
   LAYERS_MAX = 16,
+  /* The margin for the system is this part, up to MARGIN_MIB. */
+  MARGIN_PART = 20,
+  MARGIN_MIB = 4096,
 };
 
 struct usage {
@@ -156,6 +159,30 @@ free_space_limit (struct free_space *space, const char *device,
   textfile_free (&file);
 }
 
+bool
+free_space_is_system (int fd)
+{
+  static const char *const folders[] = { "/", "/var", "/var/lib",
+                                         "/var/lib/duet-witness" };
+  struct stat file, folder;
+
+  if (fstat (fd, &file) == -1)
+    return false;
+  for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+    if (stat (folders[i], &folder) == 0 && folder.st_dev == file.st_dev)
+      return true;
+  return false;
+}
+
+uint64_t
+free_space_margin (uint64_t total_bytes)
+{
+  const uint64_t part = total_bytes / MARGIN_PART;
+  const uint64_t most = (uint64_t) MARGIN_MIB << 20;
+
+  return part < most ? part : most;
+}
+
 static bool
 ask_file_system (int fd, struct free_space *space)
 {
@@ -202,6 +229,12 @@ free_space_of_path (const char *path, struct free_space *space)
   int fd = open (path, O_PATH | O_CLOEXEC);
   bool known = fd != -1 && free_space_of_file (fd, space);
 
+  if (known && free_space_is_system (fd)) {
+    uint64_t margin = free_space_margin (space->total_bytes);
+
+    space->margin_bytes = margin < space->free_bytes ? margin
+                                                     : space->free_bytes;
+  }
   if (fd != -1)
     close (fd);
   return known;

@@ -23,8 +23,9 @@ enum free_space_part {
 };
 
 struct free_space {
-  uint64_t free_bytes;  /* what an unprivileged user can still write */
-  uint64_t total_bytes; /* without the room that a thin pool cannot provide */
+  uint64_t free_bytes;   /* what an unprivileged user can still write */
+  uint64_t total_bytes;  /* without the room that a thin pool cannot provide */
+  uint64_t margin_bytes; /* of free_bytes, for the system; only for a path */
 
   enum free_space_part fullest;
   unsigned used_percent;           /* of the fullest part */
@@ -37,6 +38,11 @@ struct free_space {
  */
 bool free_space_of_file (int fd, struct free_space *space);
 bool free_space_of_path (const char *path, struct free_space *space);
+
+/* Does the file share its file system with the operating system or etcd? */
+bool free_space_is_system (int fd);
+/* Returns how much of such a file system the volumes leave free. */
+uint64_t free_space_margin (uint64_t total_bytes);
 
 /* Limits SPACE by each thin pool below a block device.  DEVICE is the device's
  * folder in sysfs.  STATUS is a file like FREE_SPACE_THIN_STATUS, and is
