@@ -138,6 +138,34 @@ check_raw_disk (const char *from, const char *path)
   return true;
 }
 
+/* A guest can write the header of any format into its raw disk, but it does not
+ * choose the name of that file.  Returns false after printing an error.
+ */
+static bool
+check_suffix (const char *from, const struct image *image)
+{
+  static const char *const others[][2] = {
+    { "qcow2", ".qcow" },
+    { "vpc", ".vhd" },
+    { "parallels", ".hds" },
+  };
+  char suffix[sizeof image->format + 1];
+
+  snprintf (suffix, sizeof suffix, ".%s", image->format);
+  bool agrees = ends_with (image->path, suffix);
+
+  for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    agrees |= strcmp (image->format, others[i][0]) == 0 &&
+      ends_with (image->path, others[i][1]);
+  return agrees ||
+    fail_with (
+           false,
+           "--from=%s looks like a %s image, but its name does not say so.  "
+           "If it is the raw disk of a guest, give --format=raw.  If it is "
+           "an image that you trust, give --format=%s.",
+           from, image->format, image->format);
+}
+
 /* If the user gave no --format, qemu-img detects the image's format.  This
  * function checks that it is safe to import the image in that format.  Returns
  * false after printing an error.
@@ -147,7 +175,6 @@ check_found_format (const char *from, const struct image *image,
                     const json_t *info)
 {
   const char *needed = needed_file (info, image->path);
-  struct stat stat;
 
   if (strcmp (image->format, "raw") == 0)
     return check_raw_disk (from, image->path);
@@ -158,14 +185,7 @@ check_found_format (const char *from, const struct image *image,
       "way, an untrusted image\n"
       "could read any file of this machine.  If you trust it, use --format=%s.",
       from, needed, image->format);
-  if (ends_with (image->path, ".raw") ||
-      (lstat (image->path, &stat) == 0 && S_ISBLK (stat.st_mode)))
-    return fail_with (
-      false,
-      "--from=%s should be raw, and has the content of a %s image.  Give its "
-      "format: --format=raw or --format=%s.",
-      from, image->format, image->format);
-  return true;
+  return check_suffix (from, image);
 }
 
 static bool
@@ -220,7 +240,7 @@ ask_qemu (const char *from, const char *format, struct image *image)
 
   if (found != NULL && format == NULL && strcmp (found, "raw") == 0 &&
       is_fixed_vhd (image->path))
-    valid = ask_qemu (from, "vpc", image);
+    valid = ask_qemu (from, "vpc", image) && check_suffix (from, image);
   /* If the guest has encrypted its disk, copy the encrypted data.  The size of
    * the format "luks" would exclude the header.
    */

@@ -23,6 +23,7 @@ convert vdi old.vdi
 convert vhdx old.vhdx
 convert vpc azure.vhd -o subformat=fixed,force_size
 cp disk.raw plain.img
+cp server-cloudimg-amd64.img disk.qcow2
 
 # create_from IMAGE [OPTION...]: creates a volume from IMAGE, checks its content
 # on both hosts, and deletes it.
@@ -42,7 +43,7 @@ create_from ()
   no_trace_of vm
 }
 
-for image in plain.img server-cloudimg-amd64.img azure.vhd \
+for image in plain.img disk.qcow2 azure.vhd \
              $(short_or_long '' 'old.vmdk stream.vmdk old.vdi old.vhdx'); do
   create_from "$image"
 done
@@ -70,7 +71,11 @@ qemu-img info -f luks disk.luks | grep 'virtual size: 15 MiB'
 refuse_image 'a disk of 17M' disk.luks
 # A guest may have written an image header into its raw disk.
 cp server-cloudimg-amd64.img guest.raw
-refuse_image 'should be raw' guest.raw
+refuse_image 'give --format=raw' guest.raw
+refuse_image 'give --format=qcow2' server-cloudimg-amd64.img
+create_from server-cloudimg-amd64.img --format=qcow2
+cp azure.vhd footer.img
+refuse_image 'give --format=vpc' footer.img
 truncate -s 8M guest.raw
 same=guest.raw create_from guest.raw --format=raw
 # Such a header may refer to a file of the host.
