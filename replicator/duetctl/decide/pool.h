@@ -30,6 +30,7 @@ struct pool_probe {
   int error;         /* 0: all steps have succeeded */
   enum pool_step step;
   uint64_t took_ms;
+  bool ignores_syncs; /* a dataset of ZFS with sync=disabled */
 };
 
 enum pool_state pool_judge (const struct pool_probe *probe);

@@ -40,10 +40,10 @@ store (const struct volume_conf *conf, const char *pool,
        const struct pool_probe *probe)
 {
   json_auto_t *before = pool_state_load (pool);
-  json_auto_t *now = json_pack ("{s:s, s:o, s:o*}", "state",
-                                pool_state_name (pool_judge (probe)),
-                                "clock_ms", number_json (clock_ms ()), "cause",
-                                describe_cause (conf, pool, probe));
+  json_auto_t *now = json_pack (
+    "{s:s, s:o, s:o*, s:b}", "state", pool_state_name (pool_judge (probe)),
+    "clock_ms", number_json (clock_ms ()), "cause",
+    describe_cause (conf, pool, probe), "ignores_syncs", probe->ignores_syncs);
   const char *cause = pool_state_cause (now), *old = pool_state_cause (before);
 
   if (strcmp (cause != NULL ? cause : "", old != NULL ? old : "") != 0)
@@ -112,5 +112,10 @@ pool_health_add_problems (json_t *problems, const struct volume_conf *conf)
       problems_advise (
         problems, PROBLEM_POOL, subject, ADVISE ({ ADVICE_REPLACE_DISK, pool }),
         "%s.  Check the mount, and journalctl -k", pool_state_cause (stored));
+    else if (pool_state_ignores_syncs (stored))
+      problems_add (
+        problems, PROBLEM_CONF, subject,
+        "its ZFS dataset has sync=disabled, so a power cut loses "
+        "flushed writes.  Run there: zfs set sync=standard DATASET");
   }
 }

@@ -170,6 +170,25 @@ advance (const struct volume_conf *pair, struct attempt *attempt,
   return false;
 }
 
+/* No probe can notice that ZFS ignores its sync.  Call this only for a pool that
+ * has just worked, because zfs waits for a hung one.
+ */
+static bool
+ignores_syncs (const struct volume_conf *pair, const char *pool)
+{
+  char folder[POOL_PATH];
+
+  if (!files_exists ("/dev/zfs"))
+    return false;
+  if (!files_exists (pools_data_folder (pair, pool, folder)))
+    pool_root (pair, pool, folder);
+  return run_limited (
+           WORDS ("sh", "-c",
+                  "zfs get -H -o value sync \"$0\" | grep -qx disabled",
+                  folder),
+           RUN_SILENT, POOL_SLOW_MS) == 0;
+}
+
 void
 pool_probe_all (const struct volume_conf *pair, const json_t *pools,
                 struct pool_probe *probes)
@@ -200,8 +219,11 @@ pool_probe_all (const struct volume_conf *pair, const json_t *pools,
       waits |= attempts[i].child != -1;
     }
   }
-  for (size_t i = 0; i < count; i++)
+  for (size_t i = 0; i < count; i++) {
     probes[i].has_progress = count_requests (&attempts[i]) !=
       attempts[i].requests;
+    probes[i].ignores_syncs = probes[i].has_ended && probes[i].error == 0 &&
+      ignores_syncs (pair, attempts[i].pool);
+  }
   munmap (shared, size);
 }

@@ -54,6 +54,12 @@ pool_state_cause (const json_t *stored)
   return string_at (stored, "cause");
 }
 
+bool
+pool_state_ignores_syncs (const json_t *stored)
+{
+  return is_true (stored, "ignores_syncs");
+}
+
 enum pool_state
 pool_state_of (const char *pool)
 {

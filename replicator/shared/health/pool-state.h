@@ -3,7 +3,7 @@
  * pool-state.h: the result of the last check of a pool on this host.
  *
  * "duetctl pool --scheduled" stores it in POOL_STATE_FOLDER/NAME.json, with the
- * keys "state", "clock_ms" and, if the state is a problem, "cause".  Other code
+ * keys "state", "clock_ms", "ignores_syncs" and, if the state is a problem, "cause".  Other code
  * reads that file instead of touching a disk that may hang.
  */
 #ifndef DUET_POOL_STATE_H
@@ -33,6 +33,7 @@ enum pool_state pool_state_parse (const char *name);
 json_t *pool_state_load (const char *pool);
 /* Returns why the pool with this STORED result is down, or NULL. */
 const char *pool_state_cause (const json_t *stored);
+bool pool_state_ignores_syncs (const json_t *stored);
 enum pool_state pool_state_of (const char *pool);
 
 #endif /* DUET_POOL_STATE_H */
