@@ -269,8 +269,10 @@ class Cluster:
             self.add_node(one)
             one.run("dpkg -i --no-triggers ./*.deb")
         alpha.run("duet-proxmox setup --yes --network=" + self.network())
+        # arbiter= is the choice of --witness=none.  While a host is replaced,
+        # the cluster has three votes, and the setup would ask for a witness.
         for one in self.members:
-            one.run("printf '%%s\\n' dead=%d proxy-timeout=%d "
+            one.run("printf '%%s\\n' dead=%d proxy-timeout=%d arbiter=client "
                     ">> /etc/duet/pair.conf; sync /etc/duet/pair.conf"
                     % (dead_ms, dead_ms))
             self.start_services(one)

@@ -99,7 +99,8 @@ proxmox_at beta remove --yes || fail "$(cat "$dir/says")"
 [ ! -e "$pve/nodes/gamma/host.fw" ]
 
 echo 'An added host gets the networks of the others, and their rules'
-proxmox_at alpha setup --peer=beta --network=198.51.100.0/24 --yes ||
+proxmox_at alpha setup --peer=beta --network=198.51.100.0/24 --yes \
+  --witness=none ||
   fail "$(cat "$dir/says")"
 # The firewall must be open before duetctl tests the ports.  Without --yes,
 # duetctl only shows its plan.

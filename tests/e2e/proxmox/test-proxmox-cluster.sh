@@ -72,7 +72,7 @@ does alpha status slow slow-conf undef
 # gamma joins.  The plugin warns until the setup has run again.
 cluster_has alpha beta gamma
 cluster_sees gamma offline
-succeeds setup
+succeeds setup --witness=none
 grep -q 'gamma is offline' "$dir/says" || fail "$(cat "$dir/says")"
 warning="gamma lacks duet's plugin" does alpha status shop conf undef
 cluster_sees gamma online
@@ -118,14 +118,14 @@ diff "$dir/host.fw" "$pve/nodes/beta/host.fw" || fail "beta's rules"
 ! grep duet "$pve/storage.cfg" "$pve/nodes/alpha/host.fw" || fail 'duet remains'
 [ ! -e "$(root_of gamma)$plugin_file" ] || fail 'gamma still has the plugin'
 
-succeeds setup --peer=gamma --peer=beta
+succeeds setup --peer=gamma --peer=beta --witness=none
 grep -q -e '--peer was given more' "$dir/says" || fail "$(cat "$dir/says")"
 grep -q 'status page.* http://127.0.0.1:17100/' "$dir/says" ||
   fail "the address of the page is missing: $(cat "$dir/says")"
 cp "$(root_of beta)/etc/duet/pair.conf" "$dir/pair.conf"
 echo 'echo Welcome' > "$(root_of beta)/root/.bashrc"
 succeeds remove
-on_machine beta duetctl setup alpha --yes
+on_machine beta duetctl setup alpha --yes --witness=none
 diff "$dir/pair.conf" "$(root_of alpha)/etc/duet/pair.conf" ||
   fail 'the two setups differ'
 for line in durability=flush same-host=socket overruled=resync primary=holder \

@@ -151,7 +151,7 @@ for release in 9 8; do
   ha add vm:101
   is_recovered_on gamma
 
-  succeeds alpha setup --peer=beta
+  succeeds alpha setup --peer=beta --witness=none
   grep -q 'keep highly available guests.* on alpha and beta' "$dir/says" ||
     fail "the plan: $(cat "$dir/says")"
   confines 'alpha beta' vm:100

@@ -75,7 +75,7 @@ on_machine alpha dpkg --purge duet-test
 # Another package lies beside duet's.
 on_machine alpha bash -ec 'mkdir files; cp test.deb files
   cp /usr/sbin/duet-proxmox files
-  files/duet-proxmox setup --yes' > "$dir/says" 2>&1 ||
+  files/duet-proxmox setup --yes --witness=none' > "$dir/says" 2>&1 ||
   fail "$(cat "$dir/says")"
 ! on_machine alpha dpkg-query -W duet-test || fail 'a foreign package'
 does alpha alloc_image duet conf 100 raw undef 4096

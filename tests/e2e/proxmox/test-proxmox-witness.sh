@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # "duet-proxmox setup" installs a witness on the machine of the quorum device,
-# and reports the risk if there is none.  With the witness, a guest restarts on
-# the other host after a power failure.
+# and reports the risk if there is none.  With a third vote, it insists on one.
+# With the witness, a guest restarts on the other host after a power failure.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
@@ -23,6 +23,13 @@ has_witness ()
   [ -e "$(root_of gamma)/var/lib/duet-witness" ]
 }
 
+# A third host is a third vote.
+cluster_has alpha beta gamma
+! on_machine alpha duet-proxmox --yes setup > "$dir/says" 2>&1 ||
+  fail 'a pair with three votes has no witness'
+grep -q 'needs a witness.*--witness=none' "$dir/says" ||
+  fail "$(cat "$dir/says")"
+cluster_has alpha beta
 prints 'acknowledged writes are lost' setup --storage=shop
 cat > "$pve/corosync.conf" << 'END'
 quorum {
@@ -39,7 +46,9 @@ quorum {
 }
 END
 cut beta gamma
-prints 'acknowledged writes are lost' setup
+! on_machine alpha duet-proxmox --yes setup > "$dir/says" 2>&1 ||
+  fail 'the setup has ended without a witness'
+grep -q 'the witness was not installed' "$dir/says" || fail "$(cat "$dir/says")"
 repair_network
 prints 'The witness is root@192.0.2.3' setup
 ! grep 'no witness' "$dir/says" || fail 'the risk is reported'
