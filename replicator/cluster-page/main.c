@@ -130,6 +130,7 @@ start_server (struct server *server)
 {
   struct http_config config = { .address = server->address,
                                 .expose = server->expose,
+                                .password_file = conf_password_file (),
                                 .answer = on_request };
   char error[CONF_ERROR];
 
@@ -143,23 +144,12 @@ start_server (struct server *server)
   }
 }
 
-static bool
-is_exposed (const struct volume_conf *pair)
-{
-  const struct conf_line *line = conf_find (pair, "http-expose");
-  char why[OPTION_ERROR];
-  uint64_t yes;
-
-  return line != NULL && option_parse (line->option, line->value, &yes, why) &&
-    yes != 0;
-}
-
 /* If the port is in use, the next call tries again. */
 static void
 follow_pair (struct server *server, const struct volume_conf *pair)
 {
   char address[OVERVIEW_ADDRESS] = "";
-  bool expose = is_exposed (pair);
+  bool expose = conf_is_yes (pair, "http-expose");
   bool is_wanted = overview_address (pair, address);
 
   if (strcmp (address, server->address) != 0 || expose != server->expose)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "conf/parameters.h"
 #include "http/http.h"
 #include "http/metrics.h"
 #include "http.h"
@@ -169,6 +170,7 @@ proxy_http_new (struct proxy *proxy, const char *address, bool expose,
   struct http_config config = {
     .address = address,
     .expose = expose,
+    .password_file = parameters_password_file (),
     .answer = on_request,
     .opaque = proxy,
   };

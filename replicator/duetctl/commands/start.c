@@ -4,6 +4,7 @@
  * check` shows its command line, or the errors in VOLUME.conf.
  */
 #include <errno.h>
+#include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/fileio.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
@@ -22,7 +25,10 @@
 #include "duetctl/record/record.h"
 #include "conf/server-command.h"
 
-enum { NAME_MS = 90000 }; /* less than the TimeoutStartSec= of a proxy */
+enum {
+  NAME_MS = 90000, /* less than the TimeoutStartSec= of a proxy */
+  PASSWORD_BYTES = 16,
+};
 
 static int
 refuse_start (const char *error)
@@ -77,6 +83,34 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
   return status;
 }
 
+static bool
+create_password (void)
+{
+  const char *path = conf_password_file ();
+  const struct group *group = getgrnam ("duet");
+  char hex[2 * PASSWORD_BYTES + 1];
+
+  if (files_exists (path))
+    return true;
+  shared_files_random_hex (hex, PASSWORD_BYTES);
+  return fileio_replace (path, files_text ("%s\n", hex), 0640,
+                         group != NULL ? group->gr_gid : FILEIO_OWN_GROUP) ==
+    0 ||
+    fail_with (
+           false,
+           "%s cannot be written: %s.  Until it exists, each local user can "
+           "read the status pages.",
+           path, strerror (errno));
+}
+
+static int
+after_install (void)
+{
+  bool has_password = create_password ();
+
+  return pool_repair_host () && has_password ? EX_OK : EX_CANTCREAT;
+}
+
 int
 start_main (int count, char **words)
 {
@@ -84,7 +118,7 @@ start_main (int count, char **words)
   char error[CONF_ERROR];
 
   if (count == 2 && strcmp (words[1], "--after-install") == 0)
-    return pool_repair_host () ? EX_OK : EX_CANTCREAT;
+    return after_install ();
   if (count == 3 && strcmp (words[1], "--after-upgrade") == 0)
     return keep_defaults (words[2]) ? EX_OK : EX_CANTCREAT;
   if (count == 3 && strcmp (words[1], "--after-mount") == 0)

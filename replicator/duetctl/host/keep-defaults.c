@@ -35,7 +35,7 @@ proxy_is_exposed (const char *name)
   return false;
 }
 
-/* A link, the mode and the group of the file stay as the user has set them. */
+/* A link, the mode and the owner of the file stay as the user has set them. */
 static bool
 append (const struct volume_conf *conf, const char *lines)
 {
@@ -58,7 +58,8 @@ append (const struct volume_conf *conf, const char *lines)
     &text, "# Before duet 0.9, this volume had these settings by default:\n%s",
     lines);
   textfile_free (&old);
-  return fileio_replace (path, text, file.st_mode & 0777, file.st_gid) == 0;
+  return fileio_replace (path, text, file.st_mode & 0777, file.st_gid) == 0 &&
+    chown (path, file.st_uid, file.st_gid) == 0;
 }
 
 static bool
@@ -98,13 +99,22 @@ bool
 keep_defaults (const char *old_version)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  bool done = true;
+  bool done = true, has_pages = false;
 
   if (!old_defaults_apply_to (old_version) || !files_exists (conf_folder ()))
     return true;
   if (!volumes_list (&volumes))
     return false;
-  for (size_t i = 0; i < volumes.count; i++)
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
+
     done &= keep_for_volume (volumes.list[i].name);
+    has_pages |= conf_find (conf, "http") != NULL ||
+      conf_find (conf, "proxy-http") != NULL;
+  }
+  if (has_pages)
+    printf ("duet: without http-expose=yes, status pages and metrics now need "
+            "the password in %s.\n",
+            conf_password_file ());
   return done;
 }

@@ -100,9 +100,10 @@ pair_text_explain (const struct setup *setup)
                 "acknowledged\n");
   if (setup->pair == NULL) {
     printf ("  let only one host at a time write to a volume\n"
-            "  serve status pages and metrics, on loopback only\n"
+            "  serve status pages and metrics on loopback, with the password "
+            "in %s\n"
             "  write these and the recommended settings to %s\n",
-            setup->path);
+            conf_password_file (), setup->path);
     return;
   }
   printf ("  give %s hosts this host's %s%s",

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "conf/parameters.h"
 #include "control/commands.h"
 #include "engine.h"
 #include "history.h"
@@ -457,6 +458,7 @@ node_http_new (const char *address, bool expose, char *error, size_t error_size)
   struct http_config config = {
     .address = address,
     .expose = expose,
+    .password_file = parameters_password_file (),
     .answer = on_request,
     .tick = on_tick,
     .opaque = node,

@@ -5,6 +5,7 @@
  */
 #include <ctype.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -436,6 +437,16 @@ conf_folder (void)
   const char *given = getenv ("DUET_CONF_DIR");
 
   return given != NULL ? given : "/etc/duet";
+}
+
+const char *
+conf_password_file (void)
+{
+  static char path[PATH_MAX];
+
+  if (path[0] == '\0')
+    snprintf (path, sizeof path, "%s-http.password", conf_folder ());
+  return path;
 }
 
 char *

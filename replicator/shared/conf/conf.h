@@ -107,6 +107,11 @@ bool conf_has_filter (const struct volume_conf *conf);
 
 /* Returns the configuration folder: DUET_CONF_DIR or /etc/duet. */
 const char *conf_folder (void);
+/* Returns the file with the password of this host's status pages.  It is beside
+ * the folder, because it belongs to the installation and to no volume.  The
+ * first call must come before other threads use this function.
+ */
+const char *conf_password_file (void);
 /* Returns the path of VOLUME's configuration file.  The caller frees the path.
  * Returns NULL if VOLUME is not a valid name, or if there is no memory.
  */

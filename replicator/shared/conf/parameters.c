@@ -84,6 +84,12 @@ parameters_names (const char **volume, const char **node, const char **peer)
   conf_free (conf);
 }
 
+const char *
+parameters_password_file (void)
+{
+  return getenv ("DUET_CONF") != NULL ? conf_password_file () : NULL;
+}
+
 /* ----------------------------------------------------- proxy parameters */
 
 static int

@@ -41,4 +41,9 @@ void parameters_names (const char **volume, const char **node,
 void parameters_note_given (const struct option_table *table, uint64_t *given,
                             const char *name);
 
+/* Returns the file with the password for HTTP.  Returns NULL if duet-start has
+ * not started this server, whose user then may be unable to read it.
+ */
+const char *parameters_password_file (void);
+
 #endif /* DUET_PARAMETERS_H */

@@ -32,6 +32,7 @@
 #include "link/address.h"
 #include "http.h"
 #include "link/listener.h"
+#include "base/textfile.h"
 #include "base/thread.h"
 #include "base/clock.h"
 
@@ -156,6 +157,9 @@ send_answer (struct MHD_Connection *connection, struct http_answer *answer)
       result = MHD_add_response_header (response, headers[i][0], headers[i][1]);
   if (result == MHD_YES && answer->status == MHD_HTTP_METHOD_NOT_ALLOWED)
     result = MHD_add_response_header (response, "Allow", "GET, HEAD");
+  if (result == MHD_YES && answer->status == MHD_HTTP_UNAUTHORIZED)
+    result = MHD_add_response_header (response, "WWW-Authenticate",
+                                      "Basic realm=\"duet\"");
   if (result == MHD_YES)
     result = MHD_queue_response (connection, answer->status, response);
   MHD_destroy_response (response);
@@ -329,6 +333,44 @@ header (struct MHD_Connection *connection, const char *name)
   return value != NULL ? value : "";
 }
 
+/* The time does not depend on where the texts differ. */
+static bool
+is_password (const char *given, const char *password, size_t length)
+{
+  unsigned differences = 0;
+
+  if (length == 0 || strlen (given) != length)
+    return false;
+  for (size_t i = 0; i < length; i++)
+    differences |= (unsigned char) (given[i] ^ password[i]);
+  return differences == 0;
+}
+
+/* Each local user reaches loopback, and so does a guest with QEMU's user
+ * networking.  The file is read each time, so a change needs no restart.
+ */
+static bool
+is_authorized (const struct http_config *config,
+               struct MHD_Connection *connection)
+{
+  struct textfile file;
+  char *user, *given = NULL;
+  bool is_right;
+
+  if (config->expose || config->password_file == NULL ||
+      (access (config->password_file, F_OK) == -1 && errno == ENOENT))
+    return true;
+  if (textfile_read (config->password_file, &file) != NULL)
+    return false;
+  user = MHD_basic_auth_get_username_password (connection, &given);
+  is_right = given != NULL &&
+    is_password (given, file.text, strcspn (file.text, "\n"));
+  MHD_free (user);
+  MHD_free (given);
+  textfile_free (&file);
+  return is_right;
+}
+
 static enum MHD_Result
 on_request (void *opaque, struct MHD_Connection *connection, const char *path,
             const char *method, const char *version, const char *data,
@@ -362,6 +404,10 @@ on_request (void *opaque, struct MHD_Connection *connection, const char *path,
     http_line (&answer, MHD_HTTP_MISDIRECTED_REQUEST,
                "this server is on loopback: use localhost or its IP address "
                "in the URL (or set http-expose=yes)");
+  else if (!is_authorized (&http->config, connection))
+    http_line (&answer, MHD_HTTP_UNAUTHORIZED,
+               "log in with any user name, and the password in %s",
+               http->config.password_file);
   else if (!read_after (connection, &request.after))
     http_line (&answer, MHD_HTTP_BAD_REQUEST, "after= must be a number");
   else {
@@ -502,8 +548,8 @@ listen_at (const struct http_config *config, char *error, size_t error_size)
   if (!config->expose && !address_is_loopback (addresses))
     snprintf (error, error_size,
               "http=%s: this is not a loopback address, and the HTTP server "
-              "has neither a password nor TLS: use a loopback address, or "
-              "set http-expose=yes",
+              "has no TLS: use a loopback address, or let anybody read it "
+              "with http-expose=yes",
               config->address);
   else if (listener_open_all (addresses, "http", config->address, false, &fd, 1,
                               error, error_size) == -1)

@@ -68,7 +68,8 @@ succeeds alpha host add root@gamma --yes
 succeeds alpha create vm3 8M --to=alpha,gamma
 verdict_is 0 '' alpha beta gamma
 # The first run of the timer starts the page, and tests etcd.
-wait_for 20 "on_machine alpha curl -s 127.0.0.1:17099/metrics > '$dir/says' &&
+wait_for 20 "on_machine alpha curl -s -u $(page_login alpha) \
+  127.0.0.1:17099/metrics > '$dir/says' &&
   grep -q etcd_member '$dir/says' || ! sleep 1" || fail "$(cat "$dir/says")"
 for name in $(grep -oh 'duet_[a-z_]*' docs/examples/duet-cluster-*.json); do
   said "^# TYPE $name "
@@ -103,7 +104,10 @@ duetctl_at alpha health || true
 echo "Without a quorum, health has answered in $(($(now_ms) - began_ms)) ms"
 dead='node down beta+vm1+vm2; node down gamma'
 verdict_is 2 "etcd down cluster+vm1+vm2+vm3; $dead; stopped vm3" alpha
-on_machine alpha curl -s 127.0.0.1:17099/metrics > "$dir/says"
+! on_machine alpha curl -fs 127.0.0.1:17099/cluster.json ||
+  fail 'the page of the cluster needs no password'
+on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:17099/metrics \
+  > "$dir/says"
 said '^duet_cluster_health 2$'
 said '^duet_cluster_volume_stopped{name="vm1"} 0$'
 said '^duet_cluster_problem{severity="critical",kind="stopped",subject="vm3"} 1'

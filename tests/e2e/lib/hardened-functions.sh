@@ -44,7 +44,8 @@ etcd_ports ()
 # page_of NAME PATH
 page_of ()
 {
-  within "$1" curl -sS --noproxy '*' --max-time 30 "http://127.0.0.1:17099/$2"
+  within "$1" curl -sS --noproxy '*' --max-time 30 -u "$(page_login "$1")" \
+    "http://127.0.0.1:17099/$2"
 }
 
 # page_shows NAME CONDITION: waits until the overview fulfills a jq CONDITION.

@@ -42,6 +42,13 @@ on_host_input ()
     "${@:2}"
 }
 
+# page_login NAME: prints the argument of curl -u for the status pages of NAME.
+# Only a setup or a package gives the host a password.
+page_login ()
+{
+  echo "duet:$(cat "$(root_of "$1")/etc/duet-http.password" 2> /dev/null)"
+}
+
 # duetctl_at NAME ARGUMENT...: runs duetctl on the host NAME.  Standard output
 # and standard error go to $dir/says.
 duetctl_at ()

@@ -132,7 +132,8 @@ for command in list 'status data' monitor; do
   succeeds alpha $command
   says '6. min old, late; the line is too slow .* no connection to the mirror'
 done
-on_machine alpha curl -s 127.0.0.1:7180/metrics > "$dir/says"
+on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:7180/metrics \
+  > "$dir/says"
 says '^duet_mirror_age_seconds{mirror="offsite"} \(3[6-9]\|4[01]\)'
 says '^duet_mirror_late{mirror="offsite"} 1'
 ip -n "$net-gamma" link set dev eth0 up

@@ -145,7 +145,8 @@ soon_answers beta '[.events[] | select(.subject == "node down: beta").kind] ==
   any(.events[]; .kind == "resync" and .volume == "vm3")' history
 succeeds beta history
 cat "$dir/says"
-on_machine alpha curl -s 127.0.0.1:17099/cluster.json > "$dir/says"
+on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:17099/cluster.json \
+  > "$dir/says"
 jq -e '(.history | length > 5) and (.samples | length > 0) and
   any(.hosts[]; .load.write_bytes_per_second > 0)' "$dir/says" ||
   fail "$(cat "$dir/says")"

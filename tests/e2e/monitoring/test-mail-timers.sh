@@ -55,7 +55,8 @@ is_comparing ()
 # get PATH: asks the HTTP server of the first volume on alpha.
 get ()
 {
-  on_machine alpha curl -sf -m 20 --noproxy '*' "http://127.0.0.1:7180/$1"
+  on_machine alpha curl -sf -m 20 --noproxy '*' -u "$(page_login alpha)" \
+    "http://127.0.0.1:7180/$1"
 }
 
 # expect_metric VALUE: "" means that the metric is missing.

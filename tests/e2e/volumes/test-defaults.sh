@@ -33,6 +33,8 @@ printf '%s\n' "${far[@]}" "nbd-tls-psk=$dir/key" > closed.conf
 echo size=large > broken.conf
 printf %s "$nodes" > "$dir/linked"
 chmod 604 "$dir/linked"
+[ "$(id -u)" != 0 ] || chown nobody "$dir/linked"
+owner=$(stat -c %U "$dir/linked")
 ln -s ../linked plain.conf
 
 # upgrade_from VERSION
@@ -65,8 +67,8 @@ for part in plain.conf inherits.conf clients=any broken.conf:1 'WARNING: open'
 do
   grep -qF "$part" "$dir/says" || fail "no $part in: $(cat "$dir/says")"
 done
-[ -L plain.conf ] && [ "$(stat -Lc %a plain.conf)" = 604 ] ||
-  fail 'the link or the mode is lost'
+[ -L plain.conf ] && [ "$(stat -Lc %a%U plain.conf)" = "604$owner" ] ||
+  fail 'the link, the mode or the owner is lost'
 grep -E 'pair|chosen|closed|broken' <<< "$before" | md5sum -c --quiet
 
 before=$(md5sum ./*.conf)

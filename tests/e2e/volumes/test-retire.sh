@@ -89,9 +89,11 @@ jq -e '[.hosts, .volumes | length] == [2, 2]' \
 
 echo '--- the status page and the metrics, at the address that the setup prints'
 for name in alpha beta; do
-  on_machine "$name" curl -fsS "$page" | grep '<title>duet' ||
+  get=(on_machine "$name" curl -fsS -u "$(page_login "$name")")
+  ! on_machine "$name" curl -fsS "$page" || fail "$name needs no password"
+  "${get[@]}" "$page" | grep '<title>duet' ||
     fail "$name has no page at $page"
-  on_machine "$name" curl -fsS "${page}metrics" | grep -x 'duet_link_up 1' ||
+  "${get[@]}" "${page}metrics" | grep -x 'duet_link_up 1' ||
     fail "$name has no metrics at $page"
 done
 
