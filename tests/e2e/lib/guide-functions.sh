@@ -299,12 +299,13 @@ run_alone ()
 # ask_proxy CODE: python with h, connected to the proxy on gamma.
 ask_proxy ()
 {
-  nsenter --target "${init[gamma]}" --mount --net --root \
+  nsenter --target "${init[gamma]}" --mount --net --pid --root \
     env -C / timeout 600 /usr/bin/python3 -c "
 import nbd
 h = nbd.NBD()
 h.connect_unix('/run/duetproxy/disk.sock')
-$1" < /dev/null
+$1
+h.shutdown()" < /dev/null
 }
 
 # write_cut, read_cut: something to look for, through the proxy.
