@@ -37,6 +37,7 @@ static const struct field {
   { "dropped", ARRAY, AT (dropped) },
   { "compared", ARRAY, AT (compared) },
   { "born", OBJECT, AT (born) },
+  { "kept_for", OBJECT, AT (kept_for) },
   { "used", ARRAY, AT (used) },
   { "warning", VALUE, AT (warning) },
   { "made", NUMBER, AT (made) },

@@ -48,6 +48,7 @@ struct entry {
   json_t *dropped;  /* snapshots that are to be deleted */
   json_t *compared; /* those that were compared in full */
   json_t *born;     /* by name: the run time at the creation */
+  json_t *kept_for; /* by name: the copy of its group that needs the state */
   json_t *used;     /* the names of earlier states (retain.h) */
   json_t *warning;  /* NULL, or what is missing in the newest state */
   uint64_t made;    /* what the clock showed for the newest state, or 0 */

@@ -84,6 +84,41 @@ expire_count (const struct mirror *mirror, const json_t *settings)
   return count;
 }
 
+/* Notes in the other members of GROUP which states KEEPER has CHOSEN.  KEEPER
+ * forgets its own notes for these, so two volumes never wait for each other.
+ */
+static void
+note_keeper (const struct entry_list *group, const struct entry *keeper,
+             const json_t *chosen)
+{
+  list_foreach (one, chosen) {
+    uint64_t time = (uint64_t) json_integer_value (one);
+    const char *name = mirror_time_text (time);
+
+    /* The newest state is chosen only until the next one exists. */
+    if (time == catalog_newest (keeper) && one_i > 0)
+      continue;
+    json_object_del (keeper->kept_for, name);
+    entry_foreach (entry, group)
+      if (entry != keeper && list_has_number (entry->states, time))
+        json_object_set_new (entry->kept_for, name, json_string (keeper->copy));
+  }
+}
+
+/* The source chooses the groups.  So a state that ENTRY has kept for another
+ * volume stays, even if the source deletes or regroups that volume.
+ */
+static bool
+is_kept_for_former (const struct mirror *mirror, const struct entry_list *group,
+                    const struct entry *entry, uint64_t time)
+{
+  const char *copy = text_at (entry->kept_for, mirror_time_text (time));
+  const struct entry *keeper = catalog_find (mirror, copy, copy);
+
+  return keeper != NULL && entry_find (group, copy, copy) == NULL &&
+    list_has_number (keeper->states, time);
+}
+
 /* A volume also keeps the states that the others of its group keep.  Otherwise
  * a disk that was added later would have its first state alone.
  */
@@ -93,7 +128,11 @@ expire_states (const struct mirror *mirror, const struct entry_list *group)
   json_auto_t *kept = json_array ();
 
   entry_foreach (entry, group) {
-    choose (mirror, entry, rules_of (mirror), catalog_run_s (mirror), kept);
+    json_auto_t *chosen = json_array ();
+
+    choose (mirror, entry, rules_of (mirror), catalog_run_s (mirror), chosen);
+    note_keeper (group, entry, chosen);
+    json_array_extend (kept, chosen);
     /* sums.c still needs these. */
     json_array_append_new (kept, number_json (entry->summing.time));
     json_array_append_new (kept, number_json (entry->summing.base));
@@ -102,11 +141,16 @@ expire_states (const struct mirror *mirror, const struct entry_list *group)
   entry_foreach (entry, group) {
     json_t *states = entry->states;
 
-    for (size_t k = json_array_size (states); k-- > 0;)
-      if (!list_has_number (kept, list_number_at (states, k))) {
+    for (size_t k = json_array_size (states); k-- > 0;) {
+      uint64_t time = list_number_at (states, k);
+
+      if (!list_has_number (kept, time) &&
+          !is_kept_for_former (mirror, group, entry, time)) {
+        json_object_del (entry->kept_for, mirror_time_text (time));
         json_array_append (entry->dropped, json_array_get (states, k));
         json_array_remove (states, k);
       }
+    }
   }
 }
 
