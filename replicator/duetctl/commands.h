@@ -231,6 +231,10 @@ int run_discard (const struct command_line *line);
 int run_resync (const struct command_line *line);
 int run_verify (const struct command_line *line);
 int run_verify_repair (const struct command_line *line);
+/* Before a full resync overwrites a copy that is in sync: repairs the primary's
+ * bad sectors from it, and keeps its different blocks in a snapshot.
+ */
+int verify_prepare_resync (const struct command_line *line);
 int run_verify_stop (const struct command_line *line);
 int run_resize (const struct command_line *line);
 int run_snapshots (const struct command_line *line);

@@ -113,10 +113,11 @@ send_command (const struct command_line *line, json_t *request)
 }
 
 /* Like send_command, but asks QUESTION first, and shows the progress of the
- * resync that follows.
+ * resync that follows.  PREPARE runs after the question, and may be NULL.
  */
 static int
 confirm_and_resync (const struct command_line *line, const char *question,
+                    int (*prepare) (const struct command_line *),
                     json_t *request)
 {
   int status;
@@ -125,6 +126,10 @@ confirm_and_resync (const struct command_line *line, const char *question,
     complain ("nothing was changed.");
     json_decref (request);
     return EXIT_REFUSED;
+  }
+  if (prepare != NULL && (status = prepare (line)) != EXIT_OK) {
+    json_decref (request);
+    return status;
   }
   status = send_command (line, request);
   if (status == EXIT_OK && !is_given (line, OPTION_JSON))
@@ -189,7 +194,7 @@ run_discard (const struct command_line *line)
       format_get_text (answer, "state"));
   if (!is_given (line, OPTION_JSON) && node.has_diverged)
     show_loss (answer);
-  return confirm_and_resync (line, "Discard this copy?",
+  return confirm_and_resync (line, "Discard this copy?", NULL,
                              json_pack ("{s:s}", "command", "discard"));
 }
 
@@ -243,7 +248,8 @@ run_resync (const struct command_line *line)
     show_resync_plan (node);
   }
   return confirm_and_resync (
-    line, "Go on?", json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
+    line, "Go on?", verify_prepare_resync,
+    json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
 }
 
 int

@@ -9,8 +9,7 @@
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/commands.h"
-#include "duetctl/host/files.h"
-#include "duetctl/volume/volumes.h"
+#include "duetctl/host/compare.h"
 
 #define BEFORE_REPAIR "before-repair."
 
@@ -151,6 +150,45 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
                     "are in sync, and that both hosts have room.");
 }
 
+static void
+show_snapshot (const struct command_line *line, const char *name)
+{
+  if (!is_given (line, OPTION_JSON))
+    printf (
+      "On the other host, the snapshot %s has the old content.  Delete it when you have checked the guest's data.\n",
+      name);
+}
+
+int
+verify_prepare_resync (const struct command_line *line)
+{
+  const char *path = line->socket;
+  json_auto_t *node = ask_status_quietly (path);
+  char snapshot[CONF_VOLUME];
+
+  if (!node_state_of (node).is_in_sync || !node_state_of (node).is_in_charge)
+    return EXIT_OK;
+  if (!is_given (line, OPTION_JSON))
+    printf (
+      "First, both copies are read, and their bad sectors are repaired.\n");
+  fflush (stdout);
+  const char *name = node_details_of (node).volume_name;
+  struct comparison result = compare_copies (
+    name[0] != '\0' ? name : "the volume", path, path);
+
+  if (!result.is_complete)
+    return fail_with (
+      EXIT_REFUSED,
+      "nothing was resynced, because the copies were not read to their end.  Run the command again.");
+  if (result.different_blocks == 0)
+    return EXIT_OK;
+  int status = create_snapshot (path, snapshot);
+
+  if (status == EXIT_OK)
+    show_snapshot (line, snapshot);
+  return status;
+}
+
 /* The node on PATH is the primary, and has the right copy. */
 static int
 repair_at_primary (const struct command_line *line, const char *path)
@@ -170,10 +208,8 @@ repair_at_primary (const struct command_line *line, const char *path)
     ask_to (path, snapshot_request ("delete", snapshot));
   if (result != NULL && commands_needs_text (line, result))
     show_result (result);
-  if (is_needed && !is_given (line, OPTION_JSON))
-    printf (
-      "On the other host, the snapshot %s has the old content.  Delete it when you have checked the guest's data.\n",
-      snapshot);
+  if (is_needed)
+    show_snapshot (line, snapshot);
   return status;
 }
 

@@ -18,8 +18,8 @@ static uint64_t
 show_lost_ranges (const char *name, const json_t *status)
 {
   list_foreach (range, node_details_of (status).unreadable_ranges)
-    printf ("%s: neither copy can read %" PRIu64 " bytes at %" PRIu64 "\n",
-            name, list_number_at (range, 1), list_number_at (range, 0));
+    complain ("%s: neither copy can read %" PRIu64 " bytes at %" PRIu64 ".",
+              name, list_number_at (range, 1), list_number_at (range, 0));
   return node_details_of (status).unreadable_bytes;
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The only good content of a block survives a repair in the wrong direction,
-# and the replacement of the disk that has it.
+# a full resync, and the replacement of the disk that has it.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -63,6 +63,16 @@ await alpha vm '.state == "primary"'
 kept=$(snapshots)
 succeeds alpha verify vm --repair --from=alpha
 [ "$(snapshots)" = "$kept" ] || fail "a needless snapshot: $(snapshots)"
+succeeds alpha snapshot delete "$kept" vm
+
+echo 'A full resync'
+bad_sector alpha 50
+spoil beta
+succeeds alpha resync --full vm --yes
+succeeds alpha wait insync vm --snapshots --timeout=60
+does alpha vm 'read -P 7 0 4M'
+kept=$(snapshots)
+[[ $kept = before-repair.* ]] || fail "snapshots: $kept"
 succeeds alpha snapshot delete "$kept" vm
 
 echo 'Only the old disk has one block, and neither disk has another one'

@@ -30,6 +30,7 @@ succeeds alpha snapshot create first vm
 echo 'A reader of a snapshot'
 open_on beta snapshot/first --read-only
 refused_at 1 'vm is in use' alpha delete vm --data --yes
+duetctl_at alpha snapshot delete first vm && fail 'the snapshot is deleted'
 guest_does beta 'read -P 1 0 1M'
 on_machine beta systemctl stop guest
 
