@@ -333,7 +333,8 @@ advise (const struct spare *spare, enum spare_verdict verdict,
   if (verdict == SPARE_COPIES_DIFFER)
     return json_sprintf (
       "Name the host with the right copy (after a move, the one that stayed): "
-      "duetctl verify --repair --from=HOST %s.  To save the old data first, run "
+      "duetctl verify --repair --from=HOST %s.  To save the old data "
+      "first, run "
       "there: %s",
       name, spares_import_command (item));
   return json_sprintf ("To save its data as a volume, run there: %s",

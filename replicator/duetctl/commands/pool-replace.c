@@ -129,7 +129,9 @@ read_volume (struct work *work, const struct volume *volume)
   if (result.different_blocks > 0)
     return fail_with (
       false,
-      "%s: its copies differ, so the old disk may have the only good content of a block.  First run: duetctl verify %s --repair --from=HOST.  To give that content up instead, add --lose=%s",
+      "%s: its copies differ, so the old disk may have the only good "
+      "content of a block.  First run: duetctl verify %s --repair "
+      "--from=HOST.  To give that content up instead, add --lose=%s",
       name, name, name);
   if (result.is_complete)
     set_number (work->progress.unreadable, name, result.lost_bytes);
@@ -137,7 +139,9 @@ read_volume (struct work *work, const struct volume *volume)
   return result.is_complete || !is_current (work, volume) ||
     fail_with (
            false,
-           "%s: the copy on %s was not read to its end, and may have bad sectors.  Run the command again.  To take that risk instead, add --lose=%s",
+           "%s: the copy on %s was not read to its end, and may have bad "
+           "sectors.  Run the command again.  To take that risk instead, add "
+           "--lose=%s",
            name, peer->name, name);
 }
 

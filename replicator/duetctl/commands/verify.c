@@ -4,8 +4,8 @@
  * result.  The node continues even if this command is interrupted.
  *
  * No block has a checksum, so only the user can know which of two different
- * blocks is right.  A repair sends those of the primary.  It follows a snapshot,
- * in which each node keeps its own old content.
+ * blocks is right.  A repair sends those of the primary.  It follows a
+ * snapshot, in which each node keeps its own old content.
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/commands.h"
@@ -154,9 +154,9 @@ static void
 show_snapshot (const struct command_line *line, const char *name)
 {
   if (!is_given (line, OPTION_JSON))
-    printf (
-      "On the other host, the snapshot %s has the old content.  Delete it when you have checked the guest's data.\n",
-      name);
+    printf ("On the other host, the snapshot %s has the old content.  Delete "
+            "it when you have checked the guest's data.\n",
+            name);
 }
 
 int
@@ -179,7 +179,8 @@ verify_prepare_resync (const struct command_line *line)
   if (!result.is_complete)
     return fail_with (
       EXIT_REFUSED,
-      "nothing was resynced, because the copies were not read to their end.  Run the command again.");
+      "nothing was resynced, because the copies were not read to their "
+      "end.  Run the command again.");
   if (result.different_blocks == 0)
     return EXIT_OK;
   int status = create_snapshot (path, snapshot);
@@ -277,6 +278,9 @@ run_verify_repair (const struct command_line *line)
     return repair_from_peer (line, there);
   return fail_with (
     EXIT_USAGE,
-    "--repair overwrites blocks of one copy, and duet cannot know which copy is right.  Name the host with the right one: --from=%s or --from=%s, or --from=this on that host.  See \"Repair a difference\" in docs/integrity.md.",
+    "--repair overwrites blocks of one copy, and duet cannot know "
+    "which copy is right.  Name the host with the right one: --from=%s "
+    "or --from=%s, or --from=this on that host.  See \"Repair a "
+    "difference\" in docs/integrity.md.",
     here[0] != '\0' ? here : "HOST", there[0] != '\0' ? there : "PEER");
 }

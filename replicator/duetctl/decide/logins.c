@@ -39,15 +39,24 @@ is_key_type (const char *word)
     begins_with (word, "sk-");
 }
 
+/* The case of the OPTIONS does not matter, and is changed. */
+static bool
+forces_command (char *options)
+{
+  for (char *at = options; *at != '\0'; at++)
+    if (*at >= 'A' && *at <= 'Z')
+      *at += 'a' - 'A';
+  return strstr (options, "command=") != NULL;
+}
+
 bool
 logins_parse_line (char *line, struct authorized_key *parsed)
 {
-  const char *first = next_word (&line);
+  char *first = next_word (&line);
 
   if (first[0] == '#' ||
       (!is_key_type (first) &&
-       (strcasestr (first, "command=") != NULL ||
-        !is_key_type (next_word (&line)))))
+       (forces_command (first) || !is_key_type (next_word (&line)))))
     return false;
   parsed->key = next_word (&line);
   char *comment = next_word (&line);

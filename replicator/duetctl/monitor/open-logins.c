@@ -31,13 +31,16 @@ check_mirror (json_t *problems, const char *name)
   if (names != NULL)
     problems_add (
       problems, PROBLEM_LOGIN, files_text ("mirror %s", name),
-      "root of %s can log in at the mirror, and erase its states.  Give yourself another login there, and run there: duetctl mirror add %s.  See \"Root's login\" in docs/mirror.md",
+      "root of %s can log in at the mirror, and erase its states.  Give "
+      "yourself another login there, and run there: duetctl mirror add "
+      "%s.  See \"Root's login\" in docs/mirror.md",
       names, name);
   if (!is_mirror && access_is_exposed (name, settings))
-    problems_add (
-      problems, PROBLEM_LOGIN, files_text ("key of mirror %s", name),
-      "the retired host %s may have this key.  To replace it, run: duetctl mirror add %s",
-      record_stored ()->retired[0].name, name);
+    problems_add (problems, PROBLEM_LOGIN,
+                  files_text ("key of mirror %s", name),
+                  "the retired host %s may have this key.  To replace it, run: "
+                  "duetctl mirror add %s",
+                  record_stored ()->retired[0].name, name);
 }
 
 /* A running member of the Proxmox cluster needs its login. */
@@ -50,8 +53,8 @@ is_online_in_proxmox (const char *name)
   return number_at (json_object_get (nodes, name), "online") != 0;
 }
 
-/* Proxmox VE manages the logins of its hosts, and keeps those of a deleted node.
- * If a successor has the retired host's name, only that host knows its own keys.
+/* Proxmox VE manages the logins of its hosts, and keeps that of a deleted node.
+ * If a successor has the retired host's name, only it knows its own keys.
  */
 static void
 check_proxmox (json_t *problems, const struct record_host *retired)
@@ -68,7 +71,9 @@ check_proxmox (json_t *problems, const struct record_host *retired)
         !list_has_text (own, key))
       problems_add (
         problems, PROBLEM_LOGIN, retired->name,
-        "this retired host can still log in as root.  Delete its node from the Proxmox cluster, and the line of its key, which ends in %s, from /etc/pve/priv/authorized_keys",
+        "this retired host can still log in as root.  Delete its node from "
+        "the Proxmox cluster, and the line of its key, which ends in %s, "
+        "from /etc/pve/priv/authorized_keys",
         key + strlen (key) - least (strlen (key), 12));
 }
 

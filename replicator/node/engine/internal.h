@@ -835,7 +835,7 @@ bool engine_snapshot_is_ordered (uint64_t what);
 void engine_poll_snapshots (struct engine *engine, bool send);
 /* Is this the snapshot of an overruled state?  It stays on one node. */
 bool engine_is_overruled (const struct snapshot_label *label);
-/* Makes the snapshot ID of the overruled state.  Returns 0, or -1 with errno. */
+/* Makes the snapshot ID of the overruled state.  Returns 0 or -1. */
 int engine_keep_overruled (struct engine *engine, uint64_t id);
 /* Reports the oldest such snapshot as a problem. */
 void engine_warn_of_overruled_locked (const struct engine *engine,

@@ -203,7 +203,8 @@ check_copies (json_t *problems, const json_t *status)
   if (different > 0)
     problems_add (
       problems, PROBLEM_DIFFERENT, "",
-      "%s differ between the copies; see \"Repair a difference\" in docs/integrity.md",
+      "%s differ between the copies; see \"Repair a difference\" in "
+      "docs/integrity.md",
       values_human_size (different, true, size));
   if (unreadable > 0)
     problems_add (

@@ -582,7 +582,10 @@ run_mirror_return (const struct command_line *line)
                : receive_volumes (&mirror, other, via != NULL ? via : "ssh");
   if (!is_second && line_is_lost (other) && !line_has_begun (other))
     complain (
-      "a return needs root's login at %s, because the key of the rounds cannot write.  Run the command on a terminal and type the password, or forward your agent with ssh -A.  Or run it at the other site, with %s=HOST.",
+      "a return needs root's login at %s, because the key of the rounds "
+      "cannot write.  Run the command on a terminal and type the "
+      "password, or forward your agent with ssh -A.  Or run it at the "
+      "other site, with %s=HOST.",
       host, sends ? "--from" : "--to");
   return done ? EXIT_OK : EXIT_REFUSED;
 }

@@ -8,8 +8,8 @@
  * has no "changes", "yes" and "pair", and its answer has no such object.  Then
  * the first survey checks the pair ("is_unconfirmed" in catalog.h).
  *
- * The last order for the mirror has only "root_keys", which it revokes.  So later
- * changes of the retention are made on the mirror's machine.
+ * The last order for the mirror has only "root_keys", which it revokes.  So
+ * later changes of the retention are made on the mirror's machine.
  */
 #include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
@@ -451,7 +451,9 @@ revoke_login (const char *name, const json_t *mirror, json_t *root_keys)
   return show_revocation (name, result) ||
     fail_with (
            false,
-           "%s: root of the source may still log in at the mirror, and erase its states.  If the mirror has an older release, upgrade it.  Then run there: duetctl mirror add %s",
+           "%s: root of the source may still log in at the mirror, and erase "
+           "its states.  If the mirror has an older release, upgrade it.  "
+           "Then run there: duetctl mirror add %s",
            name, name);
 }
 
@@ -569,7 +571,8 @@ add_locally (const struct command_line *line)
   if (concerns_source)
     return fail_with (
       EXIT_USAGE,
-      "%s: only --retain is changed here.  For the other settings, run the command on the source.",
+      "%s: only --retain is changed here.  For the other settings, run "
+      "the command on the source.",
       mirror.name);
   if (!change_at_mirror (&mirror, changes, is_given (line, OPTION_YES)))
     return EXIT_REFUSED;

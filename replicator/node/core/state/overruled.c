@@ -68,6 +68,7 @@ void
 overruled_snapshot_done (struct core *core, uint64_t id, bool is_made)
 {
   assert (core->overruled.snapshot_busy);
-  *own (core) = is_made ? (struct overruled){ .snapshot_done = id }
-                        : (struct overruled){ .snapshot_failed = id };
+  own (core)->snapshot_busy = false;
+  own (core)->snapshot_done = is_made ? id : 0;
+  own (core)->snapshot_failed = is_made ? 0 : id;
 }
