@@ -465,6 +465,9 @@ struct core_open {
   bool fence;
   /* The client gives up its exclusive right to write, if it has it. */
   bool release;
+  bool defers, writing, vouches; /* as in struct export_ask */
+  /* Without a proxy: the client's process, if it uses a unix socket; else 0. */
+  uint64_t process;
 };
 
 /* What the network reports about the link.  Times are from the caller's clock;
@@ -555,7 +558,8 @@ enum core_action_type {
    */
   ACT_LOCAL,
   /* Answer the client.  The slot can then be reused.
-   * Fields: slot (request index), error.
+   * Fields: slot (request index), error.  If a second writer is refused, the
+   * first such answer also has a reason, and "first" is its connection index.
    */
   ACT_COMPLETE,
   /* Accept the client, or refuse it if "error" is set.  A refusal frees the
@@ -563,7 +567,7 @@ enum core_action_type {
    * is that session's number; otherwise it is 0.
    * Fields: slot (connection index), error, reason, version, seq (the client's
    * fencing token, or 0), frame.gen (the generation to report to an accepted
-   * client; a newer one may not be durable yet).
+   * client; a newer one may not be durable yet), first (enum export_rival).
    */
   ACT_OPEN_DONE,
   /* End a client's connection if possible.  All its requests will fail with

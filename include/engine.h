@@ -43,6 +43,18 @@ struct engine_names {
   const char *exposure;
 };
 
+enum { ENGINE_CLIENT = 80 }; /* longest name of a client, with its zero byte */
+
+struct engine_client {
+  char name[ENGINE_CLIENT]; /* its process or address; "": unknown */
+  bool is_local;
+  uint64_t process; /* of a local client; 0: unknown */
+  /* Its unix socket, which must stay open until engine_close.  -1: the engine
+   * asks config.client_disconnected instead.
+   */
+  int socket;
+};
+
 struct engine_config {
   struct engine_names names;
   /* The fields from "file" to "cache" are those of struct store_config. */
@@ -75,11 +87,8 @@ struct engine_config {
    * remaining file descriptors are reserved for proxies.  May be NULL.
    */
   bool (*at_client_limit) (void);
-  /* Sets NAME to the process or the address of the client that the calling
-   * thread serves.  Returns true if the client is on this machine.  May be
-   * NULL.
-   */
-  bool (*client_name) (char *name, size_t size);
+  /* Describes the client that the calling thread serves.  May be NULL. */
+  void (*identify_client) (struct engine_client *client);
   /* True if nbdkit processes several requests of a connection at a time. */
   bool parallel;
 };
@@ -117,18 +126,7 @@ uint64_t engine_size (const struct engine *engine);
 struct engine_conn *engine_open (struct engine *engine, const char *name,
                                  char *error, size_t error_size);
 
-enum { ENGINE_CLIENT = 80 }; /* longest name of a client, with its zero byte */
-
-struct engine_client {
-  char name[ENGINE_CLIENT]; /* its process or address; "": unknown */
-  bool is_local;
-  /* Its unix socket, which must stay open until engine_close.  -1: the engine
-   * asks config.client_disconnected instead.
-   */
-  int socket;
-};
-
-/* Like engine_open, but does not ask config.client_name who the client is. */
+/* Like engine_open, but does not ask config.identify_client who the client is. */
 struct engine_conn *engine_open_for (struct engine *engine, const char *name,
                                      const struct engine_client *client,
                                      char *error, size_t error_size);

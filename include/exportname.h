@@ -8,11 +8,13 @@
  * them.
  *
  *   duet/1:<client>:<session>:<epoch>.<id>[:unreachable][:idle]
- *          [:turn=<turn>[:take|:fence|:release][:host=<host>]]
+ *          [:turn=<turn>[:take|:fence|:release][:host=<host>]
+ *          [:defers][:writing][:vouches]]
  *   duet/1 state=<word> generation=<epoch>.<id> node=<node> size=<bytes>
  *          primary=<address or -> [durability=flush boot=<boot>]
  *          [flushed=<boot>] [parallel]
- *          [knows-idle] [volume=<volume>] [newest=<session>]
+ *          [knows-idle] [knows-writer] [volume=<volume>] [newest=<session>]
+ *          [rival=away|rival=running]
  *          [turn=<turn> [held=<turn> [holder=<host>] since=<s since 1970>]
  *          [fenced]] [discarded=unwritten|discarded=lost] [pending]
  *          [why=<reason>]
@@ -42,6 +44,9 @@
  * name that contains turn=.  Their descriptions do not contain turn= either.
  * With clients=any, the turn is 0.
  *
+ * A proxy sends "defers", "writing" and "vouches" only to a node that has
+ * "knows-writer", or whose description it has not seen yet.
+ *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without
  * leading zeros.  A <host> has letters, digits, dots, hyphens and underscores.
@@ -67,7 +72,7 @@
 #include "format/generation.h"
 
 enum {
-  EXPORTNAME_MAX = 192,         /* longest name, with its zero byte */
+  EXPORTNAME_MAX = 224,         /* longest name, with its zero byte */
   EXPORTNAME_HOST_MAX = 32,     /* longest host name, with its zero byte */
   EXPORTNAME_STATE_MAX = 16,    /* longest state word, with zero byte */
   EXPORTNAME_ADDRESS_MAX = 300, /* longest address, with zero byte */
@@ -89,6 +94,17 @@ enum export_claim {
   EXPORT_CLAIM_RELEASE,
 };
 
+/* With clients=one: the holder's writing program, as seen by another client. */
+enum export_rival {
+  EXPORT_RIVAL_NONE, /* there is none, so the client's writes are accepted */
+  EXPORT_RIVAL_AWAY, /* it is silent, but may still reconnect */
+  EXPORT_RIVAL_RUNS, /* it is connected, and its host answers */
+};
+
+/* A second writer waits this long for a running one to end.  Then it is refused.
+ */
+enum { EXPORT_RIVAL_WAIT_MS = 5000 };
+
 /* The fields that a proxy sends in the export name. */
 struct export_ask {
   uint64_t client;  /* never 0 */
@@ -104,6 +120,10 @@ struct export_ask {
   uint64_t turn; /* the proxy's fencing token; 0 requests a new one */
   enum export_claim claim;
   char host[EXPORTNAME_HOST_MAX]; /* host of the proxy; empty: unknown */
+  /* Neither a write nor "take" may replace a holder whose writer is running. */
+  bool defers;
+  bool writing; /* a program writes through the proxy, or may reconnect */
+  bool vouches; /* a node has served the proxy since its machine has booted */
 };
 
 enum exportname_kind {
@@ -134,7 +154,10 @@ struct export_description {
    */
   bool parallel;
   bool knows_idle; /* a proxy may report that it has no client */
-  uint64_t volume; /* 0: unknown */
+  /* A proxy may send "defers", "writing" and "vouches". */
+  bool knows_writer;
+  enum export_rival rival; /* only for a proxy that has sent "defers" */
+  uint64_t volume;         /* 0: unknown */
   /* The highest session number that the node has seen from this client.  0
    * unless the client was refused for sending a lower number.
    */
@@ -177,10 +200,14 @@ void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 /* Export names by which duetctl sends a command to a proxy.  The result is in
  * the description: state=done, or state=refused and why=.
  */
-#define EXPORTNAME_TAKE    "duet/take"
-#define EXPORTNAME_FENCE   "duet/fence"
-#define EXPORTNAME_RELEASE "duet/release"
-/* Is NAME one of the three names above? */
+#define EXPORTNAME_TAKE     "duet/take"
+/* The same, unless a program on another host is writing. */
+#define EXPORTNAME_TRY      "duet/try"
+#define EXPORTNAME_FENCE    "duet/fence"
+#define EXPORTNAME_RELEASE  "duet/release"
+/* Announces a live migration to the proxy's host. */
+#define EXPORTNAME_INCOMING "duet/incoming"
+/* Is NAME one of the five names above? */
 bool exportname_is_claim (const char *name);
 /* Asks a proxy whether requests wait too long.  If so, why= has the problem. */
 #define EXPORTNAME_STALLS "duet/stalls"

@@ -95,38 +95,27 @@ connections_preconnect (int readonly)
   return -1;
 }
 
-int64_t
-connection_process (void)
-{
-  struct sockaddr_storage address = { 0 };
-  socklen_t length = sizeof address;
-
-  if (nbdkit_peer_name ((struct sockaddr *) &address, &length) == -1 ||
-      address.ss_family != AF_UNIX)
-    return 0;
-  return nbdkit_peer_pid ();
-}
-
-bool
-connection_client (char *name, size_t size)
+void
+connection_client (struct engine_client *client)
 {
   struct sockaddr_storage address = { 0 };
   socklen_t length = sizeof address;
   int64_t pid;
 
-  name[0] = '\0';
   if (nbdkit_peer_name ((struct sockaddr *) &address, &length) == -1)
-    return false;
+    return;
   if (address.ss_family != AF_UNIX) {
-    if (getnameinfo ((struct sockaddr *) &address, length, name,
-                     (socklen_t) size, NULL, 0, NI_NUMERICHOST) != 0)
-      name[0] = '\0';
-    return false;
+    if (getnameinfo ((struct sockaddr *) &address, length, client->name,
+                     sizeof client->name, NULL, 0, NI_NUMERICHOST) != 0)
+      client->name[0] = '\0';
+    return;
   }
+  client->is_local = true;
   pid = nbdkit_peer_pid ();
-  if (pid > 0)
-    process_name (pid, name, size);
-  return true;
+  if (pid > 0) {
+    client->process = (uint64_t) pid;
+    process_name (pid, client->name, sizeof client->name);
+  }
 }
 
 /* -------------------------------------------------- disconnected clients */

@@ -8,22 +8,16 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+
+#include "engine.h"
 
 /* nbdkit's .preconnect: refuses a client while few descriptors are left, or
  * while the server stops.
  */
 int connections_preconnect (int readonly);
 
-/* Sets NAME to the address or the process of the client that is connecting, or
- * to "" if that is unknown.  Returns true if the client uses a unix socket.
- */
-bool connection_client (char *name, size_t size);
-/* Returns the process id of the client that is connecting, or 0 if the client
- * does not use a unix socket.
- */
-int64_t connection_process (void);
+/* Fills in what is known of the client that is connecting. */
+void connection_client (struct engine_client *client);
 
 /* Records which connection this thread is serving.  CLOSED points to the
  * connection's flag, in which connection_check_closed caches its result.  Pass

@@ -206,7 +206,7 @@ duet_get_ready (void)
   options.config.log = log_line;
   options.config.client_disconnected = connection_check_closed;
   options.config.at_client_limit = process_is_at_plain_client_limit;
-  options.config.client_name = connection_client;
+  options.config.identify_client = connection_client;
   parameters_names (&options.config.names.volume, &options.config.names.node,
                     &options.config.names.peer);
   options.config.names.uris = server_address_uris ();
@@ -332,9 +332,10 @@ duet_list_exports (int readonly, int is_tls, struct nbdkit_exports *exports)
 static int
 duet_preconnect (int readonly)
 {
-  char client[NI_MAXHOST];
+  struct engine_client client = { .socket = -1 };
 
-  if (!connection_client (client, sizeof client) && client_mtu_avoids (client))
+  connection_client (&client);
+  if (!client.is_local && client_mtu_avoids (client.name))
     return -1;
   int result = connections_preconnect (readonly);
 

@@ -457,7 +457,11 @@ duetproxy_open (int readonly)
     duetproxy_close (client);
     return NULL;
   }
-  client->user.id = program_id_of_process (connection_process ());
+  struct engine_client who = { .socket = -1 };
+
+  connection_client (&who);
+  client->user.id = who.is_local ? program_id_of_process ((int64_t) who.process)
+                                 : program_id_of_address (who.name);
   client->info = info.request.info;
   if (readonly)
     client->info.can &= ~(uint32_t) UPSTREAM_CAN_WRITE;

@@ -26,6 +26,7 @@ enum option_id {
   OPTION_FORCE,
   OPTION_FENCE,
   OPTION_IF_NEEDED,
+  OPTION_INCOMING,
   OPTION_OTHER_HOST,
   OPTION_OTHER_RECORD,
   OPTION_OWN_RECORD,
@@ -251,6 +252,7 @@ int run_check (const struct command_line *line);
 int run_take (const struct command_line *line);
 int run_takeover (const struct command_line *line);
 int run_release (const struct command_line *line);
+int run_announce (const struct command_line *line);
 
 int run_take_all (const struct command_line *line);
 int run_switchover_all (const struct command_line *line);

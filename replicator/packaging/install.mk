@@ -12,8 +12,10 @@ sysusersdir ?= $(prefix)/lib/sysusers.d
 tmpfilesdir ?= $(prefix)/lib/tmpfiles.d
 udevdir ?= $(prefix)/lib/udev/rules.d
 completiondir ?= $(prefix)/share/bash-completion/completions
-# needrestart reads only /etc.  Installations elsewhere need not be root's.
+# needrestart and libvirt read only /etc.  Installations elsewhere need not be
+# root's.
 needrestartdir ?= $(filter-out /usr /usr/local,$(prefix))/etc/needrestart/conf.d
+libvirtdir ?= $(filter-out /usr /usr/local,$(prefix))/etc/libvirt/hooks/qemu.d
 # nbdkit finds plugins by short name in this folder only.
 plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
 
@@ -52,7 +54,7 @@ install-files: installed
 	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
 	  $(libexecdir)/duet $(mandir)/man1 $(unitdir) $(sysusersdir) \
 	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
-	  $(docdir)/docs $(needrestartdir))
+	  $(docdir)/docs $(needrestartdir) $(libvirtdir))
 	install -m 755 $(PLUGINS) $(DESTDIR)$(plugindir)
 	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
 	install -m 755 $(BUILD)/duet-status $(DESTDIR)$(libexecdir)/duet
@@ -66,6 +68,7 @@ install-files: installed
 	  $(DESTDIR)$(libexecdir)/duet/duet-reload
 	sed 's|@libexecdir@|$(libexecdir)|' $(PACKAGING)/needrestart/duet.conf.in \
 	  > $(DESTDIR)$(needrestartdir)/duet.conf
+	install -m 755 $(PACKAGING)/libvirt-hook.sh $(DESTDIR)$(libvirtdir)/duet
 	rm -rf $(DESTDIR)$(own_place)
 	[ -z '$(own_nbdkit)' ] || { set -e; \
 	  install -d $(addprefix $(DESTDIR)$(own_place)/,sbin filters); \
@@ -117,6 +120,7 @@ uninstall-files:
 	    duet-etcd.target $(WITNESS_DROP_IN) \
 	    $(addprefix multi-user.target.wants/,$(ALWAYS_ON))) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
-	  $(DESTDIR)$(udevdir)/60-duet.rules $(DESTDIR)$(needrestartdir)/duet.conf
+	  $(DESTDIR)$(udevdir)/60-duet.rules $(DESTDIR)$(libvirtdir)/duet \
+	  $(DESTDIR)$(needrestartdir)/duet.conf
 	rm -rf $(DESTDIR)$(libexecdir)/duet $(DESTDIR)$(own_place) \
 	  $(DESTDIR)$(docdir)

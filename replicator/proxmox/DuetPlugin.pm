@@ -576,13 +576,16 @@ sub clone_image($class, $scfg, $storeid, $base, $vmid, $snap = undef, @) {
 sub activate_storage($class, $storeid, $scfg, @) { return !!pool_hosts($scfg) }
 
 # A guest holds its disks from its start, so that only its host can continue if
-# the link breaks.  Any other activation leaves the holder alone.
+# the link breaks.  After a live migration, it holds them from its first write.
+# Any other activation leaves the holder alone.
 sub activate_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
     my $disk = disk($scfg, $volname);
     my $starts = !$snap && !$disk->{is_base} && has_local_guest($disk);
     my $status = take($disk, $snap || (), $starts ? '--writing' : ());
     $activated_snapshot{ $disk->{volume} } = $snap || undef;
     take_template($scfg, $disk->{base}) if $disk->{base};
+    duetctl('take', '--incoming', $disk->{volume})
+        if $ENV{PVE_MIGRATED_FROM} && !$snap && !$disk->{is_base};
     # The guest may have moved while duetctl has waited.
     return 1 if !$starts || !has_local_guest($disk);
     # The last holder's device would be fenced, and fail when the guest returns.

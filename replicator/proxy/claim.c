@@ -2,11 +2,12 @@
 /*
  * claim.c: lets a cluster manager or a hook take the volume for this host, or
  * release it.  The request reaches the nodes in the handshake of the next
- * session.
+ * session.  The announcement of a migration stays in the proxy.
  */
 #include <stdio.h>
 #include <string.h>
 
+#include "base/journal.h"
 #include "program-id.h"
 #include "internal.h"
 
@@ -41,6 +42,18 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
   const struct program *user = turns_user (&proxy->turns);
   char error[192], text[PROGRAM_TEXT];
 
+  /* After the administrator's command, a writer on this host is replaced too.
+   */
+  if (claim->claim == EXPORT_CLAIM_WRITES ||
+      (claim->claim == EXPORT_CLAIM_TAKE && !claim->defers &&
+       proxy->turns.writing)) {
+    turns_announce (&proxy->turns, proxy->now_us / 1000);
+    users_save_if_due (proxy);
+  }
+  if (claim->claim == EXPORT_CLAIM_WRITES) {
+    claim->done (claim, NULL);
+    return;
+  }
   if (proxy->claim != NULL) {
     claim->done (claim, "another command waits for the nodes: try again later");
     return;
@@ -57,7 +70,10 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
   claim->began_ms = proxy->now_us / 1000;
   claim->end_ms = claim->began_ms + CLAIM_MS;
   claim->reached = false;
-  turns_claim (&proxy->turns, claim->claim);
+  if (claim->defers)
+    turns_try (&proxy->turns);
+  else
+    turns_claim (&proxy->turns, claim->claim);
 }
 
 void
@@ -94,6 +110,27 @@ explain (const struct proxy *proxy, char *why, size_t size)
                                    proxy->nodes[i].logged);
 }
 
+/* The node has not given this host the volume, because it has a rival. */
+static void
+await_rival (struct proxy *proxy)
+{
+  struct proxy_claim *claim = proxy->claim;
+  uint64_t now_ms = proxy->now_us / 1000;
+  char why[EXPORTNAME_WHY_MAX];
+
+  if (turns_rival_stays (&proxy->turns,
+                         claim->began_ms + EXPORT_RIVAL_WAIT_MS)) {
+    writers_describe_rival (proxy, why, sizeof why);
+    journal_note (KIND_REFUSAL, why);
+    finish (proxy, why);
+  }
+  else if (turns_rival_is_due (&proxy->turns, now_ms)) {
+    claim->end_ms = now_ms + CLAIM_MS;
+    turns_try (&proxy->turns);
+    proxy_kick (proxy->kick);
+  }
+}
+
 void
 claim_step (struct proxy *proxy)
 {
@@ -102,7 +139,11 @@ claim_step (struct proxy *proxy)
 
   if (proxy->claim == NULL)
     return;
-  if (proxy->live && proxy->session.version == turns->version)
+  bool is_answered = proxy->live && proxy->session.version == turns->version;
+
+  if (is_answered && turns->rival != EXPORT_RIVAL_NONE)
+    await_rival (proxy);
+  else if (is_answered)
     finish (proxy,
             turns->exclusive ? NULL
                              : "it has no holder: clients=one is not set for "

@@ -4,6 +4,7 @@
  * export info is known.
  */
 #include <errno.h>
+#include <unistd.h>
 
 #include "internal.h"
 
@@ -80,6 +81,7 @@ check_session (struct proxy *proxy)
       proxy->check.stage != REQUEST_NEW)
     return;
   proxy->checks_begun = proxy->checks_wanted;
+  proxy->sign_us = proxy->now_us;
   proxy_begin (proxy, &proxy->check);
 }
 
@@ -116,6 +118,16 @@ await_session_check (struct proxy *proxy, struct proxy_wait *wait)
   return false;
 }
 
+/* A host that has lost its cluster cannot know whether the proxy's name still
+ * means this volume (duetctl/cluster/known-names.c).
+ */
+static bool
+is_held_back (const struct proxy *proxy, const struct proxy_wait *wait)
+{
+  return wait->hold_path[0] != '\0' && !turns_knows (&proxy->turns, wait->id) &&
+    access (wait->hold_path, F_OK) == 0;
+}
+
 static bool
 is_resized (const struct proxy *proxy)
 {
@@ -141,13 +153,17 @@ check_if_changed (struct proxy *proxy)
  * clients are idle.  A primary that loses its backup depends on this: it ends
  * its sessions, and stays in the state "candidate", not serving, until a proxy
  * reconnects.  Heartbeats also reveal a resize, so that an idle kernel device
- * grows with its volume.
+ * grows with its volume.  And they show the node that the writer's host is
+ * running, which other reads do not: they may never reach the node's core.
  */
 static bool
 is_heartbeat_due (const struct proxy *proxy)
 {
-  return proxy->users > 0 && proxy->live && is_duet (proxy) &&
-    inflight_count (proxy->table) == 0 &&
+  if (!proxy->live || !is_duet (proxy))
+    return false;
+  if (proxy->turns.writing && proxy->now_us >= proxy->sign_us + HEARTBEAT_US)
+    return true;
+  return proxy->users > 0 && inflight_count (proxy->table) == 0 &&
     proxy->now_us >= proxy->quiet_us + HEARTBEAT_US;
 }
 
@@ -184,7 +200,7 @@ export_info_step (struct proxy *proxy)
     else if (now_ms >= wait->end_ms)
       error = EIO;
     else if (proxy->has_answer && await_client_report (proxy, wait, now_ms) &&
-             await_session_check (proxy, wait))
+             await_session_check (proxy, wait) && !is_held_back (proxy, wait))
       error = 0;
     else
       continue;

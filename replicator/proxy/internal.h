@@ -15,6 +15,7 @@
  *   status.c           the status of the proxy
  *   unflushed.c        copies of unflushed writes
  *   users.c            which programs may use the volume
+ *   writers.c          which of them may write
  *   claim.c            commands that take the volume or release it
  *   snapshot.c         clients that read snapshots
  *   snapshot-search.c  searches for a snapshot
@@ -116,6 +117,7 @@ struct session {
   struct export_ask ask; /* sent as export name by each connection */
   uint64_t version;      /* turns.version when "ask" was filled */
   struct export_info info;
+  bool predates_writer;    /* as in struct node, when "ask" was filled */
   bool is_local;           /* it uses the node's local-socket= */
   struct local_copy *copy; /* NULL: all reads go to the node */
 };
@@ -144,10 +146,11 @@ struct node {
   struct node_task task;
   bool joins; /* the thread must add connections to the live session */
   /* The node runs an older release, which refuses export names with a fencing
-   * token (turns.h).  Only the node's thread uses this field and the next one.
+   * token (turns.h).  Only the node's thread uses this field and the next two.
    */
   bool predates_turns;
-  bool knows_idle; /* the node accepts the idle flag in export names */
+  bool predates_writer; /* it refuses "defers", "writing" and "vouches" */
+  bool knows_idle;      /* the node accepts the idle flag in export names */
   /* Why the node does not serve, as last logged.  The same message is not
    * repeated.
    */
@@ -215,8 +218,8 @@ struct proxy {
   struct proxy_request *requests[PROXY_REQUESTS_MAX];
   /* Requests in flight, by the low bits of their cookie. */
   struct sending *sendings[PROXY_SENDINGS_MAX];
-  /* The requests in the stages REQUEST_QUEUED and REQUEST_UNSAVED. */
-  struct request_list queued, unsaved;
+  /* The requests in the stages REQUEST_HELD, _QUEUED and _UNSAVED. */
+  struct request_list held, queued, unsaved;
   uint32_t waiting; /* requests that cannot be sent yet */
   bool may_send;    /* check again whether waiting requests can be sent */
 
@@ -281,8 +284,11 @@ struct proxy {
   uint64_t discard_seq;
   struct proxy_holder holder; /* the last known writer of the volume */
   bool fence_pending; /* programs were fenced, so their requests must end */
-  uint32_t users;     /* client connections that have asked for the volume */
-  uint64_t idle_ms;   /* when "users" became 0 */
+  bool writers_due;   /* waiting writes must be judged again */
+  bool is_reported_writing; /* as in the last session that a node accepted */
+  uint64_t sign_us; /* when the last heartbeat or write has shown the writer */
+  uint32_t users;   /* client connections that have asked for the volume */
+  uint64_t idle_ms; /* when "users" became 0 */
   uint64_t advertised_bytes; /* largest size sent to a connected client */
   bool
     updating_idle; /* the session is being replaced to change its idle flag */
@@ -490,6 +496,8 @@ void requests_send (struct proxy *proxy);
  */
 void requests_lost (struct proxy *proxy);
 void requests_fence (struct proxy *proxy);
+/* Continues or refuses the writes that wait for another writer. */
+void requests_judge_writes (struct proxy *proxy);
 void requests_tick (struct proxy *proxy);
 void requests_end (struct proxy *proxy);
 /* Continue requests that have waited for the state file, or for room in the
@@ -548,7 +556,8 @@ void unflushed_forget (struct proxy *proxy);
 /* Registers a request of USER.  Returns false if it must fail. */
 bool user_enter (struct proxy *proxy, struct proxy_user *user);
 /* May the request be sent to the live session? */
-bool user_may_send (const struct proxy *proxy, const struct proxy_user *user);
+bool user_may_send (const struct proxy *proxy,
+                    const struct proxy_request *request);
 /* Records that USER has written or read data.  From now on, its process is
  * fenced when another host takes the volume.
  */
@@ -562,7 +571,13 @@ void users_adopted_locked (struct proxy *proxy, struct session *session);
 void users_refused_locked (struct proxy *proxy, const struct session *session,
                            const struct export_description *description);
 /* Records that the live session has carried out a write. */
-void users_wrote (struct proxy *proxy);
+void users_wrote (struct proxy *proxy, struct proxy_user *user);
+/* Wakes the thread that writes the turn file, if that has changed. */
+void users_save_if_due (struct proxy *proxy);
+enum { PROXY_HOLDER_TEXT = EXPORTNAME_HOST_MAX + 64 };
+/* Says which host has used the volume, and since when. */
+void users_describe_holder (const struct proxy *proxy,
+                            char why[PROXY_HOLDER_TEXT]);
 
 /* Replaces the session if a value sent in its handshake is outdated: the
  * fencing token, the request to take or release the volume, or the idle flag.
@@ -599,6 +614,15 @@ void snapshot_lost (struct proxy_snapshot *snapshot, const char *why);
 void snapshots_tick (struct proxy *proxy);
 void snapshots_send (struct proxy *proxy);
 void snapshots_end (struct proxy *proxy);
+
+/* ------------------------------------------------------------- writers.c */
+
+/* Decides on a write of USER, and reports its first refusal. */
+enum turns_verdict writers_judge (struct proxy *proxy, struct proxy_user *user);
+/* Describes the running writer on another host, and the way to go on. */
+void writers_describe_rival (const struct proxy *proxy, char *text,
+                             size_t size);
+void writers_tick (struct proxy *proxy);
 
 /* ---------------------------------------------------------------- node.c */
 

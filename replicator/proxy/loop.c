@@ -275,6 +275,7 @@ tick (struct proxy *proxy)
     return;
   proxy_event_locked (proxy, ROUTE_TICK, 0);
   local_reads_tick (proxy);
+  writers_tick (proxy);
   requests_tick (proxy);
   snapshots_tick (proxy);
   session_tick (proxy);

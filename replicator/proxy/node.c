@@ -163,6 +163,9 @@ prepare_session (struct node *node, const struct node_task *task,
   proxy_unlock (proxy);
   if (node->predates_turns)
     ask.has_turn = false;
+  if (node->predates_writer)
+    ask.defers = ask.writing = ask.vouches = false;
+  session->predates_writer = node->predates_writer;
   session->number = ask.session;
   session->node = node->index;
   session->ask = ask;
@@ -361,12 +364,14 @@ report_refusal (struct node *node, const struct node_task *task,
                           &description))
     return;
   node->predates_turns = !description.has_turn;
+  node->predates_writer = !description.knows_writer;
   node->knows_idle = description.knows_idle;
   /* The node runs an older release, which cannot parse an export name that
-   * contains a fencing token.  The next attempt omits the token, so this
-   * refusal is not logged.
+   * contains a fencing token or the state of the writer.  The next attempt
+   * omits that, so this refusal is not logged.
    */
-  if (session->ask.has_turn && !description.has_turn)
+  if ((session->ask.has_turn && !description.has_turn) ||
+      (node->predates_writer && !session->predates_writer))
     return;
   proxy_lock (proxy);
   users_refused_locked (proxy, session, &description);
@@ -413,13 +418,14 @@ offer_session (struct node *node, const struct node_task *task,
   return adopted;
 }
 
-/* Was the node upgraded?  True if SESSION omitted the fencing token because the
- * node used to run an older release, but the node now supports tokens.
+/* Was the node upgraded?  True if SESSION omitted a part of the export name
+ * because the node ran an older release, but the node now supports that part.
  */
 static bool
 is_upgraded (const struct session *session)
 {
-  return !session->ask.has_turn && session->info.description.has_turn;
+  return (!session->ask.has_turn && session->info.description.has_turn) ||
+    (session->predates_writer && session->info.description.knows_writer);
 }
 
 /* Opens the export of SESSION.  A local node sends its files with the answer.
@@ -465,6 +471,7 @@ open_session (struct node *node, const struct node_task *task,
                 "it speaks another version of the duet protocol");
     else if (is_upgraded (&session)) {
       node->predates_turns = false;
+      node->predates_writer = !session.info.description.knows_writer;
       snprintf (opening->message, sizeof opening->message,
                 "it was upgraded; reconnecting");
     }

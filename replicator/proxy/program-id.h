@@ -14,9 +14,9 @@
  * which stands for an unknown program.
  */
 struct program_id program_id_of_process (int64_t pid);
-/* Returns the id of the process at the other end of a unix socket.  For any
- * other kind of socket, the id is unknown.
- */
+/* Returns the id of all TCP clients with this numeric ADDRESS. */
+struct program_id program_id_of_address (const char *address);
+/* Returns the id of the process or the address at the other end of a socket. */
 struct program_id program_id_of_socket (int fd);
 
 /* Returns the id of the kernel block device that process PID has attached.  The
@@ -27,8 +27,7 @@ struct program_id program_id_of_device (uint32_t pid);
 /* Returns the process that attached the device, or 0. */
 uint32_t program_id_device (struct program_id id);
 
-/* Is the process still running?  A device counts as running until the machine
- * reboots.
+/* Is the process still running?  A device or an address always counts as running.
  */
 bool program_id_is_alive (struct program_id id);
 

@@ -405,6 +405,7 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   sem_init (&proxy->writer_wake, 0, 0);
   sem_init (&proxy->standby_wake, 0, 0);
   sem_init (&proxy->disk_wake, 0, 0);
+  TAILQ_INIT (&proxy->held);
   TAILQ_INIT (&proxy->queued);
   TAILQ_INIT (&proxy->unsaved);
   STAILQ_INIT (&proxy->writing);

@@ -77,6 +77,12 @@ void proxy_flush_soon (struct proxy *proxy);
  */
 bool proxy_is_flushed (const struct proxy *proxy);
 
+/* Does the node know that the last writer has ended, if it has?  Otherwise, the
+ * next one on another host would wait for this proxy's return.  Loop thread
+ * only.
+ */
+bool proxy_has_reported_writer (struct proxy *proxy);
+
 /* Starts the threads.  Call this after fork.  Returns 0, or -1 with errno set.
  */
 int proxy_start (struct proxy *proxy);
@@ -156,7 +162,8 @@ struct proxy_holder proxy_holder (const struct proxy *proxy);
 
 /* A command to take the volume for this host, or to release it. */
 struct proxy_claim {
-  enum export_claim claim;
+  enum export_claim claim; /* WRITES: announce a migration to this host */
+  bool defers;             /* TAKE: a running writer keeps the volume */
   /* Called on the loop thread when the command has ended.  ERROR is NULL if it
    * has succeeded.
    */
@@ -213,6 +220,7 @@ struct sending {
 
 enum request_stage {
   REQUEST_NEW,
+  REQUEST_HELD,   /* waits until another writer on this host has ended */
   REQUEST_QUEUED, /* waits for a free slot in the table */
   REQUEST_WAITS,  /* is in the table, and waits until it can be sent */
   REQUEST_SENT,   /* is in flight */
@@ -246,7 +254,7 @@ struct proxy_request {
   /* Only the proxy uses the following fields. */
   struct proxy *proxy;
   enum request_stage stage;
-  TAILQ_ENTRY (proxy_request) queue; /* for the stages QUEUED and UNSAVED */
+  TAILQ_ENTRY (proxy_request) queue; /* for HELD, QUEUED and UNSAVED */
   uint32_t slot;                     /* index in proxy->table */
   uint32_t length_done;
   struct sending sending;
@@ -293,6 +301,8 @@ void proxy_drop (struct proxy_request *request);
 
 /* ---------------------------------------------------------- new clients */
 
+enum { PROXY_HOLD_PATH = 128 }; /* a socket's path and a suffix */
+
 /* A new client that is waiting for the size and features of the volume.  The
  * proxy learns them when it opens a session at a node.  The features stay the
  * same for all clients as long as the proxy runs.  The size may change.
@@ -301,6 +311,11 @@ struct proxy_wait {
   /* The proxy calls this on the loop thread. */
   void (*done) (struct proxy_wait *wait, int error);
   struct export_info info; /* valid if the error is 0 */
+  /* While this file exists, the client waits, unless the program "id" is using
+   * the volume already.  Empty: there is no such file.
+   */
+  char hold_path[PROXY_HOLD_PATH];
+  struct program_id id;
   /* Only the proxy uses the following fields. */
   TAILQ_ENTRY (proxy_wait) next;
   uint64_t began_ms, end_ms, count_ms, check;

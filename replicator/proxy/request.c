@@ -8,6 +8,9 @@
  *                       |  |      |
  *                       '--'------' session lost, or next part
  *
+ * If another program on this host writes, a write is first HELD, outside the
+ * table.  So it delays no request of that program.
+ *
  * A read or write that is too long for the node is sent in parts.  It locks its
  * range until all are answered.  After a failover, only the part that was in
  * flight is sent again.
@@ -116,6 +119,8 @@ end (struct proxy_request *request, int error)
   struct proxy *proxy = request->proxy;
 
   assert (request->sending.conn == NULL);
+  if (request->stage == REQUEST_HELD)
+    TAILQ_REMOVE (&proxy->held, request, queue);
   if (request->stage == REQUEST_QUEUED)
     TAILQ_REMOVE (&proxy->queued, request, queue);
   if (request->stage == REQUEST_UNSAVED)
@@ -214,7 +219,7 @@ static bool
 may_send (struct proxy *proxy, const struct proxy_request *request)
 {
   return proxy->live && unflushed_all_sent (proxy->unflushed) &&
-    user_may_send (proxy, request->user) &&
+    user_may_send (proxy, request) &&
     inflight_may_send (proxy->table, request->slot);
 }
 
@@ -266,8 +271,7 @@ requests_send (struct proxy *proxy)
     return;
   while (proxy->waiting > 0 && inflight_next (proxy->table, &slot)) {
     request = proxy->requests[slot];
-    if (request->stage != REQUEST_WAITS ||
-        !user_may_send (proxy, request->user))
+    if (request->stage != REQUEST_WAITS || !user_may_send (proxy, request))
       continue;
     conn = session_pick_conn (proxy);
     if (conn == NULL)
@@ -309,6 +313,10 @@ request_record_generation (struct proxy *proxy)
   adopt_size (proxy);
   last_served_update (&proxy->last_served, info->description.generation,
                       info->description.volume);
+  if (!proxy->turns.vouches) {
+    turns_served (&proxy->turns);
+    users_save_if_due (proxy);
+  }
 }
 
 /* Returns true if REQUEST delivers data to its client.  Such a client must be
@@ -348,7 +356,7 @@ on_answer (struct sending *sending, int error)
   }
   if (error == 0) {
     if (kinds[request->call.kind] == INFLIGHT_WRITE)
-      users_wrote (proxy);
+      users_wrote (proxy, request->user);
     if (has_read_data (request))
       user_record_io (request->user);
     unflushed_answer (proxy, request);
@@ -420,6 +428,48 @@ is_needless_flush (const struct proxy *proxy,
     !proxy->needs_flush && unflushed_count (proxy->unflushed) == 0;
 }
 
+static void
+enter_or_queue (struct proxy *proxy, struct proxy_request *request)
+{
+  if ((request->internal || TAILQ_EMPTY (&proxy->queued)) &&
+      enter (proxy, request))
+    return;
+  request->stage = REQUEST_QUEUED;
+  if (request->internal)
+    TAILQ_INSERT_HEAD (&proxy->queued, request, queue);
+  else
+    TAILQ_INSERT_TAIL (&proxy->queued, request, queue);
+}
+
+static bool
+is_client_write (const struct proxy_request *request)
+{
+  return request->user != NULL && upstream_is_write (request->call.kind);
+}
+
+/* The refusal itself was logged. */
+static void
+refuse (struct proxy_request *request)
+{
+  request->fenced = true;
+  end (request, EPERM);
+}
+
+/* Returns false if the write REQUEST need not wait for another program. */
+static bool
+hold (struct proxy *proxy, struct proxy_request *request)
+{
+  enum turns_verdict verdict = writers_judge (proxy, request->user);
+
+  if (verdict == TURNS_REFUSED)
+    refuse (request);
+  else if (verdict == TURNS_WAIT) {
+    request->stage = REQUEST_HELD;
+    TAILQ_INSERT_TAIL (&proxy->held, request, queue);
+  }
+  return verdict != TURNS_WRITE;
+}
+
 void
 proxy_begin (struct proxy *proxy, struct proxy_request *request)
 {
@@ -455,14 +505,8 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
     end (request, 0);
     return;
   }
-  if ((request->internal || TAILQ_EMPTY (&proxy->queued)) &&
-      enter (proxy, request))
-    return;
-  request->stage = REQUEST_QUEUED;
-  if (request->internal)
-    TAILQ_INSERT_HEAD (&proxy->queued, request, queue);
-  else
-    TAILQ_INSERT_TAIL (&proxy->queued, request, queue);
+  if (!is_client_write (request) || !hold (proxy, request))
+    enter_or_queue (proxy, request);
 }
 
 /* ------------------------------------------------ events for all requests */
@@ -483,6 +527,10 @@ for_all (struct proxy *proxy, void (*call) (struct proxy_request *request))
 
   for (request = TAILQ_FIRST (&proxy->queued); request != NULL;
        request = next) {
+    next = TAILQ_NEXT (request, queue);
+    call (request);
+  }
+  for (request = TAILQ_FIRST (&proxy->held); request != NULL; request = next) {
     next = TAILQ_NEXT (request, queue);
     call (request);
   }
@@ -537,11 +585,54 @@ requests_lost (struct proxy *proxy)
   for_all (proxy, requeue_if_sent);
 }
 
+static bool
+is_unsent (const struct proxy_request *request)
+{
+  return request->stage == REQUEST_HELD || request->stage == REQUEST_QUEUED ||
+    request->stage == REQUEST_WAITS;
+}
+
+static bool
+has_unsent (const struct proxy *proxy)
+{
+  return proxy->waiting > 0 || !TAILQ_EMPTY (&proxy->queued) ||
+    !TAILQ_EMPTY (&proxy->held);
+}
+
+static void
+judge_write (struct proxy_request *request)
+{
+  struct proxy *proxy = request->proxy;
+  enum turns_verdict verdict;
+
+  if (!is_client_write (request) || !is_unsent (request) || request->dropped ||
+      request->user->program->fenced)
+    return;
+  verdict = writers_judge (proxy, request->user);
+  if (verdict == TURNS_REFUSED)
+    refuse (request);
+  else if (verdict == TURNS_WRITE && request->stage == REQUEST_HELD) {
+    TAILQ_REMOVE (&proxy->held, request, queue);
+    request->stage = REQUEST_NEW;
+    enter_or_queue (proxy, request);
+  }
+}
+
+void
+requests_judge_writes (struct proxy *proxy)
+{
+  if (!proxy->turns.exclusive && TAILQ_EMPTY (&proxy->held))
+    return;
+  if (has_unsent (proxy))
+    for_all (proxy, judge_write);
+  proxy->may_send = true;
+}
+
 static void
 end_if_fenced (struct proxy_request *request)
 {
   if (request->user == NULL || !request->user->program->fenced ||
-      (request->stage != REQUEST_WAITS && request->stage != REQUEST_QUEUED))
+      !is_unsent (request))
     return;
   request->fenced = true;
   end (request, EIO);
@@ -558,8 +649,7 @@ end_if_late (struct proxy_request *request)
 {
   struct proxy *proxy = request->proxy;
 
-  if (request->dropped &&
-      (request->stage == REQUEST_WAITS || request->stage == REQUEST_QUEUED))
+  if (request->dropped && is_unsent (request))
     end (request, ESHUTDOWN);
   else if (proxy->now_us / 1000 < request->end_ms)
     return;
@@ -575,8 +665,7 @@ end_if_late (struct proxy_request *request)
 void
 requests_tick (struct proxy *proxy)
 {
-  if (proxy->waiting > 0 || !TAILQ_EMPTY (&proxy->queued) ||
-      proxy->config.give_up_ms > 0)
+  if (has_unsent (proxy) || proxy->config.give_up_ms > 0)
     for_all (proxy, end_if_late);
 }
 

@@ -125,8 +125,10 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
   for (i = 0; i < TURNS_PROGRAMS; i++)
     if (program_is_known (&proxy->turns.programs[i]) &&
         proxy->turns.programs[i].fenced)
-      status->fenced[status->fenced_count++] =
-        (uint32_t) proxy->turns.programs[i].id.pid;
+      status->fenced[status->fenced_count++] = program_is_local (
+                                                 proxy->turns.programs[i].id)
+        ? (uint32_t) proxy->turns.programs[i].id.pid
+        : 0;
   status->reconnects = proxy->sessions > 0 ? proxy->sessions - 1 : 0;
   status->replays = proxy->replays;
   status->inflight = inflight_count (proxy->table);

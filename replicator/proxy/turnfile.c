@@ -7,14 +7,20 @@
  *   client 0123456789abcdef
  *   boot 5f1c2a34-89ab-4cde-8f01-23456789abcd
  *   turn 7
+ *   vouches
+ *   incoming 86400000
  *   program 1234 567890 fenced
  *   program 2345 678901 attached
+ *   program 3456 789012 writer
+ *   program 4567 890123 refused
  *   end
  *
  * A "program" line gives a process id and the start time of that process.
- * After a reboot, these lines are dropped, because the processes no longer
- * exist.  Programs that connected over TCP are listed as "0 0".  Their line is
- * kept, because they may run on another machine.
+ * The lines "vouches" and "incoming" are optional; the latter has the time of
+ * the monotonic clock at which the announcement of a migration expires.
+ *
+ * After a reboot, all these lines are dropped, except for programs that have
+ * connected over TCP.  They may run on another machine.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -24,12 +30,30 @@
 #include <string.h>
 
 #include "atomic-file.h"
+#include "base/clock.h"
 #include "base/process.h"
 #include "turnfile.h"
 
 enum { BOOT_MAX = 40, WORD_MAX = 16 };
 
-static const char attached[] = "attached", fenced[] = "fenced";
+static const char fenced[] = "fenced", vouches[] = "vouches\n";
+static const char *const roles[] = {
+  [PROGRAM_READER] = "attached",
+  [PROGRAM_WRITER] = "writer",
+  [PROGRAM_ABSENT] = "absent",
+  [PROGRAM_REFUSED] = "refused",
+};
+
+/* An unknown WORD is found when the text is formatted again. */
+static enum program_role
+role_of (const char *word)
+{
+  enum program_role role = PROGRAM_REFUSED;
+
+  while (role != PROGRAM_READER && strcmp (word, roles[role]) != 0)
+    role--;
+  return role;
+}
 
 /* Reads the id of the boot.  It is "-" if the kernel does not report it. */
 static void
@@ -47,9 +71,13 @@ format (const struct turns *turns, uint64_t client, const char *boot,
                          "duetproxy-turn 1\n"
                          "client %016" PRIx64 "\n"
                          "boot %s\n"
-                         "turn %" PRIu64 "\n",
-                         client, boot, turns->turn);
+                         "turn %" PRIu64 "\n%s",
+                         client, boot, turns->turn,
+                         turns->vouches ? vouches : "");
 
+  if (turns->incoming_ms != 0)
+    length += snprintf (text + length, (size_t) (TURNFILE_MAX - length),
+                        "incoming %" PRIu64 "\n", turns->incoming_ms);
   for (uint32_t i = 0; i < TURNS_PROGRAMS; i++) {
     const struct program *program = &turns->programs[i];
 
@@ -57,7 +85,7 @@ format (const struct turns *turns, uint64_t client, const char *boot,
       length += snprintf (text + length, (size_t) (TURNFILE_MAX - length),
                           "program %" PRIu64 " %" PRIu64 " %s\n",
                           program->id.pid, program->id.started,
-                          program->fenced ? fenced : attached);
+                          program->fenced ? fenced : roles[program->role]);
   }
   return length +
     snprintf (text + length, (size_t) (TURNFILE_MAX - length), "end\n");
@@ -79,24 +107,25 @@ parse (const char *text, struct turns *turns, uint64_t *client,
               client, boot, &turns->turn, &length) != 3 ||
       length == 0)
     return false;
-  for (at = text + length; strcmp (at, "end\n") != 0; at += length) {
+  at = text + length;
+  turns->vouches = strncmp (at, vouches, strlen (vouches)) == 0;
+  at += turns->vouches ? strlen (vouches) : 0;
+  if (sscanf (at, "incoming %" SCNu64 "\n%n", &turns->incoming_ms, &length) ==
+      1)
+    at += length;
+  for (; strcmp (at, "end\n") != 0; at += length) {
     struct program_id id;
     char word[WORD_MAX];
 
     length = 0;
     if (sscanf (at, "program %" SCNu64 " %" SCNu64 " %15s\n%n", &id.pid,
                 &id.started, word, &length) != 3 ||
-        length == 0 || !turns_restore (turns, id, strcmp (word, fenced) == 0))
+        length == 0 ||
+        !turns_restore (turns, id, strcmp (word, fenced) == 0, role_of (word),
+                        clock_ms ()))
       return false;
   }
   return true;
-}
-
-static void
-forget_processes (struct turns *turns)
-{
-  for (uint32_t i = 1; i < TURNS_PROGRAMS; i++)
-    turns->programs[i] = (struct program){ 0 };
 }
 
 static char *
@@ -134,7 +163,7 @@ turnfile_parse (const char *text, size_t length, uint64_t client,
     return true;
   read_boot (now);
   if (strcmp (boot, now) != 0)
-    forget_processes (&read);
+    turns_rebooted (&read);
   *turns = read;
   return true;
 }

@@ -12,13 +12,14 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "program-id.h"
 #include "internal.h"
 
 enum { IDLE_MS = 1000 }; /* time without a client until the proxy is idle */
 
-static void
-save_if_due (struct proxy *proxy)
+void
+users_save_if_due (struct proxy *proxy)
 {
   if (turns_is_due (&proxy->turns))
     sem_post (&proxy->writer_wake);
@@ -34,7 +35,7 @@ user_enter (struct proxy *proxy, struct proxy_user *user)
   if (user->program == NULL) {
     turns_forget_ended (&proxy->turns, program_id_is_alive);
     user->program = turns_attach (&proxy->turns, user->id);
-    save_if_due (proxy);
+    users_save_if_due (proxy);
   }
   return !user->program->fenced;
 }
@@ -57,16 +58,25 @@ proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
   user->counted = false;
   if (user->program == NULL)
     return;
-  turns_detach (&proxy->turns, user->program, closed);
+  turns_detach (&proxy->turns, user->program, closed, proxy->now_us / 1000);
+  turns_forget_ended (&proxy->turns, program_id_is_alive);
   user->program = NULL;
-  save_if_due (proxy);
+  proxy->writers_due = true;
+  proxy_kick (proxy->kick);
+  users_save_if_due (proxy);
 }
 
 bool
-user_may_send (const struct proxy *proxy, const struct proxy_user *user)
+user_may_send (const struct proxy *proxy, const struct proxy_request *request)
 {
-  return proxy->session.version == proxy->turns.version &&
-    (user == NULL || turns_may_send (&proxy->turns, user->program));
+  const struct proxy_user *user = request->user;
+
+  if (proxy->session.version != proxy->turns.version)
+    return false;
+  return user == NULL ||
+    (turns_may_send (&proxy->turns, user->program) &&
+     (!upstream_is_write (request->call.kind) ||
+      turns_may_write (&proxy->turns, user->program)));
 }
 
 void
@@ -96,13 +106,19 @@ proxy_holder (const struct proxy *proxy)
 }
 
 void
-users_wrote (struct proxy *proxy)
+users_wrote (struct proxy *proxy, struct proxy_user *user)
 {
   struct proxy_holder *holder = &proxy->holder;
   uint64_t turn = proxy->session.ask.turn;
 
-  if (!proxy->turns.exclusive ||
-      (holder->turn == turn && holder->host[0] != '\0'))
+  if (!proxy->turns.exclusive)
+    return;
+  proxy->sign_us = proxy->now_us;
+  if (user != NULL && (!user->program->wrote || !proxy->turns.has_written)) {
+    turns_wrote (&proxy->turns, user->program);
+    users_save_if_due (proxy);
+  }
+  if (holder->turn == turn && holder->host[0] != '\0')
     return;
   holder->turn = turn;
   holder->since = (uint64_t) time (NULL);
@@ -153,12 +169,15 @@ users_adopted_locked (struct proxy *proxy, struct session *session)
   proxy->updating_idle = false;
   if (turns_has_ended (&proxy->turns))
     unflushed_forget (proxy);
-  if (turns_accepted (&proxy->turns, session->version, description->turn))
+  if (turns_accepted (&proxy->turns, session->version, description->turn,
+                      description->rival, clock_ms ()))
     request_record_generation (proxy);
+  proxy->is_reported_writing = session->ask.writing;
+  proxy->writers_due = true;
   session->ask.turn = description->turn;
   session->ask.claim = EXPORT_CLAIM_WRITES;
   update_holder (proxy, description);
-  save_if_due (proxy);
+  users_save_if_due (proxy);
 }
 
 /* Logs the connected client processes that are fenced, if there are any.  WHY
@@ -194,23 +213,31 @@ fence (struct proxy *proxy, const char *why)
   unflushed_forget (proxy);
   proxy->fence_pending = true;
   log_fenced (proxy, why);
-  save_if_due (proxy);
+  users_save_if_due (proxy);
   proxy_kick (proxy->kick);
 }
 
-static void
-fence_for_holder (struct proxy *proxy)
+void
+users_describe_holder (const struct proxy *proxy, char why[PROXY_HOLDER_TEXT])
 {
-  char since[32] = "", why[EXPORTNAME_HOST_MAX + 64];
+  char since[32] = "";
   time_t time = (time_t) proxy->holder.since;
   struct tm parts;
 
   if (localtime_r (&time, &parts) != NULL)
     strftime (since, sizeof since, "%F %T", &parts);
-  snprintf (why, sizeof why, "%s has used the volume since %s",
+  snprintf (why, PROXY_HOLDER_TEXT, "%s has used the volume since %s",
             proxy->holder.host[0] != '\0' ? proxy->holder.host
                                           : "another client",
             since);
+}
+
+static void
+fence_for_holder (struct proxy *proxy)
+{
+  char why[PROXY_HOLDER_TEXT];
+
+  users_describe_holder (proxy, why);
   fence (proxy, why);
 }
 
@@ -261,6 +288,10 @@ renew (struct proxy *proxy)
 void
 users_step (struct proxy *proxy)
 {
+  if (proxy->writers_due) {
+    proxy->writers_due = false;
+    requests_judge_writes (proxy);
+  }
   if (proxy->live && proxy->session.version != proxy->turns.version)
     renew (proxy);
   if (is_idle_flag_stale (proxy)) {

@@ -81,21 +81,39 @@ void follow_check_command (struct sim *sim, const struct node *node,
                            const struct core_action *action);
 bool follow_is_due (struct sim *sim, uint64_t elapsed_ms);
 
+/* sim-writers.c */
+void writers_begin (struct sim *sim);
+void writers_judge (struct sim *sim, struct client *client);
+void writers_announce (struct sim *sim, struct client *client);
+void writers_answered (struct client *client, const struct op *op);
+bool writers_heartbeat_is_due (const struct sim *sim,
+                               const struct client *client);
+void writers_end_second (struct sim *sim, struct client *client);
+void writers_note_done (struct sim *sim, const struct nbd *nbd,
+                        const struct op *op);
+void writers_check_holder (struct sim *sim, struct node *node);
+void writers_check_open (struct sim *sim, struct node *node,
+                         const struct nbd *nbd);
+
 /* sim-hosts.c */
+/* The machine at CLIENT ends, because its writes are refused. */
+void hosts_give_up (struct sim *sim, struct client *client);
+bool hosts_may_write (const struct client *client);
+void hosts_served (struct sim *sim, struct client *client);
 void hosts_begin (struct sim *sim);
 /* The machine runs at CLIENT, whatever it does elsewhere. */
 void hosts_run (struct sim *sim, struct client *client);
 void hosts_start (struct sim *sim, struct client *client, bool amnesia);
 void hosts_step (struct sim *sim, struct client *client);
-void hosts_ask (struct sim *sim, struct client *client, struct core_open *open);
+void hosts_ask (struct client *client, struct core_open *open);
 void hosts_adopted (struct sim *sim, struct client *client, struct nbd *nbd);
 void hosts_refused (struct sim *sim, struct client *client,
                     const struct nbd *nbd);
 bool hosts_may_send (const struct client *client);
 void hosts_sent (struct sim *sim, struct client *client, struct op *op);
 void hosts_check_end (struct sim *sim, const struct node *node);
-void hosts_check_open (struct sim *sim, const struct node *node,
-                       struct nbd *nbd, const struct core_action *action);
+void hosts_check_open (struct sim *sim, struct node *node, struct nbd *nbd,
+                       const struct core_action *action);
 bool hosts_only_reads (const struct sim *sim, const struct client *client);
 bool hosts_proxy_probes (const struct sim *sim, const struct client *client);
 void hosts_lost (struct sim *sim, struct client *client);

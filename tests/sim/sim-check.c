@@ -668,6 +668,7 @@ check_send (struct sim *sim, struct node *node,
     sim_fail (sim, "I8: %c says hello while %u of its own writes run",
               'A' + node->index, node->local_writes);
   node->hello_out = true;
+  node->was_fenced = false;
   node->said_failed |= gen_is_intact (core_record (node->core));
 }
 
@@ -716,6 +717,8 @@ check_action (struct sim *sim, struct node *node,
     etcd_check_action (sim, node, action);
   flush_note_action (sim, node, action);
   follow_check_action (sim, node, action);
+  if (sim->model->hosts)
+    writers_check_holder (sim, node);
   switch (action->type) {
   case ACT_COMPLETE:
     check_answer (sim, node, &node->slots[action->slot], action->error);

@@ -104,7 +104,7 @@ ask (struct sim *sim, struct client *client, const struct route_step *step)
   open.shown = client->last_served.generation;
   open.unreachable = step->unreachable;
   if (sim->model->hosts)
-    hosts_ask (sim, client, &open);
+    hosts_ask (client, &open);
   client->asking = nbd_connect (sim, client, (int) step->node, &open);
   event.run = not_greeted;
   sim_after (sim, (step->handshake_deadline_ms - now_ms) * SIM_MS, event);
@@ -266,7 +266,9 @@ proxy_pump (struct sim *sim, struct client *client)
   if (client->keeper.unflushed != NULL && !send_again (sim, client))
     return;
   while (inflight_next (client->table, &slot)) {
-    if (client->answered[slot])
+    if (client->answered[slot] ||
+        (sim->model->hosts && op_writes (&sim->ops[client->ops[slot]]) &&
+         !hosts_may_write (client)))
       continue;
     client->tags[slot] = inflight_sent (client->table, slot,
                                         sim->now_us / SIM_MS);
@@ -303,6 +305,8 @@ proxy_begin (struct sim *sim, struct client *client, uint32_t slot)
     client->ops[slot] = NO_OP;
   }
   client->answered[taken] = false;
+  if (sim->model->hosts)
+    hosts_step (sim, client);
   proxy_pump (sim, client);
   feed (sim, client, ROUTE_TICK, 0);
 }
@@ -422,6 +426,8 @@ proxy_record_generation (struct sim *sim, struct client *client)
 {
   last_served_update (&client->last_served, client->served, 0);
   resize_counts (client);
+  if (sim->model->hosts)
+    hosts_served (sim, client);
   if (last_served_needs_save (&client->last_served) && !client->saving)
     save (sim, client);
 }
@@ -538,6 +544,8 @@ answered (struct sim *sim, struct client *client, struct nbd *nbd,
               message->op + 1);
   assert (found == slot);
   client->answered[slot] = true;
+  if (sim->model->hosts && message->error == 0)
+    writers_answered (client, &sim->ops[message->op]);
   if (client->keeper.unflushed != NULL)
     keep (client, &sim->ops[message->op], slot, message);
   late->op = message->op;
@@ -547,6 +555,8 @@ answered (struct sim *sim, struct client *client, struct nbd *nbd,
   late->tags = message->tags;
   late->change = last_served_update (&client->last_served, client->served, 0);
   resize_counts (client);
+  if (sim->model->hosts)
+    hosts_served (sim, client);
   if (last_served_is_durable (&client->last_served, late->change)) {
     pass_on (sim, client, late);
     proxy_resume (sim, client);

@@ -6,7 +6,7 @@
  *
  * A cluster manager migrates the machine, cancels migrations, and starts the
  * machine elsewhere while its host hangs, is off, or has lost its network.  So
- * the same machine may run on two hosts for a while.  Proxies restart with a
+ * the same machine may run on two hosts for a while (sim-writers.c).  Proxies restart with a
  * saved state of any age.
  *
  * The manager also stops the machine and releases the volume.  The machine then
@@ -97,6 +97,7 @@ save_if_due (struct sim *sim, struct client *client)
 void
 hosts_step (struct sim *sim, struct client *client)
 {
+  writers_judge (sim, client);
   save_if_due (sim, client);
   if (client->live && client->host.version != client->host.turns.version)
     proxy_reopen (sim, client);
@@ -129,6 +130,7 @@ machine_attach (struct sim *sim, struct client *client)
   assert (host->program == NULL);
   drop_requests (sim, client); /* those of the proxy itself */
   host->pid = ++sim->pids;
+  host->is_announced = false;
   host->program = turns_attach (&host->turns,
                                 (struct program_id){ .pid = host->pid });
   sim_trace (sim, "client %d: machine %llu is attached", client->index,
@@ -145,11 +147,24 @@ machine_leave (struct sim *sim, struct client *client)
     return;
   sim_trace (sim, "client %d: machine %llu ends", client->index,
              (unsigned long long) host->pid);
-  turns_detach (&host->turns, host->program, true);
+  writers_end_second (sim, client);
+  turns_detach (&host->turns, host->program, true, sim->now_us / SIM_MS);
   host->program = NULL;
+  host->runs_until = 0;
   drop_requests (sim, client);
   host->runs = host->quiet = host->is_backup = false;
   hosts_step (sim, client);
+}
+
+void
+hosts_give_up (struct sim *sim, struct client *client)
+{
+  sim_trace (sim, "client %d: machine %llu is refused", client->index,
+             (unsigned long long) client->host.pid);
+  machine_leave (sim, client);
+  for (int i = 0; i < sim->client_count; i++)
+    if (sim->clients[i].alive && sim->clients[i].host.turns.writing)
+      sim->hosts.at = i;
 }
 
 void
@@ -195,6 +210,15 @@ hosts_lost (struct sim *sim, struct client *client)
   hosts_step (sim, client);
 }
 
+static bool
+is_taking (const struct sim *sim)
+{
+  for (int i = 0; i < sim->client_count; i++)
+    if (sim->clients[i].host.is_taking)
+      return true;
+  return false;
+}
+
 /* Stops the virtual machine if it is fenced.  Fails the run if there was no
  * reason to fence it.
  */
@@ -205,11 +229,12 @@ fence (struct sim *sim, struct client *client)
     return;
   sim_trace (sim, "client %d: machine %llu is fenced", client->index,
              (unsigned long long) client->host.pid);
-  /* Two solo nodes may have given the same turn to a backup program and to the
-   * machine.
-   */
-  if (sim->hosts.sent + client->host.is_backup <= client->host.shown &&
-      !sim->hosts.taking && !sim->may_split)
+  /* Two solo nodes may have given the same turn to two hosts. */
+  bool is_shared = client->host.is_backup ||
+    (sim->hosts.senders & ~(1u << client->index)) != 0;
+
+  if (sim->hosts.sent + is_shared <= client->host.shown && !is_taking (sim) &&
+      !sim->may_split)
     sim_fail (sim, "clients=one: client %d is fenced, and nobody has written",
               client->index);
   machine_leave (sim, client);
@@ -218,7 +243,7 @@ fence (struct sim *sim, struct client *client)
 /* --- the proxy's sessions ----------------------------------------------- */
 
 void
-hosts_ask (struct sim *sim, struct client *client, struct core_open *open)
+hosts_ask (struct client *client, struct core_open *open)
 {
   struct export_ask ask = { .client = client->id };
   struct host *host = host_of (client);
@@ -232,8 +257,13 @@ hosts_ask (struct sim *sim, struct client *client, struct core_open *open)
   open->fence = ask.claim == EXPORT_CLAIM_FENCE;
   open->release = ask.claim == EXPORT_CLAIM_RELEASE;
   open->idle = host->program == NULL;
+  open->defers = ask.defers;
+  open->writing = ask.writing;
+  open->vouches = ask.vouches;
+  if (open->take ? !host->turns.is_trying : host->turns.incoming_ms != 0)
+    host->replacing_session = open->session;
   open->host[0] = (char) ('a' + client->index);
-  sim->hosts.taking |= open->take;
+  host->is_taking |= open->take;
 }
 
 void
@@ -244,7 +274,8 @@ hosts_adopted (struct sim *sim, struct client *client, struct nbd *nbd)
   host->version = host->asked;
   if (turns_has_ended (&host->turns))
     proxy_give_up (client);
-  if (turns_accepted (&host->turns, host->version, nbd->turn))
+  if (turns_accepted (&host->turns, host->version, nbd->turn, nbd->rival,
+                      sim->now_us / SIM_MS))
     proxy_record_generation (sim, client);
   nbd->open.turn = nbd->turn;
   nbd->open.take = nbd->open.fence = nbd->open.release = false;
@@ -272,6 +303,21 @@ hosts_may_send (const struct client *client)
     (host->program == NULL || turns_may_send (&host->turns, host->program));
 }
 
+bool
+hosts_may_write (const struct client *client)
+{
+  return turns_may_write (&client->host.turns, client->host.program);
+}
+
+/* The proxy has recorded the generation of its session. */
+void
+hosts_served (struct sim *sim, struct client *client)
+{
+  client->host.was_off = false;
+  turns_served (&client->host.turns);
+  save_if_due (sim, client);
+}
+
 /* Records the turn (fencing token) with which OP is sent.  If the program has
  * taken the volume meanwhile, OP is resent with a newer turn.  If the client
  * has failed over from a solo node, the other node may have assigned an older
@@ -285,8 +331,12 @@ hosts_sent (struct sim *sim, struct client *client, struct op *op)
   op->turn = client->host.turns.turn;
   if (op->pid == 0)
     op->pid = client->host.pid;
-  if (op_writes (op) && op->turn > sim->hosts.sent)
-    sim->hosts.sent = op->turn;
+  if (!op_writes (op) || op->turn < sim->hosts.sent)
+    return;
+  if (op->turn > sim->hosts.sent)
+    sim->hosts.senders = 0;
+  sim->hosts.sent = op->turn;
+  sim->hosts.senders |= 1u << client->index;
 }
 
 void
@@ -295,10 +345,12 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
   struct host *host = host_of (client);
   const struct turns *file;
   bool was_backup = host->is_backup, had_ended = host->program == NULL;
+  uint64_t runs_until = host->runs_until;
   uint32_t age = 0, i;
 
   turns_init (&host->turns, true);
-  host->program = NULL;
+  host->program = host->second = NULL;
+  host->runs_until = 0;
   host->runs = host->quiet = host->saving = host->is_backup = false;
   host->pid = was_backup ? 0 : host->pid;
   if (state_lost)
@@ -316,12 +368,19 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
       host->file_count < SIM_TURN_FILES ? host->file_count : SIM_TURN_FILES);
   file = &host->files[(host->file_count - 1 - age) % SIM_TURN_FILES];
   host->turns.turn = file->turn;
+  if (age == 0 && !host->was_off) {
+    host->turns.vouches = file->vouches;
+    host->turns.incoming_ms = file->incoming_ms;
+  }
+  host->is_announced = false;
   /* The virtual machine may have survived the restart of the proxy. */
   for (i = 1; i < TURNS_PROGRAMS && sim_chance (sim, 2); i++)
     if (program_is_known (&file->programs[i]) &&
         file->programs[i].id.pid == host->pid) {
       turns_restore (&host->turns, file->programs[i].id,
-                     file->programs[i].fenced);
+                     file->programs[i].fenced, file->programs[i].role,
+                     sim->now_us / SIM_MS);
+      host->runs_until = host->turns.writing && age == 0 ? runs_until : 0;
       host->program = turns_attach (&host->turns, file->programs[i].id);
       host->runs = true;
       /* A machine that had released the volume returns from an older state of
@@ -391,8 +450,28 @@ migrate (struct sim *sim, struct client *from, struct client *to)
   if (!to->alive || to->host.program != NULL)
     return;
   machine_attach (sim, to);
+  writers_announce (sim, to);
   event.a = (uint32_t) from->index | (uint32_t) to->index << 8;
   sim_after (sim, sim_delay (sim, 30 * SIM_MS), event);
+}
+
+/* Starts the machine at TO, although it may still run elsewhere. */
+static void
+start_again (struct sim *sim, struct client *to)
+{
+  uint64_t choice = sim_below (sim, 8);
+
+  sim->hosts.at = to->index;
+  hosts_run (sim, to);
+  if (to->host.program == NULL)
+    return;
+  if (choice < 3)
+    writers_announce (sim, to);
+  else if (choice < 6)
+    turns_claim (&to->host.turns, EXPORT_CLAIM_TAKE);
+  else if (choice < 7)
+    turns_try (&to->host.turns);
+  hosts_step (sim, to);
 }
 
 /* Freezes the host FROM with its in-flight requests, and sometimes its node.
@@ -406,7 +485,7 @@ freeze_host (struct sim *sim, struct client *from, struct client *to)
   struct node *node = &sim->nodes[from->index % SIM_NODES];
 
   sim_trace (sim, "client %d: its host hangs", from->index);
-  from->hangs_until = until;
+  from->hangs_until = until + (sim_chance (sim, 8) ? 5000 * SIM_MS : 0);
   if (sim_chance (sim, 2) && node->alive && node->pause_until < until)
     node->pause_until = until;
   if (flush_mode (sim) && sim->repairs == 0 && sim_chance (sim, 3)) {
@@ -415,31 +494,25 @@ freeze_host (struct sim *sim, struct client *from, struct client *to)
     fault_reboot (sim, 1 - node->index);
     return;
   }
-  sim->hosts.at = to->index;
-  hosts_run (sim, to);
+  start_again (sim, to);
 }
 
-/* Restarts the client of a host that was switched on.  Without etcd, waits
- * until the host's node is linked and has durably recorded the result, because
- * the peer may have a newer holder.
+/* Without etcd, the next host is fenced only after the node of the last one is
+ * linked, and has durably recorded the result.
  */
 static void
-restart_client (struct sim *sim, const struct sim_event *event)
+await_link (struct sim *sim, const struct sim_event *event)
 {
-  struct client *client = &sim->clients[event->a];
-  const struct node *node = &sim->nodes[client->index % SIM_NODES];
+  const struct node *node = &sim->nodes[event->a];
   struct core_view view = { .linked = false };
 
   if (node->alive)
     core_view (node->core, &view);
   if ((!view.linked || view.record.data != node->disk.record.data) &&
-      sim->model->arbiter != ARBITER_ETCD) {
+      sim->model->arbiter != ARBITER_ETCD)
     sim_after (sim, CLAIM_POLL_US, *event);
-    return;
-  }
-  client->off = false;
-  load_start (sim, client, false);
-  sim->repairs--;
+  else
+    sim->repairs--;
 }
 
 static void
@@ -464,10 +537,18 @@ switch_on (struct sim *sim, const struct sim_event *event)
   node->off = false;
   if (!node->alive)
     node_start (sim, node);
-  restart_client (sim,
-                  &(struct sim_event){ .run = restart_client,
-                                       .node = -1,
-                                       .a = (uint32_t) off->index });
+  off->off = false;
+  load_start (sim, off, false);
+  await_link (sim,
+              &(struct sim_event){
+                .run = await_link, .node = -1, .a = (uint32_t) node->index });
+  /* The host may boot without its network, and start the machine as always. */
+  if (sim->phase != PHASE_RUN || sim->model->arbiter == ARBITER_ETCD ||
+      sim_chance (sim, 2))
+    return;
+  sim->partition_until = off->cut_until[1 - node->index] = sim->now_us +
+    sim_delay (sim, 1500 * SIM_MS);
+  hosts_run (sim, off);
 }
 
 /* Without etcd, a host may be switched off only while both nodes are in sync.
@@ -503,7 +584,8 @@ fence_host (struct sim *sim, struct client *off, struct client *to)
     return;
   sim_trace (sim, "client %d: its host is switched off", off->index);
   load_crash (sim, off);
-  off->off = true;
+  off->off = off->host.was_off = node->was_fenced = true;
+  off->host.runs_until = 0;
   node_crash (sim, node, true);
   node->off = true;
   turns_claim (&to->host.turns, EXPORT_CLAIM_FENCE);
@@ -612,10 +694,8 @@ manage (struct sim *sim, const struct sim_event *event)
     freeze_host (sim, at, to);
   else if (choice < 7)
     fence_host (sim, at, to);
-  else if (choice < 8) { /* the machine is started twice by mistake */
-    sim->hosts.at = to->index;
-    hosts_run (sim, to);
-  }
+  else if (choice < 8)
+    start_again (sim, to);
   else if (choice < 9)
     stop_machine (sim, at, sim_chance (sim, 2) ? at : to);
 }
@@ -628,6 +708,7 @@ hosts_begin (struct sim *sim)
    */
   if (sim->model->arbiter != ARBITER_ETCD)
     sim->cut_for_good = -1;
+  writers_begin (sim);
   sim_after (sim, sim_below (sim, 20 * SIM_MS),
              (struct sim_event){ .run = manage, .node = -1 });
 }
@@ -720,7 +801,9 @@ hosts_check_diverged (struct sim *sim)
   const struct gen_record *a = core_record (sim->nodes[0].core);
   const struct gen_record *b = core_record (sim->nodes[1].core);
 
-  if (sim->overruled == OVERRULED_RESYNC && a->overrules != b->overrules)
+  /* A restored copy may repeat an old take --fence, which does not count. */
+  if (sim->overruled == OVERRULED_RESYNC && a->overrules != b->overrules &&
+      sim->restores == 0)
     sim_fail (sim, "clients=one: an overruled copy stays diverged");
 }
 
@@ -738,21 +821,23 @@ hosts_check_overwrite (struct sim *sim, const struct node *node)
 }
 
 void
-hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
+hosts_check_open (struct sim *sim, struct node *node, struct nbd *nbd,
                   const struct core_action *action)
 {
   int i;
 
   nbd->turn = action->seq;
+  nbd->rival = (enum export_rival) action->first;
   nbd->fenced = action->reason == REASON_FENCED;
-  if (action->error == 0 && nbd->open.take) {
-    sim->hosts.taking = false;
-    if (nbd->turn > sim->hosts.sent)
-      sim->hosts.sent = nbd->turn;
-  }
+  if (action->error == 0 && nbd->open.take)
+    sim->clients[nbd->client].host.is_taking = false;
+  /* A take can also have its effect after the proxy has given up on it. */
+  if (nbd->open.take && core_record (node->core)->holder.turn > sim->hosts.sent)
+    sim->hosts.sent = core_record (node->core)->holder.turn;
   if (action->error != 0)
     return;
   check_not_promoted (sim, node, nbd);
+  writers_check_open (sim, node, nbd);
   allow_split_if_other_client (sim, node, nbd);
   if (nbd->turn == nbd->open.turn)
     return;

@@ -144,6 +144,12 @@ new_op (struct sim *sim, struct client *client)
     op->kind = OP_FLUSH; /* the proxy's own request, as in export-info.c */
     op->aside = true;
   }
+  else if (sim->model->hosts && writers_heartbeat_is_due (sim, client)) {
+    op->kind = OP_READ;
+    op->count = 1;
+    op->aside = op->is_heartbeat = true;
+    client->host.heartbeat_us = sim->now_us;
+  }
   else if (sim->phase == PHASE_READ && sim->read_next >= client->cells) {
     op->kind = OP_READ; /* so that the size counts */
     op->count = 1;
@@ -264,6 +270,8 @@ may_issue (const struct sim *sim, const struct client *client)
     return false;
   if (sim->model->hosts && client->host.program == NULL)
     return hosts_proxy_probes (sim, client);
+  if (sim->model->hosts && writers_heartbeat_is_due (sim, client))
+    return true;
   if (sim->model->hosts && (!client->host.runs || client->host.quiet))
     return false;
   if (sim->phase == PHASE_READ)

@@ -122,7 +122,7 @@ local_reads_try (struct sim *sim, struct nbd *nbd, uint32_t number)
   uint64_t period;
 
   /* A third of the runs has only remote proxies. */
-  if (op->kind != OP_READ || sim->options.script != NULL ||
+  if (op->kind != OP_READ || op->is_heartbeat || sim->options.script != NULL ||
       sim->options.seed / 3 % 3 == 0 ||
       sim->clients[nbd->client].cut_until[nbd->node] > sim->now_us)
     return false;

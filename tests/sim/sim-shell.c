@@ -136,6 +136,8 @@ act_complete (struct sim *sim, struct node *node,
 
   *slot = (struct slot){ .used = false };
   if (nbd != NULL) {
+    if (sim->model->hosts && action->error == 0)
+      writers_note_done (sim, nbd, &sim->ops[op]);
     /* A step may answer and then begin the next generation. */
     nbd_reply (sim, nbd, op, action->error, node->gen_before, tags);
     nbd_request_ended (sim, nbd);

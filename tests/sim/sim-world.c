@@ -336,7 +336,7 @@ poll_heal (struct sim *sim, uint64_t elapsed_ms)
   if (sim->blackout.has_begun && blackout_poll (sim))
     return;
   if (check_converged (sim, &why) && load_idle (sim) && nodes_idle (sim) &&
-      !resize_goes_on (sim)) {
+      !resize_goes_on (sim) && !sim->clone.runs) {
     if (restore_node (sim))
       return;
     enter (sim, PHASE_QUIET);

@@ -303,6 +303,8 @@ struct node {
   bool misses_files; /* its open files were deleted (sim-missing.c) */
   uint64_t boot;
   bool stopping;
+  uint64_t holder; /* the client that was the holder at its last action */
+  bool was_fenced; /* it was switched off, and has not met its peer since */
   bool alone;      /* peer=none: nobody reaches it, and it reaches nobody */
   uint64_t unable; /* enum wire_ability: its version does without */
 
@@ -423,10 +425,11 @@ struct nbd {
   struct gen_id bound; /* the node's, when it said yes */
   uint32_t cells;      /* the size, then */
   uint64_t turn;       /* with clients=one: given by the node, then */
-  bool fenced;         /* and refused permanently */
-  enum gen_fate fate;  /* of the generation that a refused client has shown */
-  uint64_t given;      /* newest turn that a client had when it asked */
-  uint32_t requests;   /* at the server */
+  enum export_rival rival;
+  bool fenced;        /* and refused permanently */
+  enum gen_fate fate; /* of the generation that a refused client has shown */
+  uint64_t given;     /* newest turn that a client had when it asked */
+  uint32_t requests;  /* at the server */
   struct message *to_server, *to_server_tail;
   struct message *to_client, *to_client_tail;
   uint64_t server_last, client_last;
@@ -450,6 +453,7 @@ struct op {
   bool refused;     /* a disk did not take this write when it was sent again */
   uint64_t turn;    /* with clients=one */
   uint64_t pid;     /* the same: the program that has sent it */
+  bool is_heartbeat;
   bool aside;    /* sent by a proxy on its own behalf, or by a backup program */
   uint32_t over; /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
@@ -494,7 +498,15 @@ struct host {
   struct program *program; /* NULL: the machine is not attached here */
   bool runs, quiet;        /* and has requests, or is about to stop */
   bool is_backup;          /* the program is not the machine, and only reads */
-  uint64_t reads_until;    /* the machine does not write before this time */
+  struct program *second;  /* another program that tries to write, or NULL */
+  bool is_announced;       /* the machine migrates here, and has not written */
+  bool is_taking;          /* the proxy has asked to take the volume */
+  /* The newest session with an announcement, or the administrator's take. */
+  uint64_t replacing_session;
+  bool was_off;          /* the host has booted, and no node has served it */
+  uint64_t runs_until;   /* no other program may write before this time */
+  uint64_t heartbeat_us; /* when the proxy has sent the last one */
+  uint64_t reads_until;  /* the machine does not write before this time */
 };
 
 struct client {
@@ -764,7 +776,7 @@ struct sim {
     int at;                    /* where the manager wants the machine */
     uint64_t given[SIM_NODES]; /* newest turn that this node must know of */
     uint64_t sent;             /* newest that wrote, or took the volume */
-    bool taking;               /* a client has asked to take it */
+    uint32_t senders; /* a bit for each client that wrote with that turn */
     uint64_t written; /* and one was answered, with this order number */
     uint32_t written_order;
     int writer;             /* the client of that write */

@@ -87,8 +87,10 @@ issue (struct sim *sim, const struct step_arguments *arguments,
     slot++;
   if (slot == SIM_OUTSTANDING)
     sim_fail (sim, "too many requests of one client");
-  if (sim->model->hosts && !client->host.runs)
+  if (sim->model->hosts && !client->host.runs) {
     hosts_run (sim, client);
+    writers_announce (sim, client);
+  }
   client->ops[slot] = number;
   client->op_count++;
   if (client->proxied)
@@ -183,6 +185,13 @@ static void
 do_client_killed (struct sim *sim, const struct step_arguments *arguments)
 {
   load_crash (sim, &sim->clients[arguments->client]);
+}
+
+static void
+do_client_off (struct sim *sim, const struct step_arguments *arguments)
+{
+  sim->clients[arguments->client].host.was_off = true;
+  do_client_killed (sim, arguments);
 }
 
 static void
@@ -726,6 +735,7 @@ static const struct step steps[] = {
   { "CLIENT starts without memory", do_client_forgets, false },
   { "CLIENT starts", do_client_starts, false },
   { "CLIENT is killed", do_client_killed, false },
+  { "CLIENT loses power", do_client_off, false },
   { "CLIENT cannot reach NODE", do_client_hidden, false },
   { "CLIENT can reach NODE again", do_client_seen, false },
   { "CLIENT takes the volume after fencing", do_take_fence, false },

@@ -68,6 +68,7 @@ assert_same (const struct gen_record *a, const struct gen_record *b)
   ck_assert_int_eq (a->has_data, b->has_data);
   ck_assert_int_eq (a->cached, b->cached);
   ck_assert_uint_eq (a->cache_id, b->cache_id);
+  ck_assert_uint_eq (a->current_boot, b->current_boot);
   ck_assert_uint_eq (a->idle, b->idle);
   ck_assert_uint_eq (a->grow_to, b->grow_to);
   ck_assert_uint_eq (a->made_size, b->made_size);
@@ -135,6 +136,7 @@ START_TEST (what_is_written_is_read)
       record.has_data = flags & 8;
       record.cached = flags & 16;
       record.cache_id = record.cached && full ? UINT64_MAX - flags : 0;
+      record.current_boot = flags & 1 ? GEN_ANY_BOOT - flags : 0;
       record.compared = (struct gen_compared){
         .whole_s = flags & 32 ? 1700000000 : 0,
         .found_s = flags & 64 ? 1700000001 : 0,
@@ -227,7 +229,7 @@ START_TEST (strange_values_are_refused)
   } cases[] = {
     { 8, 2, META_BAD_VERSION },   /* version */
     { 8, 0, META_BAD_VALUE },     /* version 0 never was */
-    { 13, 16, META_BAD_VERSION }, /* features */
+    { 13, 32, META_BAD_VERSION }, /* features */
     { 13, 2, META_BAD_VALUE },    /* a fork, but its fields are empty */
     { 13, 1, META_BAD_VALUE },    /* a holder, but nothing is told of it */
     { 12, 128, META_BAD_VALUE },  /* unreadable, but no range is there */
@@ -267,6 +269,8 @@ START_TEST (strange_values_are_refused)
     { 2048, 1, META_BAD_VALUE }, /* a cache id without its feature */
     { 2056, 4, META_BAD_VALUE }, /* a doubt without its feature */
     { 2060, 1, META_BAD_VALUE }, /* reserved */
+    { 2064, 1, META_BAD_VALUE }, /* a boot without its feature */
+    { 2072, 1, META_BAD_VALUE }, /* reserved */
     { 2160, 1, META_BAD_VALUE }, /* unreadable without its feature */
     { 4091, 1, META_BAD_VALUE }, /* reserved */
   };

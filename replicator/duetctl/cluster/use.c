@@ -87,7 +87,7 @@ prepare (const struct takeover_request *request, const char *name)
   if (request->if_unused && !clients_check_none (&clients))
     return EXIT_REFUSED;
   return request->if_needed && take_is_needed (name)
-    ? take_ask (name, EXPORTNAME_TAKE, &holder)
+    ? take_ask (name, EXPORTNAME_TRY, &holder)
     : EXIT_OK;
 }
 

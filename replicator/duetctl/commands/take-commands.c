@@ -19,11 +19,29 @@ run_take (const struct command_line *line)
     return status;
   if (is_given (line, OPTION_IF_NEEDED) && !take_is_needed (volume))
     return EXIT_OK;
-  status = take_ask (
-    volume, is_given (line, OPTION_FENCE) ? EXPORTNAME_FENCE : EXPORTNAME_TAKE,
-    &holder);
+  status = take_ask (volume,
+                     is_given (line, OPTION_FENCE)         ? EXPORTNAME_FENCE
+                       : is_given (line, OPTION_IF_NEEDED) ? EXPORTNAME_TRY
+                                                           : EXPORTNAME_TAKE,
+                     &holder);
   if (status == EXIT_OK)
     printf ("%s is held by %s now.\n", volume, holder.holder);
+  return status;
+}
+
+int
+run_announce (const struct command_line *line)
+{
+  const char *volume = line->words[0];
+  struct export_description holder;
+  int status = cluster_exists () ? use_confirm_name (volume) : EXIT_OK;
+
+  if (status == EXIT_OK)
+    status = take_ask (volume, EXPORTNAME_INCOMING, &holder);
+  if (status == EXIT_OK)
+    printf (
+      "%s: the next program on this host takes it with its first write.\n",
+      volume);
   return status;
 }
 

@@ -465,7 +465,7 @@ take (struct takeover *takeover)
     ? promote (takeover)
     : take_ask (takeover->name,
                 takeover->action == ACTION_FENCE ? EXPORTNAME_FENCE
-                                                 : EXPORTNAME_TAKE,
+                                                 : EXPORTNAME_TRY,
                 &holder);
   int stored = update (takeover, false);
 

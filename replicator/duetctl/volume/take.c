@@ -14,6 +14,9 @@ enum { POLL_MS = 50 };
 /* Sends a command to the proxy of VOLUME, as NBD_OPT_INFO for the special name
  * EXPORT.  Returns the export's description, which has the result, or NULL
  * after printing an error.
+ *
+ * A proxy of 0.8 has no description for the names that it does not know.  It
+ * always replaces a running writer, and so needs no announcement.
  */
 static char *
 ask_proxy (const char *volume, const char *export)
@@ -29,7 +32,13 @@ ask_proxy (const char *volume, const char *export)
     complain ("%s: the proxy of this host does not answer: %s\n"
               "See: systemctl status duetproxy@%s.socket duetproxy@%s",
               volume, nbd_reader_connect_error (), volume, volume);
-  else if ((answer = nbd_get_export_description (nbd)) == NULL)
+  else if ((answer = nbd_get_export_description (nbd)) == NULL &&
+           strcmp (export, EXPORTNAME_TRY) == 0)
+    answer = ask_proxy (volume, EXPORTNAME_TAKE);
+  else if (answer == NULL && strcmp (export, EXPORTNAME_INCOMING) == 0)
+    answer = format_text (
+      "duet/1 state=done generation=0.%016d node=%016d size=0", 0, 0);
+  else if (answer == NULL)
     complain (
       "%s: the proxy of this host runs an older release.  To upgrade it,\n"
       "run: systemctl reload duetproxy@%s",

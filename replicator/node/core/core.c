@@ -68,10 +68,12 @@
 #include "core/state/lease.h"
 #include "core/state/link.h"
 #include "core/state/overruled.h"
+#include "core/state/reboot.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/rollback.h"
 #include "core/state/write-counter.h"
+#include "core/state/writer.h"
 #include "core/structures/bitmaps.h"
 #include "core/structures/range-locks.h"
 #include "dispatch.h"
@@ -196,12 +198,14 @@ apply_rules (struct core *core)
     heartbeat_advance,
     etcd_advance,
     alone_advance,
+    reboot_advance,
     data_receive_advance,
     flush_advance,
     snapshot_repeat_rollback,
     holder_advance,
     snapshot_advance,
     overruled_advance,
+    writer_advance,
     client_accept_advance,
     advance_requests,
     peer_bits_advance,
@@ -276,13 +280,17 @@ handle_event (struct core *core, const struct core_event *event)
     handshake_create_without_peer (core);
     disk_want_sync (core);
     disk_failure_end (core);
+    reboot_start (core);
     record_start (core);
     holder_start (core);
     alone_start (core);
     break;
   case EV_TICK: on_tick (core); break;
   case EV_OPEN: client_accept_on_open (core, event); break;
-  case EV_CLOSE: conns_on_close (core, event->slot); break;
+  case EV_CLOSE:
+    writer_on_disconnect (core, &core->conns.list[event->slot]);
+    conns_on_close (core, event->slot);
+    break;
   case EV_REQUEST: client_requests_on_request (core, event); break;
   case EV_LOCAL_DONE: store_events_on_local_done (core, event); break;
   case EV_LINK_UP: link_events_on_up (core, event); break;
@@ -341,8 +349,10 @@ core_step (struct core *core, const struct core_event *event)
   assert (event->now_ms >= core->now_ms);
   core->out.count = 0;
   core->out.more = false;
-  if (was_suspended (core, event->now_ms))
+  if (was_suspended (core, event->now_ms)) {
     disk_note_awake (core, event->now_ms);
+    writer_note_pause (core);
+  }
   core->now_ms = event->now_ms;
   core->wall_s = event->wall_s;
   core->random ^= event->random;
@@ -359,12 +369,23 @@ uint64_t
 core_deadline (const struct core *core)
 {
   static uint64_t (*const parts[]) (const struct core *core) = {
-    switchover_deadline,    liveness_deadline,       reconnect_deadline,
-    client_accept_deadline, disk_deadline,           admin_deadline,
-    verify_deadline,        etcd_deadline,           lease_deadline,
-    resync_speed_deadline,  active_regions_deadline, flush_deadline,
-    snapshot_deadline,      alone_deadline,          follow_deadline,
+    switchover_deadline,
+    liveness_deadline,
+    reconnect_deadline,
+    client_accept_deadline,
+    disk_deadline,
+    admin_deadline,
+    verify_deadline,
+    etcd_deadline,
+    lease_deadline,
+    resync_speed_deadline,
+    active_regions_deadline,
+    flush_deadline,
+    snapshot_deadline,
+    alone_deadline,
+    follow_deadline,
     drain_deadline,
+    client_requests_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

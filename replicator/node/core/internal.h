@@ -38,6 +38,7 @@
 #include "core/state/generation-change.h"
 #include "core/state/heartbeat.h"
 #include "core/state/holder.h"
+#include "core/state/writer.h"
 #include "core/state/lease.h"
 #include "core/state/link.h"
 #include "core/state/overruled.h"
@@ -95,6 +96,7 @@ struct core {
   OWNED struct etcd_key etcd_key;     /* etcd-key.c */
   OWNED struct lease lease;           /* lease.c */
   OWNED struct holder holder;         /* holder.c */
+  OWNED struct writer writer;         /* writer.c */
   struct wire_hello hello;            /* scratch for HELLO and ADOPT */
 
   /* Data frames. */

@@ -211,7 +211,8 @@ engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
     return snapshots_read (conn->engine->snapshots.store, conn->snapshot,
                            buffer, length, offset);
   }
-  if (read_fast (conn, buffer, length, offset))
+  /* A proxy's heartbeat reads one byte, and the core must see it (writer.c). */
+  if (length > 1 && read_fast (conn, buffer, length, offset))
     return engine_count_request (conn->engine, ENGINE_READ, began_us, length,
                                  0);
   return engine_count_request (conn->engine, ENGINE_READ, began_us, length,

@@ -147,7 +147,7 @@ engine_open_for (struct engine *engine, const char *name,
                                  error_size);
   if (parse_export_name (name, &ask, &event.open) == -1)
     return refuse (engine, EINVAL, "malformed export name", error, error_size);
-  engine_read_turn (engine, &ask, client->name, client->is_local, &event.open);
+  engine_read_turn (engine, &ask, client, &event.open);
   pthread_mutex_lock (&engine->lock);
   if (exportname_rollback (name) != NULL) {
     event.open.rollback = engine_rollback_id_locked (
@@ -201,8 +201,8 @@ engine_open (struct engine *engine, const char *name, char *error,
 {
   struct engine_client client = { .socket = -1 };
 
-  client.is_local = engine->config.client_name != NULL &&
-    engine->config.client_name (client.name, sizeof client.name);
+  if (engine->config.identify_client != NULL)
+    engine->config.identify_client (&client);
   return engine_open_for (engine, name, &client, error, error_size);
 }
 

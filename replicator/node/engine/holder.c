@@ -29,13 +29,13 @@ id_of_host (const char *address, bool is_local)
 
 /* Copies the fields for clients=one from the export name ASK to OPEN: the
  * fencing token, the claim and the host.  If ASK has no host, uses this node's
- * name for a local client, or else CLIENT.
+ * name for a local client, or else the name of WHO.
  */
 void
 engine_read_turn (const struct engine *engine, const struct export_ask *ask,
-                  const char *client, bool is_local, struct core_open *open)
+                  const struct engine_client *who, struct core_open *open)
 {
-  const char *node = engine->config.names.node;
+  const char *node = engine->config.names.node, *client = who->name;
 
   open->counts_turns = ask->has_turn;
   open->turn = ask->turn;
@@ -43,9 +43,14 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
     ask->claim == EXPORT_CLAIM_FENCE;
   open->fence = ask->claim == EXPORT_CLAIM_FENCE;
   open->release = ask->claim == EXPORT_CLAIM_RELEASE;
-  if (!open->proxied && engine->config.core.clients == CLIENTS_ONE)
-    open->client = id_of_host (client, is_local);
-  if (is_local && node != NULL)
+  open->defers = ask->defers;
+  open->writing = ask->writing;
+  open->vouches = ask->vouches;
+  if (!open->proxied && engine->config.core.clients == CLIENTS_ONE) {
+    open->client = id_of_host (client, who->is_local);
+    open->process = who->process;
+  }
+  if (who->is_local && node != NULL)
     client = node;
   if (ask->host[0] != '\0')
     client = ask->host;
@@ -84,7 +89,7 @@ engine_refusal_locked (const struct engine *engine, enum reason reason,
       engine_is_returning_locked (engine))
     reason = REASON_RETURN_INTERRUPTED;
   if (reason != REASON_FENCED && reason != REASON_FENCED_OLD_PROXY &&
-      reason != REASON_HOLDER_CHOOSES) {
+      reason != REASON_HOLDER_CHOOSES && reason != REASON_SECOND_WRITER) {
     snprintf (text, ENGINE_REASON, "%s",
               reason != REASON_NONE ? reason_text (reason) : "not ready");
     return;

@@ -218,6 +218,7 @@ struct engine_conn {
   char client[ENGINE_CLIENT];
   int socket; /* as in struct engine_client */
   bool is_proxy;
+  enum export_rival rival; /* at the time when the client was accepted */
   /* The proxy has a descriptor of the data file with this store_file_number. */
   bool is_lent;
   uint64_t lent_file;
@@ -732,6 +733,7 @@ struct engine_open_result {
   uint64_t turn;
   struct gen_id gen; /* epoch 0 unless the client was accepted */
   bool fenced;
+  enum export_rival rival;
   enum gen_fate fate;
   bool pending;
 };
@@ -752,8 +754,8 @@ void engine_report_changes_locked (struct engine *engine);
  */
 enum { ENGINE_HOLDER = 80 };
 void engine_read_turn (const struct engine *engine,
-                       const struct export_ask *ask, const char *client,
-                       bool is_local, struct core_open *open);
+                       const struct export_ask *ask,
+                       const struct engine_client *who, struct core_open *open);
 void engine_refusal_locked (const struct engine *engine, enum reason reason,
                             char text[ENGINE_REASON]);
 bool engine_holder_changed (const struct gen_holder *before,
@@ -1016,6 +1018,9 @@ void engine_log_range (struct engine *engine, uint64_t offset, uint64_t length,
 /* milestones.c: called for each new durable generation, and for each change. */
 void engine_note_generation_locked (struct engine *engine,
                                     const struct core_view *view);
+void engine_note_refusal_locked (struct engine *engine,
+                                 const struct engine_conn *conn,
+                                 enum reason reason);
 void engine_note_state_locked (struct engine *engine,
                                const struct core_view *before,
                                const struct core_view *view);

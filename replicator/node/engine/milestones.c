@@ -71,6 +71,18 @@ engine_note_generation_locked (struct engine *engine,
 }
 
 void
+engine_note_refusal_locked (struct engine *engine,
+                            const struct engine_conn *conn, enum reason reason)
+{
+  const char *who = conn->client[0] != '\0' ? conn->client : "a client";
+  char why[ENGINE_REASON];
+
+  engine_refusal_locked (engine, reason, why);
+  engine_log (engine, "the writes of %s are refused: %s", who, why);
+  note (engine, KIND_REFUSAL, "the writes of %s are refused: %s", who, why);
+}
+
+void
 engine_note_state_locked (struct engine *engine, const struct core_view *before,
                           const struct core_view *view)
 {

@@ -139,10 +139,11 @@ engine_conn_describe (const struct engine_conn *conn, char *text)
   int length;
 
   if (conn->snapshot == 0) {
-    engine_describe_to (
-      conn->engine,
-      &(struct engine_open_result){ .turn = conn->turn, .gen = conn->gen },
-      text);
+    engine_describe_to (conn->engine,
+                        &(struct engine_open_result){ .turn = conn->turn,
+                                                      .gen = conn->gen,
+                                                      .rival = conn->rival },
+                        text);
     return;
   }
   length = describe_label (&conn->label, text);

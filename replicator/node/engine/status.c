@@ -57,7 +57,8 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
   if (view->reason == REASON_DISCARDED_WAITS)
     return reason_text (REASON_SERVE_FORCE);
   if (!alone || view->linked || view->refused || view->peer_paused ||
-      !record->both || record->data != DATA_CURRENT || view->needs_peer)
+      !record->both || record->data != DATA_CURRENT || view->needs_peer ||
+      view->reason == REASON_REBOOTED)
     return "";
   if (engine->config.core.takeover == TAKEOVER_MANUAL &&
       record->primary != record->node)
@@ -566,6 +567,7 @@ engine_describe_to (struct engine *engine,
                                             .has_turn = true,
                                             .turn = result->turn,
                                             .fenced = result->fenced,
+                                            .rival = result->rival,
                                             .fate = result->fate,
                                             .pending = result->pending };
   struct core_view view;
@@ -592,7 +594,7 @@ engine_describe_to (struct engine *engine,
   description.node = view.record.node;
   description.volume = view.record.volume;
   description.parallel = engine->config.parallel;
-  description.knows_idle = true;
+  description.knows_idle = description.knows_writer = true;
   description.held = view.record.holder.turn;
   description.since = view.record.holder.since_s;
   snprintf (description.holder, sizeof description.holder, "%s",

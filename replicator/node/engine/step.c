@@ -69,6 +69,7 @@ open_done_locked (struct engine *engine, const struct core_action *action)
   conn->newest = action->version;
   conn->turn = action->seq;
   conn->gen = action->frame.gen;
+  conn->rival = (enum export_rival) action->first;
   atomic_store (&conn->open, action->error == 0);
   sem_post (&conn->wake);
 }
@@ -88,6 +89,9 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
     wake_request_locked (engine, action->slot);
     break;
   case ACT_COMPLETE:
+    if (action->reason != REASON_NONE)
+      engine_note_refusal_locked (engine, &engine->conns[action->first],
+                                  action->reason);
     request = &engine->requests[action->slot];
     request->done = true;
     request->error = action->error;

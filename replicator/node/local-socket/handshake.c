@@ -75,8 +75,10 @@ open_volume (struct handshake *handshake, const char *name)
 
   if (getsockopt (client->conn.channel.fd, SOL_SOCKET, SO_PEERCRED, &peer,
                   &length) == 0 &&
-      peer.pid > 0)
+      peer.pid > 0) {
+    who.process = (uint64_t) peer.pid;
     process_name (peer.pid, who.name, sizeof who.name);
+  }
   client->opened = engine_open_for (client->local->engine, name, &who,
                                     handshake->refusal, MESSAGE);
   handshake->was_refused = client->opened == NULL;

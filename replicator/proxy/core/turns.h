@@ -17,6 +17,16 @@
  * also hold after a restart of the proxy.  So the first request of a program is
  * sent only when the program is recorded in the turn file (turnfile.h).
  *
+ * Only one program writes: the "writer", from its first write until it ends.
+ * The write of another program waits, and is refused if the writer is still
+ * running after EXPORT_RIVAL_WAIT_MS.  That program can then only read, until
+ * it opens the disk again.  The same holds if a node reports a writer on
+ * another host, a "rival" (core/state/writer.c).
+ *
+ * After the announcement of a live migration, the next program that writes
+ * replaces the running writer at once.  The announcement also ends with the
+ * last program that could have used it, or if none connects in time.
+ *
  * The caller writes the file, and reports when that is done.  The simulator
  * runs the same code.
  */
@@ -28,15 +38,36 @@
 
 #include "exportname.h"
 
-enum { TURNS_PROGRAMS = 64 }; /* maximum number of programs tracked */
+enum {
+  TURNS_PROGRAMS = 64, /* maximum number of programs tracked */
+  /* A writer that has dropped its connection counts as running for this long.
+   */
+  TURNS_DROPPED_MS = 3000,
+  /* The same after a restart of the proxy, if the writer is no local process.
+   */
+  TURNS_RESTARTED_MS = 60000,
+  TURNS_INCOMING_MS = 600000, /* an announcement waits so long for a program */
+  TURNS_ASK_MS = 200,         /* interval of the questions about a rival */
+};
 
 struct program_id {
-  /* The pid is 0 if it is unknown, as over TCP.  All such clients count as one
-   * program.
+  /* A process, or a larger number for a device or an address (program-id.h).
+   * All clients with the unknown pid 0 count as one program.
    */
   uint64_t pid;
   /* Start of the process, in clock ticks since the boot; 0: unknown. */
   uint64_t started;
+};
+
+/* Bits of a pid that is no process. */
+#define TURNS_DEVICE  (UINT64_C (1) << 32)
+#define TURNS_ADDRESS (UINT64_C (1) << 63)
+
+enum program_role {
+  PROGRAM_READER,
+  PROGRAM_WRITER,
+  PROGRAM_ABSENT,  /* a writer that has not reconnected in time */
+  PROGRAM_REFUSED, /* its writes fail, because another writer was running */
 };
 
 struct program {
@@ -45,6 +76,10 @@ struct program {
   uint32_t lost; /* connections that ended without NBD_CMD_DISC */
   bool fenced;   /* its fencing token was revoked, so its requests fail */
   bool began;    /* the program has read data or sent a write */
+  enum program_role role;
+  bool wrote;          /* a write of it has succeeded */
+  uint64_t absent_ms;  /* when a writer without connections becomes absent */
+  uint64_t refusal_ms; /* when its waiting writes are refused; 0: none waits */
   /* Sequence number of the update that added this program to struct turns.
    * That update must be saved to disk (turnfile.h) before the program's first
    * request is sent.
@@ -61,7 +96,18 @@ struct turns {
   uint64_t version;
   /* Whether the next handshake takes or releases the volume. */
   enum export_claim claim;
-  bool exclusive; /* the nodes have clients=one */
+  bool is_trying;   /* the claim must not replace a rival */
+  bool exclusive;   /* the nodes have clients=one */
+  bool vouches;     /* a node has answered since this machine has booted */
+  bool has_written; /* a write has succeeded in this turn */
+  bool writing;     /* a program has the role PROGRAM_WRITER */
+  /* What the node of the live session has reported, and when. */
+  enum export_rival rival;
+  uint64_t rival_ms;
+  /* When the announcement of a migration expires, unless a program has
+   * connected; 0: there is none.
+   */
+  uint64_t incoming_ms;
   /* Sequence number of the update that stored the fencing token in "turn".
    * That update must be saved to disk (turnfile.h) before the token is used.
    */
@@ -83,13 +129,27 @@ void turns_init (struct turns *turns, bool has_file);
  * turn file (turnfile.h).  The process counts as one that may reconnect.  Call
  * this directly after turns_init.  Returns false if there is no free entry.
  */
-bool turns_restore (struct turns *turns, struct program_id id, bool fenced);
+bool turns_restore (struct turns *turns, struct program_id id, bool fenced,
+                    enum program_role role, uint64_t now_ms);
+
+/* Forgets what has ended with a reboot.  Call this after turns_restore. */
+void turns_rebooted (struct turns *turns);
+
+/* Does the client run on this machine, so that it ends with a reboot? */
+static inline bool
+program_is_local (struct program_id id)
+{
+  return id.pid != 0 && (id.pid & TURNS_ADDRESS) == 0;
+}
 
 static inline bool
 program_is_known (const struct program *program)
 {
   return program->connections > 0 || program->lost > 0;
 }
+
+/* Is the program ID connected, or may it reconnect? */
+bool turns_knows (const struct turns *turns, struct program_id id);
 
 /* Registers a connection when it sends its first request.  ID identifies the
  * client program.
@@ -98,12 +158,18 @@ struct program *turns_attach (struct turns *turns, struct program_id id);
 /* Records that a connection of the program has ended.  CLOSED is true if the
  * program has sent NBD_CMD_DISC.
  */
-void turns_detach (struct turns *turns, struct program *program, bool closed);
+void turns_detach (struct turns *turns, struct program *program, bool closed,
+                   uint64_t now_ms);
 /* Forgets client processes that have exited and have no connection left.  Call
  * this before turns_attach.
  */
 void turns_forget_ended (struct turns *turns,
                          bool (*is_alive) (struct program_id id));
+
+/* Lets absent writers and an unused announcement expire.  HAS_SILENT_CLIENT is
+ * true if a client is connected, but has not sent a request yet.
+ */
+void turns_tick (struct turns *turns, bool has_silent_client, uint64_t now_ms);
 
 /* Returns a client process that is connected and not fenced, or NULL. */
 const struct program *turns_user (const struct turns *turns);
@@ -113,15 +179,40 @@ const struct program *turns_user (const struct turns *turns);
  */
 bool turns_may_send (const struct turns *turns, const struct program *program);
 
+enum turns_verdict {
+  TURNS_WRITE,   /* the program is the writer of this proxy */
+  TURNS_WAIT,    /* another program of this proxy is */
+  TURNS_REFUSED, /* another program, here or elsewhere, has kept the volume */
+};
+
+/* Decides on a write of PROGRAM.  Repeat the call while the write cannot be
+ * sent.
+ */
+enum turns_verdict turns_write (struct turns *turns, struct program *program,
+                                uint64_t now_ms);
+/* Like turns_may_send, and needed in addition for a write. */
+bool turns_may_write (const struct turns *turns, const struct program *program);
+/* Records that a write of PROGRAM has succeeded. */
+void turns_wrote (struct turns *turns, struct program *program);
+/* Returns the program that writes through this proxy, or NULL. */
+const struct program *turns_writer (const struct turns *turns);
+/* Announces that the next writer on this host continues a running one. */
+void turns_announce (struct turns *turns, uint64_t now_ms);
+
 /* Requests a change of the holder (the host that may write).  The request is
  * sent in the next handshake.  If CLAIM is TAKE or FENCE, this proxy's unfenced
  * client processes get a new turn (fencing token).
  *
- * Clients whose process id is unknown, such as TCP clients, share the entry
- * turns->programs[0].  If none of them is still connected, this call frees that
- * entry, because they are not expected to reconnect.
+ * Nothing shows that a TCP client has exited.  So this call forgets those that
+ * are not connected.
  */
 void turns_claim (struct turns *turns, enum export_claim claim);
+/* Like turns_claim with TAKE, but a rival keeps the volume. */
+void turns_try (struct turns *turns);
+/* Is the rival of the live session running, and has it been at REFUSAL_MS? */
+bool turns_rival_stays (const struct turns *turns, uint64_t refusal_ms);
+/* Is it time to ask the node again about the rival? */
+bool turns_rival_is_due (const struct turns *turns, uint64_t now_ms);
 
 /* Fills ASK for the handshake of the next session.  Returns turns->version. */
 uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
@@ -133,7 +224,7 @@ uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
 bool turns_has_ended (const struct turns *turns);
 /* Records that a node accepted a session.  VERSION is what turns_ask returned
  * for that session.  TURN is the fencing token that the node assigned, or 0 if
- * the node does not use clients=one.
+ * the node does not use clients=one.  RIVAL is from its description.
  *
  * Returns true if the current turn continues with a new number, as after
  * duetctl take.  Then the caller must record the session's generation, as for
@@ -142,7 +233,10 @@ bool turns_has_ended (const struct turns *turns);
  * discarded, only the generation shows that this proxy's programs and unflushed
  * writes are outdated.
  */
-bool turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
+bool turns_accepted (struct turns *turns, uint64_t version, uint64_t turn,
+                     enum export_rival rival, uint64_t now_ms);
+/* Records that the proxy knows the generation of the live session. */
+void turns_served (struct turns *turns);
 /* Fences all client processes of this proxy that have read or written, and
  * requests a new turn.
  */

@@ -13,10 +13,13 @@
 static const struct {
   const char *name;
   enum export_claim claim;
+  bool defers;
 } names[] = {
-  { EXPORTNAME_TAKE, EXPORT_CLAIM_TAKE },
-  { EXPORTNAME_FENCE, EXPORT_CLAIM_FENCE },
-  { EXPORTNAME_RELEASE, EXPORT_CLAIM_RELEASE },
+  { EXPORTNAME_TAKE, EXPORT_CLAIM_TAKE, false },
+  { EXPORTNAME_TRY, EXPORT_CLAIM_TAKE, true },
+  { EXPORTNAME_FENCE, EXPORT_CLAIM_FENCE, false },
+  { EXPORTNAME_RELEASE, EXPORT_CLAIM_RELEASE, false },
+  { EXPORTNAME_INCOMING, EXPORT_CLAIM_WRITES, false },
 };
 
 static void
@@ -82,6 +85,7 @@ client_take_claim (struct client *client, const struct nbd_message *message)
     client->stage = CLIENT_CLAIMS;
     client->claim_bytes = message->size;
     client->claim = (struct proxy_claim){ .claim = names[i].claim,
+                                          .defers = names[i].defers,
                                           .done = on_claimed };
     proxy_claim (client->clients->proxy, &client->claim);
     return true;

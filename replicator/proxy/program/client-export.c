@@ -12,13 +12,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #include "client-internal.h"
 #include "base/notice.h"
 
 enum {
   SHOWN = 100, /* error messages cut an overlong name to this length */
-  REFUSAL = 256 + PROXY_WHY_MAX,
+  REFUSAL = 64 + NBD_HANDSHAKE_NAME_MAX + PROXY_WHY_MAX,
 };
 
 /* A client's request for a snapshot, or for the list of exports. */
@@ -174,6 +176,21 @@ ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
 
 /* ----------------------------------------------------------------- options */
 
+/* Lets a new program wait while there is a file SOCKET.hold. */
+static void
+set_hold_path (struct client *client)
+{
+  struct sockaddr_un address = { 0 };
+  socklen_t length = sizeof address;
+
+  client->wait.id = client->user.id;
+  if (getsockname (client->conn.channel.fd, (struct sockaddr *) &address,
+                   &length) == 0 &&
+      address.sun_family == AF_UNIX && address.sun_path[0] != '\0')
+    snprintf (client->wait.hold_path, PROXY_HOLD_PATH, "%.*s.hold",
+              (int) sizeof address.sun_path, address.sun_path);
+}
+
 bool
 client_await_export (struct client *client, const struct nbd_message *option)
 {
@@ -193,6 +210,7 @@ client_await_export (struct client *client, const struct nbd_message *option)
     return false;
   client->stage = CLIENT_WAITS;
   client->wait.done = on_info;
+  set_hold_path (client);
   proxy_count_user (client->clients->proxy, &client->user);
   proxy_await_info (client->clients->proxy, &client->wait);
   return true;

@@ -100,13 +100,16 @@ write_answers (struct client *client)
  * name contains a process id.  Only local clients may supply such an id.
  */
 static void
-identify_device (struct client *client, const struct nbd_query *query)
+identify_device (struct client *client, const struct nbd_message *option)
 {
+  const struct nbd_query query = {
+    .message = option, .bytes = buffer_input_bytes (&client->conn.input)
+  };
   char pid[16];
   unsigned long number;
 
-  if (client->user.id.pid == 0 ||
-      !nbd_server_opens (&client->conn.nbd, query, EXPORTNAME_DEVICE, pid,
+  if (!program_is_local (client->user.id) ||
+      !nbd_server_opens (&client->conn.nbd, &query, EXPORTNAME_DEVICE, pid,
                          sizeof pid))
     return;
   number = strtoul (pid, NULL, 10);
@@ -126,7 +129,6 @@ take_option (struct client *client, const struct nbd_message *message)
   size_t length;
 
   query.export = client_export (client, message, &query.snapshots);
-  identify_device (client, &query);
   next = nbd_server_answer (&client->conn.nbd, &query, bytes, &length);
   client_answered (client, message);
   if (length > 0 && !client_send (client, bytes, length))
@@ -169,6 +171,8 @@ client_take_messages (struct client *client)
       client_watch (client, (client->events & EPOLLOUT) | EPOLLRDHUP);
       return;
     }
+    if (client->conn.nbd.phase != NBD_SERVING)
+      identify_device (client, &message);
     if (client_await_export (client, &message)) {
       client_watch (client, (client->events & EPOLLOUT) | EPOLLRDHUP);
       return;

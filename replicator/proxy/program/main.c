@@ -271,7 +271,7 @@ on_round (void *opaque)
   clients_end_dead (&clients);
   clients_flush (&clients);
   listen_step (&listeners);
-  if (ending && clients.count == 0) {
+  if (ending && clients.count == 0 && proxy_has_reported_writer (proxy)) {
     ending = false;
     sem_post (&ended);
   }

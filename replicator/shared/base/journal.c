@@ -41,7 +41,7 @@ add_field (struct entry *entry, const char *name, const char *value)
 bool
 journal_is_important (const char *kind)
 {
-  return strcmp (kind, KIND_FAILURE) == 0 ||
+  return strcmp (kind, KIND_FAILURE) == 0 || strcmp (kind, KIND_REFUSAL) == 0 ||
     strcmp (kind, KIND_TAKEOVER) == 0 || strcmp (kind, KIND_PROBLEM) == 0;
 }
 

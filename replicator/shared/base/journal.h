@@ -22,6 +22,7 @@
 #define KIND_TAKEOVER   "takeover"
 #define KIND_SWITCHOVER "switchover"
 #define KIND_PAUSE      "pause"
+#define KIND_REFUSAL    "refusal"
 #define KIND_RESYNC     "resync"
 #define KIND_REBUILD    "rebuild"
 #define KIND_MOVE       "move"

@@ -80,7 +80,9 @@ put_turn (char *at, const struct export_ask *ask)
     at = put_text (at, ":host=");
     at = put_text (at, ask->host);
   }
-  return at;
+  at = put_text (at, ask->defers ? ":defers" : "");
+  at = put_text (at, ask->writing ? ":writing" : "");
+  return put_text (at, ask->vouches ? ":vouches" : "");
 }
 
 void
@@ -162,6 +164,8 @@ exportname_describe (const struct export_description *description, char *text)
     at = put_text (at, " parallel");
   if (description->knows_idle)
     at = put_text (at, " knows-idle");
+  if (description->knows_writer)
+    at = put_text (at, " knows-writer");
   if (description->volume != 0) {
     at = put_text (at, " volume=");
     at = put_hex (at, description->volume);
@@ -170,6 +174,10 @@ exportname_describe (const struct export_description *description, char *text)
     at = put_text (at, " newest=");
     at = put_decimal (at, description->newest);
   }
+  if (description->rival != EXPORT_RIVAL_NONE)
+    at = put_text (at,
+                   description->rival == EXPORT_RIVAL_RUNS ? " rival=running"
+                                                           : " rival=away");
   if (description->has_turn)
     at = put_holder (at, description);
   if (description->fate != GEN_VALID)
@@ -314,7 +322,12 @@ get_turn (const char **at, struct export_ask *ask)
       break;
   ask->has_turn = true;
   ask->claim = (enum export_claim) claim;
-  return !get_text (at, ":host=") || get_host (at, ask->host);
+  if (get_text (at, ":host=") && !get_host (at, ask->host))
+    return false;
+  ask->defers = get_text (at, ":defers");
+  ask->writing = get_text (at, ":writing");
+  ask->vouches = get_text (at, ":vouches");
+  return true;
 }
 
 enum exportname_kind
@@ -343,7 +356,9 @@ bool
 exportname_is_claim (const char *name)
 {
   return strcmp (name, EXPORTNAME_TAKE) == 0 ||
+    strcmp (name, EXPORTNAME_TRY) == 0 ||
     strcmp (name, EXPORTNAME_FENCE) == 0 ||
+    strcmp (name, EXPORTNAME_INCOMING) == 0 ||
     strcmp (name, EXPORTNAME_RELEASE) == 0;
 }
 
@@ -377,6 +392,12 @@ get_holder (const char **at, struct export_description *description, bool *good)
     *good = get_decimal (at, &description->since);
   else if (get_flag (at, "fenced"))
     description->fenced = true;
+  else if (get_flag (at, "knows-writer"))
+    description->knows_writer = true;
+  else if (get_flag (at, "rival=away"))
+    description->rival = EXPORT_RIVAL_AWAY;
+  else if (get_flag (at, "rival=running"))
+    description->rival = EXPORT_RIVAL_RUNS;
   else
     return false;
   return true;

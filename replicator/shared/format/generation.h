@@ -127,6 +127,9 @@ struct gen_doubt {
   bool given_up;
 };
 
+/* No boot has this id. */
+#define GEN_ANY_BOOT (UINT64_MAX - 1)
+
 /*
  * The persistent state of a node.  It is stored in the superblock and sent in
  * the hello, unless a field's comment says otherwise.  history[0] is the
@@ -168,6 +171,11 @@ struct gen_record {
    * Not sent to the peer.
    */
   uint64_t cache_id;
+  /* The boot (core_config.cache_id) in which the node has learned that its peer
+   * has not gone on alone.  GEN_ANY_BOOT if the peer cannot, and 0 if the node
+   * need not know (reboot.c).  Not sent to the peer.
+   */
+  uint64_t current_boot;
   /* The peer's copy may have more writes, because this node may have lost its
    * page cache, or was replaced by a clone.  This flag is sent, but not stored.
    */

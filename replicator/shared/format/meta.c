@@ -20,7 +20,7 @@
  *      12  u32  features        1 attempt, 2 cached, 4 growing, 8 grown,
  *                               16 disk, 32 compared, 64 idle, 128 unreadable,
  *                               256 holder, 512 fork, 1024 cache_id,
- *                               2048 doubt;
+ *                               2048 doubt, 4096 current_boot;
  *                               an unknown bit counts as a newer version
  *      16  u64  sequence        starts at 1 and is incremented at each write;
  *                               at most INT64_MAX
@@ -78,7 +78,11 @@
  *                               boot whose cache has the unflushed writes
  *    2056  u32  doubt           with feature 2048, else 0: struct gen_doubt as
  *                               in a hello (enum wire_doubt)
- *    2060  zeros
+ *    2060  u32  0
+ *    2064  u64  current_boot    with feature 4096, else 0: id of the boot in
+ *                               which this copy may serve without its peer;
+ *                               2^64 - 2: in any boot
+ *    2072  zeros
  *    2160  u32  unreadable      number of ranges, 1 .. 120
  *    2164  u32  0
  *    2168  120 ranges of the data that cannot be read, ascending, without
@@ -166,7 +170,8 @@ enum {
   SLOT_FORK_END = SLOT_DISCARDED + GEN_DISCARDED * 8,
   SLOT_CACHE_ID = SLOT_FORK_END,
   SLOT_DOUBT = SLOT_CACHE_ID + 8,
-  SLOT_UNUSED = SLOT_DOUBT + 4,
+  SLOT_BOOT = SLOT_DOUBT + 8,
+  SLOT_UNUSED = SLOT_BOOT + 8,
   SLOT_UNREADABLE = 2160,
   SLOT_RANGES = SLOT_UNREADABLE + 8,
   SLOT_RANGE = 16,
@@ -191,7 +196,8 @@ enum {
   FEATURE_FORK = 512,
   FEATURE_CACHE_ID = 1024,
   FEATURE_DOUBT = 2048,
-  FEATURE_ALL = 4095,
+  FEATURE_BOOT = 4096,
+  FEATURE_ALL = 8191,
 
   FORK_OVERRULES = 1,
   FORK_SAME_DATA = 2,
@@ -272,6 +278,8 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
     features |= FEATURE_CACHED;
   if (record->cache_id != 0)
     features |= FEATURE_CACHE_ID;
+  if (record->current_boot != 0)
+    features |= FEATURE_BOOT;
   if (record->grow_to != 0)
     features |= FEATURE_GROWING;
   if (record->made_size != 0)
@@ -310,6 +318,7 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
   put_u64 (slot + SLOT_MADE_SIZE, record->made_size);
   put_u32 (slot + SLOT_IDLE, record->idle);
   put_u64 (slot + SLOT_CACHE_ID, record->cache_id);
+  put_u64 (slot + SLOT_BOOT, record->current_boot);
   put_u32 (slot + SLOT_DOUBT, wire_encode_doubt (&record->doubt));
   if ((features & FEATURE_COMPARED) != 0) {
     put_u64 (slot + SLOT_WHOLE_S, record->compared.whole_s);
@@ -467,7 +476,17 @@ decode_cache_id (const uint8_t *slot, struct gen_record *record)
   bool used = (get_u32 (slot + SLOT_FEATURES) & FEATURE_CACHE_ID) != 0;
 
   record->cache_id = get_u64 (slot + SLOT_CACHE_ID);
-  return used == (record->cache_id != 0) && (record->cached || !used) &&
+  return used == (record->cache_id != 0) && (record->cached || !used);
+}
+
+static bool
+decode_boot (const uint8_t *slot, struct gen_record *record)
+{
+  bool used = (get_u32 (slot + SLOT_FEATURES) & FEATURE_BOOT) != 0;
+
+  record->current_boot = get_u64 (slot + SLOT_BOOT);
+  return used == (record->current_boot != 0) &&
+    get_u32 (slot + SLOT_DOUBT + 4) == 0 &&
     all_bytes (slot + SLOT_UNUSED, SLOT_UNREADABLE - SLOT_UNUSED, 0);
 }
 
@@ -614,7 +633,8 @@ meta_decode (const uint8_t slot[META_SLOT], struct gen_record *record,
       !decode_growth (slot, &found) || !disk_is_valid (slot, found.size) ||
       !decode_compared (slot, &found) || !decode_holder (slot, &found) ||
       !decode_fork (slot, &found) || !decode_cache_id (slot, &found) ||
-      !decode_doubt (slot, &found) || !unreadable_is_valid (slot, found.size))
+      !decode_doubt (slot, &found) || !decode_boot (slot, &found) ||
+      !unreadable_is_valid (slot, found.size))
     return META_BAD_VALUE;
 
   *record = found;

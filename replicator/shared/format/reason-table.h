@@ -120,6 +120,10 @@ REASON (ALONE_SEARCHING,
         "this node looks for its peer, which may have a newer copy, before it "
         "serves alone")
 
+ADVICE (REBOOTED, "this host has booted, and the peer may have gone on alone",
+        "start the peer, or repair the network; if that host is off, run "
+        "duetctl take VOLUME --fence on this one")
+
 ADVICE (BLANK, "this node is new, and needs its peer to create the volume",
         "start the peer")
 
@@ -804,6 +808,9 @@ ADVICE (FENCED,
         "another client has written since this one was attached, and holds the "
         "volume now",
         "stop the other one, and restart this one")
+
+ADVICE (SECOND_WRITER, "another program is writing to the volume",
+        "end that program, and open the volume again")
 
 ADVICE (FENCED_OLD_PROXY,
         "another client holds the volume, and this client's duetproxy is of an "

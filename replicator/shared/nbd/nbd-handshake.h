@@ -24,7 +24,7 @@ enum {
   NBD_HANDSHAKE_ANSWER_MAX = 2 * NBD_NAME_MAX + 64, /* longest answer */
   /* nbd_handshake_go writes at most this many bytes. */
   NBD_HANDSHAKE_SENT_MAX = 512,
-  NBD_HANDSHAKE_NAME_MAX = 192, /* longest export name, with its zero byte */
+  NBD_HANDSHAKE_NAME_MAX = 224, /* longest export name, with its zero byte */
 };
 
 _Static_assert((int) NBD_HANDSHAKE_NAME_MAX >= (int) EXPORTNAME_MAX,

@@ -20,6 +20,7 @@ other.pread (512, 8192)
 holder = nbd.NBD ()
 holder.connect_uri ('$(proxy_uri_of writes)')
 holder.pwrite (b'new' * 512, 8192)
+holder.shutdown ()
 try:
     other.pread (512, 8192)
     sys.exit ('outdated data may be in use')

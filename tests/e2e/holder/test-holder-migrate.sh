@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # A virtual machine that writes continuously is live-migrated between two hosts.
-# The new host becomes the holder without an admin command.  After each
+# The new host becomes the holder after one announcement.  After each
 # migration, the network between the hosts is cut.  The machine keeps writing,
 # the other host cannot write, and the copies do not diverge.  Set ROUNDS=10 for
 # more migrations.
@@ -42,10 +42,13 @@ end_machine ()
 # move FROM TO
 move ()
 {
+  duetctl_at "$2" take --incoming vm || fail "$(cat "$dir/says")"
   start_machine "$2" -incoming tcp:0.0.0.0:4444
   monitor "$1" "migrate -d tcp:${address[$2]}:4444" > /dev/null
   wait_for 60 "monitor $1 'info migrate' | grep 'status: completed'" ||
     fail "$(monitor "$1" 'info migrate')"
+  counts "$2" vm
+  holder_is "$2"
   end_machine "$1"
 }
 
@@ -76,8 +79,6 @@ from=alpha to=beta
 rounds=${ROUNDS:-$(short_or_long 1 2)}
 for ((round = 1; round <= rounds; round++)); do
   move "$from" "$to"
-  counts "$to" vm
-  holder_is "$to"
   cut_cable
   counts "$to" vm
   no_write "$from"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # With clients=one, clients without a proxy are one client per host.  A host
-# that writes fences the hosts that connected before it.  Loopback addresses
-# stand for the hosts.
+# that writes fences the hosts that connected before it, unless one of them is
+# the running writer.  Loopback addresses stand for the hosts.
 SIZE=16M
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -47,11 +47,20 @@ new.pread(4096, 0)
 old_too = connect(2)
 assert writes(old) and writes(old_too), "a reader or a second connection fences"
 new_too = connect(3)
-assert writes(new), "the older host has fenced the newer one"
-assert not writes(old) and not writes(old_too), "the older host still writes"
-assert writes(new_too) and writes(new)
+assert not writes(new_too), "the running writer has lost the volume"
+assert writes(old) and writes(old_too)
+old.shutdown()
+old_too.shutdown()
+reader = connect(5)
+new_too.shutdown()
+new.shutdown()
+new, new_too = connect(3), connect(3)
+assert writes(new) and writes(new_too)
+assert not writes(reader), "the older host can still write"
+new.shutdown()
+new_too.shutdown()
 again = connect(2)
-assert writes(again) and not writes(new) and not writes(new_too)
+assert writes(again)
 # The node has ended the silent connection, so it must not block a deletion.
 end = time.monotonic() + 20
 while clients() != 1:

@@ -25,6 +25,7 @@ kill_node a CONT
 kill_node b CONT
 start_proxy_to beta "$(proxied_uri a)" "$(proxied_uri b)" -- \
   state="$dir/beta.state"
+send_claim "$(proxy_uri_of beta)" take > /dev/null
 nbdsh "$(proxy_uri_of beta)" 'h.pwrite(b"X" * 4096, 0)'
 
 # The kernel resends the write.

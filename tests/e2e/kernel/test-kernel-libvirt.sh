@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The commands in docs/libvirt.md work as written.  A libvirt guest on a volume
 # is started, and is live-migrated between two hosts while it writes.  The
-# migration also works if a node dies during it.  If the guest's host dies, the
+# migration also works if a node dies during it, after a cancelled one, and
+# beside the hook that users of 0.8 have copied to /etc.  If the guest's host dies, the
 # guest can be started on the other host.  A proxy exits when its guest has
 # migrated away.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 . tests/e2e/lib/counter-functions.sh
+. tests/e2e/lib/release-functions.sh
 
 [ -z "$SAN" ] || skip 'the installed programs are built without sanitizers'
 require_command libvirtd virsh qemu-system-x86_64 qemu-img
@@ -38,8 +40,6 @@ after_return ()
 blocks_of docs/libvirt.md "$dir/libvirt"
 start_hosts peer-via=ssh
 for name in alpha beta; do
-  examples=$(root_of "$name")/usr/share/doc/nbdkit-plugin-duet/examples
-  install -D -t "$examples" docs/examples/libvirt-hook
   on_machine "$name" bash -e -c '
     id libvirt-qemu ||
       useradd --system --user-group --home-dir /var/lib/libvirt libvirt-qemu
@@ -56,7 +56,7 @@ for block in "$dir"/libvirt/???; do
   mv "$block" "$block.at" "$block.only"
   run_blocks "$block.only"
   case $(cat "$block.only/${block##*/}") in
-    *hooks*)
+    *SocketGroup*)
       start_libvirt alpha
       start_libvirt beta
       ;;
@@ -71,6 +71,27 @@ for block in "$dir"/libvirt/???; do
       ;;
     *'virsh start'*) counts beta vm1 ;;
   esac
+done
+
+# A slow migration is cancelled.  The guest keeps its volume.
+on_machine beta virsh migrate --live vm1 qemu+ssh://alpha/system \
+  --bandwidth 1 > "$dir/move.out" 2>&1 &
+move=$!
+tracked+=("$move")
+wait_for 60 'on_machine beta virsh domjobinfo vm1 | grep "Data remaining"'
+on_machine beta virsh domjobabort vm1
+! wait "$move" || fail 'the migration was not cancelled'
+counts beta vm1
+proxy_has_ended alpha
+
+# The guest does not start a second time.
+! on_machine alpha virsh start vm1 2> "$dir/out" || fail 'it runs twice'
+grep -q 'beta has used the volume' "$dir/out" || fail "$(cat "$dir/out")"
+counts beta vm1
+
+for name in alpha beta; do
+  git show "$(release_commit 0.8):docs/examples/libvirt-hook" |
+    install /dev/stdin "$(root_of $name)/etc/libvirt/hooks/qemu"
 done
 
 # Migrate back to alpha, and kill the primary during the migration.

@@ -49,7 +49,7 @@ done
 boot_machine beta
 cluster_sees beta online
 belongs 100 beta
-await_status beta $healed '.serving'
+await_status beta $healed '.reason | contains("this host has booted")'
 warning='is degraded' does beta status shop conf undef
 refuses 'outdated.  Repair' beta activate_volume shop conf $healed
 cluster_sees alpha offline

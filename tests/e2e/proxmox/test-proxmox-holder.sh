@@ -34,8 +34,16 @@ for host in alpha beta; do
 done
 guest_does alpha $disk 'write -P 1 0 1M'
 
+# The guest's configuration is moved by mistake.
+belongs 100 beta
+refuses 'alpha has used.*still running' beta activate_volume shop conf $disk
+does beta deactivate_volume shop conf $disk
+belongs 100 alpha
+guest_does alpha $disk 'write -P 1 0 1M'
+
 # A live migration.  The source is activated again meanwhile.
-does beta activate_volume shop conf $disk
+on_machine beta env PVE_MIGRATED_FROM=alpha \
+  call-plugin activate_volume shop conf $disk > /dev/null
 start_guest beta $disk
 does alpha activate_volume shop conf $disk
 guest_does alpha $disk 'write -P 2 0 1M'

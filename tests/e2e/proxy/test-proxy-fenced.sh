@@ -76,7 +76,7 @@ start_actor a
 start_test_proxy a -- state="$dir/state" connections=1 "$(http_of proxy)"
 start_client
 expect ok "$write"
-grep -qx "program $client_PID [0-9]* attached" "$dir/state.turn" ||
+grep -qxE "program $client_PID [0-9]* (attached|writer)" "$dir/state.turn" ||
   fail "$(cat "$dir/state.turn")"
 tail -n 1 "$dir/a.asked" | grep -q ':turn=0:host=' ||
   fail 'the proxy did not ask for a new turn'

@@ -31,7 +31,8 @@
  *   any client may use.
  *
  * With clients=one, holder.c restricts which proxy may make a node serve alone.
- * While the volume has no holder, a proxy need not show a generation.
+ * While the volume has no holder, a proxy need not show a generation.  After a
+ * boot, reboot.c decides first.
  *
  * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
  */
@@ -49,10 +50,12 @@
 #include "core/state/disk.h"
 #include "core/state/etcd-key.h"
 #include "core/state/holder.h"
+#include "core/state/reboot.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/role.h"
 #include "core/state/rollback.h"
+#include "core/state/writer.h"
 #include "client-accept.h"
 #include "client-requests.h"
 #include "flush.h"
@@ -172,6 +175,9 @@ open_solo (struct core *core, struct conn *conn)
 
   if (alone_searching (core))
     return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
+  if (reboot_refuses (core, &conn->open))
+    return ANSWER (OPEN_NO, REASON_REBOOTED);
+  reboot_confirm (core);
   /* A proxy that has taken a free volume needs no further proof. */
   if (!has_proof (core, &conn->open) && !core->record.answered &&
       !(is_made_for (core, &conn->open) &&
@@ -259,6 +265,8 @@ open_unlinked (struct core *core, struct conn *conn)
       : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
   if (record_needs_peer (core))
     return ANSWER (OPEN_NO, status_view_outdated_reason (core));
+  if (reboot_refuses (core, &conn->open))
+    return ANSWER (OPEN_NO, REASON_REBOOTED);
   if (!has_proof (core, &conn->open) && core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN);
   if (!core_is_primary (core) && core->config.takeover == TAKEOVER_MANUAL &&
@@ -369,6 +377,10 @@ admit (struct core *core, struct conn *conn)
 {
   if (!holder_is_enforced (core))
     return true;
+  /* The session begins without the volume, and its proxy learns why. */
+  if (conn->open.take && core_may_serve (core) &&
+      (conn->rival = writer_rival (core, conn)) != EXPORT_RIVAL_NONE)
+    conn->open.take = false;
   if (!holder_assign_turn (core, conn))
     return false;
   /* The session would end at once, and its proxy would reconnect in a loop. */
@@ -402,6 +414,17 @@ open_unless_rollback (struct core *core, struct conn *conn)
     : answer;
 }
 
+static void
+accept_conn (struct core *core, uint32_t slot)
+{
+  const struct conn *conn = &core->conns.list[slot];
+
+  holder_note_accepted (core, conn);
+  conns_accept (core, slot,
+                conn->rival != EXPORT_RIVAL_NONE ? conn->rival
+                                                 : writer_rival (core, conn));
+}
+
 /* Accepts or refuses each waiting client for which a decision is now possible.
  */
 void
@@ -419,10 +442,8 @@ client_accept_advance (struct core *core)
     if (answer.verdict == OPEN_WAIT &&
         core->now_ms >= core->conns.list[i].deadline_ms)
       answer.verdict = OPEN_NO;
-    if (answer.verdict == OPEN_YES) {
-      holder_note_accepted (core, &core->conns.list[i]);
-      conns_accept (core, i);
-    }
+    if (answer.verdict == OPEN_YES)
+      accept_conn (core, i);
     else if (answer.verdict == OPEN_NO)
       conns_refuse (core, i, answer.reason);
   }
@@ -445,10 +466,12 @@ client_accept_on_open (struct core *core, const struct core_event *event)
   if (!event->open.proxied)
     return;
   reason = client_sessions_note (core, &event->open, &conn->newest);
-  if (reason == REASON_NONE)
-    client_requests_fence (core, &event->open);
-  else
+  if (reason != REASON_NONE) {
     conns_refuse (core, event->slot, reason);
+    return;
+  }
+  client_requests_fence (core, &event->open);
+  writer_on_holder (core, &event->open);
 }
 
 uint64_t

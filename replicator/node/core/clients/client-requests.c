@@ -23,6 +23,7 @@
 #include "core/state/peering.h"
 #include "core/state/record.h"
 #include "core/state/write-counter.h"
+#include "core/state/writer.h"
 #include "core/structures/bitmaps.h"
 #include "core/structures/range-locks.h"
 #include "client-requests.h"
@@ -140,7 +141,7 @@ release_range (struct core *core, uint32_t slot)
   client_requests_unlock (core, slot);
 }
 
-static void
+static struct core_action *
 finish (struct core *core, uint32_t slot, int error)
 {
   struct request *r = &own (core)->list[slot];
@@ -157,10 +158,12 @@ finish (struct core *core, uint32_t slot, int error)
   own (core)->used--;
   own (core)->writes -= is_write (r);
   conns_count_request (core, r->conn, is_write (r), false);
+  writer_on_request (core, &core->conns.list[r->conn]);
   action = action_emit (core, ACT_COMPLETE);
   action->slot = slot;
   action->error = error;
   release_range (core, slot);
+  return action;
 }
 
 /* Has R failed here, and does this node still have to fail over because of it?
@@ -633,6 +636,7 @@ client_requests_acquire (struct core *core, struct conn *conn)
   if (!replace_holder (core, &next))
     return false;
   holder_take (core, &next);
+  writer_on_holder (core, &conn->open);
   return false;
 }
 
@@ -652,6 +656,7 @@ client_requests_is_replaced (struct core *core, const struct conn *conn)
       (other->open.take || other->open.rollback != 0);
 
     if ((takes || i == writer) && other->has_turn &&
+        writer_rival (core, other) == EXPORT_RIVAL_NONE &&
         !holder_may_write (core, conns_get (core, i), &next) &&
         holder_replaces (&next, conn))
       return true;
@@ -671,6 +676,7 @@ client_requests_on_hangup (struct core *core, uint32_t slot)
     conns_refuse (core, slot, REASON_CLIENT_DISCONNECTED);
     return;
   }
+  writer_on_disconnect (core, &core->conns.list[slot]);
   conns_end (core, slot);
   for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
     if (core->requests.list[i].state != R_FREE &&
@@ -724,6 +730,70 @@ refuse_marking (struct core *core)
     finish (core, slot, core->disk.metadata_full);
 }
 
+/* Takes the write in SLOT out of the way if another program writes to the
+ * volume.  Returns false if the write can continue.
+ */
+static bool
+defer (struct core *core, uint32_t slot)
+{
+  uint32_t index = core->requests.list[slot].conn;
+  const struct conn *conn = &core->conns.list[index];
+
+  if (conn->state == CONN_OPEN && !conn->is_refused &&
+      writer_rival (core, conn) == EXPORT_RIVAL_NONE)
+    return false;
+  if (!conn->open.proxied) {
+    move_to (core, slot, R_DEFERRED);
+    return true;
+  }
+  /* A proxy learns of the rival in its next handshake, and waits by itself. */
+  conns_end (core, index);
+  finish (core, slot, ESHUTDOWN);
+  return true;
+}
+
+static void
+advance_deferred (struct core *core)
+{
+  uint32_t slot = core->requests.lists[R_DEFERRED].head, next;
+
+  for (; slot != NO_SLOT && action_has_room (core); slot = next) {
+    uint32_t index = core->requests.list[slot].conn;
+    bool was_refused = core->conns.list[index].is_refused;
+    enum writer_verdict verdict = writer_judge (core, conns_get (core, index));
+    struct core_action *answer;
+
+    next = core->requests.list[slot].next;
+    if (verdict == WRITER_FREE)
+      move_to (core, slot, R_HELD);
+    else if (verdict == WRITER_REFUSED) {
+      answer = finish (core, slot, EPERM);
+      answer->reason = was_refused ? REASON_NONE : REASON_SECOND_WRITER;
+      answer->first = index;
+    }
+  }
+}
+
+static void
+advance_held (struct core *core)
+{
+  uint32_t slot;
+
+  while ((slot = core->requests.lists[R_HELD].head) != NO_SLOT &&
+         action_has_room (core)) {
+    const struct request *r = &core->requests.list[slot];
+
+    if (is_write (r)) {
+      if (defer (core, slot))
+        continue;
+      writer_on_write (core, conns_get (core, r->conn));
+      if (!client_requests_acquire (core, conns_get (core, r->conn)))
+        break;
+    }
+    start (core, slot);
+  }
+}
+
 static void
 advance_requests (struct core *core, bool hold_writes)
 {
@@ -737,15 +807,8 @@ advance_requests (struct core *core, bool hold_writes)
     if (!resync_writes_wait_for_reconcile (core, r))
       start (core, slot);
   }
-  while ((slot = core->requests.lists[R_HELD].head) != NO_SLOT &&
-         action_has_room (core)) {
-    const struct request *r = &core->requests.list[slot];
-
-    if (is_write (r) &&
-        !client_requests_acquire (core, conns_get (core, r->conn)))
-      break;
-    start (core, slot);
-  }
+  advance_deferred (core);
+  advance_held (core);
   for (slot = core->requests.lists[R_READY].head; slot != NO_SLOT;
        slot = next) {
     next = core->requests.list[slot].next;
@@ -776,4 +839,14 @@ client_requests_advance (struct core *core, bool hold_writes)
     advance_requests (core, hold_writes);
   if (serving)
     refuse_marking (core);
+}
+
+uint64_t
+client_requests_deadline (const struct core *core)
+{
+  enum { POLL_MS = 50 };
+
+  return core->requests.lists[R_DEFERRED].head != NO_SLOT
+    ? core->now_ms + POLL_MS
+    : UINT64_MAX;
 }

@@ -14,6 +14,8 @@ struct conn;
  * A request is in the list of exactly one state:
  *
  *   HELD       waits until this node may serve
+ *   DEFERRED   a write without a proxy: waits for another writer to end, and
+ *              is then HELD again, or refused
  *   LOCKING    waits for its range lock
  *   MARKING    holds its range; a region bit is not durable yet
  *   READY      holds its range; waits for room in the link's window, for
@@ -30,6 +32,7 @@ struct conn;
 enum request_state {
   R_FREE,
   R_HELD,
+  R_DEFERRED,
   R_LOCKING,
   R_MARKING,
   R_READY,
@@ -104,5 +107,6 @@ void client_requests_on_hangup (struct core *core, uint32_t slot);
 void client_requests_find_oldest (struct core *core);
 
 void client_requests_advance (struct core *core, bool hold_writes);
+uint64_t client_requests_deadline (const struct core *core);
 
 #endif /* DUET_CORE_CLIENT_REQUESTS_H */

@@ -27,6 +27,7 @@
 #include "core/state/link.h"
 #include "core/state/overruled.h"
 #include "core/state/peering.h"
+#include "core/state/reboot.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/role.h"
@@ -292,7 +293,7 @@ force_refusal (const struct core *core)
     return core->peer.refused != REASON_NONE ? core->peer.refused
                                              : REASON_FORCE_PAUSED;
   if (!is_in_doubt (core) && !record->both && record->answered &&
-      !record->outdated)
+      !record->outdated && !reboot_awaits_peer (core))
     return REASON_FORCE_SERVES;
   return has_asked_peer (core) && !core->admin.command.any_copy
     ? choice_refusal (core)

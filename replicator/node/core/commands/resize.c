@@ -45,6 +45,7 @@
 #include "core/state/link.h"
 #include "core/state/peering.h"
 #include "core/state/reconnect.h"
+#include "core/state/reboot.h"
 #include "core/state/record.h"
 #include "core/state/role.h"
 #include "core/state/rollback.h"
@@ -218,6 +219,8 @@ alone_refusal (const struct core *core)
 {
   if (alone_searching (core))
     return REASON_ALONE_SEARCHING;
+  if (reboot_awaits_peer (core))
+    return REASON_REBOOTED;
   return core->change.kind != GEN_NONE || etcd_key_is_undecided (core) ||
       core->stopping
     ? REASON_RESIZE_CHANGE_RUNS

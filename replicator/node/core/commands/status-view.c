@@ -19,6 +19,7 @@
 #include "core/state/holder.h"
 #include "core/state/lease.h"
 #include "core/state/overruled.h"
+#include "core/state/reboot.h"
 #include "core/state/record.h"
 #include "core/state/rollback.h"
 #include "core/state/write-counter.h"
@@ -83,6 +84,8 @@ unlinked_reason (const struct core *core)
     return status_view_outdated_reason (core);
   if (core->config.alone)
     return REASON_ALONE_HAD_PEER;
+  if (reboot_awaits_peer (core))
+    return REASON_REBOOTED;
   if (core->peer.lost != REASON_NONE)
     return core->peer.lost;
   return REASON_NO_PEER_YET;
@@ -144,7 +147,7 @@ diverged_reason (const struct core *core)
 
   if (core->peering.freshness == FRESHNESS_KEEP_BOTH)
     return restored_reason (core);
-  if (core->record.both)
+  if (core->record.both || reboot_awaits_peer (core))
     return peer ? REASON_DIVERGED_SERVES_THERE : REASON_DIVERGED_SERVES_NONE;
   return peer ? REASON_DIVERGED_SERVES_BOTH : REASON_DIVERGED_SERVES_HERE;
 }
@@ -192,6 +195,10 @@ state_without_etcd (const struct core *core, enum reason *reason)
   if (core->record.data == DATA_CURRENT && !core->record.both &&
       (alone_searching (core) || etcd_key_is_ahead (core))) {
     *reason = REASON_ALONE_SEARCHING;
+    return STATE_WAITING;
+  }
+  if (!core->record.both && reboot_awaits_peer (core)) {
+    *reason = REASON_REBOOTED;
     return STATE_WAITING;
   }
   if (core->record.data == DATA_CURRENT && !core->record.both) {
@@ -285,7 +292,8 @@ is_ready (const struct core *core, enum core_state state)
     return false;
   return !core->record.possibly_outdated && core->disk.metadata_full == 0 &&
     lease_holds (core) && !alone_searching (core) &&
-    !etcd_key_is_undecided (core) && !etcd_key_is_ahead (core);
+    !reboot_awaits_peer (core) && !etcd_key_is_undecided (core) &&
+    !etcd_key_is_ahead (core);
 }
 
 void

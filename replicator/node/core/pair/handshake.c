@@ -19,6 +19,7 @@
 #include "core/state/link.h"
 #include "core/state/overruled.h"
 #include "core/state/peering.h"
+#include "core/state/reboot.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/resync-progress.h"
@@ -296,6 +297,7 @@ decide (struct core *core)
     return;
   if (verdict == GEN_SOURCE)
     record_reinstate (core);
+  reboot_on_handshake (core, verdict);
   if (link_pause_handshake (core, verdict) ||
       resize_handshake (core, verdict)) {
     serve_alone_outdate_if_older (core, verdict);

@@ -17,6 +17,7 @@
 #include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/alone.h"
+#include "core/state/reboot.h"
 #include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/role.h"
@@ -46,6 +47,7 @@ serve_alone_advance (struct core *core)
     new_generation_begin (
       core, core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER, 0, 0);
     record_confirm (core);
+    reboot_on_peer_outdated (core);
   }
   else if (core->alone.for_plain &&
            reconnect_has_failed (core, core->alone.attempt))

@@ -52,12 +52,13 @@ answer (struct core *core, uint32_t slot, enum reason reason)
 
 /* Accepts the client that waits in SLOT. */
 void
-conns_accept (struct core *core, uint32_t slot)
+conns_accept (struct core *core, uint32_t slot, enum export_rival rival)
 {
   struct conn *conn = &own (core)->list[slot];
   struct core_action *action = answer (core, slot, REASON_NONE);
 
   action->frame.gen = gen_current (&core->record);
+  action->first = rival;
   if (conn->open.counts_turns)
     action->seq = conn->turn;
   conn->state = CONN_OPEN;

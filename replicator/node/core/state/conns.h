@@ -6,6 +6,7 @@
 #define DUET_CORE_CONNS_H
 
 #include "core.h"
+#include "exportname.h"
 
 enum conn_state { CONN_FREE, CONN_OPENING, CONN_OPEN, CONN_ENDED };
 
@@ -34,6 +35,11 @@ struct conn {
    * 0: none.
    */
   uint64_t known;
+  enum export_rival rival; /* has kept the client from taking the volume */
+  /* With clients=one, for a client without a proxy (writer.c): */
+  bool wrote;          /* its process or address is the holder's writer */
+  bool is_refused;     /* its writes fail, because another writer was running */
+  uint64_t refusal_ms; /* when its waiting writes are refused; 0: none waits */
 };
 
 struct conns {
@@ -43,7 +49,7 @@ struct conns {
 
 struct conn *conns_add (struct core *core, uint32_t slot,
                         const struct core_open *open, uint64_t deadline_ms);
-void conns_accept (struct core *core, uint32_t slot);
+void conns_accept (struct core *core, uint32_t slot, enum export_rival rival);
 void conns_refuse (struct core *core, uint32_t slot, enum reason reason);
 struct conn *conns_get (struct core *core, uint32_t slot);
 void conns_end (struct core *core, uint32_t slot);

@@ -498,6 +498,9 @@ become_primary (struct core *core, enum gen_kind kind)
   record->both = gen_keeps_both (kind);
   record->outdated = record->possibly_outdated = false;
   record->doubt.given_up = false;
+  if (record->current_boot != 0 &&
+      (record->both || record->current_boot != GEN_ANY_BOOT))
+    record->current_boot = core->config.cache_id;
   if (kind == GEN_FORCE)
     record->doubt.changed = false;
   if (record->both)
@@ -744,6 +747,20 @@ record_cache_is_whole (struct core *core)
     return;
   writable (&core->record)->cache_id = core->config.cache_id;
   save (core, false);
+}
+
+/* Records the boot in which this copy counts as current (reboot.c).  The next
+ * boot must not rely on an older GEN_ANY_BOOT, so the node waits for its end.
+ */
+void
+record_current_boot (struct core *core, uint64_t boot)
+{
+  bool was_any = core->record.current_boot == GEN_ANY_BOOT;
+
+  if (core->record.current_boot == boot || core->disk.failed)
+    return;
+  writable (&core->record)->current_boot = boot;
+  save (core, was_any);
 }
 
 /* Records that a resize may extend the data file to TO bytes. */

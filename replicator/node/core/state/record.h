@@ -79,6 +79,7 @@ void record_set_peer (struct core *core, bool is_newest);
 /* The following functions update the remaining fields of the record. */
 void record_flushed (struct core *core);
 void record_cache_is_whole (struct core *core);
+void record_current_boot (struct core *core, uint64_t boot);
 void record_grow (struct core *core, uint64_t to);
 void record_grown (struct core *core, uint64_t size);
 void record_grow_undone (struct core *core);

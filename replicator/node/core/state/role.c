@@ -11,6 +11,7 @@
 #include "lease.h"
 #include "overruled.h"
 #include "peering.h"
+#include "reboot.h"
 #include "record.h"
 #include "role.h"
 #include "rollback.h"
@@ -49,7 +50,7 @@ core_may_serve (const struct core *core)
   if (core->saving.durable < core->saving.serving)
     return false;
   if (core->record.possibly_outdated || alone_searching (core) ||
-      etcd_key_is_ahead (core))
+      reboot_awaits_peer (core) || etcd_key_is_ahead (core))
     return false;
   if (!lease_holds (core))
     return false;

@@ -1,11 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: BSD-3-Clause
-# /etc/libvirt/hooks/qemu: takes a guest's volumes for this host when the guest
-# starts (clients=one).  When the guest has stopped or migrated away, stops
-# their unused proxies; the next client starts them again.  libvirt passes the
-# guest's name and the operation as arguments, and its XML on standard input.
+# /etc/libvirt/hooks/qemu.d/duet: takes a guest's volumes for this host when the
+# guest starts (clients=one), or announces its live migration.  When the guest
+# has stopped or migrated away, stops their unused proxies; the next client
+# starts them again.  libvirt passes the guest's name and the operation as
+# arguments, and its XML on standard input.
 set -e
-incoming=/run/duet-libvirt/$1.incoming
+# The file stays if the package is removed without a purge.
+command -v duetctl > /dev/null || exit 0
+incoming=/run/duet-libvirt/$1.migrates
 
 # Prints the volumes in the XML that are configured on this host.
 volumes ()
@@ -28,19 +31,18 @@ written_disks ()
 
 case $2 in
   migrate)
-    # The guest still runs on the other host.  This host becomes the holder
-    # with the guest's first write here.
+    # "prepare" follows at once, and cannot tell a migration from a start.
     mkdir -p "${incoming%/*}"
     touch "$incoming"
     ;;
   prepare)
-    if [ -e "$incoming" ]; then
-      rm "$incoming"
-    else
-      for volume in $(written_disks | volumes); do
-        duetctl take --if-needed "$volume" > /dev/null
-      done
-    fi
+    option=--if-needed
+    # An older file is from a migration that has failed before this step.
+    [ -z "$(find "$incoming" -mmin -2 2> /dev/null)" ] || option=--incoming
+    rm -f "$incoming"
+    for volume in $(written_disks | volumes); do
+      duetctl take "$option" "$volume" > /dev/null
+    done
     ;;
   release)
     rm -f "$incoming"
