@@ -5,45 +5,19 @@
  * While this host is away, a name can pass to another volume.  So a proxy
  * starts only if the record gives its name to the volume in VOLUME.conf.  A
  * file in /run has the key for each name.  After a boot, the file is missing.
+ * After a loss of contact, a further file beside the socket of each running
+ * proxy makes its new programs wait.
  */
 #include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/host/task.h"
 
-#define NAMES_FILE "/run/duet-names.json"
+#define NAMES_FILE      "/run/duet-names.json"
 /* The administrator creates it if no other host can be started. */
-#define TRUST_FILE "/run/duet-trust-names"
+#define TRUST_FILE      "/run/duet-trust-names"
+#define HOLD_FILE(name) files_text (PROXY_SOCKET ".hold", name)
 
 enum { POLL_MS = 200 };
-
-void
-known_names_save (const json_t *record)
-{
-  json_auto_t *names = json_object (), *before = files_load (NAMES_FILE);
-
-  object_foreach (key, entry, typed_record (record).volumes)
-    json_object_set_new (names, typed_entry (entry).name, json_string (key));
-  if (!json_equal (names, before))
-    files_publish (NAMES_FILE, names);
-  if (files_exists (TRUST_FILE))
-    files_save (TRUST_FILE, NULL);
-}
-
-/* A proxy that runs may have clients, so it must be able to start again after a
- * crash.  It is never stopped here, because /proc/net/unix does not show the
- * clients in other network namespaces.
- */
-void
-known_names_expire (void)
-{
-  json_auto_t *before = files_load (NAMES_FILE), *used = json_object ();
-
-  object_foreach (name, key, before)
-    if (units_is_active (PROXY_UNIT (name)))
-      json_object_set (used, name, key);
-  if (json_object_size (used) < json_object_size (before))
-    files_publish (NAMES_FILE, used);
-}
 
 static bool
 is_confirmed (const char *name)
@@ -56,6 +30,49 @@ is_confirmed (const char *name)
     return !task_exists (name, TASK_RENAME) || !cluster_exists ();
   return conf->key == 0 || id_at (names, name) == conf->key ||
     files_exists (TRUST_FILE);
+}
+
+static void
+hold_new_clients (const char *name, bool holds)
+{
+  if (holds != files_exists (HOLD_FILE (name)))
+    files_save_text (HOLD_FILE (name), holds ? "" : NULL, 0644);
+}
+
+void
+known_names_save (const json_t *record)
+{
+  json_auto_t *names = json_object (), *before = files_load (NAMES_FILE);
+
+  object_foreach (key, entry, typed_record (record).volumes)
+    json_object_set_new (names, typed_entry (entry).name, json_string (key));
+  if (!json_equal (names, before))
+    files_publish (NAMES_FILE, names);
+  if (files_exists (TRUST_FILE))
+    files_save (TRUST_FILE, NULL);
+  object_foreach (name, key, names)
+    if (files_exists (HOLD_FILE (name)) && is_confirmed (name))
+      hold_new_clients (name, false);
+}
+
+/* A proxy that runs may have clients, so it must be able to start again after a
+ * crash.  It is never stopped here, because /proc/net/unix does not show the
+ * clients in other network namespaces.
+ */
+void
+known_names_expire (void)
+{
+  json_auto_t *before = files_load (NAMES_FILE), *used = json_object ();
+
+  object_foreach (name, key, before)
+    if (units_is_active (PROXY_UNIT (name))) {
+      json_object_set (used, name, key);
+      hold_new_clients (name, !files_exists (TRUST_FILE));
+    }
+    else
+      hold_new_clients (name, false);
+  if (json_object_size (used) < json_object_size (before))
+    files_publish (NAMES_FILE, used);
 }
 
 bool
