@@ -170,11 +170,7 @@ add_node (struct command *command, const struct volume_conf *conf,
   add (command, "duet");
   add_parameters (command, conf, &node_table);
   if (exposure_is_refused (conf))
-    refuse (command,
-            "%s: the NBD port needs no key, so " EXPOSURE_RISK
-            ".  Create a key with \"psktool -u duet -p FILE\", copy it to the "
-            "nodes and clients, and add the line nbd-tls-psk=FILE.  If you "
-            "trust the whole network, add the line insecure=yes",
+    refuse (command, "%s: " EXPOSURE_REFUSAL,
             conf->pair != NULL ? conf->pair->path : conf->path);
   if (has_paths)
     add_address (command, "nbd-listen", &conf->nodes[me], conf->nbd_port);

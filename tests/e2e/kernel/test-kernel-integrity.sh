@@ -24,7 +24,7 @@ start_node ()
   in_guest "start_nbdkit $1 -i 127.0.0.1 -p 1081$number \
     /duet/nbdkit-duet-plugin.so file=/dev/mapper/$1 meta=/mnt/$1.duet \
     listen=127.0.0.1:710$number peer=127.0.0.1:710$((3 - number)) \
-    control=/run/$1.ctl dead=20000"
+    control=/run/$1.ctl dead=20000 clients=any"
 }
 
 stop_node () { in_guest "stop_nbdkit $1"; }

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Two hosts install release 0.5 from a signed repository, and become a pair.
 # The commands of docs/upgrading.md upgrade one host after the other.  A client
-# keeps its connection meanwhile, and loses no write.
+# keeps its connection meanwhile, and loses no write.  A volume that was set up
+# by hand, with an open NBD port, restarts with its old defaults.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/setup-functions.sh
@@ -31,7 +32,8 @@ publish_for_hosts ()
 has_version ()
 {
   runs "$1" "dpkg-query -W -f '\${Version}\n' duet-tools nbdkit-plugin-duet
-    for volume in vm idle; do duetctl status \$volume --json | jq -r .version
+    for volume in vm idle hand; do
+      duetctl status \$volume --json | jq -r .version
     done"
   [ "$(sort -u "$dir/says")" = "$2" ] || fail "$1 does not run $2"
 }
@@ -56,6 +58,13 @@ done
 runs alpha 'duetctl setup beta --yes
   duetctl create vm 64M
   duetctl create idle 16M'
+for name in alpha beta; do
+  runs $name 'printf "%s\n" "node=alpha 192.0.2.1" "node=beta 192.0.2.2" \
+      size=16M link-port=7300 nbd-port=11300 tls-psk=/etc/duet/pair.psk \
+      > /etc/duet/hand.conf
+    systemctl enable --now duet@hand'
+done
+runs alpha 'duetctl wait insync hand --timeout=60'
 uri="nbd+unix:///?socket=$(root_of alpha)/run/duetproxy/vm.sock"
 start_paced_writer "$uri" connections=1 depth=4
 wait_written 100
@@ -65,10 +74,17 @@ publish_for_hosts "$dir/duet/build/deb"
 for name in alpha beta; do
   has_version $name "$old"
   runs $name "$(upgrading_commands 'Upgrade the hosts')"
+  grep -q 'WARNING: hand has an NBD port' "$dir/says" ||
+    fail "$name: the upgrade does not warn"
+  ! grep -E '(vm|idle).conf' "$dir/says" || fail 'a file of the setup is changed'
   has_version $name "$new"
   wait_written 100
 done
 [ "$(proxy_program)" != "$old_proxy" ] || fail 'the old proxy still runs'
+
+runs beta 'duetctl wait insync hand --timeout=60
+  duetctl status hand --json | jq -e ".exclusive == false"
+  nbdinfo --list nbd://192.0.2.1:11300 || nbdinfo --list nbd://192.0.2.2:11300'
 
 stop_writer
 runs alpha 'duetctl wait insync vm --timeout=60'
