@@ -170,8 +170,8 @@ advance (const struct volume_conf *pair, struct attempt *attempt,
   return false;
 }
 
-/* No probe can notice that ZFS ignores its sync.  Call this only for a pool that
- * has just worked, because zfs waits for a hung one.
+/* No probe can notice that ZFS ignores its sync.  Call this only for a pool
+ * that has just worked, because zfs waits for a hung one.
  */
 static bool
 ignores_syncs (const struct volume_conf *pair, const char *pool)

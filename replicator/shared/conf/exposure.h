@@ -12,10 +12,10 @@
 
 #define EXPOSURE_RISK "anybody who reaches it can read and write the volume"
 /* For a file of which exposure_is_refused is true. */
-#define EXPOSURE_REFUSAL                                                        \
-  "the NBD port needs no key, so " EXPOSURE_RISK                                \
-  ".  Create a key with \"psktool -u duet -p FILE\", copy it to the nodes and " \
-  "clients, and add the line nbd-tls-psk=FILE.  If you trust the whole "        \
+#define EXPOSURE_REFUSAL                                                     \
+  "the NBD port needs no key, so " EXPOSURE_RISK                             \
+  ".  Create a key with \"psktool -u duet -p FILE\", copy it to the nodes "  \
+  "and clients, and add the line nbd-tls-psk=FILE.  If you trust the whole " \
   "network, add the line insecure=yes"
 
 enum { EXPOSURE_TEXT = 512 };

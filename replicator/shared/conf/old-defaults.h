@@ -17,8 +17,8 @@ bool old_defaults_apply_to (const char *version);
 bool old_defaults_opens_node (const struct volume_conf *conf);
 
 /* Returns the lines that the file of CONF needs to keep its old behaviour, or
- * "" if it needs none.  PROXY_IS_EXPOSED: the socket unit of its proxy has a TCP
- * port that other machines can reach.  The caller frees them.
+ * "" if it needs none.  PROXY_IS_EXPOSED: the socket unit of its proxy has a
+ * TCP port that other machines can reach.  The caller frees them.
  */
 char *old_defaults_lines (const struct volume_conf *conf,
                           bool proxy_is_exposed);

@@ -100,9 +100,9 @@ void option_join_words (const struct conf_option *option, const char *between,
 
 /* -------------------------------------------------------------- a table */
 
-/* Fill the struct TARGET, which the caller has set to zeros.  options_begin sets
- * the defaults of TYPE_WORD, for which zero is a value.  options_set sets one
- * option.  After the last one, call options_complete: it checks the
+/* Fill the struct TARGET, which the caller has set to zeros.  options_begin
+ * sets the defaults of TYPE_WORD, for which zero is a value.  options_set sets
+ * one option.  After the last one, call options_complete: it checks the
  * dependencies between options ("needs"), and sets the other defaults.  These
  * two return 0, or -1 with a message in ERROR.
  */

@@ -3,8 +3,9 @@
  * pool-state.h: the result of the last check of a pool on this host.
  *
  * "duetctl pool --scheduled" stores it in POOL_STATE_FOLDER/NAME.json, with the
- * keys "state", "clock_ms", "ignores_syncs" and, if the state is a problem, "cause".  Other code
- * reads that file instead of touching a disk that may hang.
+ * keys "state", "clock_ms", "ignores_syncs" and, if the state is a problem,
+ * "cause".  Other code reads that file instead of touching a disk that may
+ * hang.
  */
 #ifndef DUET_POOL_STATE_H
 #define DUET_POOL_STATE_H

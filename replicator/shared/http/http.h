@@ -48,8 +48,8 @@ struct http_answer {
 struct http_config {
   const char *address; /* HOST:PORT, [V6]:PORT */
   bool expose;         /* other machines may connect */
-  /* Without "expose", clients need the password in this file, if it exists.  May
-   * be NULL.  The string must outlive the server.
+  /* Without "expose", clients need the password in this file, if it exists.
+   * May be NULL.  The string must outlive the server.
    */
   const char *password_file;
   uint32_t life_ms; /* 0: HTTP_LIFE_MS */

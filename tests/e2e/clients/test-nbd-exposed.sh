@@ -107,7 +107,8 @@ proxy_warns ()
 {
   local program=("$BUILD/duetproxy" -f) words=("${@:2}" node="$(node_uri a)")
   rm -f "$dir/proxy.log"
-  [ $PROXY = program ] || program=(env "${preload[@]}" "$NBDKIT" -f "$DUETPROXY")
+  [ $PROXY = program ] ||
+    program=(env "${preload[@]}" "$NBDKIT" -f "$DUETPROXY")
   if [ "$1" = yes ]; then
     is_refused 'add --tls-psk=FILE' "${program[@]}" "${words[@]}"
     words+=(insecure=yes)

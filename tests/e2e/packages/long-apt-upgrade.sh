@@ -76,7 +76,7 @@ for name in alpha beta; do
   runs $name "$(upgrading_commands 'Upgrade the hosts')"
   grep -q 'WARNING: hand has an NBD port' "$dir/says" ||
     fail "$name: the upgrade does not warn"
-  ! grep -E '(vm|idle).conf' "$dir/says" || fail 'a file of the setup is changed'
+  ! grep -E '(vm|idle).conf' "$dir/says" || fail 'a file of the setup changed'
   has_version $name "$new"
   wait_written 100
 done

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Clients of duetproxy can use TLS with a pre-shared key or certificates, as
-# with nbdkit.  Large and small requests transfer the right data.  Clients without
-# TLS are refused, unless --tls=on allows them.
+# with nbdkit.  Large and small requests transfer the right data.  Clients
+# without TLS are refused, unless --tls=on allows them.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxy-functions.sh
 . tests/e2e/lib/volume-functions.sh

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Nodes without settings have clients=one; test-snapshot-keep checks the default
-# of when-full=.  An upgrade from 0.8 writes the old values into each VOLUME.conf
-# that relies on them, and into no other file.
+# of when-full=.  An upgrade from 0.8 writes the old values into each
+# VOLUME.conf that relies on them, and into no other file.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
@@ -19,11 +19,11 @@ stop_node a
 
 export DUET_CONF_DIR=$dir/conf DUET_NODE=alpha
 mkdir "$dir/conf"
-cd "$dir/conf"
-nodes=$'node=alpha 127.0.0.1\nnode=beta 127.0.0.2'
-printf '%s\n' "$nodes" clients=any > pair.conf
+cd "$dir/conf" || exit
+near=$'node=alpha 127.0.0.1\nnode=beta 127.0.0.2'
+printf '%s\n' "$near" clients=any > pair.conf
 printf '%s\n' link-port=7101 nbd-port=10810 clients=one > inherits.conf
-printf '%s\n' "$nodes" clients=one when-full=keep-snapshots > chosen.conf
+printf '%s\n' "$near" clients=one when-full=keep-snapshots > chosen.conf
 # Other machines reach these NBD ports without a key.
 far=('node=alpha 192.0.2.1' 'node=beta 192.0.2.2' clients=one
      when-full=keep-snapshots "tls-psk=$dir/key")
@@ -31,7 +31,7 @@ printf '%s\n' "${far[@]}" insecure=no > open.conf
 printf '%s\n' "${far[@]}" "nbdkit=--tls-psk=$dir/key" > optional.conf
 printf '%s\n' "${far[@]}" "nbd-tls-psk=$dir/key" > closed.conf
 echo size=large > broken.conf
-printf %s "$nodes" > "$dir/linked"
+printf %s "$near" > "$dir/linked"
 chmod 604 "$dir/linked"
 [ "$(id -u)" != 0 ] || chown nobody "$dir/linked"
 owner=$(stat -c %U "$dir/linked")

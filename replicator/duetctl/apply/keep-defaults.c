@@ -6,11 +6,11 @@
 
 #include <sys/stat.h>
 
+#include "apply.h"
 #include "base/fileio.h"
 #include "conf/exposure.h"
 #include "conf/old-defaults.h"
-#include "duetctl/apply/apply.h"
-#include "files.h"
+#include "duetctl/host/files.h"
 
 /* Has the user given the proxy of the volume NAME a TCP port? */
 static bool
