@@ -271,6 +271,8 @@ try_nodes ()
   [ "$state" != healthy ] || expect_status 0
   expect_status "${first_status[resize]:=$result}"
   works_if_healthy verify data || true
+  run verify --repair --from=alpha data
+  [ "$state" != healthy ] || expect_status 0
   acts_on_own_copies verify --all
   works_if_healthy verify --hosts || true
   try_verify_stop
