@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Hosts that hang, lose their power, or are in maintenance."""
+"""Migrations that fail, and hosts that hang, lose their power, or are in
+maintenance."""
+import contextlib
 import time
 from concurrent.futures import ThreadPoolExecutor
+from typing import Iterator
 
 import host
 from datacenter import Datacenter, Node, wait_until
 from guest import Guest, create, verify
+from operations import image, migrate, monitor
 
 # What tasks report while a host does not answer.
 ABSENCE = r"is degraded|WARNINGS|with \d+ warning"
@@ -33,6 +37,63 @@ def hung_host(center: Datacenter) -> None:
         clone.stop()
         for one in clone, other, guest:
             one.qm("destroy", accept=ABSENCE)
+
+
+@contextlib.contextmanager
+def failing_migration(guest: Guest, target: Node) -> Iterator[None]:
+    """Yields while the memory is copied slowly.  The caller breaks that."""
+    with ThreadPoolExecutor(1) as pool:
+        task = pool.submit(
+            guest.node().attempt, "qm migrate %d %s --online --bwlimit 16"
+            % (guest.vmid, target.name))
+        wait_until("the migration begins", lambda: task.done() or monitor(
+            guest, "query-migrate").get("status") == "active")
+        assert not task.done(), task.result().stdout
+        verify(guest)
+        yield
+        assert task.result().returncode != 0
+
+
+def failed_migration(center: Datacenter) -> None:
+    """a guest keeps its disks if its migration is cancelled or fails"""
+    alpha, beta, gamma = center.nodes.values()
+    guest = create(center, alpha, 230, "--tpmstate0 duet:1,version=v2.0")
+    guest.start()
+    with failing_migration(guest, beta):
+        monitor(guest, "migrate_cancel")
+    verify(guest)
+    with failing_migration(guest, gamma):
+        gamma.output("kill -9 $(cat /run/qemu-server/230.pid)")
+    verify(guest)
+    for node in center.nodes.values():
+        node.output("systemctl start duetproxy@vm-230-disk-0.socket")
+        assert "not permitted" in node.attempt(
+            "qemu-io -c 'write 0 8M' " + image(guest, "virtio0")).stdout
+    for target in "gamma", "alpha", "gamma", "beta":
+        migrate(guest, target)
+        verify(guest)
+    assert guest.boots == 1
+    guest.destroy()
+
+
+def lost_source(center: Datacenter) -> None:
+    """a guest starts elsewhere if its host dies during a migration"""
+    alpha, beta, _ = center.nodes.values()
+    guest = create(center, beta, 240)
+    guest.start()
+    with failing_migration(guest, alpha):
+        beta.cut_power()
+    guest.check_stopped()
+    alpha.output("mv /etc/pve/nodes/beta/qemu-server/240.conf "
+                 "/etc/pve/nodes/alpha/qemu-server/")
+    guest.qm("unlock")
+    guest.qm("stop", accept=ABSENCE)
+    guest.start(ABSENCE)
+    beta.power_on()
+    center.await_health()
+    migrate(guest, "beta")
+    verify(guest)
+    guest.destroy()
 
 
 def is_started(guest: Guest) -> bool:

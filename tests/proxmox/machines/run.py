@@ -25,8 +25,9 @@ LOCK_SECONDS = 60       # then Proxmox VE aborts the task
 STEPS = {step.__name__: step for step in (
     operations.migration, operations.clones, operations.moves,
     operations.second_storage, operations.borrowed_disk, operations.backup,
-    operations.firmware, failures.hung_host, failures.maintenance,
-    failures.power_cut, failures.cold_start)}
+    operations.firmware, failures.failed_migration, failures.lost_source,
+    failures.hung_host, failures.maintenance, failures.power_cut,
+    failures.cold_start)}
 
 
 def set_up(center: Datacenter, packages: str) -> None:
