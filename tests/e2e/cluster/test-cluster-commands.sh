@@ -307,6 +307,7 @@ try_clients ()
   works take --all
   shows 'data: skipped: this host is the holder already'
   works take --if-needed data
+  works take --incoming data
   works take --other-host=online --writing data
   works take --refresh --other-host=online
   works release data

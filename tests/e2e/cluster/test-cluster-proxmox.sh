@@ -37,13 +37,15 @@ does $far list_images shop conf 100
 does $far status shop conf undef
 [ "$(jq '.[1]' "$dir/returned")" -gt 4096 ] || fail "$(cat "$dir/returned")"
 
-echo 'The new host of a guest fences the old one'
+echo 'Only a command takes the disk from a running guest'
 belongs 100 alpha
 use alpha $disk 'write -P 1 0 1M'
 start_guest alpha $disk
 guest_does alpha $disk 'write -P 1 0 1M'
 refuses 'is in use' $far free_image shop conf $disk
 belongs 100 $far
+refuses 'still running' $far activate_volume shop conf $disk
+on_machine $far duetctl take $disk
 use $far $disk 'read -P 1 0 1M'
 ! on_machine alpha qemu-io -f raw -c 'write -P 9 0 1M' \
   nbd:unix:/run/guest-$disk || fail 'the old host still writes'
