@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Raise this for each release, and list its changes in docs/upgrading.md. */
+/* Raise this for each release, and list its steps in docs/NEWS.md. */
 #define DUET_VERSION "0.9.0"
 
 enum { VERSION_TEXT = 48 };

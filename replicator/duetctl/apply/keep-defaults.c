@@ -71,8 +71,8 @@ keep_for_volume (const char *name)
 
   /* A file with an error started no node before the upgrade either. */
   if (conf == NULL) {
-    complain ("%s\nWhen you correct this file, see \"From 0.8\" in "
-              "upgrading.md: some defaults have changed.",
+    complain ("%s\nWhen you correct this file, see \"Defaults\" in "
+              "NEWS.md: some defaults have changed.",
               error);
     return true;
   }
@@ -90,7 +90,7 @@ keep_for_volume (const char *name)
           lines);
   if (strstr (lines, "insecure=") != NULL)
     printf ("duet: WARNING: %s has an NBD port without a key, so " EXPOSURE_RISK
-            ".  See \"From 0.8\" in upgrading.md.\n",
+            ".  See \"Defaults\" in NEWS.md.\n",
             name);
   return true;
 }
