@@ -4,7 +4,7 @@
  * export info is known.
  */
 #include <errno.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
 #include "internal.h"
 
@@ -119,13 +119,25 @@ await_session_check (struct proxy *proxy, struct proxy_wait *wait)
 }
 
 /* A host that has lost its cluster cannot know whether the proxy's name still
- * means this volume (duetctl/cluster/known-names.c).
+ * means this volume (duetctl/cluster/known-names.c).  Returns EAGAIN then, and
+ * ESTALE if the volume has lost the name.
  */
-static bool
-is_held_back (const struct proxy *proxy, const struct proxy_wait *wait)
+static int
+check_name (const struct proxy *proxy, const struct proxy_wait *wait)
 {
-  return wait->hold_path[0] != '\0' && !turns_knows (&proxy->turns, wait->id) &&
-    access (wait->hold_path, F_OK) == 0;
+  struct stat hold;
+
+  if (wait->hold_path[0] == '\0' || turns_knows (&proxy->turns, wait->id) ||
+      stat (wait->hold_path, &hold) == -1)
+    return 0;
+  return hold.st_size == 0 ? EAGAIN : ESTALE;
+}
+
+static bool
+is_info_ready (struct proxy *proxy, struct proxy_wait *wait, uint64_t now_ms)
+{
+  return proxy->has_answer && await_client_report (proxy, wait, now_ms) &&
+    await_session_check (proxy, wait);
 }
 
 static bool
@@ -199,10 +211,9 @@ export_info_step (struct proxy *proxy)
     /* The time limit comes first: a check also ends at its own, later limit. */
     else if (now_ms >= wait->end_ms)
       error = EIO;
-    else if (proxy->has_answer && await_client_report (proxy, wait, now_ms) &&
-             await_session_check (proxy, wait) && !is_held_back (proxy, wait))
-      error = 0;
     else
+      error = check_name (proxy, wait);
+    if (error == EAGAIN || (error == 0 && !is_info_ready (proxy, wait, now_ms)))
       continue;
     TAILQ_REMOVE (&proxy->waits, wait, next);
     wait->info = proxy->info;

@@ -6,7 +6,8 @@
  * starts only if the record gives its name to the volume in VOLUME.conf.  A
  * file in /run has the key for each name.  After a boot, the file is missing.
  * After a loss of contact, a further file beside the socket of each running
- * proxy makes its new programs wait.
+ * proxy makes its new programs wait.  If that file has a text, the proxy
+ * disconnects them, because they would keep it from being replaced.
  */
 #include "base/clock.h"
 #include "cluster.h"
@@ -39,6 +40,16 @@ hold_new_clients (const char *name, bool holds)
     files_save_text (HOLD_FILE (name), holds ? "" : NULL, 0644);
 }
 
+static void
+end_hold (const char *name)
+{
+  if (is_confirmed (name) || !units_is_active (PROXY_UNIT (name)))
+    hold_new_clients (name, false);
+  else
+    files_save_text (HOLD_FILE (name), "The volume has lost this name.\n",
+                     0644);
+}
+
 void
 known_names_save (const json_t *record)
 {
@@ -50,9 +61,12 @@ known_names_save (const json_t *record)
     files_publish (NAMES_FILE, names);
   if (files_exists (TRUST_FILE))
     files_save (TRUST_FILE, NULL);
+  object_foreach (name, key, before)
+    if (!json_equal (key, json_object_get (names, name)))
+      end_hold (name);
   object_foreach (name, key, names)
-    if (files_exists (HOLD_FILE (name)) && is_confirmed (name))
-      hold_new_clients (name, false);
+    if (files_exists (HOLD_FILE (name)))
+      end_hold (name);
 }
 
 /* A proxy that runs may have clients, so it must be able to start again after a

@@ -756,6 +756,8 @@ follow_record (struct cluster *cluster, json_t *errors)
   finish_renames (cluster, errors);
   if (follow_names (cluster, errors))
     follow_names (cluster, errors);
+  /* The proxies of lost names have stopped now. */
+  known_names_save (record);
   end_orphaned_tasks ();
   object_foreach (key, entry, typed_record (record).volumes) {
     if (cluster_skips (cluster, key))

@@ -76,7 +76,12 @@ on_info (struct proxy_wait *wait, int error)
 
   client->stage = CLIENT_READS;
   if (error != 0) {
-    notice_error ("no node serves: %s", strerror (error));
+    if (error == ESTALE)
+      notice_error ("a new client is refused, because the volume was renamed "
+                    "or deleted while this host was away.  Stop the other "
+                    "clients of this proxy, and connect again");
+    else
+      notice_error ("no node serves: %s", strerror (error));
     client_close (client);
     return;
   }

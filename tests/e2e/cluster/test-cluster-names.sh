@@ -34,8 +34,9 @@ wait_for 60 'on_machine gamma sh -c "ssh alpha true"'
 ! wait_for 2 "! is_alive $reader" ||
   fail "the program was served: $(cat "$dir/read.out")"
 on_machine gamma systemctl start duet-cluster.timer
-wait "$reader" || :
+wait_for 60 "! is_alive $reader" || fail 'the program waits for ever'
 ! grep 'Pattern verification failed' "$dir/read.out" ||
   fail 'the program has got the other volume'
+wait_for 60 "on_machine gamma duetctl health"
 does gamma vm1 'read -P 2 0 4k'
 does gamma old 'read -P 1 0 4k'
