@@ -24,6 +24,7 @@
 #include "duetctl/host/files.h"
 #include "base/clock.h"
 #include "base/fileio.h"
+#include "conf/exposure.h"
 #include "create.h"
 #include "delete.h"
 #include "duetctl/host/pool.h"
@@ -616,6 +617,8 @@ create_volume (const struct volume_request *request)
     complain ("%s", nodes_explain_unlisted (creation.pair, why));
   else if (conf_is_cluster (creation.pair))
     complain ("the pair has become a cluster.  Run the command again.");
+  else if (exposure_is_refused (creation.pair))
+    complain ("%s: " EXPOSURE_REFUSAL ".", creation.pair->path);
   else if (creation.path != NULL && creation.file != NULL &&
            conf_files_check_places (creation.pair) && prepare_pool (&creation))
     status = create (&creation);

@@ -64,6 +64,9 @@ conf_warns no 'node=alpha 127.0.0.1' 'node=beta ::1'
 
 ! "$DUETCTL" create new 1M 2> "$dir/out" || fail 'created without pair.conf'
 grep -q 'duetctl setup' "$dir/out" || fail "$(cat "$dir/out")"
+printf '%s\n' "${nodes[@]}" > "$dir/conf/pair.conf"
+is_refused 'add the line nbd-tls-psk=FILE' "$DUETCTL" create new 1M
+rm "$dir/conf/pair.conf"
 conf_warns no "${nodes[@]}" "nbd-tls-psk=$dir/psk"
 
 # ----------------------------------------------------------------- servers
