@@ -31,7 +31,8 @@ guest_does alpha $disk 'read -P 3 0 1M'
 await_status alpha $disk '.state == "solo"'
 warning='is degraded' does alpha volume_snapshot conf shop $disk monday
 one_copy='snapshots with one copy: monday'
-warning=$one_copy use alpha $disk 'write -P 4 0 1M'
+warning=$one_copy does alpha activate_volume shop conf $disk
+guest_does alpha $disk 'write -P 4 0 1M'
 warning="$disk: $one_copy" does alpha status shop conf undef
 duetctl_at alpha list
 grep -q "warning: $disk: $one_copy" "$dir/says" || fail "$(cat "$dir/says")"
