@@ -126,7 +126,7 @@ uint64_t engine_size (const struct engine *engine);
 struct engine_conn *engine_open (struct engine *engine, const char *name,
                                  char *error, size_t error_size);
 
-/* Like engine_open, but does not ask config.identify_client who the client is. */
+/* Like engine_open, but does not call config.identify_client. */
 struct engine_conn *engine_open_for (struct engine *engine, const char *name,
                                      const struct engine_client *client,
                                      char *error, size_t error_size);

@@ -101,8 +101,7 @@ enum export_rival {
   EXPORT_RIVAL_RUNS, /* it is connected, and its host answers */
 };
 
-/* A second writer waits this long for a running one to end.  Then it is refused.
- */
+/* A second writer waits this long for a running one, and is then refused. */
 enum { EXPORT_RIVAL_WAIT_MS = 5000 };
 
 /* The fields that a proxy sends in the export name. */

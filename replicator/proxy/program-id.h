@@ -27,8 +27,7 @@ struct program_id program_id_of_device (uint32_t pid);
 /* Returns the process that attached the device, or 0. */
 uint32_t program_id_device (struct program_id id);
 
-/* Is the process still running?  A device or an address always counts as running.
- */
+/* Is the process still running?  A device or an address always is. */
 bool program_id_is_alive (struct program_id id);
 
 enum { PROGRAM_TEXT = 64 };

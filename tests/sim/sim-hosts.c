@@ -6,8 +6,8 @@
  *
  * A cluster manager migrates the machine, cancels migrations, and starts the
  * machine elsewhere while its host hangs, is off, or has lost its network.  So
- * the same machine may run on two hosts for a while (sim-writers.c).  Proxies restart with a
- * saved state of any age.
+ * the same machine may run on two hosts for a while (sim-writers.c).  Proxies
+ * restart with a saved state of any age.
  *
  * The manager also stops the machine and releases the volume.  The machine then
  * starts on any host, and may only read for a while.  A backup program reads on

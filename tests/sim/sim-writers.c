@@ -165,8 +165,7 @@ writers_note_done (struct sim *sim, const struct nbd *nbd, const struct op *op)
     client->host.runs_until = sim->now_us + RUNS_US;
 }
 
-/* Has NODE a connection of the client ID that must leave a running writer alone?
- */
+/* Has NODE a connection of the client ID that defers to a running writer? */
 static bool
 has_deferring_conn (const struct sim *sim, const struct node *node, uint64_t id)
 {

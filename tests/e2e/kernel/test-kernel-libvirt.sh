@@ -3,9 +3,9 @@
 # The commands in docs/libvirt.md work as written.  A libvirt guest on a volume
 # is started, and is live-migrated between two hosts while it writes.  The
 # migration also works if a node dies during it, after a cancelled one, and
-# beside the hook that users of 0.8 have copied to /etc.  If the guest's host dies, the
-# guest can be started on the other host.  A proxy exits when its guest has
-# migrated away.
+# beside the hook that users of 0.8 have copied to /etc.  If the guest's host
+# dies, the guest can be started on the other host.  A proxy exits when its
+# guest has migrated away.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 . tests/e2e/lib/counter-functions.sh

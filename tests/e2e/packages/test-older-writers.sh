@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# While the hosts are upgraded from 0.8, a guest migrates between proxies of both
-# releases without an error, with nodes of either release.  Its proxy is upgraded
-# while it runs.  Once its proxy and the nodes are new, it keeps its volume.
+# While the hosts are upgraded from 0.8, a guest migrates between proxies of
+# both releases without an error, with nodes of either release.  Its proxy is
+# upgraded while it runs.  Once its proxy and the nodes are new, it keeps its
+# volume.
 SIZE=16M
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
