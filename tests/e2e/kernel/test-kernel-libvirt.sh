@@ -90,7 +90,7 @@ grep -q 'beta has used the volume' "$dir/out" || fail "$(cat "$dir/out")"
 counts beta vm1
 
 for name in alpha beta; do
-  git show "$(release_commit 0.8):docs/examples/libvirt-hook" |
+  git -C docs show "$(release_commit 0.8):./examples/libvirt-hook" |
     install /dev/stdin "$(root_of $name)/etc/libvirt/hooks/qemu"
 done
 
