@@ -13,6 +13,8 @@ from operations import image, migrate, monitor
 
 # What tasks report while a host does not answer.
 ABSENCE = r"is degraded|WARNINGS|with \d+ warning"
+# QEMU sends a small guest within seconds, whatever its limit is.
+SLOW_TO_MIGRATE = "--memory 2048"
 
 
 def hung_host(center: Datacenter) -> None:
@@ -58,6 +60,7 @@ def failed_migration(center: Datacenter) -> None:
     """a guest keeps its disks if its migration is cancelled or fails"""
     alpha, beta, gamma = center.nodes.values()
     guest = create(center, alpha, 230, "--tpmstate0 duet:1,version=v2.0")
+    guest.qm("set", SLOW_TO_MIGRATE)
     guest.start()
     with failing_migration(guest, beta):
         monitor(guest, "migrate_cancel")
@@ -66,7 +69,7 @@ def failed_migration(center: Datacenter) -> None:
         gamma.output("kill -9 $(cat /run/qemu-server/230.pid)")
     verify(guest)
     for node in center.nodes.values():
-        node.output("systemctl start duetproxy@vm-230-disk-0.socket")
+        node.output("duetctl attach --proxy " + guest.volume("virtio0"))
         assert "not permitted" in node.attempt(
             "qemu-io -c 'write 0 8M' " + image(guest, "virtio0")).stdout
     for target in "gamma", "alpha", "gamma", "beta":
@@ -80,6 +83,7 @@ def lost_source(center: Datacenter) -> None:
     """a guest starts elsewhere if its host dies during a migration"""
     alpha, beta, _ = center.nodes.values()
     guest = create(center, beta, 240)
+    guest.qm("set", SLOW_TO_MIGRATE)
     guest.start()
     with failing_migration(guest, alpha):
         beta.cut_power()
