@@ -45,7 +45,6 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
   open->release = ask->claim == EXPORT_CLAIM_RELEASE;
   open->defers = ask->defers;
   open->writing = ask->writing;
-  open->vouches = ask->vouches;
   if (!open->proxied && engine->config.core.clients == CLIENTS_ONE) {
     open->client = id_of_host (client, who->is_local);
     open->process = who->process;
@@ -55,6 +54,9 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
   if (ask->host[0] != '\0')
     client = ask->host;
   exportname_set_host (open->host, client[0] != '\0' ? client : "unknown");
+  /* A proxy on this host has booted with it, even if it cannot see that. */
+  open->vouches = ask->vouches &&
+    strcmp (open->host, engine->config.core.host) != 0;
 }
 
 /* Writes to TEXT which host has the exclusive right to write to the volume, and
