@@ -57,6 +57,7 @@ for block in "$dir"/libvirt/???; do
   run_blocks "$block.only"
   case $(cat "$block.only/${block##*/}") in
     *SocketGroup*)
+      sync_disks alpha beta
       start_libvirt alpha
       start_libvirt beta
       ;;
@@ -73,14 +74,31 @@ for block in "$dir"/libvirt/???; do
   esac
 done
 
-# A slow migration is cancelled.  The guest keeps its volume.
+# A migration is cancelled while QEMU runs on both hosts.  The guest keeps its
+# volume.
+delay=$(root_of alpha)/etc/libvirt/hooks/qemu.d/wait
+install /dev/stdin "$delay" << 'END'
+#!/bin/sh
+[ "$2" != started ] || touch /run/waits
+while [ -e /run/waits ]; do sleep 0.1; done
+END
 on_machine beta virsh migrate --live vm1 qemu+ssh://alpha/system \
-  --bandwidth 1 > "$dir/move.out" 2>&1 &
+  > "$dir/move.out" 2>&1 &
 move=$!
 tracked+=("$move")
-wait_for 60 'on_machine beta virsh domjobinfo vm1 | grep "Data remaining"'
+wait_for 60 'on_machine alpha test -e /run/waits' ||
+  fail "$(cat "$dir/move.out")"
 on_machine beta virsh domjobabort vm1
-! wait "$move" || fail 'the migration was not cancelled'
+rm "$delay"
+on_machine alpha rm /run/waits
+! wait "$move" && grep canceled "$dir/move.out" || fail "$(cat "$dir/move.out")"
+counts beta vm1
+proxy_has_ended alpha
+
+# A migration fails, because the destination cannot be reached.
+! on_machine beta virsh migrate --live vm1 qemu+ssh://alpha/system \
+  --listen-address 127.0.0.1 2> "$dir/out" && grep refused "$dir/out" ||
+  fail "$(cat "$dir/out")"
 counts beta vm1
 proxy_has_ended alpha
 
