@@ -8,39 +8,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "conf/node-uri.h"
 #include "conf/parameters.h"
 #include "conf/uri.h"
 #include "net/tls-keys.h"
 #include "net/tls.h"
 #include "tls-files.h"
 
-#define NO_AUTHORITY                                                       \
-  "nothing can verify this server: add ?tls-psk-file=FILE to the URI, or " \
-  "?tls-certificates=FOLDER with its authority in FOLDER/ca-cert.pem"
-
-enum { PATH = 4096, FOLDER = PATH - 32 };
-
-/* Finds the folder for a client's certificates, if the user has not set one.
- * Returns false if there is none.
- */
-static bool
-find_folder (char folder[FOLDER])
-{
-  static const char *const folders[] = { ".pki", ".config/pki" };
-  const char *home = getenv ("HOME");
-  char ca[PATH];
-
-  snprintf (folder, FOLDER, "/etc/pki/libnbd");
-  if (geteuid () == 0 || home == NULL)
-    return access ("/etc/pki/libnbd/ca-cert.pem", R_OK) == 0;
-  for (size_t i = 0; i < 2; i++) {
-    snprintf (folder, FOLDER, "%s/%s/libnbd", home, folders[i]);
-    snprintf (ca, sizeof ca, "%s/ca-cert.pem", folder);
-    if (access (ca, R_OK) == 0)
-      return true;
-  }
-  return false;
-}
+enum { PATH = NODE_URI_FOLDER + 32, FOLDER = NODE_URI_FOLDER };
 
 static int
 load (struct tls_context *context, const struct tls_files *files,
@@ -59,8 +34,8 @@ load (struct tls_context *context, const struct tls_files *files,
     return tls_keys_load (context, &keys, error, error_size);
   context->verify_peer = files->verify_peer;
   if (is_client) {
-    if (folder == NULL && !find_folder (found)) {
-      snprintf (error, error_size, NO_AUTHORITY);
+    if (folder == NULL && !node_uri_find_authority (found)) {
+      snprintf (error, error_size, NODE_URI_NO_AUTHORITY);
       return -1;
     }
     if (folder == NULL)
@@ -105,11 +80,11 @@ tls_files_check_nodes (const struct proxy_config *config)
     if (uri_parse (config->uris[i], &uri) != NULL)
       continue;
     bool is_unverified = uri.has_tls && uri.psk == NULL &&
-      uri.certificates == NULL && !find_folder (folder);
+      uri.certificates == NULL && !node_uri_find_authority (folder);
 
     uri_free (&uri);
     if (is_unverified) {
-      snprintf (error, sizeof error, "node=%.500s: " NO_AUTHORITY,
+      snprintf (error, sizeof error, "node=%.500s: " NODE_URI_NO_AUTHORITY,
                 config->uris[i]);
       return parameters_refuse (&proxy_table, NULL, error);
     }

@@ -80,10 +80,13 @@ connect_with_timeout (struct nbd_handle *nbd, const char *uri, bool is_last)
   return nbd_aio_is_negotiating (nbd);
 }
 
+/* Was the last connection refused before libnbd was asked? */
+static _Thread_local bool was_unverified;
+
 const char *
 nbd_reader_connect_error (void)
 {
-  const char *error = nbd_get_error ();
+  const char *error = was_unverified ? NODE_URI_NO_AUTHORITY : nbd_get_error ();
 
   return error != NULL ? error : "no answer";
 }
@@ -136,10 +139,30 @@ connect_to_any_path (const char *uri)
   return nbd;
 }
 
+/* Without a key or an authority, libnbd accepts any server. */
+static bool
+is_unverified (const char *uri)
+{
+  char folder[NODE_URI_FOLDER];
+  struct uri parts;
+
+  if (uri_parse (uri, &parts) != NULL)
+    return false;
+  bool is_open = parts.has_tls && parts.psk == NULL &&
+    !(parts.certificates != NULL ? node_uri_has_authority (parts.certificates)
+                                 : node_uri_find_authority (folder));
+
+  uri_free (&parts);
+  return is_open;
+}
+
 /* Keepalive covers the wait for an answer, and run/watch.c all other cases. */
 struct nbd_handle *
 nbd_reader_connect (const char *uri)
 {
+  was_unverified = is_unverified (uri);
+  if (was_unverified)
+    return NULL;
   struct nbd_handle *nbd = connect_to_any_path (uri);
 
   if (nbd == NULL)

@@ -125,3 +125,29 @@ node_uri_user (const char *file, const char **wrong)
   textfile_free (&keys);
   return name;
 }
+
+bool
+node_uri_has_authority (const char *folder)
+{
+  char path[NODE_URI_FOLDER + sizeof "/ca-cert.pem"];
+
+  snprintf (path, sizeof path, "%s/ca-cert.pem", folder);
+  return access (path, R_OK) == 0;
+}
+
+bool
+node_uri_find_authority (char folder[NODE_URI_FOLDER])
+{
+  static const char *const folders[] = { ".pki", ".config/pki" };
+  const char *home = getenv ("HOME");
+
+  snprintf (folder, NODE_URI_FOLDER, "/etc/pki/libnbd");
+  if (geteuid () == 0 || home == NULL)
+    return node_uri_has_authority (folder);
+  for (size_t i = 0; i < 2; i++) {
+    snprintf (folder, NODE_URI_FOLDER, "%s/%s/libnbd", home, folders[i]);
+    if (node_uri_has_authority (folder))
+      return true;
+  }
+  return false;
+}

@@ -5,7 +5,13 @@
 #ifndef DUET_NODE_URI_H
 #define DUET_NODE_URI_H
 
-enum { NODE_URI_ERROR = 1024 };
+#include <stdbool.h>
+
+#define NODE_URI_NO_AUTHORITY                                              \
+  "nothing can verify this server: add ?tls-psk-file=FILE to the URI, or " \
+  "?tls-certificates=FOLDER with its authority in FOLDER/ca-cert.pem"
+
+enum { NODE_URI_ERROR = 1024, NODE_URI_FOLDER = 4064 };
 
 /* Returns VALUE as a URI: "HOST:PORT" becomes nbd://HOST:PORT.  If the file of
  * tls-psk-file= needs conversion (textfile.h), the URI names a converted copy.
@@ -23,5 +29,11 @@ char *node_uri_escape (const char *text);
  * message in WRONG after an error.
  */
 char *node_uri_user (const char *file, const char **wrong);
+
+/* Is there a ca-cert.pem in FOLDER? */
+bool node_uri_has_authority (const char *folder);
+/* Finds the default folder of libnbd that has one, for a URI without a folder.
+ */
+bool node_uri_find_authority (char folder[NODE_URI_FOLDER]);
 
 #endif /* DUET_NODE_URI_H */

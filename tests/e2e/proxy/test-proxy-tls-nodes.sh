@@ -48,6 +48,10 @@ if [ ! -e /etc/pki/libnbd ]; then
   grep -q 'nothing can verify this server' "$dir/says" ||
     fail "$(cat "$dir/says")"
 fi
+! "$DUETCTL" backup one "$dir/one.qcow2" \
+  --from="nbds://$at/?tls-certificates=$dir/none" 2> "$dir/says" &&
+  grep -q 'nothing can verify this server' "$dir/says" ||
+  fail "$(cat "$dir/says")"
 rm "$dir/pki/client-cert.pem" "$dir/pki/client-key.pem"
 expect_refusal "$uri" 'refused: '
 stop_nbdkit a
