@@ -18,6 +18,12 @@ for host in alpha beta; do
 done
 alpha=$(proxy_uri_of alpha) beta=$(proxy_uri_of beta)
 
+# The connections of one process are one writer.
+require_command fio
+fio --name=threads --ioengine=nbd --uri="$beta" --thread --numjobs=4 \
+  --offset=4M --offset_increment=1M --size=1M --rw=randwrite --iodepth=8 \
+  --verify=crc32c --verify_state_save=0
+
 start_program reader "$alpha"
 does reader 'get(1)' zeros
 start_program guest "$alpha"
