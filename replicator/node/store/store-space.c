@@ -105,7 +105,8 @@ store_check_margin (struct store *store, uint64_t length)
 
   if (store->margin == MARGIN_NONE ||
       (store->margin == MARGIN_SYSTEM &&
-       (store->credit_bytes -= (int64_t) length) >= 0) ||
+       atomic_fetch_sub (&store->credit_bytes, (int64_t) length) >=
+         (int64_t) length) ||
       fstatvfs (store->fd, &fs) == -1 || fs.f_blocks == 0)
     return 0;
   uint64_t room = without_margin (store, (uint64_t) fs.f_bavail * fs.f_frsize,
