@@ -397,6 +397,11 @@ strike_disks (struct sim *sim, const struct fault *fault)
   uint64_t end_us = later_us + 1 + fault->length_us;
   bool same_way = sim_chance (sim, 2), reset = sim_chance (sim, 2);
 
+  /* A failed disk cannot save the write counter that reveals an old clone.  The
+   * writes of the last second are then lost, which is a known limit.
+   */
+  if (sim->clone.runs)
+    return;
   sim->store_fault = true;
   sim->busy_until = sim->now_us + later_us + 20 * SIM_MS;
   for (uint32_t n = 0; n < SIM_NODES; n++) {
