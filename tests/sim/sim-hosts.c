@@ -734,6 +734,21 @@ has_opened_after_write (const struct gen_record *record)
     record->history[1].client == record->holder.client;
 }
 
+/* Has the holder that RECORD has replaced moved on to the peer's branch? */
+static bool
+has_fenced_too_late (const struct sim *sim, const struct gen_record *record,
+                     const struct gen_record *peer)
+{
+  for (int i = 0; i < sim->client_count; i++) {
+    struct gen_id served = sim->clients[i].last_served.generation;
+
+    if (record->holder.fenced[0] == 'a' + i && gen_knows (peer, served) &&
+        !gen_knows (record, served))
+      return true;
+  }
+  return false;
+}
+
 /* Allows a split brain in this run if the solo NODE accepts a client other than
  * the holder, while the holder's proxy could still make the other node solo.
  * Only etcd prevents that.
@@ -754,6 +769,10 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
 
   if (forks_at_switchover (record, peer) ||
       (!record->both && forks_at_switchover (peer, record)))
+    sim->may_split = true;
+  /* A take has made the other client the holder already. */
+  if (nbd->open.take && !record->both && sim->model->arbiter != ARBITER_ETCD &&
+      has_fenced_too_late (sim, record, peer))
     sim->may_split = true;
   if (record->both || sim->model->arbiter == ARBITER_ETCD ||
       (never_writes && !has_opened_after_write (record)) ||
