@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The check of a pool reports a ZFS dataset with sync=disabled, and the pool
-# stays in use.  A script stands in for zfs.
+# stays in use.  A script replaces the command zfs.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
