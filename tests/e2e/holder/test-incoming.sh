@@ -10,20 +10,14 @@ SIZE=16M
 
 [ "$PROXY" != plugin ] || skip 'the proxy plugin cannot take a volume'
 
-start_host ()
-{
-  start_proxy_to "$1" "$(proxied_uri a)" "$(proxied_uri b)" -- \
-    state="$dir/$1.state"
-}
-
 announce ()
 {
   [[ $(send_claim "$1" incoming) == *state=done* ]] || fail 'no announcement'
 }
 
 start_nodes clients=one
-start_host alpha
-start_host beta
+start_host_proxy alpha
+start_host_proxy beta
 alpha=$(proxy_uri_of alpha) beta=$(proxy_uri_of beta)
 start_program source "$alpha"
 does source 'put(1, "source")'
@@ -43,7 +37,7 @@ start_program destination "$beta"
 does destination 'get(1)' still
 wait_grep '^incoming ' "$dir/beta.state.turn" || fail 'nothing is saved'
 kill_nbdkit beta
-start_host beta
+start_host_proxy beta
 does destination "connect('$beta')"
 does destination 'put(1, "moved")'
 does source 'put(1, "source")' EIO

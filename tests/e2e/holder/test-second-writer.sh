@@ -12,10 +12,8 @@ SIZE=16M
 [ "$PROXY" != plugin ] || skip 'the proxy plugin cannot take a volume'
 
 start_nodes clients=one
-for host in alpha beta; do
-  start_proxy_to $host "$(proxied_uri a)" "$(proxied_uri b)" -- \
-    state="$dir/$host.state"
-done
+start_host_proxy alpha
+start_host_proxy beta
 alpha=$(proxy_uri_of alpha) beta=$(proxy_uri_of beta)
 
 # The connections of one process are one writer.

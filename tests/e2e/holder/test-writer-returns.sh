@@ -8,15 +8,9 @@ SIZE=16M
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/program-functions.sh
 
-start_host ()
-{
-  start_proxy_to "$1" "$(proxied_uri a)" "$(proxied_uri b)" -- \
-    state="$dir/$1.state"
-}
-
 start_nodes clients=one
-start_host alpha
-start_host beta
+start_host_proxy alpha
+start_host_proxy beta
 alpha=$(proxy_uri_of alpha) beta=$(proxy_uri_of beta)
 start_program guest "$alpha"
 does guest 'put(1, "guest")'
@@ -27,7 +21,7 @@ kill_nbdkit alpha
 start_program there "$beta"
 begins there 'put(1, "there")'
 ! wait_for 3 "[ -s '$dir/there.said' ]" || fail 'the second writer did not wait'
-start_host alpha
+start_host_proxy alpha
 start_program here "$alpha"
 does here 'put(1, "here")' EPERM
 ends_with there EPERM
@@ -37,7 +31,7 @@ does guest 'put(1, "again")'
 # A refusal survives the restart of the proxy.
 wait_grep ' refused$' "$dir/beta.state.turn" || fail 'the refusal is not saved'
 kill_nbdkit beta
-start_host beta
+start_host_proxy beta
 does there "connect('$beta')"
 does there 'put(1, "there")' EPERM
 end_program there

@@ -86,3 +86,10 @@ end_program ()
   does "$1" 'h.shutdown()'
   kill_program "$1"
 }
+
+# start_host_proxy NAME: starts a proxy with its own state, as on another host.
+start_host_proxy ()
+{
+  start_proxy_to "$1" "$(proxied_uri a)" "$(proxied_uri b)" -- \
+    state="$dir/$1.state"
+}
