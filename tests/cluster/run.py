@@ -20,7 +20,6 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path += [HERE + "/../proxmox", HERE + "/../hosts"]
 
 import checks                                                   # noqa: E402
-import older                                                    # noqa: E402
 import rounds                                                   # noqa: E402
 from machines import NAMES                                      # noqa: E402
 from rules import Broken                                        # noqa: E402
@@ -36,9 +35,6 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=random.randrange(10 ** 6))
     parser.add_argument("--plan", nargs="+", choices=names, metavar="ROUND",
                         help="play only these, in this order, of: %(choices)s")
-    parser.add_argument("--upgrade-from", metavar="FOLDER",
-                        help="instead of random rounds, begin with these older "
-                        "packages, and upgrade one host after the other")
     parser.add_argument("--etcd", metavar="PROGRAM",
                         help="the hosts of --etcd-on get this version of etcd")
     parser.add_argument("--etcd-on", nargs="+", choices=NAMES, default=NAMES,
@@ -70,11 +66,7 @@ def main() -> int:
         for machine in scene.machines:
             if arguments.etcd and machine.name in arguments.etcd_on:
                 machine.replace_etcd(arguments.etcd)
-        if arguments.upgrade_from:
-            scene.set_up(arguments.upgrade_from, *older.SETTINGS)
-            older.play(scene, arguments.packages)
-        else:
-            play(scene, arguments)
+        play(scene, arguments)
         checks.check_no_crash(scene)
     except (Exception, KeyboardInterrupt) as error:
         if not isinstance(error, Broken):

@@ -10,14 +10,14 @@
 # debootstrap creates a root file system below build-deps/releases, and the
 # README's first commands build the packages in it.  Three machines boot from
 # copies of it, with systemd.  The script prints a line for each step: install
-# the first release, upgrade under load, refuse removal while in use, purge,
+# release 0.8, upgrade under load, refuse removal while in use, purge,
 # reinstall with another UID for the service user, and `make install` with the
 # checkout moved away.  Finally boot.sh boots a machine with its own kernel.
 . "$(dirname "$0")/lib/functions.sh"
 . tests/e2e/lib/guide-functions.sh
 . tests/e2e/lib/release-functions.sh
 
-first=$(release_commit 0.1)
+previous=$(release_commit 0.8)
 mirror=${MIRROR:-http://deb.debian.org/debian}
 cache=$PWD/build-deps/releases
 repository=$(git rev-parse --path-format=absolute --git-common-dir)
@@ -65,10 +65,10 @@ make_root ()
     cd /root/duet && git checkout -q $(git rev-parse HEAD)
     make deb"
   say "make deb: $(cd "$cache/$suite/root/duet/build/deb" && echo *.deb)"
-  in_root "git clone -q file:///repository /root/first
-    cd /root/first && git checkout -q $first
+  in_root "git clone -q file:///repository /root/previous
+    cd /root/previous && git checkout -q $previous
     DEB_BUILD_OPTIONS='noopt noautodbgsym' make deb-built"
-  say 'packages of the first release'
+  say 'packages of 0.8'
 }
 
 # ------------------------------------------------------------ the machines
@@ -165,7 +165,7 @@ configuration='
   install -m 640 -g duet disk.conf disk.psk disk.nbd.psk /etc/duet'
 ctl='duetctl -s /run/duet/disk/control'
 
-first_release ()
+previous_release ()
 {
   in_root '
     cd /root
@@ -175,7 +175,7 @@ first_release ()
       tls-psk=/etc/duet/disk.psk nbd-tls-psk=/etc/duet/disk.nbd.psk > disk.conf'
   for name in alpha beta gamma; do
     on_machine "$name" bash -e -c "
-      cd /root/first/build/deb
+      cd /root/previous/build/deb
       apt-get install -y -q ./{nbdkit-plugin-duet,duet-tools}_*.deb
       $configuration"
   done > "$dir/apt.out" 2>&1 || fail "$suite: $(tail "$dir/apt.out")"
@@ -183,7 +183,7 @@ first_release ()
   on_machine gamma systemctl enable -q --now \
     duetproxy@disk.socket duetproxy@disk.service
   both "$ctl wait insync --timeout 60"
-  say 'first release: pair and proxy run by their units'
+  say '0.8: pair and proxy run by their units'
 }
 
 # upgrade FOLDER: upgrades to the packages in FOLDER, while a client writes.
@@ -270,9 +270,9 @@ for suite; do
   in_root 'cd /root/duet && make all'
   make_machines alpha beta gamma
   before_kills end_machines
-  first_release
+  previous_release
   upgrade /root/duet/build/deb
-  say 'upgraded from the first release, under load'
+  say 'upgraded from 0.8, under load'
   mkdir -p "$dir/duet/build/deb"
   cp "$cache/$suite"/root/duet/build/deb/*.deb "$dir/duet/build/deb"
   make_newer

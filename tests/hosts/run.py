@@ -28,7 +28,6 @@ import slow                                                     # noqa: E402
 import steps                                                    # noqa: E402
 import successor                                                # noqa: E402
 import tour                                                     # noqa: E402
-import upgrade                                                  # noqa: E402
 from cluster import Cluster, Member                             # noqa: E402
 from rules import Broken, wait_for                              # noqa: E402
 from world import World                                         # noqa: E402
@@ -65,9 +64,6 @@ def parse_arguments() -> argparse.Namespace:
                         "changes, or power cuts such as rename:during:both (%s)"
                         % ":".join(map("|".join, (cuts.STEPS, cuts.MOMENTS,
                                                   cuts.HOSTS))))
-    parser.add_argument("--upgrade-from", metavar="FOLDER",
-                        help="instead of random rounds, begin with these older "
-                        "packages, and upgrade one host after the other")
     parser.add_argument("--cluster", action="store_true",
                         help="let the pair grow, and play rounds with moves "
                         "and rebuilds on four hosts")
@@ -192,24 +188,18 @@ def main() -> int:
     print("seed %d, on %s, with %s" % (
         arguments.seed, file_system,
         "Proxmox VE's code" if source else "the stand-in"), flush=True)
-    cluster = Cluster(arguments.upgrade_from or arguments.packages, source,
-                      arguments.dead, file_system)
+    cluster = Cluster(arguments.packages, source, arguments.dead, file_system)
     kind = larger.LargerWorld if arguments.cluster else World
     world = kind(cluster, arguments.seed, arguments.without)
     world.cut_chance = arguments.cuts
     try:
         if isinstance(world, larger.LargerWorld):
-            if arguments.upgrade_from:
-                upgrade.upgrade_both(world, arguments.packages)
             rounds = larger.play(world, arguments.seconds)
         elif arguments.tour:
             rounds = tour.play(world, arguments.volumes, arguments.tour,
                                arguments.changes)
         elif arguments.plan:
             rounds = follow_plan(world, arguments.plan)
-        elif arguments.upgrade_from:
-            rounds = upgrade.play(world, arguments.packages)
-            verify_all(world)
         else:
             rounds = play(world, arguments)
         check_no_crash(world)

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# release-functions.sh: the programs of older releases.  Sourced after
-# functions.sh.
+# release-functions.sh: the programs of the previous release, which must work
+# beside those of this build.  Sourced after functions.sh.
 
 require_command git make "${CC:-gcc}"
 [ -z "$SAN" ] || skip 'older releases are built without sanitizers'
 
-# release_commit RELEASE: prints the commit of a release such as 0.4, from the
+# release_commit RELEASE: prints the commit of a release such as 0.8, from the
 # table in docs/upgrading.md.  Fails if the table does not have the release.
 release_commit ()
 {
@@ -17,12 +17,10 @@ release_commit ()
 
 # build_older RELEASE PROGRAM...: build these programs from the git history, or
 # use those of an earlier run.  They are in $older, and survive `make clean`.
-# RELEASE can also be a commit between two releases.
 build_older ()
 {
-  local commit=$1 sources lock
-  [[ $1 != *.* ]] || commit=$(release_commit "$1") ||
-    fail "docs/upgrading.md has no release $1"
+  local commit sources lock
+  commit=$(release_commit "$1") || fail "docs/upgrading.md has no release $1"
   sources=$PWD/build-deps/releases/$commit
   git cat-file -e "$commit^{commit}" 2> /dev/null ||
     skip "this folder has no git history with the release $1"
@@ -42,12 +40,9 @@ build_older ()
   exec {lock}>&-
 }
 
-# Releases before 0.6 do not know cache=, and the first ones have no clients=
-# and when-full=.
 start_older_node ()
 {
-  CACHE='' CLIENTS='' WHEN_FULL='' DUET=$older/nbdkit-duet-plugin.so \
-    start_node "$@"
+  DUET=$older/nbdkit-duet-plugin.so start_node "$@"
 }
 
 # build_older_packages RELEASE: the packages of that release are in $older/deb.

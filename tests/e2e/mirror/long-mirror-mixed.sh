@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A mirror of 0.7 keeps all its states in an upgrade, and in a downgrade.
+# A mirror of 0.8 keeps all its states in an upgrade, and in a downgrade.
 # Rounds and returns work with each release at each site.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/mirror-functions.sh
@@ -34,7 +34,7 @@ works ()
   mirror_is_well beta gamma
 }
 
-build_older 0.7 "${programs[@]/#/build/}"
+build_older 0.8 "${programs[@]/#/build/}"
 start_sites
 volumes=()
 for name in alpha beta gamma; do

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Two hosts install release 0.5 from a signed repository, and become a pair.
+# Two hosts install release 0.8 from a signed repository, and become a pair.
 # The commands of docs/upgrading.md upgrade one host after the other.  A client
 # keeps its connection meanwhile, and loses no write.  A volume that was set up
 # by hand, with an open NBD port, restarts with its old defaults.
@@ -45,7 +45,7 @@ proxy_program ()
     'stat -Lc %i "/proc/$(systemctl show -P MainPID duetproxy@vm.service)/exe"'
 }
 
-build_older_packages 0.5
+build_older_packages 0.8
 make_packages
 make_machines alpha beta
 reset_logins

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of the manual upgrade three hosts of release 0.6, and restart one
+# The commands of the manual upgrade three hosts of release 0.8, and restart one
 # after the other.  Three guests write meanwhile.  No guest sees an error, no
 # copy is rebuilt, and no mail is sent.  Each host stays off for longer than the
 # delays of rebuilds and mails.
@@ -43,7 +43,7 @@ nothing_has_happened ()
   placements "$1" | diff "$dir/placements" - || fail 'a copy was rebuilt'
 }
 
-build_older_packages 0.6
+build_older_packages 0.8
 make_packages
 make_machines "${all[@]}"
 publish_for_hosts "$older/deb"

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The steps "From 0.7" of docs/upgrading.md upgrade a pair with a witness, and a
-# cluster.  A guest writes on each host meanwhile, and sees no error.
+# The steps of docs/upgrading.md upgrade a pair with a witness, and a cluster,
+# from 0.8.  A guest writes on each host meanwhile, and sees no error.  While the
+# hosts have different releases, each can create and delete volumes.
 # Afterwards, the copies are equal, and the volumes survive a power cut.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/upgrade-functions.sh
 
-# start_old_hosts HOST...: they get the repository with 0.7.
+# start_old_hosts HOST...: they get the repository with 0.8.
 start_old_hosts ()
 {
   local name
@@ -15,7 +16,7 @@ start_old_hosts ()
   for name; do
     runs "$name" "$(upgrading_commands 'Install with apt')"
     runs "$name" 'duetctl --version'
-    said ' 0\.7\.0+'
+    said ' 0\.8\.0+'
   done
 }
 
@@ -36,6 +37,16 @@ is_healthy ()
   wait_for 120 "duetctl_at $1 health || ! sleep 1" || fail "$(cat "$dir/says")"
 }
 
+# use_commands HOST OTHER: OTHER deletes what HOST has created.
+use_commands ()
+{
+  succeeds "$1" create one 4M ${all[2]:+--to="$1,$2"}
+  succeeds "$1" snapshot create first one
+  succeeds "$1" rename one two
+  succeeds "$2" wait insync two --snapshots --timeout=120
+  succeeds "$2" delete two --data --yes
+}
+
 upgrade_all ()
 {
   local name guest
@@ -43,12 +54,16 @@ upgrade_all ()
   for name in "${all[@]}"; do
     all_is_well "$name"
     upgrade_host "$name"
+    if [ "$name" = alpha ]; then
+      use_commands alpha beta
+      use_commands beta alpha
+    fi
     for guest in "${all[@]}"; do
       guest_progresses "$guest"
     done
   done
   for name in "${all[@]}"; do
-    as_documented upgrading "$name" 'duetctl check'
+    succeeds "$name" check
     is_healthy "$name"
   done
 }
@@ -82,13 +97,11 @@ upgrade_pair ()
   done
   start_guests
   upgrade_all
-  as_documented upgrading gamma 'systemctl mask --now etcd'
 }
 
 # beta has no copy of the volume that its guest uses.
 upgrade_cluster ()
 {
-  local name
   start_old_hosts alpha beta gamma
   succeeds alpha setup root@beta root@gamma --yes
   succeeds alpha create alpha 16M --to=alpha,beta
@@ -96,16 +109,9 @@ upgrade_cluster ()
   succeeds alpha create gamma 16M --to=beta,gamma
   start_guests
   upgrade_all
-  for name in "${all[@]}"; do
-    as_documented upgrading "$name" \
-      "systemctl try-restart 'duet-witness-*.service'"
-    runs "$name" "systemctl show -p ExecStart 'duet-witness-*.service'"
-    said 'duet-etcd start.*pid=[1-9]'
-    is_healthy "$name"
-  done
 }
 
-build_older_packages 0.7
+build_older_packages 0.8
 make_packages
 make_machines alpha beta gamma
 upgrade_pair

@@ -25,7 +25,7 @@ migrate ()
 
 build_older 0.8 build/{nbdkit-duet-plugin.so,duetproxy}
 for node in a b; do
-  DUET=$older/nbdkit-duet-plugin.so start_node $node clients=one
+  start_older_node $node clients=one
 done
 wait_insync
 cp "$older/duetproxy" "$dir/duetproxy"
