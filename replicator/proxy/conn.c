@@ -151,7 +151,7 @@ fail_conn (struct conn *conn, int error)
                                        : "the connection ended";
 
   if (conn->snapshot != NULL)
-    snapshot_lost (conn->snapshot, why);
+    snapshot_route_lost (conn->snapshot, type, why);
   else
     session_lost_locked (conn->proxy, conn->session, type, why);
 }

@@ -17,8 +17,9 @@
  *   users.c            which programs may use the volume
  *   writers.c          which of them may write
  *   claim.c            commands that take the volume or release it
- *   snapshot.c         clients that read snapshots
- *   snapshot-search.c  searches for a snapshot
+ *   snapshot.c         the requests of clients that read snapshots
+ *   snapshot-route.c   selects the node for each of these clients
+ *   snapshot-search.c  opens a snapshot at a node
  *
  * The mutex protects all fields, unless their comment says otherwise.  The loop
  * releases it only while it waits.  Other threads call proxy_lock, and never
@@ -163,6 +164,8 @@ struct node {
   _Atomic int max_segment;
   _Atomic uint64_t avoid_ms; /* the node counts as unreachable until then */
   char small_path[INET6_ADDRSTRLEN]; /* the address that needs the limit */
+  /* Until then, new readers of snapshots ask another node first. */
+  uint64_t late_until_ms;
 };
 
 enum proxy_level { PROXY_NOTICE, PROXY_ERROR };
@@ -358,6 +361,9 @@ void proxy_unlock (struct proxy *proxy);
 void proxy_log_locked (struct proxy *proxy, enum proxy_level level,
                        const char *format, ...)
   __attribute__ ((format (printf, 3, 4)));
+
+/* Returns a random number other than 0. */
+uint64_t proxy_random_id (void);
 
 /* Returns the number for a new session.  Numbers are reserved ahead of time in
  * the state file.  If none is left, this call reserves more, and returns 0 if
@@ -602,18 +608,37 @@ void claim_refused_locked (struct proxy *proxy, const struct session *session,
 
 /* ------------------------------------------------------ snapshot.c */
 
+struct search;
+
 /* Begins a request to a snapshot. */
 void snapshot_begin (struct proxy *proxy, struct proxy_request *request);
-/* Closes the connection to the snapshot's node, and searches again for a node
- * that has the snapshot.
+/* Closes the connection.  The requests in flight wait for the next one. */
+void snapshot_disconnect (struct proxy_snapshot *snapshot);
+/* Handles the result of a search.  snapshot_found takes the connection or the
+ * list of SEARCH.  snapshot_missing follows a round in which no node accepted.
  */
-void snapshot_lost (struct proxy_snapshot *snapshot, const char *why);
+void snapshot_found (struct proxy_snapshot *snapshot, struct search *search);
+void snapshot_missing (struct proxy_snapshot *snapshot);
+/* Returns the reader whose request has waited longest, or NULL. */
+const struct proxy_snapshot *snapshots_oldest (const struct proxy *proxy);
 /* The loop calls snapshots_tick at each timer tick, snapshots_send in each
  * iteration, and snapshots_end at shutdown.
  */
 void snapshots_tick (struct proxy *proxy);
 void snapshots_send (struct proxy *proxy);
 void snapshots_end (struct proxy *proxy);
+
+/* ------------------------------------------------------ snapshot-route.c */
+
+/* These begin and end the selection of a node. */
+void snapshot_route_start (struct proxy_snapshot *snapshot);
+void snapshot_route_stop (struct proxy_snapshot *snapshot);
+/* Leaves the node.  With ROUTE_LOST_TIMEOUT, another one is asked first. */
+void snapshot_route_lost (struct proxy_snapshot *snapshot,
+                          enum route_event_type type, const char *why);
+void snapshot_route_tick (struct proxy_snapshot *snapshot);
+/* Returns when snapshot_route_tick is due, or ROUTE_NEVER. */
+uint64_t snapshot_route_deadline (const struct proxy_snapshot *snapshot);
 
 /* ------------------------------------------------------------- writers.c */
 

@@ -24,6 +24,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -129,6 +130,7 @@ static uint64_t
 next_tick_ms (const struct proxy *proxy, uint64_t now_ms)
 {
   uint64_t tick_ms = now_ms + TICK_MS;
+  const struct proxy_snapshot *snapshot;
   uint64_t deadline_ms;
 
   /* A request may be sent before the next tick.  Tick often enough to notice in
@@ -137,6 +139,8 @@ next_tick_ms (const struct proxy *proxy, uint64_t now_ms)
   if (proxy->config.timeout_ms / 4 < TICK_MS)
     tick_ms = now_ms + proxy->config.timeout_ms / 4 + 1;
   deadline_ms = route_deadline (&proxy->route, oldest_sent_ms (proxy));
+  TAILQ_FOREACH (snapshot, &proxy->snapshots, next)
+    deadline_ms = MIN (deadline_ms, snapshot_route_deadline (snapshot));
   if (deadline_ms < now_ms)
     return now_ms;
   return deadline_ms < tick_ms ? deadline_ms : tick_ms;

@@ -607,7 +607,7 @@ node_main (void *argument)
   struct node_task task;
   bool joins;
 
-  if (uri_parse (node->uri, &node->parts) == NULL)
+  if (node->parts.text != NULL)
     node->resolver = resolver_new (&node->parts);
   while (next_task (node, &task, &joins))
     if (joins)

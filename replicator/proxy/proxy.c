@@ -274,8 +274,8 @@ init_files (struct proxy *proxy)
   return 0;
 }
 
-static uint64_t
-random_id (void)
+uint64_t
+proxy_random_id (void)
 {
   uint64_t id = 0;
 
@@ -339,7 +339,7 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
   }
   has_saved_state = proxy->state.client != 0;
   if (!has_saved_state)
-    proxy->state.client = random_id ();
+    proxy->state.client = proxy_random_id ();
   proxy->next_session = proxystate_session_after (proxy->state.session,
                                                   (uint32_t) time (NULL));
   if (path == NULL || reserve_first (proxy, has_saved_state))
@@ -370,7 +370,7 @@ init_nodes (struct proxy *proxy)
   const struct proxy_config *config = &proxy->config;
   struct route_config route = { .nodes = config->nodes,
                                 .timeout_ms = config->timeout_ms,
-                                .seed = random_id () };
+                                .seed = proxy_random_id () };
   uint32_t i;
 
   route_init (&proxy->route, &route);
@@ -379,6 +379,7 @@ init_nodes (struct proxy *proxy)
     proxy->nodes[i].index = i;
     proxy->nodes[i].uri = config->uris[i];
     proxy->nodes[i].cancel = -1;
+    uri_parse (config->uris[i], &proxy->nodes[i].parts);
   }
 }
 

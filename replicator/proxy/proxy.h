@@ -332,7 +332,7 @@ void proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait);
 /* ------------------------------------------------------------ snapshots */
 
 /* A snapshot that a client reads.  The proxy reads it from any node that has
- * it.  If the chosen node fails, the proxy resends the requests to another
+ * it.  If that node fails or is late, the proxy resends the requests to another
  * node.  All functions are called on the loop thread.  The caller sets "name"
  * and "done", and zeroes the other fields.
  */
@@ -360,11 +360,18 @@ struct proxy_snapshot {
   /* Only the proxy uses the following fields. */
   struct proxy *proxy;
   TAILQ_ENTRY (proxy_snapshot) next;
-  struct search *search; /* the running search, or NULL */
-  uint64_t search_ms;    /* time of the next search */
-  uint64_t end_ms;       /* deadline for finding the snapshot */
-  uint32_t node;         /* index of the node that has, or had, the snapshot */
-  struct conn *conn;     /* NULL: not connected */
+  struct route route;
+  struct search *search;         /* the route's attempt in progress, or NULL */
+  uint64_t end_ms;               /* deadline for finding the snapshot */
+  uint32_t refused, unreachable; /* addresses, in this round of the route */
+  struct conn *conn;             /* to route.node; NULL: not connected */
+  /* Since when the first request is the oldest one in flight. */
+  uint64_t head_ms;
+  /* Until then, a late answer counts as the first one of a session. */
+  uint64_t settled_ms;
+  bool was_late;          /* the last connection was left for that reason */
+  uint64_t return_ms;     /* when the node on this host is asked again */
+  uint64_t return_gap_ms; /* the time between two such attempts */
   TAILQ_HEAD (, proxy_request) requests;
 };
 

@@ -556,14 +556,14 @@ requests_oldest_ms (const struct proxy *proxy, uint64_t now_ms)
 {
   const struct proxy_wait *wait = TAILQ_FIRST (&proxy->waits);
   uint64_t oldest_ms = wait != NULL ? wait->began_ms : now_ms;
-  const struct proxy_snapshot *snapshot;
+  const struct proxy_snapshot *snapshot = snapshots_oldest (proxy);
   const struct proxy_request *request;
 
   for (uint32_t slot = 0; slot < PROXY_REQUESTS_MAX; slot++)
     oldest_ms = earlier_ms (oldest_ms, proxy->requests[slot]);
   TAILQ_FOREACH (request, &proxy->queued, queue)
     oldest_ms = earlier_ms (oldest_ms, request);
-  TAILQ_FOREACH (snapshot, &proxy->snapshots, next)
+  if (snapshot != NULL)
     oldest_ms = earlier_ms (oldest_ms, TAILQ_FIRST (&snapshot->requests));
   return oldest_ms;
 }

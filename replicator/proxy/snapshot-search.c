@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-search.c: finds a node that has a given snapshot, or lists the
- * snapshots.  A search connects to all addresses of all nodes in parallel.
+ * snapshot-search.c: opens a snapshot at a node, or lists the snapshots of all
+ * nodes.  A search connects to all addresses in parallel, because one name may
+ * resolve to both nodes.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,7 +17,7 @@
 
 enum {
   TARGETS_MAX = 16, /* upstream_wait's limit on the number of connections */
-  ANSWER_MS = 2000, /* how long to wait for all nodes to answer */
+  ANSWER_MS = 2000, /* how long to wait for the lists */
   REASON_MS = 500,  /* how long to wait for a node to explain a refusal */
   GRACE_MS = 100,   /* how long to wait for other nodes after one answers */
   NONE = TARGETS_MAX,
@@ -26,10 +27,10 @@ enum {
 struct targets {
   struct search *search;
   uint64_t until_ms;
+  uint32_t first, end; /* the nodes to ask */
   uint32_t count, found;
   uint32_t nodes[TARGETS_MAX];
   struct opening openings[TARGETS_MAX];
-  struct uri uris[ROUTE_NODES_MAX];
   struct resolver *resolvers[ROUTE_NODES_MAX];
 };
 
@@ -73,36 +74,34 @@ connect_node (struct targets *targets, uint32_t node)
        i < (has_paths ? 1 : all.count) && targets->count < TARGETS_MAX; i++) {
     one.addresses[0] = all.addresses[i];
     targets->nodes[targets->count] = node;
-    upstream_start (&targets->openings[targets->count++], &targets->uris[node],
-                    has_paths ? &all : &one, 0, targets->until_ms);
+    upstream_start (&targets->openings[targets->count++],
+                    &search->proxy->nodes[node].parts, has_paths ? &all : &one,
+                    0, targets->until_ms);
   }
 }
 
 static void
 connect_all (struct targets *targets)
 {
-  const struct proxy_config *config = &targets->search->proxy->config;
+  const struct node *nodes = targets->search->proxy->nodes;
   uint32_t i;
 
-  for (i = 0; i < config->nodes; i++)
-    if (uri_parse (config->uris[i], &targets->uris[i]) == NULL)
-      targets->resolvers[i] = resolver_new (&targets->uris[i]);
-  for (i = 0; i < config->nodes; i++)
+  for (i = targets->first; i < targets->end; i++)
+    if (nodes[i].parts.text != NULL)
+      targets->resolvers[i] = resolver_new (&nodes[i].parts);
+  for (i = targets->first; i < targets->end; i++)
     connect_node (targets, i);
 }
 
 static void
 disconnect_all (struct targets *targets)
 {
-  const struct proxy_config *config = &targets->search->proxy->config;
   uint32_t i;
 
   for (i = 0; i < targets->count; i++)
     upstream_drop (&targets->openings[i]);
-  for (i = 0; i < config->nodes; i++) {
+  for (i = targets->first; i < targets->end; i++)
     resolver_free (targets->resolvers[i]);
-    uri_free (&targets->uris[i]);
-  }
 }
 
 /* ----------------------------------------------------------------- asking */
@@ -123,8 +122,7 @@ look_at_export (struct targets *targets, uint32_t i)
     snprintf (opening->message, sizeof opening->message,
               "has another snapshot of that name");
   else {
-    if (targets->found == NONE ||
-        targets->nodes[targets->found] == search->last)
+    if (targets->found == NONE)
       targets->found = i;
     return;
   }
@@ -143,8 +141,10 @@ advance (struct targets *targets, uint32_t i)
 
   if (opening->stage == UPSTREAM_NEGOTIATING && search->list != NULL)
     upstream_list (opening, search->list);
-  else if (opening->stage == UPSTREAM_NEGOTIATING)
+  else if (opening->stage == UPSTREAM_NEGOTIATING) {
     upstream_go (opening, search->name);
+    targets->until_ms = search->ask.result_deadline_ms;
+  }
   else if (opening->stage == UPSTREAM_READY && search->list == NULL &&
            i != targets->found)
     look_at_export (targets, i);
@@ -223,13 +223,19 @@ run_search (void *proxy, void *job)
   else {
     targets->search = search;
     targets->found = NONE;
-    targets->until_ms = clock_ms () + ANSWER_MS;
+    targets->first = search->ask.node;
+    targets->end = search->ask.node + 1;
+    targets->until_ms = search->ask.handshake_deadline_ms;
+    if (search->list != NULL) {
+      targets->first = 0;
+      targets->end = search->proxy->config.nodes;
+      targets->until_ms = clock_ms () + ANSWER_MS;
+    }
     connect_all (targets);
     ask_all (targets);
     if (targets->found != NONE) {
       struct opening *opening = &targets->openings[targets->found];
 
-      search->node = targets->nodes[targets->found];
       upstream_snapshot_info (opening, &search->info);
       memcpy (search->description, opening->handshake.description,
               sizeof search->description);

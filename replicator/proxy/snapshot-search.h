@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-search.h: queries all nodes in parallel, either to find one snapshot
- * or to list all snapshots.  A snapshot does not always exist on every node.
+ * snapshot-search.h: opens a snapshot at one node, or lists the snapshots of
+ * all nodes.  A snapshot does not always exist on every node.
  * Each search is a job, because name servers and nodes may be slow.
  * The job reads only constant fields, and passes its result to the loop with
  * proxy_post.
@@ -23,19 +23,16 @@ struct search {
   char name[NBD_HANDSHAKE_NAME_MAX];
   /* The export description that the snapshot must have; "": any. */
   char description[EXPORTNAME_DESCRIPTION_MAX];
-  /* Index of the node to avoid: it is used only if no other node has the
-   * snapshot.
-   */
-  uint32_t last;
+  /* For a snapshot: the node and the deadlines, from the route. */
+  struct route_step ask;
 
   /* The result: */
-  struct conn *conn; /* NULL: no node has the snapshot */
-  uint32_t node;
+  struct conn *conn; /* NULL: the node has not opened the snapshot */
   struct export_info info;
   struct nbd_list *list;
-  uint32_t unreachable;    /* number of nodes that could not be reached */
-  uint32_t refused;        /* number of nodes without the snapshot */
-  char why[PROXY_WHY_MAX]; /* why each node has failed or refused */
+  uint32_t unreachable;    /* number of addresses that could not be reached */
+  uint32_t refused;        /* number of addresses without the snapshot */
+  char why[PROXY_WHY_MAX]; /* why each of them has failed or refused */
 };
 
 /* Begins a search.  Returns NULL if memory or descriptors run out.  Loop thread

@@ -1,17 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: clients that read snapshots.  The proxy searches for a node that
- * has the snapshot.  Once such a node is known, the proxy sends it the client's
- * requests, over a separate connection for each client.  If the connection is
- * lost, the proxy searches again:
- *
- *   search --> known: requests are sent to the node that was found
- *     ^            |
- *     '-- lost <---'   in-flight requests are resent after the next search
+ * snapshot.c: the requests of clients that read snapshots.  Each client has a
+ * connection of its own, to the node that snapshot-route.c selects.
  *
  * A snapshot never changes.  So requests may be reordered or repeated, and may
- * go to any node that has the snapshot with the same id.  The node that does
- * not serve the volume is preferred, because it has less to do.
+ * go to any node that has the snapshot with the same id.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -24,35 +17,16 @@
 /* First index in proxy->sendings for requests to snapshots. */
 enum { FIRST = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX };
 
-static void on_found (struct search *search);
-
-/* ----------------------------------------------------------------- search */
-
 static void
-begin_search (struct proxy_snapshot *snapshot)
+end_request (struct proxy_request *request, int error)
 {
-  struct proxy *proxy = snapshot->proxy;
-  struct search wanted = {
-    .proxy = proxy,
-    .owner = snapshot,
-    .ended = on_found,
-    .last = snapshot->known ? snapshot->node : proxy->session.node,
-  };
+  struct proxy_snapshot *snapshot = request->snapshot;
 
-  memcpy (wanted.name, snapshot->name, sizeof wanted.name);
-  memcpy (wanted.description, snapshot->description, sizeof wanted.description);
-  snapshot->search = snapshot_search_begin (&wanted);
-  snapshot->search_ms = proxy->now_us / 1000 + PROXY_RETRY_MS / 2;
-}
-
-/* Reports the search result to the client.  ERROR is 0 if the snapshot was
- * found.
- */
-static void
-report_result (struct proxy_snapshot *snapshot, int error)
-{
-  snapshot->known = true;
-  snapshot->done (snapshot, error);
+  if (request == TAILQ_FIRST (&snapshot->requests))
+    snapshot->head_ms = snapshot->proxy->now_us / 1000;
+  TAILQ_REMOVE (&snapshot->requests, request, queue);
+  request->stage = REQUEST_NEW;
+  request->done (request, error);
 }
 
 /* Ends the requests that are not in flight.  If ONLY_DROPPED is true, ends only
@@ -66,56 +40,51 @@ end_requests (struct proxy_snapshot *snapshot, int error, bool only_dropped)
   for (request = TAILQ_FIRST (&snapshot->requests); request != NULL;
        request = next) {
     next = TAILQ_NEXT (request, queue);
-    if (request->stage != REQUEST_WAITS || (only_dropped && !request->dropped))
-      continue;
-    TAILQ_REMOVE (&snapshot->requests, request, queue);
-    request->stage = REQUEST_NEW;
-    request->done (request, error);
+    if (request->stage == REQUEST_WAITS && (!only_dropped || request->dropped))
+      end_request (request, error);
   }
 }
 
-/* Handles a search that did not find the snapshot.  Reports an error to the
- * client, except in two cases, in which the client waits for the next search.
- * The first is that no node answered.  The second is that the client is already
- * reading, and an unreachable node may still have the snapshot.
+/* ----------------------------------------------------------------- search */
+
+/* Reports the search result to the client.  ERROR is 0 if the snapshot was
+ * found.
  */
 static void
-on_missing (struct proxy_snapshot *snapshot, const struct search *search)
+report_result (struct proxy_snapshot *snapshot, int error)
 {
-  if (search->refused == 0 || (search->unreachable > 0 && snapshot->known))
+  snapshot->known = true;
+  snapshot->done (snapshot, error);
+}
+
+/* The client gets an error, except in two cases, in which it waits for the next
+ * round.  The first is that no node answered.  The second is that the client is
+ * already reading, and an unreachable node may still have the snapshot.
+ */
+void
+snapshot_missing (struct proxy_snapshot *snapshot)
+{
+  if (snapshot->refused == 0 || (snapshot->unreachable > 0 && snapshot->known))
     return;
-  memcpy (snapshot->why, search->why, sizeof snapshot->why);
   if (!snapshot->known) {
     report_result (snapshot, ENOENT);
     return;
   }
   proxy_log_locked (snapshot->proxy, PROXY_ERROR,
                     "%s cannot be read any more: %.700s", snapshot->name,
-                    search->why);
+                    snapshot->why);
   end_requests (snapshot, EIO, false);
 }
 
-static void
-on_found (struct search *search)
+void
+snapshot_found (struct proxy_snapshot *snapshot, struct search *search)
 {
-  struct proxy_snapshot *snapshot = search->owner;
-  struct conn *conn = search->conn;
-
-  snapshot->search = NULL;
-  if (search->list != NULL) {
-    snapshot->list = search->list;
-    search->list = NULL;
-    report_result (snapshot, 0);
-    return;
-  }
-  if (conn == NULL || conn_watch (conn) == -1) {
-    on_missing (snapshot, search);
-    return;
-  }
+  snapshot->list = search->list;
+  snapshot->conn = search->conn;
+  search->list = NULL;
   search->conn = NULL;
-  conn->snapshot = snapshot;
-  snapshot->conn = conn;
-  snapshot->node = search->node;
+  if (snapshot->conn != NULL)
+    snapshot->conn->snapshot = snapshot;
   snapshot->proxy->snapshots_may_send = true;
   if (snapshot->known)
     return;
@@ -140,15 +109,14 @@ on_answer (struct sending *sending, int error)
    */
   if (error != 0 && !request->again) {
     request->again = true;
-    snapshot_lost (snapshot, "it cannot read the snapshot");
+    snapshot_route_lost (snapshot, ROUTE_LOST_TIMEOUT,
+                         "it cannot read the snapshot");
     return;
   }
   request->chunk = sending->chunk;
   request->data = sending->data;
   sending->chunk = NULL;
-  TAILQ_REMOVE (&snapshot->requests, request, queue);
-  request->stage = REQUEST_NEW;
-  request->done (request, error);
+  end_request (request, error);
 }
 
 /* Sends the request.  Returns false if too many are in flight. */
@@ -164,6 +132,8 @@ send_request (struct proxy *proxy, struct proxy_request *request)
   }
   if (i == PROXY_SNAPSHOT_MAX)
     return false;
+  if (request == TAILQ_FIRST (&request->snapshot->requests))
+    request->snapshot->head_ms = proxy->now_us / 1000;
   request->stage = REQUEST_SENT;
   request->sending.call = request->call;
   conn_send (request->snapshot->conn, &request->sending,
@@ -202,12 +172,28 @@ snapshot_begin (struct proxy *proxy, struct proxy_request *request)
   request->sending.answered = on_answer;
   TAILQ_INSERT_TAIL (&request->snapshot->requests, request, queue);
   proxy->snapshots_may_send = true;
+  if (request->snapshot->conn == NULL)
+    proxy->tick_ms = 0; /* the route has been idle */
+}
+
+const struct proxy_snapshot *
+snapshots_oldest (const struct proxy *proxy)
+{
+  const struct proxy_request *oldest = NULL, *first;
+  const struct proxy_snapshot *snapshot;
+
+  TAILQ_FOREACH (snapshot, &proxy->snapshots, next) {
+    first = TAILQ_FIRST (&snapshot->requests);
+    if (first != NULL && (oldest == NULL || first->began_us < oldest->began_us))
+      oldest = first;
+  }
+  return oldest != NULL ? oldest->snapshot : NULL;
 }
 
 /* ------------------------------------------------------------- life cycle */
 
-static void
-disconnect (struct proxy_snapshot *snapshot)
+void
+snapshot_disconnect (struct proxy_snapshot *snapshot)
 {
   struct proxy_request *request;
 
@@ -220,18 +206,6 @@ disconnect (struct proxy_snapshot *snapshot)
     request->stage = REQUEST_WAITS;
 }
 
-void
-snapshot_lost (struct proxy_snapshot *snapshot, const char *why)
-{
-  struct proxy *proxy = snapshot->proxy;
-
-  proxy_log_locked (proxy, PROXY_NOTICE, "%s at %s is lost: %s", snapshot->name,
-                    proxy->nodes[snapshot->node].uri, why);
-  disconnect (snapshot);
-  if (snapshot->search == NULL)
-    begin_search (snapshot);
-}
-
 /* Fails the requests that are older than give-up=.  The oldest one is first. */
 static void
 end_late_requests (struct proxy_snapshot *snapshot, uint64_t now_ms)
@@ -241,10 +215,9 @@ end_late_requests (struct proxy_snapshot *snapshot, uint64_t now_ms)
   while ((request = TAILQ_FIRST (&snapshot->requests)) != NULL &&
          now_ms >= request->end_ms) {
     if (request->stage == REQUEST_SENT)
-      snapshot_lost (snapshot, "no answer for give-up= seconds");
-    TAILQ_REMOVE (&snapshot->requests, request, queue);
-    request->stage = REQUEST_NEW;
-    request->done (request, EIO);
+      snapshot_route_lost (snapshot, ROUTE_LOST_TIMEOUT,
+                           "no answer for give-up= seconds");
+    end_request (request, EIO);
   }
 }
 
@@ -252,17 +225,14 @@ static void
 tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
 {
   const struct proxy *proxy = snapshot->proxy;
-  bool is_needed = !snapshot->known || !TAILQ_EMPTY (&snapshot->requests);
 
   end_requests (snapshot, ESHUTDOWN, true);
   end_late_requests (snapshot, now_ms);
   if (snapshot->conn != NULL)
-    keepalive_end_dead (snapshot->conn->channel.fd,
-                        PROXY_ACK_TIMEOUTS * proxy->config.timeout_ms +
-                          PROXY_PROBE_S * 1000);
-  else if (snapshot->search == NULL && is_needed &&
-           now_ms >= snapshot->search_ms)
-    begin_search (snapshot);
+    snapshot->conn->is_dead |= keepalive_end_dead (
+      snapshot->conn->channel.fd,
+      PROXY_ACK_TIMEOUTS * proxy->config.timeout_ms + PROXY_PROBE_S * 1000);
+  snapshot_route_tick (snapshot);
   if (!snapshot->known && now_ms >= snapshot->end_ms)
     report_result (snapshot, EIO);
 }
@@ -282,10 +252,8 @@ snapshots_tick (struct proxy *proxy)
 static void
 stop (struct proxy_snapshot *snapshot)
 {
-  if (snapshot->search != NULL)
-    snapshot_search_cancel (snapshot->search);
-  snapshot->search = NULL;
-  disconnect (snapshot);
+  snapshot_route_stop (snapshot);
+  snapshot_disconnect (snapshot);
   end_requests (snapshot, ESHUTDOWN, false);
 }
 
@@ -313,8 +281,7 @@ proxy_open_snapshot (struct proxy *proxy, struct proxy_snapshot *snapshot)
                                     : UINT64_MAX;
   TAILQ_INIT (&snapshot->requests);
   TAILQ_INSERT_TAIL (&proxy->snapshots, snapshot, next);
-  if (!proxy->stopping)
-    begin_search (snapshot);
+  snapshot_route_start (snapshot);
 }
 
 void

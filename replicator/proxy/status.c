@@ -48,14 +48,40 @@ describe_mtu (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
                 proxy->nodes[i].small_path, proxy->nodes[i].max_segment);
 }
 
+/* The node of a snapshot's reader need not be the one that serves the volume.
+ */
+static void
+describe_reader (const struct proxy_snapshot *reader, const char *what,
+                 char text[EXPORTNAME_WHY_MAX])
+{
+  const char *uri = reader->proxy->nodes[reader->route.node].uri;
+
+  if (reader->conn == NULL)
+    snprintf (text, EXPORTNAME_WHY_MAX,
+              "%s at the proxy, and no node with %.80s answers: see the "
+              "proxy's log, and duetctl status on both hosts",
+              what, reader->name);
+  else
+    snprintf (text, EXPORTNAME_WHY_MAX,
+              "%s at the proxy, because %.*s is late with %.80s: check that "
+              "host and its disk",
+              what, (int) strcspn (uri, "?"), uri, reader->name);
+}
+
 void
 proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
 {
+  const struct proxy_snapshot *reader = snapshots_oldest (proxy);
   uint64_t now_ms = clock_ms ();
   char what[STALLS_TEXT];
 
-  if (!stalls_describe (&proxy->stalls, requests_oldest_ms (proxy, now_ms),
-                        now_ms, what))
+  if (reader != NULL &&
+      stalls_describe (&(struct stalls){ .slow_ms = proxy->stalls.slow_ms },
+                       TAILQ_FIRST (&reader->requests)->began_us / 1000, now_ms,
+                       what))
+    describe_reader (reader, what, text);
+  else if (!stalls_describe (&proxy->stalls, requests_oldest_ms (proxy, now_ms),
+                             now_ms, what))
     describe_mtu (proxy, text);
   else if (proxy->state_error != 0 || !TAILQ_EMPTY (&proxy->unsaved))
     snprintf (text, EXPORTNAME_WHY_MAX,

@@ -105,6 +105,25 @@ START_TEST (start_and_serve)
 }
 END_TEST
 
+/* The session moves to node 0 only after that has accepted. */
+START_TEST (returns_home)
+{
+  static const struct row rows[] = {
+    { ROUTE_START, 0, IDLE, OPEN, 0, 0 },
+    { ROUTE_RETURN, 1, IDLE, NONE, 0, 0 },
+    { ROUTE_UNREACHABLE, 2, IDLE, OPEN, 1, 0 },
+    { ROUTE_ACCEPTED, 3, IDLE, NONE, 0, ADOPT },
+    { ROUTE_RETURN, 100, IDLE, OPEN, 0, 0 },
+    { ROUTE_REFUSED, 101, IDLE, NONE, 0, 0 },
+    { ROUTE_RETURN, 200, IDLE, OPEN, 0, 0 },
+    { ROUTE_ACCEPTED, 201, IDLE, NONE, 0, ABANDON | ADOPT },
+    { ROUTE_RETURN, 300, IDLE, NONE, 0, 0 },
+  };
+
+  tell (rows, COUNT (rows), 2);
+}
+END_TEST
+
 /* Its process is killed: it is asked first, and costs nothing. */
 START_TEST (killed_primary)
 {
@@ -562,6 +581,7 @@ main (void)
   suite_add_tcase (suite, tcase);
   tcase_set_timeout (tcase, 60);
   tcase_add_test (tcase, start_and_serve);
+  tcase_add_test (tcase, returns_home);
   tcase_add_test (tcase, killed_primary);
   tcase_add_test (tcase, shut_down_session);
   tcase_add_test (tcase, primary_cut_off);

@@ -269,6 +269,11 @@ on_event (struct route *route, const struct route_event *event,
     if (is_answer)
       on_answer (route, ROUTE_WAS_UNREACHABLE);
     break;
+  case ROUTE_RETURN:
+    if (route->live && route->ask == ROUTE_ASK_NONE &&
+        route->node != route->config.home)
+      ask (route, route->config.home, event->now_ms, step);
+    break;
   case ROUTE_DRAIN: begin_drain (route, event->now_ms); break;
   case ROUTE_LOST_EOF:
   case ROUTE_LOST_SHUTDOWN:
@@ -366,8 +371,10 @@ route_init (struct route *route, const struct route_config *config)
   assert (config->nodes >= 1);
   assert (config->nodes <= ROUTE_NODES_MAX);
   assert (config->timeout_ms >= 1);
+  assert (config->first < config->nodes && config->home < config->nodes);
   memset (route, 0, sizeof *route);
   route->config = *config;
+  route->node = config->first;
   route->random = config->seed != 0 ? config->seed : 1;
   route->round_at_ms = route->drain_until_ms = ROUTE_NEVER;
 }

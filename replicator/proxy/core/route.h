@@ -37,6 +37,9 @@
  * write is answered or refused, at most for the time limit.  A node that has
  * taken over alone is used at once, because the old primary may be dead.
  *
+ * Each client that reads a snapshot has a route of its own (snapshot.c).  Any
+ * node that has the snapshot accepts it, so a probe succeeds at once.
+ *
  * This module makes no system calls.  Random numbers come from the seed.  The
  * simulator runs the same code.
  */
@@ -77,6 +80,8 @@ struct route_config {
   uint32_t nodes;      /* 1 .. ROUTE_NODES_MAX */
   uint64_t timeout_ms; /* limit for an answer and for the NBD greeting */
   uint64_t seed;
+  uint32_t first; /* the node that is asked first */
+  uint32_t home;  /* the node that ROUTE_RETURN asks */
 };
 
 enum route_event_type {
@@ -86,6 +91,7 @@ enum route_event_type {
   ROUTE_REFUSED,       /* result of OPEN: the node does not serve */
   ROUTE_REACHED,       /* result of PING: the node was reached */
   ROUTE_UNREACHABLE,   /* result of OPEN or PING: no answer */
+  ROUTE_RETURN,        /* move the live session to "home", if that accepts */
   ROUTE_DRAIN,         /* leave the live session after its last write */
   ROUTE_LOST_EOF,      /* the connections of the live session have ended */
   ROUTE_LOST_SHUTDOWN, /* the node has ended the live session */
