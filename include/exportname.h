@@ -208,6 +208,9 @@ void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 #define EXPORTNAME_INCOMING "duet/incoming"
 /* Is NAME one of the five names above? */
 bool exportname_is_claim (const char *name);
+/* Asks a proxy to exit if it has no other client, and systemd has its socket.
+ */
+#define EXPORTNAME_EXIT   "duet/exit"
 /* Asks a proxy whether requests wait too long.  If so, why= has the problem. */
 #define EXPORTNAME_STALLS "duet/stalls"
 /* Asks a proxy for its totals.  why= has numbers with commas between them: the

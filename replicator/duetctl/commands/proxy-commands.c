@@ -3,12 +3,13 @@
  * proxy-commands.c: "duetctl attach --proxy", "detach --proxy" and "detach
  * --all".  The hooks of a hypervisor run them when a guest starts or stops.
  */
+#include "base/clock.h"
+#include "duetctl/host/proxy-ask.h"
 #include "duetctl/volume/delete.h"
 #include "duetctl/commands.h"
 #include "duetctl/status/clients.h"
 
-/* A client that has just disconnected is counted until the proxy notices. */
-enum { LEAVE_MS = 2000 };
+enum { EXIT_MS = 5000, POLL_MS = 20 };
 
 int
 run_proxy_attach (const struct command_line *line)
@@ -32,9 +33,17 @@ run_proxy_detach (const struct command_line *line)
 
   if (!volume_check_exists (volume))
     return EXIT_NO_VOLUME;
-  return take_has_client (volume, LEAVE_MS) || units_stop_proxy (volume)
-    ? EXIT_OK
-    : EXIT_REFUSED;
+  long pid = units_has_systemd () ? units_main_pid ("duetproxy", volume) : 0;
+
+  /* Only the proxy knows whether a client is just connecting.  During a
+   * shutdown, it waits for its turn, because its unit unmounts all NBD devices.
+   */
+  if (pid == 0 || units_is_shutdown () || !proxy_ask_to_exit (volume))
+    return EXIT_OK;
+  for (uint64_t until_ms = clock_ms () + EXIT_MS;
+       units_main_pid ("duetproxy", volume) == pid && clock_ms () < until_ms;)
+    run_sleep_ms (POLL_MS);
+  return EXIT_OK;
 }
 
 int

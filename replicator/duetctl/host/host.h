@@ -168,10 +168,8 @@ bool units_may_stop_node (const char *name);
  * after printing an error.
  */
 bool units_start_proxy (const char *name);
-/* Stops the volume's proxy, except during a shutdown.  The next client starts
- * it again.  Returns false after printing an error.
- */
-bool units_stop_proxy (const char *name);
+/* Is this host shutting down? */
+bool units_is_shutdown (void);
 bool units_is_active (const char *unit);
 /* Both return false after printing an error. */
 bool units_start_if_inactive (const char *unit);

@@ -103,6 +103,23 @@ read_answer (int fd, uint64_t until_ms)
       : "");
 }
 
+bool
+proxy_ask_to_exit (const char *volume)
+{
+  int fd = send_question (volume, EXPORTNAME_EXIT);
+  struct export_description description;
+  struct nbd_handshake answer;
+
+  if (fd == -1)
+    return false;
+  bool has_answer = receive (fd, clock_ms () + VOLUMES_MS, &answer);
+
+  close (fd);
+  return has_answer &&
+    exportname_parse_description (answer.description, &description) &&
+    description.why[0] == '\0';
+}
+
 json_t *
 proxy_ask_all (const json_t *list, const char *export)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * proxy-ask.h: a question to all proxies of this host.
+ * proxy-ask.h: questions to the proxies of this host.
  */
 #ifndef DUET_DUETCTL_PROXY_ASK_H
 #define DUET_DUETCTL_PROXY_ASK_H
@@ -15,6 +15,8 @@
  * proxy of an older release describes the volume, and gives "".
  */
 json_t *proxy_ask_all (const json_t *list, const char *export);
+/* Asks the proxy of VOLUME to exit.  Returns true if it does. */
+bool proxy_ask_to_exit (const char *volume);
 /* Returns an object whose keys are the paths of the unix sockets that have
  * a client.
  */

@@ -204,22 +204,12 @@ units_start_proxy (const char *name)
   return units_start_if_inactive (PROXY_UNIT (name));
 }
 
-static bool
-is_shutdown (void)
+bool
+units_is_shutdown (void)
 {
   return run_quietly (WORDS (
            "sh", "-c", "[ \"$(systemctl is-system-running)\" = stopping ]")) ==
     0;
-}
-
-/* During a shutdown, the proxy has to wait for its turn, because its unit then
- * unmounts all NBD devices.
- */
-bool
-units_stop_proxy (const char *name)
-{
-  return !units_has_systemd () || is_shutdown () ||
-    units_run_job ("stop", "duetproxy", name);
 }
 
 long

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* client-claim.c: handles "duetctl take", "duetctl release", and the questions
- * about stalls and the load.  duetctl sends them as NBD_OPT_INFO with a special
- * export name, and the proxy returns the result as the description of that
- * export.
+/* client-claim.c: handles "duetctl take", "release" and "detach --proxy", and
+ * the questions about stalls and the load.  duetctl sends them as NBD_OPT_INFO
+ * with a special export name, and the proxy returns the result as the
+ * description of that export.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "client-internal.h"
 #include "proxy/status.h"
+
+/* The time for a client that is just leaving, and for its last flush. */
+enum { LEAVE_US = 1000000 };
 
 static const struct {
   const char *name;
@@ -58,6 +61,38 @@ on_claimed (struct proxy_claim *claim, const char *error)
 }
 
 bool
+clients_allow_exit (struct clients *clients)
+{
+  uint64_t now_us = proxy_now_us (clients->proxy);
+  struct client *client;
+
+  if (clients->dismissals == 0 || clients->paused)
+    return false;
+  clients->dismissals = 0;
+  TAILQ_FOREACH (client, &clients->all, all)
+    clients->dismissals += client->stage == CLIENT_DISMISSES;
+  bool is_idle = clients->dismissals == clients->count &&
+    proxy_is_flushed (clients->proxy);
+
+  TAILQ_FOREACH (client, &clients->all, all)
+    if (client->stage == CLIENT_DISMISSES &&
+        (is_idle || now_us >= client->connected_us + LEAVE_US))
+      answer (client, is_idle ? NULL : "the proxy is in use");
+  return is_idle && clients->dismissals > 0;
+}
+
+static void
+dismiss (struct client *client)
+{
+  if (!client->clients->may_exit || !program_is_local (client->user.id)) {
+    answer (client, "the proxy would not start again for the next client");
+    return;
+  }
+  client->stage = CLIENT_DISMISSES;
+  client->clients->dismissals++;
+}
+
+bool
 client_take_claim (struct client *client, const struct nbd_message *message)
 {
   const uint8_t *bytes = buffer_input_bytes (&client->conn.input);
@@ -77,6 +112,11 @@ client_take_claim (struct client *client, const struct nbd_message *message)
     proxy_describe_load (client->clients->proxy, totals);
     client->claim_bytes = message->size;
     answer_with (client, "done", totals);
+    return true;
+  }
+  if (nbd_server_informs (&client->conn.nbd, message, bytes, EXPORTNAME_EXIT)) {
+    client->claim_bytes = message->size;
+    dismiss (client);
     return true;
   }
   for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {

@@ -33,6 +33,7 @@ enum client_stage {
   CLIENT_READS,
   CLIENT_WAITS,        /* waits for information about the export */
   CLIENT_CLAIMS,       /* waits for the result of "duetctl take" or "release" */
+  CLIENT_DISMISSES,    /* waits until the proxy can exit */
   CLIENT_STARTS_TLS,   /* TLS begins when all earlier answers are sent */
   CLIENT_ENDS,         /* nothing more is read; the last answers are sent */
   CLIENT_DISCONNECTED, /* the socket is closed; requests may be in progress */

@@ -166,7 +166,7 @@ client_take_messages (struct client *client)
       return;
     }
     if (client_take_claim (client, &message)) {
-      if (client->stage != CLIENT_CLAIMS)
+      if (client->stage == CLIENT_READS)
         continue;
       client_watch (client, (client->events & EPOLLOUT) | EPOLLRDHUP);
       return;
@@ -433,7 +433,7 @@ clients_hang_up (struct clients *clients)
 
   TAILQ_FOREACH (client, &clients->all, all)
     if (client->stage == CLIENT_WAITS || client->stage == CLIENT_CLAIMS ||
-        client->stage == CLIENT_STARTS_TLS)
+        client->stage == CLIENT_DISMISSES || client->stage == CLIENT_STARTS_TLS)
       client_close (client);
     else if (client->stage == CLIENT_READS)
       client_end_reading (client);

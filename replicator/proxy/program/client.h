@@ -37,6 +37,9 @@ struct clients {
   bool paused;           /* nothing is read from clients */
   uint64_t size_bytes;   /* size of the volume that all clients know */
   uint64_t keepalive_us; /* when clients_end_dead will check again */
+  /* systemd keeps the socket open, and starts a proxy for the next client. */
+  bool may_exit;
+  uint32_t dismissals; /* at least the number of clients that ask for an exit */
 };
 
 void clients_init (struct clients *clients, struct proxy *proxy,
@@ -65,6 +68,11 @@ void clients_end_dead (struct clients *clients);
  * have ended.  Called at the end of each event loop iteration.
  */
 void clients_flush (struct clients *clients);
+
+/* Answers the clients that ask the proxy to exit.  Returns true if it must exit
+ * now, because it has no other client.  The caller must then accept no more.
+ */
+bool clients_allow_exit (struct clients *clients);
 
 /* Reads no more requests, answers those in progress, then closes all
  * connections.

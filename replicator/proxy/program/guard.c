@@ -225,9 +225,9 @@ announce_end (void)
 }
 
 void
-guard_prepare_exit (void)
+guard_prepare_exit (int status)
 {
-  guard.exit_status = EXIT_SUCCESS;
+  guard.exit_status = status;
   announce_end ();
 }
 

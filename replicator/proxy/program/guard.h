@@ -30,7 +30,7 @@ bool guard_stop (void);
 pid_t guard_pid (void);
 
 /* Call this before the proxy exits with success. */
-void guard_prepare_exit (void);
+void guard_prepare_exit (int status);
 /* Ends this process.  The guard, which must run, then executes PROGRAM. */
 _Noreturn void guard_exec (const char *program, char **words);
 

@@ -257,6 +257,8 @@ listen_stop (struct listeners *listeners)
 {
   size_t i;
 
+  /* A socket of systemd stays open, so the loop would still see its clients. */
+  watch_all (listeners, 0);
   for (i = 0; i < listeners->count; i++)
     if (listeners->sockets[i].fd != -1) {
       close (listeners->sockets[i].fd);

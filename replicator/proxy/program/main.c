@@ -38,6 +38,7 @@ enum {
   MESSAGE = 1024,
   DRAIN_MS = 300, /* time to finish requests at shutdown */
   EXIT_USAGE = 2,
+  EXIT_IDLE = 79, /* duetproxy@.service does not restart the proxy */
 };
 
 static const char usage[] =
@@ -80,6 +81,7 @@ static bool ending;                  /* shutting down; used only by the loop */
 static sem_t ended; /* posted when all clients have disconnected */
 /* The loop sends SIGIO to the main thread when it changes this. */
 static atomic_bool disk_hangs;
+static atomic_bool is_dismissed; /* the same; the proxy has agreed to exit */
 
 /* ------------------------------------------------------------ command line */
 
@@ -270,6 +272,13 @@ on_round (void *opaque)
   clients_grow (&clients);
   clients_end_dead (&clients);
   clients_flush (&clients);
+  /* From now on, new clients wait in systemd's socket for the next proxy. */
+  if (clients_allow_exit (&clients)) {
+    listen_stop (&listeners);
+    is_dismissed = true;
+    kill (getpid (), SIGIO);
+  }
+  clients_flush (&clients);
   listen_step (&listeners);
   if (ending && clients.count == 0 && proxy_has_reported_writer (proxy)) {
     ending = false;
@@ -309,6 +318,7 @@ get_ready (void)
   upgrade_ready (proxy, &listeners, &clients);
   clients_init (&clients, proxy, command.read_only);
   clients.snapshots_only = options.snapshots_only;
+  clients.may_exit = command.socket == NULL;
   clients.tls = command.tls;
   clients.keys = keys;
   proxy_on_round (proxy, on_round, NULL);
@@ -385,7 +395,7 @@ wait_ended (void)
 }
 
 static void
-finish (void)
+finish (int status)
 {
   static struct proxy_task task = { .run = hang_up };
 
@@ -404,10 +414,10 @@ finish (void)
   proxy_free (proxy);
   options_free (&proxy_table, &options);
   if (!has_stopped || !guard_stop ())
-    guard_prepare_exit ();
+    guard_prepare_exit (status);
   /* The exit handlers of a sanitizer would wait for all threads. */
   if (!has_stopped)
-    _exit (EXIT_SUCCESS);
+    _exit (status);
 }
 
 static void
@@ -421,20 +431,22 @@ follow_disk (void)
                   "wait for that disk");
 }
 
-/* Returns when the proxy must end. */
-static void
+/* Returns the exit status, when the proxy must end. */
+static int
 handle_signals (void)
 {
   for (;;) {
     int number = guard_wait_for_signal ();
 
+    if (is_dismissed)
+      return EXIT_IDLE;
     if (number == SIGUSR2) {
       upgrade_run ();
       if (!command.foreground && chdir ("/") == -1)
         notice_error ("/: %m");
     }
     else if (number != SIGIO)
-      return;
+      return EXIT_SUCCESS;
     follow_disk ();
   }
 }
@@ -488,7 +500,8 @@ main (int argc, char **argv)
   process_report_ready ();
   if (upgrade_inherited () != NULL)
     reload_report (without_http[0] != '\0' ? without_http : NULL);
-  handle_signals ();
-  finish ();
-  return EXIT_SUCCESS;
+  int status = handle_signals ();
+
+  finish (status);
+  return status;
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The proxy's units under systemd: a reload keeps the clients, needrestart is
-# told to reload, and the socket survives a wrong or missing VOLUME.conf.
+# told to reload, no client loses a race with the exit of an idle proxy, and the
+# socket survives a wrong or missing VOLUME.conf.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
@@ -40,7 +41,27 @@ on_machine alpha perl -Mstrict -w -e 'our %nrconf = (restart_d => $ARGV[0]);
 on_machine alpha $commands/duetproxy@vm.service
 wait_for 20 '[ "$(journal_of alpha | grep -c "Reloaded duetproxy@vm")" = 2 ]'
 reads /run/client || fail 'needrestart has disconnected the client'
+on_machine alpha duetctl detach --proxy vm
+reads /run/client || fail 'the proxy has exited although it had a client'
 on_machine alpha systemctl stop client
+
+on_machine alpha duetctl detach --proxy vm
+wait_for 10 '[ "$(on_machine alpha systemctl is-active duetproxy@vm)" = inactive ]' ||
+  fail "the idle proxy has not exited: $(journal_of alpha -n 20)"
+
+exits ()
+{
+  journal_of alpha | grep -c 'duetproxy@vm.service: Deactivated successfully'
+}
+
+on_machine alpha systemd-run --quiet --unit=detacher sh -c \
+  'while duetctl detach --proxy vm; do :; done'
+for ((i = 0; i < 40 || $(exits) < 10; i++)); do
+  [ $i -lt 400 ] || fail 'the proxy does not exit between its clients'
+  reads /run/duetproxy/vm.sock || fail "client $i has lost against the exit"
+  sleep 0.0$((i % 10))
+done
+on_machine alpha systemctl stop detacher
 
 # A client waits until the file is corrected.
 cp -p "$root/etc/duet/vm.conf" "$dir/vm.conf"
