@@ -21,7 +21,7 @@ SOURCES :=
 
 include replicator/compile.mk
 include replicator/replicator.mk
-include nbdkit-plugin/plugins.mk
+include nbdkit-plugin/plugin.mk
 include docs/docs.mk
 include bench/bench.mk
 include tests/tests.mk
@@ -45,7 +45,7 @@ all_processors = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
 ## make all            plugins, duetctl, build/nbdkit, man pages
 ##   V=1               show the commands
-all: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(BUILD)/nbdkit $(MAN)
+all: $(PLUGIN) $(BUILD)/duetctl $(BUILD)/duetproxy $(BUILD)/nbdkit $(MAN)
 
 ## make deps           install what is missing (apt-get, as root)
 ## make deps-check     also what the tests need

@@ -12,10 +12,10 @@ $(BUILD)/man/%.1: docs/man/%.pod
 	  --name=$(shell echo $* | tr a-z A-Z) $< $@
 
 .PHONY: docs-update
-docs-update: $(PLUGINS) $(BUILD)/nbdkit
+docs-update: $(PLUGIN) $(BUILD)/nbdkit $(BUILD)/duetproxy
 	docs/update-messages.py replicator/shared/format/reason-table.h \
 	  docs/messages.md replicator/duetctl/cluster \
 	  replicator/duetctl/change/refusal.c replicator/duetctl/record/record.h
-	docs/update-options.sh $(BUILD) duet docs/man/nbdkit-duet-plugin.pod
-	docs/update-options.sh $(BUILD) duetproxy \
-	  docs/man/nbdkit-duetproxy-plugin.pod
+	docs/update-options.sh docs/man/nbdkit-duet-plugin.pod 'nbdkit duet' \
+	  $(BUILD)/nbdkit $(PLUGIN)
+	docs/update-options.sh docs/man/duetproxy.pod PARAMETER: $(BUILD)/duetproxy

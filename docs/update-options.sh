@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# update-options.sh: fills the synopsis in a plugin's man page from the plugin's
-# --help, which comes from replicator/shared/conf/table.c.
+# update-options.sh: fills the synopsis in a man page from the --help of
+# COMMAND, which comes from replicator/shared/conf/table.c.
 #
-# Usage: update-options.sh BUILD_FOLDER PLUGIN MAN_PAGE
+# Usage: update-options.sh MAN_PAGE FIRST_WORDS COMMAND...
 set -euo pipefail
 
-[ $# -eq 3 ] || { sed -n 's/^# \(Usage: \)/\1/p' "$0" >&2; exit 2; }
-build=$1 plugin=$2 page=$3
+[ $# -ge 3 ] || { sed -n 's/^# \(Usage: \)/\1/p' "$0" >&2; exit 2; }
+page=$1
 marker='=for comment From replicator/shared/conf/table.c, by make docs:'
-command=" nbdkit $plugin "
+command=" $2 "
 indent=${command//?/ }
 columns=72 # man indents the synopsis by 7 columns
 
@@ -18,7 +18,7 @@ grep -qxF "$marker" "$page" ||
   { echo "$page: add this line above the synopsis: $marker" >&2; exit 1; }
 
 synopsis=$(
-  "$build/nbdkit" "$build/nbdkit-$plugin-plugin.so" --help |
+  "${@:3}" --help |
     awk '/^[a-z-]+=/ { print $2 == "(required)" ? $1 : "[" $1 "]" }' |
     paste -s -d ' ' | fold -s -w $((columns - ${#indent})) |
     sed "s/ *$//; 1s/^/$command/; 2,\$s/^/$indent/")

@@ -206,18 +206,16 @@ void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 #define EXPORTNAME_RELEASE  "duet/release"
 /* Announces a live migration to the proxy's host. */
 #define EXPORTNAME_INCOMING "duet/incoming"
-/* Is NAME one of the five names above? */
-bool exportname_is_claim (const char *name);
 /* Asks a proxy to exit if it has no other client, and systemd has its socket.
  */
-#define EXPORTNAME_EXIT   "duet/exit"
+#define EXPORTNAME_EXIT     "duet/exit"
 /* Asks a proxy whether requests wait too long.  If so, why= has the problem. */
-#define EXPORTNAME_STALLS "duet/stalls"
+#define EXPORTNAME_STALLS   "duet/stalls"
 /* Asks a proxy for its totals.  why= has numbers with commas between them: the
  * count, the bytes and the microseconds of reads, of writes and of flushes, and
  * the microseconds since an answer was due.
  */
-#define EXPORTNAME_LOAD   "duet/load"
+#define EXPORTNAME_LOAD     "duet/load"
 
 /* A kernel block device opens the volume as "duet/device/PID".  PID is the
  * process that attached the device (duetctl attach).  The name stays the same

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-sockets.h: the sockets of nbdkit's clients, for both plugins.
+ * client-sockets.h: the sockets of nbdkit's clients.
  */
 #ifndef DUET_CLIENT_SOCKETS_H
 #define DUET_CLIENT_SOCKETS_H

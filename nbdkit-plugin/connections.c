@@ -272,8 +272,7 @@ watch (void *opaque)
   (void) opaque;
   while (!wait_for_stop ()) {
     client_sockets_each (check_alive, 0);
-    if (check_more != NULL)
-      check_more ();
+    check_more ();
   }
   stop_server ();
   return NULL;

@@ -40,7 +40,7 @@ bool connections_can_be_parallel (void);
 void connection_end (void);
 
 /* Starts a thread that closes the connections of dead clients.  It calls CHECK
- * every KEEPALIVE_CHECK_S, unless that is NULL.  The thread also handles the
+ * every KEEPALIVE_CHECK_S.  The thread also handles the
  * signals that stop nbdkit: it closes all connections, and calls END_REQUESTS
  * after a grace period to abort the remaining requests.  Call this in
  * .after_fork.  Returns 0, or -1 with errno set.

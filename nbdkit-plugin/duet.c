@@ -252,7 +252,7 @@ duet_after_fork (void)
   char error[MESSAGE];
 
   process_prepare_threads ();
-  if (server_address_find ("duet") == -1)
+  if (server_address_find () == -1)
     return -1;
   if (engine_start (engine, error, sizeof error) == -1) {
     nbdkit_error ("%s", error);

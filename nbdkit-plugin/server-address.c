@@ -291,7 +291,7 @@ add_listener (const struct sockaddr *address, void *opaque)
 }
 
 int
-server_address_find (const char *who)
+server_address_find (void)
 {
   struct security security;
 
@@ -300,7 +300,7 @@ server_address_find (const char *who)
   client_sockets_listeners (add_listener, &security);
   free (security.user);
   if (exposure[0] != '\0' && is_insecure)
-    notice (who, exposure);
+    notice ("duet", exposure);
   return refuse_open_port ();
 }
 

@@ -22,10 +22,9 @@ bool server_address_admits (bool is_tls);
 
 /* Finds the URIs at which clients on this machine reach nbdkit.  Call this in
  * .after_fork, when nbdkit listens.  Refuses the same ports as
- * server_address_prepare.  If one is allowed, logs a warning that begins with
- * WHO.
+ * server_address_prepare.  If one is allowed, logs a warning.
  */
-int server_address_find (const char *who);
+int server_address_find (void);
 /* Returns the URIs that server_address_find found, one per line.  Before that
  * call, returns an empty string.  The string stays valid as long as the process
  * runs.

@@ -21,7 +21,7 @@ CPPFLAGS_ALL = -D_GNU_SOURCE -Iinclude -Ireplicator -Ireplicator/node \
 CFLAGS_ALL = -std=c11 $(CFLAGS) -fPIC -fvisibility=hidden -pthread \
   -Wall -Wextra -Wshadow -Wvla -Wconversion -Wstrict-prototypes -Werror
 LDFLAGS_ALL = -pthread -Wl,--as-needed $(LDFLAGS)
-# Plugins find nbdkit_* in the server that loads them.
+# The plugin finds nbdkit_* in the server that loads it.
 LDFLAGS_PLUGIN = -shared -Wl,-z,relro,-z,now
 
 ifeq ($(SAN),address)

@@ -107,7 +107,7 @@ ifeq ($(ONLY),release)
 RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls read-page)
 E2E := $(call chosen,libraries packages guide volumes create restart witness \
   cluster-volumes \
-  etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-features \
+  etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-filter \
   tools backup image-formats qemu-resize attach cache-none cache-none-faults \
   local-reads local-reads-faults \
   proxmox-holder proxmox-ha mirror-docs mail-timers repository pool-missing)

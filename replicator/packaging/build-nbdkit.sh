@@ -6,7 +6,7 @@
 # Sound means that no client can take the server down: nbdkit 1.32.4 to
 # 1.33.9 aborts when a client hangs up with several requests in flight.
 # nbdkit_disconnect came with the fix (1.34), so a server that exports it
-# is sound; the plugins ask the same question when they run.
+# is sound; the plugin asks the same question when it runs.
 #
 # The system's nbdkit is used where it is sound.  Otherwise the nbdkit of
 # Debian 13 is built from its source package into CACHE, once: only the

@@ -9,7 +9,7 @@ DEB := $(BUILD)/deb
 # from $(BUILD), instead of being compiled again with Debian's flags.
 PREBUILT ?=
 prebuilt = $(addprefix $(BUILD)/,libduet.a duetctl duetproxy duet-status man \
-  gen) $(PLUGINS)
+  gen) $(PLUGIN)
 
 .PHONY: deb-built
 deb-built: $(BUILD)/version $(BUILD)/nbdkit

@@ -36,7 +36,7 @@ DOCUMENTS := $(filter-out docs/contributing.md docs/performance.md \
 
 # All that is installed.
 .PHONY: installed
-installed: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(MAN) \
+installed: $(PLUGIN) $(BUILD)/duetctl $(BUILD)/duetproxy $(MAN) \
   $(BUILD)/duet-status $(BUILD)/nbdkit
 
 # If duet has built its own nbdkit, that server and its filters are installed
@@ -55,7 +55,7 @@ install-files: installed
 	  $(libexecdir)/duet $(mandir)/man1 $(unitdir) $(sysusersdir) \
 	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
 	  $(docdir)/docs $(needrestartdir) $(libvirtdir))
-	install -m 755 $(PLUGINS) $(DESTDIR)$(plugindir)
+	install -m 755 $(PLUGIN) $(DESTDIR)$(plugindir)
 	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
 	install -m 755 $(BUILD)/duet-status $(DESTDIR)$(libexecdir)/duet
 	install -m 755 $(SYSTEMD)/duet-start.sh \
@@ -110,7 +110,7 @@ install-files: installed
 # Volumes, configuration and keys stay.
 .PHONY: uninstall-files
 uninstall-files:
-	rm -f $(addprefix $(DESTDIR)$(plugindir)/,$(notdir $(PLUGINS))) \
+	rm -f $(addprefix $(DESTDIR)$(plugindir)/,$(notdir $(PLUGIN))) \
 	  $(addprefix $(DESTDIR)$(bindir)/,duetctl duetproxy) \
 	  $(DESTDIR)$(completiondir)/duetctl \
 	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \

@@ -9,7 +9,7 @@ here=$(dirname "$(readlink -f "$0")")
 words=()
 for word; do
   case $word in
-    duet | duetproxy) word=@plugindir@/nbdkit-$word-plugin.so ;;
+    duet) word=@plugindir@/nbdkit-duet-plugin.so ;;
     --filter=*[./]*) ;;
     --filter=*) word=--filter=$here/filters/nbdkit-${word#*=}-filter.so ;;
   esac

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * proxy.h: the part of the failover proxy that talks to the nodes.  The
- * client-facing code is in program/ and in the nbdkit plugin.
+ * client-facing code is in program/.
  *
  * One thread, the loop, processes all requests: it sends them to a node,
  * receives the answers and passes them on.  Work that may block runs in other

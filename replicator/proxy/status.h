@@ -62,7 +62,7 @@ void proxy_describe_load (const struct proxy *proxy,
 const char *proxy_kind_name (enum upstream_kind kind);
 
 /* Returns the status as JSON, or NULL if there is no memory.
- * nbdkit-duetproxy-plugin(1) lists the keys; they must not change.
+ * duetproxy(1) lists the keys; they must not change.
  */
 json_t *proxy_status_json (const struct proxy_status *status);
 

@@ -12,7 +12,7 @@
 #   BUILD/guest/initrd      busybox and the modules that find the root
 #   BUILD/guest/root.img    ext4: nbd-client, file systems' tools, fio,
 #                           sqlite3, DRBD's tools, an NFS server,
-#                           integritysetup, cryptsetup, nbdkit, our plugins,
+#                           integritysetup, cryptsetup, nbdkit, our plugin,
 #                           kernel-init.sh
 #   BUILD/guest/missing     only if there is no guest: why, in one line
 #
@@ -209,7 +209,7 @@ make_root ()
     add "$(find_program "$name")" usr/bin
   done
   add "$(realpath "$build/nbdkit")" usr/bin
-  for name in nbdkit-duet-plugin.so nbdkit-duetproxy-plugin.so duetctl \
+  for name in nbdkit-duet-plugin.so duetctl \
               duetproxy tests/tool-pause; do
     add "$build/$name" duet
   done

@@ -23,7 +23,7 @@ static const struct {
   const char *manual;
 } tables[] = {
   { &node_table, "docs/man/nbdkit-duet-plugin.pod" },
-  { &proxy_table, "docs/man/nbdkit-duetproxy-plugin.pod" },
+  { &proxy_table, "docs/man/duetproxy.pod" },
   { &file_table, "docs/man/duet-start.pod" },
 };
 
@@ -142,7 +142,7 @@ START_TEST (each_option_in_the_manual_exists)
       continue;
     name += strlen ("B<");
     end = name + strspn (name, "abcdefghijklmnopqrstuvwxyz-");
-    if (*end != '=')
+    if (*end != '=' || *name == '-')
       continue;
     *end = '\0';
     ck_assert_msg (option_find (tables[_i].table, name) != NULL,

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * main.c: duetproxy, the failover proxy as a program.
- *
- * Its options have the same letters as those of nbdkit.  So `nbdkit OPTIONS
- * duetproxy node=...` becomes `duetproxy OPTIONS node=...`.
+ * main.c: duetproxy, the failover proxy.  Its options have the same letters as
+ * those of nbdkit.
  */
 #include <errno.h>
 #include <fcntl.h>

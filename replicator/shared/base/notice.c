@@ -3,7 +3,7 @@
  * notice.c: writes lines to the log.  The functions block only as long as
  * writing a line takes.
  *
- * In a plugin, nbdkit writes errors and debug messages.  nbdkit has no log
+ * In a node, nbdkit writes errors and debug messages.  nbdkit has no log
  * level between these two, so notices are written here.  The program duetproxy
  * has no nbdkit.  There, nbdkit's symbols are NULL, because they are weak, and
  * all lines are written here.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * notice.h: lines for the log of the plugins and of duetproxy.  Any thread may
+ * notice.h: lines for the log of a node and of duetproxy.  Any thread may
  * call these functions.
  *
  * A line that is repeated very often is left out (limiter.h), so that clients
@@ -21,7 +21,7 @@ void notice_error (const char *format, ...)
 /* Writes the line only if the user wants more output (-v). */
 void notice_debug (const char *format, ...)
   __attribute__ ((format (printf, 1, 2)));
-/* Enables notice_debug in the program duetproxy.  In a plugin, nbdkit's option
+/* Enables notice_debug in the program duetproxy.  In a node, nbdkit's option
  * -v does that.
  */
 void notice_set_verbose (void);

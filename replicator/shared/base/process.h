@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * process.h: settings of the process, and its reports to systemd.  This header
- * is shared by the two nbdkit plugins and the duetproxy program.
+ * is shared by the node and the proxy.
  */
 #ifndef DUET_PROCESS_H
 #define DUET_PROCESS_H

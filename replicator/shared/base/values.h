@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * values.h: parses and formats sizes and times.  It is used by duetctl, by the
- * parser of the configuration file, and by the two nbdkit plugins.
+ * parser of the configuration file, and by the node and the proxy.
  */
 #ifndef DUET_VALUES_H
 #define DUET_VALUES_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * conf.h: reads /etc/duet/VOLUME.conf, for duet-start, the plugins and duetctl.
+ * conf.h: reads /etc/duet/VOLUME.conf, for duet-start, the node and duetctl.
  * duet-start(1) describes the file.  A file with link-port= and without node=
  * inherits the nodes, and each setting that it lacks, from pair.conf.
  *

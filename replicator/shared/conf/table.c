@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * table.c: defines each option.  The plugins, duetproxy, VOLUME.conf, `duetctl
+ * table.c: defines each option.  The plugin, duetproxy, VOLUME.conf, `duetctl
  * check` and --help use this table.  After a change, run `make docs` to update
  * the synopsis of the man pages.  check-options checks that the man pages
  * describe each option.

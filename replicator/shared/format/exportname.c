@@ -352,16 +352,6 @@ exportname_parse (const char *name, struct export_ask *ask)
   return EXPORTNAME_PROXY;
 }
 
-bool
-exportname_is_claim (const char *name)
-{
-  return strcmp (name, EXPORTNAME_TAKE) == 0 ||
-    strcmp (name, EXPORTNAME_TRY) == 0 ||
-    strcmp (name, EXPORTNAME_FENCE) == 0 ||
-    strcmp (name, EXPORTNAME_INCOMING) == 0 ||
-    strcmp (name, EXPORTNAME_RELEASE) == 0;
-}
-
 const char *
 exportname_snapshot (const char *name)
 {

@@ -53,7 +53,7 @@ count_dead ()
 free_port tcp_port
 run_in=(ip netns exec "$servers")
 start_node a --ip-addr=10.9.0.1 peer=none insecure=yes
-PROXY=program start_duetproxy proxy -i 10.9.0.1 -p "$tcp_port" insecure=yes \
+start_duetproxy proxy -i 10.9.0.1 -p "$tcp_port" insecure=yes \
   node="nbd://10.9.0.1:${nbd_port[a]}"
 ip netns exec $servers /usr/bin/python3 -c "
 import nbd

@@ -58,7 +58,6 @@ proxy_returns ()
 # still accept a new client afterwards.
 crowd_proxy ()
 {
-  [ "$PROXY" = program ] || return 0
   start_hogs '
 for i in range (30):
     hogs.append (socket.socket (socket.AF_UNIX))

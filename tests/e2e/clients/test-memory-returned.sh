@@ -6,7 +6,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 [ -z "$SAN" ] || skip 'sanitizers keep freed memory'
-[ "$PROXY" = program ] || skip 'nbdkit keeps buffers for each client'
 
 MOST_KIB=$((64 << 10))
 

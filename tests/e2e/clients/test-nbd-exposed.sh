@@ -110,24 +110,20 @@ proxy_warns ()
 {
   local program=("$BUILD/duetproxy" -f) words=("${@:2}" node="$(node_uri a)")
   rm -f "$dir/proxy.log"
-  [ $PROXY = program ] ||
-    program=(env "${preload[@]}" "$NBDKIT" -f "$DUETPROXY")
   if [ "$1" = yes ]; then
     is_refused 'add --tls-psk=FILE' "${program[@]}" "${words[@]}"
     words+=(insecure=yes)
   fi
   start_duetproxy proxy "${words[@]}"
   stop_nbdkit proxy
-  expect "$1" "$PROXY with ${*:2}" "$dir/proxy.log"
+  expect "$1" "the proxy with ${*:2}" "$dir/proxy.log"
 }
 
-for PROXY in program plugin; do
-  proxy_warns yes
-  proxy_warns yes -p 10809
-  proxy_warns yes --tls=on --tls-psk="$dir/psk"
-  proxy_warns no -p 10809 -i 127.0.0.1
-  proxy_warns no -p 10809 --tls-psk="$dir/psk"
-done
+proxy_warns yes
+proxy_warns yes -p 10809
+proxy_warns yes --tls=on --tls-psk="$dir/psk"
+proxy_warns no -p 10809 -i 127.0.0.1
+proxy_warns no -p 10809 --tls-psk="$dir/psk"
 
 # A port of nbd-listen= counts too.
 is_refused 'add --tls-psk=FILE' env "${preload[@]}" "$NBDKIT" -f "$DUET" \
@@ -146,9 +142,7 @@ needs_key ()
 
 start_nbdkit a --tls-psk="$dir/psk" "$DUET" file="$dir/a.img" size=1M peer=none
 needs_key 10809
-for PROXY in program plugin; do
-  start_duetproxy proxy -p 10810 --tls-psk="$dir/psk" \
-    node="nbds://duet@192.0.2.1/?tls-psk-file=$dir/psk"
-  needs_key 10810
-  stop_nbdkit proxy
-done
+start_duetproxy proxy -p 10810 --tls-psk="$dir/psk" \
+  node="nbds://duet@192.0.2.1/?tls-psk-file=$dir/psk"
+needs_key 10810
+stop_nbdkit proxy

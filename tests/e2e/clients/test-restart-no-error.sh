@@ -45,25 +45,23 @@ start_node a dead=60000
 start_node b dead=60000
 wait_insync
 
-for PROXY in program plugin; do
-  echo "The proxy as a $PROXY"
-  start_proxy state="$dir/state" timeout=60000
-  start_guest "server.type=unix,server.path=$dir/proxy.sock"
-  for ((round = 0; round <= rounds; round++)); do
-    if ((round == 0)); then
-      kill_node a STOP
-      kill_node b STOP
-      guest_waits
-    fi
-    stop_nbdkit proxy
-    kill_node a CONT
-    kill_node b CONT
-    start_proxy state="$dir/state" timeout=60000
-    guest_continues
-  done
-  stop_guest
+echo 'A proxy'
+start_proxy state="$dir/state" timeout=60000
+start_guest "server.type=unix,server.path=$dir/proxy.sock"
+for ((round = 0; round <= rounds; round++)); do
+  if ((round == 0)); then
+    kill_node a STOP
+    kill_node b STOP
+    guest_waits
+  fi
   stop_nbdkit proxy
+  kill_node a CONT
+  kill_node b CONT
+  start_proxy state="$dir/state" timeout=60000
+  guest_continues
 done
+stop_guest
+stop_nbdkit proxy
 
 echo 'A node with a direct client'
 wait_primary

@@ -6,7 +6,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-[ "$PROXY" != plugin ] || skip 'the proxy plugin cannot take a volume'
 
 uri_of ()
 {

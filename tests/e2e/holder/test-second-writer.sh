@@ -9,7 +9,6 @@ SIZE=16M
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/program-functions.sh
 
-[ "$PROXY" != plugin ] || skip 'the proxy plugin cannot take a volume'
 
 start_nodes clients=one
 start_host_proxy alpha

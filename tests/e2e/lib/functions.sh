@@ -29,10 +29,8 @@ SAN=${SAN:-}
 SIZE=${SIZE:-64M}
 NBDKIT=${NBDKIT:-$BUILD/nbdkit}
 DUET=$BUILD/nbdkit-duet-plugin.so
-DUETPROXY=$BUILD/nbdkit-duetproxy-plugin.so
+DUETPROXY=$BUILD/duetproxy
 DUETCTL=$BUILD/duetctl
-# Proxies are the program; with PROXY=plugin, the plugin in nbdkit.
-PROXY=${PROXY:-program}
 
 # The settings of nodes and proxies; an empty one is the built-in default.  A
 # test that is about other settings assigns these variables, and says why.
@@ -338,12 +336,8 @@ start_duetproxy ()
 {
   local name=$1 preload=("${preload[@]}")
   shift
-  if [ "$PROXY" = plugin ]; then
-    start_nbdkit "$name" "$DUETPROXY" "$@"
-  else
-    [ -n "${PRELOAD_PROXY:-}" ] || preload=()
-    start_server_of "$BUILD/duetproxy" "$name" "$@"
-  fi
+  [ -n "${PRELOAD_PROXY:-}" ] || preload=()
+  start_server_of "$DUETPROXY" "$name" "$@"
 }
 
 # send_claim URI take|fence|release: sends a proxy the request of duetctl take

@@ -34,21 +34,19 @@ start_patient_pair ()
 }
 
 # reads_without NAME: the proxy reads while this node is frozen, also beside a
-# write.  A read of the written range waits; nbdkit could reorder that read.
+# write.  A read of the written range waits.
 reads_without ()
 {
   client "$(python_stop "${pid[$1]}")
 new, overlap = os.urandom(4096), nbd.Buffer(4096)
-waiting = [start_write(new, at + 4096)]
-if '$PROXY' != 'plugin':
-    waiting.append(h.aio_pread(overlap, at + 4096))
+waiting = [start_write(new, at + 4096), h.aio_pread(overlap, at + 4096)]
 for _ in range(100):
     assert read(at) == data
 assert h.aio_in_flight() == len(waiting)
 os.kill(${pid[$1]}, signal.SIGCONT)
 for cookie in waiting:
     complete(cookie)
-assert len(waiting) == 1 or overlap.to_bytearray() == new"
+assert overlap.to_bytearray() == new"
 }
 
 # has_open NAME FILE: does the process NAME have a descriptor of FILE?

@@ -8,29 +8,25 @@
 . tests/e2e/lib/local-functions.sh
 
 for cache in none default; do
-  for PROXY in program plugin; do
-    start_patient_pair cache=$cache
-    start_proxy timeout=600s
-    reads_without a
-    [ "$(node_status a .requests.read.count)" -ge 102 ] ||
-      fail "the node misses reads: $(node_status a .requests.read)"
-    has_open proxy "$dir/a.img" || fail 'the proxy does not have the file'
-    ! find "/proc/${pid[proxy]}/fd" -lname '*/a.img' -perm /222 | grep . ||
-      fail 'the proxy can write the file'
-    ctl a switchover || fail "$(< "$dir/says")"
-    reads_without b
-    stop_node a
-    stop_node b
-    for name in a b; do
-      wait_for 10 "! has_open proxy $dir/$name.img" ||
-        fail "the proxy keeps the file of $name open"
-    done
-    kill_nbdkit proxy
-    rm -r "$dir"/[ab].img*
+  start_patient_pair cache=$cache
+  start_proxy timeout=600s
+  reads_without a
+  [ "$(node_status a .requests.read.count)" -ge 102 ] ||
+    fail "the node misses reads: $(node_status a .requests.read)"
+  has_open proxy "$dir/a.img" || fail 'the proxy does not have the file'
+  ! find "/proc/${pid[proxy]}/fd" -lname '*/a.img' -perm /222 | grep . ||
+    fail 'the proxy can write the file'
+  ctl a switchover || fail "$(< "$dir/says")"
+  reads_without b
+  stop_node a
+  stop_node b
+  for name in a b; do
+    wait_for 10 "! has_open proxy $dir/$name.img" ||
+      fail "the proxy keeps the file of $name open"
   done
+  kill_nbdkit proxy
+  rm -r "$dir"/[ab].img*
 done
-
-PROXY=program
 
 echo 'a connection that has not read does not get the permit'
 start_patient_pair

@@ -18,7 +18,7 @@ stop_all ()
 }
 before_kills stop_all
 
-# background NAME ARG...: nbdkit that leaves this terminal.
+# background NAME ARG...: a server that leaves this terminal.
 background ()
 {
   env "${preload[@]}" "$NBDKIT" -P "$dir/back.$1.pid" "${@:2}" \
@@ -48,7 +48,7 @@ wait_for 20 "grep -q 'does not serve: backup' '$dir/syslog'" ||
   fail "$(cat "$dir/syslog")"
 
 # A proxy says there why a node does not serve.
-background proxy -U "$dir/proxy.sock" "$DUETPROXY" node="$(node_uri a)" \
+NBDKIT=$DUETPROXY background proxy -U "$dir/proxy.sock" node="$(node_uri a)" \
   node="$(node_uri b)"
 logged 'duetproxy: node .* refused: does not serve: .* (state=backup primary='
 

@@ -11,7 +11,6 @@ SIZE=16M
 . tests/e2e/lib/release-functions.sh
 
 [ -z "$SAN" ] || skip 'the older programs are built without sanitizers'
-[ "$PROXY" != plugin ] || skip 'the proxy plugin cannot take a volume'
 
 # migrate FROM TO: the source stays connected, as in a live migration.
 migrate ()

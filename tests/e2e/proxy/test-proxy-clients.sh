@@ -7,7 +7,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxy-functions.sh
 . tests/e2e/lib/volume-functions.sh
-[ "$PROXY" = program ] || skip 'with the plugin, nbdkit handles the clients'
 
 start_server a
 [ -n "$SAN" ] || run_in=(env LD_PRELOAD="$BUILD/tests/preload-timer.so")

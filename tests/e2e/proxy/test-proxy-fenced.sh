@@ -106,26 +106,22 @@ expect EIO "$write"
 
 claim () { send_claim "$proxy_uri" "$1"; }
 
-if [ "$PROXY" != plugin ]; then
-  describe 'turn=112 held=112 holder=alpha since=1700000000' \
-    > "$dir/a.description"
-  [[ $(claim take) == *state=done*' held=112 holder=alpha '* ]] ||
-    fail 'not taken'
-  tail -n 1 "$dir/a.asked" | grep -q ':turn=[0-9]*:take:host=' ||
-    fail "asked: $(tail -n 1 "$dir/a.asked")"
-  [[ $(claim fence) == *state=done* ]] || fail 'not taken with --fence'
-  tail -n 1 "$dir/a.asked" | grep -q ':turn=112:fence:host=' ||
-    fail "asked: $(tail -n 1 "$dir/a.asked")"
-  describe 'turn=112 held=112 since=1700000000' > "$dir/a.description"
-  [[ $(claim release) == *state=done*' held=112 since='* ]] ||
-    fail 'not released'
-  tail -n 1 "$dir/a.asked" | grep -q ':turn=112:release:host=' ||
-    fail "asked: $(tail -n 1 "$dir/a.asked")"
-fi
+describe 'turn=112 held=112 holder=alpha since=1700000000' \
+  > "$dir/a.description"
+[[ $(claim take) == *state=done*' held=112 holder=alpha '* ]] ||
+  fail 'not taken'
+tail -n 1 "$dir/a.asked" | grep -q ':turn=[0-9]*:take:host=' ||
+  fail "asked: $(tail -n 1 "$dir/a.asked")"
+[[ $(claim fence) == *state=done* ]] || fail 'not taken with --fence'
+tail -n 1 "$dir/a.asked" | grep -q ':turn=112:fence:host=' ||
+  fail "asked: $(tail -n 1 "$dir/a.asked")"
+describe 'turn=112 held=112 since=1700000000' > "$dir/a.description"
+[[ $(claim release) == *state=done*' held=112 since='* ]] ||
+  fail 'not released'
+tail -n 1 "$dir/a.asked" | grep -q ':turn=112:release:host=' ||
+  fail "asked: $(tail -n 1 "$dir/a.asked")"
 
-# After a clean disconnect and a reconnect, the program counts as new.  This
-# needs duetproxy, because nbdkit does not report NBD_CMD_DISC to its plugins.
-[ "$PROXY" != plugin ] || exit 0
+# After a clean disconnect and a reconnect, the program counts as new.
 echo 'h.shutdown (); connect ()' >&"$to"
 expect ok "$write"
 [[ $(claim release) == *state=refused*"process_$client_PID"* ]] ||

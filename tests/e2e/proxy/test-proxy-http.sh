@@ -35,7 +35,7 @@ diff <(documented 'duetproxy\|process') <(metric_names proxy) ||
   fail 'the manual has other names'
 # The manual's list of keys.  Nobody holds this volume: "holder" is null.
 promised=$(sed -n '/^=head1 HTTP/,/^=head1 ERR/p' \
-             docs/man/nbdkit-duetproxy-plugin.pod |
+             docs/man/duetproxy.pod |
            sed -n 's/^ \([a-z][A-Za-z0-9_.]*\)\( .*\)*$/\1/p' |
            sed 's/^holder\..*/holder/' | sort -u)
 diff <(echo "$promised") \

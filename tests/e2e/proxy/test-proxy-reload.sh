@@ -5,7 +5,6 @@
 # fails with a message, and the proxy keeps running.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
-[ "$PROXY" = program ] || skip 'the nbdkit plugin cannot be reloaded'
 [ -z "$SAN" ] || skip 'duet-start does not preload the sanitizer runtime'
 
 # configure ADDRESS [LINE...]: writes disk.conf, with the node at ADDRESS.

@@ -55,9 +55,7 @@ try_proxy ()
     2> /dev/null || fail 'a snapshot was written'
   ! qemu-img info "$(snapshot_uri none)" > "$dir/says" 2>&1 ||
     fail 'a snapshot that does not exist was opened'
-  [ "$PROXY" = plugin ] ||
-    grep -q 'no readable snapshot "none"' "$dir/says" ||
-    fail "$(cat "$dir/says")"
+  grep -q 'no readable snapshot "none"' "$dir/says" || fail "$(cat "$dir/says")"
   wait_grep 'none' "$dir/proxy.log" ||
     fail 'the log does not name the missing snapshot'
   ! nbdinfo "$(snapshot_uri "$(printf %300s "" | tr ' ' x)")" 2> /dev/null ||
@@ -74,10 +72,8 @@ try_proxy ()
   read_slowly &
   reader=$!
   tracked+=("$reader")
-  if [ "$PROXY" = program ]; then
-    wait_for 20 "[ -e '$dir/reads' ]" || fail 'nothing is read'
-    "$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'the reload failed'
-  fi
+  wait_for 20 "[ -e '$dir/reads' ]" || fail 'nothing is read'
+  "$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'the reload failed'
   for victim in a b $(short_or_long "" a); do
     rm -f "$dir/reads"
     wait_for 20 "[ -e '$dir/reads' ]" || fail "nothing is read with $victim"
@@ -105,14 +101,10 @@ ctl a snapshot create "$name" || fail "$(cat "$dir/says")"
 ctl a snapshot create released || fail "$(cat "$dir/says")"
 ctl a snapshot release released || fail "$(cat "$dir/says")"
 nbdsh "$(node_uri a)" 'h.pwrite(os.urandom(8 << 20), 8 << 20)'
-PROXY=program
-try_proxy
-PROXY=plugin
 try_proxy
 
 # If no node answers, reads fail after give-up=.  The first read is in flight,
 # and the second one waits for a connection.
-PROXY=program
 start_proxy give-up=3
 nbdsh "$(snapshot_uri "$name")" "
 open('$dir/connected', 'w').close()

@@ -8,7 +8,6 @@
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/tls-functions.sh
 require_command certtool
-[ "$PROXY" = program ] || skip 'with the plugin, nbdkit handles TLS'
 
 # by_tls URI CODE: like nbdsh, but URI may name local key files.
 by_tls ()

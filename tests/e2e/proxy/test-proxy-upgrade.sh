@@ -8,7 +8,6 @@
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/http-functions.sh
 require_command curl
-[ "$PROXY" = program ] || skip 'the nbdkit plugin has no live upgrade'
 
 # Replaces the program file, and waits until the process runs the new file.
 upgrade ()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Each bad or missing parameter of a node causes a clear error message and exit
-# status 1.  --help and --dump-plugin of both plugins show the parameters.
+# status 1.  --help and --dump-plugin show the parameters.
 # test-proxy-options covers the proxy's errors, and check-options covers the
 # table of options.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -69,17 +69,13 @@ node 'durability=flush with arbiter=etcd needs clients=one' durability=flush \
 # HTTP.
 for bad in 127.0.0.1 127.0.0.1:0 ''; do
   node "http=$bad: " http="$bad"
-  refuses "http=$bad: " "$DUETPROXY" node=nbd://x http="$bad"
 done
 node 'http-expose=perhaps: must be yes or no' http-expose=perhaps
 node 'http-expose=yes needs http=' http-expose=yes
-refuses 'http-expose=yes needs http=' "$DUETPROXY" node=nbd://x http-expose=yes
 for address in 0.0.0.0:1 '[::]:1'; do
   where=$(sed 's/[][]/\\&/g' <<< "$address")
   node "http=$where: this is not a loopback address.*http-expose=yes" \
     http="$address"
-  refuses "http=$where: this is not a loopback address" "$DUETPROXY" \
-    node=nbd://x http="$address"
 done
 node 'this is not a loopback address.*http-expose=yes' http=:1
 node 'is not a loopback address, and the link has no TLS' listen=:1
@@ -157,10 +153,8 @@ help ()
 {
   env "${preload[@]}" "$NBDKIT" "$@"
 }
-for plugin in "$DUET" "$DUETPROXY"; do
-  help "$plugin" --help | grep '^http-expose=yes|no ' > /dev/null ||
-    fail "no parameters in the help of $plugin"
-done
+help "$DUET" --help | grep '^http-expose=yes|no ' > /dev/null ||
+  fail 'no parameters in the help'
 
 help --dump-plugin "$DUET" > "$dir/dump"
 for line in name=duet duet_default_size=$((256 << 30)) \
@@ -172,9 +166,3 @@ for line in name=duet duet_default_size=$((256 << 30)) \
 done
 grep -qx 'max_thread_model=parallel' "$dir/dump" ||
   fail 'the thread model is not parallel'
-help --dump-plugin "$DUETPROXY" > "$dir/dump"
-for line in name=duetproxy version=[0-9.+]* duetproxy_default_connections=16 \
-            duetproxy_default_timeout_ms=1000 \
-            duetproxy_default_give_up_seconds=0; do
-  grep -qx "$line" "$dir/dump" || fail "--dump-plugin does not say $line"
-done
