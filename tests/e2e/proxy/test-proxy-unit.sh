@@ -63,6 +63,15 @@ for ((i = 0; i < 40 || $(exits) < 10; i++)); do
 done
 on_machine alpha systemctl stop detacher
 
+# Of the other units, needrestart may restart only the servers.
+restarted=$(on_machine alpha perl -le 'our %nrconf = (restart_d => "/tmp");
+  eval `cat /etc/needrestart/conf.d/duet.conf`;
+  for my $unit (map { s/.*\///r } glob "/lib/systemd/system/duet*.service") {
+    print $unit if !grep { $unit =~ $_ } keys %{ $nrconf{override_rc} };
+  }' | sort | xargs)
+[ "$restarted" = 'duet-status.service duet@.service duetproxy@.service' ] ||
+  fail "needrestart would restart: $restarted"
+
 # A client waits until the file is corrected.
 cp -p "$root/etc/duet/vm.conf" "$dir/vm.conf"
 for damage in 'echo nonsense=1 >>' rm; do
