@@ -7,6 +7,7 @@
  * witness.  The same move repairs an etcd that has lost its quorum.
  */
 #include "arbiter/arbiter.h"
+#include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/host/await.h"
 #include "duetctl/host/task.h"
@@ -17,6 +18,8 @@
 #include "members.h"
 
 enum {
+  MEMBER_MS = 20000, /* how long to wait for the members of a new etcd */
+  RETRY_MS = 200,
   /* After this step of the revision, each host refuses the previous etcd. */
   REVISION_STEP = 1000000,
   CONNECT_MS = 3000,
@@ -513,6 +516,30 @@ end_change (struct cluster *cluster, void *apply)
   return set_hosts (cluster, apply);
 }
 
+/* Two members are a quorum, so a new etcd also works without the third. */
+static bool
+check_new_members (const struct cluster *cluster)
+{
+  uint64_t until_ms = clock_ms () + MEMBER_MS;
+  bool all_work = true;
+
+  waiting_set_step ("testing the members of etcd");
+  object_foreach (id, host, cluster_hosts (cluster)) {
+    bool works = !etcd_hosts_is_member (cluster, id);
+
+    while (!works && !(works = etcd_hosts_is_working (cluster, id)) &&
+           clock_ms () < until_ms)
+      run_sleep_ms (RETRY_MS);
+    if (!works)
+      all_work = fail_with (
+        false,
+        "the member of etcd on %s does not answer.  There, check the TCP ports "
+        "2390 to 2419, and see journalctl -u 'duet-witness-*'.",
+        typed_host (host).name);
+  }
+  return all_work;
+}
+
 int
 etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
 {
@@ -554,5 +581,5 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
     if (!has_key (cluster.reports, id))
       status = fail_with (EXIT_REFUSED, "%s does not report to the cluster.",
                           typed_host (host).name);
-  return status;
+  return keeps_etcd || check_new_members (&cluster) ? status : EXIT_REFUSED;
 }

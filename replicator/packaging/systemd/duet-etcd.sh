@@ -8,11 +8,12 @@
 set -euf
 
 # Debian may have upgraded etcd since the file was written.  etcd 3.6 has
-# renamed this option, and 3.7 refuses the old name.
+# renamed this option, and 3.7 refuses the old name.  On ARM, etcd 3.4 prints a
+# warning before its version.
 rename_options ()
 {
   case $(/usr/bin/etcd --version) in
-    'etcd Version: 3.'[0-5].*) prefix=--experimental- ;;
+    *'etcd Version: 3.'[0-5].*) prefix=--experimental- ;;
     *) prefix=-- ;;
   esac
   sed -E "s/--(experimental-)?(peer-skip-client-san-verification)/$prefix\\2/"

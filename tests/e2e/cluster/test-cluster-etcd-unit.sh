@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The package's unit runs the members of etcd: behind a web proxy, with the unit
-# file of an earlier release, and after etcd has renamed an option.
+# file of an earlier release, and after etcd has renamed an option.  The setup
+# checks each member.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -18,6 +19,19 @@ for name in alpha beta gamma; do
   on_machine $name systemctl set-environment \
     {http,https,all}_proxy=$proxy {HTTP,HTTPS,ALL}_PROXY=$proxy
 done
+
+echo 'The setup notices a member that does not start'
+on_machine beta mv /usr/bin/etcd /usr/bin/etcd.real
+install -m 755 /dev/stdin "$(root_of beta)/usr/bin/etcd" << 'END'
+#!/bin/sh
+echo 'etcd 3.4 on ARM prints a warning before its version'
+[ "$1" = --version ] || [ ! -e /etc/etcd-is-broken ] || exit 1
+exec /usr/bin/etcd.real "$@"
+END
+on_machine beta touch /etc/etcd-is-broken
+refused_at 1 'the member of etcd on beta does not answer' alpha \
+  setup root@beta root@gamma --yes
+on_machine beta rm /etc/etcd-is-broken
 succeeds alpha setup root@beta root@gamma --yes
 succeeds alpha create data 8M --to=alpha,beta
 
