@@ -20,24 +20,26 @@
 #include "files.h"
 #include "pool.h"
 
+#define NAMED_FILE ".duet-check"
+
 enum { BLOCK = 4096, FULL_BYTES = 1 << 20, POLL_MS = 10 };
 
 /* ---------------------------------------------------------------- the child */
 
-/* The file has no name, so a crash leaves nothing behind. */
+/* A file without a name leaves nothing behind in a crash.  But ZFS logs no
+ * write to such a file, so its sync would not reach the disk.
+ */
 static int
 create_file (const char *folder)
 {
+  const char *path = files_text ("%s/" NAMED_FILE, folder);
   int fd = open (folder, O_TMPFILE | O_RDWR, 0600);
 
-  if (fd != -1 || errno != EOPNOTSUPP)
+  if (fd == -1 ? errno != EOPNOTSUPP : !fileio_is_on_zfs (fd))
     return fd;
-  char *path = files_text ("%s/.duet-check-XXXXXX", folder);
-
-  fd = mkstemp (path);
-  if (fd != -1)
-    unlink (path);
-  return fd;
+  cleanup_close (&fd);
+  unlink (path);
+  return open (path, O_CREAT | O_EXCL | O_RDWR, 0600);
 }
 
 /* Returns 0, or the error of *STEP. */
@@ -84,6 +86,7 @@ test_pool (const struct volume_conf *pair, const char *pool,
   /* One bad sector is no failed disk, so try another file. */
   if (error != 0 && *step == POOL_STEP_READ)
     error = store_and_read (folder, step);
+  unlink (files_text ("%s/" NAMED_FILE, folder));
   if (error == 0)
     pool_set_label (pair, pool);
   return error;

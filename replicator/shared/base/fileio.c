@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 enum {
@@ -126,6 +127,15 @@ fileio_sync (int fd)
     r = fdatasync (fd);
   while (r == -1 && errno == EINTR);
   return r;
+}
+
+bool
+fileio_is_on_zfs (int fd)
+{
+  enum { ZFS_MAGIC = 0x2fc12fc1 }; /* linux/magic.h lacks it */
+  struct statfs found;
+
+  return fstatfs (fd, &found) == 0 && found.f_type == ZFS_MAGIC;
 }
 
 void

@@ -48,6 +48,8 @@ int fileio_lock (int fd, uint64_t offset, uint64_t length);
  */
 int fileio_sync (int fd);
 
+bool fileio_is_on_zfs (int fd);
+
 /* Removes the range from the kernel's cache, so that the next read asks the
  * disk.  This is necessary after a write to the disk has failed: the kernel
  * then treats its pages as written.  Pages that are dirty, or mapped by another
