@@ -464,6 +464,25 @@ START_TEST (power_cut)
 }
 END_TEST
 
+/* btrfs has replayed its log, or another file has got the inode. */
+START_TEST (a_lost_birth_time_is_no_replacement)
+{
+  const struct file_times saved = { .inode = 7,
+                                    .born_s = 1000,
+                                    .changed_s = 2000 };
+  struct file_times found = {
+    .inode = 7, .born_s = 3, .changed_s = 2100, .status_s = 2100
+  };
+
+  ck_assert (!fingerprint_is_replaced (&saved, &found));
+  found.born_s = 2050;
+  ck_assert (fingerprint_is_replaced (&saved, &found));
+  found.born_s = 3;
+  found.inode++;
+  ck_assert (fingerprint_is_replaced (&saved, &found));
+}
+END_TEST
+
 /* An older release, which does not update the fingerprint, has used the volume.
  */
 START_TEST (an_old_fingerprint_is_ignored)
@@ -543,6 +562,7 @@ main (void)
   tcase_add_loop_test (tcase, overwritten_samples_are_not_reported, 0,
                        FINGERPRINT_SAMPLES + 1);
   tcase_add_loop_test (tcase, power_cut, 0, 2);
+  tcase_add_test (tcase, a_lost_birth_time_is_no_replacement);
   tcase_add_test (tcase, an_old_fingerprint_is_ignored);
   tcase_add_test (tcase, new_partitions_are_monitored);
   tcase_set_timeout (tcase, 60);

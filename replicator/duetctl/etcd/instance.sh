@@ -156,11 +156,14 @@ free_port ()
 
 # An old database could let an outdated node take over, whereas an empty one
 # lets no node take over.  So etcd never starts with a copy of its database.  A
-# copy has another time of creation.
+# copy has another time of creation.  btrfs can lose that time in a power cut,
+# but it gives a copy another inode.
 write_guard ()
 {
   cat > "$folder/guard" << 'END'
-now=$(TZ=UTC stat -c %w data/member/snap/db 2> /dev/null)
+identity=%w
+[ "$(stat -f -c %T .)" != btrfs ] || identity="$(stat -f -c %i .) %i"
+now=$(TZ=UTC stat -c "$identity" data/member/snap/db 2> /dev/null)
 [ -d data ] && [ "$now" != "$(cat created 2> /dev/null)" ] || exit 0
 if [ "$1" = record ]; then
   echo "$now" > created

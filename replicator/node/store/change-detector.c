@@ -13,7 +13,8 @@
  * After a power failure, the newest hashes may be missing, because they are
  * made durable only once per second.  So a difference may be harmless.  If the
  * data file's mtime shows that the file was not written after the boot, no
- * other program changed it.
+ * other program changed it.  ZFS replays its log as new writes after the boot,
+ * so there each new hash is made durable at once.
  *
  * When a node is stopped normally, it also saves the file's mtime, which any
  * write changes.  Reading the file, chmod, and a copy with preserved times do
@@ -74,6 +75,7 @@ struct blocks {
 struct change_detector {
   int fd;
   bool is_device;
+  bool is_on_zfs;
   struct metafile *meta;
   _Atomic (struct blocks *) blocks;
   atomic_bool begun;
@@ -356,6 +358,7 @@ detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta)
     return NULL;
   detector->fd = fd;
   detector->is_device = is_device;
+  detector->is_on_zfs = fileio_is_on_zfs (fd);
   detector->meta = meta;
   pthread_mutex_init (&detector->lock, NULL);
   pthread_mutex_init (&detector->times_lock, NULL);
@@ -528,7 +531,8 @@ detector_before_write (struct change_detector *detector, const uint8_t *buffer,
    */
   if (changed && save_fingerprint (detector) == 0) {
     now_ms = clock_ms ();
-    detector->unsynced = now_ms - detector->synced_ms < SYNC_MS;
+    detector->unsynced = !detector->is_on_zfs &&
+      now_ms - detector->synced_ms < SYNC_MS;
     if (!detector->unsynced) {
       metafile_sync (detector->meta);
       detector->synced_ms = now_ms;

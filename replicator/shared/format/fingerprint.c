@@ -171,6 +171,9 @@ is_before (struct moment a, struct moment b)
  *
  * Another file is accepted if it has the saved mtime, or a later one from
  * before its creation: cp -a or rsync -a has then copied the node's file.
+ *
+ * btrfs can put any btime into a file when it replays its log.  A new file with
+ * the same inode is never older than the last write to its predecessor.
  */
 bool
 fingerprint_is_replaced (const struct file_times *saved,
@@ -185,6 +188,8 @@ fingerprint_is_replaced (const struct file_times *saved,
     return false;
   if (is_before (mtime, last_write) && is_before (last_write, ctime))
     return true;
+  if (saved->inode == found->inode && btime.s < last_write.s)
+    return false;
   return saved->born_s != 0 && found->born_s != 0 &&
     (saved->born_s != found->born_s || saved->born_ns != found->born_ns) &&
     is_before (last_write, mtime) && !is_before (mtime, btime);
