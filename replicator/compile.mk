@@ -59,7 +59,7 @@ endif
 # `make clean` work before anything is installed.
 pkg_once = $(eval $(1) := $$(shell pkg-config $(2)))$($(1))
 CORE_PC := liburcu-bp liburcu-cds libisal libxxhash jansson libcurl gnutls \
-  libmicrohttpd blkid libnl-genl-3.0 libzstd liburing
+  libmicrohttpd blkid libnl-genl-3.0 libzstd liburing libsystemd
 CFLAGS_PC = $(call pkg_once,CFLAGS_PC,--cflags $(CORE_PC) libnbd nbdkit)
 LIBS_CORE = $(call pkg_once,LIBS_CORE,--libs $(CORE_PC))
 LIBS_NBD = $(call pkg_once,LIBS_NBD,--libs libnbd)

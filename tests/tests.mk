@@ -62,11 +62,13 @@ $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
 $(BUILD)/tests/check-linear $(BUILD)/tests/check-linear-random: \
     $(call checkobj,$(LINEAR_SRC))
 $(BUILD)/tests/tool-history: $(call obj,$(LINEAR_SRC))
+$(BUILD)/tests/tool-import: $(BUILD)/libduetctl.a
 
 $(TOOLS): $(BUILD)/tests/%: $(BUILD)/obj/tests/tools/%.o $(BUILD)/libduet.a
 	@mkdir -p $(@D)
 	$(call say,LD)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_NBD) $(LIBS_CORE)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(inputs) $(LIBS_NBD) \
+	  $(LIBS_CORE)
 
 $(PRELOAD): $(BUILD)/tests/%.so: $(BUILD)/obj/tests/tools/%.o
 	@mkdir -p $(@D)
@@ -108,8 +110,8 @@ RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls read-page)
 E2E := $(call chosen,libraries packages guide volumes create restart witness \
   cluster-volumes \
   etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-filter \
-  tools backup image-formats qemu-resize attach cache-none cache-none-faults \
-  local-reads local-reads-faults \
+  tools backup image-formats image-cuts qemu-resize attach cache-none \
+  cache-none-faults local-reads local-reads-faults \
   proxmox-holder proxmox-ha mirror-docs mail-timers repository pool-missing)
 ONE_THREAD :=
 else

@@ -30,7 +30,7 @@ const struct duetctl_command duetctl_commands[] = {
   { "monitor", "", "check this host once, and report its problems by mail",
     GROUP_STATE, SCOPE_VOLUMES, "test", run_monitor },
 
-  { "create", "VOLUME SIZE", "create a volume with copies on two hosts",
+  { "create", "VOLUME [SIZE]", "create a volume with copies on two hosts",
     GROUP_DAILY, SCOPE_VOLUMES,
     "from format pool to keep timeout peer-via number second attempt",
     run_create },
@@ -332,7 +332,7 @@ const struct command_option command_options[] = {
     "default: the host whose node does not serve" },
   { OPTION_FROM, "rebalance", "from", "=HOST", "only empty this host" },
   { OPTION_FROM, "create", "from", "=IMAGE",
-    "copy this disk image, snapshot/NAME@VOLUME or NBD URI" },
+    "copy this image, snapshot/NAME@VOLUME, NBD URI or -" },
   { OPTION_FROM, "history", "from", "=HOST", "only the events of this host" },
   { OPTION_FROM, "verify", "from", "=HOST", "the host whose copy is right" },
   { OPTION_FROM, "apply", "from", "=FILE", "make this file the pair.conf" },

@@ -888,12 +888,15 @@ sub volume_export($class, $scfg, $storeid, $handle, $volname, $format,
         output => '>&' . fileno($handle));
 }
 
-# nbdcopy takes the end of a truncated stream for the end of the disk.
+# nbdcopy takes the end of a truncated stream for the end of the disk.  It finds
+# no zeros in a pipe, so qemu-nbd turns them into holes.
 sub copy_stream($handle, $size, $socket) {
     my $copied = 0;
-    my @copy = (qw(nbdcopy --destination-is-zero -),
-        "nbd+unix:///?socket=$socket");
-    run_command([[qw(dd bs=1M)], \@copy], input => '<&' . fileno($handle),
+    my @copy = (qw(nbdcopy --flush --request-size=65536 -- - [),
+        qw(qemu-nbd -f raw --discard=unmap --detect-zeroes=unmap),
+        "nbd:unix:$socket", ']');
+    run_command([[qw(dd bs=64K iflag=fullblock)], \@copy],
+        input => '<&' . fileno($handle),
         errfunc => sub($line) {
             if ($line =~ /^(\d+) bytes? /) { $copied = $1 }
             elsif ($line !~ / records (in|out)$/) { warn "$line\n" }

@@ -319,6 +319,11 @@ WRAP (void, create_use_once, const char *name UNUSED)
 {
 }
 
+WRAP (bool, create_check_size, const struct creation *creation UNUSED)
+{
+  return true;
+}
+
 WRAP (bool, create_import, struct creation *creation)
 {
   if (pools_access (creation->file, true) == -1)

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "duetctl/history/history.h"
+#include "duetctl/host/unit-log.h"
 #include "duetctl/load/served.h"
 #include "world.h"
 
@@ -332,6 +333,12 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
 WRAP (bool, journal_store, const struct journal_event *event UNUSED)
 {
   return true;
+}
+
+WRAP (char *, unit_log_reason, const char *unit UNUSED,
+      uint64_t since_us UNUSED)
+{
+  return strdup ("the simulator has chosen a fault.");
 }
 
 WRAP (void, history_share, const char *path UNUSED)

@@ -35,15 +35,12 @@ check_free (const struct cluster *cluster, const char *name)
 
 /* ------------------------------------------------------------------- delete */
 
-/* In Proxmox VE, vm-101-disk-0.base-100-disk-0 reads base-100-disk-0. */
 static bool
 is_clone_of (const char *name, const char *template)
 {
-  const char *dot = strchr (name, '.');
+  const char *own = names_template (name);
 
-  return dot != NULL && names_guest (name) != 0 &&
-    strncmp (template, "base-", strlen ("base-")) == 0 &&
-    strcmp (dot + 1, template) == 0;
+  return own != NULL && strcmp (own, template) == 0;
 }
 
 /* Have all hosts reported since REVISION, and without the volume KEY? */
@@ -382,6 +379,8 @@ choose_hosts (struct cluster *cluster, const struct work *work)
     set_number (hosts, view_host (cluster, volume.hosts[i]),
                 request->keep ? 0 : FIRST_SERIAL);
   }
+  if (has_key (hosts, cluster->me) && !create_check_size (&work->creation))
+    return NULL;
   if (request->from != NULL && !has_key (hosts, cluster->me))
     return fail_with (NULL, "--from: run the command on %s, which gets a copy.",
                       view_name (cluster, volume.hosts[0]));

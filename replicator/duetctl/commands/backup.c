@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "duetctl/commands.h"
 #include "format/zeros.h"
+#include "duetctl/backup/linked-clone.h"
 #include "duetctl/backup/qcow2.h"
 #include "duetctl/backup/snapshot-source.h"
 #include "base/fileio.h"
@@ -40,6 +41,7 @@ enum {
 struct backup {
   const struct nbd_reader_backup_options *options;
   const char *part, *state;
+  const char *volume; /* NULL: unknown */
   char *base;
   uint64_t base_size;
   struct snapshot_source source;
@@ -338,6 +340,9 @@ make_backup (struct backup *backup)
     complain_of_source (backup);
     return false;
   }
+  if (!linked_clone_check_export (backup->source.nbd, backup->volume,
+                                  options->name))
+    return false;
   size = nbd_get_size (backup->source.nbd);
   backup->plan.size = (uint64_t) size;
   if (size <= 0 || (options->since != NULL && !find_base (backup)) ||
@@ -396,11 +401,12 @@ run_backup (const struct command_line *line)
   CLEANUP_FREE char *only = line->volume == NULL && line->socket == NULL
     ? volume_only_name ()
     : NULL;
-  int status = nbd_reader_find_nodes (&options, line->socket,
-                                      only != NULL ? only : line->volume);
+  const char *volume = only != NULL ? only : line->volume;
+  int status = nbd_reader_find_nodes (&options, line->socket, volume);
 
   if (status != EXIT_OK)
     return status;
+  backup.volume = volume;
   snapshot_source_name (&backup.source, options.name, options.since);
   setpriority (PRIO_PROCESS, 0, NICE);
   /* Only the owner may read the backup.  qemu-img inherits the mask. */

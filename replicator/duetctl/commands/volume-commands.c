@@ -7,6 +7,7 @@
 
 #include "duetctl/change/change.h"
 #include "duetctl/commands.h"
+#include "duetctl/volume/image.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/cluster/cluster.h"
 
@@ -82,8 +83,14 @@ run_create (const struct command_line *line)
 {
   struct volume_request request = volume_request (line);
   const char *number = line->options[OPTION_NUMBER];
+  char size[VALUES_TEXT];
 
   request.size = line->words[1];
+  if (request.size == NULL &&
+      (request.from == NULL || image_is_pipe (request.from)))
+    return fail_with (EXIT_USAGE,
+                      "create: missing argument: SIZE.  Only an image has a "
+                      "size of its own.");
   if (number != NULL && !read_number (number, &request.number))
     return EXIT_USAGE;
   if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0)
@@ -95,6 +102,14 @@ run_create (const struct command_line *line)
   if (request.from != NULL && (request.second || request.keep))
     return fail_with (EXIT_USAGE,
                       "--from is only for a new volume, on its first node.");
+  if (image_is_pipe (request.from) && !image_reserve_pipe ())
+    return EXIT_USAGE;
+  if (request.size == NULL) {
+    run_set_timeout (request.timeout_ms);
+    if (!create_find_size (&request, size))
+      return run_timed_out () ? EXIT_TIMEOUT : EXIT_REFUSED;
+    request.size = size;
+  }
   return change_volume (REQUEST_CREATE, &request);
 }
 

@@ -85,6 +85,10 @@ unsigned guests_user_of (const json_t *guests, const char *volume);
 bool names_check_new (const char *name);
 /* Returns the number of the Proxmox VE guest that owns the disk NAME, or 0. */
 unsigned names_guest (const char *name);
+/* In Proxmox VE, the linked clone vm-101-disk-0.base-100-disk-0 reads the
+ * template base-100-disk-0.  Returns that name, or NULL for any other volume.
+ */
+const char *names_template (const char *name);
 /* Is HOST the HOLDER that a node reports?  Nodes shorten long names. */
 bool names_is_holder (const char *host, const char *holder);
 

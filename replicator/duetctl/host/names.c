@@ -51,3 +51,14 @@ names_guest (const char *name)
     sscanf (name, "base-%9u%c", &guest, &dash);
   return dash == '-' ? guest : 0;
 }
+
+const char *
+names_template (const char *name)
+{
+  const char *dot = strchr (name, '.');
+
+  return dot != NULL && names_guest (name) != 0 &&
+      strncmp (dot + 1, "base-", strlen ("base-")) == 0
+    ? dot + 1
+    : NULL;
+}

@@ -9,11 +9,13 @@
 #include <unistd.h>
 
 #include "files.h"
+#include "base/clock.h"
 #include "base/fileio.h"
 #include "health/pool-state.h"
 #include "left-files.h"
 #include "metadata.h"
 #include "pool.h"
+#include "unit-log.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
 #define RELOAD_FILE "/run/duet-reload"
@@ -139,11 +141,14 @@ units_are_enabled (const char *name)
 static bool
 run_and_report (const char *verb, const char *unit)
 {
+  uint64_t began_us = clock_read_us (CLOCK_REALTIME);
+
   if (run_job (verb, unit) == 0)
     return true;
-  return fail_with (false,
-                    "systemctl %s %s has failed: journalctl -u %s shows why.",
-                    verb, unit, unit);
+  CLEANUP_FREE char *reason = unit_log_reason (unit, began_us);
+
+  return fail_with (false, "systemctl %s %s has failed: %s", verb, unit,
+                    reason);
 }
 
 /* A failed node has left its role to a peer that was in sync. */
@@ -265,6 +270,7 @@ int
 units_start (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  uint64_t began_us = clock_read_us (CLOCK_REALTIME);
   char folder[POOL_PATH];
 
   if (conf_is_elsewhere (conf))
@@ -286,12 +292,14 @@ units_start (const char *name)
     return EXIT_OK;
   }
   if (is_disk_full (name, folder))
-    complain ("%s: its units do not start, and %s is full.  Make room there.",
-              name, folder);
-  else
-    complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
-              name, name);
-  return EXIT_REFUSED;
+    return fail_with (
+      EXIT_REFUSED,
+      "%s: its units do not start, and %s is full.  Make room there.", name,
+      folder);
+  CLEANUP_FREE char *reason = unit_log_reason (NODE_UNIT (name), began_us);
+
+  return fail_with (EXIT_REFUSED, "%s: its units do not start: %s", name,
+                    reason);
 }
 
 bool

@@ -15,6 +15,7 @@
 #include <sys/mman.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -282,6 +283,44 @@ run_while_working (const char *const *words, enum run_output output,
             " s, and is ended.  Check the disks and servers that it reads.",
             words[0], idle_ms / 1000);
   return wait_for_program (child, 1);
+}
+
+/* Returns 0 at the end of OUTPUT, and otherwise the result of run_for_lines. */
+static int
+read_lines (FILE *output, bool (*accept) (char *, void *), void *argument)
+{
+  CLEANUP_FREE char *line = NULL;
+  size_t room = 0;
+
+  while (getline (&line, &room, output) != -1 && !ferror (output))
+    if (!accept (line, argument))
+      return RUN_REJECTED;
+  return ferror (output) ? RUN_TIMEOUT : 0;
+}
+
+/* A socket can have a time limit for each read, and a pipe cannot. */
+int
+run_for_lines (const char *const *words, bool (*accept) (char *, void *),
+               void *argument, uint64_t idle_ms)
+{
+  struct timeval limit = { .tv_sec = (time_t) (idle_ms / 1000) };
+  int ends[2];
+
+  if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
+    return fail_with (RUN_FAILED, "%s: %s", words[0], strerror (errno));
+  setsockopt (ends[0], SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+  pid_t child = run_start (words, ends[1], -1);
+  FILE *output = fdopen (ends[0], "r");
+
+  if (output == NULL)
+    abort ();
+  close (ends[1]);
+  int result = read_lines (output, accept, argument);
+  int status = child != -1 ? wait_for_program (child, result != 0 ? 1 : idle_ms)
+                           : RUN_FAILED;
+
+  fclose (output);
+  return result != 0 ? result : status;
 }
 
 int

@@ -11,8 +11,9 @@
 #include <sys/types.h>
 
 enum {
-  RUN_FAILED = 254,  /* the program did not start, or a signal has ended it */
-  RUN_TIMEOUT = 253, /* the program was ended at its time limit */
+  RUN_FAILED = 254,   /* the program did not start, or a signal has ended it */
+  RUN_TIMEOUT = 253,  /* the program was ended at its time limit */
+  RUN_REJECTED = 252, /* see run_for_lines */
 };
 
 /* A list of words that ends with NULL. */
@@ -34,6 +35,13 @@ int run_limited (const char *const *words, enum run_output output,
  */
 int run_while_working (const char *const *words, enum run_output output,
                        uint64_t idle_ms);
+/* Runs a program whose output can be too large to keep, and passes each line to
+ * ACCEPT.  The program is ended if ACCEPT returns false, which results in
+ * RUN_REJECTED, or if it prints nothing for IDLE_MS.
+ */
+int run_for_lines (const char *const *words,
+                   bool (*accept) (char *line, void *argument), void *argument,
+                   uint64_t idle_ms);
 /* Like run_limited, but the program reads the open file INPUT. */
 int run_with_input (const char *const *words, int input, uint64_t limit_ms);
 /* Starts a program that reads and writes SOCKET.  Its error output goes to

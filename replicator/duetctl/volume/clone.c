@@ -7,8 +7,8 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 
-#include "format/zeros.h"
 #include "image.h"
+#include "duetctl/backup/linked-clone.h"
 #include "duetctl/backup/snapshot.h"
 #include "exportname.h"
 #include "base/fileio.h"
@@ -54,13 +54,10 @@ check_snapshot (const char *volume, const char *name)
 
 /* Opens "snapshot/NAME@VOLUME" at the first node that has it. */
 static struct nbd_handle *
-open_snapshot (const char *from)
+open_snapshot (const char *from, const char *volume, const char *name)
 {
-  char *name = strdupa (from + strlen (EXPORTNAME_SNAPSHOT));
-  char *volume = strrchr (name, '@');
   struct nbd_handle *nbd = NULL;
 
-  *volume++ = '\0';
   if (volume_check_exists (volume) && check_snapshot (volume, name) &&
       (nbd = snapshot_open (volume, name)) == NULL)
     complain (
@@ -70,14 +67,21 @@ open_snapshot (const char *from)
 }
 
 bool
-image_connect (const char *from, struct image *image)
+image_connect (const char *from, bool is_raw, struct image *image)
 {
+  char *name = NULL, *volume = NULL;
   int64_t size;
 
+  if (image_is_snapshot (from)) {
+    name = strdupa (from + strlen (EXPORTNAME_SNAPSHOT));
+    volume = strrchr (name, '@');
+    *volume++ = '\0';
+  }
   image->path = strdup (from);
-  image->nbd = image_is_snapshot (from) ? open_snapshot (from)
-                                        : open_uri (from);
-  if (image->nbd == NULL)
+  image->nbd = name != NULL ? open_snapshot (from, volume, name)
+                            : open_uri (from);
+  if (image->nbd == NULL ||
+      (!is_raw && !linked_clone_check_export (image->nbd, volume, name)))
     return false;
   size = nbd_get_size (image->nbd);
   image->size = size > 0 ? (uint64_t) size : 0;
@@ -99,9 +103,7 @@ copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
       return false;
     if (nbd_pread (from, buffer, length, at, 0) == -1)
       return fail_with (false, "%s", nbd_get_error ());
-    /* Do not write zeros, so that holes stay holes. */
-    if (!is_zeros (buffer, length) &&
-        fileio_write (to, buffer, length, at) == -1)
+    if (image_write_sparse (to, buffer, length, at) == -1)
       return fail_with (false, "%s", strerror (errno));
     progress->left_bytes -= length;
     progress_show (progress, "copy");

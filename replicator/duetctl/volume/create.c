@@ -15,6 +15,7 @@
  * only does the missing steps.  If the other node cannot be reached, the volume
  * has one copy, and the task file stays until the other node has its copy.
  */
+#include <fcntl.h>
 #include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,7 +61,8 @@ create_check_request (const struct volume_request *request)
 
   if (!names_check_new (request->name))
     return false;
-  if (option_parse (size, request->size, &bytes, why))
+  if (option_parse (size, request->size, &bytes, why) &&
+      option_is_in_range (size, bytes, why))
     return true;
   return fail_with (false, "%s: %s; for example 256G.", request->size, why);
 }
@@ -77,6 +79,41 @@ prepare_pool (const struct creation *creation)
                     creation->pool, creation->pair->path);
 }
 
+/* The file is sparse, so free space is no limit.  The node reports any error
+ * of a pool in which no file can be created.
+ */
+bool
+create_check_size (const struct creation *creation)
+{
+  char folder[POOL_PATH];
+  CLEANUP_CLOSE int fd = open (
+    pool_root (creation->pair, creation->pool, folder),
+    O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+  if (fd == -1 || ftruncate (fd, (off_t) create_get_size (creation)) == 0 ||
+      errno != EFBIG)
+    return true;
+  return fail_with (false,
+                    "%s: the file system of %s allows no file of %s.  Choose a "
+                    "smaller size, or a pool on XFS or ZFS.",
+                    creation->request->name, folder, creation->request->size);
+}
+
+bool
+create_find_size (const struct volume_request *request, char size[VALUES_TEXT])
+{
+  struct image image;
+
+  if (!image_open (request->from, request->format, &image))
+    return false;
+  bool is_empty = image.size == 0;
+
+  values_size_text (image.size, size);
+  image_close (&image);
+  return !is_empty ||
+    fail_with (false, "--from=%s holds a disk of 0 bytes.", request->from);
+}
+
 /* Returns false after printing an error. */
 static bool
 open_image (struct creation *creation)
@@ -90,7 +127,7 @@ open_image (struct creation *creation)
   if (!image_open (request->from, request->format, image))
     return false;
   if (image->size <= create_get_size (creation))
-    return true;
+    return image_check (request->from, image);
   return fail_with (
     false, "--from=%s holds a disk of %s: make the volume as large, or larger.",
     request->from, values_size_text (image->size, text));
@@ -427,8 +464,8 @@ create_from_scratch (struct creation *creation)
     cancel_task (creation, false, NULL);
     return EXIT_TIMEOUT;
   }
-  if (!existing_check_free (creation) || !open_image (creation) ||
-      !write_task (creation)) {
+  if (!existing_check_free (creation) || !create_check_size (creation) ||
+      !open_image (creation) || !write_task (creation)) {
     cancel_task (creation, false, NULL);
     return EXIT_REFUSED;
   }

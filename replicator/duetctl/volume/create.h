@@ -37,10 +37,12 @@ struct creation {
   bool alone; /* the configuration names only this node, for its first start */
 };
 
-/* For a cluster.  The first checks name and size.  The second copies the image
- * of --from to creation->file.  Both return false after printing an error.
+/* For a cluster.  These check name and size, check that this host's pool allows
+ * the size, and copy the image of --from to creation->file.  All return false
+ * after printing an error.
  */
 bool create_check_request (const struct volume_request *request);
+bool create_check_size (const struct creation *creation);
 bool create_import (struct creation *creation);
 
 /* --------------------------------------------------------- configuration */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * image.c: checks the disk image from which a volume is created, and copies it.
+ * image.c: finds the format of the disk image from which a volume is created,
+ * and copies the image.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -8,22 +9,20 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/fileio.h"
+#include "format/zeros.h"
+#include "image-check.h"
 #include "image.h"
 #include "net/time-limits.h"
 #include "volumes.h"
 #include "store/contents.h"
 
-enum {
-  SECTOR = 512,
-  INFO_MS = 60000,
-  /* Nonzero exit statuses of "qemu-img check" that do not indicate damage. */
-  CHECK_LEAKS = 3,
-  CHECK_UNSUPPORTED = 63,
-};
+enum { SECTOR = 512, INFO_MS = 60000 };
 
 /* --------------------------------------------------------------- in use */
 
@@ -78,6 +77,46 @@ ends_with (const char *path, const char *end)
   return length > cut && strcasecmp (path + length - cut, end) == 0;
 }
 
+const char *
+image_format_of_name (const char *path)
+{
+  static const char *const formats[][2] = {
+    { ".qcow2", "qcow2" },
+    { ".qcow", "qcow2" },
+    { ".qed", "qed" },
+    { ".vmdk", "vmdk" },
+    { ".vdi", "vdi" },
+    { ".vhd", "vpc" },
+    { ".avhd", "vpc" },
+    { ".vpc", "vpc" },
+    { ".vhdx", "vhdx" },
+    { ".avhdx", "vhdx" },
+    { ".dmg", "dmg" },
+    { ".hds", "parallels" },
+    { ".parallels", "parallels" },
+  };
+
+  for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
+    if (ends_with (path, formats[i][0]))
+      return formats[i][1];
+  return "raw";
+}
+
+/* By default, QEMU takes the size of many VHDs from their geometry, which is
+ * rounded down.
+ */
+char *
+image_qemu_options (const char *path, const char *format)
+{
+  char *options = format_text (
+    "driver=%s,%sfile.filename=", format,
+    strcmp (format, "vpc") == 0 ? "force_size_calc=current_size," : "");
+
+  for (; *path != '\0'; path++)
+    format_append (&options, *path == ',' ? "%c," : "%c", *path);
+  return options;
+}
+
 bool
 image_is_wrapped (const char *path, char what[IMAGE_CONTENTS])
 {
@@ -119,6 +158,7 @@ needed_file (const json_t *info, const char *path)
 static bool
 check_raw_disk (const char *from, const char *path)
 {
+  const char *named = image_format_of_name (path);
   char what[IMAGE_CONTENTS];
   struct stat stat;
 
@@ -128,6 +168,12 @@ check_raw_disk (const char *from, const char *path)
       "--from=%s is %s: unpack or convert it first.  If a disk really looks "
       "like this, use --format=raw.",
       from, what);
+  if (strcmp (named, "raw") != 0)
+    return fail_with (
+      false,
+      "--from=%s has the name of a %s image, but not its header: was it "
+      "copied completely?  If it is a raw disk, use --format=raw.",
+      from, named);
   if (lstat (path, &stat) == 0 && S_ISREG (stat.st_mode) &&
       (stat.st_size == 0 || stat.st_size % SECTOR != 0))
     return fail_with (
@@ -144,20 +190,8 @@ check_raw_disk (const char *from, const char *path)
 static bool
 check_suffix (const char *from, const struct image *image)
 {
-  static const char *const others[][2] = {
-    { "qcow2", ".qcow" },
-    { "vpc", ".vhd" },
-    { "parallels", ".hds" },
-  };
-  char suffix[sizeof image->format + 1];
-
-  snprintf (suffix, sizeof suffix, ".%s", image->format);
-  bool agrees = ends_with (image->path, suffix);
-
-  for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-    agrees |= strcmp (image->format, others[i][0]) == 0 &&
-      ends_with (image->path, others[i][1]);
-  return agrees ||
+  return strcmp (image->format, image_format_of_name (image->path)) == 0 ||
+    ends_with (image->path, files_text (".%s", image->format)) ||
     fail_with (
            false,
            "--from=%s looks like a %s image, but its name does not say so.  "
@@ -188,27 +222,6 @@ check_found_format (const char *from, const struct image *image,
   return check_suffix (from, image);
 }
 
-static bool
-check_complete (const char *from, const struct image *image)
-{
-  const char *check[] = { "qemu-img",    "check",     "-f",
-                          image->format, image->path, NULL };
-  int status;
-
-  if (strcmp (image->format, "raw") == 0)
-    return true;
-  status = run_while_working (check, RUN_SILENT, LIMIT_SILENT_MS);
-  if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
-    return true;
-  if (status == RUN_TIMEOUT)
-    return false;
-  return fail_with (
-    false,
-    "--from=%s is damaged, or was not copied completely: run qemu-img check "
-    "-f %s on it.",
-    from, image->format);
-}
-
 /* Is this a VHD of fixed size?  qemu-img treats it as raw, because its header
  * is at the end.
  */
@@ -220,50 +233,59 @@ is_fixed_vhd (const char *path)
   return image_is_wrapped (path, what) && strcmp (what, CONTENTS_VHD) == 0;
 }
 
-/* Runs "qemu-img info" on image->path, and fills in the format and virtual size
- * of IMAGE.  If FORMAT is NULL, the format is detected.  Returns false after
- * printing an error.
+/* Fills in the format of IMAGE from its content.  Returns false after printing
+ * an error.
+ */
+static bool
+detect_format (const char *from, struct image *image)
+{
+  json_auto_t *info = run_for_json_limited (
+    WORDS ("qemu-img", "info", "--output=json", image->path), INFO_MS);
+  const char *found = string_at (info, "format");
+
+  if (found == NULL)
+    return fail_with (false,
+                      "--from=%s: no volume was created, because qemu-img (of "
+                      "the package qemu-utils) cannot read it.  If it is the "
+                      "raw disk of a guest, give --format=raw.",
+                      from);
+  if (strcmp (found, "raw") == 0 && is_fixed_vhd (image->path))
+    found = "vpc";
+  /* If the guest has encrypted its disk, copy the encrypted data.  The size of
+   * the format "luks" would exclude the header.
+   */
+  else if (strcmp (found, "luks") == 0)
+    found = "raw";
+  snprintf (image->format, sizeof image->format, "%s", found);
+  return check_found_format (from, image, info);
+}
+
+/* Fills in the format and the size of IMAGE.  If FORMAT is NULL, the format is
+ * detected.  Returns false after printing an error.
  */
 static bool
 ask_qemu (const char *from, const char *format, struct image *image)
 {
-  const char *words[] = { "qemu-img",
-                          "info",
-                          "--output=json",
-                          image->path,
-                          format != NULL ? "-f" : NULL,
-                          format,
-                          NULL };
-  json_auto_t *info = run_for_json_limited (words, INFO_MS);
-  const char *found = string_at (info, "format");
-  bool valid = false;
+  if (format != NULL)
+    snprintf (image->format, sizeof image->format, "%s", format);
+  else if (!detect_format (from, image))
+    return false;
+  CLEANUP_FREE char *options = image_qemu_options (image->path, image->format);
+  json_auto_t *info = run_for_json_limited (
+    WORDS ("qemu-img", "info", "--output=json", "--image-opts", options),
+    INFO_MS);
 
-  if (found != NULL && format == NULL && strcmp (found, "raw") == 0 &&
-      is_fixed_vhd (image->path))
-    valid = ask_qemu (from, "vpc", image) && check_suffix (from, image);
-  /* If the guest has encrypted its disk, copy the encrypted data.  The size of
-   * the format "luks" would exclude the header.
-   */
-  else if (found != NULL && format == NULL && strcmp (found, "luks") == 0)
-    valid = ask_qemu (from, "raw", image) &&
-      check_found_format (from, image, info);
-  else if (found == NULL)
-    complain (
-      "--from=%s: no volume was created, because qemu-img (of the package "
-      "qemu-utils) cannot read it.",
-      from);
-  else {
-    snprintf (image->format, sizeof image->format, "%s", found);
-    image->size = number_at (info, "virtual-size");
-    if (strcmp (image->format, "raw") != 0 && is_true (info, "encrypted"))
-      complain ("--from=%s is encrypted: decrypt it with qemu-img convert "
-                "-f %s.",
-                from, image->format);
-    else
-      valid = (format != NULL || check_found_format (from, image, info)) &&
-        check_complete (from, image);
-  }
-  return valid;
+  if (!text_is (info, "format", image->format))
+    return fail_with (false,
+                      "--from=%s: no volume was created, because qemu-img (of "
+                      "the package qemu-utils) cannot read it as %s.",
+                      from, image->format);
+  if (strcmp (image->format, "raw") != 0 && is_true (info, "encrypted"))
+    return fail_with (
+      false, "--from=%s is encrypted: decrypt it with qemu-img convert -f %s.",
+      from, image->format);
+  image->size = number_at (info, "virtual-size");
+  return true;
 }
 
 /* ---------------------------------------------------------- entry points */
@@ -274,8 +296,17 @@ image_open (const char *from, const char *format, struct image *image)
   struct stat stat;
 
   *image = (struct image){ .size = 0 };
+  if (format != NULL && strcmp (format, "raw") != 0 &&
+      (image_is_pipe (from) || image_is_remote (from) ||
+       image_is_snapshot (from)))
+    return fail_with (false,
+                      "--from=%s is read as a raw disk.  For --format=%s, save "
+                      "it as a file first.",
+                      from, format);
+  if (image_is_pipe (from))
+    return image_open_pipe (image);
   if (image_is_remote (from) || image_is_snapshot (from)) {
-    if (image_connect (from, image))
+    if (image_connect (from, format != NULL, image))
       return true;
     image_close (image);
     return false;
@@ -288,7 +319,9 @@ image_open (const char *from, const char *format, struct image *image)
     complain ("--from=%s: %s", from, strerror (errno));
   else if (lstat (image->path, &stat) == -1 ||
            (!S_ISREG (stat.st_mode) && !S_ISBLK (stat.st_mode)))
-    complain ("--from=%s is neither a file nor a disk.", from);
+    complain ("--from=%s is neither a file nor a disk.  For a pipe, use "
+              "--from=-.",
+              from);
   else if (image_is_being_written (image->path))
     complain ("--from=%s is in use: a copy would mix old and new data.  Stop "
               "the program that writes to it, or copy a snapshot of it.",
@@ -297,6 +330,13 @@ image_open (const char *from, const char *format, struct image *image)
     return true;
   image_close (image);
   return false;
+}
+
+bool
+image_check (const char *from, const struct image *image)
+{
+  return image->nbd != NULL || strcmp (image->format, "raw") == 0 ||
+    image_check_files (from, image->path, image->format);
 }
 
 void
@@ -309,28 +349,44 @@ image_close (struct image *image)
 
 /* ----------------------------------------------------------------- the copy */
 
+int
+image_write_sparse (int fd, const void *buffer, uint64_t length,
+                    uint64_t offset)
+{
+  enum { BLOCK = 4096 };
+  const char *bytes = buffer;
+  uint64_t begin = 0; /* of the data that is not written yet */
+
+  for (uint64_t at = 0, end; at < length; at = end) {
+    end = MIN (at + BLOCK - (offset + at) % BLOCK, length);
+    if (!is_zeros (bytes + at, end - at))
+      continue;
+    if (fileio_write (fd, bytes + begin, at - begin, offset + begin) == -1)
+      return -1;
+    begin = end;
+  }
+  return fileio_write (fd, bytes + begin, length - begin, offset + begin);
+}
+
 /* Copies the image to the sparse raw file TO. */
 static bool
-copy_image (const struct image *image, const char *to)
+copy_image (const struct image *image, const char *to, uint64_t size)
 {
-  const char *words[] = { "qemu-img",
-                          "convert",
-                          terminal_is_used () ? "-p" : "-q",
-                          "-f",
-                          image->format,
-                          "-Oraw",
-                          image->path,
-                          to,
-                          NULL };
-  mode_t mask;
-  int status;
-
+  if (image_is_pipe (image->path))
+    return image_copy_pipe (to, size);
   if (image->nbd != NULL)
     return image_copy_remote (image, to);
+  CLEANUP_FREE char *options = image_qemu_options (image->path, image->format);
+  const char *const *words = WORDS ("qemu-img", "convert",
+                                    terminal_is_used () ? "-p" : "-q", "-Oraw",
+                                    "--image-opts", options, to);
+
   /* Other users must not open the file while it is being filled. */
-  mask = umask (S_IRWXG | S_IRWXO);
-  status = run_while_working (words, RUN_ALL, LIMIT_SILENT_MS);
+  mode_t mask = umask (S_IRWXG | S_IRWXO);
+  int status = run_while_working (words, RUN_ALL, LIMIT_SILENT_MS);
   umask (mask);
+  if (status != 0 && !run_was_interrupted ())
+    complain ("%s was not imported, because qemu-img has failed.", image->path);
   if (status != 0)
     return false;
   if (!image_is_being_written (image->path))
@@ -369,7 +425,7 @@ extend_file (const char *file, uint64_t size)
 bool
 image_import (const struct image *image, const char *file, uint64_t size)
 {
-  if (copy_image (image, file) && extend_file (file, size))
+  if (copy_image (image, file, size) && extend_file (file, size))
     return true;
   unlink (file);
   return false;

@@ -11,6 +11,7 @@
 #ifndef DUET_DUETCTL_VOLUMES_H
 #define DUET_DUETCTL_VOLUMES_H
 
+#include "base/values.h"
 #include "duetctl/host/host.h"
 
 /* The options and arguments of the command line. */
@@ -41,6 +42,11 @@ struct volume_request {
 /* Each returns the exit status. */
 int create_volume (const struct volume_request *request);
 int delete_volume (const struct volume_request *request);
+/* Sets SIZE to the size of the image request->from.  Returns false after
+ * printing an error.
+ */
+bool create_find_size (const struct volume_request *request,
+                       char size[VALUES_TEXT]);
 /* Connects once through the proxy, so that the nodes choose a primary. */
 void create_use_once (const char *name);
 /* Resume the task (task.h) of the volume NAME.  Return the exit status, or

@@ -104,6 +104,16 @@ does alpha list_images shop conf 102
   fail "$(cat "$dir/returned")"
 returns '[1]' beta volume_has_feature conf copy shop "$clone"
 returns '[0]' beta volume_has_feature conf copy shop "$clone" monday
+
+# A copy of its volume would lack the template.  The advised command has it.
+volume=vm-102-disk-0.base-100-disk-0
+on_machine beta duetctl snapshot create now $volume
+refused_at 1 'is a linked clone' beta create copy --from=snapshot/now@$volume
+refused_at 1 'is a linked clone' beta backup now now.qcow2 $volume
+on_machine beta sh -ec "$(tail -n 1 "$dir/says")"'
+  qemu-io -r -c "read -P 1 0 1M" -c "read -P 3 60M 1M" \
+    --image-opts driver=qcow2,file.filename=FILE.qcow2
+  ! qemu-img info FILE.qcow2 | grep backing'
 does beta free_image shop conf "$clone"
 
 # A task uses a new disk or template at once, and its log has no warning.
@@ -124,6 +134,9 @@ for name in vm-101-disk-0 base-103-disk-0; do
   [ "$(cat "$dir/returned")" = "[\"shop:$name\"]" ] ||
     fail "$(cat "$dir/returned")"
   use alpha "$name" 'read -P 1 0 1M'
+  for file in {"$(root_of alpha)","$(root_of beta)"}/var/lib/duet/$name.img; do
+    (($(stat -c %b "$file") <= 8192)) || fail "not thin: $(du -k "$file")"
+  done
 done
 
 ! on_machine beta bash -c 'head -c 100000 stream |

@@ -9,6 +9,7 @@
 
 start_hosts
 home=$(root_of alpha)/root
+before_kills "cd $PWD"
 cd "$home" || fail "no $home"
 
 # ---------------------------------------------------------------- images
@@ -96,6 +97,9 @@ head -c 1000000 server-cloudimg-amd64.img > part.qcow2
 refuse_image 'not copied completely' part.qcow2
 head -c 1000000 disk.raw > part.raw
 refuse_image 'sectors of 512' part.raw
+head -c 4M azure.vhd > part.vhd
+refuse_image 'name of a vpc image, but not its header' part.vhd
+refuse_image 'cannot read it as vpc' part.vhd --format=vpc
 
 # An image is in use if a process has it open for writing, or QEMU has it open.
 exec 3<> plain.img
@@ -109,6 +113,64 @@ echo 'write 0 512' >&3
 wait_for 20 "grep -q 'wrote 512' '$dir/qemu'"
 refuse_image 'is in use' server-cloudimg-amd64.img
 exec 3>&-
+
+# ------------------------------------------------------- sizes and holes
+
+# Each MiB has one block of data, and the file has no holes.
+for _ in {1..8}; do
+  head -c 4K /dev/urandom
+  head -c 1020K /dev/zero
+done > thin.raw
+
+# is_thin VOLUME: both copies are thin.raw, with little more than its data.
+is_thin ()
+{
+  local name file
+  on_machine alpha duetctl wait insync "$1" --timeout=60
+  for name in alpha beta; do
+    file=$(root_of "$name")/var/lib/duet/$1.img
+    cmp "$file" thin.raw || fail "$1: wrong content on $name"
+    (($(stat -c %b "$file") <= 2048)) || fail "$name: $(du -k "$file")"
+  done
+}
+
+# from_pipe COMMAND SIZE [OPTION...]
+from_pipe ()
+{
+  on_machine alpha bash -c "$1 | duetctl create piped ${*:2} --from=- \
+    --peer-via=ssh" > "$dir/says" 2>&1
+}
+
+refuse_pipe ()
+{
+  ! from_pipe "${@:2}" && grep -q "$1" "$dir/says" || fail "$(cat "$dir/says")"
+  no_trace_of piped
+}
+
+refuse_pipe 'ends after 5242880 of 8388608 bytes' 'head -c 5M thin.raw' 8M
+refuse_pipe 'has more than 4194304 bytes' 'cat thin.raw' 4M
+refuse_pipe 'missing argument: SIZE' 'cat thin.raw'
+refuse_pipe 'time limit is over' '(sleep 4; cat thin.raw)' 8M --timeout=3
+from_pipe 'cat thin.raw' 8M || fail "$(cat "$dir/says")"
+is_thin piped
+on_machine alpha sh -c 'duetctl snapshot create now piped &&
+  duetctl backup now thin.qcow2 piped'
+for source in thin.raw thin.qcow2 snapshot/now@piped \
+              'nbd+unix:///?socket=/run/duetproxy/piped.sock'; do
+  duetctl_at alpha create vm --from="$source" --peer-via=ssh ||
+    fail "$(cat "$dir/says")"
+  is_thin vm
+  duetctl_at alpha delete vm --data --yes --peer-via=ssh
+done
+
+: > empty.raw
+refused_at 1 'a disk of 0 bytes' alpha create vm --from=empty.raw --format=raw
+refused_at 2 '^duetctl: 0: ' alpha create vm 0
+# A limit for the process stands in for that of a file system.
+! on_machine alpha bash -c 'trap "" XFSZ; ulimit -f 1048576
+  duetctl create vm 2G --peer-via=ssh' 2> "$dir/says" &&
+  grep -q 'allows no file of 2G' "$dir/says" || fail "$(cat "$dir/says")"
+no_trace_of vm
 
 # -------------------------------------------------- names that were used
 
@@ -137,13 +199,13 @@ duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 
 # --------------------------------------------- a host cannot start its node
 
-# The node's unit fails at once.
+# The node's unit fails at once, and the command repeats its last message.
 for name in alpha beta; do
   unit=$(root_of "$name")/lib/systemd/system/duet@.service
-  sed -i.sound 's/^ExecStart=.*/ExecStart=false/' "$unit"
+  sed -i.sound 's/^ExecStart=.*/ExecStart=ls no-disk/' "$unit"
   on_machine "$name" systemctl daemon-reload
-  refused_at 1 'do not start' alpha create vm3 16M --from=old.vmdk \
-    --peer-via=ssh
+  refused_at 1 'do not start: ls: .*no-disk' alpha create vm3 16M \
+    --from=old.vmdk --peer-via=ssh
   no_trace_of vm3
   mv "$unit.sound" "$unit"
   on_machine "$name" systemctl daemon-reload
