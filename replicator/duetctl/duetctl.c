@@ -267,9 +267,8 @@ show_versions (const char *socket)
 
   printf ("duetctl %s\n", duet_version);
   json_auto_t *node = socket != NULL ? ask_for_status (socket, &status) : NULL;
-  const char *version = string_at (node, "version");
   if (node != NULL)
-    printf ("node    %s\n", version != NULL ? version : "of the first release");
+    printf ("node    %s\n", format_get_text (node, "version"));
   return status;
 }
 

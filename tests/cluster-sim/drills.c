@@ -207,7 +207,7 @@ move_onto_faulty_disk (struct node *node)
   node->volume->copies_differ = false;
 }
 
-/* Behind an older snapshot, those of a move keep their content. */
+/* The node gives up the snapshots of a move. */
 static void
 move_from_tight_pool (struct node *node)
 {

@@ -7,10 +7,13 @@
 #include "format/reasons.h"
 #include "net/control-query.h"
 #include "queue.h"
+#include "base/temporary-snapshots.h"
 #include "snapshot/snapshot.h"
 #include "system.h"
 
-#define refusal(text) json_pack ("{s:s}", "error", text)
+#define refusal(text)                                  \
+  json_pack ("{s:s, s:s*}", "error", text, "error_id", \
+             reason_name (reason_of_text (text)))
 
 static const char *
 state_of (const struct node *node)
@@ -70,19 +73,17 @@ describe (struct node *node)
   const struct node *peer = node->peer;
   struct gen_id gen = gen_current (&node->record);
   bool has_etcd = node->peer_host == NULL || etcd_model_answers (node->etcd);
-  json_t *space = node->snapshots_fill_pool
-    ? json_pack ("{s:i, s:i}", "free_bytes", BLOCK, "total_bytes", POOL_BYTES)
-    : NULL;
   bool saves_metadata = world.fault_odds != 0 && pick (8) == 0;
+  bool serves = node_serves (node) && !saves_metadata;
   bool resyncs = peer != NULL && node->state != NODE_IN_SYNC;
 
   return json_pack (
-    "{s:s, s:s, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
-    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:o*, s:O*, s:i}",
-    "state", state_of (node), "reason", reason_of (node), "serving",
-    node_serves (node) && !saves_metadata, "healthy",
-    node->state == NODE_IN_SYNC || node->state == NODE_SOLO, "unconfirmed",
-    gen_is_unconfirmed (&node->record), "paused",
+    "{s:s, s:s, s:s*, s:b, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
+    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:O*, s:i}",
+    "state", state_of (node), "reason", reason_of (node), "reason_id",
+    reason_name (reason_of_text (reason_of (node))), "serving", serves, "ready",
+    serves, "healthy", node->state == NODE_IN_SYNC || node->state == NODE_SOLO,
+    "unconfirmed", gen_is_unconfirmed (&node->record), "paused",
     node->is_paused ? "here" : NULL, "volume", id_json (node->record.volume),
     "generation", "id", id_json (gen.id), "epoch", number_json (gen.epoch),
     "peer", "connected", peer != NULL, "serving",
@@ -92,9 +93,8 @@ describe (struct node *node)
     "verify", node->verify, "snapshots", "one_copy",
     count_missing (node) + (peer != NULL ? count_missing (peer) : 0),
     "unreadable", "ranges", list_ranges (node->unreadable_blocks), "arbiter",
-    "reached", has_etcd, "reason", has_etcd ? NULL : "no answer", "space",
-    space, "compared", node->verify, "direct_connections",
-    queue_count_direct_clients (node));
+    "reached", has_etcd, "reason", has_etcd ? NULL : "no answer", "compared",
+    node->verify, "direct_connections", queue_count_direct_clients (node));
 }
 
 /* ---------------------------------------------------------------- snapshots */
@@ -105,11 +105,9 @@ describe_snapshot (const struct node *node, const struct model_snapshot *one,
 {
   const char *state = one->is_released ? "released" : "kept";
 
-  return json_pack ("{s:o, s:s, s:s, s:b, s:s?, s:i}", "id", id_json (one->id),
+  return json_pack ("{s:o, s:s, s:s, s:b, s:s?}", "id", id_json (one->id),
                     "name", one->name, "state", state, "here", is_here, "peer",
-                    has_peer_snapshot (node, one->id) ? state : NULL,
-                    "disk_bytes",
-                    node->snapshots_fill_pool ? POOL_BYTES / 2 : 0);
+                    has_peer_snapshot (node, one->id) ? state : NULL);
 }
 
 /* A node also lists the snapshots that only its peer has. */
@@ -149,6 +147,10 @@ change_snapshot (struct node *node, const json_t *request)
   const char *name = text_at (request, "name");
   struct model_snapshot *found = find_named (node, name);
 
+  /* The node deletes it as soon as it takes the last room. */
+  if (text_is (request, "do", "create") && node->snapshots_fill_pool &&
+      strncmp (name, MOVE_SNAPSHOT, strlen (MOVE_SNAPSHOT)) == 0)
+    return true;
   if (text_is (request, "do", "create"))
     return found == NULL &&
       node_snapshot_create (node, name, splitmix_next (&world.random) | 1);

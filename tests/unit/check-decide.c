@@ -213,7 +213,7 @@ install (struct box *box, const char *name, const char *address)
   };
 }
 
-/* A pair of an earlier release has no ids. */
+/* A pair that was set up by hand has no ids. */
 static void
 make_older_pair (struct box *a, struct box *b)
 {
@@ -885,6 +885,30 @@ make_cluster (struct facts *facts)
   }
 }
 
+START_TEST (only_a_blank_machine_may_have_an_old_release)
+{
+  static struct facts facts;
+  static struct decision plan;
+  struct change_request request = { .kind = REQUEST_SETUP,
+                                    .is_cluster = true,
+                                    .joining = 1 };
+
+  make_cluster (&facts);
+  facts.machines[3].is_too_old = true;
+  decide (&facts, &request, &plan);
+  ck_assert_int_eq (plan.refusal, REFUSAL_NONE);
+  decide_free (&plan);
+  facts.machines[1].is_too_old = true;
+  decide (&facts, &request, &plan);
+  ck_assert (plan.refusal == REFUSAL_TOO_OLD && plan.machine == 1);
+  facts.count = 3;
+  request = (struct change_request){ .kind = REQUEST_CREATE,
+                                     .is_cluster = true };
+  decide (&facts, &request, &plan);
+  ck_assert (plan.refusal == REFUSAL_TOO_OLD && plan.machine == 1);
+}
+END_TEST
+
 START_TEST (a_cluster_changes_only_the_named_hosts)
 {
   static struct facts facts;
@@ -927,6 +951,7 @@ main (void)
   tcase_add_loop_test (tcase, a_new_id_does_not_change_who_is_retired, 0,
                        COUNT (new_id_seeds));
   tcase_add_test (tcase, a_cluster_changes_only_the_named_hosts);
+  tcase_add_test (tcase, only_a_blank_machine_may_have_an_old_release);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

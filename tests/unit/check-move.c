@@ -28,43 +28,35 @@ healthy_with (const char *changes)
 {
   json_t *status = parse (
     "{'state': 'backup', 'peer': {'connected': true}, 'generation': {'epoch': "
-    "5}, 'space': {'free_bytes': 500, 'total_bytes': 1000}}");
+    "5}}");
 
   json_object_update_new (status, parse (changes));
   return status;
 }
 
-#define SPACE(free) "{'space': {'free_bytes': " #free ", 'total_bytes': 1000}}"
-#define LIST(state, bytes)                                      \
-  "[{'name': '" ROUND "', 'here': true, 'state': '" state "', " \
-  "'disk_bytes': " #bytes "}]"
+#define LIST(state) \
+  "[{'name': '" ROUND "', 'here': true, 'state': '" state "'}]"
 
 static const struct {
-  const char *leaving, *keeper, *snapshots;
+  const char *leaving, *snapshots;
   enum move_verdict verdict;
 } sources[] = {
-  { "{}", "{}", LIST ("kept", 400), MOVE_CONTINUE },
-  { "{'generation': {'epoch': 6}}", "{}", LIST ("kept", 0), MOVE_CONTINUE },
-  { "{'generation': {'epoch': 7}}", "{}", LIST ("kept", 0), MOVE_RESTART },
-  { "{'generation': {'epoch': 4}}", "{}", LIST ("kept", 0), MOVE_RESTART },
-  { "{'state': 'syncing'}", "{}", LIST ("kept", 0), MOVE_RESTART },
-  { "{'resync': {}}", "{}", LIST ("kept", 0), MOVE_RESTART },
-  { "{'unreadable': {'ranges': [[0, 4096]]}}", "{}", LIST ("kept", 0),
-    MOVE_USE_OTHER },
-  { "{}", "{}", LIST ("lost", 0), MOVE_USE_OTHER },
-  { "{}", "{}", "[]", MOVE_USE_OTHER },
-  { SPACE (10), SPACE (10), LIST ("kept", 5), MOVE_CONTINUE },
-  { SPACE (10), SPACE (10), LIST ("released", 20), MOVE_CONTINUE },
-  { SPACE (10), "{}", LIST ("kept", 20), MOVE_USE_OTHER },
-  { "{}", SPACE (10), LIST ("kept", 20), MOVE_USE_OTHER },
+  { "{}", LIST ("kept"), MOVE_CONTINUE },
+  { "{'generation': {'epoch': 6}}", LIST ("kept"), MOVE_CONTINUE },
+  { "{'generation': {'epoch': 7}}", LIST ("kept"), MOVE_RESTART },
+  { "{'generation': {'epoch': 4}}", LIST ("kept"), MOVE_RESTART },
+  { "{'state': 'syncing'}", LIST ("kept"), MOVE_RESTART },
+  { "{'resync': {}}", LIST ("kept"), MOVE_RESTART },
+  { "{'unreadable': {'ranges': [[0, 4096]]}}", LIST ("kept"), MOVE_USE_OTHER },
+  { "{}", LIST ("lost"), MOVE_USE_OTHER },
+  { "{}", "[]", MOVE_USE_OTHER },
 };
 
 START_TEST (the_source_is_checked)
 {
   json_auto_t *leaving = healthy_with (sources[_i].leaving);
-  json_auto_t *keeper = healthy_with (sources[_i].keeper);
   json_auto_t *snapshots = parse (sources[_i].snapshots);
-  const struct move_state state = { leaving, keeper, snapshots, 5, ROUND };
+  const struct move_state state = { leaving, NULL, snapshots, 5, ROUND };
   const char *why = NULL;
 
   ck_assert_int_eq (move_check_source (&state, &why), sources[_i].verdict);

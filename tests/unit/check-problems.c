@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * check-problems.c: which statuses have which problems.  The statuses lack the
- * key "problems", as those of older releases do.
+ * key "problems", which the node adds with the same rules.
  */
 #include "base/json-values.h"
 #include "check-suite.h"
@@ -47,8 +47,9 @@ static const struct {
 static json_t *
 status_of (enum reason reason, const char *differences)
 {
-  json_t *status = json_pack ("{s:s, s:b, s:s}", "state", "backup", "healthy",
-                              1, "reason", reason_text (reason));
+  json_t *status = json_pack ("{s:s, s:b, s:s, s:s}", "state", "backup",
+                              "healthy", 1, "reason", reason_text (reason),
+                              "reason_id", reason_name (reason));
   char *text = strdup (differences);
 
   for (char *at = text; (at = strchr (at, '\'')) != NULL;)

@@ -40,7 +40,6 @@ set_up (void)
   for (int i = 0; i < HOSTS_MAX; i++)
     view.hosts[i] = (struct place_host){
       .is_up = true,
-      .knows_queue = true,
       .free_bytes = { 600, 600, 600 },
       .total_bytes = { TOTAL, TOTAL, TOTAL },
     };
@@ -67,7 +66,6 @@ static const struct {
   { &view.hosts[0].is_up, QUEUE_HOST_AWAY },
   { &view.hosts[1].is_up, QUEUE_HOST_AWAY },
   { &view.hosts[2].is_up, QUEUE_HOST_AWAY },
-  { &view.hosts[0].knows_queue, QUEUE_HOST_OLD },
   { &view.hosts[2].is_read_only[0], QUEUE_POOL_DOWN },
   { &volumes[0].is_paused, QUEUE_VOLUME_PAUSED },
   { &volumes[0].has_direct_client, QUEUE_DIRECT_CLIENT },

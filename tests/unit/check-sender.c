@@ -29,8 +29,7 @@ START_TEST (the_newest_record_decides)
   ck_assert (admits (&known, PAIR, 1, BETA, 0));
   ck_assert (admits (&known, PAIR, 2, DELTA, BETA));
   ck_assert (!admits (&known, PAIR, 1, BETA, 0));
-  /* A member that lags, or has an older release, does not undo that. */
-  ck_assert (sender_admit (&known, NULL));
+  /* A member that lags does not undo that. */
   ck_assert (admits (&known, PAIR, 1, ALPHA, 0));
   ck_assert (!admits (&known, PAIR, 2, BETA, 0));
   /* After the loss of the site, a new pair gets the volumes. */
@@ -38,7 +37,7 @@ START_TEST (the_newest_record_decides)
 }
 END_TEST
 
-START_TEST (a_sender_without_an_id_is_no_member_once_all_have_one)
+START_TEST (a_sender_without_an_id_may_be_the_retired_host)
 {
   json_auto_t *known = NULL;
 
@@ -46,12 +45,7 @@ START_TEST (a_sender_without_an_id_is_no_member_once_all_have_one)
   ck_assert (admits (&known, PAIR, 1, BETA, 0));
   ck_assert (sender_admit (&known, NULL)); /* no host is retired */
   ck_assert (admits (&known, PAIR, 2, ALPHA, BETA));
-  ck_assert (sender_admit (&known, NULL)); /* this may be delta */
-  ck_assert (admits (&known, PAIR, 2, DELTA, BETA));
   ck_assert (!sender_admit (&known, NULL));
-  sender_forget_seen (known);
-  ck_assert (sender_admit (&known, NULL));
-  ck_assert (!admits (&known, PAIR, 1, BETA, 0));
 }
 END_TEST
 
@@ -62,7 +56,7 @@ main (void)
   TCase *tests = tcase_create ("records");
 
   tcase_add_test (tests, the_newest_record_decides);
-  tcase_add_test (tests, a_sender_without_an_id_is_no_member_once_all_have_one);
+  tcase_add_test (tests, a_sender_without_an_id_may_be_the_retired_host);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -140,12 +140,7 @@ receive_answer (struct group *group, struct member *member)
   json_decref (member->answer);
   member->answer = answer;
   if (node_details_result (answer).error != NULL) {
-    if (member->awaited && node_details_result (answer).is_unknown_here)
-      complain ("%s: the node runs a version of duet that has no snapshots of "
-                "several\nvolumes.  Restart it with the new version: duetctl "
-                "upgrade.",
-                member->name);
-    else if (member->awaited)
+    if (member->awaited)
       complain ("%s: the node says: %s", member->name,
                 format_get_text (answer, "error"));
     drop (group, member, EXIT_REFUSED);

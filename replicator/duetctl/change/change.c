@@ -568,7 +568,7 @@ run_job (struct change *change, size_t machine)
   return job->work->run (job->work->argument);
 }
 
-/* A pair of an earlier release gets its ids here.  If that fails, the next
+/* A pair without a host list gets its ids here.  If that fails, the next
  * command tries again.
  */
 static void

@@ -11,6 +11,7 @@
 #include "conf/inherit.h"
 #include "duetctl/volume/create.h"
 #include "format/generation.h"
+#include "version.h"
 
 enum { DESCRIBE_MS = 30000, STEP_MS = 150000 };
 
@@ -314,8 +315,11 @@ read_answer (struct change *change, size_t i)
 {
   struct machine *machine = &change->facts.machines[i];
   json_t *answer = change->answers[i];
+  uint64_t version = version_number (first_line (answer, "duetctl"));
 
   machine->answers = true;
+  machine->is_too_old = version != 0 &&
+    version < version_number (DUET_OLDEST_RELEASE);
   machine->name = keep_name (answer, "names", first_line (answer, "name"));
   machine->token = hash_of (first_line (answer, "token"));
   machine->id = strtoull (first_line (answer, "id"), NULL, 16);

@@ -27,7 +27,6 @@ static const char holder[] =
   "umask 077; exec 9>> \"$0\"; flock -n 9 || exec echo duet-lock:busy; "
   "echo duet-lock:taken; while read -rt 20; do :; done";
 
-/* Earlier releases lock the same file for "duetctl apply". */
 static const char *
 path_of (const struct change *change, const struct change_lock *lock)
 {

@@ -75,7 +75,7 @@ describe ()
   local id bound boot file
   # The nodes are asked meanwhile.
   exec 3< <(exec 2> /dev/null < /dev/null
-    (($# == 0)) || duetctl list --json --second || duetctl list --json)
+    (($# == 0)) || duetctl list --json --second)
   echo "name ${DUET_NODE:-$HOSTNAME}"
   # A clone differs in the first, and a container in the second.
   read -r boot < /proc/sys/kernel/random/boot_id
@@ -87,6 +87,7 @@ describe ()
   for file in /var/lib/duet-witness/*; do
     echo "instance ${file##*/}"
   done
+  (($# == 0)) || duetctl --version 2> /dev/null < /dev/null || true
   describe_logins
   echo "stamp $(stamp)"
   if [ -e "$folder/pair.conf" ]; then

@@ -343,7 +343,7 @@ find_unlisted_host (const struct cluster *cluster)
   return NULL;
 }
 
-/* A cluster of 0.6 has no list until its next "duetctl host add". */
+/* Without the file, nothing is known to be missing. */
 static bool
 lacks_login (const struct cluster *cluster)
 {

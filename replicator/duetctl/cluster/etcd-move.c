@@ -44,7 +44,7 @@ struct work {
 
 /* --------------------------------------------------------------- the record */
 
-/* An earlier release carries the entry unchanged into the next etcd. */
+/* A record may still have the entry of a move to an earlier etcd. */
 struct etcd_move
 etcd_move_parse (const json_t *record, const struct volume_conf *pair)
 {

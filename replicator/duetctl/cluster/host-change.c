@@ -230,9 +230,7 @@ host_change_answer (void)
                       view.others_have_parts);
 }
 
-/* Returns true if a change may have steps left.  A host of an earlier release
- * refuses the request, and leaves the steps to its timer.
- */
+/* Returns true if a change may have steps left. */
 static bool
 advance (const struct volume_conf *pair, const struct conf_node *node)
 {

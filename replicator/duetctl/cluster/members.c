@@ -374,10 +374,9 @@ prepare_host (struct members *members, int host)
   json_decref (members->credentials);
   members->credentials = get_credentials (members, node->address);
   if (members->credentials == NULL)
-    return fail_with (false,
-                      "no member can sign a certificate for %s.  An etcd that "
-                      "an earlier release has installed never can.",
-                      node->name);
+    return fail_with (
+      false, "no member that is up has the key to sign a certificate for %s.",
+      node->name);
   members->prepared = host;
   return true;
 }

@@ -57,21 +57,6 @@ has_stayed_in_sync (const struct move_state *state)
     (state->epoch == 0 || epoch == state->epoch || epoch == state->epoch + 1);
 }
 
-/* Nodes of earlier releases do not give up these snapshots by themselves. */
-static bool
-fills_pool (const json_t *status, const json_t *snapshots)
-{
-  struct node_details node = node_details_of (status);
-  uint64_t bytes = 0;
-
-  list_foreach (one, snapshots)
-    if (begins_with (listed_snapshot (one).name, MOVE_SNAPSHOT) &&
-        is_kept (one))
-      bytes += listed_snapshot (one).disk_bytes;
-  return node.has_space &&
-    snapshots_take_last_room (bytes, node.free_bytes, node.total_bytes);
-}
-
 static const char *
 why_no_source (const struct move_state *state)
 {
@@ -87,9 +72,6 @@ why_no_source (const struct move_state *state)
   if (!is_intact (tracking))
     return "the snapshot that tracks the changes was lost, or was given up for "
            "lack of room";
-  if (fills_pool (state->leaving, state->snapshots) ||
-      fills_pool (state->keeper, state->snapshots))
-    return "the snapshots that track the changes would fill a pool";
   return NULL;
 }
 

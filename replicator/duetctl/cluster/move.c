@@ -73,19 +73,16 @@ is_still_wanted (void *opaque)
 static bool
 check_direct_clients (struct move *move, const json_t *status, const char *host)
 {
-  struct node_state node = node_state_of (status);
-  bool is_unknown = !node.counts_direct && node.connections > 0;
-
-  if (move->has_warned || (node.direct_connections == 0 && !is_unknown))
+  if (move->has_warned || node_state_of (status).direct_connections == 0)
     return true;
   if (move->guard != NULL)
     return fail_with (false,
                       "%s: the move would disconnect a client without a proxy "
                       "from %s.",
                       move->name, host);
-  printf ("%s: WARNING: the node on %s %s a client without a proxy.  The end "
+  printf ("%s: WARNING: the node on %s has a client without a proxy.  The end "
           "of the move disconnects such a client\n",
-          move->name, host, is_unknown ? "may have" : "has");
+          move->name, host);
   move->has_warned = true;
   return true;
 }
@@ -151,11 +148,10 @@ check_source (void *opaque)
     return false;
   json_auto_t *own = ask_status_quietly (move->control);
   json_auto_t *snapshots = ask_snapshots_quietly (move->control);
-  json_auto_t *other = node_state_of (own).is_connected
-    ? ask_status_quietly (move->other_control)
-    : NULL;
-  const struct move_state state = { own, other, snapshots, move->epoch,
-                                    move->snapshot };
+  const struct move_state state = { .leaving = own,
+                                    .snapshots = snapshots,
+                                    .epoch = move->epoch,
+                                    .snapshot = move->snapshot };
 
   move->verdict = move_check_source (&state, &move->why);
   move->epoch = node_state_of (own).epoch;

@@ -50,7 +50,6 @@ queue_view_explain (const struct cluster *cluster,
     [QUEUE_MAINTENANCE] = "is in maintenance",
     [QUEUE_REMOVAL] = "is being removed",
     [QUEUE_HOST_AWAY] = "is away",
-    [QUEUE_HOST_OLD] = "needs an upgrade of duet",
     [QUEUE_POOL_DOWN] = "cannot write to the pool",
   };
   static const char *const others[QUEUE_VERDICTS] = {

@@ -42,7 +42,7 @@ describe_copy (const struct volume_conf *conf, const json_t *entry,
   uint64_t now_ms = clock_ms (), since_ms = typed_copy (last).alone_since_ms;
 
   cluster_view_copy_keys (copy, entry);
-  if (node.counts_direct)
+  if (node.answers)
     set_number (copy, "direct_connections", node.direct_connections);
   json_object_set (copy, "resync", volume.resync);
   if (node.state == STATE_SOLO && !node.is_paused &&
@@ -78,7 +78,7 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
   json_t *state = pool_measure (cluster->pair, pool,
                                 cluster_host_name (cluster, cluster->me));
 
-  /* Hosts of 0.6 look only at the free bytes. */
+  /* Such a pool has no usable room. */
   if (listed_pool (state).is_mounted &&
       (is_down || !pool_is_writable (cluster->pair, pool)))
     json_object_update_new (
@@ -204,6 +204,7 @@ report_send (struct cluster *cluster)
   json_auto_t *pools = pool_list (cluster->pair);
 
   json_object_set (report, "load", json_object_get (last, "load"));
+  /* Without this key, 0.8 warns that this host ignores a maintenance. */
   json_object_set_new (report, "knows_maintenance", json_true ());
   json_object_set_new (report, "guests", hints_describe_guests (cluster, last));
   json_object_set_new (report, "version", json_string (duet_version));

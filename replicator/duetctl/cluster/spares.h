@@ -4,8 +4,7 @@
  *
  * A host lists its spares in its report.  The hosts with the current copies
  * answer in their reports, and the primary's host compares these copies.  The
- * host with the spare then decides.  Hosts of 0.6 do not answer, so a spare
- * stays until they are upgraded.
+ * host with the spare then decides.
  *
  * A spare in a report has these keys:
  *

@@ -142,8 +142,7 @@ view_new_volume (const struct cluster *cluster, const char *name,
 }
 
 static void
-add_copy (struct place_view *view, struct place_volume *volume, int host,
-          const json_t *copy)
+add_copy (struct place_volume *volume, int host, const json_t *copy)
 {
   struct node_state node = node_state_of (copy);
   struct typed_copy report = typed_copy (copy);
@@ -154,7 +153,6 @@ add_copy (struct place_view *view, struct place_volume *volume, int host,
   volume->is_in_use |= report.is_in_use;
   volume->is_paused |= node.is_paused;
   volume->has_direct_client |= node.direct_connections > 0;
-  view->hosts[host].knows_queue &= !node.answers || node.counts_direct;
   volume->is_in_sync &= report.is_in_sync;
   volume->has_two_members &= node.state == STATE_PRIMARY ||
     node.state == STATE_BACKUP;
@@ -185,7 +183,7 @@ describe_volume (struct cluster *cluster, const char *key)
       volume.hosts[count++] = index;
       volume.is_paused |= cluster->view.hosts[index].is_in_maintenance &&
         node_state_of (view_copy (cluster, key, host)).state != STATE_SOLO;
-      add_copy (&cluster->view, &volume, index, view_copy (cluster, key, host));
+      add_copy (&volume, index, view_copy (cluster, key, host));
     }
   }
   for (int i = 0; i < cluster->view.host_count; i++) {
@@ -243,7 +241,6 @@ view_build (struct cluster *cluster)
     struct place_host *host = &view->hosts[view->host_count++];
 
     host->is_up = report != NULL;
-    host->knows_queue = typed_report (report).guests != NULL;
     host->is_leaving = typed_host (value).is_leaving;
     host->is_in_maintenance = maintenance_has_host (
       maintenance_of (cluster->record), typed_host (value).name);

@@ -76,7 +76,7 @@ complain_of_source (const struct backup *backup)
 /* ---------------------------------------------------------------- state */
 
 /* Returns how much of this snapshot an earlier run has copied, or 0.  Ignores
- * the state files of an older release, whose backups could have gaps.
+ * a state file in an earlier format, because its backup could have gaps.
  */
 static uint64_t
 read_state (const struct backup *backup)
@@ -354,8 +354,8 @@ make_backup (struct backup *backup)
             options->since);
   if (backup->base != NULL)
     skip_added_holes (&backup->plan, backup->base_size);
-  /* An older release may have left a part that others can read.  Some file
-   * systems have no permissions, so an error is ignored.
+  /* A part that exists already may be readable by others.  Some file systems
+   * have no permissions, so an error is ignored.
    */
   chmod (backup->part, S_IRUSR | S_IWUSR);
   from = access (backup->part, F_OK) == 0 ? read_state (backup) : 0;

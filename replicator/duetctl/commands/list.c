@@ -136,9 +136,7 @@ host_json (const char *name, const json_t *space)
                     json_object_get (space, "total_bytes"));
 }
 
-/* Asks PEER for its disk space.  The sizes are null if it cannot be reached or
- * has an older duetctl.
- */
+/* Asks PEER for its disk space.  The sizes are null if it cannot be reached. */
 static json_t *
 other_host (const char *peer_via, const struct conf_node *peer)
 {

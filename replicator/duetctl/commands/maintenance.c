@@ -233,9 +233,6 @@ begin_on (const struct service *service, const struct command_line *line,
                       node->name);
   int status = remote_forward (via, node, words);
 
-  if (status == EXIT_USAGE)
-    return fail_with (EXIT_REFUSED, "%s has an older duet.  Upgrade it first.",
-                      node->name);
   return status == PEER_LOST ? EXIT_UNREACHABLE : status;
 }
 

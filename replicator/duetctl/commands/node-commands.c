@@ -310,20 +310,15 @@ refuse_state (const char *word)
 static void
 report_timeout (const json_t *status, const char *word)
 {
-  struct node_snapshots snapshots = node_details_snapshots (status);
-
   if (status == NULL)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
   else if (!fulfils (status, word))
     complain ("gave up waiting for %s: the node is %s: %s.", word,
               format_get_text (status, "state"),
               format_get_text (status, "reason"));
-  else if (snapshots.single > 0)
-    complain ("gave up waiting for snapshots with one copy: %s.",
-              snapshots.single_names);
   else
-    complain ("gave up waiting for snapshots: the node is too old to replicate "
-              "them.  Run duetctl upgrade.");
+    complain ("gave up waiting for snapshots with one copy: %s.",
+              node_details_snapshots (status).single_names);
 }
 
 int
@@ -340,7 +335,7 @@ run_wait (const struct command_line *line)
       : ask_status_quietly (line->socket);
     bool reached = fulfils (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) ||
-       node_details_snapshots (status).are_replicated);
+       node_details_snapshots (status).single == 0);
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&
         errno == EACCES) {

@@ -42,7 +42,7 @@ act_on_pool (const struct volume_conf *pair, const char *pool,
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
 
-    /* An older release has started this node, or the administrator has. */
+    /* duetctl has not noted a copy that the administrator has created. */
     if (pool_judge (probe) == POOL_IS_WORKING)
       metadata_remember (volume->name, volume->conf);
     else

@@ -261,11 +261,6 @@ check_hosts (struct cluster *cluster, const struct selection *selection)
         false,
         ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name }),
         "%s is away.", name);
-    else if (host->is_up && !host->knows_queue)
-      good = fail_with (false,
-                        "%s runs a release of duet without rebalance.  Install "
-                        "the new packages there, and run: duetctl upgrade",
-                        name);
     else if (is_needed && (host->is_in_maintenance || host->is_leaving))
       good = fail_with (false, "%s is %s.  Wait until that has ended.", name,
                         host->is_leaving ? "being removed" : "in maintenance");

@@ -66,18 +66,15 @@ static void
 show_snapshot (const json_t *all, const json_t *snapshot)
 {
   char when[SIZE_TEXT], beside[SIZE_TEXT];
-  /* Nodes of earlier releases do not count the copies. */
-  CLEANUP_FREE char *copies = json_dumps (json_object_get (snapshot, "copies"),
-                                          JSON_ENCODE_ANY);
   bool here = is_true (snapshot, "here");
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
 
-  printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
+  printf ("%-19s  %-10s  %-8s  %9s  %9s  %6" PRIu64 "  %s%s%s%s\n",
           format_time (number_at (snapshot, "time_ms") / 1000, when), where,
           state, here ? SIZE_AT (snapshot, "changed_bytes") : "-",
           here ? SIZE_AT (snapshot, "disk_bytes") : "-",
-          copies != NULL ? copies : "-", format_get_text (snapshot, "name"),
+          number_at (snapshot, "copies"), format_get_text (snapshot, "name"),
           duplicate ? "  id " : "",
           duplicate ? format_get_text (snapshot, "id") : "", beside);
   const json_t *damaged = json_object_get (snapshot, "damaged");

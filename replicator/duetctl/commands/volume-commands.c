@@ -121,8 +121,8 @@ run_delete (const struct command_line *line)
 
   if (is_strict && is_given (line, OPTION_FORCE))
     return fail_with (EXIT_USAGE, "give --force or --if-unused, but not both.");
-  /* The first host passes its choice on with --if-unused, because an older
-   * release does not know --force.
+  /* The first host passes its choice on with --if-unused, because 0.8
+   * does not know --force.
    */
   request.if_unused = (is_strict ||
                        (!request.second && !is_given (line, OPTION_FORCE))) &&

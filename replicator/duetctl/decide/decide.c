@@ -300,6 +300,17 @@ check_members (const struct facts *facts, const struct change_request *request,
   }
 }
 
+/* A setup gives a blank machine the packages of this one. */
+static void
+check_releases (const struct facts *facts, const struct change_request *request,
+                struct decision *plan)
+{
+  for_each_machine (i, facts)
+    if (facts->machines[i].role == ROLE_HOST && facts->machines[i].is_too_old &&
+        (request->kind != REQUEST_SETUP || facts->machines[i].conf != 0))
+      standing_refuse (plan, REFUSAL_TOO_OLD, i, NULL);
+}
+
 /* ---------------------------------------------------------- the next record */
 
 static bool
@@ -390,9 +401,9 @@ retire (const struct facts *facts, struct record_host host,
   plan->retiring++;
 }
 
-/* A pair of 0.5 has no host list.  If the blank machine I joins it, this infers
- * the replaced host from pair.conf, the nodes and root's logins, and retires
- * that host.
+/* A pair has no host list until a command has reached both hosts.  If the blank
+ * machine I joins such a pair, this infers the replaced host from pair.conf,
+ * the nodes and root's logins, and retires that host.
  */
 static void
 retire_unrecorded (const struct facts *facts, size_t i, struct decision *plan)
@@ -708,6 +719,7 @@ decide (const struct facts *facts, const struct change_request *request,
   standing_find_all (facts, request, plan);
   if (plan->refusal == REFUSAL_RETIRED && is_allowed_if_retired (request))
     *plan = (struct decision){ .volume = "" };
+  check_releases (facts, request, plan);
   if (!takes_hosts)
     check_members (facts, request, plan);
   else

@@ -30,7 +30,7 @@ struct texts {
 struct volume_copy {
   const char *name;
   /* The ids of the volume, its node, and that node's peer.  They are 0 if it
-   * has no data, or if an older duetctl has answered.
+   * has no data.
    */
   uint64_t id, node, peer;
   uint64_t epoch; /* of its generation */
@@ -64,6 +64,7 @@ struct machine {
   uint64_t own_keys[OWN_KEYS]; /* root's public keys, as in struct login */
   struct login *logins;
   size_t login_count;
+  bool is_too_old;   /* its duet does not work beside this one */
   bool runs_witness; /* that of the machine on which the command runs */
 
   uint64_t conf; /* a hash of its pair.conf; 0: none */
@@ -147,6 +148,7 @@ enum refusal {
   REFUSAL_NOT_JOINING,
   REFUSAL_NOT_LEAVING, /* "volume" is the name of the host */
   REFUSAL_NOT_EMPTY,
+  REFUSAL_TOO_OLD,
   /* Only from decide_check: */
   REFUSAL_NOT_RECORDED,
   REFUSAL_OLD_KEYS,

@@ -13,9 +13,8 @@ enum {
   JOBS = BIT (GATE_MOVING) | BIT (GATE_OTHER_IN_MAINTENANCE),
 };
 
-/* A restart ignores snapshots, because it is brief, and an older peer may get
- * them only after its upgrade.  A maintenance ignores clients, because their
- * guests migrate afterwards.
+/* A restart ignores snapshots, because it is brief.  A maintenance ignores
+ * clients, because their guests migrate afterwards.
  */
 static const unsigned obstacles_of[] = {
   [GATE_RESTART] = COPIES | JOBS | BIT (GATE_NOT_IN_SYNC) | BIT (GATE_NO_ETCD),

@@ -20,7 +20,6 @@ enum {
 
 struct place_host {
   bool is_up, is_leaving, is_in_maintenance;
-  bool knows_queue; /* its release reports its guests, and runs queued moves */
   bool is_read_only[PLACE_POOLS];
   bool is_draining[PLACE_POOLS]; /* the queue empties this pool */
   /* The total is 0 if the host lacks the pool. */

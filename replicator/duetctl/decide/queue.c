@@ -74,7 +74,7 @@ static bool
 runs (const struct place_view *view, const struct queue_move *move)
 {
   return move->is_claimed && move->volume != NULL && move->from != NO_HOST &&
-    view->hosts[move->from].is_up && view->hosts[move->from].knows_queue;
+    view->hosts[move->from].is_up;
 }
 
 /* -------------------------------------------------------- the whole cluster */
@@ -157,9 +157,6 @@ judge_copies (const struct place_view *view, struct queue_move *move)
                                     hosts_of (volume) | bit_of (move->to));
   if (move->awaited_host != NO_HOST)
     return QUEUE_HOST_AWAY;
-  move->awaited_host = move->from;
-  if (!view->hosts[move->from].knows_queue)
-    return QUEUE_HOST_OLD;
   move->awaited_host = move->to;
   if (refusal == PLACE_READ_ONLY || refusal == PLACE_NO_POOL)
     return QUEUE_POOL_DOWN;

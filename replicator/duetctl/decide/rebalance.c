@@ -74,8 +74,8 @@ bool
 rebalance_has_all_hosts (const struct place_view *view)
 {
   for (int i = 0; i < view->host_count; i++)
-    if (!view->hosts[i].is_up || !view->hosts[i].knows_queue ||
-        view->hosts[i].is_in_maintenance || view->hosts[i].is_leaving)
+    if (!view->hosts[i].is_up || view->hosts[i].is_in_maintenance ||
+        view->hosts[i].is_leaving)
       return false;
   return true;
 }

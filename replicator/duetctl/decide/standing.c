@@ -2,9 +2,9 @@
 /*
  * standing.c: finds out which record counts, and who each machine is.
  *
- * A machine is what its id says.  A machine without an id comes from an earlier
- * release, or its configuration was restored.  Then its volumes and keys show
- * whether it belongs to the pair.
+ * A machine is what its id says.  A machine has no id if it was set up by hand,
+ * if its files are from before the host list, or if they were restored.  Then
+ * its volumes and keys show whether it belongs to the pair.
  */
 #include <string.h>
 
@@ -87,9 +87,6 @@ compare_copies (const struct machine *self, const struct machine *other)
         result.is_clone |= self->copies[j].node == theirs->node;
         result.is_peer |= self->copies[j].peer == theirs->node;
       }
-    /* An older duetctl sends no ids. */
-    result.is_peer |= theirs->id == 0 && theirs->is_connected &&
-      strcmp (self->peer_name, other->name) == 0;
     result.foreign += theirs->id != 0;
   }
   result.foreign -= result.shared;

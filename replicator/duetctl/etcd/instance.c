@@ -347,7 +347,7 @@ instance_certify (const struct instance *instance,
   return json_string_length (output) > 0 ? json_incref (output) : NULL;
 }
 
-/* Nodes of earlier releases know only the first port of each host. */
+/* The member keeps its port if it can, so that no node needs a new URL. */
 unsigned
 instance_clear_host (const struct instance *instance,
                      const struct remote_target *host,

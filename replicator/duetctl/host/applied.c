@@ -92,7 +92,7 @@ applied_conf (const struct volume_conf *pair)
   const char *applied = conf_value (conf, "etcd-ca");
   const char *present = conf_value (pair, "etcd-ca");
 
-  /* An earlier release replaces pair.conf, and leaves this file alone. */
+  /* This file is outdated if only pair.conf has got the next etcd. */
   if (applied != NULL && present != NULL && strcmp (applied, present) == 0)
     return conf;
   conf_free (conf);

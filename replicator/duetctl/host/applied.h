@@ -11,7 +11,7 @@
 
 #include "files.h"
 
-/* Returns that text.  Returns NULL if an earlier release has stored PAIR. */
+/* Returns that text.  Returns NULL if it is missing or outdated. */
 json_t *applied_text (const struct volume_conf *pair);
 /* The same, parsed.  The caller frees it. */
 struct volume_conf *applied_conf (const struct volume_conf *pair);

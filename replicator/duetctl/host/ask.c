@@ -233,11 +233,9 @@ ask_to (const char *path, json_t *request)
 json_t *
 ask_promote (const char *path, bool any_copy, int *status)
 {
-  /* Nodes of older releases refuse the key "any_copy". */
   return ask_and_check (path,
-                        json_pack ("{s:s, s:b, s:o*}", "command", "promote",
-                                   "force", true, "any_copy",
-                                   any_copy ? json_true () : NULL),
+                        json_pack ("{s:s, s:b, s:b}", "command", "promote",
+                                   "force", true, "any_copy", any_copy),
                         status);
 }
 

@@ -61,10 +61,7 @@ const struct conf_node *volume_find_node (const struct volume_conf *conf,
                                           const char *name);
 /* Returns the peer-via= of the cluster that CONF describes or belongs to. */
 const char *volume_via (const struct volume_conf *conf);
-/* Does PEER have the volume NAME?  Asks for its list of volumes, because the
- * exit status of an older duetctl does not reveal this.  If no list arrives,
- * returns FALLBACK.
- */
+/* Does PEER have the volume NAME?  Returns FALLBACK if it sends no list. */
 bool volume_is_on_peer (const char *via, const struct conf_node *peer,
                         const char *name, bool fallback);
 

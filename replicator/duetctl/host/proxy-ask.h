@@ -12,7 +12,7 @@
 /* Asks for the description of EXPORT.  Each object in LIST names a "volume".
  * Only proxies with clients are asked, so no proxy is started.  Returns a new
  * object with the why= of each, by volume, or null if it has not answered.  A
- * proxy of an older release describes the volume, and gives "".
+ * proxy that does not know EXPORT describes the volume, and gives "".
  */
 json_t *proxy_ask_all (const json_t *list, const char *export);
 /* Asks the proxy of VOLUME to exit.  Returns true if it does. */

@@ -140,8 +140,7 @@ table_of_missing (const json_t *hosts)
 
   list_foreach (host, hosts)
     table_add (new_row (table),
-               "%s is missing: it is down, refuses the login, or runs an older "
-               "release",
+               "%s is missing: it is down, or refuses the login",
                json_string_value (host));
   return table;
 }

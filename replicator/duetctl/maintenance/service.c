@@ -155,14 +155,6 @@ service_follow (const char *change)
   return pair != NULL && edit_file (pair, parsed);
 }
 
-static void
-warn_older (const char *host)
-{
-  complain ("warning: %s has duet 0.6 or older, which ignores a maintenance.  "
-            "It sends mails and begins rebuilds as usual.",
-            host);
-}
-
 static bool
 send_to_peer (const struct volume_conf *pair, const json_t *change)
 {
@@ -177,12 +169,8 @@ send_to_peer (const struct volume_conf *pair, const json_t *change)
   if (remote_reach (via, peer) != PEER_READY)
     return fail_with (false, "%s does not answer.  Start it, and try again.",
                       peer->name);
-  int status = remote_run_quietly (
-    via, peer, WORDS ("host", "maintenance", "--second", text));
-
-  if (status == EXIT_USAGE && parse_change (change).state != NULL)
-    warn_older (peer->name);
-  if (status == EXIT_OK || status == EXIT_USAGE)
+  if (remote_run_quietly (
+        via, peer, WORDS ("host", "maintenance", "--second", text)) == EXIT_OK)
     return true;
   return fail_with (false,
                     "%s has not stored the change.  It may be in maintenance "
@@ -197,10 +185,6 @@ store_in_cluster (struct cluster *cluster, json_t *change)
     return false;
   /* The list and the mail read this host's copy of the record. */
   json_decref (sync_host (cluster));
-  object_foreach (id, report, cluster->reports)
-    if (parse_change (change).state != NULL &&
-        !typed_report (report).knows_maintenance)
-      warn_older (cluster_host_name (cluster, id));
   return true;
 }
 

@@ -120,7 +120,7 @@ follow_promoted (struct entry *entry)
   if (files_exists (copy_image (entry->copy)) ||
       (id[0] == '\0' && (is_volume (name) || files_exists (copy_image (name)))))
     return true;
-  /* Earlier releases have not recorded the id. */
+  /* The catalog may lack the id. */
   if (entry->copy_id[0] == '\0')
     entry_set_text (entry->copy_id, id);
   if (!mirror_find_volume (entry->copy_id, name))

@@ -13,6 +13,7 @@
  */
 #include "duetctl/record/record.h"
 #include "round.h"
+#include "version.h"
 #include "sender.h"
 #include "source-login.h"
 
@@ -573,7 +574,8 @@ result_for_sender (const struct round *round)
     "[s]",
     round->has_id ? RECORD_RETIRED
                   : "this host has sent no id, and may be retired.  If it "
-                    "is a member, run duetctl mirror add again.");
+                    "is a member, install duet " DUET_OLDEST_RELEASE
+                    " or later, and run: duetctl apply");
 
   return message_end (
     (struct message_end){ .errors = errors, .is_retired = round->has_id });

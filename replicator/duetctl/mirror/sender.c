@@ -11,7 +11,7 @@
 struct known {
   const char *host, *pair;
   uint64_t revision;
-  json_t *hosts, *retired, *seen;
+  json_t *hosts, *retired;
 };
 
 static struct known
@@ -23,7 +23,6 @@ known_of (const json_t *json)
     .revision = number_at (json, "revision"),
     .hosts = json_object_get (json, "hosts"),
     .retired = json_object_get (json, "retired"),
-    .seen = json_object_get (json, "seen"),
   };
 }
 
@@ -59,37 +58,13 @@ copy_ids (const json_t *ids)
   return copy;
 }
 
-/* Returns the MEMBERS that are HOST, or that are in SEEN. */
-static json_t *
-seen_members (const json_t *members, const json_t *seen, const char *host)
-{
-  json_t *found = json_array ();
-
-  list_foreach (id, members)
-    if (json_is_string (id) &&
-        (strcmp (json_string_value (id), host) == 0 ||
-         list_has_text (seen, json_string_value (id))))
-      json_array_append (found, id);
-  return found;
-}
-
-static bool
-admits_older_release (struct known known)
-{
-  size_t hosts = json_array_size (known.hosts);
-
-  return hosts == 0 || json_array_size (known.retired) == 0 ||
-    json_array_size (known.seen) < hosts;
-}
-
 bool
 sender_admit (json_t **known, const json_t *sender)
 {
-  json_auto_t *before = json_incref (*known);
-  struct known old = known_of (before), sent = known_of (sender);
+  struct known old = known_of (*known), sent = known_of (sender);
 
   if (sender == NULL)
-    return admits_older_release (old);
+    return json_array_size (old.retired) == 0;
   if (strcmp (old.pair, sent.pair) != 0 || sent.revision > old.revision) {
     json_decref (*known);
     *known = json_pack (
@@ -97,16 +72,7 @@ sender_admit (json_t **known, const json_t *sender)
       "revision", number_json (sent.revision), "hosts", copy_ids (sent.hosts),
       "retired", copy_ids (sent.retired));
   }
-  json_object_set_new (
-    *known, "seen",
-    seen_members (known_of (*known).hosts, old.seen, sent.host));
   return !list_has_text (sender_retired (*known), sent.host);
-}
-
-void
-sender_forget_seen (json_t *known)
-{
-  json_object_del (known, "seen");
 }
 
 json_t *
@@ -115,7 +81,6 @@ sender_retired (const json_t *known)
   return known_of (known).retired;
 }
 
-/* An older release reports no ids. */
 bool
 sender_must_report (const json_t *reported)
 {

@@ -2,8 +2,7 @@
 /*
  * sender.h: only the members of a pair or cluster speak for it.  A retired host
  * may not know that it is retired, so the catalog keeps a record of its own:
- * the newest "pair", "revision", "hosts" and "retired" that a sender has named,
- * and the hosts that have been "seen" since the last "mirror add".
+ * the newest "pair", "revision", "hosts" and "retired" that a sender has named.
  */
 #ifndef DUET_DUETCTL_MIRROR_SENDER_H
 #define DUET_DUETCTL_MIRROR_SENDER_H
@@ -19,12 +18,10 @@ json_t *sender_describe (void);
 /* Returns false if a newer record has retired SENDER.  Otherwise, *KNOWN
  * becomes the newest record.  It is NULL at first.
  *
- * SENDER is NULL for an older release.  That counts as a retired host if there
- * is one, and if all members have been seen with a newer release.
+ * SENDER is NULL for a host without a record.  If a host is retired, it may be
+ * that one.
  */
 bool sender_admit (json_t **known, const json_t *sender);
-/* Admits older releases again, until all members have been seen. */
-void sender_forget_seen (json_t *known);
 /* Returns the ids of the retired hosts, or NULL.  The mirror reports them. */
 json_t *sender_retired (const json_t *known);
 /* Has this host retired a host that is not among these REPORTED ids yet? */

@@ -470,7 +470,7 @@ answer_request (struct source *source, const struct message_request *request,
   bool begins = kind == DO_BEGIN, reads = kind == DO_READ;
 
   if ((begins || reads) && sending != NULL && source->begin_return != NULL &&
-      !source->begin_return (source, sending->volume))
+      !source->begin_return (source, sending->volume, begins))
     return NULL;
   if (begins && sending != NULL)
     return json_object ();

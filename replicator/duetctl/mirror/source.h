@@ -18,7 +18,7 @@ struct source {
   json_t *(*list) (struct mirror *mirror);
   json_t *volumes; /* the last result of "list" */
   /* Only a return has this.  It is called before each "begin" or "read". */
-  bool (*begin_return) (struct source *source, const char *volume);
+  bool (*begin_return) (struct source *source, const char *volume, bool begins);
   struct sending *sendings;
   uint64_t query_ms; /* when the other hosts are next asked for their space */
 };

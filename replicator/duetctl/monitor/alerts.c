@@ -137,7 +137,7 @@ alerts_problems (json_t *alerts)
   json_t *problems = json_array ();
   const char *colon;
 
-  /* The alerts of older releases have their subject only in the name. */
+  /* The key of an alert is "KIND: SUBJECT". */
   object_foreach (key, stored, alerts)
     if (parse_alert (stored).is_found && (colon = strstr (key, ": ")) != NULL)
       problems_add (problems, listed_problem (stored).kind, colon + 2, "%s",

@@ -31,7 +31,7 @@ struct pool_copy {
   json_t *kept, *ended;      /* the ids of its snapshots */
   bool is_blank;             /* it has no data */
   bool is_pool_down;         /* see pool_health_is_down */
-  uint64_t unreadable_bytes; /* an older release reports at most 1 */
+  uint64_t unreadable_bytes; /* 0.8 reports at most 1 */
 };
 
 /* COPY is an item of pool_copies_describe, from any host. */

@@ -439,7 +439,7 @@ check_unused_there (const struct takeover *takeover)
     complain ("%s is in use on %s.  Stop its guest first.", name, other);
   else if (hosts == NULL && takeover->is_held_there)
     complain ("%s may be in use on %s, which holds it and does not report its "
-              "clients.  Check ssh to %s, and upgrade duet there.",
+              "clients.  Check ssh to %s.",
               name, other, other);
   else
     return true;

@@ -82,7 +82,6 @@ typed_report (const json_t *report)
     .other_data = json_object_get (report, "other_data"),
     .problems = json_object_get (report, "problems"),
     .monitor = json_object_get (report, "monitor"),
-    .knows_maintenance = is_true (report, "knows_maintenance"),
     .has_full_system_disk = is_true (report, "system_disk_full"),
     .is_shutting_down = shutdown != NULL,
     .has_stopped_guests = is_true (shutdown, "guests_stopped"),

@@ -54,7 +54,7 @@ struct typed_report {
   json_t *copies;    /* by volume, for typed_copy */
   json_t *volumes;   /* in a pair instead: for listed_volume */
   json_t *spares, *arrived, *other_data, *problems, *monitor;
-  bool knows_maintenance, has_full_system_disk;
+  bool has_full_system_disk;
   bool is_shutting_down, has_stopped_guests;
 };
 

@@ -212,7 +212,6 @@ build_for_target (const struct remote_target *target, const char *program,
                 program, words);
 }
 
-/* An older duetctl ignores the ids. */
 const char *const *
 remote_command (const char *via, const struct conf_node *node,
                 const char *const *words)

@@ -38,8 +38,7 @@ void remote_accept_any_id (bool accepts);
  */
 void remote_find_keys_by_name (bool finds);
 /* While RETRIES is true, a duetctl on another host whose node is no longer the
- * primary prints no error, and ends with REMOTE_NOT_PRIMARY.  An older one
- * refuses as usual.
+ * primary prints no error, and ends with REMOTE_NOT_PRIMARY.
  */
 enum { REMOTE_NOT_PRIMARY = 75 };
 void remote_offer_retry (bool retries);

@@ -212,9 +212,7 @@ tunnel_open (const char *peer_via, const struct conf_node *node,
     json_object_set_new (forwarding_hosts, node->name, json_true ());
     return local;
   }
-  /* An older duetctl has no relay.  Its node may be about to start. */
-  if (remote_run_quietly (peer_via, node, WORDS (TUNNEL_RELAY)) != EXIT_OK ||
-      !start_relay (peer_via, node, path, relay))
+  if (!start_relay (peer_via, node, path, relay))
     return local;
   free (local);
   json_object_set_new (relays, relay, json_true ());

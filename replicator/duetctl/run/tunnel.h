@@ -15,8 +15,8 @@
  */
 char *tunnel_open (const char *peer_via, const struct conf_node *node,
                    const char *path);
-/* Connects standard input and output to the socket PATH.  If PATH is NULL, only
- * shows that this duetctl can do so.  Returns the exit status.
+/* Connects standard input and output to the socket PATH.  0.8 first calls
+ * it with NULL, as a test.  Returns the exit status.
  */
 int tunnel_relay (const char *path);
 

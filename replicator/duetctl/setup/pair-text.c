@@ -44,7 +44,7 @@ pair_text_choose (struct setup *setup)
   for (const struct setting *one = settings; one->key != NULL; one++)
     if (conf_find (setup->pair, one->key) == NULL)
       add_setting (setup, one->key, one->value);
-  /* The record has the port of each host, but an older duetctl ignores it. */
+  /* The record has the port of each host.  It is lost with pair.json. */
   for (size_t i = 1; i < setup->host_count; i++)
     if (strcmp (setup->hosts[i].ssh_port, port) != 0)
       port = "22";

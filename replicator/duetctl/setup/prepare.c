@@ -154,36 +154,20 @@ prepare_plan_space (const struct setup *setup, size_t i)
 /* ------------------------------------------------------------------- steps */
 
 static bool
-give_packages (struct setup *setup, size_t i)
+give_packages (const struct setup *setup, size_t i)
 {
   const struct setup_host *host = &setup->hosts[i];
   struct step pack = { .words = { "pack", host->missing } };
   struct step install = { .words = { "install_packages" } };
-  const char *key;
-  json_t *line;
-  void *next;
 
-  if (host->missing[0] != '\0') {
-    printf ("Installing %s on %s\n", host->missing, host->name);
-    return pipe_steps (setup, 0, pack, i, install);
-  }
-  json_object_foreach_safe (setup->settings, next, key, line) {
-    struct step step = { .words = { "knows", json_string_value (line) } };
-    CLEANUP_FREE char *answer = output_of (setup, i, step);
-
-    if (answer == NULL)
-      return false;
-    if (strcmp (answer, "yes\n") != 0) {
-      complain ("%s is not set, because duet is too old on %s.  Upgrade it.",
-                json_string_value (line), host->name);
-      json_object_del (setup->settings, key);
-    }
-  }
-  return true;
+  if (host->missing[0] == '\0')
+    return true;
+  printf ("Installing %s on %s\n", host->missing, host->name);
+  return pipe_steps (setup, 0, pack, i, install);
 }
 
 bool
-prepare_host (struct setup *setup, size_t i)
+prepare_host (const struct setup *setup, size_t i)
 {
   struct step space = { .words = { "make_space", setup->size, setup->pool } };
   struct step guard = { .words = { "guard_space" } };

@@ -254,16 +254,6 @@ install_packages ()
   sync -f /usr /etc /var/lib
 }
 
-# knows KEY=VALUE: prints "yes" if the duet of this host accepts the setting.
-knows ()
-{
-  local lines=("node=$HOSTNAME 127.0.0.1" insecure=yes "$1")
-  # Releases without same-host= cannot combine this mode with a witness.
-  [ "$1" != durability=flush ] || lines+=(same-host=socket)
-  printf '%s\n' "${lines[@]}" > "$scratch/pair.conf"
-  ! DUET_CONF_DIR=$scratch duetctl check pair &> /dev/null || echo yes
-}
-
 # ----------------------------------------------------------------------- space
 
 list_pools ()
@@ -385,13 +375,12 @@ make_space ()
     fail "${pool%/*}/duet is not mounted at $data."
 }
 
-# Keeps duet from using $data while its file system is not mounted.  An older
-# release does not know the option (status 78), and its upgrade does this step.
+# Keeps duet from using $data while its file system is not mounted.
 guard_space ()
 {
   local output
   output=$(exec -a duet-start duetctl --after-install 2>&1 < /dev/null 9>&-) ||
-    (($? == 78)) || fail "$output"
+    fail "$output"
 }
 
 [ $UID = 0 ] || fail 'the setup needs root on both hosts.'

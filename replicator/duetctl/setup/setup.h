@@ -131,10 +131,9 @@ void prepare_free_hosts (struct setup *setup);
  */
 char *prepare_plan_space (const struct setup *setup, size_t i);
 /* Gives host I its space and its packages, and makes it safe against a missing
- * pool.  If it keeps an older duet, drops each setting with which its nodes
- * would not start.
+ * pool.
  */
-bool prepare_host (struct setup *setup, size_t i);
+bool prepare_host (const struct setup *setup, size_t i);
 /* Tests the ports of ssh that prepare_logins will need for the new hosts. */
 bool prepare_check_ssh (const struct setup *setup);
 /* Lets root of each host log in on the others, and tests that. */

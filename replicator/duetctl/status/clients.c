@@ -96,7 +96,6 @@ clients_exist_here (const char *volume)
 static json_t *
 host_json (const char *name, json_t *proxy, const json_t *status)
 {
-  /* Older nodes cannot tell an idle proxy from a client. */
   json_t *names = json_object_get (status, "active_clients");
 
   return json_pack (
@@ -127,22 +126,14 @@ other_host (const struct client_query *query)
 {
   const char *clients[] = { "clients", query->volume, "--second", "--json",
                             NULL };
-  const char *status[] = { "status", query->volume, "--json", NULL };
-  json_auto_t *answer = NULL;
-  json_t *host;
+  json_auto_t *answer = query->peer_via != NULL
+    ? remote_ask_quietly (query->peer_via, query->peer, clients)
+    : NULL;
+  json_t *host = json_incref (json_array_get (answer, 0));
 
-  if (query->peer_via == NULL)
+  if (host == NULL)
     return host_json (query->peer->name, NULL, NULL);
-  answer = remote_ask_quietly (query->peer_via, query->peer, clients);
-  host = json_incref (json_array_get (answer, 0));
-  if (host != NULL)
-    json_object_set_new (host, "host", json_string (query->peer->name));
-  else {
-    /* An older duetctl does not have the command "clients". */
-    json_decref (answer);
-    answer = remote_ask_quietly (query->peer_via, query->peer, status);
-    host = host_json (query->peer->name, NULL, answer);
-  }
+  json_object_set_new (host, "host", json_string (query->peer->name));
   return host;
 }
 

@@ -116,9 +116,7 @@ show_dirty (FILE *out, const json_t *status)
     fprintf (out, "dirty       %s\n", SIZE_AT (status, "dirty_bytes"));
 }
 
-/* Shows the version of the node, and whether it should be restarted.  Nodes of
- * the first release do not report it.
- */
+/* Shows the version of the node, and whether it should be restarted. */
 static void
 show_version (FILE *out, const json_t *status)
 {
@@ -129,10 +127,9 @@ show_version (FILE *out, const json_t *status)
   fprintf (out, "version     %s", version);
   if (is_true (status, "replaced"))
     fprintf (out, "; another version is installed: duetctl upgrade");
-  else if (is_true (peer, "connected") && strcmp (version, "-") != 0 &&
-           (peer_version == NULL || strcmp (version, peer_version) != 0))
-    fprintf (out, "; the peer runs %s",
-             peer_version != NULL ? peer_version : "an earlier one");
+  else if (is_true (peer, "connected") && peer_version != NULL &&
+           strcmp (version, peer_version) != 0)
+    fprintf (out, "; the peer runs %s", peer_version);
   fprintf (out, "\n");
 }
 

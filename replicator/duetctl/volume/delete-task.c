@@ -95,7 +95,7 @@ delete_on_peer (const char *name, const struct task_deletion *task)
   CLEANUP_FREE char *ids = NULL;
   const char *via = task->peer.via;
   const char *words[9] = { "delete", name, "--yes", "--second" };
-  size_t count = 4, older;
+  size_t count = 4;
   /* The other node may have the volume under another name. */
   int status = rename_undo (name, true);
 
@@ -103,7 +103,6 @@ delete_on_peer (const char *name, const struct task_deletion *task)
     return status;
   if (task->erases)
     words[count++] = "--data";
-  older = count;
   list_foreach (id, task->ids)
     format_append (&ids, "%s%s",
                    ids != NULL ? "," : "--ids=", json_string_value (id));
@@ -114,15 +113,6 @@ delete_on_peer (const char *name, const struct task_deletion *task)
   if (task->checks_clients)
     words[count++] = "--if-unused";
   status = remote_run (via, peer, words);
-  /* An older duetctl does not know --if-unused, or even --ids. */
-  if (status == EXIT_USAGE && task->checks_clients) {
-    words[--count] = NULL;
-    status = remote_run (via, peer, words);
-  }
-  if (status == EXIT_USAGE && !task->only_unused) {
-    words[older] = NULL;
-    status = remote_run (via, peer, words);
-  }
   if (status == EXIT_REFUSED && !volume_is_on_peer (via, peer, name, true))
     status = EXIT_OK;
   return status == EXIT_NO_VOLUME ? EXIT_OK : status;

@@ -39,10 +39,9 @@ ask_proxy (const char *volume, const char *export)
     answer = format_text (
       "duet/1 state=done generation=0.%016d node=%016d size=0", 0, 0);
   else if (answer == NULL)
-    complain (
-      "%s: the proxy of this host runs an older release.  To upgrade it,\n"
-      "run: systemctl reload duetproxy@%s",
-      volume, volume);
+    complain ("%s: the proxy of this host has refused the request.  See: "
+              "journalctl -u duetproxy@%s",
+              volume, volume);
   nbd_close (nbd);
   return answer;
 }

@@ -89,9 +89,7 @@ cluster_view_add_system (json_t *view, const char *host, const json_t *report)
 {
   if (report == NULL)
     return;
-  json_t *system = json_pack (
-    "{s:s}", "version",
-    has_key (report, "version") ? text_at (report, "version") : "0.7 or older");
+  json_t *system = json_pack ("{s:s}", "version", text_at (report, "version"));
 
   json_object_set (system, "load", json_object_get (report, "load"));
   if (has_key (report, "time_s"))

@@ -43,7 +43,7 @@ parse_node (const json_t *node)
 {
   if (has_key (node, "available"))
     return is_true (node, "available") ? FACT_YES : FACT_NO;
-  /* A host with an older release reports only the state. */
+  /* The entry of a node that does not answer has only a state. */
   struct node_state state = node_state_of (node);
 
   if (node != NULL && (!state.answers || state.state == STATE_FAILED))

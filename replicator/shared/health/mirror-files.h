@@ -26,7 +26,7 @@ struct mirror_settings {
 /* MIRRORS_REPORT.  Its times are those of the mirror's clock. */
 struct mirror_report {
   json_t *volumes; /* for mirror_file_volume; NULL: the file is damaged */
-  json_t *retired; /* ids of hosts; an older release sends none */
+  json_t *retired; /* ids of hosts */
   json_t *logins;  /* the hosts of the source that can log in as root */
   uint64_t time, interval_s;
   uint64_t received;   /* by the clock of the pair; 0 at the mirror */

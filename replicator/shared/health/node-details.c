@@ -35,9 +35,7 @@ node_details_of (const json_t *status)
     .is_unconfirmed = is_true (status, "unconfirmed"),
     .may_have_written_alone = !json_is_false (
       json_object_get (status, "written_alone")),
-    /* The first release does not report its version. */
-    .runs_installed_version = has_key (status, "version") &&
-      !is_true (status, "replaced"),
+    .runs_installed_version = status != NULL && !is_true (status, "replaced"),
     .has_resync = json_is_object (json_object_get (status, "resync")),
     .has_resize = json_is_object (resize),
     .has_space = json_is_object (space),
@@ -54,9 +52,7 @@ node_details_of (const json_t *status)
     .paths = json_object_get (peer, "paths"),
     .mirrors = json_object_get (status, "mirrors"),
     .nbd_uris = json_object_get (status, "nbd"),
-    .clients = json_object_get (
-      status,
-      has_key (status, "active_clients") ? "active_clients" : "clients"),
+    .clients = json_object_get (status, "active_clients"),
   };
 }
 
@@ -89,9 +85,6 @@ node_details_snapshots (const json_t *status)
     .single = number_at (all, "one_copy"),
     .single_names = text_at (all, "one_copy_names"),
     .awaits_peer = is_true (all, "awaits_peer"),
-    .are_replicated = number_at (all,
-                                 has_key (all, "one_copy") ? "one_copy"
-                                                           : "count") == 0,
   };
 }
 
@@ -108,6 +101,5 @@ node_details_result (const json_t *answer)
   return (struct node_result){
     .error = string_at (answer, "error"),
     .is_undecided = is_true (answer, "undecided"),
-    .is_unknown_here = json_object_get (answer, "commands") != NULL,
   };
 }

@@ -21,14 +21,14 @@ struct node_details {
   bool is_healthy, is_exclusive;
   bool reaches_etcd, misses_etcd; /* both are false without such an arbiter */
   bool overrules, is_unconfirmed; /* see the status in duetctl(1) */
-  bool may_have_written_alone;    /* older nodes do not report it */
+  bool may_have_written_alone;    /* also true without a status */
   bool runs_installed_version;
   bool has_resync, has_resize, has_space;
   const char *resize_failure; /* may be NULL */
   uint64_t size_bytes, used_bytes, free_bytes, total_bytes, unreadable_bytes;
   uint64_t frames_received;
   json_t *unreadable_ranges, *problems, *paths, *mirrors, *nbd_uris;
-  json_t *clients; /* their names; older nodes also list idle proxies */
+  json_t *clients; /* their names, without idle proxies */
 };
 
 /* The comparison of the copies. */
@@ -46,10 +46,6 @@ struct node_snapshots {
   uint64_t single; /* with one copy */
   const char *single_names;
   bool awaits_peer;
-  /* Nodes of older releases do not count copies.  Then this is true only if
-   * there is no snapshot.
-   */
-  bool are_replicated;
 };
 
 /* STATUS is as for node_state_of. */
@@ -59,9 +55,8 @@ struct node_snapshots node_details_snapshots (const json_t *status);
 
 /* What the ANSWER of a node to any command says about its success. */
 struct node_result {
-  const char *error;    /* NULL if the node has not refused */
-  bool is_undecided;    /* the refused command can still take effect */
-  bool is_unknown_here; /* the node's release does not have the command */
+  const char *error; /* NULL if the node has not refused */
+  bool is_undecided; /* the refused command can still take effect */
 };
 
 struct node_result node_details_result (const json_t *answer);

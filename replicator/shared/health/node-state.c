@@ -34,8 +34,7 @@ parse_roles (struct node_state *node, const json_t *status)
   node->peer_state = parse_state (text_at (peer, "state"));
   node->is_connected = is_true (peer, "connected");
   node->is_serving = is_true (status, "serving");
-  /* Older releases report only "serving". */
-  node->is_ready = node->is_serving || is_true (status, "ready");
+  node->is_ready = is_true (status, "ready");
   node->is_in_charge = node->is_ready || has_role (node->state);
   node->peer_is_in_charge = is_true (peer, "serving") ||
     (node->is_connected && has_role (node->peer_state));
@@ -76,8 +75,6 @@ node_state_of (const json_t *status)
     .connections = number_at (status, "connections") -
       number_at (status, "idle_connections"),
     .direct_connections = number_at (status, "direct_connections"),
-    .counts_direct = json_is_integer (
-      json_object_get (status, "direct_connections")),
     .single_snapshots = number_at (snapshots, "one_copy"),
   };
 

@@ -42,7 +42,6 @@ struct node_state {
   size_t members;
   uint64_t connections; /* without those of proxies that have no client */
   uint64_t direct_connections; /* of clients without a proxy */
-  bool counts_direct;          /* its release reports these */
   uint64_t single_snapshots;   /* on either node, with one copy */
 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * problems.c: finds the problems in the status of a node.  The input is JSON,
- * because after an upgrade duetctl must also judge nodes of an older release.
+ * so that the node and duetctl share these rules.
  */
 #include <stdarg.h>
 
@@ -89,8 +89,7 @@ problems_reason (const json_t *status)
   for (enum reason reason = REASON_NONE + 1; reason < REASON_COUNT; reason++)
     if (strcmp (id, reason_name (reason)) == 0)
       return reason;
-  /* A node of an older release sends only the sentence. */
-  return reason_of_text (text_at (status, is_refusal ? "error" : "reason"));
+  return REASON_NONE;
 }
 
 /* With etcd, a node without its peer soon takes over for these reasons. */

@@ -24,20 +24,10 @@ setup ()
     fail "$(cat "$dir/says")"
 }
 
-# If one host has an older release, neither host gets the setting.
-cat > "$(root_of beta)/usr/local/bin/duetctl" << 'END'
-#!/bin/sh
-[ "$1" != --after-install ] || exit 78
-! grep -qs when-full "$DUET_CONF_DIR/pair.conf" && exec /usr/bin/duetctl "$@"
-END
-chmod +x "$(root_of beta)/usr/local/bin/duetctl"
 setup
-grep -q 'keep-snapshots is not set.* too old on beta' "$dir/says" ||
-  fail "$(cat "$dir/says")"
-rm "$(root_of beta)/usr/local/bin/duetctl"
 pair_files=("$(root_of alpha)/etc/duet/pair.conf"
             "$(root_of beta)/etc/duet/pair.conf")
-echo when-full=drop-snapshots | tee -a "${pair_files[@]}"
+sed -i /^when-full=/s/keep/drop/ "${pair_files[@]}"
 
 belongs 100 alpha
 does alpha alloc_image shop conf 100 raw $disk 16384

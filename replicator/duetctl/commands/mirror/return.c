@@ -25,6 +25,7 @@
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source.h"
 #include "duetctl/volume/volumes.h"
+#include "version.h"
 
 /* ------------------------------------------------------------- the mirror */
 
@@ -88,16 +89,22 @@ list_promoted (struct mirror *mirror)
     NULL, "%s has no promoted volume.  See: duetctl mirror list", mirror->name);
 }
 
-/* The pair is about to overwrite VOLUME.  An earlier release sends no "begin",
- * so its first "read" counts.
+/* The pair reads VOLUME.  With BEGINS, it announces that it will overwrite its
+ * own volume.
  */
 static bool
-begin_return (struct source *source, const char *volume)
+begin_return (struct source *source, const char *volume, bool begins)
 {
   struct entry *entry = catalog_find (source->mirror, promoted, volume);
 
   if (entry == NULL || entry->is_returning)
     return true;
+  if (!begins)
+    return fail_with (
+      false,
+      "%s: the other site has not announced the return.  Install duet " DUET_OLDEST_RELEASE
+      " or later there, and run the same command again.",
+      volume);
   entry->is_returning = true;
   return promote_save (source->mirror);
 }
@@ -293,7 +300,7 @@ is_empty (const char *name)
 
 /* Adds an entry for VOLUME, which the mirror has listed.  The pair's volume is
  * found by its id.  Another volume of that name is taken only if it is empty,
- * or if a return has written it.  An earlier release sends no id.
+ * or if a return has written it.  An adopted copy may have no id.
  */
 static bool
 add_arrival (const struct mirror *mirror, struct message_volume volume,
@@ -437,14 +444,18 @@ begin_group (struct round *round, struct job *job, struct entry *next)
 {
   if (next != job->entries.at[0])
     return true;
-  /* An earlier release refuses this request. */
-  complain_silence (true);
+  entry_foreach (entry, &job->entries) {
+    json_auto_t *answer = line_ask (round->line, DO_BEGIN, .id = entry->id);
+
+    if (answer == NULL)
+      return fail_with (
+        false,
+        "%s: the mirror has not begun the return.  It needs duet " DUET_OLDEST_RELEASE
+        " or later.",
+        entry->copy);
+  }
   entry_foreach (entry, &job->entries)
-    json_decref (line_ask (round->line, DO_BEGIN, .id = entry->id));
-  complain_silence (false);
-  entry_foreach (entry, &job->entries)
-    if (line_is_lost (round->line) ||
-        !begin_arrival (round->mirror, job, entry))
+    if (!begin_arrival (round->mirror, job, entry))
       return false;
   return true;
 }

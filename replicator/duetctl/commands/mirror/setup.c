@@ -234,8 +234,6 @@ check_order (const struct mirror *mirror, struct order order)
 static void
 accept_changes (const struct mirror *mirror)
 {
-  if (mirror->catalog != NULL)
-    sender_forget_seen (mirror->catalog->record);
   catalog_foreach (mirror, entry)
     if (entry->has_lost_states) {
       complain ("%s: the mirror has lost states, and continues without them.",
@@ -452,7 +450,7 @@ revoke_login (const char *name, const json_t *mirror, json_t *root_keys)
     fail_with (
            false,
            "%s: root of the source may still log in at the mirror, and erase "
-           "its states.  If the mirror has an older release, upgrade it.  "
+           "its states.  If the mirror has duet 0.8, upgrade it.  "
            "Then run there: duetctl mirror add %s",
            name, name);
 }
