@@ -51,6 +51,8 @@ old_version = $(if $(DESTDIR),,\
 
 .PHONY: install-files
 install-files: installed
+	@[ -n '$(DESTDIR)' ] || \
+	  sh $(PACKAGING)/debian/nbdkit-plugin-duet.preinst upgrade
 	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
 	  $(libexecdir)/duet $(mandir)/man1 $(unitdir) $(sysusersdir) \
 	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
