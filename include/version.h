@@ -9,7 +9,8 @@
 #include <stdint.h>
 
 /* Raise this for each release, and list its steps in docs/NEWS.md. */
-#define DUET_VERSION        "0.9.0"
+#define DUET_VERSION "0.9.0"
+
 /* The programs of this release and of later ones work beside these. */
 #define DUET_OLDEST_RELEASE "0.8.0"
 

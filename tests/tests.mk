@@ -49,7 +49,8 @@ $(BUILD)/tests/check-retain $(BUILD)/tests/check-waits \
   $(BUILD)/tests/check-move $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
 
 $(BUILD)/tests/check-overview $(BUILD)/tests/check-downtime \
-  $(BUILD)/tests/check-logins \
+  $(BUILD)/tests/check-logins $(BUILD)/tests/check-conf \
+  $(BUILD)/tests/check-life \
   $(BUILD)/tests/check-gate $(BUILD)/tests/check-sender: $(BUILD)/libduetctl.a
 
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \

@@ -35,6 +35,7 @@ LAYERS = [
     ["duetctl/change", "duetctl/etcd"],
     ["duetctl/apply"],
     ["duetctl/witness"],
+    ["duetctl/migrate"],
     ["duetctl/cluster"],
     ["duetctl/mirror"],
     ["duetctl/pair", "duetctl/maintenance"],

@@ -13,7 +13,7 @@
 #include "check-suite.h"
 #include "conf/conf.h"
 #include "conf/inherit.h"
-#include "conf/old-defaults.h"
+#include "duetctl/migrate/old-defaults.h"
 #include "base/textfile.h"
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))

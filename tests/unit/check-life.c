@@ -7,6 +7,7 @@
 #include "splitmix.h"
 #include "duetctl/mirror/entry.c"
 #include "duetctl/mirror/life.c"
+#include "duetctl/migrate/migrate.h"
 
 enum { MIXTURE = 0 }; /* the content during a round or a rollback */
 
@@ -84,6 +85,7 @@ static void
 run_command (struct model *model, enum life_command command, bool completes)
 {
   store_and_load (model);
+  ck_assert (!old_mirror_rescue (entry_json (model->entry)));
   json_auto_t *before = json_deep_copy (entry_json (model->entry));
   enum life_phase next = life_next (life_phase (model->entry), command);
 
@@ -92,8 +94,6 @@ run_command (struct model *model, enum life_command command, bool completes)
     ck_assert (json_equal (before, entry_json (model->entry)));
     return;
   }
-  if (command == LIFE_RESCUE && !life_needs_rescue (model->entry))
-    return;
   if (command == LIFE_STEP)
     run_step (model, completes);
   if (command == LIFE_STEP && !completes)
@@ -154,8 +154,9 @@ return_as_earlier_release (struct model *model)
   entry_free (model->entry);
   model->entry = returned;
   model->is_ordinary = model->has_old_name = false;
-  ck_assert (life_needs_rescue (model->entry));
-  run_command (model, LIFE_RESCUE, true);
+  ck_assert (old_mirror_rescue (entry_json (returned)));
+  entry_reload (returned);
+  ck_assert_int_eq (life_phase (returned), LIFE_SAVE);
 }
 
 START_TEST (only_an_undo_loses_served_content)

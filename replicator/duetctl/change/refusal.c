@@ -3,7 +3,6 @@
  * refusal.c: tells the user why a plan is refused, or what it has not achieved.
  */
 #include "change.h"
-#include "version.h"
 
 /* $H is the machine that the refusal is about, $V is the volume, and $A is
  * "both" or "all".  $R is a host of the record, whose name the plan has in
@@ -50,8 +49,8 @@ static const char *const texts[REFUSALS] = {
   [REFUSAL_NOT_EMPTY] =
     "$H has volumes or configuration of duet.  Delete the volumes there, and "
     "run there: duetctl teardown --peer-via=none",
-  [REFUSAL_TOO_OLD] = "$H has a release of duet before " DUET_OLDEST_RELEASE
-                      ".  Upgrade it first: see upgrading.md.",
+  [REFUSAL_TOO_OLD] =
+    "$H has a release of duet before 0.8.  Upgrade it first: see docs/NEWS.md.",
   [REFUSAL_NOT_RECORDED] = "$H does not have its id.  Run the command again.",
   [REFUSAL_OLD_KEYS] =
     "$H still uses keys that a retired host has.  They are replaced only while "

@@ -15,6 +15,7 @@
 #include "duetctl/host/left-files.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/unit-state.h"
+#include "duetctl/migrate/old-defaults.h"
 
 #define SAVED(name) files_text ("/run/duet-restart/%s.json", name)
 
@@ -80,13 +81,6 @@ is_converted_key (const char *word)
     strstr (word, "control.keys") != NULL;
 }
 
-/* A node from before 0.9 has these settings without a word for them. */
-static bool
-is_old_default (const char *word)
-{
-  return begins_with (word, WORDS ("clients=any", "when-full=drop-snapshots"));
-}
-
 json_t *
 restart_merge (const json_t *applied, const json_t *fresh, bool is_renamed)
 {
@@ -108,7 +102,7 @@ restart_merge (const json_t *applied, const json_t *fresh, bool is_renamed)
     const char *word = json_string_value (one);
 
     if (comes_from_files (word, is_renamed) ||
-        (((!had_peer && is_for_link (word)) || is_old_default (word)) &&
+        (((!had_peer && is_for_link (word)) || old_defaults_has_word (word)) &&
          find_setting (applied, word) == NULL))
       json_array_append (words, one);
   }

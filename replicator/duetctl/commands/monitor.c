@@ -19,6 +19,7 @@
 #include "duetctl/maintenance/service.h"
 #include "duetctl/monitor/monitor.h"
 #include "health/cluster-view.h"
+#include "duetctl/migrate/migrate.h"
 
 #define RUNTIME_FOLDER "/run/duet-monitor"
 #define STATE_FILE     "/state.json"
@@ -216,6 +217,7 @@ run_monitor (const struct command_line *line)
   if (mkdir (RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST)
     lock = open (RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (lock != -1 && flock (lock, LOCK_EX) == 0) {
+    migrate_after_boot ();
     /* The administrator can mount a file system there at any time. */
     pool_guard_default_if_mounted ();
     complain_silence (true);

@@ -14,7 +14,6 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "duetctl/apply/apply.h"
-#include "duetctl/apply/keep-defaults.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
@@ -22,6 +21,7 @@
 #include "duetctl/host/left-files.h"
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/migrate/migrate.h"
 #include "duetctl/record/record.h"
 #include "conf/server-command.h"
 
@@ -108,7 +108,7 @@ after_install (void)
 {
   bool has_password = create_password ();
 
-  return pool_repair_host () && has_password ? EX_OK : EX_CANTCREAT;
+  return migrate_after_install () && has_password ? EX_OK : EX_CANTCREAT;
 }
 
 int

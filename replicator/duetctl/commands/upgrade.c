@@ -127,7 +127,7 @@ upgrade_node (const char *path, const char *volume, bool always,
     return fail_with (EXIT_REFUSED,
                       "%s: not restarted, because its node runs without its "
                       "pool.  Before you mount the pool, see "
-                      "\"Volumes on the system disk\" in docs/upgrading.md.",
+                      "\"Volumes on the system disk\" in docs/pools.md.",
                       volume);
   if (!always && node_details_of (node).runs_installed_version)
     printf ("%s: runs the installed version, %s\n", volume,

@@ -390,9 +390,7 @@ pool_guard_named (const char *volume, const struct volume_conf *conf)
   if (!pools_mount_point (conf, pools_of_volume (conf), mount))
     return true;
   text = format_own_drop_in (conf, mount);
-  /* Older releases let the mount unit want the node. */
-  return files_save (link_of (mount, NODE_UNIT (volume)), NULL) &&
-    install_drop_in (files_text (DROP_IN, volume), text, mount);
+  return install_drop_in (files_text (DROP_IN, volume), text, mount);
 }
 
 bool

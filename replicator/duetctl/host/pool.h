@@ -70,7 +70,5 @@ bool pool_guard_default_if_mounted (void);
 bool pool_guard_named_all (const struct volumes *volumes);
 /* Starts the enabled nodes of the pool at MOUNT, and does not wait for them. */
 bool pool_start_nodes (const char *mount);
-/* Repairs a host that an older release has set up (pool-repair.c). */
-bool pool_repair_host (void);
 
 #endif /* DUET_DUETCTL_POOL_H */

@@ -193,7 +193,6 @@ adopt_lock (struct mirror *mirror, bool wait)
                       " at the mirror has no states.  Mount its disk.  If "
                       "the disk is new, run duetctl mirror add %s again.",
                       mirror->name);
-  disk_migrate (mirror);
   adopt_copies (mirror, wait);
   json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
 

@@ -69,8 +69,6 @@ bool disk_save_catalog (const struct mirror *mirror);
  * the system disk.
  */
 bool disk_save_role (const struct mirror *mirror);
-/* Moves the files of format 1 to the data disk, if that is possible now. */
-void disk_migrate (struct mirror *mirror);
 /* Returns an array with the names of the copies on the data disk. */
 json_t *disk_copies (const char *name);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * disk.c: the catalog is stored beside the copies, so that the data disk alone
- * is enough for a recovery.  Format 1 stored it on the system disk.
+ * is enough for a recovery.
  */
 #include <sys/random.h>
 #include <sys/statvfs.h>
@@ -12,11 +12,8 @@ enum { RESERVE_BYTES = 2 * 1024 * 1024 };
 
 #define data_path(mirror, file) \
   files_text (DATA_FOLDER "/%s" DISK_END "/%s", (mirror)->name, file)
-#define home_path(mirror, file)                               \
-  ((mirror)->is_format_1 ? mirror_path ((mirror)->name, file) \
-                         : data_path (mirror, file))
 #define state_path(mirror, entry, time, file)                      \
-  home_path (mirror,                                               \
+  data_path (mirror,                                               \
              files_text ("%s/%s/%s", folders[file], (entry)->copy, \
                          mirror_time_text (time)))
 
@@ -108,7 +105,7 @@ disk_free_catalog (struct catalog *catalog)
 
 /* The reverse of disk_new_catalog.  The catalog owns the result. */
 static json_t *
-catalog_json (const struct catalog *catalog, int format)
+catalog_json (const struct catalog *catalog)
 {
   json_t *stored = catalog->stored, *entries = json_array ();
 
@@ -119,7 +116,7 @@ catalog_json (const struct catalog *catalog, int format)
   json_object_update_new (
     stored,
     json_pack ("{s:o, s:i, s:o, s:o*, s:O*, s:O*, s:O*}", "volumes", entries,
-               "format", format, "number", number_json (catalog->number),
+               "format", MIRROR_FORMAT, "number", number_json (catalog->number),
                "unconfirmed", catalog->is_unconfirmed ? json_true () : NULL,
                "settings", catalog->settings, "record", catalog->record,
                "error", catalog->error));
@@ -146,9 +143,7 @@ disk_load_catalog (struct mirror *mirror)
     return fail_with (
       false, "%s is from a newer version of duet.  Install that version.",
       path);
-  mirror->is_format_1 = number_at (role, "format") == 1 && is_whole (role) &&
-    !files_exists (path);
-  mirror->lacks_disk = has_role && !has_disk && !mirror->is_format_1;
+  mirror->lacks_disk = has_role && !has_disk;
   disk_free_catalog (mirror->catalog);
   mirror->catalog = is_whole (catalog) ? disk_new_catalog (catalog)
     : is_whole (role)                  ? disk_new_catalog (role)
@@ -161,9 +156,8 @@ bool
 disk_save_catalog (const struct mirror *mirror)
 {
   disk_make_room (mirror, false);
-  return files_save (
-    home_path (mirror, MIRRORS_CATALOG),
-    catalog_json (mirror->catalog, mirror->is_format_1 ? 1 : MIRROR_FORMAT));
+  return files_save (data_path (mirror, MIRRORS_CATALOG),
+                     catalog_json (mirror->catalog));
 }
 
 bool
@@ -177,35 +171,7 @@ disk_save_role (const struct mirror *mirror)
   catalog_foreach (mirror, entry)
     if (entry_is_promoted (entry))
       json_array_append (promoted, entry_json (entry));
-  return mirror->is_format_1 ||
-    files_save (mirror_path (mirror->name, MIRRORS_CATALOG), role);
-}
-
-/* If the data disk is full or is not mounted, format 1 stays in use. */
-void
-disk_migrate (struct mirror *mirror)
-{
-  const char *old = mirror_path (mirror->name, "");
-  json_auto_t *paths = files_glob (
-    mirror_path (mirror->name, "{guests,sums,held,damaged}/*/*Z"));
-  json_auto_t *role = files_load (mirror_path (mirror->name, MIRRORS_CATALOG));
-  bool was_format_1 = mirror->is_format_1;
-  bool done = number_at (role, "format") != MIRROR_FORMAT &&
-    (!was_format_1 || has_states (mirror->name));
-
-  list_foreach (path, paths) {
-    json_auto_t *file = files_load (json_string_value (path));
-
-    done = done &&
-      files_save (data_path (mirror, json_string_value (path) + strlen (old)),
-                  file);
-  }
-  mirror->is_format_1 = false;
-  if (!done || !disk_save_catalog (mirror))
-    mirror->is_format_1 = was_format_1;
-  else if (disk_save_role (mirror))
-    for (enum disk_file file = 0; file < DISK_FILES; file++)
-      files_remove (mirror_path (mirror->name, folders[file]));
+  return files_save (mirror_path (mirror->name, MIRRORS_CATALOG), role);
 }
 
 /* ----------------------------------------------------------------- states */
@@ -269,7 +235,7 @@ disk_remove_entry (const struct mirror *mirror, size_t index)
   struct entry_list *list = &mirror->catalog->entries;
 
   for (enum disk_file file = 0; file < DISK_FILES; file++)
-    files_remove (home_path (
+    files_remove (data_path (
       mirror, files_text ("%s/%s", folders[file], list->at[index]->copy)));
   entry_free (list->at[index]);
   for (list->count--; index < list->count; index++)
@@ -296,7 +262,7 @@ disk_reserve (const struct mirror *mirror)
 {
   static char bytes[RESERVE_BYTES];
 
-  for (int i = 1; i >= 0 && !mirror->is_format_1; i--) {
+  for (int i = 1; i >= 0; i--) {
     if (files_exists (reserve_path (mirror, i)))
       continue;
     (void) !getrandom (bytes, sizeof bytes - 1, 0);

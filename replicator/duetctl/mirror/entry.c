@@ -143,6 +143,16 @@ entry_free (struct entry *entry)
   free (entry);
 }
 
+void
+entry_reload (struct entry *entry)
+{
+  struct entry *other = entry_new (entry->stored), before = *entry;
+
+  *entry = *other;
+  *other = before;
+  entry_free (other);
+}
+
 /* Moves VALUE to KEY.  If VALUE is NULL, deletes the key. */
 static void
 store (json_t *stored, const char *key, json_t *value)

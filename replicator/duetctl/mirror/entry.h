@@ -69,10 +69,10 @@ struct entry {
   enum life_phase step;       /* that must run next, or LIFE_NO_STEP */
   uint64_t step_state;        /* the state that was promoted */
   bool is_returning;          /* a return may have begun to write on the pair */
-  bool saves_returns;  /* no earlier release has returned it since a round */
-  bool is_doubtful;    /* the content that is rescued may be a mixture */
-  bool is_late;        /* it was written after its return */
-  uint64_t late_state; /* the state with these writes */
+  bool saves_returns;         /* migrate/old-mirror.c need not rescue it */
+  bool is_doubtful;           /* the content that is rescued may be a mixture */
+  bool is_late;               /* it was written after its return */
+  uint64_t late_state;        /* the state with these writes */
 
   struct arrival arrival;
   json_t *stored; /* keeps the keys that this release does not know */
@@ -81,6 +81,8 @@ struct entry {
 /* Parses STORED.  If that is NULL, the entry is empty. */
 struct entry *entry_new (json_t *stored);
 void entry_free (struct entry *entry);
+/* Parses entry->stored again, after a change of it. */
+void entry_reload (struct entry *entry);
 /* Can STORED be parsed, and are its names safe in a path? */
 bool entry_is_valid (const json_t *stored);
 /* Returns ENTRY as the catalog stores it.  The entry owns the result. */

@@ -15,7 +15,7 @@ enum { SAME = LIFE_PHASES };
 #define UNDOING   RETURNING, [LIFE_UNDO] = SAME
 #define IS_COPY                                                                \
   [LIFE_PROMOTE] = LIFE_ROLLBACK, [LIFE_REINSTALL] = SAME, [LIFE_UNDO] = SAME, \
-  [LIFE_RETURN] = SAME, [LIFE_RESCUE] = LIFE_SAVE
+  [LIFE_RETURN] = SAME
 
 /* A phase refuses each command that its row does not name. */
 /* clang-format off */
@@ -68,17 +68,6 @@ life_forget_content (struct entry *entry)
   entry->is_writing = entry->compares = entry->saves_returns = true;
 }
 
-/* Each return clears the duration and the segments.  An earlier release never
- * sets "saves_returns", but it can leave the other flags of life_forget_content
- * set.
- */
-bool
-life_needs_rescue (const struct entry *entry)
-{
-  return life_allows (entry, LIFE_RESCUE) && !entry->has_duration &&
-    !entry->saves_returns;
-}
-
 bool
 life_apply (struct entry *entry, enum life_command command)
 {
@@ -93,7 +82,7 @@ life_apply (struct entry *entry, enum life_command command)
   entry->is_written = entry->is_returning = false;
   if (next == LIFE_DELETED)
     entry->deleted = 1;
-  else if (next == LIFE_ROLLBACK || command == LIFE_RESCUE)
+  else if (next == LIFE_ROLLBACK)
     memcpy (entry->promoted, entry->volume, sizeof entry->promoted);
   else if (next == LIFE_MIRRORED && entry_is_promoted (entry)) {
     entry->promoted[0] = '\0';

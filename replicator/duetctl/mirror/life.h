@@ -45,7 +45,6 @@ enum life_command {
   LIFE_REINSTALL, /* promote, on a machine that lacks its configuration */
   LIFE_UNDO,
   LIFE_RETURN, /* the pair has received its final content */
-  LIFE_RESCUE, /* an earlier release has returned it, and has made no state */
   LIFE_STEP,   /* the step of this phase has succeeded */
   LIFE_COMMANDS
 };
@@ -60,8 +59,6 @@ bool life_apply (struct entry *entry, enum life_command command);
 
 /* Records that only the states count, and not the copy's present content. */
 void life_forget_content (struct entry *entry);
-/* Does ENTRY need LIFE_RESCUE, if it has states and no segments? */
-bool life_needs_rescue (const struct entry *entry);
 
 #define life_allows(entry, command) \
   (life_next (life_phase (entry), command) != LIFE_REFUSED)

@@ -6,6 +6,7 @@
 #include <sys/file.h>
 
 #include "catalog.h"
+#include "duetctl/migrate/migrate.h"
 
 #define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
 
@@ -35,7 +36,7 @@ mirror_read (struct mirror *mirror, const char *name)
   json_decref (mirror->settings);
   mirror->settings = files_load (path);
   if (access (path, R_OK) == 0 || errno == ENOENT)
-    return disk_load_catalog (mirror);
+    return old_mirror_convert (name) && disk_load_catalog (mirror);
   return fail_with (false, "%s cannot be read: %s", path, strerror (errno));
 }
 

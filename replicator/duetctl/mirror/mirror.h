@@ -34,7 +34,6 @@ struct mirror {
   json_t *settings;        /* for mirror_file_settings; NULL: it was removed */
   struct catalog *catalog; /* NULL on the pair */
   FILE *lock;              /* NULL unless this process has the lock */
-  bool is_format_1;        /* the catalog is still on the system disk */
   bool lacks_disk;         /* the data disk is new, or is not mounted */
 };
 

@@ -332,7 +332,7 @@ bytes_per_inode ()
 make_thin_volume ()
 {
   local group=${pool%/*} new=duet-unformatted
-  # The host must boot without the pool.  pool-repair.c has the same options.
+  # The host must boot without the pool.  old-pools.c has the same options.
   local options=discard,nofail,x-systemd.device-timeout=60s
   if ! has_space; then
     lvs "$group/$new" &> /dev/null ||

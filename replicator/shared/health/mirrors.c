@@ -193,11 +193,9 @@ note_unreadable (struct files *files, const char *file)
   char path[PATH_MAX];
   int error = access (path_of (files, file, path), R_OK) == 0 ? 0 : errno;
 
-  /* With older releases, only root could read the settings. */
-  if (error != EACCES || geteuid () == 0)
-    snprintf (files->error, sizeof files->error,
-              "%.400s cannot be read: %s.  Run duetctl mirror add again", path,
-              error != 0 ? strerror (error) : "it is damaged");
+  snprintf (files->error, sizeof files->error,
+            "%.400s cannot be read: %s.  Run duetctl mirror add again", path,
+            error != 0 ? strerror (error) : "it is damaged");
 }
 
 /* Returns false if the mirror was removed. */

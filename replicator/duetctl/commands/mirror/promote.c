@@ -7,6 +7,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/mirror/source.h"
+#include "duetctl/migrate/migrate.h"
 
 #define RECOVERED "recovered"
 
@@ -189,25 +190,9 @@ promote_finish (const struct mirror *mirror, bool all)
 {
   bool done = true;
 
-  /* An entry that was adopted looks the same, and its copy may be a mixture.
-   * But only a machine with a pair.conf can have promoted it since.
-   */
   catalog_foreach (mirror, entry)
-    if (life_needs_rescue (entry) && json_array_size (entry->states) > 0 &&
-        json_array_size (entry->segments) == 0 &&
-        (entry->added <= catalog_newest (entry) || is_volume (PAIR_NAME))) {
-      if (entry->is_writing && entry->compares) {
-        entry->is_doubtful = true;
-        complain ("%s: an earlier release has interrupted a round before or "
-                  "after the last return.  So the next state may be a mixture, "
-                  "and counts as damaged.",
-                  entry->volume);
-      }
-      entry->step_state = catalog_newest (entry);
-      life_apply (entry, LIFE_RESCUE);
-      printf ("%s: its content after the last return or undo becomes a state\n",
-              entry->volume);
-    }
+    if (old_mirror_rescue (entry_json (entry)))
+      entry_reload (entry);
   catalog_foreach (mirror, entry)
     if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
       done &= run_steps (mirror, entry);

@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * keep-defaults.c: writes the lines of conf/old-defaults.h into the files.
+ * keep-defaults.c: writes the lines of old-defaults.h into the files.
  */
-#include "keep-defaults.h"
-
 #include <sys/stat.h>
 
-#include "apply.h"
 #include "base/fileio.h"
 #include "conf/exposure.h"
-#include "conf/old-defaults.h"
-#include "duetctl/host/files.h"
+#include "duetctl/apply/apply.h"
+#include "migrate.h"
+#include "old-defaults.h"
 
 /* Has the user given the proxy of the volume NAME a TCP port? */
 static bool

@@ -3,15 +3,20 @@
  * old-defaults.h: the defaults that release 0.9 has changed.  An upgrade writes
  * the old values into VOLUME.conf, so that existing volumes work as before.
  */
-#ifndef DUET_OLD_DEFAULTS_H
-#define DUET_OLD_DEFAULTS_H
+#ifndef DUET_DUETCTL_OLD_DEFAULTS_H
+#define DUET_DUETCTL_OLD_DEFAULTS_H
 
 #include <stdbool.h>
 
-#include "conf.h"
+#include "conf/conf.h"
 
 /* Does VERSION have the old defaults?  False if the text is no version. */
 bool old_defaults_apply_to (const char *version);
+
+/* Does a node of such a version have the parameter WORD, even if its command
+ * line lacks that key?
+ */
+bool old_defaults_has_word (const char *word);
 
 /* Does the node of CONF need insecure=yes to accept the same clients? */
 bool old_defaults_opens_node (const struct volume_conf *conf);
@@ -26,4 +31,4 @@ char *old_defaults_lines (const struct volume_conf *conf,
 /* Does the text of a socket unit, or of its drop-in, have such a port? */
 bool old_defaults_unit_is_exposed (const char *text);
 
-#endif /* DUET_OLD_DEFAULTS_H */
+#endif /* DUET_DUETCTL_OLD_DEFAULTS_H */

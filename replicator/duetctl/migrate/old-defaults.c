@@ -9,8 +9,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exposure.h"
+#include "conf/exposure.h"
 #include "version.h"
+
+static const struct {
+  const char *key, *word;
+} parameters[] = {
+  { "clients", "clients=any" },
+  { "when-full", "when-full=drop-snapshots" },
+};
+
+enum { PARAMETERS = sizeof parameters / sizeof parameters[0] };
+
+bool
+old_defaults_has_word (const char *word)
+{
+  for (size_t i = 0; i < PARAMETERS; i++)
+    if (strcmp (word, parameters[i].word) == 0)
+      return true;
+  return false;
+}
 
 bool
 old_defaults_apply_to (const char *version)
@@ -47,10 +65,9 @@ old_defaults_lines (const struct volume_conf *conf, bool proxy_is_exposed)
 
   if (out == NULL)
     abort ();
-  if (conf_find (conf, "clients") == NULL)
-    fputs ("clients=any\n", out);
-  if (conf_find (conf, "when-full") == NULL)
-    fputs ("when-full=drop-snapshots\n", out);
+  for (size_t i = 0; i < PARAMETERS; i++)
+    if (conf_find (conf, parameters[i].key) == NULL)
+      fprintf (out, "%s\n", parameters[i].word);
   if (exposure_has_implied_tls (conf))
     keep_optional_tls (out, conf);
   if (old_defaults_opens_node (conf))

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool-repair.c: runs after each installation, and makes a host safe against a
- * missing pool.  Older releases wrote a line in fstab that stops the boot, and
- * did not record whether the default pool has a file system of its own.  That
- * file system may be missing during the upgrade.
+ * old-pools.c: makes a host safe against a missing pool.  Releases before 0.6
+ * wrote a line in fstab that stops the boot, and did not record whether the
+ * default pool has a file system of its own.  That file system may be missing
+ * during the upgrade.
  */
 #include <fcntl.h>
 #include <mntent.h>
@@ -11,8 +11,9 @@
 #include <sys/sysinfo.h>
 #include <time.h>
 
-#include "files.h"
-#include "pool.h"
+#include "duetctl/host/files.h"
+#include "duetctl/host/pool.h"
+#include "migrate.h"
 
 #define FSTAB "/etc/fstab"
 
@@ -124,19 +125,41 @@ has_booted_without_data (const struct volumes *volumes)
 
 /* -------------------------------------------------------------- the repair */
 
+/* The mount unit of a named pool wanted its nodes.  So the start of one node
+ * also started those that the administrator had stopped.
+ */
+static bool
+remove_node_links (const struct volumes *volumes)
+{
+  bool done = true;
+
+  for (size_t i = 0; i < volumes->count; i++) {
+    const struct volume *volume = &volumes->list[i];
+    json_auto_t *links = files_glob (files_text (
+      "/etc/systemd/system/*.mount.wants/%s", NODE_UNIT (volume->name)));
+
+    if (volume->conf != NULL &&
+        strcmp (pools_of_volume (volume->conf), POOL_DEFAULT) != 0)
+      list_foreach (link, links)
+        done &= files_save (json_string_value (link), NULL);
+  }
+  return done;
+}
+
 bool
-pool_repair_host (void)
+old_pools_repair (bool is_new)
 {
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   bool done = volumes_list (&volumes);
   bool has_mount = files_exists (POOL_DEFAULT_DROP_IN) ||
     pools_is_mount_point (DATA_FOLDER) || is_in_fstab () || is_in_zfs () ||
-    has_booted_without_data (&volumes);
+    (is_new && has_booted_without_data (&volumes));
 
   done &= repair_fstab ();
   done &= !has_mount || pool_guard_default ();
+  done &= remove_node_links (&volumes);
   done &= pool_guard_named_all (&volumes);
-  if (pools_is_missing (NULL, POOL_DEFAULT, NULL))
+  if (is_new && pools_is_missing (NULL, POOL_DEFAULT, NULL))
     complain ("the file system of " DATA_FOLDER " is not mounted, so no node "
               "will start there.  See \"If a pool is not mounted\" in "
               "pools.md.");
