@@ -18,6 +18,7 @@ affected='
   replicator/duetctl/mirror/*    mirror/* */test-cluster-mirror*
   replicator/duetctl/monitor/*   monitoring/* */test-cluster-volumes*
   replicator/duetctl/*/pool*     */test-pool* */test-cluster-pools*
+  replicator/duetctl/migrate/*   */test-stored-* */test-pool-missing*
   replicator/duetctl/pair/*      failover/* duetctl/* */test-proxmox-fenced*
   replicator/duetctl/status/*    duetctl/* */test-*volumes.*
   replicator/duetctl/volume/*    volumes/* */test-cluster-volumes*
@@ -32,6 +33,7 @@ affected='
   docs/mirror.md                 */test-mirror-docs*
   docs/libvirt.md                holder/*
   docs/upgrading.md              packages/*
+  tests/stored/*                 */test-stored-*
   docs/recovery.md               */test-recovery-page* docs/*
   docs/*                         docs/*
   README.md                      docs/* packages/*
@@ -56,6 +58,7 @@ affected='
 # matching line counts.  After a run, $BUILD/logs/times has the real figures.
 costs='
   */test-hosts.sh     130
+  */test-stored-pa*   170
   cluster/*           100
   packages/*           60
   docs/*               60
