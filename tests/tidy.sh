@@ -160,6 +160,24 @@ mapfile -t named < <(
     grep -E '^(replicator|nbdkit-plugin)/.*\.c$')
 complain_lines < <(tests/tools/prefixes.py "${named[@]}" 2>&1)
 
+# -------------------------------------------------------------- the past
+
+# Only the migration, the news and the owners of stored formats may name a
+# release whose programs no longer work beside these.
+old='0\.[1-7](\.0)?(?![0-9]|\.[0-9]|\s*(s|ms|seconds|%|[KMG]i?B|of|times)\b)'
+gap='[\s*#]+'
+past="\b(releases?|duet|version|before|after|since|of|from|with|than)$gap$old"
+past+="|\b$old${gap}(or|and)$gap(older|earlier)|\bthe${gap}first${gap}releases?\b"
+past+="|\b($(sed -nE 's/^\| 0\.[1-7] .* ([0-9a-f]{7})[0-9a-f]{5} \|$/\1/p' \
+             docs/NEWS.md | paste -sd '|'))"
+formats='^docs/(NEWS|disk-format)\.md$|^replicator/(duetctl/migrate/'
+formats+='|duetctl/backup/qcow2\.c|node/store/|node/snapshot/index\.c'
+formats+='|proxy/proxystate\.c|shared/format/(meta|generation|fingerprint))'
+complain_lines < <(
+  grep -rlIzPi "$past" README.md docs include nbdkit-plugin replicator |
+    grep -vE "$formats" |
+    sed 's/$/: it names a release before 0.8; that belongs in docs\/NEWS.md/')
+
 # --------------------------------------------------------------- linters
 
 # Files older than these linters are exempt until they are rebuilt.

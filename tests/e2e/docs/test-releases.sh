@@ -19,6 +19,6 @@ while read -r _ release _ shown _; do
                   --date=format-local:%Y%m%d.%H%M%S "$commit")
   [ "$shown" = "\`$version\`" ] ||
     fail "the table has $shown for release $release, but $commit is $version"
-done < <(sed -n '/^| release | version/,/^$/p' docs/upgrading.md |
+done < <(sed -n '/^| release | version/,/^$/p' docs/NEWS.md |
            grep '^| [0-9]')
 [ -n "${version:-}" ] || fail 'the table of releases was not found'

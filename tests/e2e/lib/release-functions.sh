@@ -8,11 +8,11 @@ require_command git make "${CC:-gcc}"
 [ -z "$SAN" ] || skip 'older releases are built without sanitizers'
 
 # release_commit RELEASE: prints the commit of a release such as 0.8, from the
-# table in docs/upgrading.md.  Fails if the table does not have the release.
+# table in docs/NEWS.md.  Fails if the table does not have the release.
 release_commit ()
 {
   sed -nE "s/^\| ${1//./\\.} \| \`.*\` \| ([0-9a-f]{12}) \|$/\1/p" \
-    docs/upgrading.md | grep .
+    docs/NEWS.md | grep .
 }
 
 # build_older RELEASE PROGRAM...: build these programs from the git history, or
@@ -20,7 +20,7 @@ release_commit ()
 build_older ()
 {
   local commit sources lock
-  commit=$(release_commit "$1") || fail "docs/upgrading.md has no release $1"
+  commit=$(release_commit "$1") || fail "docs/NEWS.md has no release $1"
   sources=$PWD/build-deps/releases/$commit
   git cat-file -e "$commit^{commit}" 2> /dev/null ||
     skip "this folder has no git history with the release $1"
@@ -55,7 +55,7 @@ build_older_packages ()
   exec {packages_lock}> "$older/packages.lock"
   flock "$packages_lock"
   if [ ! -e "$older/deb/duet-proxmox" ]; then
-    touch -d 2000-01-01 "$older/../replicator/packaging/build-nbdkit.sh"
+    touch -c -d 2000-01-01 "$older/../replicator/packaging/build-nbdkit.sh"
     ln -sfn "$(realpath "$BUILD/nbdkit")" "$older/nbdkit"
     build_older "$1" installed
     DEB_BUILD_OPTIONS=noautodbgsym build_older "$1" deb-built PREBUILT=yes
