@@ -71,7 +71,8 @@ disguise beta "$plugin"
 on_machine beta systemctl restart duet@vm
 undisguise beta "$plugin"
 is_refused beta duet@vm.service
-stop=$(sed -n '/^duet: 2\./,/duet@/s/^duet:   //p' "$dir/says" | head -n 2)
+stop=$(grep -om 1 'systemctl stop .*' "$dir/says")
+grep -qF "$stop" docs/NEWS.md || fail "NEWS.md lacks: $stop"
 for name in alpha beta; do
   on_machine $name bash -ec "$stop"
 done

@@ -94,6 +94,11 @@ for _ in 1 2; do
   printf '%s\n' "$others" "/dev/pve/duet /var/lib/duet ext4 \
 discard,nofail,x-systemd.device-timeout=60s 0 2" | diff - "$fstab"
 done
+# fstab returns from a backup, and the monitor runs after the next boot.
+cp "$fstab" "$dir/converted"
+sed -i 's/,nofail[^ ]*//' "$fstab"
+on_machine beta sh -c 'rm -f /run/duet-migrated; duetctl monitor || true'
+diff "$dir/converted" "$fstab"
 [ "$(ls "$units/srv-slow.mount.wants")" = duet-pool@srv-slow.service ]
 refused_at 2 "$why beta" beta status vm
 # The nodes of other pools do not need the default pool.
