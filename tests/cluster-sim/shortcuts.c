@@ -6,8 +6,6 @@
 #include <stdarg.h>
 #include <xxhash.h>
 
-#include "duetctl/history/history.h"
-#include "duetctl/host/unit-log.h"
 #include "duetctl/load/served.h"
 #include "world.h"
 
@@ -329,22 +327,7 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
 
 /* ------------------------------------------------------------------ display */
 
-/* The history and the load decide nothing, and no host has a journal. */
-WRAP (bool, journal_store, const struct journal_event *event UNUSED)
-{
-  return true;
-}
-
-WRAP (char *, unit_log_reason, const char *unit UNUSED,
-      uint64_t since_us UNUSED)
-{
-  return strdup ("the simulator has chosen a fault.");
-}
-
-WRAP (void, history_share, const char *path UNUSED)
-{
-}
-
+/* The load decides nothing. */
 WRAP (json_t *, served_measure, const json_t *list UNUSED)
 {
   return NULL;
