@@ -167,10 +167,6 @@ struct core_config {
   bool alone;       /* peer=none: the volume has only one copy */
   /* The volume has had a copy before, so it must not be created empty. */
   bool has_existed;
-  /* For tests: protocol features (enum wire_ability) to turn off, so that this
-   * node behaves like an older release.
-   */
-  uint64_t disabled;
   struct bitmaps_group group;
   /* A burst begins if more writes than this wait for their bit in a second. */
   uint32_t burst_writes;
@@ -453,8 +449,6 @@ struct core_open {
   uint64_t rollback;
   /* Only with CLIENTS_ONE: */
   char host[GEN_HOST]; /* host of the client; not empty */
-  /* The client is a proxy that is new enough to support "turn" below. */
-  bool counts_turns;
   /* The client's fencing token (holder.c); 0 requests a new one. */
   uint64_t turn;
   /* Make this client the volume's only writer now, not at its first write. */

@@ -8,15 +8,15 @@
  * them.
  *
  *   duet/1:<client>:<session>:<epoch>.<id>[:unreachable][:idle]
- *          [:turn=<turn>[:take|:fence|:release][:host=<host>]
- *          [:defers][:writing][:vouches]]
+ *          :turn=<turn>[:take|:fence|:release][:host=<host>]
+ *          [:defers][:writing][:vouches]
  *   duet/1 state=<word> generation=<epoch>.<id> node=<node> size=<bytes>
  *          primary=<address or -> [durability=flush boot=<boot>]
  *          [flushed=<boot>] [parallel]
- *          [knows-idle] [knows-writer] [volume=<volume>] [newest=<session>]
+ *          knows-idle [knows-writer] [volume=<volume>] [newest=<session>]
  *          [rival=away|rival=running]
- *          [turn=<turn> [held=<turn> [holder=<host>] since=<s since 1970>]
- *          [fenced]] [discarded=unwritten|discarded=lost] [pending]
+ *          turn=<turn> [held=<turn> [holder=<host>] since=<s since 1970>]
+ *          [fenced] [discarded=unwritten|discarded=lost] [pending]
  *          [why=<reason>]
  *
  * "rollback/NAME" is the volume during a rollback to this snapshot.  Only the
@@ -31,18 +31,16 @@
  * If the list of changes is void, all ranges count as written, and the
  * description ends with " changes=void".
  *
- * A proxy without clients sends "idle", if the node has "knows-idle" or turn=.
- * Then the proxy does not prevent a rollback.  With clients=one, it cannot make
- * a node serve alone.
+ * A proxy without clients sends "idle".  Then it does not prevent a rollback.
+ * With clients=one, it cannot make a node serve alone.  A proxy of 0.8 needs
+ * the word "knows-idle" for that.
  *
  * With clients=one, the nodes assign each client a "turn": a fencing token that
  * is higher than all earlier ones.  A client that writes becomes the volume's
  * holder, until a client with a newer turn writes.  A proxy keeps its turn as
  * long as at least one program is using the proxy.  The proxy sends its turn in
  * the export name, or 0 to request a new one.  The description contains the
- * turn that the node assigned.  Nodes that run an older duet version refuse a
- * name that contains turn=.  Their descriptions do not contain turn= either.
- * With clients=any, the turn is 0.
+ * turn that the node assigned.  With clients=any, the turn is 0.
  *
  * A proxy sends "defers", "writing" and "vouches" only to a node that has
  * "knows-writer", or whose description it has not seen yet.
@@ -112,11 +110,7 @@ struct export_ask {
   struct gen_id shown;
   bool unreachable; /* the proxy cannot reach the primary */
   bool idle;        /* the proxy has no client */
-  /* False if the proxy is of an older release, which does not send the
-   * following fields.
-   */
-  bool has_turn;
-  uint64_t turn; /* the proxy's fencing token; 0 requests a new one */
+  uint64_t turn;    /* the proxy's fencing token; 0 requests a new one */
   enum export_claim claim;
   char host[EXPORTNAME_HOST_MAX]; /* host of the proxy; empty: unknown */
   /* Neither a write nor "take" may replace a holder whose writer is running. */
@@ -152,7 +146,6 @@ struct export_description {
    * time on the node.
    */
   bool parallel;
-  bool knows_idle; /* a proxy may report that it has no client */
   /* A proxy may send "defers", "writing" and "vouches". */
   bool knows_writer;
   enum export_rival rival; /* only for a proxy that has sent "defers" */
@@ -161,7 +154,7 @@ struct export_description {
    * unless the client was refused for sending a lower number.
    */
   uint64_t newest;
-  /* False if the node runs an older duet version without fencing tokens. */
+  /* Set by the parser.  If false, the node is too old for a proxy. */
   bool has_turn;
   uint64_t turn; /* fencing token of this connection; 0: none */
   /* Fencing token of the holder, which is the only client that may write.  0 if

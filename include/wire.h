@@ -111,15 +111,15 @@ enum {
   /* backup: result, arg = enum wire_resized; offset = the size that is */     \
   /* durable now; with WIRE_RESIZED_SMALL, the size of its device */           \
   X (WIRE_RESIZED, "resized", false)                                           \
-  /* with WIRE_CAN_COUNT: the count arg of the sender is durable, with all */  \
+  /* the count arg of the sender is durable, with all */                       \
   /* data frames up to seq.  The first MARKS has counts, too: seq is the */    \
   /* sender's, length is the newest that it knows of the peer's */             \
   X (WIRE_COUNT, "count", false)                                               \
-  /* with WIRE_CAN_HOLES; source: which regions of map page offset are */      \
+  /* source: which regions of map page offset are */                           \
   /* holes?  target: a bit for each region */                                  \
   X (WIRE_HOLES_REQUEST, "holes-request", false)                               \
   X (WIRE_HOLES, "holes", true)                                                \
-  /* with WIRE_CAN_SNAPSHOT: offset = enum wire_snapshot; arg = id.  A new */  \
+  /* offset = enum wire_snapshot; arg = id.  A new */                          \
   /* snapshot has all earlier frames and no later ones.  payload: its label */ \
   X (WIRE_SNAPSHOT, "snapshot", true)                                          \
   /* result, durable: offset = enum wire_snapshot_result; arg = id; */         \
@@ -128,21 +128,21 @@ enum {
   /* all snapshots of the sender; arg = the snapshot of a rollback that is */  \
   /* not finished, or 0 */                                                     \
   X (WIRE_SNAPSHOTS, "snapshots", true)                                        \
-  /* with WIRE_CAN_READ; primary: request for data that it cannot read */      \
+  /* primary: request for data that it cannot read */                          \
   /* backup: the data, or length = 0 if it cannot read it either */            \
   X (WIRE_READ_REQUEST, "read-request", false)                                 \
   X (WIRE_READ_REPLY, "read-reply", true)                                      \
-  /* with WIRE_CAN_HOLD; source: this client may write: struct gen_holder; */  \
+  /* clients=one; source: this client may write: struct gen_holder; */         \
   /* arg = its number.  Target: this is durable; the same arg */               \
   X (WIRE_HOLDER_FRAME, "holder", true)                                        \
   X (WIRE_HELD, "held", false)                                                 \
-  /* with WIRE_CAN_DIFFERENCE: a part of a snapshot (snapshot/difference.c) */ \
+  /* a part of a snapshot (snapshot/difference.c) */                           \
   /* arg = number of the request; the answer has the same arg */               \
   X (WIRE_DIFFERENCE_REQUEST, "difference-request", true)                      \
   X (WIRE_DIFFERENCE, "difference", true)                                      \
-  /* with WIRE_CAN_PROGRESS; target: its disk is slow, but makes progress */   \
+  /* target: its disk is slow, but makes progress */                           \
   X (WIRE_PROGRESS, "progress", false)                                         \
-  /* with WIRE_CAN_PREPARE; primary: save the dirty bits of this range */      \
+  /* primary: save the dirty bits of this range */                             \
   /* backup: this is done for the first arg such frames of the link */         \
   X (WIRE_PREPARE, "prepare", false)                                           \
   X (WIRE_PREPARED, "prepared", false)
@@ -152,7 +152,7 @@ enum wire_type { WIRE_TYPES (WIRE_TYPE_ENUM) WIRE_TYPE_COUNT };
 enum wire_flag {
   WIRE_PUNCH = 1,  /* ZERO: free the space (a trim, or a hole) */
   WIRE_RESYNC = 2, /* WRITE, ZERO: from a resync, not from a client */
-  /* ZERO, with WIRE_CAN_READ: no copy has the data, so reading it returns an
+  /* ZERO: no copy has the data, so reading it returns an
    * error until it is written.
    */
   WIRE_UNREADABLE = 4,
@@ -162,7 +162,7 @@ enum wire_flag {
 enum wire_switch {
   /* Switch over even if this disconnects clients without a proxy. */
   WIRE_SWITCH_END_PLAIN = 1,
-  /* With WIRE_CAN_FOLLOW: the holder is on the sender's host. */
+  /* With WIRE_PRIMARY_HOLDER: the holder is on the sender's host. */
   WIRE_SWITCH_FOLLOW = 2,
 };
 
@@ -190,7 +190,7 @@ enum wire_snapshot {
   WIRE_SNAPSHOT_ASK, /* to the primary: make a snapshot on both nodes */
   /* A rollback to this snapshot has begun; arg = 0: it has ended. */
   WIRE_SNAPSHOT_ROLLBACK,
-  /* With WIRE_CAN_GROUP, to the primary: ASK in three steps.  RESERVE: run no
+  /* To the primary: ASK in three steps.  RESERVE: run no
    * other snapshot command.  HOLD: hold the writes.  COMMIT: make the snapshot.
    */
   WIRE_SNAPSHOT_RESERVE,
@@ -254,41 +254,30 @@ enum wire_feature {
   WIRE_CACHED = 4, /* durability=flush */
 };
 
-/* arg of HELLO: features that were added after the first release.  A node of
- * that release sends 0.  Unknown bits are ignored.  A feature is used only if
- * both nodes have it.
+/* offset of HELLO is the sender's version_number.  This is that of 0.8.0, the
+ * oldest release that a node works with.
  */
-enum wire_ability {
-  WIRE_CAN_COUNT = 1,    /* counts of map pages (core/state/write-counter.c) */
-  WIRE_CAN_SNAPSHOT = 2, /* snapshots (core/commands/snapshot.c) */
-  WIRE_CAN_HOLES = 32,   /* holes-request, holes */
-  WIRE_CAN_READ = 64,    /* read-request, read-reply, WIRE_UNREADABLE */
-  WIRE_CAN_HOLD = 128,   /* clients=one: holder, held */
-  WIRE_CAN_DIFFERENCE = 256,    /* difference-request, difference */
-  WIRE_CAN_GROUP = 512,         /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
-  WIRE_CAN_FOLLOW = 1024,       /* primary=holder: WIRE_SWITCH_FOLLOW */
-  WIRE_CAN_OFFER_RESIGN = 2048, /* WIRE_RESIGN from the backup */
-  WIRE_CAN_HELLO_COUNT = 4096, /* a write counter in HELLO's seq, from bit 32 */
-  /* HELLO has enum wire_doubt, and the peer's counter in arg, from bit 32. */
-  WIRE_CAN_DOUBT = 16384,
-  WIRE_CAN_PROGRESS = 32768, /* progress */
-  WIRE_CAN_PREPARE = 65536,  /* prepare, prepared */
+#define WIRE_OLDEST_VERSION (UINT64_C (8) << 51)
+
+/* arg of HELLO: settings that have an effect only if both nodes have them.
+ * Unknown bits are ignored.  Bits 32 to 63 are the peer's write counter, as the
+ * sender has stored it.  Those of seq are the sender's own.
+ */
+enum wire_setting {
+  WIRE_CLIENTS_ONE = 128,     /* holder, held */
+  WIRE_PRIMARY_HOLDER = 1024, /* WIRE_SWITCH_FOLLOW */
 };
 
-#define WIRE_ABILITIES                                                     \
-  ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES |       \
-               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE |       \
-               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN |  \
-               WIRE_CAN_HELLO_COUNT | WIRE_CAN_DOUBT | WIRE_CAN_PROGRESS | \
-               WIRE_CAN_PREPARE))
+/* Always set in arg of HELLO.  Without these bits, 0.8 omits some frames. */
+enum { WIRE_HELLO_BITS = 0x1db63 };
 
-/* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
+/* length of HELLO.  Unknown bits are ignored. */
 enum wire_fencing {
   WIRE_OVERRULES = 1,        /* gen_record.overrules of the sender */
   WIRE_CAN_BE_OVERRULED = 2, /* the sender has overruled=resync */
 };
 
-/* More bits in the length of HELLO, with WIRE_CAN_DOUBT: struct gen_doubt. */
+/* More bits in the length of HELLO: struct gen_doubt. */
 enum wire_doubt {
   WIRE_WRITTEN = 4,
   WIRE_CHANGED = 8,

@@ -144,10 +144,11 @@ claim_step (struct proxy *proxy)
   if (is_answered && turns->rival != EXPORT_RIVAL_NONE)
     await_rival (proxy);
   else if (is_answered)
-    finish (proxy,
-            turns->exclusive ? NULL
-                             : "it has no holder: clients=one is not set for "
-                               "it, or a node runs an older release");
+    finish (
+      proxy,
+      turns->exclusive
+        ? NULL
+        : "it has no holder: clients=one is not set for it on both nodes");
   else if (proxy->stopping)
     finish (proxy, "the proxy is shutting down");
   else if (proxy->now_us / 1000 >= proxy->claim->end_ms) {

@@ -146,12 +146,10 @@ struct node {
   bool has_task;
   struct node_task task;
   bool joins; /* the thread must add connections to the live session */
-  /* The node runs an older release, which refuses export names with a fencing
-   * token (turns.h).  Only the node's thread uses this field and the next two.
+  /* The node runs 0.8, which refuses "defers", "writing" and "vouches".  Only
+   * the node's thread uses this field.
    */
-  bool predates_turns;
-  bool predates_writer; /* it refuses "defers", "writing" and "vouches" */
-  bool knows_idle;      /* the node accepts the idle flag in export names */
+  bool predates_writer;
   /* Why the node does not serve, as last logged.  The same message is not
    * repeated.
    */

@@ -157,12 +157,9 @@ prepare_session (struct node *node, const struct node_task *task,
   ask.shown = proxy->last_served.generation;
   session->version = turns_ask (&proxy->turns, &ask);
   memcpy (ask.host, proxy->host, sizeof ask.host);
-  /* Each node that knows turns also knows the idle flag. */
-  ask.idle = (node->knows_idle || !node->predates_turns) && proxy->users == 0;
+  ask.idle = proxy->users == 0;
   proxy->asked_idle = ask.idle && ask.claim == EXPORT_CLAIM_WRITES;
   proxy_unlock (proxy);
-  if (node->predates_turns)
-    ask.has_turn = false;
   if (node->predates_writer)
     ask.defers = ask.writing = ask.vouches = false;
   session->predates_writer = node->predates_writer;
@@ -329,7 +326,11 @@ format_refusal (char message[UPSTREAM_MESSAGE_MAX],
   const char *primary = description->primary[0] != '\0' ? description->primary
                                                         : "-";
 
-  if (volume != 0 && description->volume != 0 && description->volume != volume)
+  if (!description->has_turn)
+    snprintf (message, UPSTREAM_MESSAGE_MAX,
+              "it runs a release of duet before 0.8: upgrade it");
+  else if (volume != 0 && description->volume != 0 &&
+           description->volume != volume)
     snprintf (
       message, UPSTREAM_MESSAGE_MAX,
       "its volume is not the one that this proxy used before: if the volume "
@@ -363,15 +364,11 @@ report_refusal (struct node *node, const struct node_task *task,
       !upstream_describe (opening, node->cancel, clock_ms () + ROUTE_OPEN_MS,
                           &description))
     return;
-  node->predates_turns = !description.has_turn;
   node->predates_writer = !description.knows_writer;
-  node->knows_idle = description.knows_idle;
-  /* The node runs an older release, which cannot parse an export name that
-   * contains a fencing token or the state of the writer.  The next attempt
-   * omits that, so this refusal is not logged.
+  /* A node of 0.8 cannot parse the state of the writer.  The next attempt omits
+   * that, so this refusal is not logged.
    */
-  if ((session->ask.has_turn && !description.has_turn) ||
-      (node->predates_writer && !session->predates_writer))
+  if (node->predates_writer && !session->predates_writer)
     return;
   proxy_lock (proxy);
   users_refused_locked (proxy, session, &description);
@@ -400,7 +397,6 @@ offer_session (struct node *node, const struct node_task *task,
   struct proxy *proxy = node->proxy;
   bool adopted = false;
 
-  node->knows_idle = session->info.description.knows_idle;
   proxy_lock (proxy);
   if (is_wanted_locked (proxy, task) &&
       fits_locked (proxy, &session->info, message)) {
@@ -419,13 +415,12 @@ offer_session (struct node *node, const struct node_task *task,
 }
 
 /* Was the node upgraded?  True if SESSION omitted a part of the export name
- * because the node ran an older release, but the node now supports that part.
+ * because the node ran 0.8, but the node now supports that part.
  */
 static bool
 is_upgraded (const struct session *session)
 {
-  return (!session->ask.has_turn && session->info.description.has_turn) ||
-    (session->predates_writer && session->info.description.knows_writer);
+  return session->predates_writer && session->info.description.knows_writer;
 }
 
 /* Opens the export of SESSION.  A local node sends its files with the answer.
@@ -470,8 +465,7 @@ open_session (struct node *node, const struct node_task *task,
       snprintf (opening->message, sizeof opening->message,
                 "it speaks another version of the duet protocol");
     else if (is_upgraded (&session)) {
-      node->predates_turns = false;
-      node->predates_writer = !session.info.description.knows_writer;
+      node->predates_writer = false;
       snprintf (opening->message, sizeof opening->message,
                 "it was upgraded; reconnecting");
     }
@@ -493,9 +487,7 @@ open_session (struct node *node, const struct node_task *task,
   proxy_unlock (node->proxy);
 }
 
-/* Returns false if the node has no local socket, for example because it runs an
- * older release.
- */
+/* Returns false if the node has no local socket. */
 static bool
 greet_locally (struct node *node, const struct node_task *task,
                struct opening *opening)

@@ -92,7 +92,7 @@ static void
 update_holder (struct proxy *proxy,
                const struct export_description *description)
 {
-  if (!description->has_turn || description->held < proxy->holder.turn)
+  if (description->held < proxy->holder.turn)
     return;
   proxy->holder.turn = description->held;
   proxy->holder.since = description->since;
@@ -146,8 +146,7 @@ is_idle_flag_stale (const struct proxy *proxy)
 {
   const struct session *session = &proxy->session;
 
-  if (!proxy->live || !proxy->has_answer || proxy_is_fresh (proxy) ||
-      !session->info.description.knows_idle)
+  if (!proxy->live || !proxy->has_answer || proxy_is_fresh (proxy))
     return false;
   return session->ask.idle ? proxy->users > 0 : is_idle (proxy);
 }

@@ -191,7 +191,8 @@ fit_hello (struct wire_frame *frame, uint8_t *payload, unsigned shape,
 
   if (frame->type == WIRE_HELLO_FRAME) {
     shape_hello (&hello, shape, value);
-    frame->arg = world.one ? WIRE_CAN_HOLD : 0;
+    frame->arg = world.one ? WIRE_CLIENTS_ONE : 0;
+    frame->offset = WIRE_OLDEST_VERSION;
   }
   else {
     /* The generation that this peer could make now. */
@@ -298,8 +299,7 @@ static void
 choose_turn (struct core_open *open, unsigned how)
 {
   open->host[0] = (char) ('a' + open->client);
-  open->counts_turns = open->proxied && (how & 1) != 0;
-  if (!open->counts_turns)
+  if (!open->proxied)
     return;
   open->turn = how >> 1 & 7;
   open->take = (how & 0x30) == 0x10;

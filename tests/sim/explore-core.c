@@ -214,9 +214,7 @@ core_place_start (unsigned node, const struct core_config *config)
 void
 core_place_init (void)
 {
-  const struct core_config config = { .heartbeat_ms = 1,
-                                      .dead_ms = 2,
-                                      .disabled = UINT64_MAX };
+  const struct core_config config = { .heartbeat_ms = 1, .dead_ms = 2 };
 
   if (part_count > 0)
     return;

@@ -485,7 +485,7 @@ start (unsigned node)
     .heartbeat_ms = DEAD_MS / 2,
     .dead_ms = DEAD_MS,
     .takeover = TAKEOVER_PROXY,
-    .disabled = UINT64_MAX, /* time does not pass there */
+    .version = WIRE_OLDEST_VERSION,
     .boot = ++world.random,
   };
   struct core_event event = { .type = EV_START };

@@ -16,9 +16,7 @@ enum {
   COMMAND_US = 500,
 };
 
-/* In some runs, B is an older release.  These include all runs in which B has
- * no snapshots.
- */
+/* In some runs, only A has primary=holder. */
 static bool
 has_option (const struct sim *sim, int node)
 {

@@ -250,7 +250,6 @@ hosts_ask (struct client *client, struct core_open *open)
 
   host->asked = turns_ask (&host->turns, &ask);
   host->shown = ask.turn;
-  open->counts_turns = true;
   open->turn = ask.turn;
   open->take = ask.claim == EXPORT_CLAIM_TAKE ||
     ask.claim == EXPORT_CLAIM_FENCE;

@@ -562,7 +562,7 @@ node_start (struct sim *sim, struct node *node)
     .cache_id = 1 + (uint64_t) node->disk.boots,
     .rollback = node->disk.rollback,
     .limit = node->disk.limit,
-    .disabled = node->unable,
+    .version = WIRE_OLDEST_VERSION,
     /* In some runs, one node or both have groups. */
     .group = { sim->options.seed % 7 > 3u + (unsigned) node->index ? 4 : 0, 2 },
     .burst_writes = (uint32_t) (sim->options.seed % 11),
@@ -576,11 +576,6 @@ node_start (struct sim *sim, struct node *node)
   };
   struct gen_record record;
 
-  /* Else every run would have other frames than without snapshots. */
-  if (!sim->snapshots || (sim->options.seed % 64 == 2 && node->index == 1))
-    config.disabled |= WIRE_CAN_SNAPSHOT;
-  if (sim->options.seed % 13 == 5 && node->index == 0)
-    config.disabled |= WIRE_CAN_PREPARE;
   follow_configure (sim, node, &config);
   assert (!node->alive);
   sim_trace (sim, "%c: starts", 'A' + node->index);

@@ -306,7 +306,6 @@ struct node {
   uint64_t holder; /* the client that was the holder at its last action */
   bool was_fenced; /* it was switched off, and has not met its peer since */
   bool alone;      /* peer=none: nobody reaches it, and it reaches nobody */
-  uint64_t unable; /* enum wire_ability: its version does without */
 
   uint64_t tick_us; /* the tick that is in the queue */
 

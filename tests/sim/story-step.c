@@ -354,16 +354,6 @@ do_lose_block (struct sim *sim, const struct step_arguments *arguments)
                BLOCK_CELLS, true);
 }
 
-/* One that knows nothing of unreadable blocks or of doubtful copies, and
- * resigns without asking.
- */
-static void
-do_downgrade (struct sim *sim, const struct step_arguments *arguments)
-{
-  sim->nodes[arguments->node].unable = WIRE_CAN_READ | WIRE_CAN_OFFER_RESIGN |
-    WIRE_CAN_DOUBT | WIRE_CAN_PREPARE;
-}
-
 /* The node finds at its start that the file was changed from outside. */
 static void
 do_change_file (struct sim *sim, const struct step_arguments *arguments)
@@ -704,7 +694,6 @@ static const struct step steps[] = {
   { "NODE's disk fails writes", do_fail_writes, false },
   { "NODE's disk fails reads", do_fail_reads, false },
   { "NODE's disk cannot read block N", do_lose_block, false },
-  { "NODE's version is older", do_downgrade, true },
   { "NODE's disk fails syncs", do_fail_syncs, false },
   { "NODE's data file is changed", do_change_file, false },
   { "another program changes block N on NODE", do_change_block, false },

@@ -199,6 +199,7 @@ put_hello (int fd, uint64_t node)
   };
   struct wire_frame frame = {
     .type = WIRE_HELLO_FRAME,
+    .offset = WIRE_OLDEST_VERSION,
     .payload_length = WIRE_HELLO,
   };
   uint8_t payload[WIRE_HELLO];
@@ -283,6 +284,7 @@ be_deaf (const char *port, unsigned long count)
   };
   struct wire_frame frame = {
     .type = WIRE_HELLO_FRAME,
+    .offset = WIRE_OLDEST_VERSION,
     .payload_length = WIRE_HELLO,
   };
   uint8_t payload[WIRE_HELLO];

@@ -8,10 +8,10 @@
 
 /* The peer connects.  REGIONS is the first byte of its region map. */
 static void
-connect_peer (struct wire_hello hello, uint64_t can, uint8_t regions)
+connect_peer (struct wire_hello hello, uint8_t regions)
 {
   uint8_t page[BITMAPS_PAGE_BYTES] = { regions };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = can };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_frame map_frame = { .type = WIRE_MARKS,
                                   .arg = 1,
                                   .payload_length = BITMAPS_PAGE_BYTES };
@@ -31,7 +31,7 @@ START_TEST (a_possibly_outdated_peer_is_compared_completely)
   begin (ME);
   hello = peer_hello ();
   hello.record.possibly_outdated = _i == 1;
-  connect_peer (hello, WIRE_CAN_COUNT, 0);
+  connect_peer (hello, 0);
   ck_assert_uint_eq (view ().dirty_bytes, _i == 1 ? core_size (w.core) : 0);
   end ();
 }
@@ -55,7 +55,7 @@ START_TEST (a_copy_from_before_a_resync_is_compared_completely)
   hello.record.both = true;
   hello.record.history[0] = record.history[1 + _i];
   hello.record.history_count = 1;
-  connect_peer (hello, WIRE_CAN_COUNT, 0);
+  connect_peer (hello, 0);
   ck_assert_uint_eq (view ().dirty_bytes, _i == 1 ? core_size (w.core) : 0);
   end ();
 }
@@ -69,7 +69,7 @@ START_TEST (clones_get_different_write_counters)
   for (int i = 0; i < 2; i++) {
     w.boots = (uint64_t) i;
     begin (ME);
-    connect_peer (peer_hello (), WIRE_CAN_COUNT, 0);
+    connect_peer (peer_hello (), 0);
     counters[i] = core_count (w.core).own;
   }
   ck_assert_uint_ne (counters[0], counters[1]);
@@ -112,10 +112,11 @@ START_TEST (a_full_resync_is_confirmed_when_the_map_is_durable)
 END_TEST
 
 /* The link is lost while a read fetches a bad block from the peer.  If the peer
- * returns with the region's dirty bit set, the read waits for the reconcile.
+ * restarts with the region's dirty bit set, the read waits for the reconcile.
  */
 START_TEST (a_repeated_read_waits_for_the_reconcile)
 {
+  w.flush = true;
   pair (ME);
   frame (WIRE_PONG, w.ping);
   step ((struct core_event){ .type = EV_OPEN });
@@ -126,7 +127,10 @@ START_TEST (a_repeated_read_waits_for_the_reconcile)
   link_down (false);
   step (
     (struct core_event){ .type = EV_LOCAL_DONE, .error = EIO, .again = true });
-  connect_peer (peer_hello (), 0, (uint8_t) _i);
+  struct wire_hello restarted = peer_hello ();
+
+  restarted.boot++;
+  connect_peer (restarted, (uint8_t) _i);
   frame (WIRE_PONG, w.ping);
   ck_assert (serving ());
   ck_assert_int_eq (w.local != 0, _i == 0);
@@ -137,7 +141,7 @@ END_TEST
 static void
 send_counting_hello (struct wire_hello hello)
 {
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_frame in = HELLO_FRAME (0);
 
   link_up ();
   step ((struct core_event){
@@ -207,7 +211,7 @@ START_TEST (a_changed_primary_is_outdated)
   w.now = 1000000;
   boot (&record, TAKEOVER_PROXY);
   connect_counting (peer_hello (), 9, 0);
-  ck_assert_int_eq (w.record.data, _i == 1 ? DATA_SYNCING : DATA_CURRENT);
+  ck_assert_int_eq (w.record.doubt.given_up, _i == 1);
   end ();
 }
 END_TEST
@@ -265,7 +269,7 @@ END_TEST
  */
 START_TEST (a_backup_that_becomes_the_source_compares_its_regions)
 {
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello;
 
   begin (PEER);

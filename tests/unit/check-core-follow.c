@@ -33,13 +33,13 @@ pass_linked (uint64_t ms)
 }
 
 static void
-connect_peer (uint64_t abilities)
+connect_peer (uint64_t settings)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES];
   struct wire_frame map_frame = { .type = WIRE_MARKS,
                                   .arg = 1,
                                   .payload_length = BITMAPS_PAGE_BYTES };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = abilities };
+  struct wire_frame in = HELLO_FRAME (settings);
   struct wire_hello hello = peer_hello ();
 
   link_up ();
@@ -54,7 +54,7 @@ connect_peer (uint64_t abilities)
 
 /* Starts a pair in sync whose holder is on HOST. */
 static void
-pair_held (uint64_t primary, const char *host, uint64_t abilities)
+pair_held (uint64_t primary, const char *host, uint64_t settings)
 {
   struct gen_record record = member (primary);
   struct arbiter_value value;
@@ -67,19 +67,17 @@ pair_held (uint64_t primary, const char *host, uint64_t abilities)
   boot (&record, TAKEOVER_PROXY);
   value = present ();
   answer (ARBITER_DONE, 30, &value);
-  connect_peer (WIRE_CAN_HOLD | abilities);
+  connect_peer (WIRE_CLIENTS_ONE | settings);
 }
 
 static void
 open_proxy (uint64_t client, uint64_t turn)
 {
   forget_actions ();
-  step ((struct core_event){ .type = EV_OPEN,
-                             .open = { .proxied = true,
-                                       .client = client,
-                                       .session = 1,
-                                       .counts_turns = true,
-                                       .turn = turn } });
+  step ((struct core_event){
+    .type = EV_OPEN,
+    .open = {
+      .proxied = true, .client = client, .session = 1, .turn = turn } });
   ck_assert (w.opened && w.open_error == 0);
 }
 
@@ -93,7 +91,7 @@ is_granted (void)
 
 START_TEST (the_backup_asks_once_in_each_delay)
 {
-  pair_held (PEER, "here", WIRE_CAN_FOLLOW);
+  pair_held (PEER, "here", WIRE_PRIMARY_HOLDER);
   ck_assert_uint_eq (pass_linked (PRIMARY_DELAY - 50), 0);
   ck_assert_uint_eq (pass_linked (PRIMARY_DELAY), 1);
   ck_assert_uint_eq (pass_linked (3 * PRIMARY_DELAY), 3);
@@ -103,7 +101,7 @@ END_TEST
 
 START_TEST (a_denied_request_does_not_keep_a_client_out)
 {
-  pair_held (PEER, "here", WIRE_CAN_FOLLOW);
+  pair_held (PEER, "here", WIRE_PRIMARY_HOLDER);
   ck_assert_uint_eq (pass_linked (PRIMARY_DELAY + 50), 1);
   forget_actions ();
   step ((struct core_event){ .type = EV_OPEN,
@@ -112,7 +110,6 @@ START_TEST (a_denied_request_does_not_keep_a_client_out)
                                        .session = 1,
                                        .shown = present ().gen,
                                        .unreachable = true,
-                                       .counts_turns = true,
                                        .turn = 1 } });
   ck_assert (!w.opened);
   ck_assert_uint_eq (pass_linked (20), 1);
@@ -130,7 +127,7 @@ END_TEST
 
 START_TEST (the_primary_stays_on_the_holders_host)
 {
-  pair_held (ME, "here", WIRE_CAN_FOLLOW);
+  pair_held (ME, "here", WIRE_PRIMARY_HOLDER);
   pass_linked (BACKOFF);
   ck_assert (!is_granted ());
   end ();
@@ -139,7 +136,7 @@ END_TEST
 
 START_TEST (a_second_client_delays_the_switchover)
 {
-  pair_held (ME, "there", WIRE_CAN_FOLLOW);
+  pair_held (ME, "there", WIRE_PRIMARY_HOLDER);
   pass_linked (2 * PRIMARY_DELAY);
   open_proxy (READER, 2);
   ck_assert (!is_granted ());
@@ -151,7 +148,7 @@ END_TEST
 
 START_TEST (a_slow_request_cancels_the_switchover)
 {
-  pair_held (ME, "there", WIRE_CAN_FOLLOW);
+  pair_held (ME, "there", WIRE_PRIMARY_HOLDER);
   pass_linked (2 * PRIMARY_DELAY);
   open_proxy (HOLDER, 1);
   step ((struct core_event){ .type = EV_REQUEST,
@@ -173,7 +170,7 @@ END_TEST
 
 START_TEST (an_offer_that_crosses_a_request_is_repeated)
 {
-  pair_held (ME, "there", WIRE_CAN_FOLLOW);
+  pair_held (ME, "there", WIRE_PRIMARY_HOLDER);
   pass_linked (2 * PRIMARY_DELAY);
   step ((struct core_event){
     .type = EV_ADMIN,
@@ -218,7 +215,7 @@ START_TEST (the_holders_host_asks_etcd_first)
     { "here", false, false },
   };
 
-  pair_held (ME, cases[_i].holder, WIRE_CAN_FOLLOW);
+  pair_held (ME, cases[_i].holder, WIRE_PRIMARY_HOLDER);
   frame (WIRE_PING, 1);
   link_down (cases[_i].closed);
   ck_assert (asks_within (GRACE - BEAT) != cases[_i].waits);

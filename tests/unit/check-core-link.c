@@ -6,6 +6,7 @@
  */
 #include "check-etcd.h"
 #include "check-suite.h"
+#include "version.h"
 #include "core/state/write-counter.h"
 
 static bool
@@ -133,7 +134,7 @@ START_TEST (a_restored_member_is_detected_on_every_link)
   struct wire_frame map_frame = {
     .type = WIRE_MARKS, .arg = 1, .seq = 5, .payload_length = BITMAPS_PAGE_BYTES
   };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello;
 
   begin (ME);
@@ -153,13 +154,39 @@ START_TEST (a_restored_member_is_detected_on_every_link)
 }
 END_TEST
 
+/* Such a peer connects again at once after a hello, so it gets only one. */
+START_TEST (a_peer_before_the_oldest_release_is_refused)
+{
+  struct wire_frame in = HELLO_FRAME (0);
+  struct wire_hello hello;
+
+  ck_assert_uint_eq (version_number ("0.8.0"), WIRE_OLDEST_VERSION);
+  begin (ME);
+  for (unsigned i = 0; i < 3; i++) {
+    in.offset = version_number (i < 2 ? "0.7.9+20261231.235959" : "0.8.0");
+    w.hello = w.bye = false;
+    link_up ();
+    hello = peer_hello ();
+    step ((struct core_event){
+      .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+    ck_assert_int_eq (w.bye, i < 2);
+    ck_assert_int_eq (w.hello, i != 1);
+    link_down (true);
+    if (i < 2)
+      ck_assert_str_eq (reason_text (view ().reason),
+                        reason_text (REASON_PEER_OLD));
+  }
+  end ();
+}
+END_TEST
+
 /* A restored backup sends its write counter.  The link may be lost before the
  * peer has checked the counter.  So the backup must send the same value on the
  * next link.
  */
 START_TEST (a_backup_keeps_its_counter_until_it_is_checked)
 {
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello;
 
   begin (PEER);
@@ -186,7 +213,7 @@ END_TEST
 START_TEST (a_counter_may_overtake_an_acknowledgement)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES];
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello;
   struct core_event event = {
     .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
@@ -248,6 +275,7 @@ main (void)
   tcase_add_test (tests, a_lease_keeps_the_queue_short);
   tcase_add_test (tests, a_restored_member_is_detected_on_every_link);
   tcase_add_test (tests, a_backup_keeps_its_counter_until_it_is_checked);
+  tcase_add_test (tests, a_peer_before_the_oldest_release_is_refused);
   tcase_add_test (tests, a_counter_may_overtake_an_acknowledgement);
   tcase_add_test (tests, a_write_waits_for_the_ack_of_its_last_frame);
   suite_add_tcase (suite, tests);

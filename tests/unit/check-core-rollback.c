@@ -16,7 +16,7 @@ pair_with_snapshots (void)
   struct wire_frame map_frame = { .type = WIRE_MARKS,
                                   .arg = 1,
                                   .payload_length = BITMAPS_PAGE_BYTES };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct arbiter_value value;
   struct wire_hello hello;
 
@@ -61,7 +61,7 @@ END_TEST
 /* A solo node records the rollback during the handshake with its peer. */
 START_TEST (a_peer_that_connects_meanwhile_gets_the_rollback)
 {
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct gen_record solo = member (ME);
   struct wire_hello hello;
 
@@ -209,7 +209,7 @@ END_TEST
 START_TEST (a_resync_ends_after_the_peer_has_the_rollback)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES];
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
+  struct wire_frame in = HELLO_FRAME (0);
   struct gen_record solo = solo_primary ();
   struct wire_hello hello;
   struct core_event event = {

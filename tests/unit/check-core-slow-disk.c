@@ -11,7 +11,6 @@
 enum { LIMIT = CORE_STALL_FACTOR * DEAD, BLOCK = 4096 };
 
 static uint64_t writes;
-static uint64_t peer_can = WIRE_CAN_PROGRESS;
 
 /* Lets MS pass.  The peer answers heartbeats, and reports progress if asked. */
 static void
@@ -45,7 +44,7 @@ start_pair (uint64_t primary)
   struct wire_frame map = { .type = WIRE_MARKS,
                             .arg = 1,
                             .payload_length = BITMAPS_PAGE_BYTES };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = peer_can };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello;
 
   w.flush = w.no_etcd = true;
@@ -331,7 +330,7 @@ read_block (uint32_t slot)
 static void
 peer_returns (void)
 {
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello = peer_hello ();
 
   hello.record = member (ME);
@@ -393,9 +392,7 @@ END_TEST
 /* Each save is a flush of the disk. */
 START_TEST (the_peers_counters_share_one_save_in_a_second)
 {
-  peer_can |= WIRE_CAN_COUNT;
   start_pair (PEER);
-  peer_can = WIRE_CAN_PROGRESS;
   pass_linked (2000, false, false);
   w.map_saves = 0;
   for (uint64_t counter = 1; counter <= 20; counter++) {

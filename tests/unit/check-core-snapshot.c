@@ -10,18 +10,16 @@ enum {
   FIRST = 7, /* ids of snapshots */
   SECOND = 8,
   PATIENCE = CORE_STALL_FACTOR * DEAD + CORE_RETRY_MS,
-  ABILITIES = WIRE_CAN_SNAPSHOT | WIRE_CAN_GROUP,
 };
 
-/* Connects to a peer that has ABILITIES. */
 static void
-pair_with (uint64_t primary, uint64_t abilities)
+pair_with (uint64_t primary)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES];
   struct wire_frame map_frame = { .type = WIRE_MARKS,
                                   .arg = 1,
                                   .payload_length = BITMAPS_PAGE_BYTES };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = abilities };
+  struct wire_frame in = HELLO_FRAME (0);
   struct arbiter_value value;
   struct wire_hello hello;
 
@@ -105,7 +103,7 @@ hold (uint64_t id)
 
 START_TEST (a_creation_waits_for_slow_disks)
 {
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   pass_linked (BEAT);
   command (WIRE_SNAPSHOT_MAKE, FIRST);
   pass_linked (4 * DEAD);
@@ -119,7 +117,7 @@ END_TEST
 
 START_TEST (the_backups_command_waits_for_its_turn)
 {
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   pass_linked (BEAT);
   command (WIRE_SNAPSHOT_MAKE, FIRST);
   peers_command (WIRE_SNAPSHOT_ASK, SECOND);
@@ -134,7 +132,7 @@ END_TEST
 
 START_TEST (the_primarys_command_waits_for_its_turn)
 {
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   pass_linked (BEAT);
   peers_command (WIRE_SNAPSHOT_ASK, FIRST);
   command (WIRE_SNAPSHOT_MAKE, SECOND);
@@ -157,7 +155,7 @@ ask_for_switchover (void)
 
 START_TEST (a_switchover_on_the_primary_waits_for_a_snapshot)
 {
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   pass_linked (BEAT);
   peers_command (WIRE_SNAPSHOT_ASK, FIRST);
   ask_for_switchover ();
@@ -175,7 +173,7 @@ END_TEST
 
 START_TEST (a_switchover_on_the_backup_waits_for_a_snapshot)
 {
-  pair_with (PEER, ABILITIES);
+  pair_with (PEER);
   ask_for_switchover ();
   for (uint64_t end_ms = w.now + 4 * DEAD; w.now < end_ms; pass (BEAT)) {
     ck_assert (sent (WIRE_SWITCH_REQUEST));
@@ -192,7 +190,7 @@ START_TEST (a_hold_ends_at_its_time_limit)
 {
   uint64_t ms = _i == 0 ? PATIENCE - 2 * BEAT : PATIENCE;
 
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   hold (FIRST);
   pass_linked (ms);
   command (WIRE_SNAPSHOT_COMMIT, FIRST);
@@ -205,7 +203,7 @@ END_TEST
 /* Without its lease, the primary cannot know that the backup did not serve. */
 START_TEST (an_interrupted_hold_is_not_resumed)
 {
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   hold (FIRST);
   pass (2 * LEASE);
   pass_linked (2 * BEAT);
@@ -218,7 +216,7 @@ END_TEST
 
 START_TEST (the_backup_can_cancel_its_hold)
 {
-  pair_with (ME, ABILITIES);
+  pair_with (ME);
   pass_linked (BEAT);
   peers_command (WIRE_SNAPSHOT_RESERVE, FIRST);
   peers_command (WIRE_SNAPSHOT_HOLD, FIRST);
@@ -231,32 +229,12 @@ START_TEST (the_backup_can_cancel_its_hold)
 }
 END_TEST
 
-START_TEST (an_older_primary_gets_no_steps)
-{
-  pair_with (PEER, WIRE_CAN_SNAPSHOT);
-  command (WIRE_SNAPSHOT_RESERVE, FIRST);
-  ck_assert (answered (EPERM) && !sent (WIRE_SNAPSHOT));
-  end ();
-}
-END_TEST
-
-START_TEST (an_older_backup_needs_no_steps)
-{
-  pair_with (ME, WIRE_CAN_SNAPSHOT);
-  hold (FIRST);
-  command (WIRE_SNAPSHOT_COMMIT, FIRST);
-  both_stores_done (FIRST);
-  ck_assert (answered (0));
-  end ();
-}
-END_TEST
-
 /* Only a disk that is full is still used. */
 START_TEST (a_failed_copy_can_make_room)
 {
   int error = _i == 0 ? ENOSPC : EIO;
 
-  pair_with (PEER, ABILITIES);
+  pair_with (PEER);
   step ((struct core_event){ .type = EV_STORE_SYNCED, .error = error });
   command (WIRE_SNAPSHOT_MAKE, SECOND);
   ck_assert (answered (EPERM));
@@ -273,7 +251,7 @@ END_TEST
 START_TEST (a_creation_waits_for_the_reconcile)
 {
   uint8_t page[BITMAPS_PAGE_BYTES] = { (uint8_t) _i };
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = ABILITIES };
+  struct wire_frame in = HELLO_FRAME (0);
   struct wire_hello hello;
   struct core_event event = {
     .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
@@ -312,8 +290,6 @@ main (void)
   tcase_add_loop_test (tests, a_hold_ends_at_its_time_limit, 0, 2);
   tcase_add_test (tests, an_interrupted_hold_is_not_resumed);
   tcase_add_test (tests, the_backup_can_cancel_its_hold);
-  tcase_add_test (tests, an_older_primary_gets_no_steps);
-  tcase_add_test (tests, an_older_backup_needs_no_steps);
   tcase_add_loop_test (tests, a_failed_copy_can_make_room, 0, 2);
   tcase_add_loop_test (tests, a_creation_waits_for_the_reconcile, 0, 2);
   suite_add_tcase (suite, tests);

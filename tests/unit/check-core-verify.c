@@ -16,6 +16,21 @@ report_difference (void)
   step ((struct core_event){ .type = EV_CHUNK_DONE, .slot = 0, .blocks = 1 });
 }
 
+/* Neither node has a hole. */
+static void
+end_search_for_holes (void)
+{
+  static const uint8_t none[BITMAPS_PAGE_BYTES];
+  struct wire_frame reply = { .type = WIRE_HOLES,
+                              .payload_length = BITMAPS_PAGE_BYTES };
+
+  step ((struct core_event){ .type = EV_HOLES, .version = 1, .payload = none });
+  ck_assert (sent (WIRE_HOLES_REQUEST));
+  ck_assert (!sent (WIRE_SWITCH_GRANT));
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &reply, .payload = none });
+}
+
 START_TEST (a_switchover_waits_for_the_repair)
 {
   static const uint8_t hashes[HASHES_BYTES];
@@ -29,6 +44,7 @@ START_TEST (a_switchover_waits_for_the_repair)
   step ((struct core_event){
     .type = EV_ADMIN, .command = { .kind = ADMIN_VERIFY, .repair = true } });
   step ((struct core_event){ .type = EV_TICK });
+  end_search_for_holes ();
   ck_assert (sent (WIRE_HASH_REQUEST));
   frame (WIRE_SWITCH_REQUEST, 0);
   step ((struct core_event){
@@ -47,44 +63,15 @@ START_TEST (a_switchover_waits_for_the_repair)
 }
 END_TEST
 
-/* Connects again to a peer that can report its holes. */
-static void
-reconnect_with_holes (void)
-{
-  static const uint8_t page[BITMAPS_PAGE_BYTES];
-  struct wire_hello hello = peer_hello ();
-  struct wire_frame first = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_HOLES };
-  struct wire_frame map = { .type = WIRE_MARKS,
-                            .arg = 1,
-                            .payload_length = BITMAPS_PAGE_BYTES };
-
-  link_down (true);
-  link_up ();
-  step ((struct core_event){
-    .type = EV_FRAME, .link = w.link, .frame = &first, .hello = &hello });
-  step ((struct core_event){
-    .type = EV_FRAME, .link = w.link, .frame = &map, .payload = page });
-}
-
 START_TEST (a_switchover_waits_for_the_search)
 {
-  static const uint8_t none[BITMAPS_PAGE_BYTES];
-  struct wire_frame reply = { .type = WIRE_HOLES,
-                              .payload_length = BITMAPS_PAGE_BYTES };
-
   pair (ME);
-  reconnect_with_holes ();
-  step ((struct core_event){ .type = EV_TICK });
   frame (WIRE_PONG, w.ping); /* grants the lease */
   step ((struct core_event){ .type = EV_ADMIN,
                              .command = { .kind = ADMIN_VERIFY } });
   step ((struct core_event){ .type = EV_TICK });
   frame (WIRE_SWITCH_REQUEST, 0);
-  step ((struct core_event){ .type = EV_HOLES, .version = 1, .payload = none });
-  ck_assert (sent (WIRE_HOLES_REQUEST));
-  ck_assert (!sent (WIRE_SWITCH_GRANT));
-  step ((struct core_event){
-    .type = EV_FRAME, .link = w.link, .frame = &reply, .payload = none });
+  end_search_for_holes ();
   ck_assert (sent (WIRE_SWITCH_GRANT));
   end ();
 }
@@ -103,6 +90,7 @@ START_TEST (a_comparison_with_a_failed_copy_does_not_count)
   step ((struct core_event){ .type = EV_ADMIN,
                              .command = { .kind = ADMIN_VERIFY } });
   step ((struct core_event){ .type = EV_TICK });
+  end_search_for_holes ();
   step ((struct core_event){
     .type = EV_FRAME, .link = w.link, .frame = &reply, .payload = hashes });
   w.hold_disk = true;

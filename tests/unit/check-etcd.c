@@ -62,6 +62,9 @@ START_TEST (a_failed_handshake_lets_the_node_go_solo)
   struct wire_hello foreign = peer_hello ();
 
   foreign.record.volume++;
+  /* The first write counter is saved after a second. */
+  pass (DEAD / 2);
+  step ((struct core_event){ .type = EV_TICK });
   link_down (true);
   link_up ();
   answer (ARBITER_DONE, 30, &value);

@@ -28,6 +28,11 @@ enum {
   MAP = BITMAPS_PAGE_BYTES,
 };
 
+#define HELLO_FRAME(settings)                                                  \
+  {                                                                            \
+    .type = WIRE_HELLO_FRAME, .offset = WIRE_OLDEST_VERSION, .arg = (settings) \
+  }
+
 static struct {
   struct core *core;
   struct gen_record record; /* durable */
@@ -279,7 +284,7 @@ frame (enum wire_type type, uint64_t arg)
 static inline void
 say_hello (struct wire_hello hello)
 {
-  struct wire_frame in = { .type = WIRE_HELLO_FRAME };
+  struct wire_frame in = HELLO_FRAME (0);
 
   step ((struct core_event){
     .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });

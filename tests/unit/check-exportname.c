@@ -14,31 +14,29 @@ static const struct {
   const char *name;
   struct export_ask ask;
 } good_names[] = {
-  { "duet/1:0123456789abcdef:1:0.0000000000000000",
+  { "duet/1:0123456789abcdef:1:0.0000000000000000:turn=0",
     { .client = 0x0123456789abcdef, .session = 1 } },
   { "duet/1:ffffffffffffffff:18446744073709551615:"
-    "18446744073709551615.ffffffffffffffff",
+    "18446744073709551615.ffffffffffffffff:turn=0",
     { .client = UINT64_MAX,
       .session = UINT64_MAX,
       .shown = { UINT64_MAX, UINT64_MAX } } },
-  { "duet/1:0000000000000001:10:7.00000000000000a0:unreachable",
+  { "duet/1:0000000000000001:10:7.00000000000000a0:unreachable:turn=0",
     { .client = 1, .session = 10, .shown = { 7, 0xa0 }, .unreachable = true } },
-  { "duet/1:0000000000000001:10:7.00000000000000a0:idle",
+  { "duet/1:0000000000000001:10:7.00000000000000a0:idle:turn=0",
     { .client = 1, .session = 10, .shown = { 7, 0xa0 }, .idle = true } },
   { "duet/1:0000000000000001:10:7.00000000000000a0:turn=0",
-    { .client = 1, .session = 10, .shown = { 7, 0xa0 }, .has_turn = true } },
+    { .client = 1, .session = 10, .shown = { 7, 0xa0 } } },
   { "duet/1:0000000000000001:10:7.00000000000000a0:turn=12:take",
     { .client = 1,
       .session = 10,
       .shown = { 7, 0xa0 },
-      .has_turn = true,
       .turn = 12,
       .claim = EXPORT_CLAIM_TAKE } },
   { "duet/1:0000000000000001:10:7.00000000000000a0:turn=0:fence:host=a",
     { .client = 1,
       .session = 10,
       .shown = { 7, 0xa0 },
-      .has_turn = true,
       .claim = EXPORT_CLAIM_FENCE,
       .host = "a" } },
   { "duet/1:ffffffffffffffff:18446744073709551615:"
@@ -49,7 +47,6 @@ static const struct {
       .shown = { UINT64_MAX, UINT64_MAX },
       .unreachable = true,
       .idle = true,
-      .has_turn = true,
       .turn = UINT64_MAX,
       .claim = EXPORT_CLAIM_RELEASE,
       .host = "Alpha-1.example_of.the.longest1" } },
@@ -68,7 +65,6 @@ START_TEST (names_round_trip)
   ck_assert_uint_eq (ask.shown.epoch, good_names[_i].ask.shown.epoch);
   ck_assert_uint_eq (ask.shown.id, good_names[_i].ask.shown.id);
   ck_assert_int_eq (ask.unreachable, good_names[_i].ask.unreachable);
-  ck_assert_int_eq (ask.has_turn, good_names[_i].ask.has_turn);
   ck_assert_uint_eq (ask.turn, good_names[_i].ask.turn);
   ck_assert_int_eq (ask.claim, good_names[_i].ask.claim);
   ck_assert_str_eq (ask.host, good_names[_i].ask.host);
@@ -105,6 +101,7 @@ static const char *const bad_names[] = {
   "duet/1:0123456789abcdef:18446744073709551616:0.0000000000000000",
   "duet/1:0123456789abcdef:99999999999999999999:0.0000000000000000",
   "duet/1:0123456789abcdef:1",
+  "duet/1:0123456789abcdef:1:0.0000000000000000",
   "duet/1:0123456789abcdef:1:",
   "duet/1:0123456789abcdef:1:0",
   "duet/1:0123456789abcdef:1:0.",
@@ -171,7 +168,7 @@ START_TEST (descriptions_round_trip)
                     "duet/1 state=primary "
                     "generation=12.fedcba9876543210 "
                     "node=00000000000000a5 size=274877906944 "
-                    "primary=10.0.0.1:10809");
+                    "primary=10.0.0.1:10809 knows-idle turn=0");
   ck_assert (exportname_parse_description (text, &out));
   ck_assert_str_eq (out.state, in.state);
   ck_assert_uint_eq (out.generation.epoch, in.generation.epoch);
@@ -188,11 +185,10 @@ START_TEST (descriptions_round_trip)
   ck_assert (!out.cached);
   ck_assert_uint_eq (out.boot, 0);
   ck_assert (!out.parallel);
-  ck_assert (!out.knows_idle);
 
   in.cached = true;
   in.boot = 0xb0;
-  in.parallel = in.knows_idle = true;
+  in.parallel = true;
   exportname_describe (&in, text);
   ck_assert_ptr_nonnull (strstr (
     text, " durability=flush boot=00000000000000b0 parallel knows-idle"));
@@ -200,7 +196,6 @@ START_TEST (descriptions_round_trip)
   ck_assert (out.cached);
   ck_assert_uint_eq (out.boot, 0xb0);
   ck_assert (out.parallel);
-  ck_assert (out.knows_idle);
 
   in.volume = 0xc1;
   in.newest = UINT64_C (7) << 32 | 9;
@@ -222,7 +217,7 @@ START_TEST (holder_round_trips)
   char text[EXPORTNAME_DESCRIPTION_MAX];
 
   exportname_describe (&in, text);
-  ck_assert_ptr_nonnull (strstr (text, " primary=- turn=0"));
+  ck_assert_ptr_nonnull (strstr (text, " primary=- knows-idle turn=0"));
   ck_assert (exportname_parse_description (text, &out));
   ck_assert (out.has_turn);
   ck_assert_uint_eq (out.turn, 0);
@@ -258,7 +253,6 @@ START_TEST (longest_description_fits)
     .cached = true,
     .boot = UINT64_MAX,
     .parallel = true,
-    .knows_idle = true,
     .volume = UINT64_MAX,
     .newest = UINT64_MAX,
     .has_turn = true,

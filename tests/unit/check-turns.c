@@ -24,7 +24,6 @@ serve (struct turns *turns, uint64_t turn)
   turns_init (turns, true);
   program = turns_attach (turns, qemu);
   turns_accepted (turns, turns_ask (turns, &ask), turn, EXPORT_RIVAL_NONE, 0);
-  ck_assert (ask.has_turn);
   ck_assert_uint_eq (ask.turn, 0);
   turns_saved (turns, turns->change);
   program->began = true;

@@ -97,10 +97,6 @@ core_new (const struct core_config *config, const struct gen_record *record,
   if (config->durability == DURABILITY_FLUSH)
     assert (config->flush_bytes > 0 && config->flush_ms > 0);
   core->config = *config;
-  if (config->clients == CLIENTS_ANY)
-    core->config.disabled |= WIRE_CAN_HOLD;
-  if (config->clients == CLIENTS_ANY || config->primary == PRIMARY_ANY)
-    core->config.disabled |= WIRE_CAN_FOLLOW;
   record_load (core, record);
   resize_publish (core);
   rollback_note (core, config->rollback, config->limit);

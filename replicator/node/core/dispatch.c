@@ -168,10 +168,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_HASH_REQUEST:
   case WIRE_READ_REQUEST: on_blocks_wanted (core, frame); break;
   case WIRE_DIFFERENCE_REQUEST:
-  case WIRE_DIFFERENCE: /* handled by the engine */
-    if (!peering_can (core, WIRE_CAN_DIFFERENCE))
-      link_error (core, REASON_BAD_FRAME);
-    break;
+  case WIRE_DIFFERENCE:
   case WIRE_READ_REPLY: break; /* handled by the engine */
   default: link_error (core, REASON_BAD_FRAME); break;
   }

@@ -81,7 +81,7 @@ store_events_on_superblock (struct core *core, const struct core_event *event)
 static void
 report_progress (struct core *core)
 {
-  if (core->phase == LINK_DECIDED && peering_can (core, WIRE_CAN_PROGRESS))
+  if (core->phase == LINK_DECIDED)
     link_send (core, WIRE_PROGRESS);
   switchover_note_progress (core);
 }

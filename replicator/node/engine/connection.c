@@ -146,7 +146,10 @@ engine_open_for (struct engine *engine, const char *name,
     return engine_open_snapshot (engine, exportname_snapshot (name), error,
                                  error_size);
   if (parse_export_name (name, &ask, &event.open) == -1)
-    return refuse (engine, EINVAL, "malformed export name", error, error_size);
+    return refuse (engine, EINVAL,
+                   "malformed export name: if the client is a duetproxy "
+                   "before 0.8, upgrade it",
+                   error, error_size);
   engine_read_turn (engine, &ask, client, &event.open);
   pthread_mutex_lock (&engine->lock);
   if (exportname_rollback (name) != NULL) {

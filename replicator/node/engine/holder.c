@@ -37,7 +37,6 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
 {
   const char *node = engine->config.names.node, *client = who->name;
 
-  open->counts_turns = ask->has_turn;
   open->turn = ask->turn;
   open->take = ask->claim == EXPORT_CLAIM_TAKE ||
     ask->claim == EXPORT_CLAIM_FENCE;
@@ -90,8 +89,8 @@ engine_refusal_locked (const struct engine *engine, enum reason reason,
   if (reason == REASON_ROLLBACK_INTERRUPTED &&
       engine_is_returning_locked (engine))
     reason = REASON_RETURN_INTERRUPTED;
-  if (reason != REASON_FENCED && reason != REASON_FENCED_OLD_PROXY &&
-      reason != REASON_HOLDER_CHOOSES && reason != REASON_SECOND_WRITER) {
+  if (reason != REASON_FENCED && reason != REASON_HOLDER_CHOOSES &&
+      reason != REASON_SECOND_WRITER) {
     snprintf (text, ENGINE_REASON, "%s",
               reason != REASON_NONE ? reason_text (reason) : "not ready");
     return;

@@ -564,7 +564,6 @@ engine_describe_to (struct engine *engine,
 {
   struct export_description description = { .size_bytes = engine->size,
                                             .newest = result->newest,
-                                            .has_turn = true,
                                             .turn = result->turn,
                                             .fenced = result->fenced,
                                             .rival = result->rival,
@@ -594,7 +593,7 @@ engine_describe_to (struct engine *engine,
   description.node = view.record.node;
   description.volume = view.record.volume;
   description.parallel = engine->config.parallel;
-  description.knows_idle = description.knows_writer = true;
+  description.knows_writer = true;
   description.held = view.record.holder.turn;
   description.since = view.record.holder.since_s;
   snprintf (description.holder, sizeof description.holder, "%s",

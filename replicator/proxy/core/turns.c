@@ -358,7 +358,6 @@ turns_try (struct turns *turns)
 uint64_t
 turns_ask (const struct turns *turns, struct export_ask *ask)
 {
-  ask->has_turn = true;
   ask->turn = turns->turn;
   ask->claim = turns->claim;
   /* A turn that has written is the holder's or fenced, unless the node was

@@ -28,7 +28,7 @@ static const struct {
 static void
 answer_with (struct client *client, const char *state, const char *why)
 {
-  struct export_description description = { .has_turn = true };
+  struct export_description description = { 0 };
   uint8_t bytes[NBD_ANSWER_MAX];
   char text[EXPORTNAME_DESCRIPTION_MAX];
   struct proxy_holder holder = proxy_holder (client->clients->proxy);

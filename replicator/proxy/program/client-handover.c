@@ -120,10 +120,8 @@ save_input (const struct client *client, struct handover *handover)
 }
 
 /* Saves a client.  A client that reads a snapshot is saved with the mark
- * "disconnecting", which load_snapshots removes in the new program.  The mark
- * matters if the new program is an older release that ignores the saved
- * snapshot information.  Such a release then disconnects the client, instead of
- * serving it the volume in place of the snapshot.
+ * "disconnecting", which load_snapshots removes in the new program.  So it
+ * never gets the volume in place of the snapshot.
  */
 static void
 save_client (const struct client *client, struct handover *handover)
@@ -138,9 +136,7 @@ save_client (const struct client *client, struct handover *handover)
   handover_put (handover, client->conn.nbd.structured);
   handover_put (handover, client->conn.nbd.extents);
   /* Bit 0 is knows_export.  The upper bits identify the client's kernel device,
-   * and are 0 for other clients.  Older releases read the whole value as the
-   * boolean knows_export.  They get the right result, because a client is
-   * identified as a device only after knows_export is set.
+   * and are 0 for other clients.
    */
   handover_put (handover,
                 client->knows_export |
@@ -245,8 +241,6 @@ load_snapshots (struct clients *clients, struct handover *handover)
   struct client *client;
   bool ends;
 
-  if (!handover_has_more (handover))
-    return true;
   TAILQ_FOREACH (client, &clients->all, all) {
     if (handover_get (handover) == 0)
       continue;

@@ -71,16 +71,6 @@ handover_put_file (struct handover *handover, int fd)
   handover_put (handover, (uint64_t) fd);
 }
 
-bool
-handover_has_more (struct handover *handover)
-{
-  int next = handover->failed ? EOF : getc (handover->file);
-
-  if (next != EOF)
-    ungetc (next, handover->file);
-  return next != EOF;
-}
-
 uint64_t
 handover_get (struct handover *handover)
 {

@@ -36,15 +36,13 @@ void handover_put_bytes (struct handover *handover, const void *bytes,
                          size_t length);
 void handover_put_file (struct handover *handover, int fd);
 
-/* Is there more data to read?  State saved by an older release ends earlier. */
-bool handover_has_more (struct handover *handover);
 uint64_t handover_get (struct handover *handover);
 /* Reads LENGTH bytes.  After an error, they are zeros. */
 void handover_get_bytes (struct handover *handover, void *bytes, size_t length);
 /* Returns a descriptor that the predecessor has saved, or -1 after an error. */
 int handover_get_file (struct handover *handover);
 
-/* Appends TEXT as a trailer, which older releases ignore.  Call this after all
+/* Appends TEXT as a trailer.  Call this after all
  * other data is written.
  */
 void handover_put_trailer (struct handover *handover, const char *text);

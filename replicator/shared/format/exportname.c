@@ -102,8 +102,7 @@ exportname_format (const struct export_ask *ask, char *text)
     at = put_text (at, ":unreachable");
   if (ask->idle)
     at = put_text (at, ":idle");
-  if (ask->has_turn)
-    at = put_turn (at, ask);
+  at = put_turn (at, ask);
   assert (at - text < EXPORTNAME_MAX);
 }
 
@@ -162,8 +161,7 @@ exportname_describe (const struct export_description *description, char *text)
   }
   if (description->parallel)
     at = put_text (at, " parallel");
-  if (description->knows_idle)
-    at = put_text (at, " knows-idle");
+  at = put_text (at, " knows-idle");
   if (description->knows_writer)
     at = put_text (at, " knows-writer");
   if (description->volume != 0) {
@@ -178,8 +176,7 @@ exportname_describe (const struct export_description *description, char *text)
     at = put_text (at,
                    description->rival == EXPORT_RIVAL_RUNS ? " rival=running"
                                                            : " rival=away");
-  if (description->has_turn)
-    at = put_holder (at, description);
+  at = put_holder (at, description);
   if (description->fate != GEN_VALID)
     at = put_text (at,
                    description->fate == GEN_LOST ? " discarded=lost"
@@ -320,7 +317,6 @@ get_turn (const char **at, struct export_ask *ask)
   for (claim = CLAIMS - 1; claim > 0; claim--)
     if (get_text (at, claims[claim]))
       break;
-  ask->has_turn = true;
   ask->claim = (enum export_claim) claim;
   if (get_text (at, ":host=") && !get_host (at, ask->host))
     return false;
@@ -344,7 +340,7 @@ exportname_parse (const char *name, struct export_ask *ask)
     return EXPORTNAME_BAD;
   read.unreachable = get_text (&at, ":unreachable");
   read.idle = get_text (&at, ":idle");
-  if (get_text (&at, ":turn=") && !get_turn (&at, &read))
+  if (!get_text (&at, ":turn=") || !get_turn (&at, &read))
     return EXPORTNAME_BAD;
   if (*at != '\0' || read.client == 0 || read.session == 0)
     return EXPORTNAME_BAD;
@@ -437,8 +433,6 @@ exportname_parse_description (const char *text,
       good = get_hex (&at, &description->flushed);
     else if (get_flag (&at, "parallel"))
       description->parallel = true;
-    else if (get_flag (&at, "knows-idle"))
-      description->knows_idle = true;
     else if (get_flag (&at, "discarded=unwritten"))
       description->fate = GEN_UNWRITTEN;
     else if (get_flag (&at, "discarded=lost"))

@@ -225,11 +225,9 @@ REASON (CHANGED_HERE,
         "another program may have changed this copy, so it needs a resync from "
         "the peer")
 
-/* Both copies stay as they are. The peer may serve old data meanwhile. */
-ADVICE (DOUBT_PEER_OLD,
-        "one copy was restored from a backup or changed by another program, "
-        "and the peer's version cannot decide which copy to keep",
-        "upgrade duet on the peer")
+/* Both copies stay as they are. See [upgrading](upgrading.md). */
+ADVICE (PEER_OLD, "the peer runs a release of duet before 0.8",
+        "stop its volumes, and upgrade it")
 
 /* If the peer is lost, prefer the [clone's](#a-node-was-cloned) copy, unless
  * the clone was stopped long ago. **Lost** otherwise: all writes since the
@@ -479,12 +477,6 @@ REASON (RESYNC_WRITE_FAILED, "a local write failed during resync")
  */
 REASON (RESYNC_UNREADABLE,
         "this node cannot read its own copy to resync the peer")
-
-/* **Lost:** the content of these blocks. */
-ADVICE (RESYNC_UNREADABLE_PEER_OLD,
-        "this copy has unreadable blocks, which the peer's version of duet "
-        "cannot record",
-        "upgrade the peer")
 
 /* Wait until the added space of the block device is filled with zeros. */
 REASON (GROWING_HERE, "this node's copy is being resized")
@@ -812,11 +804,6 @@ ADVICE (FENCED,
 ADVICE (SECOND_WRITER, "another program is writing to the volume",
         "end that program, and open the volume again")
 
-ADVICE (FENCED_OLD_PROXY,
-        "another client holds the volume, and this client's duetproxy is of an "
-        "older release",
-        "upgrade duetproxy, or stop the other client")
-
 /* If the other host still runs, the copies can diverge. **Lost** in that case:
  * the writes of one host.
  */
@@ -837,9 +824,8 @@ REASON (CLIENT_DISCONNECTED, "the client has disconnected")
 
 /* Until then, all clients may write while both nodes are in sync. */
 ADVICE (CLIENTS_NOT_ONE,
-        "clients=one has no effect, because the peer has clients=any or is of "
-        "an older release",
-        "set clients=one there, too, or upgrade it")
+        "clients=one has no effect, because the peer has clients=any",
+        "set clients=one there, too")
 
 /* --- Waiting clients */
 
@@ -1112,9 +1098,6 @@ ADVICE (SNAPSHOT_TIMEOUT_THERE, "the peer did not answer in time",
 ADVICE (SNAPSHOT_TIMEOUT_HERE, "this node's disk is slow",
         "see duetctl snapshot list")
 
-ADVICE (SNAPSHOT_PEER_OLD, "the peer's version of duet has no snapshots",
-        "upgrade the peer")
-
 ADVICE (SNAPSHOT_NOT_NOW, "the primary cannot make a snapshot now",
         "see its status")
 
@@ -1128,10 +1111,6 @@ ADVICE (SNAPSHOT_WRITES_HANG, "writes in progress do not finish",
 ADVICE (SNAPSHOT_HOLD_ENDED,
         "this volume could not wait until all volumes were ready",
         "see the status, and try again")
-
-ADVICE (SNAPSHOT_PEER_NO_GROUPS,
-        "the primary's version of duet has no snapshots of several volumes",
-        "upgrade the peer, or make this node the primary")
 
 /* --- Interrupted verify */
 

@@ -12,10 +12,9 @@ start_nbdkit part -U "$dir/part.sock" --filter=offset nbd \
   socket="$dir/proxy.sock" offset=1000 range=4096
 nbdsh "$(proxy_uri_of part)" "
 assert h.get_size() == 4096
-h.pwrite(b'filtered' * 512, 0)
-os.kill(${pid[a]}, 9)
-assert h.pread(4096, 0) == b'filtered' * 512"
+h.pwrite(b'filtered' * 512, 0)"
 kill_node a
+nbdsh "$(proxy_uri_of part)" "assert h.pread(4096, 0) == b'filtered' * 512"
 stop_nbdkit part
 start_node a
 wait_insync

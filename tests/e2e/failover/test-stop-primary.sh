@@ -33,7 +33,7 @@ try:
     print("acknowledged")
 except nbd.Error as error:
     print("refused")
-' "$(node_uri "$1")" "duet/1:00000000000000aa:$round:$generation" \
+' "$(node_uri "$1")" "duet/1:00000000000000aa:$round:$generation:turn=0" \
     < "$dir/ask" > "$dir/ask.log" 2>&1 &
   asker=$!
   tracked+=("$asker")

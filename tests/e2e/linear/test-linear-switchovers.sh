@@ -21,7 +21,8 @@ start_client ()
 # backup follows such a report only once a second.
 report_unreachable ()
 {
-  local name=duet/1:00000000000000aa:$round:0.0000000000000000:unreachable
+  local name=duet/1:00000000000000aa:$round:0.0000000000000000
+  name+=:unreachable:turn=0
   nbdinfo --size "$(node_uri "$second")/$name" > /dev/null 2>&1
 }
 

@@ -33,7 +33,7 @@ start_patient_pair
 start_proxy timeout=600s
 client "
 other = nbd.NBD()
-other.set_export_name('duet/1:00000000000000aa:1:0.0000000000000000')
+other.set_export_name('duet/1:00000000000000aa:1:0.0000000000000000:turn=0')
 other.connect_unix('$dir/a.local')
 $(python_stop "${pid[a]}")
 assert read(at) == data"

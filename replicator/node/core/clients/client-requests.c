@@ -415,8 +415,7 @@ core_repair_link (const struct core *core)
   const struct peering *peering = &core->peering;
 
   return core->phase == LINK_DECIDED && peering->relation == REL_SYNC &&
-      peering->peer_joined && core_is_primary (core) && !core->disk.failed &&
-      peering_can (core, WIRE_CAN_READ)
+      peering->peer_joined && core_is_primary (core) && !core->disk.failed
     ? core->link
     : 0;
 }

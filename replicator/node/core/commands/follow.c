@@ -59,7 +59,7 @@ static bool
 is_enabled (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
-    peering_can (core, WIRE_CAN_FOLLOW);
+    peering_shares (core, WIRE_PRIMARY_HOLDER);
 }
 
 /* Must the primary stay, because of a running or a finished command? */

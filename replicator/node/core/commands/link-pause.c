@@ -93,10 +93,8 @@ link_pause_ask (struct core *core)
 {
   if (core_is_primary (core))
     check_disk (core);
-  else if (peering_can (core, WIRE_CAN_OFFER_RESIGN))
-    link_send (core, WIRE_RESIGN);
   else
-    resign (core);
+    link_send (core, WIRE_RESIGN);
 }
 
 /* The backup's request can cross a switchover.  Its command then times out. */
@@ -105,8 +103,7 @@ link_pause_on_resign (struct core *core)
 {
   bool is_offer = core_is_primary (core);
 
-  if (core->peering.relation != REL_SYNC || core->record.primary == 0 ||
-      (is_offer && !peering_can (core, WIRE_CAN_OFFER_RESIGN)))
+  if (core->peering.relation != REL_SYNC || core->record.primary == 0)
     link_error (core, REASON_BAD_RESIGN_REQUEST);
   else if (!is_offer)
     resign (core);

@@ -306,23 +306,14 @@ refusal (const struct core *core)
     return REASON_STORE_FAILED;
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && !rollback_decides (core))
     return REASON_NOT_SERVING;
-  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0 &&
-      is_linked (core) && !peering_can (core, WIRE_CAN_SNAPSHOT))
-    return REASON_SNAPSHOT_PEER_OLD;
   if (snapshot->op != WIRE_SNAPSHOT_MAKE)
     return REASON_NONE;
   if (core->record.data == DATA_BLANK)
     return REASON_SNAPSHOT_BLANK;
-  if (is_linked (core) && !peering_can (core, WIRE_CAN_SNAPSHOT) &&
-      core->peering.relation != REL_SOURCE)
-    return REASON_SNAPSHOT_PEER_OLD;
   if (is_linked (core) && core->record.primary == 0)
     return REASON_NO_PRIMARY;
   if (asks_peer (core) && snapshot->for_peer)
     return REASON_NOT_SERVING; /* the nodes have switched over meanwhile */
-  if (asks_peer (core) && is_uncommitted (core) &&
-      !peering_can (core, WIRE_CAN_GROUP))
-    return REASON_SNAPSHOT_PEER_NO_GROUPS;
   return REASON_NONE;
 }
 
@@ -458,8 +449,7 @@ peer_is_first (const struct snapshot *snapshot)
 static bool
 wants_peer (const struct core *core)
 {
-  return is_linked (core) && peering_can (core, WIRE_CAN_SNAPSHOT) &&
-    !core->disk.failed &&
+  return is_linked (core) && !core->disk.failed &&
     (core->snapshot.op != WIRE_SNAPSHOT_MAKE ||
      core->peering.relation == REL_SYNC);
 }
@@ -734,10 +724,7 @@ snapshot_on_request (struct core *core, const struct wire_frame *frame)
 {
   if (core->disk.failed)
     return;
-  if (!peering_can (core, WIRE_CAN_SNAPSHOT) ||
-      frame->offset > (peering_can (core, WIRE_CAN_GROUP)
-                         ? WIRE_SNAPSHOT_CANCEL
-                         : WIRE_SNAPSHOT_ROLLBACK) ||
+  if (frame->offset > WIRE_SNAPSHOT_CANCEL ||
       (frame->arg == 0 && frame->offset != WIRE_SNAPSHOT_ROLLBACK)) {
     link_error (core, REASON_BAD_SNAPSHOT);
     return;
@@ -858,7 +845,7 @@ send_list (struct core *core)
   struct core_action *action;
 
   if (core->snapshot_link.listed || core->phase != LINK_DECIDED ||
-      core->disk.failed || !peering_can (core, WIRE_CAN_SNAPSHOT))
+      core->disk.failed)
     return;
   link_of (core)->listed = true;
   action = link_send (core, WIRE_SNAPSHOTS);
@@ -932,15 +919,15 @@ core_may_send_missed (const struct core *core)
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SYNC ||
      core->peering.relation == REL_SOURCE) &&
-    peering_can (core, WIRE_CAN_SNAPSHOT) && !core->disk.failed &&
-    !core->stopping && core->record.data == DATA_CURRENT &&
-    !core->record.outdated && !snapshot_runs (core);
+    !core->disk.failed && !core->stopping &&
+    core->record.data == DATA_CURRENT && !core->record.outdated &&
+    !snapshot_runs (core);
 }
 
 bool
 core_accepts_differences (const struct core *core)
 {
-  return core->phase == LINK_DECIDED && peering_can (core, WIRE_CAN_DIFFERENCE);
+  return core->phase == LINK_DECIDED;
 }
 
 uint32_t

@@ -75,7 +75,7 @@ send_region_map (struct core *core)
     action->frame.offset = page;
     action->frame.arg = pages;
     action->frame.payload_length = BITMAPS_PAGE_BYTES;
-    if (page == 0 && peering_can (core, WIRE_CAN_COUNT)) {
+    if (page == 0) {
       action->frame.seq = core->counters.durable;
       action->frame.length = core->counters.count.peer;
     }

@@ -198,21 +198,10 @@ freshness_of (const struct core *core)
   return freshness_decide (&me, &peer);
 }
 
-/* A peer of an older release acts on the histories alone.  If that would
- * overwrite this copy although it must be kept, the link must be refused.
- */
 static bool
 is_peer_too_old (const struct core *core)
 {
-  const struct gen_record *peer = &core->peer.hello.record;
-  enum gen_verdict verdict = gen_decide (&core->record, peer);
-  enum freshness freshness = freshness_of (core);
-
-  if (peering_can (core, WIRE_CAN_DOUBT) || discard_is_overruled (core) ||
-      (freshness != FRESHNESS_KEEP_MINE && freshness != FRESHNESS_KEEP_BOTH))
-    return false;
-  return verdict == GEN_TARGET ||
-    (verdict == GEN_DIVERGED && gen_can_discard (&core->record, peer));
+  return core->peering.version < WIRE_OLDEST_VERSION;
 }
 
 /* Checks *VERDICT for a copy that was restored or changed, and replaces it by
@@ -224,13 +213,6 @@ check_freshness (struct core *core, enum gen_verdict *verdict)
   enum freshness freshness = freshness_of (core);
 
   if (freshness == FRESHNESS_BY_HISTORY || *verdict > GEN_REFUSE_STALE)
-    return false;
-  if (is_peer_too_old (core)) {
-    peering_refused (core, REASON_DOUBT_PEER_OLD);
-    link_bye (core, GEN_REFUSE_STALE, REASON_DOUBT_PEER_OLD);
-    return true;
-  }
-  if (!peering_can (core, WIRE_CAN_DOUBT))
     return false;
   *verdict = GEN_DIVERGED;
   peering_judged (core, freshness);
@@ -249,6 +231,12 @@ decide (struct core *core)
   const struct gen_record *peer = &core->peer.hello.record;
   enum gen_verdict verdict = gen_decide (&core->record, peer);
 
+  /* Such a peer is reachable, so this node must not serve without it. */
+  if (is_peer_too_old (core)) {
+    peering_refused (core, REASON_PEER_OLD);
+    link_bye (core, GEN_REFUSE_STALE, REASON_PEER_OLD);
+    return;
+  }
   if (verdict < GEN_REFUSE_VOLUME && !same_arbiter (core))
     verdict = GEN_REFUSE_ARBITER;
   if (verdict < GEN_REFUSE_VOLUME &&
@@ -335,7 +323,7 @@ decide (struct core *core)
 static void
 send_hello (struct core *core)
 {
-  bool was_refused = core->peer.lost == REASON_DOUBT_PEER_OLD;
+  bool was_refused = core->peer.lost == REASON_PEER_OLD;
   struct core_action *hello;
   uint64_t counter;
 
@@ -348,7 +336,7 @@ send_hello (struct core *core)
     return;
   hello = link_send (core, WIRE_HELLO_FRAME);
   hello->frame.arg = (uint64_t) core->counters.count.peer << 32 |
-    (WIRE_ABILITIES & ~core->config.disabled);
+    WIRE_HELLO_BITS | peering_settings (core);
   hello->frame.offset = core->config.version;
   hello->frame.seq = counter << 32 | core->record.idle;
   hello->frame.length = discard_fencing (core) |

@@ -81,7 +81,6 @@ peer_bits_note_write (struct core *core, uint64_t offset, uint64_t length,
   struct peer_bits *bits = own (core);
 
   if (core->peering.relation != REL_SYNC ||
-      !peering_can (core, WIRE_CAN_PREPARE) ||
       (is_pending (core, offset) && is_pending (core, offset + length - 1)))
     return;
   if (!is_durable)
@@ -130,8 +129,7 @@ peer_bits_on_prepare (struct core *core, const struct wire_frame *frame)
 
   if (core->disk.failed)
     return;
-  if (!peering_can (core, WIRE_CAN_PREPARE) ||
-      frame->offset + frame->length > core->record.size ||
+  if (frame->offset + frame->length > core->record.size ||
       !push (&own (core)->in, prepare)) {
     link_error (core, REASON_BAD_FRAME);
     return;

@@ -45,8 +45,7 @@ resync_holes_start (struct core *core)
   struct holes *holes = own (core);
 
   holes->phase = HOLES_OFF;
-  if (!peering_can (core, WIRE_CAN_HOLES) ||
-      bitmaps_dirty_bytes (core->bitmaps) < RESYNC_MIN_BYTES)
+  if (bitmaps_dirty_bytes (core->bitmaps) < RESYNC_MIN_BYTES)
     return;
   holes->phase = HOLES_NEXT;
   holes->for_verify = false;

@@ -280,10 +280,7 @@ chunk_failed (struct core *core, int error)
   if (core->peering.relation == REL_SYNC)
     disk_failure_begin (core, error, REASON_DATA_ERROR);
   else
-    link_drop_now (core,
-                   peering_can (core, WIRE_CAN_READ)
-                     ? REASON_RESYNC_UNREADABLE
-                     : REASON_RESYNC_UNREADABLE_PEER_OLD);
+    link_drop_now (core, REASON_RESYNC_UNREADABLE);
 }
 
 void
@@ -299,9 +296,6 @@ resync_source_on_chunk_done (struct core *core, const struct core_event *event)
   blocks = (chunk->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
   valid = blocks == 64 ? UINT64_MAX : (UINT64_C (1) << blocks) - 1;
   blocks = event->blocks & valid;
-  if (error == 0 && event->unreadable != 0 &&
-      !peering_can (core, WIRE_CAN_READ))
-    error = EIO;
   if (chunk->stale || error != 0)
     chunk_enter (core, event->slot, CHUNK_FREE);
   else if (chunk->verify) {

@@ -165,7 +165,7 @@ start_next (struct core *core)
   struct verify *verify = own (core);
   uint32_t slot;
 
-  if (verify->next == verify->searched && peering_can (core, WIRE_CAN_HOLES)) {
+  if (verify->next == verify->searched) {
     search_holes (core);
     return;
   }

@@ -12,9 +12,6 @@
  *     normally ended.
  *   - If the earlier one comes back, both are running.  Then the earlier one is
  *     served, and the later one is refused while the earlier one is connected.
- *
- * Proxies of older releases do not put their start time in the session number,
- * so these rules do not apply to them.
  */
 #include "core/internal.h"
 #include "client-sessions.h"

@@ -59,7 +59,7 @@ conns_accept (struct core *core, uint32_t slot, enum export_rival rival)
 
   action->frame.gen = gen_current (&core->record);
   action->first = rival;
-  if (conn->open.counts_turns)
+  if (conn->open.proxied)
     action->seq = conn->turn;
   conn->state = CONN_OPEN;
   if (conn->open.proxied) {

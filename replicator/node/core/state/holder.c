@@ -34,10 +34,10 @@
  * and the others with the same turn are refused.  After the next handshake,
  * both nodes know all turns.
  *
- * A client without a proxy, or with one of an older release, sends no turn.
- * The node gives such a client the newest existing turn when it connects.  The
- * client ranks above the proxy that owns this turn: the proxy's writes do not
- * lock the client out, but the client's first write locks the proxy out.
+ * A client without a proxy sends no turn.  The node gives it the newest
+ * existing turn when it connects.  The client ranks above the proxy that owns
+ * this turn: the proxy's writes do not lock the client out, but the client's
+ * first write locks the proxy out.
  * Connections without a proxy from one host are one client, and share a turn.
  * If another such client has the newest turn, the node assigns a new one.
  *
@@ -48,8 +48,8 @@
  * A proxy without clients never makes a node serve alone.  Its host does not
  * need the volume, and the other host may.
  *
- * If the peer does not support holders (WIRE_CAN_HOLD), the volume has no
- * holder while both copies are up to date.
+ * If the peer has clients=any, the volume has no holder while both copies are
+ * up to date.
  */
 #include <string.h>
 
@@ -66,7 +66,7 @@ own (struct core *core)
   return (struct holder *) &core->holder;
 }
 
-/* Is clients=one in effect?  While the nodes are in sync, the peer must support
+/* Is clients=one in effect?  While the nodes are in sync, the peer must have
  * the option, too.
  */
 bool
@@ -74,7 +74,7 @@ holder_is_enforced (const struct core *core)
 {
   return core->config.clients == CLIENTS_ONE &&
     (!core->record.both || core->phase != LINK_DECIDED ||
-     peering_can (core, WIRE_CAN_HOLD));
+     peering_shares (core, WIRE_CLIENTS_ONE));
 }
 
 static bool
@@ -104,7 +104,7 @@ set_holder (struct core *core, const struct gen_holder *next, bool binding)
   if (binding)
     record_hold_pending (core,
                          core->record.both &&
-                           peering_can (core, WIRE_CAN_HOLD) &&
+                           peering_shares (core, WIRE_CLIENTS_ONE) &&
                            (replaces || core->record.holder_pending));
   record_hold (core, next, binding);
   holder->version = core->saving.version;
@@ -113,9 +113,7 @@ set_holder (struct core *core, const struct gen_holder *next, bool binding)
     holder->binding = holder->number;
 }
 
-/* With clients=any, clears record.holder, so that older duet versions without
- * this field can read the superblock.
- */
+/* With clients=any, the volume has no holder. */
 void
 holder_start (struct core *core)
 {
@@ -170,7 +168,7 @@ holder_replicate (struct core *core)
 {
   struct holder *holder = own (core);
 
-  if (!is_authority (core) || !peering_can (core, WIRE_CAN_HOLD) ||
+  if (!is_authority (core) || !peering_shares (core, WIRE_CLIENTS_ONE) ||
       holder->sent == holder->number || core->saving.durable < holder->version)
     return;
   holder->sent = holder->number;
@@ -229,7 +227,7 @@ holder_on_frame (struct core *core, const struct core_event *event)
     return;
   if (core->peering.relation < REL_SYNC ||
       core->peering.relation == REL_DIVERGED ||
-      !peering_can (core, WIRE_CAN_HOLD) ||
+      !peering_shares (core, WIRE_CLIENTS_ONE) ||
       !wire_decode_holder (event->payload, &next) ||
       next.turns > GEN_EPOCH_MAX) {
     link_error (core, REASON_BAD_HOLDER);
@@ -291,7 +289,7 @@ holder_awaits (const struct core *core)
 static bool
 is_known (const struct core *core, uint64_t number)
 {
-  return !core->record.both || !peering_can (core, WIRE_CAN_HOLD) ||
+  return !core->record.both || !peering_shares (core, WIRE_CLIENTS_ONE) ||
     core->holder.known >= number;
 }
 
@@ -307,12 +305,12 @@ holder_advance (struct core *core)
   struct gen_holder next = core->record.holder;
 
   holder_replicate (core);
-  /* The peer does not support clients=one, so all clients are served.  Forget
+  /* The peer has clients=any, so all clients are served.  Forget
    * which client had the exclusive right to write.
    */
   if ((core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET) &&
-      !peering_can (core, WIRE_CAN_HOLD) && is_held (&next)) {
+      !peering_shares (core, WIRE_CLIENTS_ONE) && is_held (&next)) {
     next.client = 0;
     memset (next.host, 0, sizeof next.host);
     set_holder (core, &next, false);
@@ -334,7 +332,7 @@ fences (const struct gen_holder *holder, const struct core_open *open,
 {
   if (open->rollback != 0)
     return false;
-  if (!open->counts_turns)
+  if (!open->proxied)
     return turn < holder->turn && open->client != holder->client;
   return turn < holder->turn ||
     (turn == holder->turn && is_held (holder) &&
@@ -354,9 +352,8 @@ holder_replaces (const struct gen_holder *next, const struct conn *conn)
 static uint64_t
 reported_turn (const struct core *core, const struct core_open *open)
 {
-  return open->counts_turns && open->turn <= core->record.holder.turns
-    ? open->turn
-    : 0;
+  return open->proxied && open->turn <= core->record.holder.turns ? open->turn
+                                                                  : 0;
 }
 
 /* Returns why the client is fenced permanently, or NONE. */
@@ -366,13 +363,8 @@ holder_refusal (const struct core *core, const struct core_open *open)
   const struct gen_holder *holder = &core->record.holder;
   uint64_t turn = reported_turn (core, open);
 
-  if (!holder_is_enforced (core))
-    return REASON_NONE;
-  if (turn != 0 && fences (holder, open, turn))
-    return REASON_FENCED;
-  return open->proxied && !open->counts_turns && is_held (holder) &&
-      open->client != holder->client
-    ? REASON_FENCED_OLD_PROXY
+  return holder_is_enforced (core) && turn != 0 && fences (holder, open, turn)
+    ? REASON_FENCED
     : REASON_NONE;
 }
 
@@ -398,7 +390,7 @@ holder_is_free (const struct core *core)
   return core->config.clients == CLIENTS_ONE && !is_held (&core->record.holder);
 }
 
-/* Older releases recorded all clients without a proxy with the id 0. */
+/* In stored metadata, the id 0 can stand for all clients without a proxy. */
 static bool
 is_holder (const struct gen_holder *holder, const struct core_open *open)
 {
@@ -518,7 +510,7 @@ assign_turn (struct core *core, struct conn *conn)
    */
   if (conn->turn != 0 && !conn->open.take)
     return;
-  bool may_retry = conn->state == CONN_OPENING && conn->open.counts_turns &&
+  bool may_retry = conn->state == CONN_OPENING && conn->open.proxied &&
     conn->open.rollback == 0;
 
   if (may_retry && renew_offer (core, conn))
@@ -531,7 +523,7 @@ assign_turn (struct core *core, struct conn *conn)
     conn->turn = plain->turn;
     return;
   }
-  if (conn->open.counts_turns || conn->open.rollback != 0 || plain != NULL) {
+  if (conn->open.proxied || conn->open.rollback != 0 || plain != NULL) {
     next.turns++;
     set_holder (core, &next, false);
     conn->known = core->holder.number;
@@ -551,8 +543,8 @@ static bool
 holds (const struct gen_holder *holder, const struct conn *conn)
 {
   return is_held (holder) && conn->open.client == holder->client &&
-    (conn->open.counts_turns ? conn->turn == holder->turn
-                             : conn->turn <= holder->turn);
+    (conn->open.proxied ? conn->turn == holder->turn
+                        : conn->turn <= holder->turn);
 }
 
 /* Returns true if CONN may write now.  Otherwise sets *NEXT to the record that
@@ -628,7 +620,7 @@ holder_assign_turn (struct core *core, struct conn *conn)
    * fencing tokens than this node knows.
    */
   if (!conn->has_turn && is_authority (core) &&
-      peering_can (core, WIRE_CAN_HOLD) && core->holder.known == 0)
+      peering_shares (core, WIRE_CLIENTS_ONE) && core->holder.known == 0)
     return false;
   if (!conn->has_turn)
     assign_turn (core, conn);

@@ -92,20 +92,30 @@ peering_hello (struct core *core, const struct wire_hello *hello,
 {
   assert (!core->peering.hello_received);
   own (core)->hello_received = true;
-  own (core)->abilities = (uint32_t) frame->arg & ~core->config.disabled;
+  own (core)->settings = (uint32_t) frame->arg & peering_settings (core);
   own (core)->version = frame->offset;
   peer_of (core)->hello = *hello;
   peer_of (core)->hello.record.idle = (uint32_t) frame->seq;
   own (core)->fencing = frame->length;
-  peer_of (core)->hello.record.doubt = wire_decode_doubt (
-    peering_can (core, WIRE_CAN_DOUBT) ? frame->length : 0, &hello->record);
+  peer_of (core)->hello.record.doubt = wire_decode_doubt (frame->length,
+                                                          &hello->record);
 }
 
-/* Do both nodes support ABILITY? */
-bool
-peering_can (const struct core *core, enum wire_ability ability)
+/* Returns this node's enum wire_setting. */
+uint32_t
+peering_settings (const struct core *core)
 {
-  return (core->peering.abilities & (uint64_t) ability) != 0;
+  if (core->config.clients == CLIENTS_ANY)
+    return 0;
+  return WIRE_CLIENTS_ONE |
+    (core->config.primary == PRIMARY_HOLDER ? WIRE_PRIMARY_HOLDER : 0u);
+}
+
+/* Do both nodes have SETTING? */
+bool
+peering_shares (const struct core *core, enum wire_setting setting)
+{
+  return (core->peering.settings & (uint32_t) setting) != 0;
 }
 
 void

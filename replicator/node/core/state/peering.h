@@ -39,9 +39,9 @@ enum switch_phase {
 
 struct peering {
   bool hello_received;
-  uint64_t abilities; /* enum wire_ability that both nodes have */
-  uint64_t version;   /* the peer's duet version, for the status */
-  uint32_t fencing;   /* enum wire_fencing of the peer */
+  uint32_t settings; /* enum wire_setting that both nodes have */
+  uint64_t version;  /* the peer's version_number */
+  uint32_t fencing;  /* enum wire_fencing of the peer */
   enum relation relation;
   enum freshness freshness; /* with REL_DIVERGED: which copy is kept */
   bool peer_joined;         /* the peer has adopted the present generation */
@@ -70,7 +70,8 @@ void peering_peer_grown (struct core *core, uint64_t size);
 
 void peering_hello (struct core *core, const struct wire_hello *hello,
                     const struct wire_frame *frame);
-bool peering_can (const struct core *core, enum wire_ability ability);
+uint32_t peering_settings (const struct core *core);
+bool peering_shares (const struct core *core, enum wire_setting setting);
 void peering_judged (struct core *core, enum freshness freshness);
 void peering_decided (struct core *core, enum relation relation);
 void peering_await_adoption (struct core *core);

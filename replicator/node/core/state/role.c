@@ -64,7 +64,7 @@ core_may_serve (const struct core *core)
     return false;
   if (!core->record.both)
     return core->peering.relation != REL_TARGET;
-  if (peering_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_replicated (core))
+  if (!rollback_is_replicated (core))
     return false;
   if (!holder_is_replicated (core))
     return false;

@@ -73,14 +73,10 @@ is_same_there (const struct core *core)
     core->this_link.limit == core->limit;
 }
 
-/* Does the peer have this node's rollback state?  A peer of an older release
- * cannot store it.
- */
+/* Does the peer have this node's rollback state? */
 bool
 rollback_is_replicated (const struct core *core)
 {
-  if (core->rollback == 0 && !peering_can (core, WIRE_CAN_SNAPSHOT))
-    return true; /* an old peer ignores the size limit, which is harmless */
   return (core->rollback == 0 && core->limit == 0) ||
     (core->this_link.rollback_received && is_same_there (core));
 }
@@ -108,6 +104,5 @@ rollback_is_due (const struct core *core)
 
   return core->phase == LINK_DECIDED && rollback_decides (core) &&
     (relation == REL_SYNC || relation == REL_SOURCE) &&
-    peering_can (core, WIRE_CAN_SNAPSHOT) &&
     core->this_link.rollback_received && !is_same_there (core);
 }

@@ -72,8 +72,6 @@ own (struct core *core)
 bool
 write_counter_init (struct core *core)
 {
-  if (core->config.disabled & WIRE_CAN_COUNT)
-    return true;
   own (core)->recent = calloc (RECENT, sizeof *core->counters.recent);
   return core->counters.recent != NULL;
 }
@@ -121,7 +119,7 @@ write_counter_begin (struct core *core)
   struct counters *counters = own (core);
 
   record_checked (core);
-  if (core->counters.counting || !peering_can (core, WIRE_CAN_COUNT))
+  if (core->counters.counting)
     return;
   own (core)->counting = true;
   if (counters->count.own < META_UNKNOWN - JUMP_MAX)
@@ -365,8 +363,7 @@ void
 write_counter_on_hello (struct core *core, const struct wire_frame *frame)
 {
   own (core)->hello_received = (uint32_t) (frame->seq >> 32);
-  if (peering_can (core, WIRE_CAN_DOUBT))
-    own (core)->hello_remembered = (uint32_t) (frame->arg >> 32);
+  own (core)->hello_remembered = (uint32_t) (frame->arg >> 32);
 }
 
 /* Returns what the hello says of this node's copy (MINE), or of the peer's. */
@@ -374,16 +371,12 @@ struct freshness_copy
 write_counter_describe (const struct core *core, bool mine)
 {
   const struct counters *counters = &core->counters;
-  struct freshness_copy copy = {
+
+  return (struct freshness_copy){
     .record = mine ? &core->record : &core->peer.hello.record,
     .counter = mine ? counters->hello_sent : counters->hello_received,
     .remembered = mine ? counters->count.peer : counters->hello_remembered,
   };
-
-  if (!peering_can (core, WIRE_CAN_COUNT) ||
-      !peering_can (core, WIRE_CAN_HELLO_COUNT))
-    copy.counter = META_UNKNOWN;
-  return copy;
 }
 
 /* Must a failed copy recover instead of being overwritten, because the other
@@ -397,9 +390,6 @@ write_counter_protects (const struct core *core, bool mine)
   uint32_t sent = core->counters.hello_sent;
   uint32_t received = core->counters.hello_received;
 
-  if (!peering_can (core, WIRE_CAN_COUNT) ||
-      !peering_can (core, WIRE_CAN_HELLO_COUNT))
-    return false;
   return mine ? received < sent && gen_would_prevail (&core->record, peer)
               : sent < received && gen_would_prevail (peer, &core->record);
 }
@@ -449,8 +439,7 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
        counted = counters->peer_counts;
   uint32_t i;
 
-  if (!source || !peer_is_unchanged (core) ||
-      !peering_can (core, WIRE_CAN_COUNT))
+  if (!source || !peer_is_unchanged (core))
     counters->known = false;
   counters->node = core->peer.hello.record.node;
   counters->peer_counts = false;
@@ -517,8 +506,6 @@ write_counter_compare (struct core *core, const struct wire_frame *frame)
   struct counters *counters = own (core);
   uint64_t theirs = frame->seq, known = frame->length;
 
-  if (!peering_can (core, WIRE_CAN_COUNT))
-    return;
   own (core)->peer_restored = theirs < counters->count.peer ||
     (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
     (core->peer.hello.record.data == DATA_CURRENT &&
