@@ -226,7 +226,7 @@ cluster-sim-coverage: deps
 stories-update: $(STORY)
 	@$(STORY) --update
 
-## make explore        all orders of events within bounds, minutes
+## make explore        each fault at each moment, minutes
 explore: deps
 	@$(MAKE) $(EXPLORE)
 	$(EXPLORE) --all

@@ -3,7 +3,8 @@
  * explore-check.c: the invariants of the design, looked at in every state
  * by somebody who sees both nodes and the client.
  *
- *   I1  a write is acknowledged only when it is durable on every member
+ *   I1  a write is acknowledged only when every member has it, and a flush
+ *       only when the writes before it are durable on every member
  *   I2  one node acknowledges in a generation, and each generation that
  *       acknowledges descends from the one that did before
  *   I3  a read returns what the last answered write left (the client has
@@ -16,6 +17,7 @@
  *   I7  a copy that is not current is never served (and I3)
  *   I8  nothing of a fenced session or a dead link reaches the store, and
  *       no local write runs from hello to decision
+ *   I10 is in explore-client.c: a former holder cannot write
  */
 #include <string.h>
 
@@ -23,13 +25,26 @@
 
 /* --- actions ------------------------------------------------------------ */
 
+/* Has MEMBER what the answer to REQUEST promises? */
+static bool
+has_request (const struct node_model *member,
+             const struct request_message *request)
+{
+  if (request->block != FLUSH)
+    return (bounds.setup == SETUP_PLAIN
+              ? member->durable
+              : member->newest)[request->block] >= request->tag;
+  for (unsigned b = 0; b < BLOCKS; b++)
+    if (member->durable[b] < request->covers[b])
+      return false;
+  return true;
+}
+
 void
 check_complete (unsigned node, const struct core_action *action,
                 uint32_t data_before)
 {
-  const struct slot *slot = &world.nodes[node].slots[action->slot];
-  const struct gen_record *record = core_record (cores[node]);
-  unsigned n;
+  const struct slot *slot = &world.nodes[node].process.slots[action->slot];
 
   if (!slot->used)
     violation ("%c answers a request twice", letter (node));
@@ -40,55 +55,60 @@ check_complete (unsigned node, const struct core_action *action,
   if (data_before != DATA_CURRENT)
     violation ("I7: %c serves a copy that is %s", letter (node),
                gen_data_name ((enum data_state) data_before));
-  for (n = 0; n < NODES && !slot->read; n++)
-    if ((n == node || record->both) &&
-        world.nodes[n].durable[slot->block] != slot->tag)
-      violation ("I1: %c acknowledges write %u of block %u, which is not"
-                 " durable on %c",
-                 letter (node), slot->tag, slot->block, letter (n));
+  for (unsigned n = 0; n < NODES && !slot->request.read; n++)
+    if ((n == node || core_record (cores[node])->both) &&
+        !has_request (&world.nodes[n], &slot->request))
+      violation ("I1: %c acknowledges a %s that %c does not have",
+                 letter (node),
+                 slot->request.block == FLUSH ? "flush" : "write", letter (n));
+}
+
+static bool
+replaces (const struct core_open *newer, const struct core_open *older)
+{
+  return newer->client == older->client && newer->session > older->session;
 }
 
 void
 check_open_done (unsigned node, const struct core_action *action)
 {
-  const struct node_model *n = &world.nodes[node];
-  const struct core_open *open;
-  unsigned i;
+  const struct process *process = &world.nodes[node].process;
+  const struct connection
+    *c = &world.connections[process->connections[action->slot]];
 
-  if (action->error != 0)
-    return;
-  open = &world.connections[n->connections[action->slot]].open;
-  for (i = 0; i < SLOTS; i++)
-    if (n->slots[i].used && n->slots[i].local &&
-        world.connections[n->slots[i].connection].open.session < open->session)
-      violation ("I8: %c accepts session %llu while a request of session %llu"
-                 " runs",
-                 letter (node), (unsigned long long) open->session,
-                 (unsigned long long) world.connections[n->slots[i].connection]
-                   .open.session);
+  for (unsigned i = 0; i < SLOTS && action->error == 0; i++)
+    if (process->slots[i].local &&
+        replaces (&c->open,
+                  &world.connections[process->slots[i].connection].open))
+      violation (
+        "I8: %c accepts a session while a request of an older one runs",
+        letter (node));
+}
+
+static bool
+is_write (const struct slot *slot)
+{
+  return !slot->request.read && slot->request.block != FLUSH;
 }
 
 void
 check_local (unsigned node, const struct core_action *action)
 {
-  struct node_model *n = &world.nodes[node];
-  const struct slot *slot = &n->slots[action->slot];
-  const struct connection *mine;
-  unsigned i;
+  struct process *process = &world.nodes[node].process;
+  const struct slot *slot = &process->slots[action->slot];
 
   if (!slot->used || slot->local)
     violation ("%c starts a local part twice", letter (node));
-  mine = &world.connections[slot->connection];
-  for (i = 0; i < CONNS; i++) {
+  for (unsigned i = 0; i < CONNS; i++) {
     const struct connection *c = &world.connections[i];
 
     if (c->used && c->node == node && c->server == S_OPEN &&
-        c->open.session > mine->open.session)
+        replaces (&c->open, &world.connections[slot->connection].open))
       violation ("I8: %c starts a request of a fenced session", letter (node));
   }
-  if (!n->hello_out || slot->read)
+  if (!process->hello_out || !is_write (slot))
     return;
-  n->hello_out = false;
+  process->hello_out = false;
   if (cores[node]->phase != LINK_DECIDED)
     violation ("I8: %c starts a write between hello and decision",
                letter (node));
@@ -97,14 +117,13 @@ check_local (unsigned node, const struct core_action *action)
 void
 check_hello (unsigned node)
 {
-  struct node_model *n = &world.nodes[node];
-  unsigned i;
+  struct process *process = &world.nodes[node].process;
 
-  for (i = 0; i < SLOTS; i++)
-    if (n->slots[i].local && !n->slots[i].read)
+  for (unsigned i = 0; i < SLOTS; i++)
+    if (process->slots[i].local && is_write (&process->slots[i]))
       violation ("I8: %c says hello while a write of its own runs",
                  letter (node));
-  n->hello_out = true;
+  process->hello_out = true;
 }
 
 /* --- what the client is told -------------------------------------------- */
@@ -139,7 +158,7 @@ check_accepted (unsigned node, struct gen_id gen)
     return;
   }
   for (n = 0; n < NODES; n++) {
-    follows |= shows_descent (&world.nodes[n].record, gen, client->acked);
+    follows |= shows_descent (&world.nodes[n].disk.record, gen, client->acked);
     if (cores[n] != NULL)
       follows |= shows_descent (core_record (cores[n]), gen, client->acked);
   }
@@ -156,43 +175,46 @@ check_accepted (unsigned node, struct gen_id gen)
 void
 check_read (unsigned block, uint8_t tag)
 {
-  struct client_model *client = &world.client;
+  struct block_model *model = &world.client.blocks[block];
 
-  if (client->unknown[block] && tag == client->maybe[block])
-    client->value[block] = tag;
-  client->unknown[block] = false;
-  if (tag != client->value[block])
+  if (tag != model->value && (model->maybe == 0 || tag != model->maybe))
     violation ("I3: a read of block %u returns write %u, the last answered is"
                " %u",
-               block, tag, client->value[block]);
+               block, tag, model->value);
 }
 
 /* --- states ------------------------------------------------------------- */
 
-/* A read of BLOCK at NODE would be carried out at once: it must return
- * what was answered last, if no request of the client is open there.
+static bool
+has_live_session (unsigned node)
+{
+  if (world.client.live == NONE)
+    return false;
+  const struct connection *c = &world.connections[world.client.live];
+
+  return c->node == node && c->server == S_OPEN &&
+    cores[node]->conns.list[c->slot].state == CONN_OPEN;
+}
+
+/* If NODE would carry out a read of BLOCK at once, it must return what was
+ * answered last.  With etcd, that also holds for a client of the other node.
  */
 static void
 check_readable (unsigned node, unsigned block)
 {
   const struct core *core = cores[node];
   const struct client_model *client = &world.client;
-  const struct connection *c;
-  uint8_t tag = world.nodes[node].cache[block];
 
-  if (core == NULL || client->live == NONE || client->op[block].waits)
-    return;
-  c = &world.connections[client->live];
-  if (c->node != node || c->server != S_OPEN ||
-      core->conns.list[c->slot].state != CONN_OPEN || !core_may_serve (core) ||
+  if (!is_running (node) || client->ops[block].stage != OP_NONE ||
+      client->resends[block].stage != OP_NONE ||
+      (core->now_ms < world.now_ms && core_deadline (core) <= world.now_ms) ||
+      !core_may_serve (core) ||
       (core->peering.relation == REL_SYNC &&
        bitmaps_overlap (core->bitmaps, block_offset (block), BITMAPS_BLOCK)))
     return;
-  if (tag != client->value[block] &&
-      !(client->unknown[block] && tag == client->maybe[block]))
-    violation ("I3: %c would answer a read of block %u with write %u, the last"
-               " answered is %u",
-               letter (node), block, tag, client->value[block]);
+  if (has_live_session (node) ||
+      (bounds.setup == SETUP_ETCD && !client->blocks[block].unflushed))
+    check_read (block, world.nodes[node].cache[block]);
 }
 
 static bool
@@ -209,7 +231,8 @@ check_region (unsigned block)
 {
   uint8_t bit = (uint8_t) (1u << block_offset (block) / BITMAPS_CHUNK);
 
-  if (differs (block) && ((world.nodes[0].map | world.nodes[1].map) & bit) == 0)
+  if (differs (block) &&
+      ((world.nodes[0].disk.map | world.nodes[1].disk.map) & bit) == 0)
     violation ("I5: block %u differs and no durable region bit says so", block);
 }
 
@@ -228,7 +251,7 @@ in_sync (void)
         core->peering.relation != REL_SYNC || core->resync.phase != SYNC_OFF ||
         core->change.kind != GEN_NONE || core->record.primary == 0 ||
         core->unacked.count > 0 || core->requests.local > 0 ||
-        core->disk.failed || world.nodes[n].job_count > 0)
+        core->disk.failed || world.nodes[n].process.job_count > 0)
       return false;
     for (i = 0; i < end->count; i++)
       if (end->inbox[i].frame.type != WIRE_PING &&
@@ -241,14 +264,8 @@ in_sync (void)
 bool
 check_at_rest (void)
 {
-  unsigned b;
-
-  if (!in_sync () || world.client.live == NONE || world.partition)
-    return false;
-  for (b = 0; b < BLOCKS; b++)
-    if (world.client.op[b].waits)
-      return false;
-  return core_may_serve (cores[world.connections[world.client.live].node]);
+  return client_is_done () && in_sync () &&
+    core_may_serve (cores[world.connections[world.client.live].node]);
 }
 
 void
@@ -264,7 +281,9 @@ check_world (void)
   if (!in_sync ())
     return;
   for (b = 0; b < BLOCKS; b++)
-    if (differs (b))
+    if (bounds.setup == SETUP_PLAIN
+          ? differs (b)
+          : world.nodes[0].cache[b] != world.nodes[1].cache[b])
       violation ("I4: the pair is in sync and block %u is %u/%u on A and %u/%u"
                  " on B (cache/disk)",
                  b, world.nodes[0].cache[b], world.nodes[0].durable[b],

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * explore-client.c: one client behind its proxy.  It obeys the rules of
- * the proxy (what it shows, what it replays, what it holds back), but
- * where it turns and when is left open, so that it does all that route.c
- * might do and more:
+ * explore-client.c: a guest behind its proxy.  The real route (route.h) selects
+ * the node.  The rest follows the proxy's rules:
  *
- *   - a session number is never used twice; each open shows the newest
- *     generation that has answered this client
- *   - no request overlaps an unanswered one, also over sessions
- *   - a new session gets all unanswered requests again
- *   - another node is probed beside a live session only when that session
- *     has answered already
+ *   - Each open shows the newest generation that has answered, and the turn.
+ *   - No request overlaps an unanswered one, also over sessions.
+ *   - A new session gets all unanswered requests again.  Before them, it gets
+ *     the unflushed writes, if the node may have lost those.
  *
- * Messages to the server may be taken long after the client has gone, and
- * answers may be lost with the connection.
+ * Each character of the guest's script is one step:
+ *
+ *   0 1  write that block       .  wait for all answers
+ *   a b  read block 0, 1        z  wait for 1.5 s
+ *   f    flush                  Z  wait until dirty bits may be cleared
+ *   m    move to the other host, whose proxy has no turn yet
+ *   x    write on the host that was left; the nodes must refuse that
  */
 #include <assert.h>
 #include <errno.h>
@@ -21,390 +22,407 @@
 
 #include "explore.h"
 
-void
-client_begin (void)
-{
-  struct client_model *client = &world.client;
+enum { PAUSE_MS = 1500, OPS = BLOCKS + 1 };
 
-  client->asking = client->live = NONE;
-  client->next_tag = 1;
-  client->acked_by = NONE;
+static struct client_model *const client = &world.client;
+
+static struct identity *
+proxy (void)
+{
+  return &client->hosts[client->host];
 }
 
-/* --- connections -------------------------------------------------------- */
-
-static void
-release_if_over (struct connection *c)
-{
-  if (c->client_gone && c->server == S_OVER)
-    *c = (struct connection){ .used = false };
-}
-
-void
-client_told (unsigned number, struct message message)
-{
-  struct connection *c = &world.connections[number];
-
-  assert (c->used);
-  if (c->client_gone) {
-    release_if_over (c);
-    return;
-  }
-  assert (c->to_client_count < QUEUE);
-  c->to_client[c->to_client_count++] = message;
-}
-
-void
-client_server_end (unsigned number)
-{
-  world.connections[number].server = S_OVER;
-  release_if_over (&world.connections[number]);
-}
-
-void
-client_node_died (unsigned node)
-{
-  unsigned i;
-
-  for (i = 0; i < CONNS; i++) {
-    struct connection *c = &world.connections[i];
-
-    if (!c->used || c->node != node)
-      continue;
-    memset (c->to_server, 0, sizeof c->to_server);
-    c->to_server_count = 0;
-    c->broken = true;
-    client_server_end (i);
-  }
-}
-
-static void
-hang_up (unsigned number)
-{
-  struct connection *c = &world.connections[number];
-
-  c->client_gone = true;
-  memset (c->to_client, 0, sizeof c->to_client);
-  c->to_client_count = 0;
-  release_if_over (c);
-}
-
-static void
-queue_operation (unsigned block)
-{
-  struct connection *c = &world.connections[world.client.live];
-  const struct operation *op = &world.client.op[block];
-
-  assert (c->to_server_count < QUEUE);
-  c->to_server[c->to_server_count++] = (struct request_message){
-    .block = (uint8_t) block,
-    .tag = op->tag,
-    .read = op->read,
-  };
-}
-
-/* --- the client's side -------------------------------------------------- */
+/* ----------------------------------------------------------- the requests */
 
 static bool
-free_connection (unsigned *number)
+has_stage (const struct operation *ops, unsigned count, enum stage stage)
 {
-  for (*number = 0; *number < CONNS; ++*number)
-    if (!world.connections[*number].used)
+  for (unsigned i = 0; i < count; i++)
+    if (ops[i].stage == stage)
       return true;
   return false;
 }
 
-static void
-ask (unsigned node, bool unreachable)
+static bool
+is_idle (void)
 {
-  struct client_model *client = &world.client;
-  struct connection *c;
-  unsigned number;
-
-  if (!free_connection (&number))
-    violation ("no room for a connection");
-  c = &world.connections[number];
-  *c = (struct connection){
-    .used = true,
-    .node = (uint8_t) node,
-    .server = S_NEW,
-    .open = {
-      .proxied = true,
-      .client = 1,
-      .session = ++client->session,
-      .shown = client->shown,
-      .unreachable = unreachable,
-    },
-  };
-  client->asking = (uint8_t) number;
+  return !has_stage (client->ops, OPS, OP_DUE) &&
+    !has_stage (client->ops, OPS, OP_SENT) &&
+    !has_stage (client->resends, BLOCKS, OP_DUE) &&
+    !has_stage (client->resends, BLOCKS, OP_SENT);
 }
 
 static void
-abandon (void)
+send_all (struct operation *ops, unsigned count)
 {
-  if (world.client.live != NONE)
-    hang_up (world.client.live);
-  world.client.live = NONE;
-}
+  struct connection *c = &world.connections[client->live];
 
-static void
-stop_asking (void)
-{
-  hang_up (world.client.asking);
-  world.client.asking = NONE;
-}
-
-static void
-adopt (unsigned number, struct gen_id gen)
-{
-  struct client_model *client = &world.client;
-  unsigned b;
-
-  abandon ();
-  client->asking = NONE;
-  client->live = (uint8_t) number;
-  world.connections[number].gen = gen;
-  for (b = 0; b < BLOCKS; b++)
-    if (client->op[b].waits)
-      queue_operation (b);
-}
-
-/* Note what was answered; PLANT_SHOWN: only the first time. */
-static void
-note (struct gen_id gen)
-{
-  if (bounds.plant != PLANT_SHOWN || world.client.shown.epoch == 0)
-    world.client.shown = gen;
-}
-
-static void
-answered (const struct connection *c, const struct message *message)
-{
-  struct client_model *client = &world.client;
-  struct operation *op = &client->op[message->block];
-  unsigned b = message->block;
-
-  if (!op->waits || op->read != message->read ||
-      (!op->read && op->tag != message->tag))
-    violation ("the client gets an answer that it does not wait for");
-  if (message->error != 0) {
-    if (!kind_allowed (F_STORE))
-      violation ("the client sees error %d", message->error);
-    if (!op->read) {
-      client->unknown[b] = true;
-      client->maybe[b] = op->tag;
-    }
+  for (struct operation *op = ops; op < ops + count; op++) {
+    if (op->stage != OP_DUE)
+      continue;
+    for (unsigned b = 0; b < BLOCKS && op->request.block == FLUSH; b++)
+      op->request.covers[b] = client->blocks[b].value;
+    op->stage = OP_SENT;
+    op->sent_ms = world.now_ms;
+    assert (c->to_server_count < QUEUE);
+    if (c->server == S_OPEN)
+      c->to_server[c->to_server_count++] = op->request;
   }
-  else {
-    check_accepted (c->node, message->gen);
-    note (c->gen);
-    if (op->read)
-      check_read (b, message->tag);
-    else {
-      client->value[b] = op->tag;
-      client->unknown[b] = false;
-    }
-  }
-  *op = (struct operation){ .waits = false };
 }
 
 static void
-take_reply (unsigned number)
+send_due (void)
 {
-  static const char *const names[] = { "the session is open", "refused",
-                                       "an answer", "the session has ended" };
-  struct client_model *client = &world.client;
-  struct connection *c = &world.connections[number];
-  struct message message = c->to_client[0];
-
-  tell ("      client: %s%s", names[message.type],
-        message.error != 0 ? ": an error" : "");
-  memmove (&c->to_client[0], &c->to_client[1],
-           --c->to_client_count * sizeof message);
-  memset (&c->to_client[c->to_client_count], 0, sizeof message);
-  if (number == client->asking) {
-    if (message.type == M_OPENED)
-      adopt (number, message.gen);
-    else
-      stop_asking ();
-  }
-  else if (message.type == M_END || message.error == ESHUTDOWN)
-    abandon ();
-  else
-    answered (c, &message);
+  if (client->live == NONE || route_is_draining (&client->route))
+    return;
+  send_all (client->resends, BLOCKS);
+  if (!has_stage (client->resends, BLOCKS, OP_SENT))
+    send_all (client->ops, OPS);
 }
 
 static void
 begin (unsigned block, bool read)
 {
-  struct client_model *client = &world.client;
+  struct operation *op = &client->ops[block];
 
-  client->op[block].waits = true;
-  client->op[block].read = read;
-  if (read)
-    client->reads_left--;
-  else {
-    client->writes_left--;
-    client->op[block].tag = client->next_tag++;
+  op->stage = OP_DUE;
+  op->request.block = (uint8_t) block;
+  op->request.read = read;
+  if (!read && block != FLUSH)
+    op->request.tag = client->next_tag++;
+}
+
+/* -------------------------------------------------------------- the route */
+
+static void
+leave (uint8_t *connection)
+{
+  if (*connection != NONE)
+    server_hang_up (*connection);
+  *connection = NONE;
+}
+
+static void
+describe_ops (struct operation *ops, unsigned count, struct route_event *event)
+{
+  for (const struct operation *op = ops; op < ops + count; op++) {
+    if (op->stage != OP_SENT)
+      continue;
+    if (op->sent_ms < event->sent_ms)
+      event->sent_ms = op->sent_ms;
+    event->writing |= op->request.tag != 0;
   }
-  tell ("      client: %s block %u", read ? "reads" : "writes", block);
-  queue_operation (block);
 }
 
-/* --- the server's side -------------------------------------------------- */
-
-static bool
-free_slot (const struct connection *c, uint32_t *slot)
+static struct route_event
+describe (enum route_event_type type)
 {
-  const struct node_model *n = &world.nodes[c->node];
-
-  for (*slot = 0; *slot < SLOTS; ++*slot)
-    if (c->server == S_NEW ? n->connections[*slot] == NONE
-                           : !n->slots[*slot].used)
-      return true;
-  return false;
-}
-
-static void
-take_open (unsigned number)
-{
-  struct connection *c = &world.connections[number];
-  struct core_event event = { .type = EV_OPEN, .open = c->open };
-
-  if (!free_slot (c, &event.slot))
-    violation ("no room for an open");
-  c->server = S_OPENING;
-  c->slot = (uint8_t) event.slot;
-  world.nodes[c->node].connections[event.slot] = (uint8_t) number;
-  node_step (c->node, &event);
-}
-
-static void
-take_request (unsigned number)
-{
-  struct connection *c = &world.connections[number];
-  struct request_message message = c->to_server[0];
-  struct core_event event = { .type = EV_REQUEST };
-
-  if (!free_slot (c, &event.slot))
-    violation ("no room for a request");
-  memmove (&c->to_server[0], &c->to_server[1],
-           --c->to_server_count * sizeof message);
-  memset (&c->to_server[c->to_server_count], 0, sizeof message);
-  world.nodes[c->node].slots[event.slot] = (struct slot){
-    .used = true,
-    .read = message.read,
-    .connection = (uint8_t) number,
-    .block = message.block,
-    .tag = message.tag,
+  struct route_event event = {
+    .type = type,
+    .now_ms = world.now_ms,
+    .attempt = client->route.attempt,
+    .sent_ms = ROUTE_NEVER,
+    .fresh = client->live != NONE &&
+      !gen_id_equal (world.connections[client->live].gen, proxy ()->shown),
   };
-  event.request.kind = message.read ? REQ_READ : REQ_WRITE;
-  event.request.conn = c->slot;
-  event.request.offset = block_offset (message.block);
-  event.request.length = BITMAPS_BLOCK;
-  node_step (c->node, &event);
+
+  describe_ops (client->ops, OPS, &event);
+  describe_ops (client->resends, BLOCKS, &event);
+  return event;
 }
 
 static void
-see_gone (unsigned number)
+abandon (void)
 {
-  struct connection *c = &world.connections[number];
-  struct core_event event = { .type = EV_HANGUP, .slot = c->slot };
+  leave (&client->live);
+  for (unsigned i = 0; i < OPS; i++) {
+    if (client->ops[i].stage == OP_SENT)
+      client->ops[i].stage = OP_DUE;
+    if (i < BLOCKS && client->resends[i].stage == OP_SENT)
+      client->resends[i].stage = OP_DUE;
+  }
+}
 
-  memset (c->to_server, 0, sizeof c->to_server);
-  c->to_server_count = 0;
-  if (c->server == S_NEW) {
-    client_server_end (number);
+static void
+adopt (const struct message *opened)
+{
+  client->live = client->asking;
+  client->asking = NONE;
+  world.connections[client->live].gen = opened->gen;
+  proxy ()->turn = opened->turn;
+  for (uint8_t b = 0; b < BLOCKS && opened->boot != client->boot; b++) {
+    struct block_model *block = &client->blocks[b];
+
+    if (opened->flushed == client->boot && client->resends[b].stage == OP_NONE)
+      block->unflushed = false;
+    if (block->unflushed && bounds.plant != PLANT_RESEND)
+      client->resends[b] = (struct operation){
+        .stage = OP_DUE,
+        .request = { .block = b, .tag = block->value, .resent = true },
+      };
+  }
+  client->boot = opened->boot;
+  /* The proxy notes a generation only after an answer. */
+  if (is_idle () && !gen_id_equal (opened->gen, proxy ()->shown))
+    begin (0, true);
+}
+
+static void
+ask (const struct route_step *step)
+{
+  struct core_open open = {
+    .proxied = true,
+    .client = 1 + (uint64_t) client->host,
+    .session = ++proxy ()->session,
+    .shown = proxy ()->shown,
+    .unreachable = step->unreachable,
+    .host = { (char) ('a' + client->host) },
+    .turn = proxy ()->turn,
+  };
+
+  client->asking = server_connect (step->node, &open);
+  client->greeting_ms = step->handshake_deadline_ms;
+}
+
+/* OPENED is the node's message for ROUTE_ACCEPTED. */
+static void
+step_route (enum route_event_type type, const struct message *opened)
+{
+  struct route_event event = describe (type);
+  uint64_t attempt = client->route.attempt;
+
+  event.has_backup = opened != NULL && opened->has_backup;
+  struct route_step step = route_step (&client->route, &event);
+
+  if (step.abandon)
+    abandon ();
+  if (step.adopt && opened != NULL)
+    adopt (opened);
+  if (client->route.ask != ROUTE_ASK_OPEN || client->route.attempt != attempt)
+    leave (&client->asking);
+  if (step.ask == ROUTE_ASK_OPEN)
+    ask (&step);
+  send_due ();
+}
+
+static void
+start_proxy (unsigned host)
+{
+  struct route_config config = { .nodes = NODES, .timeout_ms = DEAD_MS };
+
+  leave (&client->live);
+  leave (&client->asking);
+  client->host = (uint8_t) host;
+  route_init (&client->route, &config);
+  step_route (ROUTE_START, NULL);
+}
+
+void
+client_begin (void)
+{
+  client->asking = client->live = client->acked_by = NONE;
+  client->next_tag = 1;
+  start_proxy (0);
+}
+
+/* ------------------------------------------------------------ the answers */
+
+static void
+take_result (const struct request_message *request)
+{
+  if (request->block == FLUSH) {
+    for (unsigned b = 0; b < BLOCKS; b++)
+      if (client->blocks[b].value == request->covers[b])
+        client->blocks[b].unflushed = false;
+  }
+  else if (request->read)
+    check_read (request->block, request->tag);
+  else if (client->is_stale)
+    violation ("I10: a write of the former holder is acknowledged");
+  else
+    client->blocks[request->block] = (struct block_model){
+      .value = request->tag, .unflushed = bounds.setup != SETUP_PLAIN
+    };
+}
+
+static void
+take_answer (const struct connection *c, const struct message *message)
+{
+  const struct request_message *request = &message->request;
+  struct operation *op = &(request->resent ? client->resends
+                                           : client->ops)[request->block];
+
+  if (op->stage != OP_SENT || op->request.read != request->read ||
+      (!request->read && op->request.tag != request->tag))
+    violation ("the proxy gets an answer that it does not wait for");
+  if (message->error == ESHUTDOWN) {
+    op->stage = OP_DUE;
+    step_route (ROUTE_DRAIN, NULL);
     return;
   }
-  c->hung_up = true;
-  node_step (c->node, &event);
+  memset (op, 0, sizeof *op);
+  if (message->error == 0) {
+    check_accepted (c->node, message->gen);
+    proxy ()->shown = c->gen;
+    take_result (request);
+  }
+  else if (!kind_allowed (F_STORE))
+    violation ("the guest sees error %d", message->error);
+  else if (request->block != FLUSH && !request->read)
+    client->blocks[request->block].maybe = request->tag;
+  step_route (ROUTE_TICK, NULL);
 }
 
-/* --- choices ------------------------------------------------------------ */
-
-static uint32_t
-connection_choices (unsigned number, choice *list)
+static void
+take_refusal (bool is_fenced)
 {
-  const struct connection *c = &world.connections[number];
-  const struct client_model *client = &world.client;
-  uint32_t count = 0, slot;
-
-  if (!c->used)
-    return 0;
-  if ((c->server == S_NEW || (c->server == S_OPEN && c->to_server_count > 0)) &&
-      !c->hung_up && free_slot (c, &slot))
-    list[count++] = make_choice (E_TAKE, 0, number);
-  if (c->client_gone && !c->hung_up)
-    list[count++] = make_choice (E_GONE, 0, number);
-  if ((client->asking == number || client->live == number) &&
-      c->to_client_count > 0)
-    list[count++] = make_choice (E_REPLY, 0, number);
-  if (c->broken && !c->client_gone)
-    list[count++] = make_choice (E_LOST, 0, number);
-  return count;
+  if (!is_fenced) {
+    step_route (ROUTE_REFUSED, NULL);
+    return;
+  }
+  if (!client->is_stale)
+    violation ("the guest is fenced, although no other one has written");
+  client->is_stale = false;
+  memset (client->ops, 0, sizeof client->ops);
+  start_proxy (1 - client->host);
 }
 
-/* May the client look for another node while its session lives? */
+static void
+take_reply (struct connection *c)
+{
+  static const char *const names[] = { "the session is open", "refused",
+                                       "an answer", "the session has ended" };
+  struct message message = c->to_client[0];
+
+  tell ("      proxy: %s, error %d", names[message.type], message.error);
+  SHIFT (c->to_client, c->to_client_count);
+  switch (message.type) {
+  case M_OPENED: step_route (ROUTE_ACCEPTED, &message); break;
+  case M_REFUSED: take_refusal (message.fenced); break;
+  case M_END: step_route (ROUTE_LOST_SHUTDOWN, NULL); break;
+  default: take_answer (c, &message); break;
+  }
+}
+
+/* -------------------------------------------------------------- the guest */
+
+/* Returns the index in client->ops that STEP needs, or NONE. */
+static unsigned
+op_of (char step)
+{
+  const char *at = strchr ("01fab", step);
+
+  return at != NULL ? (unsigned) ((at - "01fab") % OPS) : NONE;
+}
+
 static bool
-may_probe (unsigned node)
+may_take_step (void)
 {
-  const struct client_model *client = &world.client;
-  const struct connection *c;
+  char step = client->script[0];
 
-  if (client->live == NONE || client->asking != NONE)
+  if (step == '\0' || world.now_ms < client->pause_ms || client->is_stale)
     return false;
-  c = &world.connections[client->live];
-  return c->node != node && gen_id_equal (c->gen, client->shown);
+  return op_of (step) != NONE ? client->ops[op_of (step)].stage == OP_NONE
+                              : is_idle ();
 }
 
-static uint32_t
-ask_choices (choice *list)
+static void
+take_step (void)
 {
-  const struct client_model *client = &world.client;
-  bool fault = world.faults_left > 0;
-  uint32_t count = 0;
-  unsigned node, number;
+  char step = *client->script++;
 
-  for (node = 0; node < NODES && free_connection (&number); node++) {
-    if (!world.nodes[node].alive)
-      continue;
-    if (client->asking == NONE && client->live == NONE) {
-      list[count++] = make_choice (E_ASK, node, 0);
-      if (fault && kind_allowed (F_UNREACHABLE))
-        list[count++] = make_choice (F_UNREACHABLE, node, 0);
-    }
-    else if (fault && kind_allowed (F_PROBE) && may_probe (node))
-      list[count++] = make_choice (F_PROBE, node, 0);
+  tell ("      guest: %c", step);
+  if (op_of (step) != NONE)
+    begin (op_of (step), step == 'a' || step == 'b');
+  if (step == 'z' || step == 'Z')
+    client->pause_ms = world.now_ms + PAUSE_MS +
+      (step == 'Z' ? CORE_REGION_IDLE_MS : 0);
+  if (step == 'x') {
+    client->is_stale = true;
+    begin (0, false);
   }
-  if (!fault || !kind_allowed (F_HANG_UP))
-    return count;
-  if (client->live != NONE)
-    list[count++] = make_choice (F_HANG_UP, 0, client->live);
-  if (client->asking != NONE)
-    list[count++] = make_choice (F_HANG_UP, 0, client->asking);
-  return count;
+  if (step == 'm' || step == 'x')
+    start_proxy (1 - client->host);
+  send_due ();
 }
 
-uint32_t
-client_choices (choice *list)
+bool
+client_is_done (void)
 {
-  const struct client_model *client = &world.client;
-  uint32_t count = 0;
-  unsigned i;
+  return client->script[0] == '\0' && world.now_ms >= client->pause_ms &&
+    client->live != NONE && is_idle ();
+}
 
-  for (i = 0; i < CONNS; i++)
-    count += connection_choices (i, list + count);
-  /* Until the first write the blocks are alike. */
-  for (i = 0; i < BLOCKS && client->live != NONE; i++) {
-    if (client->op[i].waits || (i > 0 && client->next_tag == 1))
-      continue;
-    if (client->writes_left > 0)
-      list[count++] = make_choice (E_WRITE, 0, i);
-    if (client->reads_left > 0)
-      list[count++] = make_choice (E_READ, 0, i);
-  }
-  return count + ask_choices (list + count);
+/* ---------------------------------------------------------------- choices */
+
+static bool
+is_reachable (unsigned node)
+{
+  return !is_stalled (node, STALL_OFF) && !is_stalled (node, STALL_HIDDEN);
+}
+
+static bool
+awaits_greeting (void)
+{
+  return client->asking != NONE &&
+    (world.connections[client->asking].server == S_NEW ||
+     world.connections[client->asking].broken);
+}
+
+static uint64_t
+deadline_ms (void)
+{
+  return awaits_greeting ()
+    ? client->greeting_ms
+    : route_deadline (&client->route, describe (ROUTE_TICK).sent_ms);
+}
+
+void
+client_wake_at (uint64_t *next_ms)
+{
+  world_wake_at (next_ms, deadline_ms ());
+  if (client->pause_ms > world.now_ms)
+    world_wake_at (next_ms, client->pause_ms);
+}
+
+static void
+offer_connection (uint8_t number, struct choices *choices)
+{
+  if (number == NONE)
+    return;
+  const struct connection *c = &world.connections[number];
+
+  if (c->to_client_count > 0 && is_reachable (c->node))
+    offer (choices, E_REPLY, c->node, number);
+  if (c->broken && is_reachable (c->node))
+    offer (choices, E_LOST, c->node, number);
+}
+
+void
+client_events (struct choices *choices)
+{
+  unsigned pinged = client->route.ask_node;
+
+  if (may_take_step ())
+    offer (choices, E_GUEST, 0, 0);
+  offer_connection (client->live, choices);
+  offer_connection (client->asking, choices);
+  if (client->route.ask == ROUTE_ASK_PING && is_reachable (pinged) &&
+      !is_stalled (pinged, STALL_FROZEN))
+    offer (choices, E_PONG, pinged, 0);
+  if (client->ticked_ms != world.now_ms && deadline_ms () <= world.now_ms)
+    offer (choices, E_ROUTE, 0, 0);
+}
+
+void
+client_faults (struct choices *choices)
+{
+  const uint8_t numbers[] = { client->live, client->asking };
+
+  for (unsigned i = 0; i < 2 && kind_allowed (F_HANG_UP); i++)
+    if (numbers[i] != NONE)
+      offer (choices, F_HANG_UP, world.connections[numbers[i]].node,
+             numbers[i]);
 }
 
 bool
@@ -413,26 +431,21 @@ client_choose (choice c)
   unsigned detail = choice_detail (c);
 
   switch (choice_kind (c)) {
-  case E_ASK:
-  case F_PROBE: ask (choice_node (c), false); break;
-  case F_UNREACHABLE: ask (choice_node (c), true); break;
+  case E_GUEST: take_step (); break;
+  case E_REPLY: take_reply (&world.connections[detail]); break;
   case F_HANG_UP:
   case E_LOST:
-    if (detail == world.client.asking)
-      stop_asking ();
-    else
-      abandon ();
+    step_route (detail == client->live ? ROUTE_LOST_EOF : ROUTE_UNREACHABLE,
+                NULL);
     break;
-  case E_TAKE:
-    if (world.connections[detail].server == S_NEW)
-      take_open (detail);
-    else
-      take_request (detail);
+  case E_PONG:
+    step_route (
+      is_running (choice_node (c)) ? ROUTE_REACHED : ROUTE_UNREACHABLE, NULL);
     break;
-  case E_GONE: see_gone (detail); break;
-  case E_REPLY: take_reply (detail); break;
-  case E_WRITE: begin (detail, false); break;
-  case E_READ: begin (detail, true); break;
+  case E_ROUTE:
+    client->ticked_ms = world.now_ms;
+    step_route (awaits_greeting () ? ROUTE_UNREACHABLE : ROUTE_TICK, NULL);
+    break;
   default: return false;
   }
   return true;

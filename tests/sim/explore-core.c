@@ -20,12 +20,14 @@
 #include "explore.h"
 
 enum {
-  ARENA = 3 * 1024 * 1024,
-  ALLOCATIONS = 12,
+  ARENA = 6 * 1024 * 1024,
+  ALLOCATIONS = 13,
   PARTS = 32,
   SENT_KEPT = 16,
   APPLY_KEPT = 24,
-  MAP_KEPT = 8,
+  MAP_KEPT = 16,
+  PREPARES_KEPT = 8,
+  RECENT_BYTES = 512,
   RANGE_TAGS = CORE_REQUESTS_MAX + CORE_CHUNKS_MAX,
 };
 
@@ -43,6 +45,7 @@ enum allocation {
   ALLOC_USERS,
   ALLOC_LAST_USE,
   ALLOC_RANGES,
+  ALLOC_RECENT,
   ALLOC_COUNT,
 };
 
@@ -134,17 +137,23 @@ list_parts (void)
   KEEP_FIRST (unacked.frames, SENT_KEPT);
   KEEP_BETWEEN (unacked.head, target.frames);
   KEEP_FIRST (target.frames, APPLY_KEPT);
-  KEEP_BETWEEN (resync, clearing.regions);
+  KEEP_BETWEEN (peer_bits, peer_bits.out.ring[PREPARES_KEPT]);
+  KEEP_BETWEEN (peer_bits.in, peer_bits.in.ring[PREPARES_KEPT]);
+  KEEP_BETWEEN (peer_bits.sent, clearing.regions);
   KEEP_FIRST (conns.list, SLOTS);
   KEEP_BETWEEN (conns.used, sessions.list);
   KEEP_FIRST (sessions.list, 2);
   KEEP_BETWEEN (sessions.clone_ms, requests.list);
   KEEP_FIRST (requests.list, SLOTS);
-  KEEP_BETWEEN (requests.lists, out);
+  KEEP_BETWEEN (requests.lists, holes);
+  KEEP_BETWEEN (holes, holes.bits[MAP_KEPT]);
+  KEEP_BETWEEN (reported, out);
+  keep_part (arena->start[ALLOC_RECENT], RECENT_BYTES);
   for (i = ALLOC_BITMAPS; i <= ALLOC_LAST_USE; i++)
     keep_part (arena->start[i],
-               arena->size[i] == BITMAPS_PAGE_BYTES ? MAP_KEPT
-                                                    : arena->size[i]);
+               arena->size[i] >= BITMAPS_PAGE_BYTES && i != ALLOC_BITMAPS
+                 ? MAP_KEPT
+                 : arena->start[i + 1] - arena->start[i]);
   keep_part (ranges, header + SLOTS * entry);
   keep_part (ranges + header + CORE_REQUESTS_MAX * entry, CHUNKS * entry);
 }
@@ -180,7 +189,7 @@ core_put_back (const uint8_t *bytes)
 
   for (n = 0; n < NODES; n++) {
     cores[n] = NULL;
-    if (!world.nodes[n].alive)
+    if (!world.nodes[n].process.alive)
       continue;
     cores[n] = (struct core *) arenas[n].bytes;
     for (i = 0; i < part_count; i++) {
@@ -203,9 +212,10 @@ core_place_start (unsigned node, const struct core_config *config)
   arena->count = 0;
   for (i = 0; i < part_count; i++)
     memset (arena->bytes + parts[i].offset, 0, parts[i].bytes);
-  map[0] = world.nodes[node].map;
+  map[0] = world.nodes[node].disk.map;
   arena_now = arena;
-  cores[node] = core_new (config, &world.nodes[node].record, map, sizeof map);
+  cores[node] = core_new (config, &world.nodes[node].disk.record, map,
+                          sizeof map);
   arena_now = NULL;
   assert (cores[node] == (struct core *) arena->bytes);
 }
@@ -252,7 +262,6 @@ core_place_tidy (unsigned node)
   }
 }
 
-/* Times of the last use of a region do not count, see explore-hash.c. */
 uint64_t
 core_hash (uint64_t hash)
 {
@@ -261,9 +270,8 @@ core_hash (uint64_t hash)
 
   for (n = 0; n < NODES; n++)
     for (i = 0; cores[n] != NULL && i < part_count; i++)
-      if (parts[i].offset != arenas[n].start[ALLOC_LAST_USE])
-        hash = XXH3_64bits_withSeed (arenas[n].bytes + parts[i].offset,
-                                     parts[i].bytes, hash);
+      hash = XXH3_64bits_withSeed (arenas[n].bytes + parts[i].offset,
+                                   parts[i].bytes, hash);
   return hash;
 }
 

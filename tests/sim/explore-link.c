@@ -1,24 +1,46 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * explore-link.c: the connection between the nodes.  Frames keep their
- * order in each direction and are lost from any one on: the end of a
- * connection may be seen at any moment after it came about, whatever is
- * still on its way.  Each end sees it by itself, and one that is about to
- * connect again waits until the other has let go of the old connection,
- * as the greeting of link.c makes it.
+ * explore-link.c: the connection between the nodes.  Frames keep their order in
+ * each direction, and are lost from any one on: the end of a connection may be
+ * seen whatever is still on its way.  Each end sees it by itself.  A node that
+ * connects again waits until the other has let go of the old connection.
  */
 #include <assert.h>
 #include <string.h>
 
 #include "explore.h"
 
+enum { ONE_WAY = 1 }; /* the detail of F_PARTITION */
+
+static bool
+is_open (const struct end *end)
+{
+  return end->state == END_UP || end->state == END_WAIT;
+}
+
+static bool
+is_parted (void)
+{
+  return is_stalled (0, STALL_LINK) || is_stalled (1, STALL_LINK);
+}
+
 static void
 clear_inbox (struct end *end)
 {
-  memset (end->inbox, 0, sizeof end->inbox);
-  memset (end->hellos, 0, sizeof end->hellos);
-  memset (end->hello_used, 0, sizeof end->hello_used);
-  end->count = 0;
+  memset (&end->count, 0, sizeof *end - offsetof (struct end, count));
+}
+
+static uint8_t
+keep_hello (struct end *end, const struct wire_hello *hello)
+{
+  uint8_t i = 0;
+
+  while (i < HELLOS && end->hello_used[i])
+    i++;
+  assert (i < HELLOS);
+  end->hello_used[i] = true;
+  end->hellos[i] = *hello;
+  return i;
 }
 
 void
@@ -27,53 +49,64 @@ link_queue_frame (unsigned node, const struct core_action *action,
 {
   const struct end *mine = &world.ends[node];
   struct end *end = &world.ends[1 - node];
-  struct frame_in_flight *in;
-  uint32_t i;
+  const struct core *core = cores[node];
 
   if (mine->state != END_UP || mine->id != action->link || end->deaf ||
-      end->id != mine->id || (end->state != END_UP && end->state != END_WAIT))
+      end->id != mine->id || !is_open (end))
     return;
   assert (end->count < FRAMES);
-  in = &end->inbox[end->count++];
-  *in = (struct frame_in_flight){ .frame = action->frame };
+  struct frame_in_flight *in = &end->inbox[end->count++];
+
+  in->frame = action->frame;
   memcpy (in->tags, tags, sizeof in->tags);
-  if (action->frame.type == WIRE_MARKS)
-    in->map = core_map_page (cores[node], 0)[0];
-  if (action->frame.type == WIRE_CLEAR)
-    for (i = 0; i < action->frame.payload_length / 8; i++)
-      in->map |= (uint8_t) (1u << core_clear (cores[node])[i]);
-  if (action->frame.type == WIRE_HELLO_FRAME ||
-      action->frame.type == WIRE_ADOPT) {
-    for (i = 0; i < HELLOS && end->hello_used[i]; i++)
-      continue;
-    assert (i < HELLOS);
-    end->hello_used[i] = true;
-    end->hellos[i] = *core_hello (cores[node]);
-    in->hello = (uint8_t) i;
+  switch (action->frame.type) {
+  case WIRE_MARKS: in->map = core_map_page (core, 0)[0]; break;
+  case WIRE_HOLES: in->map = core_holes (core)[0]; break;
+  case WIRE_CLEAR:
+    for (uint32_t i = 0; i < action->frame.payload_length / 8; i++)
+      in->map |= (uint8_t) (1u << core_clear (core)[i]);
+    break;
+  case WIRE_HOLDER_FRAME:
+    assert (end->holder_count < QUEUE);
+    end->holders[end->holder_count++] = *core_holder (core);
+    break;
+  case WIRE_HELLO_FRAME:
+  case WIRE_ADOPT: in->extra = keep_hello (end, core_hello (core)); break;
+  default: break;
   }
 }
 
-/* --- ends --------------------------------------------------------------- */
+/* ------------------------------------------------------------------- ends */
 
 static void
 forget_end (struct end *end)
 {
-  clear_inbox (end);
-  *end = (struct end){ .state = END_NONE, .id = end->id };
+  uint32_t id = end->id;
+
+  memset (end, 0, sizeof *end);
+  end->id = id;
 }
 
-/* The other end of this end's connection hears of it, now or later. */
+/* The other end of this end's connection gets nothing more. */
 static void
-end_seen_by_other (unsigned node)
+leave_other (unsigned node, bool tells)
 {
   const struct end *mine = &world.ends[node];
   struct end *other = &world.ends[1 - node];
 
-  if (other->id != mine->id ||
-      (other->state != END_UP && other->state != END_WAIT))
+  if (other->id != mine->id || !is_open (other) || other->deaf)
     return;
   other->deaf = true;
-  other->eof = true;
+  other->eof = other->closed = tells && !is_parted ();
+}
+
+static void
+stop_reading (struct end *end)
+{
+  clear_inbox (end);
+  end->state = END_CLOSING;
+  end->eof = false;
+  end->deaf = true;
 }
 
 void
@@ -83,66 +116,55 @@ link_close_end (unsigned node)
 
   if (end->state != END_UP)
     return;
-  end_seen_by_other (node);
-  clear_inbox (end);
-  end->state = END_CLOSING;
-  end->eof = false;
-  end->deaf = true;
+  leave_other (node, true);
+  stop_reading (end);
+  end->closed = false;
 }
 
 void
-link_node_died (unsigned node)
+link_node_died (unsigned node, bool has_power)
 {
-  end_seen_by_other (node);
+  leave_other (node, has_power);
   forget_end (&world.ends[node]);
-}
-
-static void
-see_end (unsigned node)
-{
-  struct end *end = &world.ends[node];
-
-  if (end->state == END_WAIT) {
-    forget_end (end);
-    return;
-  }
-  clear_inbox (end);
-  end->state = END_CLOSING;
-  end->eof = false;
 }
 
 static void
 finish_with_link (unsigned node)
 {
   struct core_event event = { .type = EV_LINK_DOWN,
-                              .link = world.ends[node].id };
-  struct node_model *n = &world.nodes[node];
+                              .link = world.ends[node].id,
+                              .peer_closed = world.ends[node].closed };
+  struct process *process = &world.nodes[node].process;
 
-  if (bounds.plant != PLANT_GHOST) {
-    n->job_count = 0;
-    memset (n->jobs, 0, sizeof n->jobs);
-  }
-  n->held_count = 0;
-  memset (n->held, 0, sizeof n->held);
-  n->hello_out = false;
+  process->job_count = process->held_count = 0;
+  memset (process->jobs, 0, sizeof process->jobs);
+  memset (process->held, 0, sizeof process->held);
+  process->hello_out = false;
   forget_end (&world.ends[node]);
   node_step (node, &event);
 }
 
-/* --- frames ------------------------------------------------------------- */
+/* ----------------------------------------------------------------- frames */
 
 static void
-fill_payload (const struct frame_in_flight *in, uint8_t *payload)
+take_payload (struct end *end, const struct frame_in_flight *in,
+              uint8_t payload[BITMAPS_PAGE_BYTES])
 {
-  uint32_t i, count = 0;
+  size_t count = 0;
 
+  if (in->frame.payload_length == 0)
+    return;
   memset (payload, 0, BITMAPS_PAGE_BYTES);
-  if (in->frame.type == WIRE_MARKS)
+  if (in->frame.type == WIRE_HOLDER_FRAME) {
+    wire_encode_holder (&end->holders[0], payload);
+    SHIFT (end->holders, end->holder_count);
+  }
+  else if (in->frame.type != WIRE_CLEAR)
     payload[0] = in->map;
-  else if (in->frame.type == WIRE_CLEAR)
-    for (i = 0; i < 8; i++)
+  else
+    for (uint8_t i = 0; i < 8; i++)
       if (in->map >> i & 1)
-        payload[8 * count++] = (uint8_t) i;
+        payload[8 * count++] = i;
 }
 
 static void
@@ -151,166 +173,153 @@ take_frame (unsigned node)
   static uint8_t payload[BITMAPS_PAGE_BYTES];
   static struct wire_hello hello;
   struct end *end = &world.ends[node];
-  struct node_model *n = &world.nodes[node];
+  struct process *process = &world.nodes[node].process;
   struct frame_in_flight in = end->inbox[0];
-  struct core_event event = { .type = EV_FRAME, .link = end->id };
+  struct core_event event = {
+    .type = EV_FRAME, .link = end->id, .frame = &in.frame, .payload = payload
+  };
   uint8_t type = in.frame.type;
 
-  memmove (&end->inbox[0], &end->inbox[1], --end->count * sizeof end->inbox[0]);
-  memset (&end->inbox[end->count], 0, sizeof end->inbox[0]);
-  event.frame = &in.frame;
+  SHIFT (end->inbox, end->count);
   if (type == WIRE_HELLO_FRAME || type == WIRE_ADOPT) {
-    hello = end->hellos[in.hello];
-    memset (&end->hellos[in.hello], 0, sizeof hello);
-    end->hello_used[in.hello] = false;
+    hello = end->hellos[in.extra];
+    memset (&end->hellos[in.extra], 0, sizeof hello);
+    end->hello_used[in.extra] = false;
     event.hello = &hello;
   }
-  fill_payload (&in, payload);
-  event.payload = payload;
+  take_payload (end, &in, payload);
   if (type == WIRE_WRITE || type == WIRE_ZERO) {
-    assert (n->held_count < JOBS);
-    n->held[n->held_count++] = in;
+    assert (process->held_count < JOBS);
+    process->held[process->held_count++] = in;
   }
   if (type == WIRE_HASH_REPLY && core_hash_wanted (cores[node], &in.frame))
-    memcpy (n->chunks[in.frame.arg].hashes, in.tags, sizeof in.tags);
+    memcpy (process->chunks[in.frame.arg].hashes, in.tags, sizeof in.tags);
   node_step (node, &event);
 }
 
-/* --- connecting --------------------------------------------------------- */
+/* ------------------------------------------------------------- connecting */
 
 static void
 connect_nodes (void)
 {
-  unsigned n;
-
   world.links++;
-  for (n = 0; n < NODES; n++) {
+  for (unsigned n = 0; n < NODES; n++) {
     forget_end (&world.ends[n]);
     world.ends[n].state = END_WAIT;
     world.ends[n].id = world.links;
   }
 }
 
-static void
-come_up (unsigned node)
+/* The peer's machine answers, but no node listens there. */
+static bool
+is_peer_absent (unsigned node)
 {
-  struct core_event event = { .type = EV_LINK_UP, .link = world.ends[node].id };
-
-  world.ends[node].state = END_UP;
-  world.nodes[node].dialing = false;
-  node_step (node, &event);
+  return !is_parted () && !world.nodes[1 - node].process.alive &&
+    !is_stalled (1 - node, STALL_OFF);
 }
 
 static void
-not_dialled (unsigned node)
+end_dial (unsigned node, struct core_event event)
 {
-  struct core_event event = {
-    .type = EV_CONNECT_FAILED,
-    .absent = !world.partition,
-  };
-
-  world.nodes[node].dialing = false;
+  world.nodes[node].process.dialing = false;
+  world.nodes[node].process.dial_until_ms = 0;
   node_step (node, &event);
 }
 
-/* The network fails: what is on its way is lost, nobody is told. */
+/* What is on its way is lost, and nobody is told.  If IS_ONE_WAY, the peer
+ * still gets the frames of NODE.
+ */
 static void
-partition (void)
+partition (unsigned node, bool is_one_way)
 {
-  unsigned n;
-
-  world.partition = true;
-  for (n = 0; n < NODES; n++) {
-    clear_inbox (&world.ends[n]);
-    if (world.ends[n].state != END_NONE)
+  world_stall (node, STALL_LINK, LONG_MS);
+  for (unsigned n = 0; n < NODES; n++)
+    if (is_open (&world.ends[n]) && (n == node || !is_one_way)) {
+      clear_inbox (&world.ends[n]);
       world.ends[n].deaf = true;
-  }
+      world.ends[n].eof = world.ends[n].closed = false;
+    }
 }
 
-static void
-cut (void)
+/* ---------------------------------------------------------------- choices */
+
+void
+link_events (unsigned node, struct choices *choices)
 {
-  unsigned n;
+  const struct end *end = &world.ends[node];
+  const struct process *process = &world.nodes[node].process;
 
-  for (n = 0; n < NODES; n++)
-    if (world.ends[n].state == END_UP || world.ends[n].state == END_WAIT)
-      world.ends[n].deaf = world.ends[n].eof = true;
-}
-
-/* --- choices ------------------------------------------------------------ */
-
-static uint32_t
-end_choices (unsigned node, choice *list)
-{
-  const struct end *end = &world.ends[node], *other = &world.ends[1 - node];
-  uint32_t count = 0;
-  bool reachable = !world.partition && world.nodes[1 - node].alive;
-
-  if (end->state == END_WAIT && !(end->deaf && world.partition))
-    list[count++] = make_choice (E_UP, node, 0);
+  if (!is_running (node))
+    return;
+  if (end->state == END_WAIT)
+    offer (choices, E_UP, node, 0);
   if (end->state == END_UP && end->count > 0)
-    list[count++] = make_choice (E_FRAME, node, 0);
-  if (end->eof && !world.partition)
-    list[count++] = make_choice (E_EOF, node, 0);
-  if (end->deaf && world.partition) {
-    if (end->state == END_UP)
-      list[count++] = make_choice (E_SILENCE, node, 0);
-    else if (end->state == END_WAIT)
-      list[count++] = make_choice (E_EOF, node, 0);
-  }
-  if (end->state == END_CLOSING)
-    list[count++] = make_choice (E_DOWN, node, 0);
-  if (!world.nodes[node].dialing || end->state != END_NONE)
-    return count;
-  if (reachable && other->state == END_NONE)
-    list[count++] = make_choice (E_DIALLED, node, 0);
-  if (!reachable)
-    list[count++] = make_choice (E_NOT_DIALLED, node, 0);
-  return count;
+    offer (choices, E_FRAME, node, 0);
+  if (end->state == END_UP && end->eof)
+    offer (choices, E_EOF, node, 0);
+  /* The link is not over while the store has one of its frames. */
+  if (end->state == END_CLOSING &&
+      (process->job_count == 0 || !is_stalled (node, STALL_DISK)))
+    offer (choices, E_DOWN, node, 0);
+  if (!process->dialing || end->state != END_NONE)
+    return;
+  if (!is_parted () && is_running (1 - node) &&
+      world.ends[1 - node].state == END_NONE)
+    offer (choices, E_DIALLED, node, 0);
+  else if (is_peer_absent (node) || world.now_ms >= process->dial_until_ms)
+    offer (choices, E_NOT_DIALLED, node, 0);
 }
 
-uint32_t
-link_choices (choice *list)
+void
+link_faults (struct choices *choices)
 {
-  uint32_t count = 0;
-  unsigned n;
-
-  for (n = 0; n < NODES; n++)
-    count += end_choices (n, list + count);
-  if (world.partition)
-    list[count++] = make_choice (E_HEAL, 0, 0);
-  if (world.faults_left == 0 || world.partition)
-    return count;
+  if (is_parted ())
+    return;
   if (kind_allowed (F_CUT) &&
       ((world.ends[0].state == END_UP && !world.ends[0].deaf) ||
        (world.ends[1].state == END_UP && !world.ends[1].deaf)))
-    list[count++] = make_choice (F_CUT, 0, 0);
-  if (kind_allowed (F_PARTITION))
-    list[count++] = make_choice (F_PARTITION, 0, 0);
-  return count;
+    offer (choices, F_CUT, 0, 0);
+  if (kind_allowed (F_PARTITION)) {
+    offer (choices, F_PARTITION, 0, 0);
+    offer (choices, F_PARTITION, 0, ONE_WAY);
+    offer (choices, F_PARTITION, 1, ONE_WAY);
+  }
+  for (unsigned n = 0; n < NODES; n++)
+    if (kind_allowed (F_ISOLATE) && bounds.setup == SETUP_ETCD)
+      offer (choices, F_ISOLATE, n, 0);
 }
 
 bool
 link_choose (choice c)
 {
-  unsigned node = choice_node (c), n;
+  unsigned node = choice_node (c);
+  struct end *end = &world.ends[node];
 
   switch (choice_kind (c)) {
-  case E_UP: come_up (node); break;
+  case E_UP:
+    end->state = END_UP;
+    end_dial (node, (struct core_event){ .type = EV_LINK_UP, .link = end->id });
+    break;
+  case E_NOT_DIALLED:
+    end_dial (node,
+              (struct core_event){ .type = EV_CONNECT_FAILED,
+                                   .absent = is_peer_absent (node) });
+    break;
   case E_FRAME: take_frame (node); break;
-  case E_EOF: see_end (node); break;
+  case E_EOF: stop_reading (end); break;
   case E_DOWN: finish_with_link (node); break;
   case E_DIALLED: connect_nodes (); break;
-  case E_NOT_DIALLED: not_dialled (node); break;
-  case E_HEAL:
-    world.partition = false;
-    /* A connection that has lost frames does not come back to life. */
-    for (n = 0; n < NODES; n++)
-      if (world.ends[n].deaf && world.ends[n].state != END_CLOSING)
-        world.ends[n].eof = true;
+  case F_CUT:
+    for (unsigned n = 0; n < NODES; n++)
+      if (is_open (&world.ends[n]))
+        world.ends[n].deaf = world.ends[n].eof = true;
     break;
-  case F_CUT: cut (); break;
-  case F_PARTITION: partition (); break;
+  case F_PARTITION: partition (node, choice_detail (c) == ONE_WAY); break;
+  case F_ISOLATE:
+    partition (node, false);
+    key_abandon (node);
+    world_stall (node, STALL_ETCD, LONG_MS);
+    break;
   default: return false;
   }
   return true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * explore-node.c: a node's shell and disk.  What the core asks for is
- * noted as under way; that it comes to an end is a choice.
+ * explore-node.c: a node's process and disk.  What the core asks for is noted
+ * as under way, and its end is an event.
  */
 #include <assert.h>
 #include <errno.h>
@@ -10,120 +10,65 @@
 #include "core-actions.h"
 #include "explore.h"
 
-enum {
-  TIME_PASSES_MS = CORE_REGION_IDLE_MS + 1000,
-  /* So long that only the choices E_SILENCE and F_DEADLINE reach it. */
-  DEAD_MS = 1000 * 1000 * 1000,
-};
+/* Makes small numbers as different from each other as random ones. */
+#define SCATTER UINT64_C (0x9e3779b97f4a7c15)
 
 bool stepped[NODES];
 
-/* --- one step ----------------------------------------------------------- */
+/* ---------------------------------------------------------------- actions */
 
 static void
 act_send (unsigned node, const struct core_action *action)
 {
-  struct node_model *n = &world.nodes[node];
+  struct process *process = &world.nodes[node].process;
   const struct wire_frame *frame = &action->frame;
   uint8_t tags[BLOCKS] = { 0 };
-  const struct slot *slot;
-  unsigned b;
 
   if (frame->type == WIRE_HELLO_FRAME)
     check_hello (node);
-  if (frame->type != WIRE_WRITE && frame->type != WIRE_ZERO) {
-    link_queue_frame (node, action, tags);
-    return;
-  }
-  if (frame->flags & WIRE_RESYNC) {
+  if (frame->type == WIRE_WRITE && (frame->flags & WIRE_RESYNC)) {
     assert (action->slot < CHUNKS);
-    memcpy (tags, n->chunks[action->slot].tags, sizeof tags);
-    n->chunks[action->slot].free_due += frame->type == WIRE_WRITE;
+    memcpy (tags, process->chunks[action->slot].tags, sizeof tags);
+    process->chunks[action->slot].free_due++;
   }
-  else {
-    slot = &n->slots[action->slot];
-    if (!slot->used || frame->offset != block_offset (slot->block))
+  else if (frame->type == WIRE_WRITE) {
+    const struct slot *slot = &process->slots[action->slot];
+
+    if (!slot->used || frame->offset != block_offset (slot->request.block))
       violation ("%c sends a write that is not its request's", letter (node));
-    tags[slot->block] = slot->tag;
+    tags[slot->request.block] = slot->request.tag;
   }
-  if (frame->type == WIRE_ZERO)
-    for (b = 0; b < BLOCKS; b++)
-      tags[b] = 0;
   link_queue_frame (node, action, tags);
 }
 
 static void
 act_apply (unsigned node, const struct core_action *action)
 {
-  struct node_model *n = &world.nodes[node];
-  struct job *job;
-  uint32_t i;
+  struct process *process = &world.nodes[node].process;
 
   if (action->link != world.ends[node].id || world.ends[node].state == END_NONE)
     violation ("I8: %c applies a frame of a dead link", letter (node));
-  assert (n->job_count < JOBS);
-  job = &n->jobs[n->job_count++];
-  *job = (struct job){ .hash = action->type == ACT_HASH, .link = action->link };
-  if (job->hash) {
-    job->in.frame = action->frame;
+  assert (process->job_count < JOBS);
+  struct job *job = &process->jobs[process->job_count++];
+
+  job->hash = action->type == ACT_HASH;
+  job->durable = action->durable;
+  job->link = action->link;
+  job->in.frame = action->frame;
+  if (job->hash)
     return;
-  }
-  for (i = 0; i < n->held_count; i++)
-    if (n->held[i].frame.seq == action->seq)
-      break;
-  if (i == n->held_count)
-    violation ("%c names a frame that it does not hold", letter (node));
-  job->in = n->held[i];
-  memmove (&n->held[i], &n->held[i + 1],
-           (--n->held_count - i) * sizeof n->held[0]);
-  memset (&n->held[n->held_count], 0, sizeof n->held[0]);
-}
-
-static void
-act_complete (unsigned node, const struct core_action *action,
-              struct gen_id gen)
-{
-  struct slot *slot = &world.nodes[node].slots[action->slot];
-
-  client_told (slot->connection,
-               (struct message){
-                 .type = M_ANSWER,
-                 .block = slot->block,
-                 .tag = slot->tag,
-                 .read = slot->read,
-                 .error = action->error,
-                 .gen = gen,
-               });
-  *slot = (struct slot){ .used = false };
-}
-
-static void
-act_open_done (unsigned node, const struct core_action *action)
-{
-  struct node_model *n = &world.nodes[node];
-  unsigned number = n->connections[action->slot];
-  struct connection *c = &world.connections[number];
-  struct message message = { .type = M_OPENED };
-
-  assert (number != NONE && c->server == S_OPENING);
-  message.gen = action->frame.gen;
-  c->server = S_OPEN;
-  if (action->error != 0) {
-    message.type = M_REFUSED;
-    message.gen = (struct gen_id){ 0, 0 };
-    n->connections[action->slot] = NONE;
-    c->server = S_OVER;
-  }
-  client_told (number, message);
+  if (process->held_count == 0 || process->held[0].frame.seq != action->seq)
+    violation ("%c applies a frame that is not the next", letter (node));
+  job->in = process->held[0];
+  SHIFT (process->held, process->held_count);
 }
 
 static void
 act_chunk (unsigned node, const struct core_action *action)
 {
-  struct chunk_model *chunk;
-
   assert (action->slot < CHUNKS);
-  chunk = &world.nodes[node].chunks[action->slot];
+  struct chunk_model *chunk = &world.nodes[node].process.chunks[action->slot];
+
   if (chunk->reading)
     violation ("%c reads two chunks into one buffer", letter (node));
   chunk->reading = true;
@@ -132,102 +77,103 @@ act_chunk (unsigned node, const struct core_action *action)
   chunk->blocks = action->blocks;
 }
 
-/* --- reports that are due ------------------------------------------------ */
-
+/* Returns report_count if the core has not asked for such a report. */
 static uint32_t
-report_place (const struct node_model *n, enum core_event_type type)
+find_report (const struct process *process, enum core_event_type type)
 {
   uint32_t i = 0;
 
-  while (i < n->report_count && n->reports[i].type < type)
+  while (i < process->report_count && process->reports[i].type != type)
     i++;
   return i;
 }
 
-bool
-node_owes (const struct node_model *node, enum core_event_type report)
+static bool
+owes (const struct process *process, enum core_event_type type)
 {
-  uint32_t i = report_place (node, report);
-
-  return i < node->report_count && node->reports[i].type == report;
+  return find_report (process, type) < process->report_count;
 }
 
-/* Only an fdatasync may be asked for while another one is under way: the
- * newer one counts for both.
- */
+/* A newer sync or search for holes counts for the one under way too. */
 static void
-owe_report (unsigned node, const struct core_event *report)
+act_store (unsigned node, const struct core_action *action)
 {
-  struct node_model *n = &world.nodes[node];
-  uint32_t i = report_place (n, report->type);
+  struct process *process = &world.nodes[node].process;
+  struct core_event report;
 
-  if (!node_owes (n, report->type)) {
-    assert (n->report_count < REPORTS);
-    memmove (&n->reports[i + 1], &n->reports[i],
-             (n->report_count++ - i) * sizeof *report);
-  }
-  else if (report->type != EV_STORE_SYNCED)
+  if (!core_report (action, &report))
+    return;
+  uint32_t i = find_report (process, report.type);
+
+  if (i == process->report_count)
+    process->report_count++;
+  else if (report.type == EV_SB_DURABLE || report.type == EV_MAP_DURABLE)
     violation ("%c is asked to do the same twice at once", letter (node));
-  n->reports[i] = *report;
+  assert (i < REPORTS);
+  process->reports[i].type = report.type;
+  process->reports[i].version = report.version;
+  if (action->type == ACT_PERSIST_SB)
+    process->next.record = *core_record (cores[node]);
+  if (action->type == ACT_PERSIST_MAP) {
+    process->next.map = core_map_page (cores[node], 0)[0];
+    process->next.count = core_count (cores[node]);
+  }
 }
 
 static void
 act (unsigned node, const struct core_action *action, struct gen_id gen_before)
 {
-  struct node_model *n = &world.nodes[node];
-  struct core_event report;
+  struct process *process = &world.nodes[node].process;
 
   switch (action->type) {
   case ACT_LOCAL:
     check_local (node, action);
-    n->slots[action->slot].local = true;
+    process->slots[action->slot].local = true;
+    process->slots[action->slot].durable = action->durable;
     break;
-  case ACT_COMPLETE: act_complete (node, action, gen_before); break;
+  case ACT_COMPLETE:
   case ACT_OPEN_DONE:
-    check_open_done (node, action);
-    act_open_done (node, action);
-    break;
-  case ACT_CONN_ENDED:
-    client_told (n->connections[action->slot],
-                 (struct message){ .type = M_END });
-    break;
+  case ACT_CONN_ENDED: server_act (node, action, gen_before); break;
   case ACT_SEND: act_send (node, action); break;
   case ACT_APPLY:
   case ACT_HASH: act_apply (node, action); break;
   case ACT_CHUNK: act_chunk (node, action); break;
-  case ACT_CONNECT: n->dialing = true; break;
+  case ACT_KEY_READ:
+  case ACT_KEY_CAS: key_ask (node, action); break;
+  case ACT_CONNECT:
+    process->dialing = true;
+    process->dial_until_ms = world.now_ms + action->version;
+    break;
   case ACT_DROP_LINK:
-    n->hello_out = false;
+    process->hello_out = false;
     if (world.ends[node].id == action->link)
       link_close_end (node);
     break;
-  default:
-    if (core_report (action, &report))
-      owe_report (node, &report);
-    if (action->type == ACT_PERSIST_SB)
-      n->record_next = *core_record (cores[node]);
-    if (action->type == ACT_PERSIST_MAP)
-      n->map_next = core_map_page (cores[node], 0)[0];
-    break;
+  default: act_store (node, action); break;
   }
 }
 
-static void
-one_step (unsigned node, struct core_event *event, bool *more)
+/* Returns true if the core has more actions.  Its random numbers do not depend
+ * on the order of earlier events, so that more states are equal.
+ */
+static bool
+one_step (unsigned node, struct core_event *event)
 {
   struct core *core = cores[node];
-  const struct core_actions *actions;
-  uint32_t data_before = core->record.data, i;
+  uint32_t data_before = core->record.data;
   struct gen_id gen_before = gen_current (&core->record);
   char text[256];
 
   stepped[node] = true;
-  if (telling && core_event_text (event, text, sizeof text))
+  if (telling && event->type != EV_TICK &&
+      core_event_text (event, text, sizeof text))
     tell ("      %c %s", letter (node), text);
-  event->now_ms = world.nodes[node].now_ms;
-  event->random = ++world.random * UINT64_C (0x9e3779b97f4a7c15);
-  actions = core_step (core, event);
-  for (i = 0; i < actions->count; i++) {
+  event->now_ms = world.now_ms;
+  event->random = core->config.boot ^ core->saving.version * SCATTER << 8;
+  const struct core_actions *actions = core_step (core, event);
+
+  core->random = 0;
+  for (uint32_t i = 0; i < actions->count; i++) {
     const struct core_action *action = &actions->list[i];
 
     if (action->type == ACT_COMPLETE)
@@ -236,218 +182,180 @@ one_step (unsigned node, struct core_event *event, bool *more)
       tell ("      %c    %s", letter (node), text);
     act (node, action, gen_before);
   }
-  *more = actions->more;
-}
-
-/* Connections whose clients are gone and whose requests have ended. */
-static bool
-close_one (unsigned node)
-{
-  struct core_event event = { .type = EV_CLOSE };
-  bool more;
-  unsigned i, s;
-
-  for (i = 0; i < CONNS; i++) {
-    struct connection *c = &world.connections[i];
-
-    if (!c->used || c->node != node || !c->hung_up || c->server != S_OPEN)
-      continue;
-    for (s = 0; s < SLOTS; s++)
-      if (world.nodes[node].slots[s].used &&
-          world.nodes[node].slots[s].connection == i)
-        break;
-    if (s < SLOTS)
-      continue;
-    event.slot = c->slot;
-    world.nodes[node].connections[c->slot] = NONE;
-    client_server_end (i);
-    one_step (node, &event, &more);
-    return true;
-  }
-  return false;
+  return actions->more;
 }
 
 void
 node_step (unsigned node, struct core_event *event)
 {
-  struct node_model *n = &world.nodes[node];
-  struct core_event again = { .type = EV_TICK };
-  struct core_event freed = { .type = EV_CHUNK_FREE };
-  bool more;
-  uint32_t i;
+  struct chunk_model *chunks = world.nodes[node].process.chunks;
+  struct core_event closed;
 
-  one_step (node, event, &more);
-  while (more)
-    one_step (node, &again, &more);
-  for (i = 0; i < CHUNKS; i++) {
-    if (n->chunks[i].free_due == 0)
-      continue;
-    n->chunks[i].free_due = 0;
-    freed.slot = i;
-    one_step (node, &freed, &more);
-  }
-  while (close_one (node))
-    continue;
+  for (bool more = one_step (node, event); more;)
+    more = one_step (node, &(struct core_event){ .type = EV_TICK });
+  for (uint32_t i = 0; i < CHUNKS; i++)
+    if (chunks[i].free_due > 0) {
+      chunks[i].free_due = 0;
+      one_step (node, &(struct core_event){ .type = EV_CHUNK_FREE, .slot = i });
+    }
+  while (server_close_one (node, &closed))
+    one_step (node, &closed);
   core_place_tidy (node);
 }
 
-/* --- disk --------------------------------------------------------------- */
+/* ------------------------------------------------------------------- disk */
 
 static void
-disk_put (unsigned node, unsigned block, uint8_t tag, bool durable)
+disk_put (struct node_model *n, unsigned block, uint8_t tag)
 {
-  struct node_model *n = &world.nodes[node];
-
   n->cache[block] = tag;
   n->forgotten[block] = false;
-  if (bounds.plant == PLANT_SYNC)
-    n->durable_before[block] = n->durable[block];
-  if (durable)
-    n->durable[block] = tag;
-}
-
-static bool
-frame_touches (const struct wire_frame *frame, unsigned block)
-{
-  return block_offset (block) >= frame->offset &&
-    block_offset (block) < frame->offset + frame->length;
+  if (tag > n->newest[block])
+    n->newest[block] = tag;
 }
 
 static void
-disk_apply (unsigned node, const struct job *job, bool durable)
+disk_apply (struct node_model *n, const struct frame_in_flight *in)
 {
-  unsigned b;
-
-  for (b = 0; b < BLOCKS; b++)
-    if (frame_touches (&job->in.frame, b))
-      disk_put (node, b, job->in.tags[b], durable);
+  for (unsigned b = 0; b < BLOCKS; b++)
+    if (block_offset (b) >= in->frame.offset &&
+        block_offset (b) < in->frame.offset + in->frame.length)
+      disk_put (n, b, in->tags[b]);
 }
 
 /* An fdatasync that fails loses track of what was dirty. */
 static void
-disk_sync_fails (unsigned node)
+disk_sync (struct node_model *n, struct core_event *event, bool fails)
 {
-  struct node_model *n = &world.nodes[node];
-  unsigned b;
-
-  for (b = 0; b < BLOCKS; b++)
-    n->forgotten[b] = n->cache[b] != n->durable[b];
+  n->process.sync_failed = fails = fails || n->process.sync_failed;
+  event->error = fails ? EIO : 0;
+  event->fatal = fails;
+  for (unsigned b = 0; b < BLOCKS; b++)
+    if (fails)
+      n->forgotten[b] = n->cache[b] != n->durable[b];
+    else if (!n->forgotten[b])
+      n->durable[b] = n->cache[b];
 }
 
-/* --- what was under way ends -------------------------------------------- */
+static bool
+writes_data (const struct slot *slot)
+{
+  return slot->local && !slot->request.read && slot->request.block != FLUSH;
+}
 
 static void
-local_done (unsigned node, unsigned number)
+local_done (unsigned node, unsigned number, bool fails)
 {
   struct node_model *n = &world.nodes[node];
-  struct slot *slot = &n->slots[number];
+  struct slot *slot = &n->process.slots[number];
   struct core_event event = { .type = EV_LOCAL_DONE, .slot = number };
 
+  if (writes_data (slot))
+    disk_put (n, slot->request.block, slot->request.tag);
   slot->local = false;
-  if (slot->read)
-    slot->tag = n->cache[slot->block];
-  else
-    disk_put (node, slot->block, slot->tag, true);
+  if (slot->request.read) {
+    slot->request.tag = n->cache[slot->request.block];
+    event.error = fails ? EIO : 0;
+  }
+  else if (slot->durable || fails)
+    disk_sync (n, &event, fails);
   node_step (node, &event);
 }
 
 static void
-local_failed (unsigned node, unsigned number)
+send_hashes (unsigned node, const struct job *job)
 {
-  struct core_event event = { .type = EV_LOCAL_DONE,
-                              .slot = number,
-                              .error = EIO };
-  struct slot *slot = &world.nodes[node].slots[number];
+  const struct wire_frame *request = &job->in.frame;
+  struct core_action reply = {
+    .link = job->link,
+    .frame = { .type = WIRE_HASH_REPLY,
+               .offset = request->offset,
+               .length = request->length,
+               .arg = request->arg,
+               .payload_length = request->length / BITMAPS_BLOCK * WIRE_HASH },
+  };
 
-  slot->local = false;
-  if (!slot->read) {
-    disk_put (node, slot->block, slot->tag, false);
-    disk_sync_fails (node);
-    event.fatal = true;
-  }
-  node_step (node, &event);
+  link_queue_frame (node, &reply, world.nodes[node].cache);
 }
 
 static void
 job_done (unsigned node, bool fails)
 {
   struct node_model *n = &world.nodes[node];
-  struct job job = n->jobs[0];
-  struct core_action reply = { .link = job.link };
-  struct core_event event = { .type = EV_APPLIED, .link = job.link };
+  struct job job = n->process.jobs[0];
+  struct core_event event = { .type = EV_APPLIED,
+                              .link = job.link,
+                              .seq = job.in.frame.seq };
 
-  memmove (&n->jobs[0], &n->jobs[1], --n->job_count * sizeof n->jobs[0]);
-  memset (&n->jobs[n->job_count], 0, sizeof n->jobs[0]);
+  SHIFT (n->process.jobs, n->process.job_count);
   if (job.hash) {
-    reply.frame.type = WIRE_HASH_REPLY;
-    reply.frame.offset = job.in.frame.offset;
-    reply.frame.length = job.in.frame.length;
-    reply.frame.arg = job.in.frame.arg;
-    reply.frame.payload_length = (job.in.frame.length + BITMAPS_BLOCK - 1) /
-      BITMAPS_BLOCK * WIRE_HASH;
-    if (world.ends[node].id == job.link && world.ends[node].state == END_UP)
-      link_queue_frame (node, &reply, n->cache);
+    send_hashes (node, &job);
     return;
   }
-  disk_apply (node, &job, !fails);
-  event.seq = job.in.frame.seq;
-  if (fails) {
-    disk_sync_fails (node);
-    event.error = EIO;
-    event.fatal = true;
-    n->job_count = 0;
-    memset (n->jobs, 0, sizeof n->jobs);
-  }
+  disk_apply (n, &job.in);
+  if (job.durable || fails)
+    disk_sync (n, &event, fails);
+  while (fails && n->process.job_count > 0)
+    SHIFT (n->process.jobs, n->process.job_count);
   node_step (node, &event);
 }
 
 static void
-report_done (unsigned node, enum core_event_type type)
+save_record (struct node_model *n)
 {
-  struct node_model *n = &world.nodes[node];
-  uint32_t i = report_place (n, type);
-  struct core_event report = n->reports[i];
-  unsigned b;
-
-  memmove (&n->reports[i], &n->reports[i + 1],
-           (--n->report_count - i) * sizeof report);
-  memset (&n->reports[n->report_count], 0, sizeof report);
-  if (type == EV_SB_DURABLE) {
-    n->record = n->record_next;
-    memset (&n->record_next, 0, sizeof n->record_next);
-  }
-  if (type == EV_MAP_DURABLE) {
-    if (bounds.plant == PLANT_MAP)
-      n->map_before = n->map;
-    n->map = n->map_next;
-    n->map_next = 0;
-  }
-  for (b = 0; b < BLOCKS && type == EV_STORE_SYNCED; b++)
-    if (!n->forgotten[b])
-      n->durable[b] = n->cache[b];
-  node_step (node, &report);
+  n->disk.record = n->process.next.record;
+  memset (&n->process.next.record, 0, sizeof n->disk.record);
 }
 
-/* Which blocks of the chunk were asked for, or differ from the peer's
- * hashes?  Blocks of the chunk that are not in this world are zero on
- * both nodes.
+static void
+save_map (struct node_model *n)
+{
+  n->disk.map = n->process.next.map;
+  n->disk.count = n->process.next.count;
+}
+
+static void
+report_done (unsigned node, enum core_event_type type, bool fails)
+{
+  static const uint8_t no_holes[BITMAPS_PAGE_BYTES];
+  struct node_model *n = &world.nodes[node];
+  struct process *process = &n->process;
+  uint32_t i = find_report (process, type);
+  struct report *rest = &process->reports[i];
+  uint32_t rest_count = process->report_count-- - i;
+  struct core_event event = { .type = type,
+                              .version = rest->version,
+                              .payload = no_holes };
+
+  SHIFT (rest, rest_count);
+  if (type == EV_SB_DURABLE)
+    save_record (n);
+  if (type == EV_MAP_DURABLE)
+    save_map (n);
+  if (type == EV_STORE_SYNCED ||
+      (type == EV_STORE_FLUSHED && bounds.plant != PLANT_SYNC))
+    disk_sync (n, &event, fails);
+  node_step (node, &event);
+}
+
+/* Reports the blocks of the chunk that were asked for, or that differ from the
+ * peer's hashes.  Blocks that are not in this world are zero on both nodes.
  */
 static void
 chunk_done (unsigned node, unsigned number)
 {
   struct node_model *n = &world.nodes[node];
-  struct chunk_model *chunk = &n->chunks[number];
+  struct chunk_model *chunk = &n->process.chunks[number];
   struct core_event event = { .type = EV_CHUNK_DONE, .slot = number };
-  uint64_t bit, at;
-  unsigned b;
 
-  event.zeros = chunk->compare ? 0 : chunk->blocks;
-  event.blocks = event.zeros;
-  for (b = 0; b < BLOCKS; b++) {
-    at = block_offset (b);
+  event.blocks = event.zeros = chunk->compare ? 0 : chunk->blocks;
+  for (unsigned b = 0; b < BLOCKS; b++) {
+    uint64_t at = block_offset (b);
+
     if (at < chunk->offset || at >= chunk->offset + BITMAPS_CHUNK)
       continue;
-    bit = UINT64_C (1) << (at - chunk->offset) / BITMAPS_BLOCK;
+    uint64_t bit = UINT64_C (1) << (at - chunk->offset) / BITMAPS_BLOCK;
+
     chunk->tags[b] = n->cache[b];
     if (chunk->compare && chunk->tags[b] != chunk->hashes[b])
       event.blocks |= bit;
@@ -462,244 +370,218 @@ chunk_done (unsigned node, unsigned number)
     memset (chunk, 0, sizeof *chunk);
 }
 
-/* --- life --------------------------------------------------------------- */
+/* ------------------------------------------------------------------- life */
 
 void
 node_blank (unsigned node)
 {
+  struct gen_record *record = &world.nodes[node].disk.record;
+
+  record->node = 1 + node;
+  record->size = block_offset (BLOCKS - 1) + BITMAPS_BLOCK;
+  record->region_size = BITMAPS_CHUNK;
+  record->data = DATA_BLANK;
+}
+
+static void
+configure (unsigned node, struct core_config *config)
+{
   struct node_model *n = &world.nodes[node];
 
-  n->now_ms = 1000 * 1000;
-  n->record.node = 1 + node;
-  n->record.size = volume_size ();
-  n->record.region_size = BITMAPS_CHUNK;
-  n->record.data = DATA_BLANK;
-  memset (n->connections, NONE, sizeof n->connections);
+  memset (config, 0, sizeof *config);
+  config->heartbeat_ms = BEAT_MS;
+  config->dead_ms = DEAD_MS;
+  config->takeover = TAKEOVER_PROXY;
+  config->version = WIRE_OLDEST_VERSION;
+  config->boot = (++n->lives * NODES + node) * SCATTER;
+  config->cache_id = 1 + n->boots;
+  if (bounds.setup == SETUP_PLAIN)
+    return;
+  config->durability = DURABILITY_FLUSH;
+  config->flush_bytes = 1 << 20;
+  config->flush_ms = 5000;
+  config->clients = CLIENTS_ONE;
+  config->primary = PRIMARY_HOLDER;
+  config->primary_delay_ms = DEAD_MS / 2;
+  config->host[0] = (char) ('a' + node);
+  if (bounds.setup != SETUP_ETCD)
+    return;
+  config->arbiter = ARBITER_ETCD;
+  config->lease_ms = DEAD_MS;
+  config->grace_ms = core_grace_min (DEAD_MS);
 }
 
 static void
 start (unsigned node)
 {
   struct node_model *n = &world.nodes[node];
-  struct core_config config = {
-    .heartbeat_ms = DEAD_MS / 2,
-    .dead_ms = DEAD_MS,
-    .takeover = TAKEOVER_PROXY,
-    .version = WIRE_OLDEST_VERSION,
-    .boot = ++world.random,
-  };
-  struct core_event event = { .type = EV_START };
-  unsigned b;
+  struct core_config config;
 
   /* The store drops clean pages that a failed sync left, see store.h. */
-  for (b = 0; b < BLOCKS; b++) {
+  for (unsigned b = 0; b < BLOCKS; b++)
     if (n->forgotten[b])
-      n->cache[b] = n->durable[b];
-    n->forgotten[b] = false;
-  }
-  if (bounds.plant == PLANT_SUPERBLOCK)
-    n->record_before = n->record;
-  n->alive = true;
+      disk_put (n, b, n->durable[b]);
+  if (bounds.plant != PLANT_NONE)
+    n->at_start = n->disk;
+  n->process.alive = true;
+  memset (n->process.connections, NONE, sizeof n->process.connections);
+  configure (node, &config);
   core_place_start (node, &config);
-  node_step (node, &event);
+  core_load_count (cores[node], n->disk.count);
+  node_step (node, &(struct core_event){ .type = EV_START });
 }
 
-/* Which of the things under way had reached the disk, one bit each. */
+/* The detail of a death: what was under way and has happened, one bit each. */
 enum {
-  DIED_RECORD = 1,
-  DIED_MAP = 2,
-  DIED_LOCAL = 4,                  /* << slot */
-  DIED_JOBS = DIED_LOCAL << SLOTS, /* times how many */
+  DIED_LONG = 1, /* the node stays down for a while */
+  DIED_RECORD = 2,
+  DIED_MAP = 4,
+  DIED_DATA = 8, /* all writes are in the cache; without power, on the disk */
+  DIED_ALL = 15,
 };
 
-static uint32_t
-death_choices (unsigned node, choice *list)
+static void
+offer_deaths (unsigned node, enum choice_kind kind, struct choices *choices)
 {
   const struct node_model *n = &world.nodes[node];
-  uint32_t count = 0, mask = 0, jobs = 0, i, v;
+  const struct process *process = &n->process;
+  unsigned mask = kind == F_KILL ? DIED_LONG : 0;
 
-  if (node_owes (n, EV_SB_DURABLE))
-    mask |= DIED_RECORD;
-  if (node_owes (n, EV_MAP_DURABLE))
-    mask |= DIED_MAP;
-  for (i = 0; i < SLOTS; i++)
-    if (n->slots[i].local && !n->slots[i].read)
-      mask |= (uint32_t) DIED_LOCAL << i;
-  while (jobs < n->job_count && !n->jobs[jobs].hash)
-    jobs++;
-  for (v = 0; v < DIED_JOBS; v++)
-    for (i = 0; (v & ~mask) == 0 && i <= jobs; i++)
-      list[count++] = make_choice (F_KILL, node, v + i * DIED_JOBS);
-  return count;
+  mask |= owes (process, EV_SB_DURABLE) ? DIED_RECORD : 0;
+  mask |= owes (process, EV_MAP_DURABLE) ? DIED_MAP : 0;
+  for (unsigned i = 0; i < SLOTS; i++)
+    mask |= writes_data (&process->slots[i]) ? DIED_DATA : 0;
+  if (process->job_count > 0 ||
+      (kind == F_POWER && memcmp (n->cache, n->durable, BLOCKS) != 0))
+    mask |= DIED_DATA;
+  for (unsigned detail = 0; detail <= DIED_ALL; detail++)
+    if ((detail & ~mask) == 0)
+      offer (choices, kind, node, detail);
 }
 
 static void
-forget_process (unsigned node)
+finish_writes (struct node_model *n)
 {
-  struct node_model *n = &world.nodes[node];
+  const struct process *process = &n->process;
 
-  n->alive = false;
-  cores[node] = NULL;
-  n->dialing = false;
-  memset (n->reports, 0, sizeof n->reports);
-  n->report_count = 0;
-  memset (&n->record_next, 0, sizeof n->record_next);
-  n->map_next = 0;
-  memset (n->slots, 0, sizeof n->slots);
-  memset (n->chunks, 0, sizeof n->chunks);
-  memset (n->held, 0, sizeof n->held);
-  memset (n->jobs, 0, sizeof n->jobs);
-  n->held_count = n->job_count = 0;
-  memset (n->connections, NONE, sizeof n->connections);
-  n->hello_out = false;
+  for (const struct slot *slot = process->slots; slot < process->slots + SLOTS;
+       slot++)
+    if (writes_data (slot))
+      disk_put (n, slot->request.block, slot->request.tag);
+  for (uint32_t i = 0; i < process->job_count; i++)
+    if (!process->jobs[i].hash)
+      disk_apply (n, &process->jobs[i].in);
 }
 
 static void
-die (unsigned node, unsigned detail)
+die (unsigned node, unsigned detail, bool has_power)
 {
   struct node_model *n = &world.nodes[node];
-  uint32_t i;
 
-  if (detail != 0)
-    tell ("      %c: of what was being written,%s%s%s reached the disk",
-          letter (node), detail & DIED_RECORD ? " the superblock" : "",
-          detail & DIED_MAP ? " the region map" : "",
-          detail >= DIED_LOCAL ? " data" : "");
   if (detail & DIED_RECORD)
-    n->record = n->record_next;
+    save_record (n);
   if (detail & DIED_MAP)
-    n->map = n->map_next;
-  for (i = 0; i < SLOTS; i++)
-    if (detail & (unsigned) DIED_LOCAL << i)
-      disk_put (node, n->slots[i].block, n->slots[i].tag, false);
-  for (i = 0; i < detail / DIED_JOBS; i++)
-    disk_apply (node, &n->jobs[i], false);
+    save_map (n);
+  if (detail & DIED_DATA)
+    finish_writes (n);
   if (bounds.plant == PLANT_SUPERBLOCK)
-    n->record = n->record_before;
+    n->disk.record = n->at_start.record;
   if (bounds.plant == PLANT_MAP)
-    n->map &= n->map_before;
-  if (bounds.plant == PLANT_SYNC)
-    for (i = 0; i < BLOCKS; i++)
-      n->cache[i] = n->durable[i] = n->durable_before[i];
-  forget_process (node);
-  link_node_died (node);
-  client_node_died (node);
+    n->disk.map = n->at_start.map;
+  key_abandon (node);
+  memset (&n->process, 0, sizeof n->process);
+  n->until_ms[STALL_FROZEN] = 0;
+  cores[node] = NULL;
+  link_node_died (node, has_power);
+  server_node_died (node);
+  world_stall (node, STALL_DOWN, detail & DIED_LONG ? LONG_MS : 0);
 }
 
-/* Everything that was not synced is lost.  A node that lives dies first
- * with its superblock and map as they are on the disk.
- */
 static void
-lose_power (unsigned node)
+lose_power (unsigned node, unsigned detail)
 {
   struct node_model *n = &world.nodes[node];
 
-  if (n->alive)
-    die (node, 0);
-  memcpy (n->cache, n->durable, sizeof n->cache);
-  memset (n->forgotten, 0, sizeof n->forgotten);
+  die (node, detail | DIED_LONG, false);
+  if (detail & DIED_DATA)
+    disk_sync (n, &(struct core_event){ 0 }, false);
+  for (unsigned b = 0; b < BLOCKS; b++)
+    disk_put (n, b, n->durable[b]);
+  n->boots++;
+  world_stall (node, STALL_OFF, LONG_MS);
 }
 
-/* --- choices ------------------------------------------------------------ */
+/* ---------------------------------------------------------------- choices */
 
-/* Would the core do anything if its clock moved? */
-static bool
-time_matters (unsigned node)
-{
-  const struct core *core = cores[node];
-  const struct node_model *n = &world.nodes[node];
+/* The detail of F_STORE is a slot, or one of these. */
+enum { FAILS_JOB = SLOTS, FAILS_FLUSH };
 
-  if (core->phase == LINK_NONE)
-    return !core->reconnect.running && !core->disk.failed && !core->stopping;
-  if (core->phase != LINK_DECIDED)
-    return false;
-  if (core->now_ms < core->switchover.next_ms)
-    return true;
-  return !node_owes (n, EV_MAP_DURABLE) &&
-    (bitmaps_pages_wanted (core->bitmaps) ||
-     (core->peering.relation == REL_SYNC && core_may_serve (core) &&
-      core->resync.phase == SYNC_OFF && core_map_page (core, 0)[0] != 0));
-}
-
-static uint32_t
-fault_choices (unsigned node, choice *list)
-{
-  const struct node_model *n = &world.nodes[node];
-  const struct core *core = cores[node];
-  uint32_t count = 0, i;
-
-  if (n->alive && kind_allowed (F_KILL))
-    count += death_choices (node, list);
-  if (kind_allowed (F_POWER) &&
-      memcmp (n->cache, n->durable, sizeof n->cache) != 0)
-    list[count++] = make_choice (F_POWER, node, 0);
-  if (!n->alive)
-    return count;
-  if (kind_allowed (F_DEADLINE) && core->phase == LINK_DECIDED &&
-      core->peering.switching == SWITCH_ASKED &&
-      world.ends[node].state == END_UP && world.ends[node].count == 0 &&
-      !world.ends[node].deaf)
-    list[count++] = make_choice (F_DEADLINE, node, 1);
-  if (kind_allowed (F_DEADLINE) && core->phase != LINK_NONE &&
-      core->phase != LINK_DROPPING)
-    list[count++] = make_choice (F_DEADLINE, node, 0);
-  if (!kind_allowed (F_STORE) || core->disk.failed)
-    return count;
-  for (i = 0; i < SLOTS; i++)
-    if (n->slots[i].local)
-      list[count++] = make_choice (F_STORE, node, i);
-  if (n->job_count > 0 && !n->jobs[0].hash)
-    list[count++] = make_choice (F_STORE, node, SLOTS);
-  return count;
-}
-
-uint32_t
-node_choices (choice *list)
-{
-  uint32_t count = 0, i;
-  unsigned node;
-
-  for (node = 0; node < NODES; node++) {
-    const struct node_model *n = &world.nodes[node];
-
-    if (!n->alive)
-      list[count++] = make_choice (E_START, node, 0);
-    if (n->alive && cores[node]->disk.failed)
-      list[count++] = make_choice (E_RESTART, node, 0);
-    if (n->job_count > 0)
-      list[count++] = make_choice (E_JOB, node, 0);
-    for (i = 0; i < SLOTS; i++)
-      if (n->slots[i].local)
-        list[count++] = make_choice (E_LOCAL, node, i);
-    for (i = 0; i < n->report_count; i++)
-      list[count++] = make_choice (E_REPORT, node, n->reports[i].type);
-    for (i = 0; i < CHUNKS; i++)
-      if (n->chunks[i].reading)
-        list[count++] = make_choice (E_CHUNK, node, i);
-    if (n->alive && time_matters (node))
-      list[count++] = make_choice (E_TICK, node, 0);
-    if (world.faults_left > 0)
-      count += fault_choices (node, list + count);
-  }
-  return count;
-}
-
-/* The clock moves on; with a heartbeat of the peer just before when it is
- * only a switch that takes too long.
- */
 static void
-time_passes (unsigned node, uint64_t ms, bool heard)
+offer_disk_events (unsigned node, struct choices *choices)
 {
-  struct core_event tick = { .type = EV_TICK };
-  struct wire_frame beat = { .type = WIRE_PONG };
-  struct core_event event = { .type = EV_FRAME, .frame = &beat };
+  const struct process *process = &world.nodes[node].process;
 
-  world.nodes[node].now_ms += ms;
-  if (heard) {
-    event.link = world.ends[node].id;
-    node_step (node, &event);
-  }
-  node_step (node, &tick);
+  if (process->job_count > 0)
+    offer (choices, E_JOB, node, 0);
+  for (unsigned i = 0; i < SLOTS; i++)
+    if (process->slots[i].local)
+      offer (choices, E_LOCAL, node, i);
+  for (unsigned i = 0; i < process->report_count; i++)
+    offer (choices, E_REPORT, node, process->reports[i].type);
+  for (unsigned i = 0; i < CHUNKS; i++)
+    if (process->chunks[i].reading)
+      offer (choices, E_CHUNK, node, i);
+}
+
+void
+node_events (unsigned node, struct choices *choices)
+{
+  const struct process *process = &world.nodes[node].process;
+
+  if (!process->alive && !is_stalled (node, STALL_DOWN))
+    offer (choices, E_START, node, 0);
+  if (!is_running (node))
+    return;
+  if (!is_stalled (node, STALL_DISK))
+    offer_disk_events (node, choices);
+  if (process->ticked_ms != world.now_ms &&
+      core_deadline (cores[node]) <= world.now_ms)
+    offer (choices, E_TICK, node, 0);
+  if (process->has_error && !is_stalled (node, STALL_DOWN))
+    offer (choices, E_RESTART, node, 0);
+}
+
+void
+node_faults (unsigned node, struct choices *choices)
+{
+  const struct process *process = &world.nodes[node].process;
+
+  if (process->alive && kind_allowed (F_KILL))
+    offer_deaths (node, F_KILL, choices);
+  if (!is_stalled (node, STALL_OFF) && kind_allowed (F_POWER))
+    offer_deaths (node, F_POWER, choices);
+  if (!kind_allowed (F_STORE) || !is_running (node) || cores[node]->disk.failed)
+    return;
+  for (unsigned i = 0; i < SLOTS; i++)
+    if (process->slots[i].local)
+      offer (choices, F_STORE, node, i);
+  if (process->job_count > 0 && !process->jobs[0].hash)
+    offer (choices, F_STORE, node, FAILS_JOB);
+  if (owes (process, EV_STORE_FLUSHED))
+    offer (choices, F_STORE, node, FAILS_FLUSH);
+}
+
+static void
+fail_store (unsigned node, unsigned detail)
+{
+  if (detail == FAILS_FLUSH)
+    report_done (node, EV_STORE_FLUSHED, true);
+  else if (detail == FAILS_JOB)
+    job_done (node, true);
+  else
+    local_done (node, detail, true);
+  world.nodes[node].process.has_error = true;
+  world_stall (node, STALL_DOWN, LONG_MS);
 }
 
 bool
@@ -709,25 +591,20 @@ node_choose (choice c)
 
   switch (choice_kind (c)) {
   case E_START: start (node); break;
-  case E_RESTART:
-    die (node, 0);
-    start (node);
+  case E_RESTART: die (node, 0, true); break;
+  case E_TICK:
+    world.nodes[node].process.ticked_ms = world.now_ms;
+    node_step (node, &(struct core_event){ .type = EV_TICK });
     break;
-  case E_TICK: time_passes (node, TIME_PASSES_MS, false); break;
-  case E_SILENCE: time_passes (node, DEAD_MS, false); break;
-  case F_DEADLINE: time_passes (node, DEAD_MS, detail == 1); break;
   case E_JOB: job_done (node, false); break;
-  case E_LOCAL: local_done (node, detail); break;
-  case E_REPORT: report_done (node, (enum core_event_type) detail); break;
-  case E_CHUNK: chunk_done (node, detail); break;
-  case F_KILL: die (node, detail); break;
-  case F_POWER: lose_power (node); break;
-  case F_STORE:
-    if (detail < SLOTS)
-      local_failed (node, detail);
-    else
-      job_done (node, true);
+  case E_LOCAL: local_done (node, detail, false); break;
+  case E_REPORT:
+    report_done (node, (enum core_event_type) detail, false);
     break;
+  case E_CHUNK: chunk_done (node, detail); break;
+  case F_KILL: die (node, detail, true); break;
+  case F_POWER: lose_power (node, detail); break;
+  case F_STORE: fail_store (node, detail); break;
   default: return false;
   }
   return true;

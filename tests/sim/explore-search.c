@@ -1,16 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * explore-search.c: all choices in all states, depth first, each state
- * once.  What has been seen is remembered by its 64-bit hash; with N
- * states the chance that two different ones share theirs is about
- * N * N / 2^65, one in a million for six million states.
- *
- * Afterwards the states are walked backwards, from those in which the
- * pair is at rest over all choices that are no faults: a state that this
- * does not reach is one from which the pair cannot recover, whatever
- * happens.
+ * explore-search.c: all choices in all states, depth first.  A state is
+ * remembered by its 64-bit hash if it has several choices, or if time passes
+ * in it.  With N states, the chance that two different ones share their hash is
+ * about N * N / 2^65, one in a million for six million states.
  */
-#include <assert.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -18,108 +12,26 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <xxhash.h>
 
 #include "explore.h"
 
-enum { AUDIT_EVERY = 4096, NO_STATE = 0 };
+enum { AUDIT_EVERY = 16384, PATH_MAX_STEPS = 1 << 16 };
 
-/* --- one choice --------------------------------------------------------- */
-
-static sigjmp_buf broken;
-static char broken_rule[512];
-static volatile sig_atomic_t trying;
+bool telling;
 
 void
-violation (const char *format, ...)
+tell (const char *format, ...)
 {
   va_list args;
 
-  va_start (args, format);
-  vsnprintf (broken_rule, sizeof broken_rule, format, args);
-  va_end (args);
-  if (!trying) {
-    fprintf (stderr, "explore: %s\n", broken_rule);
-    exit (2);
-  }
-  siglongjmp (broken, 1);
-}
-
-/* An assertion of the core; it has said itself which. */
-static void
-aborted (int signal_number)
-{
-  if (!trying)
+  if (!telling)
     return;
-  (void) signal_number;
-  snprintf (broken_rule, sizeof broken_rule, "an assertion failed, see above");
-  siglongjmp (broken, 1);
+  va_start (args, format);
+  vprintf (format, args);
+  va_end (args);
+  putchar ('\n');
 }
-
-static void
-catch_assertions (void)
-{
-  static bool installed;
-  struct sigaction action = { .sa_handler = aborted };
-
-  if (!installed)
-    sigaction (SIGABRT, &action, NULL);
-  installed = true;
-}
-
-bool
-search_try (choice c, char rule[512])
-{
-  catch_assertions ();
-  if (sigsetjmp (broken, 1) != 0) {
-    trying = 0;
-    memcpy (rule, broken_rule, sizeof broken_rule);
-    return false;
-  }
-  trying = 1;
-  world_choose (c);
-  trying = 0;
-  return true;
-}
-
-/* core_check is slow, and a state that was seen has passed it. */
-bool
-search_look (char rule[512])
-{
-  unsigned n;
-
-  if (sigsetjmp (broken, 1) != 0) {
-    trying = 0;
-    memcpy (rule, broken_rule, sizeof broken_rule);
-    return false;
-  }
-  trying = 1;
-  for (n = 0; n < NODES; n++) {
-    if (cores[n] != NULL && stepped[n])
-      core_check (cores[n]);
-    stepped[n] = false;
-  }
-  trying = 0;
-  return true;
-}
-
-/* --- what has been seen ------------------------------------------------- */
-
-struct edge {
-  uint32_t from, to;
-};
-
-/* States are numbered from 1. */
-static struct {
-  uint64_t *hashes;
-  uint32_t *numbers;
-  uint32_t room, count;
-  uint32_t *parent;
-  choice *via;
-  bool *rest;
-  uint32_t state_room;
-  struct edge *edges;
-  size_t edge_count, edge_room;
-} seen;
 
 static void *
 grow (void *memory, size_t bytes)
@@ -132,276 +44,215 @@ grow (void *memory, size_t bytes)
   return memory;
 }
 
-static uint32_t
+/* ------------------------------------------------------------- violations */
+
+static sigjmp_buf broken;
+static char broken_rule[512];
+
+void
+violation (const char *format, ...)
+{
+  va_list args;
+
+  va_start (args, format);
+  vsnprintf (broken_rule, sizeof broken_rule, format, args);
+  va_end (args);
+  siglongjmp (broken, 1);
+}
+
+/* An assertion has said itself which one it is. */
+static void
+aborted (int signal_number)
+{
+  (void) signal_number;
+  strcpy (broken_rule, "an assertion failed, see above");
+  siglongjmp (broken, 1);
+}
+
+/* ----------------------------------------------------- what has been seen */
+
+static struct seen {
+  struct entry {
+    uint64_t hash;
+    uint32_t holds; /* 1 + the most holds that were left there; 0: unused */
+  } * entries;
+  uint64_t room, count;
+} seen;
+
+static struct entry *
 place_of (uint64_t hash)
 {
-  uint32_t at = (uint32_t) (hash >> 20) & (seen.room - 1);
+  uint64_t at = hash & (seen.room - 1);
 
-  while (seen.numbers[at] != NO_STATE && seen.hashes[at] != hash)
+  while (seen.entries[at].holds != 0 && seen.entries[at].hash != hash)
     at = (at + 1) & (seen.room - 1);
-  return at;
+  return &seen.entries[at];
 }
 
 static void
 grow_table (void)
 {
-  uint64_t *hashes = seen.hashes;
-  uint32_t *numbers = seen.numbers;
-  uint32_t room = seen.room, i, at;
+  struct seen old = seen;
 
-  seen.room = room == 0 ? 1 << 16 : room * 2;
-  seen.hashes = grow (NULL, seen.room * sizeof *hashes);
-  seen.numbers = calloc (seen.room, sizeof *numbers);
-  assert (seen.numbers != NULL);
-  for (i = 0; i < room; i++) {
-    if (numbers[i] == NO_STATE)
-      continue;
-    at = place_of (hashes[i]);
-    seen.hashes[at] = hashes[i];
-    seen.numbers[at] = numbers[i];
-  }
-  free (hashes);
-  free (numbers);
+  seen.room = old.room == 0 ? 1 << 16 : old.room * 2;
+  seen.entries = grow (NULL, seen.room * sizeof *seen.entries);
+  memset (seen.entries, 0, seen.room * sizeof *seen.entries);
+  for (uint64_t i = 0; i < old.room; i++)
+    if (old.entries[i].holds != 0)
+      *place_of (old.entries[i].hash) = old.entries[i];
+  free (old.entries);
 }
 
-/* The number of a state; *FRESH when it was not seen before. */
-static uint32_t
-note_state (uint64_t hash, uint32_t parent, choice via, bool *fresh)
+/* Is there anything in the present state that was not searched yet? */
+static bool
+is_new (void)
 {
-  uint32_t at;
+  uint64_t hash = core_hash (
+    XXH3_64bits (&world, offsetof (struct world, holds_left)));
 
   if (seen.count * 2 >= seen.room)
     grow_table ();
-  at = place_of (hash);
-  *fresh = seen.numbers[at] == NO_STATE;
-  if (!*fresh)
-    return seen.numbers[at];
-  if (seen.count + 2 >= seen.state_room) {
-    seen.state_room = seen.state_room * 2 + 4096;
-    seen.parent = grow (seen.parent, seen.state_room * sizeof *seen.parent);
-    seen.via = grow (seen.via, seen.state_room * sizeof *seen.via);
-    seen.rest = grow (seen.rest, seen.state_room * sizeof *seen.rest);
-  }
-  seen.hashes[at] = hash;
-  seen.numbers[at] = ++seen.count;
-  seen.parent[seen.count] = parent;
-  seen.via[seen.count] = via;
-  return seen.count;
-}
+  struct entry *entry = place_of (hash);
 
-static void
-note_edge (uint32_t from, uint32_t to)
-{
-  if (from == to)
-    return;
-  if (seen.edge_count == seen.edge_room) {
-    seen.edge_room = seen.edge_room * 2 + 4096;
-    seen.edges = grow (seen.edges, seen.edge_room * sizeof *seen.edges);
-  }
-  seen.edges[seen.edge_count++] = (struct edge){ from, to };
-}
-
-static void
-forget_all (void)
-{
-  free (seen.hashes);
-  free (seen.numbers);
-  free (seen.parent);
-  free (seen.via);
-  free (seen.rest);
-  free (seen.edges);
-  memset (&seen, 0, sizeof seen);
-}
-
-/* The path to a state, and LAST after it when it is not 0. */
-static void
-set_path (struct search_result *result, uint32_t state, choice last)
-{
-  uint32_t at, length = last != 0;
-
-  for (at = state; seen.parent[at] != NO_STATE; at = seen.parent[at])
-    length++;
-  result->path = grow (NULL, (length + 1) * sizeof *result->path);
-  result->path_length = length;
-  if (last != 0)
-    result->path[--length] = last;
-  for (at = state; seen.parent[at] != NO_STATE; at = seen.parent[at])
-    result->path[--length] = seen.via[at];
-}
-
-/* --- the way back to rest ----------------------------------------------- */
-
-/* Marks in "rest" whatever leads to rest; returns a state that does not,
- * or 0.
- */
-static uint32_t
-find_stuck (struct search_result *result)
-{
-  uint32_t *first = calloc (seen.count + 2, sizeof *first);
-  uint32_t *from = grow (NULL, (seen.edge_count + 1) * sizeof *from);
-  uint32_t *queue = grow (NULL, (seen.count + 1) * sizeof *queue);
-  uint32_t head = 0, tail = 0, s, stuck = NO_STATE;
-  size_t i;
-
-  assert (first != NULL);
-  for (i = 0; i < seen.edge_count; i++)
-    first[seen.edges[i].to + 1]++;
-  for (s = 1; s <= seen.count + 1; s++)
-    first[s] += first[s - 1];
-  for (i = 0; i < seen.edge_count; i++)
-    from[first[seen.edges[i].to]++] = seen.edges[i].from;
-  for (s = 1; s <= seen.count; s++)
-    if (seen.rest[s])
-      queue[tail++] = s;
-  result->rest_states = tail;
-  while (head < tail) {
-    s = queue[head++];
-    for (i = first[s - 1]; i < first[s]; i++)
-      if (!seen.rest[from[i]]) {
-        seen.rest[from[i]] = true;
-        queue[tail++] = from[i];
-      }
-  }
-  for (s = seen.count; s >= 1; s--)
-    if (!seen.rest[s])
-      stuck = s;
-  free (first);
-  free (from);
-  free (queue);
-  return stuck;
-}
-
-/* --- the search --------------------------------------------------------- */
-
-/* A state on the present path, and which of its choices comes next. */
-struct level {
-  uint32_t state;
-  uint32_t count, next;
-  choice list[CHOICES_MAX];
-  uint8_t *kept; /* the world and its cores */
-};
-
-static struct level *levels;
-static uint32_t level_room;
-
-/* Keeps the present state at DEPTH. */
-static void
-keep_state (uint32_t depth)
-{
-  while (depth >= level_room) {
-    levels = grow (levels, (level_room + 1) * sizeof *levels);
-    levels[level_room++].kept = grow (NULL, sizeof world + core_kept_bytes ());
-  }
-  memcpy (levels[depth].kept, &world, sizeof world);
-  core_keep (levels[depth].kept + sizeof world);
-}
-
-static void
-restore_state (uint32_t depth)
-{
-  memcpy (&world, levels[depth].kept, sizeof world);
-  core_put_back (levels[depth].kept + sizeof world);
-}
-
-/* The number of the present state, which is kept at DEPTH.  If it was not seen
- * before, its choices are next.
- */
-static uint32_t
-enter_state (uint32_t depth, uint32_t parent, choice via, bool *fresh)
-{
-  struct level *level = &levels[depth];
-  uint32_t state = note_state (world_hash (), parent, via, fresh);
-
-  if (*fresh) {
-    restore_state (depth);
-    seen.rest[state] = check_at_rest ();
-    level->state = state;
-    level->count = world_choices (level->list);
-    level->next = 0;
-  }
-  return state;
-}
-
-static double
-seconds_now (void)
-{
-  struct timespec now;
-
-  clock_gettime (CLOCK_PROCESS_CPUTIME_ID, &now);
-  return (double) now.tv_sec + (double) now.tv_nsec / 1e9;
-}
-
-/* One more choice of the deepest state; false when the rule was broken. */
-static bool
-advance (uint32_t *depth, struct search_result *result)
-{
-  uint32_t parent = levels[*depth].state, state;
-  choice c = levels[*depth].list[levels[*depth].next++];
-  bool fresh;
-
-  restore_state (*depth);
-  result->transitions++;
-  if (!search_try (c, result->rule)) {
-    set_path (result, parent, c);
-    result->found = true;
+  if (entry->holds > world.holds_left)
     return false;
-  }
-  if (result->transitions % AUDIT_EVERY == 0)
-    core_place_audit ();
-  keep_state (*depth + 1);
-  state = enter_state (*depth + 1, parent, c, &fresh);
-  if (!world_is_fault (c))
-    note_edge (parent, state);
-  if (!fresh) {
-    memset (stepped, 0, sizeof stepped);
-    return true;
-  }
-  if (!search_look (result->rule)) {
-    set_path (result, parent, c);
-    result->found = true;
-    return false;
-  }
-  if (++*depth > result->depth_max)
-    result->depth_max = *depth;
+  seen.count += entry->holds == 0;
+  *entry = (struct entry){ hash, world.holds_left + 1 };
   return true;
 }
 
-static void
-look_for_stuck (struct search_result *result)
-{
-  uint32_t stuck = find_stuck (result);
+/* ------------------------------------------------------------- the search */
 
-  if (stuck == NO_STATE)
-    return;
-  set_path (result, stuck, 0);
-  result->found = result->stuck = true;
-  snprintf (result->rule, sizeof result->rule,
-            "from here the pair can never come to rest again");
+/* A state with several choices on the present path. */
+struct level {
+  struct choices choices;
+  uint32_t next;   /* the choice that is taken next */
+  uint32_t length; /* of the path to this state */
+  struct world world;
+  uint8_t cores[];
+};
+
+static struct level **levels;
+static uint32_t depth, level_room;
+static choice path[PATH_MAX_STEPS];
+static uint32_t path_length;
+
+static void
+push_level (const struct choices *choices)
+{
+  if (depth == level_room) {
+    levels = grow (levels, ++level_room * sizeof (struct level *));
+    levels[depth] = grow (NULL, sizeof (struct level) + core_kept_bytes ());
+  }
+  struct level *level = levels[depth++];
+
+  level->choices = *choices;
+  level->next = 1;
+  level->length = path_length;
+  memcpy (&level->world, &world, sizeof world);
+  core_keep (level->cores);
+}
+
+/* Returns to the deepest state that has another choice. */
+static choice
+next_choice (void)
+{
+  struct level *level = levels[depth - 1];
+
+  memcpy (&world, &level->world, sizeof world);
+  core_put_back (level->cores);
+  path_length = level->length;
+  if (level->next + 1 == level->choices.count)
+    depth--;
+  return level->choices.list[level->next++];
+}
+
+static void
+take (choice c)
+{
+  if (path_length == PATH_MAX_STEPS)
+    violation ("the run does not end");
+  path[path_length++] = c;
+  world_choose (c);
+}
+
+/* core_check is slow, so it only sees the states that are remembered. */
+static void
+check_cores (void)
+{
+  for (unsigned n = 0; n < NODES; n++) {
+    if (cores[n] != NULL && stepped[n])
+      core_check (cores[n]);
+    stepped[n] = false;
+  }
+}
+
+/* Takes the first choice of each state, up to the end or to a known state. */
+static void
+run_on (struct search_result *result)
+{
+  static struct choices choices;
+
+  for (;; result->steps++) {
+    world_choices (&choices);
+    if (choices.count == 0) {
+      check_cores ();
+      result->runs++;
+      return;
+    }
+    if (choices.count > 1 || choice_kind (choices.list[0]) == E_TIME) {
+      if (!is_new ())
+        return;
+      check_cores ();
+      if (seen.count % AUDIT_EVERY == 0)
+        core_place_audit ();
+    }
+    if (choices.count > 1)
+      push_level (&choices);
+    take (choices.list[0]);
+  }
+}
+
+static void
+tell_path (void)
+{
+  if (sigsetjmp (broken, 1) == 0) {
+    world_begin ();
+    telling = true;
+    for (uint32_t i = 0; i < path_length; i++) {
+      world_tell (path[i]);
+      world_choose (path[i]);
+    }
+  }
+  telling = false;
 }
 
 void
-search_run (uint64_t states_max, double seconds_max,
-            struct search_result *result)
+search_run (uint64_t states_max, bool tells, struct search_result *result)
 {
-  double began = seconds_now ();
-  uint32_t depth = 0;
-  bool fresh, going = true;
+  clock_t began = clock ();
 
-  memset (result, 0, sizeof *result);
-  world_prefix ();
-  keep_state (0);
-  enter_state (0, NO_STATE, 0, &fresh);
-  while (going && !result->complete) {
-    if (seen.count >= states_max || seconds_now () - began > seconds_max)
-      break;
-    if (levels[depth].next < levels[depth].count)
-      going = advance (&depth, result);
-    else if (depth-- == 0)
-      result->complete = true;
+  *result = (struct search_result){ 0 };
+  depth = path_length = 0;
+  signal (SIGABRT, aborted);
+  if (sigsetjmp (broken, 1) == 0) {
+    world_begin ();
+    run_on (result);
+    while (depth > 0 && seen.count < states_max) {
+      take (next_choice ());
+      run_on (result);
+    }
+    result->complete = depth == 0;
   }
-  if (result->complete)
-    look_for_stuck (result);
+  else {
+    result->found = true;
+    memcpy (result->rule, broken_rule, sizeof result->rule);
+    if (tells)
+      tell_path ();
+  }
+  signal (SIGABRT, SIG_DFL);
   result->states = seen.count;
-  result->seconds = seconds_now () - began;
-  forget_all ();
+  result->seconds = (double) (clock () - began) / CLOCKS_PER_SEC;
+  free (seen.entries);
+  seen = (struct seen){ 0 };
 }

@@ -1,29 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * explore.c: what is explored, and what is said about it.
+ * explore.c: the scopes of the search, and its command line.
  *
- *   explore [--all] [--scope NAME] [--states N] [--seconds S]
- *           [--writes N] [--reads N] [--faults N] [--plant NAME]
- *           [--replay CODES]
+ * A scope has the nodes' settings, a script for the guest, and the numbers of
+ * holds and faults (explore.h).  Each hold multiplies the states by about
+ * thirty, and each fault by about a thousand.  The bounds are still of use,
+ * because a wrong rule is nearly always wrong already for one block, one write
+ * and the one or two faults that it is about.
  *
- * A scope is a starting point with bounds: how many writes and reads the
- * client makes, how many faults happen and of which kinds.  Within them
- * every order of events is looked at.
- *
- * The bound is where it is because each fault multiplies the states by
- * thousands (a pair in service with one write has 44 states without a
- * fault and 156 thousand with one).  It is of use because a wrong rule is
- * nearly always wrong already for one block, one write and the one or two
- * faults that it is about (see the bugs in docs/testing.md).  What it
- * cannot show are full tables (32 generations, 256 clients, the window of
- * the link), which unit tests look at, and three and more faults together,
- * which the simulator tries by chance.
- *
- * Without --all the short form runs, which is for `make check`: first
- * an environment that lies, which must be caught, then the short scopes.
- * `make check-long` adds two more lies and the scope "one".
- * Times are those of the processor.  A scope that has more
- * than 4 million states is cut off there and says so.
+ * Before the scopes, environments that lie must be caught.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -36,9 +21,9 @@
 
 enum {
   CRASHES = KIND (F_KILL) | KIND (F_POWER),
-  LINK = KIND (F_CUT) | KIND (F_PARTITION) | KIND (F_DEADLINE),
-  CLIENT = KIND (F_HANG_UP) | KIND (F_PROBE) | KIND (F_UNREACHABLE),
-  STORE = KIND (F_STORE),
+  NETWORK = KIND (F_CUT) | KIND (F_PARTITION) | KIND (F_ISOLATE),
+  ANY = KIND (F_STORE) - 1,
+  STATES_MAX = 30 * 1000 * 1000, /* about 1 GB */
 };
 
 struct scope {
@@ -47,303 +32,164 @@ struct scope {
   struct bounds bounds;
 };
 
+#define BOUNDS(which, steps, hold_count, fault_count, fault_kinds)  \
+  .setup = SETUP_##which, .script = (steps), .holds = (hold_count), \
+  .faults = (fault_count), .kinds = (fault_kinds)
+
+/* clang-format off */
 static const struct scope scopes[] = {
-  { "work",
-    "a pair in service, no fault, three writes and a read",
-    true,
-    { .writes = 3, .reads = 1 } },
-  { "birth",
-    "two blank nodes become a pair, no fault",
-    true,
-    { .fresh = true, .writes = 1, .reads = 1 } },
-  { "one",
-    "a pair in service, one fault of any kind but of the disk",
-    false,
-    { .writes = 1, .faults = 1, .kinds = CRASHES | LINK | CLIENT } },
-  { "one-two",
-    "the same with two writes",
-    false,
-    { .writes = 2, .faults = 1, .kinds = CRASHES | LINK | CLIENT } },
-  { "one-read",
-    "the same with a write and a read",
-    false,
-    { .writes = 1,
-      .reads = 1,
-      .faults = 1,
-      .kinds = CRASHES | LINK | CLIENT } },
-  { "birth-one",
-    "two blank nodes become a pair, one crash or cut",
-    false,
-    { .fresh = true,
-      .writes = 1,
-      .faults = 1,
-      .kinds = CRASHES | KIND (F_CUT) } },
-  { "apart",
-    "two writes into two regions, one crash or cut",
-    false,
-    { .apart = true,
-      .writes = 2,
-      .faults = 1,
-      .kinds = CRASHES | KIND (F_CUT) } },
-  { "disk",
-    "one write, one error of a disk, a failed node is restarted",
-    false,
-    { .writes = 1, .faults = 1, .kinds = STORE } },
-  { "crashes",
-    "one write, two crashes",
-    false,
-    { .writes = 1, .faults = 2, .kinds = CRASHES } },
-  { "links",
-    "one write, two faults of the link",
-    false,
-    { .writes = 1, .faults = 2, .kinds = LINK } },
-  { "leaves",
-    "one write, two of: a node is killed, the client gives up a session",
-    false,
-    { .writes = 1, .faults = 2, .kinds = KIND (F_KILL) | KIND (F_HANG_UP) } },
-  { "clients",
-    "one write, a client that turns round twice",
-    true,
-    { .writes = 1, .faults = 2, .kinds = CLIENT } },
+  { "work", "writes, a flush and a read, in every order", true,
+    { BOUNDS (PAIR, "01fa", EVERY_ORDER, 0, 0) } },
+  { "pair", "a pair without etcd; any fault", true,
+    { BOUNDS (PAIR, "0.f1.a", 1, 1, ANY) } },
+  { "etcd", "a pair with etcd; any fault", true,
+    { BOUNDS (ETCD, "0.f1.a", 1, 1, ANY) } },
+  { "plain", "clients=any and durability=write; any fault", true,
+    { BOUNDS (PLAIN, "01.a", 1, 1, ANY) } },
+  { "move", "the guest moves, and the primary follows; any fault", true,
+    { BOUNDS (PAIR, "m0.f.xz1.f", 0, 1, ANY) } },
+  { "etcd-move", "the same with etcd", true,
+    { BOUNDS (ETCD, "m0.f.xz1.f", 0, 1, ANY) } },
+  { "apart", "two regions, whose dirty bits are cleared; a crash", true,
+    { BOUNDS (PAIR, "01.Z0.f", 0, 1, CRASHES), .apart = true } },
+  { "disk", "an error of a disk; the node is restarted later", true,
+    { BOUNDS (PAIR, "0.f1.a", 1, 1, KIND (F_STORE)) } },
+  { "birth", "two blank nodes become a pair; any fault", false,
+    { BOUNDS (PAIR, "0.f", 1, 1, ANY), .fresh = true } },
+  { "etcd-birth", "the same with etcd", false,
+    { BOUNDS (ETCD, "0.f", 1, 1, ANY), .fresh = true } },
+  { "pair-held", "any fault, and two events out of order", false,
+    { BOUNDS (PAIR, "0.f", 2, 1, ANY) } },
+  { "etcd-held", "the same with etcd", false,
+    { BOUNDS (ETCD, "0.f", 2, 1, ANY) } },
+  { "move-held", "the guest moves; any fault, an event out of order", false,
+    { BOUNDS (PAIR, "m0.f.xz1.f", 1, 1, ANY) } },
+  { "etcd-moves", "the same with etcd", false,
+    { BOUNDS (ETCD, "m0.f.xz1.f", 1, 1, ANY) } },
+  { "pair-two", "any two faults", false,
+    { BOUNDS (PAIR, "0.f1.a", 0, 2, ANY) } },
+  { "etcd-two", "the same with etcd", false,
+    { BOUNDS (ETCD, "0.f1.a", 0, 2, ANY) } },
+  { "move-two", "the guest moves; two crashes or faults of the network", false,
+    { BOUNDS (PAIR, "m0.f.x", 0, 2, CRASHES | NETWORK) } },
 };
-
-enum { SCOPES = sizeof scopes / sizeof scopes[0] };
-
-#define PLANT_WORD(name, word, text) word,
-static const char *const plant_words[] = { PLANTS (PLANT_WORD) };
-#define PLANT_TEXT(name, word, text) text,
-static const char *const plant_texts[] = { PLANTS (PLANT_TEXT) };
 
 /* Where each lie is found soonest. */
 static const struct bounds plant_bounds[PLANT_COUNT] = {
-  [PLANT_SUPERBLOCK] = { .writes = 1,
-                         .faults = 2,
-                         .kinds = KIND (F_KILL),
-                         .plant = PLANT_SUPERBLOCK },
-  [PLANT_SYNC] = { .writes = 1,
-                   .faults = 1,
-                   .kinds = KIND (F_KILL),
-                   .plant = PLANT_SYNC },
-  [PLANT_MAP] = { .writes = 1,
-                  .faults = 1,
-                  .kinds = KIND (F_KILL),
-                  .plant = PLANT_MAP },
-  [PLANT_GHOST] = { .writes = 1,
-                    .faults = 1,
-                    .kinds = KIND (F_KILL) | KIND (F_CUT),
-                    .plant = PLANT_GHOST },
-  [PLANT_SHOWN] = { .writes = 1,
-                    .faults = 2,
-                    .kinds = KIND (F_KILL),
-                    .plant = PLANT_SHOWN },
+  [PLANT_SUPERBLOCK] = { BOUNDS (PAIR, "0.f", 0, 2, KIND (F_KILL)) },
+  [PLANT_SYNC] = { BOUNDS (PAIR, "0.f", 0, 0, 0) },
+  [PLANT_MAP] = { BOUNDS (PAIR, "0.f", 0, 1, CRASHES), .apart = true },
+  [PLANT_RESEND] = { BOUNDS (PAIR, "0.za", 0, 2, KIND (F_POWER)) },
+  [PLANT_ETCD] = { BOUNDS (ETCD, "0.f", 0, 2, NETWORK | KIND (F_ETCD)) },
 };
+/* clang-format on */
 
-/* Unless --states says otherwise: about 300 MB. */
-enum { STATES_MAX = 4 * 1000 * 1000 };
-
-struct settings {
-  bool all, longer;
-  const char *scope, *plant, *replay;
-  uint64_t states;
-  double seconds;
-  int writes, reads, faults; /* -1: as the scope has it */
-};
-
-/* --- one search --------------------------------------------------------- */
+enum { SCOPES = sizeof scopes / sizeof scopes[0] };
 
 static void
-report (const struct search_result *result)
+print_figures (const struct search_result *result)
 {
-  printf ("  %llu states, %llu transitions, longest way %llu; %s; %.1f s\n",
+  printf ("  %llu states, %llu steps, %llu runs to the end; %s; %.1f s\n",
           (unsigned long long) result->states,
-          (unsigned long long) result->transitions,
-          (unsigned long long) result->depth_max,
-          result->complete  ? "all of them"
+          (unsigned long long) result->steps, (unsigned long long) result->runs,
+          result->complete  ? "complete"
             : result->found ? "stopped"
-                            : "CUT OFF, not all of them",
+                            : "CUT OFF",
           result->seconds);
-  if (result->complete && !result->found)
-    printf ("  from each of them the pair can come to rest (%llu are at rest)"
-            "\n",
-            (unsigned long long) result->rest_states);
   fflush (stdout);
 }
 
-static void
-report_violation (const char *scope, struct search_result *result)
-{
-  printf ("BROKEN: %s\n", result->rule);
-  if (!result->stuck)
-    shrink_path (result);
-  story_print (result->path, result->path_length);
-  printf ("again: explore --scope %s --writes %u --reads %u --faults %u"
-          " --plant %s --replay CODES\n",
-          scope, bounds.writes, bounds.reads, bounds.faults,
-          plant_words[bounds.plant]);
-}
-
 static bool
-run_scope (const struct settings *settings, const struct scope *scope)
+run_scope (const struct scope *scope)
 {
   struct search_result result;
 
-  printf ("%s: %s\n  writes %u, reads %u, faults %u\n", scope->name,
-          scope->text, bounds.writes, bounds.reads, bounds.faults);
+  printf ("%s: %s\n  script %s, holds %u, faults %u\n", scope->name,
+          scope->text, bounds.script, bounds.holds, bounds.faults);
   fflush (stdout);
-  search_run (settings->states, settings->seconds, &result);
-  report (&result);
+  search_run (STATES_MAX, true, &result);
   if (result.found)
-    report_violation (scope->name, &result);
-  free (result.path);
-  return !result.found;
-}
-
-static void
-set_bounds (const struct settings *settings, const struct scope *scope)
-{
-  unsigned i;
-
-  bounds = scope->bounds;
-  if (settings->writes >= 0)
-    bounds.writes = (uint32_t) settings->writes;
-  if (settings->reads >= 0)
-    bounds.reads = (uint32_t) settings->reads;
-  if (settings->faults >= 0)
-    bounds.faults = (uint32_t) settings->faults;
-  for (i = 0; settings->plant != NULL && i < PLANT_COUNT; i++)
-    if (strcmp (settings->plant, plant_words[i]) == 0)
-      bounds.plant = (enum plant) i;
+    printf ("BROKEN: %s\n", result.rule);
+  print_figures (&result);
+  return result.complete;
 }
 
 static bool
-run_scopes (const struct settings *settings)
+run_plants (void)
 {
-  bool sound = true;
-  unsigned i;
-
-  for (i = 0; i < SCOPES; i++) {
-    bool wanted = scopes[i].quick || settings->all ||
-      (settings->longer && strcmp (scopes[i].name, "one") == 0);
-
-    if (settings->scope != NULL ? strcmp (settings->scope, scopes[i].name) != 0
-                                : !wanted)
-      continue;
-    set_bounds (settings, &scopes[i]);
-    sound &= run_scope (settings, &scopes[i]);
-  }
-  return sound;
-}
-
-/* --- environments that lie ---------------------------------------------- */
-
-static bool
-run_plants (const struct settings *settings)
-{
+#define PLANT_TEXT(name, word, text) word ": " text,
+  static const char *const texts[] = { PLANTS (PLANT_TEXT) };
   struct search_result result;
   bool caught = true;
-  unsigned i;
 
-  for (i = PLANT_NONE + 1; i < PLANT_COUNT; i++) {
-    if (!settings->all &&
-        (settings->longer ? plant_bounds[i].faults > 1 : i != PLANT_MAP))
-      continue;
-    bounds = plant_bounds[i];
-    search_run (settings->states, settings->seconds, &result);
-    printf ("planted, %s: %s\n  %s: %s\n", plant_words[i], plant_texts[i],
+  for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++) {
+    bounds = plant_bounds[plant];
+    bounds.plant = plant;
+    search_run (STATES_MAX, false, &result);
+    printf ("planted, %s\n  %s: %s\n", texts[plant],
             result.found ? "caught" : "NOT CAUGHT", result.rule);
-    report (&result);
+    print_figures (&result);
     caught &= result.found;
-    free (result.path);
   }
   return caught;
 }
 
-/* --- options ------------------------------------------------------------ */
-
-static bool
-parse (int argc, char **argv, struct settings *settings)
+static int
+usage (void)
 {
-  static const struct option options[] = {
-    { "all", no_argument, NULL, 'a' },
-    { "scope", required_argument, NULL, 'o' },
-    { "states", required_argument, NULL, 's' },
-    { "seconds", required_argument, NULL, 't' },
-    { "writes", required_argument, NULL, 'w' },
-    { "reads", required_argument, NULL, 'r' },
-    { "faults", required_argument, NULL, 'f' },
-    { "plant", required_argument, NULL, 'p' },
-    { "replay", required_argument, NULL, 'R' },
-    { NULL, 0, NULL, 0 }
-  };
-  int c;
-
-  while ((c = getopt_long (argc, argv, "", options, NULL)) != -1)
-    switch (c) {
-    case 'a': settings->all = true; break;
-    case 'o': settings->scope = optarg; break;
-    case 's': settings->states = strtoull (optarg, NULL, 10); break;
-    case 't': settings->seconds = strtod (optarg, NULL); break;
-    case 'w': settings->writes = atoi (optarg); break;
-    case 'r': settings->reads = atoi (optarg); break;
-    case 'f': settings->faults = atoi (optarg); break;
-    case 'p': settings->plant = optarg; break;
-    case 'R': settings->replay = optarg; break;
-    default: return false;
-    }
-  return optind == argc;
-}
-
-static void
-usage (const char *program)
-{
-  unsigned i;
-
-  fprintf (stderr,
-           "usage: %s [--all] [--scope NAME] [--states N] [--seconds S]\n"
-           "         [--writes N] [--reads N] [--faults N] [--plant NAME]\n"
-           "         [--replay CODES]\n"
-           "scopes (* in the short form):\n",
-           program);
-  for (i = 0; i < SCOPES; i++)
+  fputs ("usage: explore [--all]\n"
+         "       explore --scope NAME [--script STEPS] [--holds N] "
+         "[--faults N]\n"
+         "scopes (* also without --all):\n",
+         stderr);
+  for (unsigned i = 0; i < SCOPES; i++)
     fprintf (stderr, "%c %-10s %s\n", scopes[i].quick ? '*' : ' ',
              scopes[i].name, scopes[i].text);
-  fprintf (stderr, "lies of the environment for --plant:\n");
-  for (i = PLANT_NONE + 1; i < PLANT_COUNT; i++)
-    fprintf (stderr, "  %-10s %s\n", plant_words[i], plant_texts[i]);
+  return 2;
+}
+
+static const struct scope *
+select_scope (const char *name)
+{
+  for (unsigned i = 0; i < SCOPES; i++)
+    if (strcmp (name, scopes[i].name) == 0) {
+      bounds = scopes[i].bounds;
+      return &scopes[i];
+    }
+  exit (usage ());
 }
 
 int
 main (int argc, char **argv)
 {
-  const char *longer = getenv ("LONG");
-  struct settings settings = {
-    .longer = longer != NULL && longer[0] != '\0',
-    .states = STATES_MAX,
-    .seconds = 1e9,
-    .writes = -1,
-    .reads = -1,
-    .faults = -1,
+  static const struct option options[] = {
+    { "all", no_argument, NULL, 'a' },
+    { "scope", required_argument, NULL, 'o' },
+    { "script", required_argument, NULL, 's' },
+    { "holds", required_argument, NULL, 'h' },
+    { "faults", required_argument, NULL, 'f' },
+    { NULL, 0, NULL, 0 }
   };
-  bool sound = true;
-  unsigned i;
+  const struct scope *scope = NULL;
+  bool all = false;
 
-  if (!parse (argc, argv, &settings)) {
-    usage (argv[0]);
-    return 2;
-  }
-  if (settings.replay != NULL) {
-    for (i = 0; i < SCOPES; i++)
-      if (settings.scope == NULL ||
-          strcmp (settings.scope, scopes[i].name) == 0)
-        break;
-    if (i == SCOPES) {
-      usage (argv[0]);
-      return 2;
+  for (int c; (c = getopt_long (argc, argv, "", options, NULL)) != -1;)
+    switch (c) {
+    case 'a': all = true; break;
+    case 'o': scope = select_scope (optarg); break;
+    case 's': bounds.script = optarg; break;
+    case 'h': bounds.holds = (uint32_t) strtoul (optarg, NULL, 10); break;
+    case 'f': bounds.faults = (uint32_t) strtoul (optarg, NULL, 10); break;
+    default: return usage ();
     }
-    set_bounds (&settings, &scopes[i]);
-    return story_replay (settings.replay);
-  }
-  if (settings.scope == NULL)
-    sound = run_plants (&settings);
-  return run_scopes (&settings) && sound ? 0 : 1;
+  if (optind != argc)
+    return usage ();
+  if (scope != NULL)
+    return !run_scope (scope);
+  bool is_sound = run_plants ();
+
+  for (unsigned i = 0; i < SCOPES; i++)
+    if (all || scopes[i].quick)
+      is_sound &= run_scope (select_scope (scopes[i].name));
+  return !is_sound;
 }

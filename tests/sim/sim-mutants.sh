@@ -12,6 +12,7 @@
 # The Makefile says with what to compile and link:
 #   COMPILE, LINK   commands, without files
 #   OBJECTS, LIBS   of the simulator
+#   EXPLORE_OBJECTS of the exhaustive search, with its options for the linker
 #   STORY_OBJECTS   of the program that runs stories
 #   SOURCES         where a bug may be planted
 #   CLUSTER_OBJECTS, CLUSTER_LIBS, CLUSTER_SOURCES  the same for cluster-sim
@@ -195,6 +196,20 @@ run_test ()
   fi
 }
 
+# Prints nothing if the exhaustive search catches the mutant in its scope.
+search ()
+{
+  local name=$1 scope
+  scope=$(field "$name" scope)
+  [ -n "$scope" ] || return 0
+  # shellcheck disable=SC2086  # lists, split on purpose
+  $LINK -o "$work/$name/explore" "$work/$name"/*.o $EXPLORE_OBJECTS $LIBS
+  "$work/$name/explore" --scope "$scope" &> "$work/$name/explore.log" || true
+  rm "$work/$name/explore"
+  grep -q '^BROKEN' "$work/$name/explore.log" ||
+    echo "- - SURVIVED the scope $scope of the search"
+}
+
 one ()
 {
   local name=$1
@@ -209,6 +224,7 @@ one ()
   elif ! build "$name" > "$work/$name/build.log" 2>&1; then
     echo "- - does not compile: $work/$name/build.log"
   else
+    search "$name"
     if [ -n "$(field "$name" test)" ]; then
       run_test "$name"
     elif [ "$(field "$name" modes)" = cluster ]; then

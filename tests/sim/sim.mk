@@ -30,10 +30,10 @@ $(STORY): $(call checkobj,$(STORY_SRC) $(WORLD_SRC)) \
 $(call checkobj,tests/sim/explore-core.c): CPPFLAGS_ALL += -DOWNED=
 
 # The search wraps calloc and free, so that it can copy the cores' memory.
+EXPLORE_WRAP := -Wl,--wrap=calloc,--wrap=free
 $(EXPLORE): $(call checkobj,$(EXPLORE_SRC)) $(BUILD)/libduet-check.a
 	$(call say,LD)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -Wl,--wrap=calloc,--wrap=free \
-	  -o $@ $^ $(LIBS_CORE)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(EXPLORE_WRAP) -o $@ $^ $(LIBS_CORE)
 
 # Seeds are shared evenly by the modes.
 SEEDS ?= 20000
@@ -48,6 +48,7 @@ MUTANTS ?=
 # A mutated source is compiled in another folder, but needs the same headers.
 own_folders = $(addprefix -I,$(sort $(dir $(PURE) $(CLUSTER_MUTABLE))))
 mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
+  EXPLORE_OBJECTS='$(call checkobj,$(EXPLORE_SRC)) $(EXPLORE_WRAP)' \
   STORY_OBJECTS='$(call checkobj,$(STORY_SRC) $(WORLD_SRC))' \
   SOURCES='$(PURE)' CLUSTER_OBJECTS='$(CLUSTER_SIM_OBJ)' \
   CLUSTER_SOURCES='$(CLUSTER_MUTABLE) $(filter replicator/duetctl/%,$(PURE))' \
@@ -58,7 +59,8 @@ mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   LINK='$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL)'
 
 .PHONY: sim-mutants-built
-sim-mutants-built: $(BUILD)/sim $(BUILD)/cluster-sim $(STORY) $(UNIT)
+sim-mutants-built: $(BUILD)/sim $(BUILD)/cluster-sim $(STORY) $(UNIT) \
+    $(EXPLORE)
 	@$(mutants_env) tests/sim/sim-mutants.sh $(MUTANTS)
 
 GCOV ?= $(if $(is_clang),llvm-cov gcov,gcov)

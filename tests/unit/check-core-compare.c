@@ -212,6 +212,7 @@ START_TEST (a_changed_primary_is_outdated)
   boot (&record, TAKEOVER_PROXY);
   connect_counting (peer_hello (), 9, 0);
   ck_assert_int_eq (w.record.doubt.given_up, _i == 1);
+  ck_assert_int_eq (w.record.data, DATA_CURRENT);
   end ();
 }
 END_TEST

@@ -53,6 +53,8 @@ START_TEST (its_own_operator_pauses)
 {
   pair (PEER);
   wanted_asked (ADMIN_PAUSE);
+  ck_assert (sent (WIRE_RESIGN) && !sent (WIRE_RESIGNED));
+  frame (WIRE_RESIGN, 0); /* the primary's disk works */
   ck_assert (sent (WIRE_RESIGNED));
   ck_assert (!w.told);
   link_down (true);

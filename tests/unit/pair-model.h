@@ -506,7 +506,8 @@ start_nodes (struct gen_record records[NODES], const uint8_t *map,
              uint64_t map_bytes)
 {
   const struct model_pair *pair = world->pair;
-  struct core_config config = { .heartbeat_ms = 1000,
+  struct core_config config = { .version = WIRE_OLDEST_VERSION,
+                                .heartbeat_ms = 1000,
                                 .dead_ms = 60000,
                                 .takeover = TAKEOVER_ANY,
                                 .resync_rate = pair->rate };
