@@ -59,6 +59,7 @@ fence ()
   echo ":turn=$1:" > "$dir/a.refuse"
   describe 'turn=100 held=99 holder=beta since=1700000000' \
     > "$dir/a.description"
+  : > "$dir/a.asked"
   touch "$dir/a.shutdown"
   echo "$write" >&"$to"
   wait_for 10 "grep -q ':turn=$1:' '$dir/a.asked'"
