@@ -224,6 +224,17 @@ START_TEST (each_host_names_the_same_wrong_clock)
 }
 END_TEST
 
+START_TEST (a_host_without_a_version_is_too_old)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("yyy", "yyyy", volumes);
+  json_auto_t *problems = json_array ();
+
+  view.hosts[BETA].version = "";
+  expect (&view, problems, "configuration error beta;");
+}
+END_TEST
+
 START_TEST (a_rebuild_needs_room_on_a_third_host)
 {
   struct health_volume volumes[2];
@@ -300,6 +311,7 @@ main (void)
   tcase_add_loop_test (tests, each_host_names_the_same_wrong_clock, 0,
                        COUNT (clocks));
   tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
+  tcase_add_test (tests, a_host_without_a_version_is_too_old);
   tcase_add_test (tests, a_rebuild_needs_room_on_a_third_host);
   tcase_add_test (tests,
                   the_rebuilds_of_a_lost_host_are_one_problem_and_one_note);

@@ -248,7 +248,8 @@ view_build (struct cluster *cluster)
       unsigned index = view_pool_index (cluster, name);
 
       host->is_read_only[index] = listed_pool (pool).is_read_only ||
-        typed_report (report).has_full_system_disk;
+        typed_report (report).has_full_system_disk ||
+        typed_report (report).is_too_old;
       host->free_bytes[index] = listed_pool (pool).free_bytes;
       host->total_bytes[index] = index > 0 ? listed_pool (pool).total_bytes : 0;
     }

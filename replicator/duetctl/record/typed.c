@@ -82,6 +82,7 @@ typed_report (const json_t *report)
     .other_data = json_object_get (report, "other_data"),
     .problems = json_object_get (report, "problems"),
     .monitor = json_object_get (report, "monitor"),
+    .is_too_old = report != NULL && !has_key (report, "version"),
     .has_full_system_disk = is_true (report, "system_disk_full"),
     .is_shutting_down = shutdown != NULL,
     .has_stopped_guests = is_true (shutdown, "guests_stopped"),

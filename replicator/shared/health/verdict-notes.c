@@ -123,7 +123,7 @@ compare_versions (const struct health_view *view, json_t *notes)
   for (size_t i = 0; i < view->host_count; i++) {
     const struct health_host *host = &view->hosts[i];
 
-    if (host->version == NULL)
+    if (host->version == NULL || host->version[0] == '\0')
       continue;
     if (first == NULL)
       first = host;

@@ -131,6 +131,17 @@ check_clocks (const struct health_view *view, json_t *problems)
   }
 }
 
+/* Each release that works beside this one reports its version. */
+static void
+check_releases (const struct health_view *view, json_t *problems)
+{
+  for (size_t i = 0; i < view->host_count; i++)
+    if (view->hosts[i].version != NULL && view->hosts[i].version[0] == '\0')
+      problems_add (problems, PROBLEM_CONF, view->hosts[i].name,
+                    "it has a release of duet before 0.8, and gets no copies.  "
+                    "Upgrade it: see docs/NEWS.md.");
+}
+
 /* ------------------------------------------------------------------- causes */
 
 static const struct health_volume *
@@ -283,6 +294,7 @@ verdict_judge (const struct health_view *view, json_t *problems)
                     "docs/recovery.md",
                     explain_stop (view, &view->volumes[i]));
   check_clocks (view, problems);
+  check_releases (view, problems);
   verdict_explain (view, problems);
 }
 
