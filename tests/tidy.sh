@@ -167,7 +167,8 @@ complain_lines < <(tests/tools/prefixes.py "${named[@]}" 2>&1)
 old='0\.[1-7](\.0)?(?![0-9]|\.[0-9]|\s*(s|ms|seconds|%|[KMG]i?B|of|times)\b)'
 gap='[\s*#]+'
 past="\b(releases?|duet|version|before|after|since|of|from|with|than)$gap$old"
-past+="|\b$old${gap}(or|and)$gap(older|earlier)|\bthe${gap}first${gap}releases?\b"
+past+="|\b$old${gap}(or|and)$gap(older|earlier)"
+past+="|\bthe${gap}first${gap}releases?\b"
 past+="|\b($(sed -nE 's/^\| 0\.[1-7] .* ([0-9a-f]{7})[0-9a-f]{5} \|$/\1/p' \
              docs/NEWS.md | paste -sd '|'))"
 formats='^docs/(NEWS|disk-format)\.md$|^replicator/(duetctl/migrate/'

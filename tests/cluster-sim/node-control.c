@@ -78,8 +78,9 @@ describe (struct node *node)
   bool resyncs = peer != NULL && node->state != NODE_IN_SYNC;
 
   return json_pack (
-    "{s:s, s:s, s:s*, s:b, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o}, s:{s:b, s:b, s:s},"
-    " s:{s:o}, s:o*, s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:O*, s:i}",
+    "{s:s, s:s, s:s*, s:b, s:b, s:b, s:b, s:s*, s:o, s:{s:o, s:o},"
+    " s:{s:b, s:b, s:s}, s:{s:o}, s:o*,"
+    " s:O*, s:{s:i}, s:{s:o}, s:{s:b, s:s*}, s:O*, s:i}",
     "state", state_of (node), "reason", reason_of (node), "reason_id",
     reason_name (reason_of_text (reason_of (node))), "serving", serves, "ready",
     serves, "healthy", node->state == NODE_IN_SYNC || node->state == NODE_SOLO,

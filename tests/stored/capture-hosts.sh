@@ -38,8 +38,8 @@ make_volume ()
   succeeds alpha wait insync "$1" --timeout=60
 }
 
-# vm1 has a state with the pattern 2, and one with 3.  vm2 has just returned with
-# the pattern 4.  vm3 is promoted, and has the pattern 5 only at the mirror.
+# vm1 has a state with the pattern 2, and one with 3.  vm2 has just returned
+# with the pattern 4.  vm3 is promoted, and has the pattern 5 only there.
 make_mirror ()
 {
   mkdir "$(root_of alpha)/run/systemd/system/duet-mirror@.service.d"

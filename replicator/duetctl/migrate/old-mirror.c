@@ -3,8 +3,8 @@
  * old-mirror.c: converts the files of a mirror.
  *
  * Format 1, of 0.4, has the catalog and the configurations of guests on the
- * system disk.  Format 2 has them beside the copies, and the catalog on the system
- * disk only marks the role.  That mark is written last.
+ * system disk.  Format 2 has them beside the copies, and the catalog on the
+ * system disk only marks the role.  That mark is written last.
  */
 #include <sys/file.h>
 #include <sys/stat.h>

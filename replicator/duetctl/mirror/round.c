@@ -13,7 +13,6 @@
  */
 #include "duetctl/record/record.h"
 #include "round.h"
-#include "version.h"
 #include "sender.h"
 #include "source-login.h"
 
@@ -574,8 +573,8 @@ result_for_sender (const struct round *round)
     "[s]",
     round->has_id ? RECORD_RETIRED
                   : "this host has sent no id, and may be retired.  If it "
-                    "is a member, install duet " DUET_OLDEST_RELEASE
-                    " or later, and run: duetctl apply");
+                    "is a member, install duet 0.8 or "
+                    "later, and run: duetctl apply");
 
   return message_end (
     (struct message_end){ .errors = errors, .is_retired = round->has_id });

@@ -36,8 +36,8 @@ stop_duet ()
   on_machine "$1" systemctl stop 'duet*'
 }
 
-# unpack_hosts KIND: the three hosts get these files in place of their own.  They
-# keep the keys of their sshd.
+# unpack_hosts KIND: the three hosts get these files in place of their own.
+# They keep the keys of their sshd.
 unpack_hosts ()
 {
   local name

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The steps of docs/upgrading.md upgrade a pair with a witness, and a cluster,
-# from 0.8.  A guest writes on each host meanwhile, and sees no error.  While the
-# hosts have different releases, each can create and delete volumes.
+# from 0.8.  A guest writes on each host meanwhile, and sees no error.  While
+# the hosts have different releases, each can create and delete volumes.
 # Afterwards, the copies are equal, and the volumes survive a power cut.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/upgrade-functions.sh

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # No package is replaced while a node or a proxy shows a release before
 # 0.8.  After the command in the message, the upgrade succeeds.  A command for
-# both hosts refuses such a host.  The old programs are those of this build, with
-# another version in their files.
+# both hosts refuses such a host.  The old programs are those of this build,
+# with another version in their files.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/setup-functions.sh
 . tests/e2e/lib/mirror-functions.sh

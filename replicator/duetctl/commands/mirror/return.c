@@ -25,7 +25,6 @@
 #include "duetctl/mirror/sender.h"
 #include "duetctl/mirror/source.h"
 #include "duetctl/volume/volumes.h"
-#include "version.h"
 
 /* ------------------------------------------------------------- the mirror */
 
@@ -102,8 +101,8 @@ begin_return (struct source *source, const char *volume, bool begins)
   if (!begins)
     return fail_with (
       false,
-      "%s: the other site has not announced the return.  Install duet " DUET_OLDEST_RELEASE
-      " or later there, and run the same command again.",
+      "%s: the other site has not announced the return.  Install duet 0.8 or "
+      "later there, and run the same command again.",
       volume);
   entry->is_returning = true;
   return promote_save (source->mirror);
@@ -450,8 +449,7 @@ begin_group (struct round *round, struct job *job, struct entry *next)
     if (answer == NULL)
       return fail_with (
         false,
-        "%s: the mirror has not begun the return.  It needs duet " DUET_OLDEST_RELEASE
-        " or later.",
+        "%s: the mirror has not begun the return.  It needs duet 0.8 or later.",
         entry->copy);
   }
   entry_foreach (entry, &job->entries)
