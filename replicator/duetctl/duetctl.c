@@ -118,9 +118,10 @@ warn_retired (void)
  * neither is given, uses the only node that runs on this machine.
  */
 static int
-run_at_node (struct command_line *line)
+run_at_node (const struct command_line *line)
 {
-  char *found, volume[CONF_VOLUME];
+  struct command_line at_node = *line;
+  char volume[CONF_VOLUME];
   enum command_scope scope = line->command->scope;
   int status = -1;
 
@@ -133,18 +134,17 @@ run_at_node (struct command_line *line)
     warn_retired ();
   if (line->volume != NULL && !check_own_copy (line))
     return EXIT_USAGE;
-  found = choose_socket (line, volume);
+  CLEANUP_FREE char *found = choose_socket (line, volume);
+
   if (found == NULL)
     return EXIT_USAGE;
-  line->socket = found;
-  line->volume = volume;
+  at_node.socket = found;
+  at_node.volume = volume;
+  audit_choose_volume (volume);
   if (line->peer_via != NULL && line->from_count == 0 &&
       (scope == SCOPE_PRIMARY || scope == SCOPE_PRIMARY_VOLUME))
-    status = forward_to_primary (line);
-  if (status == -1)
-    status = run_at_socket (line);
-  free (found);
-  return status;
+    status = forward_to_primary (&at_node);
+  return status != -1 ? status : run_at_socket (&at_node);
 }
 
 /* The roles can change between the choice of the primary and the request.  If
@@ -156,10 +156,8 @@ run_at_primary (const struct command_line *line)
   enum { ATTEMPTS = 10, PAUSE_MS = 200 };
 
   for (int i = 1;; i++) {
-    struct command_line attempt = *line;
-
     ask_allow_role_change (i < ATTEMPTS);
-    int status = run_at_node (&attempt);
+    int status = run_at_node (line);
     if (status != ASK_NOT_PRIMARY)
       return status;
     run_sleep_ms (PAUSE_MS);
@@ -168,7 +166,7 @@ run_at_primary (const struct command_line *line)
 
 /* The calling host has chosen this node as primary, and can choose again. */
 static int
-run_for_caller (struct command_line *line)
+run_for_caller (const struct command_line *line)
 {
   int status;
 
@@ -209,7 +207,7 @@ show_help_on (int count, char **words)
 }
 
 static int
-run_in_scope (struct command_line *line)
+run_in_scope (const struct command_line *line)
 {
   if (line->command->scope == SCOPE_ANY)
     return line->command->run (line);

@@ -12,6 +12,7 @@
 #include "duetctl/history/history.h"
 
 static char *typed;
+static char chosen[CONF_VOLUME];
 
 void
 audit_remember (int count, char **words)
@@ -19,6 +20,12 @@ audit_remember (int count, char **words)
   format_append (&typed, "duetctl");
   for (int i = 1; i < count; i++)
     format_append (&typed, " %s", words[i]);
+}
+
+void
+audit_choose_volume (const char *volume)
+{
+  snprintf (chosen, sizeof chosen, "%s", volume);
 }
 
 static bool
@@ -79,6 +86,8 @@ volume_of (const struct command_line *line)
 
   if (line->volume != NULL)
     return line->volume;
+  if (chosen[0] != '\0')
+    return chosen;
   if (arguments[0] == '-')
     arguments += strcspn (arguments, " ") + (strchr (arguments, ' ') != NULL);
   return strncmp (arguments, "VOLUME", 6) == 0 ||

@@ -9,6 +9,8 @@
 
 /* Keeps the command line, before getopt changes its order. */
 void audit_remember (int count, char **words);
+/* The command acts on VOLUME, even if the user has named none. */
+void audit_choose_volume (const char *volume);
 /* Called before LINE runs, and with its exit STATUS. */
 void audit_begin (const struct command_line *line);
 void audit_end (const struct command_line *line, int status);
