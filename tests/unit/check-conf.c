@@ -66,12 +66,11 @@ END_TEST
 /* UTF-16, which Windows calls "Unicode": both byte orders, with and without a
  * byte order mark (BOM).
  */
-START_TEST (utf16_is_accepted)
+START_TEST (utf16_is_refused_with_advice)
 {
   bool big = (_i & 1) != 0, has_bom = (_i & 2) != 0;
   size_t length = strlen (same[0]), size = 0;
   char bytes[1024], error[CONF_ERROR] = "";
-  struct volume_conf *conf;
 
   if (has_bom)
     memcpy (bytes, big ? "\xfe\xff" : "\xff\xfe", size = 2);
@@ -79,9 +78,8 @@ START_TEST (utf16_is_accepted)
     bytes[size++] = big ? '\0' : same[0][i];
     bytes[size++] = big ? same[0][i] : '\0';
   }
-  conf = conf_parse ("disk.conf", bytes, size, error);
-  assert_expected_conf (conf, error);
-  conf_free (conf);
+  ck_assert_ptr_null (conf_parse ("disk.conf", bytes, size, error));
+  ck_assert_ptr_nonnull (strstr (error, "UTF-16"));
 }
 END_TEST
 
@@ -142,7 +140,7 @@ START_TEST (binary_and_unreadable_files_are_refused)
   char error[CONF_ERROR];
 
   ck_assert_ptr_null (conf_parse ("x", "\xff\xfe\0\0n\0\0\0", 8, error));
-  ck_assert_ptr_nonnull (strstr (error, "UTF-32"));
+  ck_assert_ptr_nonnull (strstr (error, "save it as UTF-8"));
   ck_assert_ptr_null (conf_parse ("x",
                                   "\x7f"
                                   "ELF\0\0\1",
@@ -311,7 +309,7 @@ main (void)
   suite_add_tcase (suite, tcase);
   tcase_add_loop_test (tcase, formatting_does_not_change_the_result, 0,
                        COUNT (same));
-  tcase_add_loop_test (tcase, utf16_is_accepted, 0, 4);
+  tcase_add_loop_test (tcase, utf16_is_refused_with_advice, 0, 4);
   tcase_add_loop_test (tcase, errors_show_the_line_and_the_fix, 0,
                        COUNT (wrong));
   tcase_add_test (tcase, binary_and_unreadable_files_are_refused);

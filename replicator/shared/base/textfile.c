@@ -1,112 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * textfile.c: normalizes a text file.  The result is UTF-8, and its lines end
- * with '\n'.
+ * textfile.c: normalizes a text file.  The C library decodes its UTF-8, and
+ * no other encoding is read.
  */
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "textfile.h"
 
-enum encoding { BYTES, UTF16_LE, UTF16_BE, UTF32 };
-
-/* Byte order marks.  The longer ones must come first. */
-static const struct {
-  const char *bytes;
-  size_t length;
-  enum encoding encoding;
-} byte_order_marks[] = {
-  { "\xff\xfe\0\0", 4, UTF32 }, { "\0\0\xfe\xff", 4, UTF32 },
-  { "\xef\xbb\xbf", 3, BYTES }, { "\xff\xfe", 2, UTF16_LE },
-  { "\xfe\xff", 2, UTF16_BE },
-};
-
-/* Detects the encoding of BYTES, and sets *MARK to the length of the byte order
- * mark.  Some editors write UTF-16 without a mark.  Then every second byte of
- * the first letters is zero.
- */
-static enum encoding
-encoding_of (const uint8_t *bytes, size_t size, size_t *mark)
-{
-  const size_t count = sizeof byte_order_marks / sizeof byte_order_marks[0];
-
-  for (size_t i = 0; i < count; i++) {
-    *mark = byte_order_marks[i].length;
-    if (size >= *mark && memcmp (bytes, byte_order_marks[i].bytes, *mark) == 0)
-      return byte_order_marks[i].encoding;
-  }
-  *mark = 0;
-  if (size < 4 || size % 2 != 0 || (bytes[0] == 0) == (bytes[1] == 0) ||
-      (bytes[2] == 0) == (bytes[3] == 0) || (bytes[0] == 0) != (bytes[2] == 0))
-    return BYTES;
-  return bytes[0] == 0 ? UTF16_BE : UTF16_LE;
-}
-
-static char *
-put_utf8 (char *to, uint32_t character)
-{
-  if (character < 0x80) {
-    *to++ = (char) character;
-    return to;
-  }
-  if (character < 0x800)
-    *to++ = (char) (0xc0 | character >> 6);
-  else {
-    if (character < 0x10000)
-      *to++ = (char) (0xe0 | character >> 12);
-    else {
-      *to++ = (char) (0xf0 | character >> 18);
-      *to++ = (char) (0x80 | (character >> 12 & 0x3f));
-    }
-    *to++ = (char) (0x80 | (character >> 6 & 0x3f));
-  }
-  *to++ = (char) (0x80 | (character & 0x3f));
-  return to;
-}
-
-static uint32_t
-unit_at (const uint8_t *bytes, enum encoding encoding)
-{
-  return encoding == UTF16_LE ? (uint32_t) (bytes[0] | bytes[1] << 8)
-                              : (uint32_t) (bytes[0] << 8 | bytes[1]);
-}
-
-/* Converts BYTES from UTF-16 to UTF-8.  file->text must have room for three
- * bytes for each two bytes of input.  Returns false if the text ends within a
- * character.
- */
-static bool
-from_utf16 (const uint8_t *bytes, size_t size, enum encoding encoding,
-            struct textfile *file)
-{
-  char *to = file->text;
-
-  if (size % 2 != 0)
-    return false;
-  for (size_t i = 0; i < size; i += 2) {
-    uint32_t unit = unit_at (bytes + i, encoding);
-
-    if (unit >= 0xd800 && unit < 0xdc00 && i + 2 < size) {
-      uint32_t low = unit_at (bytes + i + 2, encoding);
-
-      if (low < 0xdc00 || low > 0xdfff)
-        return false;
-      unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
-      i += 2;
-    }
-    else if (unit >= 0xd800 && unit < 0xe000)
-      return false;
-    to = put_utf8 (to, unit);
-  }
-  file->length = (size_t) (to - file->text);
-  return true;
-}
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* Replaces "\r\n" and "\r" by "\n", and removes blanks at the ends of lines.
  * Also removes a Ctrl-Z at the end, with which DOS marks the end of a file.
@@ -142,33 +52,21 @@ end_lines (struct textfile *file)
 const char *
 textfile_clean (const void *bytes, size_t size, struct textfile *file)
 {
-  const uint8_t *from = bytes;
-  size_t mark;
-  enum encoding encoding = encoding_of (from, size, &mark);
-  const char *wrong = NULL;
+  size_t mark = strlen (BYTE_ORDER_MARK);
 
-  *file = (struct textfile){ .changed = mark > 0 || encoding != BYTES,
-                             .recoded = encoding != BYTES };
-  if (encoding == UTF32)
-    return "it is stored as UTF-32: save it as UTF-8";
-  from += mark;
-  size -= mark;
-  file->text = malloc (size + size / 2 + 1);
+  if (size < mark || memcmp (bytes, BYTE_ORDER_MARK, mark) != 0)
+    mark = 0;
+  *file = (struct textfile){ .text = NULL };
+  if (memchr (bytes, '\0', size) != NULL)
+    return "it is not a text in UTF-8, because it has zero bytes.  If it is "
+           "UTF-16 (\"Unicode\" on Windows), save it as UTF-8";
+  file->text = strndup ((const char *) bytes + mark, size - mark);
   if (file->text == NULL)
     return "out of memory";
-  if (encoding == BYTES) {
-    memcpy (file->text, from, size);
-    file->length = size;
-  }
-  else if (!from_utf16 (from, size, encoding, file))
-    wrong = "it is stored as UTF-16 and damaged: save it as UTF-8";
-  if (wrong == NULL && memchr (file->text, '\0', file->length) != NULL)
-    wrong = "it is not a text: there are zero bytes in it";
-  if (wrong == NULL)
-    end_lines (file);
-  else
-    textfile_free (file);
-  return wrong;
+  file->length = size - mark;
+  file->changed = mark > 0;
+  end_lines (file);
+  return NULL;
 }
 
 /* Returns NULL, or a message that says what is wrong. */
@@ -217,29 +115,42 @@ textfile_read (const char *path, struct textfile *file)
   return wrong;
 }
 
+static locale_t utf8;
+
+/* The package libc-bin has this locale. */
+static void
+load_utf8 (void)
+{
+  utf8 = newlocale (LC_CTYPE_MASK, "C.UTF-8", (locale_t) 0);
+}
+
+locale_t
+textfile_utf8_locale (void)
+{
+  static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+  pthread_once (&once, load_utf8);
+  return utf8;
+}
+
 /* Returns the number of bytes of the UTF-8 character at TEXT, or 0 if it is
- * invalid.
+ * invalid.  The C library also accepts numbers beyond Unicode.
  */
 static size_t
 utf8_length (const uint8_t *text)
 {
-  static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
-  size_t length = text[0] < 0x80 ? 1
-    : text[0] >> 5 == 6          ? 2
-    : text[0] >> 4 == 14         ? 3
-    : text[0] >> 3 == 30         ? 4
-                                 : 0;
-  uint32_t character = length > 1 ? text[0] & (0x7fu >> length) : text[0];
+  enum { LONGEST = 4, LAST_CHARACTER = 0x10ffff };
+  wchar_t character;
 
-  for (size_t i = 1; i < length; i++) {
-    if (text[i] >> 6 != 2)
-      return 0;
-    character = character << 6 | (text[i] & 0x3f);
-  }
-  if (length == 0 || character < least[length] || character > 0x10ffff ||
-      (character >= 0xd800 && character < 0xe000))
-    return 0;
-  return length;
+  if (text[0] < 0x80)
+    return 1;
+  locale_t before = uselocale (textfile_utf8_locale ());
+  size_t length = mbrtowc (&character, (const char *) text,
+                           strnlen ((const char *) text, LONGEST),
+                           &(mbstate_t){ 0 });
+
+  uselocale (before);
+  return length <= LONGEST && character <= LAST_CHARACTER ? length : 0;
 }
 
 bool
@@ -283,7 +194,7 @@ textfile_plain_blanks (char *text)
     { "\xe3\x80\x80", " " }, /* full-width space */
     { "\xe2\x80\x8b", "" },  /* zero-width space */
     /* Byte order mark in the middle, from a file that was appended. */
-    { "\xef\xbb\xbf", "" },
+    { BYTE_ORDER_MARK, "" },
   };
   char *to = text;
 
@@ -334,8 +245,6 @@ textfile_check_pem (const char *path)
   struct textfile file;
   const char *wrong = textfile_read (path, &file);
 
-  if (wrong == NULL && file.recoded)
-    wrong = "it is stored as UTF-16: save it as UTF-8";
   textfile_free (&file);
   return wrong;
 }

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * textfile.h: reads small files that people write: configuration, keys,
- * passwords.  Editors save text in different encodings, with different line
- * ends, and some with a byte order mark.  The result is always UTF-8 without a
- * byte order mark.  Its lines end with '\n' and have no blanks at the end.
+ * passwords.  They must be UTF-8.  Editors save it with different line ends,
+ * and some with a byte order mark.  The result has no byte order mark.  Its
+ * lines end with '\n' and have no blanks at the end.
  */
 #ifndef DUET_TEXTFILE_H
 #define DUET_TEXTFILE_H
 
+#include <locale.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -20,7 +21,6 @@ struct textfile {
   char *text; /* NULL: there is no text */
   size_t length;
   bool changed; /* the text differs from the bytes in the file */
-  bool recoded; /* the file was UTF-16, which TLS libraries cannot read */
 };
 
 /* Converts BYTES to a normalized text in FILE.  Returns NULL, or a message that
@@ -36,6 +36,8 @@ const char *textfile_clean (const void *bytes, size_t size,
 const char *textfile_read (const char *path, struct textfile *file);
 
 bool textfile_is_utf8 (const char *text);
+/* For uselocale(3). */
+locale_t textfile_utf8_locale (void);
 
 /* Makes untrusted text safe for a message.  Replaces invalid UTF-8, and control
  * characters other than '\n' and '\t', by "?".

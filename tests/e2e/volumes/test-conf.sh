@@ -87,8 +87,8 @@ same ()
 }
 same plain
 cp "$dir/conf/good.conf" "$dir/plain"
-sed 's/=/ = /; s/8M/8 MiB  # large/; s/$/\r/' "$dir/plain" |
-  iconv -f UTF-8 -t UTF-16 > "$dir/conf/good.conf"
+sed '1s/^/\xef\xbb\xbf/; s/=/ = /; s/8M/8 MiB  # large/; s/$/\r/' \
+  "$dir/plain" > "$dir/conf/good.conf"
 same 'from Windows'
 
 # duetctl check starts nothing.
@@ -119,7 +119,7 @@ rm "$dir/conf/pair.conf"
 new_psk "$dir/link.psk"
 new_psk "$dir/clean.psk"
 (umask 077
- iconv -f UTF-8 -t UTF-16 "$dir/link.psk" > "$dir/link.txt"
+ sed '1s/^/\xef\xbb\xbf/' "$dir/link.psk" > "$dir/link.txt"
  sed 's/$/ \r/' "$dir/clean.psk" > "$dir/nbd.txt")
 printf '%s\n' 'node = alpha 127.0.0.1' 'node = beta 127.0.0.2' \
   "link-port = ${link_port[a]}" "nbd-port = ${nbd_port[a]}" 'size = 64 MB' \
