@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "listen.h"
@@ -21,8 +22,6 @@
 
 enum {
   BACKLOG = SOMAXCONN,
-  /* SD_LISTEN_FDS_START: the first descriptor from systemd. */
-  FIRST_ACTIVATED = 3,
   PAUSE_US = 200000,
 };
 
@@ -128,24 +127,17 @@ listen_tcp (struct listeners *listeners, const char *host, const char *port)
 int
 listen_activated (struct listeners *listeners)
 {
-  const char *pid = getenv ("LISTEN_PID"), *fds = getenv ("LISTEN_FDS");
-  int count, i;
+  int count = sd_listen_fds (true);
 
-  if (pid == NULL || fds == NULL || atol (pid) != (long) getpid ())
-    return 0;
-  count = atoi (fds);
-  for (i = 0; i < count; i++) {
-    if (fcntl (FIRST_ACTIVATED + i, F_SETFD, FD_CLOEXEC) == -1 ||
-        fcntl (FIRST_ACTIVATED + i, F_SETFL, O_NONBLOCK) == -1) {
-      notice_error ("LISTEN_FDS=%s: %m", fds);
-      return -1;
-    }
-    if (add (listeners, FIRST_ACTIVATED + i) == -1)
+  if (count < 0) {
+    notice_error ("LISTEN_FDS: %s", strerror (-count));
+    return -1;
+  }
+  for (int fd = SD_LISTEN_FDS_START; fd < SD_LISTEN_FDS_START + count; fd++) {
+    fcntl (fd, F_SETFL, O_NONBLOCK);
+    if (add (listeners, fd) == -1)
       return -1;
   }
-  unsetenv ("LISTEN_PID");
-  unsetenv ("LISTEN_FDS");
-  unsetenv ("LISTEN_FDNAMES");
   return 0;
 }
 

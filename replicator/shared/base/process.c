@@ -7,15 +7,13 @@
 
 #include <glob.h>
 #include <inttypes.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
-#include <sys/un.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "notice.h"
@@ -132,51 +130,22 @@ process_descriptor_limit (void)
 
 /* ---------------------------------------------------------------- systemd */
 
-/* Like sd_notify(3), without its library. */
-static bool
-notify (const char *message)
-{
-  struct sockaddr_un address = { .sun_family = AF_UNIX };
-  const char *path = getenv ("NOTIFY_SOCKET");
-  size_t length = path != NULL ? strlen (path) : 0;
-  int fd;
-
-  if (length == 0 || length >= sizeof address.sun_path)
-    return false;
-  memcpy (address.sun_path, path, length);
-  if (path[0] == '@') /* an abstract socket */
-    address.sun_path[0] = '\0';
-  fd = socket (AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (fd == -1)
-    return false;
-  ssize_t sent = sendto (
-    fd, message, strlen (message), MSG_DONTWAIT | MSG_NOSIGNAL,
-    (struct sockaddr *) &address,
-    (socklen_t) (offsetof (struct sockaddr_un, sun_path) + length));
-
-  close (fd);
-  return sent != -1;
-}
-
 void
 process_report_ready (void)
 {
-  notify ("READY=1");
+  sd_notify (0, "READY=1");
 }
 
 void
 process_report_busy (void)
 {
-  notify ("EXTEND_TIMEOUT_USEC=120000000");
+  sd_notify (0, "EXTEND_TIMEOUT_USEC=120000000");
 }
 
 bool
 process_report_main (int64_t pid)
 {
-  char message[32];
-
-  snprintf (message, sizeof message, "MAINPID=%" PRIi64, pid);
-  return notify (message);
+  return sd_notifyf (0, "MAINPID=%" PRIi64, pid) > 0;
 }
 
 /* ------------------------------------------------------------------ /proc */

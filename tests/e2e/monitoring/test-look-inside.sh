@@ -52,6 +52,24 @@ said '^2 of 2 volumes have equal copies'
 succeeds alpha restart vm1
 soon_answers beta '[.events[].kind] | index("stop") and index("failure") == null
   ' history vm1
+succeeds alpha snapshot create noted vm1
+soon_answers alpha 'any(.events[]; .text | test("create noted"))' history vm1
+succeeds alpha snapshot delete noted vm1
+
+echo 'No command and no node waits for a journal that hangs'
+on_machine alpha systemctl kill -s STOP systemd-journald
+on_machine alpha /usr/bin/python3 -c 'import socket
+try:
+    while True:
+        socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(
+            b"MESSAGE=filler", socket.MSG_DONTWAIT,
+            "/run/systemd/journal/socket")
+except BlockingIOError:
+    pass'
+on_machine alpha timeout 20 duetctl switchover vm1
+on_machine alpha timeout 20 duetctl switchover vm1
+on_machine alpha systemctl kill -s CONT systemd-journald
+
 succeeds alpha pause vm1
 succeeds alpha resume vm1
 succeeds alpha wait insync vm1 --timeout=60
