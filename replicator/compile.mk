@@ -62,6 +62,10 @@ CORE_PC := liburcu-bp liburcu-cds libisal libxxhash jansson libcurl gnutls \
   libmicrohttpd blkid libnl-genl-3.0 libzstd liburing libsystemd
 CFLAGS_PC = $(call pkg_once,CFLAGS_PC,--cflags $(CORE_PC) libnbd nbdkit)
 LIBS_CORE = $(call pkg_once,LIBS_CORE,--libs $(CORE_PC))
+# The node and the proxy stay without these.
+DUETCTL_PC := glib-2.0 mount smartcols
+CFLAGS_DUETCTL = $(call pkg_once,CFLAGS_DUETCTL,--cflags $(DUETCTL_PC))
+LIBS_DUETCTL = $(call pkg_once,LIBS_DUETCTL,--libs $(DUETCTL_PC) libnbd)
 LIBS_NBD = $(call pkg_once,LIBS_NBD,--libs libnbd)
 LIBS_CHECK = $(call pkg_once,LIBS_CHECK,--libs check)
 
@@ -73,6 +77,9 @@ endif
 
 obj = $(patsubst %.c,$(BUILD)/obj/%.o,$(1))
 checkobj = $(patsubst %.c,$(BUILD)/obj-check/%.o,$(1))
+
+$(BUILD)/obj/replicator/duetctl/%.o $(BUILD)/obj-check/replicator/duetctl/%.o: \
+  CPPFLAGS_ALL += $(CFLAGS_DUETCTL)
 
 $(BUILD)/obj/%.o: %.c replicator/compile.mk
 	@mkdir -p $(@D)

@@ -89,13 +89,10 @@ $(BUILD)/libduetctl.a: $(call obj,$(filter-out %/duetctl.c,$(DUETCTL_SRC)))
 	$(call say,AR)
 	$(Q)$(AR) qcs $@ $^
 
-# duetctl/run/libraries.c loads libnbd, libcurl and GnuTLS.  If the linker
-# reports an undefined function of these, add the function there.
 $(BUILD)/duetctl: $(call obj,$(DUETCTL_SRC)) $(BUILD)/obj/version.o \
     $(BUILD)/libduet.a
 	$(call say,LD)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ \
-	  $(filter-out -lcurl% -lgnutls,$(LIBS_CORE))
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_DUETCTL) $(LIBS_CORE)
 
 $(BUILD)/duetproxy: $(call obj,$(DUETPROXY_SRC)) $(BUILD)/obj/version.o \
     $(BUILD)/libduet.a

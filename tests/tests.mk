@@ -33,7 +33,8 @@ tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
   $(SAN_FIRST) $(BENCHES) $(if $(filter thread,$(SAN)),,$(CLUSTER_SIM))
 
 # Only tests and benchmarks may include the headers in tests/.
-$(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
+$(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: \
+  CPPFLAGS_ALL += -Itests $(CFLAGS_DUETCTL)
 
 # Optimizing a unit test takes longer than running it, except for large models.
 MODELS := %/check-decide.c %/check-speed.c \
@@ -52,13 +53,14 @@ $(BUILD)/tests/check-overview $(BUILD)/tests/check-downtime \
   $(BUILD)/tests/check-logins $(BUILD)/tests/check-conf \
   $(BUILD)/tests/check-life \
   $(BUILD)/tests/check-gate $(BUILD)/tests/check-sender: $(BUILD)/libduetctl.a
+$(BUILD)/tests/check-output: $(BUILD)/libduetctl.a
 
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
     $(BUILD)/libduet-check.a
 	@mkdir -p $(@D)
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(inputs) $(LIBS_CHECK) \
-	  $(LIBS_NBD) $(LIBS_CORE)
+	  $(LIBS_DUETCTL) $(LIBS_CORE)
 
 $(BUILD)/tests/check-linear $(BUILD)/tests/check-linear-random: \
     $(call checkobj,$(LINEAR_SRC))
@@ -68,7 +70,7 @@ $(BUILD)/tests/tool-import: $(BUILD)/libduetctl.a
 $(TOOLS): $(BUILD)/tests/%: $(BUILD)/obj/tests/tools/%.o $(BUILD)/libduet.a
 	@mkdir -p $(@D)
 	$(call say,LD)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(inputs) $(LIBS_NBD) \
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(inputs) $(LIBS_DUETCTL) \
 	  $(LIBS_CORE)
 
 $(PRELOAD): $(BUILD)/tests/%.so: $(BUILD)/obj/tests/tools/%.o
@@ -108,7 +110,7 @@ chosen = $(filter $(foreach name,$(1),%/test-$(name).sh),$(E2E))
 # its libraries, nbdkit, QEMU, systemd, ssh, etcd, Perl, or tools for packages.
 ifeq ($(ONLY),release)
 RUN_UNIT := $(addprefix $(BUILD)/tests/check-,etcd-client http tls read-page)
-E2E := $(call chosen,libraries packages guide volumes create restart witness \
+E2E := $(call chosen,packages guide volumes create restart witness \
   cluster-volumes \
   etcd-tls proxy-unit proxy-tls link-tls-psk link-tls-x509 nbdkit-filter \
   tools backup image-formats image-cuts qemu-resize attach cache-none \

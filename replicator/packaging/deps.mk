@@ -8,8 +8,9 @@
 DEPS := build-essential pkg-config nbdkit nbdkit-plugin-dev libnbd-dev \
   liburcu-dev libisal-dev libxxhash-dev libjansson-dev libgnutls28-dev \
   libcurl4-gnutls-dev libmicrohttpd-dev libblkid-dev libnl-genl-3-dev perl \
-  libzstd-dev liburing-dev libsystemd-dev debian-archive-keyring libnbd-bin \
-  gnutls-bin qemu-utils fio jq e2fsprogs
+  libzstd-dev liburing-dev libsystemd-dev libglib2.0-dev libmount-dev \
+  libsmartcols-dev debian-archive-keyring libnbd-bin gnutls-bin \
+  qemu-utils fio jq e2fsprogs
 # For Debian packages.
 DEPS_DEB := $(DEPS) debhelper
 # For `make repository`.

@@ -16,7 +16,7 @@ CLUSTER_SIM_OBJ := $(BUILD)/obj/version.o \
   $(call obj,$(filter-out $(if $(SAN),$(FOR_SPEED)),$(CLUSTER_SIM_SRC)))
 CLUSTER_SIM_LIBS = -Wl,--start-group $(BUILD)/libduetctl.a $(BUILD)/libduet.a \
   -Wl,--end-group @$(CLUSTER_SIM).wraps -Wl,-T,tests/cluster-sim/statics.ld \
-  $(LIBS_CORE)
+  $(LIBS_DUETCTL) $(LIBS_CORE)
 
 # The linker replaces each function for which the simulator has a WRAP.
 $(CLUSTER_SIM).wraps: $(CLUSTER_SIM_OBJ)
@@ -43,5 +43,6 @@ cluster-sim-mutants-built: $(CLUSTER_SIM)
 cluster-sim-coverage-built: $(CLUSTER_SIM)
 	@BUILD=$(BUILD) GCOV='$(GCOV)' SEEDS=$(COVERAGE_SEEDS) \
 	  SOURCES='$(CLUSTER_SRC)' OBJECTS='$(CLUSTER_SIM_OBJ)' \
-	  COMPILE='$(CC) $(CPPFLAGS_ALL) $(CFLAGS_PC) $(CFLAGS_ALL)' \
-	  LIBS='$(LIBS_CORE)' tests/cluster-sim/coverage.sh
+	  COMPILE='$(CC) $(CPPFLAGS_ALL) $(CFLAGS_PC) $(CFLAGS_DUETCTL) \
+	  $(CFLAGS_ALL)' \
+	  LIBS='$(LIBS_DUETCTL) $(LIBS_CORE)' tests/cluster-sim/coverage.sh

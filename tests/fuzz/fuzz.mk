@@ -16,7 +16,7 @@ $(FUZZERS): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/fuzz/%.o \
 	@mkdir -p $(@D)
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LDFLAGS_FUZZ) -o $@ $(inputs) \
-	  $(LIBS_NBD) $(LIBS_CORE)
+	  $(LIBS_DUETCTL) $(LIBS_CORE)
 
 .PHONY: fuzzers
 fuzzers: $(FUZZERS)

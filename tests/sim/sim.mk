@@ -53,9 +53,9 @@ mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   SOURCES='$(PURE)' CLUSTER_OBJECTS='$(CLUSTER_SIM_OBJ)' \
   CLUSTER_SOURCES='$(CLUSTER_MUTABLE) $(filter replicator/duetctl/%,$(PURE))' \
   CLUSTER_LIBS='$(CLUSTER_SIM_LIBS)' \
-  LIBS='$(BUILD)/libduet-check.a $(LIBS_CORE) $(LIBS_CHECK)' \
+  LIBS='$(BUILD)/libduet-check.a $(LIBS_DUETCTL) $(LIBS_CORE) $(LIBS_CHECK)' \
   COMPILE='$(CC) $(CPPFLAGS_ALL) $(own_folders) -DDUET_CHECK=1 \
-  $(CFLAGS_PC) $(CFLAGS_ALL)' \
+  $(CFLAGS_PC) $(CFLAGS_DUETCTL) $(CFLAGS_ALL)' \
   LINK='$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL)'
 
 .PHONY: sim-mutants-built

@@ -167,23 +167,17 @@ matches (const struct filter *filter, const json_t *stored)
 static void
 show_events (const json_t *events, const struct filter *filter)
 {
-  json_auto_t *table = json_pack ("[o]",
-                                  list_split ("TIME,HOST,VOLUME,EVENT,"));
+  json_auto_t *table = table_new ("TIME,HOST,VOLUME,EVENT,");
   char time[SIZE_TEXT];
 
-  list_foreach (event, events) {
-    json_t *row = json_array ();
-
-    table_add (row, "%s",
-               format_time (number_at (event, "time_us") / 1000000, time));
-    table_add (row, "%s", text_at (event, "host"));
-    table_add (row, "%s", format_get_text (event, "volume"));
-    table_add (row, "%s", text_at (event, "kind"));
-    table_add (row, "%s", text_at (event, "text"));
-    json_array_append_new (table, row);
-  }
+  list_foreach (event, events)
+    table_add_row (
+      table,
+      WORDS (format_time (number_at (event, "time_us") / 1000000, time),
+             text_at (event, "host"), format_get_text (event, "volume"),
+             text_at (event, "kind"), text_at (event, "text")));
   if (json_array_size (events) > 0)
-    table_show (table, "lllll", 0);
+    table_print (stdout, table, "lllll", 0);
   else
     printf ("No such event since %s.\n", format_date (filter->since_s, time));
 }

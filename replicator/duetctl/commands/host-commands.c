@@ -4,6 +4,7 @@
  * hosts.  With --scheduled, it is the run of duet-cluster.timer.  With
  * --second, it answers a request of calls.c.
  */
+#include "duetctl/output/table.h"
 #include "duetctl/cluster/catch-up.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
@@ -290,11 +291,14 @@ run_host (const struct command_line *line)
   }
   if (!commands_needs_text (line, list))
     return EXIT_OK;
-  printf ("%-16s  %-7s  %6s  %s\n", "HOST", "STATE", "COPIES", "ETCD");
+  json_auto_t *table = table_new ("HOST,STATE,COPIES,ETCD");
+
   list_foreach (host, list)
-    printf ("%-16s  %-7s  %6" PRIu64 "  %s\n", text_at (host, "host"),
-            text_at (host, "state"), number_at (host, "copies"),
-            is_true (host, "etcd") ? "member" : "-");
+    table_add_row (table,
+                   WORDS (text_at (host, "host"), text_at (host, "state"),
+                          files_text ("%" PRIu64, number_at (host, "copies")),
+                          is_true (host, "etcd") ? "member" : "-"));
+  table_print (stdout, table, "llrl", 0);
   maintenance_print (maintenance_of (cluster.record));
   return EXIT_OK;
 }

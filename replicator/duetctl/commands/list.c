@@ -3,6 +3,7 @@
  * list.c: duetctl list: shows all volumes of this machine, or the disk space of
  * both hosts.
  */
+#include "duetctl/output/table.h"
 #include "conf/exposure.h"
 #include "duetctl/change/change.h"
 #include "duetctl/commands.h"
@@ -21,14 +22,6 @@ static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
   ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
 
-static void
-widen (int *width, const char *value)
-{
-  int length = (int) strlen (value);
-
-  *width = length > *width ? length : *width;
-}
-
 /* The column has only the kind of a lesser problem.  Its text follows below. */
 static const char *
 problem_text (const json_t *volume)
@@ -39,7 +32,7 @@ problem_text (const json_t *volume)
     json_array_get (json_object_get (volume, "problems"), 0), "kind");
 }
 
-/* Returns the column HOSTS with its gap.  Only a cluster has it. */
+/* Returns the column HOSTS.  Only a cluster has it. */
 static const char *
 hosts_text (const json_t *volume, char text[PATH_MAX])
 {
@@ -48,7 +41,7 @@ hosts_text (const json_t *volume, char text[PATH_MAX])
 
   return hosts == NULL
     ? ""
-    : files_format (text, "%s,%s  ",
+    : files_format (text, "%s,%s",
                     json_string_value (json_array_get (hosts, 0)),
                     second != NULL ? second : "-");
 }
@@ -70,29 +63,23 @@ static void
 show_volumes (json_t *list)
 {
   char holder[HOLDER_TEXT], hosts[PATH_MAX], server[PATH_MAX];
-  int name_width = 6, server_width = 9, holder_width = 6, hosts_width = 0;
+  json_auto_t *table = table_new (
+    "VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
 
   list_foreach (volume, list) {
-    widen (&name_width, format_get_text (volume, "volume"));
-    widen (&hosts_width, hosts_text (volume, hosts));
-    if (hosts_width > 0)
-      widen (&hosts_width, "HOSTS  ");
-    widen (&server_width, server_text (volume, server));
-    widen (&holder_width,
-           format_holder (json_object_get (volume, "holder"), holder));
+    if (has_key (volume, "placement"))
+      json_array_set_new (json_array_get (table, 0), 4, json_string ("HOSTS"));
+    table_add_row (
+      table,
+      WORDS (format_get_text (volume, "volume"),
+             format_get_text (volume, "state"),
+             SIZE_IF_KNOWN (volume, "size_bytes"),
+             SIZE_IF_KNOWN (volume, "used_bytes"), hosts_text (volume, hosts),
+             server_text (volume, server),
+             format_holder (json_object_get (volume, "holder"), holder),
+             problem_text (volume)));
   }
-  printf ("%-*s  %-9s  %10s  %10s  %-*s%-*s  %-*s  %s\n", name_width, "VOLUME",
-          "STATE", "SIZE", "USED", hosts_width, hosts_width > 0 ? "HOSTS" : "",
-          server_width, "SERVED BY", holder_width, "HOLDER", "PROBLEM");
-  list_foreach (volume, list)
-    printf (
-      "%-*s  %-9s  %10s  %10s  %-*s%-*s  %-*s  %s\n", name_width,
-      format_get_text (volume, "volume"), format_get_text (volume, "state"),
-      SIZE_IF_KNOWN (volume, "size_bytes"),
-      SIZE_IF_KNOWN (volume, "used_bytes"), hosts_width,
-      hosts_text (volume, hosts), server_width, server_text (volume, server),
-      holder_width, format_holder (json_object_get (volume, "holder"), holder),
-      problem_text (volume));
+  table_print (stdout, table, "llrrllll", 0);
 }
 
 static bool
@@ -174,15 +161,17 @@ list_hosts (const char *peer_via, bool json)
 {
   json_auto_t *hosts = list_hosts_json (peer_via);
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
+  json_auto_t *table = table_new ("HOST,FREE,TOTAL");
 
+  list_foreach (host, hosts)
+    table_add_row (table,
+                   WORDS (format_get_text (host, "host"),
+                          SIZE_IF_KNOWN (host, "free_bytes"),
+                          SIZE_IF_KNOWN (host, "total_bytes")));
   if (json)
     terminal_show_json (hosts);
   else if (status == EXIT_OK)
-    printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
-  list_foreach (host, json ? NULL : hosts)
-    printf ("%-16s  %10s  %10s\n", format_get_text (host, "host"),
-            SIZE_IF_KNOWN (host, "free_bytes"),
-            SIZE_IF_KNOWN (host, "total_bytes"));
+    table_print (stdout, table, "lrr", 0);
   return status;
 }
 

@@ -4,6 +4,7 @@
  * line in pair.conf on both hosts.  A change can be repeated after an
  * interruption.
  */
+#include "duetctl/output/table.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/pool.h"
@@ -81,16 +82,19 @@ state_note (const json_t *host, char text[PATH_MAX])
 static void
 show_pools (const json_t *list)
 {
-  printf ("%-16s  %-16s  %10s  %10s  %s\n", "POOL", "HOST", "FREE", "TOTAL",
-          "FOLDER");
+  json_auto_t *table = table_new ("POOL,HOST,FREE,TOTAL,FOLDER");
+
   list_foreach (pool, list) {
     list_foreach (host, json_object_get (pool, "hosts"))
-      printf (
-        "%-16s  %-16s  %10s  %10s  %s%s\n", format_get_text (pool, "pool"),
-        format_get_text (host, "host"), SIZE_IF_KNOWN (host, "free_bytes"),
-        SIZE_IF_KNOWN (host, "total_bytes"), format_get_text (host, "folder"),
-        state_note (host, (char[PATH_MAX]){ "" }));
+      table_add_row (
+        table,
+        WORDS (format_get_text (pool, "pool"), format_get_text (host, "host"),
+               SIZE_IF_KNOWN (host, "free_bytes"),
+               SIZE_IF_KNOWN (host, "total_bytes"),
+               files_text ("%s%s", format_get_text (host, "folder"),
+                           state_note (host, (char[PATH_MAX]){ "" }))));
   }
+  table_print (stdout, table, "llrrl", 0);
 }
 
 int

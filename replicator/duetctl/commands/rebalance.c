@@ -55,7 +55,7 @@ show_queue (const json_t *queue)
   list_foreach (move, json_object_get (queue, "moves"))
     show_queued_move (rows, move);
   if (json_array_size (rows) > 1)
-    table_show (rows, "lllrl", 0);
+    table_print (stdout, rows, "lllrl", 0);
   show_failures (queue);
 }
 
@@ -297,7 +297,7 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
   }
   printf ("The plan has %zu move%s with %s:\n", plan->count,
           plan->count == 1 ? "" : "s", SIZE_OF (bytes));
-  table_show (rows, "lllrl", 0);
+  table_print (stdout, rows, "lllrl", 0);
   putchar ('\n');
 }
 
@@ -332,7 +332,7 @@ show_room (const struct cluster *cluster, const struct place_view *before)
       add_room (row, &cluster->view.hosts[i], pool);
       json_array_append_new (rows, row);
     }
-  table_show (rows, "llrr", 0);
+  table_print (stdout, rows, "llrr", 0);
 }
 
 static const char *

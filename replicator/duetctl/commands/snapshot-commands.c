@@ -2,6 +2,7 @@
 /*
  * snapshot-commands.c: the arguments and the output of "duetctl snapshot".
  */
+#include "duetctl/output/table.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/task.h"
@@ -63,25 +64,42 @@ warn_of_single_copies (const json_t *all)
 }
 
 static void
-show_snapshot (const json_t *all, const json_t *snapshot)
+add_snapshot (json_t *table, const json_t *all, const json_t *snapshot)
 {
   char when[SIZE_TEXT], beside[SIZE_TEXT];
   bool here = is_true (snapshot, "here");
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
+  json_t *row = table_new_row (table);
 
-  printf ("%-19s  %-10s  %-8s  %9s  %9s  %6" PRIu64 "  %s%s%s%s\n",
-          format_time (number_at (snapshot, "time_ms") / 1000, when), where,
-          state, here ? SIZE_AT (snapshot, "changed_bytes") : "-",
-          here ? SIZE_AT (snapshot, "disk_bytes") : "-",
-          number_at (snapshot, "copies"), format_get_text (snapshot, "name"),
-          duplicate ? "  id " : "",
-          duplicate ? format_get_text (snapshot, "id") : "", beside);
-  const json_t *damaged = json_object_get (snapshot, "damaged");
-  CLEANUP_FREE char *ranges = snapshot_ranges_text (damaged, SIZE_MAX);
+  table_add (row, "%s",
+             format_time (number_at (snapshot, "time_ms") / 1000, when));
+  table_add (row, "%s", where);
+  table_add (row, "%s", state);
+  table_add (row, "%s", here ? SIZE_AT (snapshot, "changed_bytes") : "-");
+  table_add (row, "%s", here ? SIZE_AT (snapshot, "disk_bytes") : "-");
+  table_add (row, "%" PRIu64, number_at (snapshot, "copies"));
+  table_add (row, "%s%s%s%s", format_get_text (snapshot, "name"),
+             duplicate ? "  id " : "",
+             duplicate ? format_get_text (snapshot, "id") : "", beside);
+}
 
-  if (json_array_size (damaged) > 0)
-    printf ("  damaged on this node: %s\n", ranges);
+static void
+show_snapshots (const json_t *all)
+{
+  json_auto_t *table = table_new ("made,on,state,written,on disk,copies,name");
+
+  list_foreach (snapshot, all)
+    add_snapshot (table, all, snapshot);
+  table_print (stdout, table, "lllrrrl", 0);
+  list_foreach (snapshot, all) {
+    const json_t *damaged = json_object_get (snapshot, "damaged");
+    CLEANUP_FREE char *ranges = snapshot_ranges_text (damaged, SIZE_MAX);
+
+    if (json_array_size (damaged) > 0)
+      printf ("%s is damaged on this node: %s\n",
+              format_get_text (snapshot, "name"), ranges);
+  }
 }
 
 int
@@ -97,10 +115,7 @@ run_snapshots (const struct command_line *line)
   if (json_array_size (all) == 0)
     fprintf (stderr, "there are no snapshots\n");
   else
-    printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s\n", "made", "on", "state",
-            "written", "on disk", "copies", "name");
-  list_foreach (snapshot, all)
-    show_snapshot (all, snapshot);
+    show_snapshots (all);
   warn_of_single_copies (all);
   return status;
 }

@@ -169,13 +169,13 @@ is_without_copies (void)
 static int
 restart_running (const char *pattern, bool always, struct restarts *restarts)
 {
-  struct running_nodes nodes;
   char error[CONF_ERROR];
-  bool complete = running_nodes_list (&nodes, pattern, error), found = false;
+  g_autoptr (GPtrArray) nodes = running_nodes_list (pattern, error);
+  bool complete = error[0] == '\0', found = false;
   int first = EXIT_OK;
 
-  for (size_t i = 0; i < nodes.count && !restarts->has_lost_node; i++) {
-    const struct running_node *node = &nodes.list[i];
+  for (size_t i = 0; i < nodes->len && !restarts->has_lost_node; i++) {
+    const struct running_node *node = nodes->pdata[i];
     int status = EXIT_USAGE;
 
     if (node->is_alias)
@@ -189,10 +189,9 @@ restart_running (const char *pattern, bool always, struct restarts *restarts)
     first = first != EXIT_OK ? first : status;
     found = true;
   }
-  if (restarts->has_lost_node && nodes.count > 1)
+  if (restarts->has_lost_node && nodes->len > 1)
     complain (
       "no further node is restarted, because it might not start either.");
-  running_nodes_free (&nodes);
   if (!complete)
     first = fail_with (EXIT_REFUSED, "%s", error);
   if (!found && complete && pattern == NULL && is_without_copies ()) {

@@ -19,7 +19,7 @@
 /* No command reads more events of one host. */
 enum { HISTORY_EVENTS_MAX = 20000 };
 
-/* Selects the last COUNT entries of the journal, after a time or a cursor. */
+/* Selects the last COUNT events in the journal, after a time or a cursor. */
 struct history_query {
   uint64_t since_s;
   const char *after;

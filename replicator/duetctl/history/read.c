@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * read.c: runs journalctl, and turns its entries into events.  Besides duet's
- * own entries, it reads those in which systemd reports a start or a shutdown of
+ * read.c: turns the entries of the journal into events.  Besides duet's own
+ * entries, it reads those in which systemd reports a start or a shutdown of
  * the host, and a unit of duet that has failed.
  */
 #include <pwd.h>
 
 #include "base/process.h"
+#include "duetctl/host/journal-entry.h"
 #include "history.h"
 
 /* From systemd's catalog of messages. */
 #define STARTUP_FINISHED "b07a249cd024414a82dd00cd181378ff"
 #define UNIT_STARTED     "39f53479d3a045ac8e11786248231fbf"
 #define UNIT_FAILED      "d9b373ed55a64feb8242e02dbe79a49c"
-
-enum { READ_MS = 30000 };
 
 const char *
 history_this_host (void)
@@ -24,28 +23,6 @@ history_this_host (void)
   if (name[0] == '\0')
     process_host_name (name, sizeof name);
   return name;
-}
-
-/* journalctl gives a value with control characters as an array of bytes. */
-static json_t *
-field_of (const json_t *entry, const char *name)
-{
-  const json_t *value = json_object_get (entry, name);
-
-  if (json_is_string (value))
-    return text_json (json_string_value (value));
-  if (!json_is_array (value))
-    return NULL;
-  char *bytes = calloc (json_array_size (value) + 1, 1);
-
-  if (bytes == NULL)
-    return NULL;
-  list_foreach (byte, value)
-    bytes[byte_i] = (char) json_integer_value (byte);
-  json_t *text = text_json (bytes);
-
-  free (bytes);
-  return text;
 }
 
 /* Returns the volume of a unit such as duet@VOLUME.service, or NULL. */
@@ -80,6 +57,12 @@ is_trusted (const json_t *entry)
 }
 
 static json_t *
+copy_at (const json_t *entry, const char *name)
+{
+  return json_incref (json_object_get (entry, name));
+}
+
+static json_t *
 parse_own (const json_t *entry)
 {
   if (!is_trusted (entry))
@@ -87,19 +70,18 @@ parse_own (const json_t *entry)
   return json_pack (
     "{s:o, s:o?, s:o, s:o*, s:o*, s:o}", "time_us",
     number_json (strtoull (text_at (entry, "DUET_TIME_US"), NULL, 10)), "host",
-    has_key (entry, "DUET_HOST") ? field_of (entry, "DUET_HOST")
+    has_key (entry, "DUET_HOST") ? copy_at (entry, "DUET_HOST")
                                  : text_json (history_this_host ()),
     "kind", text_json (text_at (entry, "DUET_KIND")), "volume",
     has_key (entry, "DUET_VOLUME")
-      ? field_of (entry, "DUET_VOLUME")
+      ? copy_at (entry, "DUET_VOLUME")
       : volume_of_unit (text_at (entry, "_SYSTEMD_UNIT")),
-    "subject", field_of (entry, "DUET_SUBJECT"), "text",
-    has_key (entry, "MESSAGE") ? field_of (entry, "MESSAGE")
-                               : json_string (""));
+    "subject", copy_at (entry, "DUET_SUBJECT"), "text",
+    has_key (entry, "MESSAGE") ? copy_at (entry, "MESSAGE") : json_string (""));
 }
 
 static json_t *
-parse_systemd (const json_t *entry)
+parse_systemd (const json_t *entry, uint64_t time_us)
 {
   const char *unit = text_at (entry, "UNIT"), *kind = KIND_HOST;
   json_t *volume = NULL, *text;
@@ -115,52 +97,73 @@ parse_systemd (const json_t *entry)
     text = text_json (files_text ("%s has ended with the result %s", unit,
                                   text_at (entry, "UNIT_RESULT")));
   }
-  return json_pack (
-    "{s:o, s:o, s:s, s:o*, s:o}", "time_us",
-    number_json (strtoull (text_at (entry, "__REALTIME_TIMESTAMP"), NULL, 10)),
-    "host", text_json (history_this_host ()), "kind", kind, "volume", volume,
-    "text", text);
+  return json_pack ("{s:o, s:o, s:s, s:o*, s:o}", "time_us",
+                    number_json (time_us), "host",
+                    text_json (history_this_host ()), "kind", kind, "volume",
+                    volume, "text", text);
 }
 
-/* The newest entry comes first, so that the limit cuts off the oldest ones. */
-static char *
-run_journalctl (const struct history_query *query)
+/* Matches of different fields must all hold, up to the next NULL. */
+static bool
+select_entries (sd_journal *journal)
 {
-  return run_capture (
-    WORDS ("journalctl", "--quiet", "--no-pager", "--all", "--output=json",
-           "--output-fields=MESSAGE_ID,MESSAGE,UNIT,UNIT_RESULT,_UID,"
-           "_SYSTEMD_UNIT,DUET_TIME_US,DUET_KIND,DUET_VOLUME,DUET_SUBJECT,"
-           "DUET_HOST",
-           "--reverse", files_text ("--lines=%u", query->count),
-           files_text ("--since=@%" PRIu64, query->since_s),
-           "MESSAGE_ID=" JOURNAL_MESSAGE_ID, "+", "_PID=1",
-           "MESSAGE_ID=" STARTUP_FINISHED, "MESSAGE_ID=" UNIT_FAILED, "+",
-           "_PID=1", "MESSAGE_ID=" UNIT_STARTED, "UNIT=shutdown.target"),
-    "", false, READ_MS);
+  static const char *const matches[] = {
+    "MESSAGE_ID=" JOURNAL_MESSAGE_ID,
+    NULL,
+    "_PID=1",
+    "MESSAGE_ID=" STARTUP_FINISHED,
+    "MESSAGE_ID=" UNIT_FAILED,
+    NULL,
+    "_PID=1",
+    "MESSAGE_ID=" UNIT_STARTED,
+    "UNIT=shutdown.target",
+  };
+
+  for (size_t i = 0; i < sizeof matches / sizeof matches[0]; i++)
+    if ((matches[i] != NULL ? sd_journal_add_match (journal, matches[i], 0)
+                            : sd_journal_add_disjunction (journal)) < 0)
+      return false;
+  return sd_journal_seek_tail (journal) >= 0;
 }
 
+/* Returns NULL if the present entry is no event, or is too old. */
+static json_t *
+read_event (sd_journal *journal, uint64_t since_s)
+{
+  uint64_t time_us = 0;
+
+  sd_journal_get_realtime_usec (journal, &time_us);
+  if (time_us / 1000000 < since_s)
+    return NULL;
+  json_auto_t *entry = journal_entry_read (journal);
+
+  return text_is (entry, "MESSAGE_ID", JOURNAL_MESSAGE_ID)
+    ? parse_own (entry)
+    : parse_systemd (entry, time_us);
+}
+
+/* The newest entry comes first, so that the limit cuts off the oldest ones.  An
+ * old date ends nothing, because the clock may have been wrong for a while.
+ */
 struct history_page
 history_read (const struct history_query *query)
 {
-  CLEANUP_FREE char *text = run_journalctl (query);
+  CLEANUP_JOURNAL sd_journal *journal = NULL;
   struct history_page page = { .events = NULL };
 
-  if (text == NULL)
+  if (sd_journal_open (&journal, SD_JOURNAL_LOCAL_ONLY) < 0 ||
+      !select_entries (journal))
     return fail_with (page, "the journal cannot be read: see journalctl.");
   page.events = json_array ();
-  for (char *rest = text, *line; (line = strsep (&rest, "\n")) != NULL;) {
-    json_auto_t *entry = json_loads (line, 0, NULL);
+  while (json_array_size (page.events) < query->count &&
+         sd_journal_previous (journal) > 0 &&
+         (query->after == NULL ||
+          sd_journal_test_cursor (journal, query->after) <= 0)) {
+    CLEANUP_FREE char *cursor = NULL;
 
-    if (entry == NULL)
-      continue;
-    if (query->after != NULL && text_is (entry, "__CURSOR", query->after))
-      break;
-    if (page.cursor == NULL)
-      page.cursor = json_incref (json_object_get (entry, "__CURSOR"));
-    json_array_append_new (page.events,
-                           text_is (entry, "MESSAGE_ID", JOURNAL_MESSAGE_ID)
-                             ? parse_own (entry)
-                             : parse_systemd (entry));
+    if (page.cursor == NULL && sd_journal_get_cursor (journal, &cursor) >= 0)
+      page.cursor = json_string (cursor);
+    json_array_append_new (page.events, read_event (journal, query->since_s));
   }
   return page;
 }

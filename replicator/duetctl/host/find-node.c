@@ -173,22 +173,24 @@ check_only_node (const char *running)
 static char *
 find_only_node (char name[CONF_VOLUME])
 {
-  struct running_nodes nodes;
   const char *names[NODES_MAX];
   char error[CONF_ERROR], *found = NULL;
   size_t count = 0;
 
   /* If the configuration cannot be read, the default sockets are still listed.
    */
-  running_nodes_list (&nodes, NULL, error);
-  for (size_t i = 0; i < nodes.count && count < NODES_MAX; i++)
-    if (has_name (&nodes.list[i]))
-      names[count++] = nodes.list[i].volume;
+  g_autoptr (GPtrArray) nodes = running_nodes_list (NULL, error);
+
+  for (size_t i = 0; i < nodes->len && count < NODES_MAX; i++) {
+    const struct running_node *node = nodes->pdata[i];
+
+    if (has_name (node))
+      names[count++] = node->volume;
+  }
   if (count != 1)
     report_volume_needed (names, count);
   else if (check_only_node (names[0]))
     found = find_named_node (names[0], name, true);
-  running_nodes_free (&nodes);
   return found;
 }
 

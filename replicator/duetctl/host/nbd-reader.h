@@ -9,8 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include <libnbd.h>
-
+#include "duetctl/run/watch.h"
 #include "host.h"
 
 enum { BACKUP_NODES = 8 };

@@ -14,11 +14,11 @@
  * Only duet-pool@.service may name a pool's mount unit, as in After=.  If
  * another unit did, systemd would ignore WantedBy= for a pool outside fstab.
  */
+#include <libmount.h>
 #include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
 #include "base/fileio.h"
@@ -74,27 +74,19 @@ pool_root (const struct volume_conf *conf, const char *pool,
 static bool
 has_failed_file_system (const char *folder)
 {
-  CLEANUP_FREE char *line = NULL;
   struct stat found;
-  size_t size = 0;
-  bool has_failed = false;
 
   if (stat (folder, &found) == -1)
     return false;
-  FILE *mounts = fopen ("/proc/self/mountinfo", "re");
+  struct libmnt_table *mounts = mnt_new_table_from_file (
+    "/proc/self/mountinfo");
+  struct libmnt_fs *mount = mnt_table_find_devno (mounts, found.st_dev,
+                                                  MNT_ITER_BACKWARD);
+  bool has_failed = mount != NULL &&
+    (mnt_fs_get_option (mount, "emergency_ro", NULL, NULL) == 0 ||
+     mnt_fs_get_option (mount, "shutdown", NULL, NULL) == 0);
 
-  if (mounts == NULL)
-    return false;
-  while (!has_failed && getline (&line, &size, mounts) != -1) {
-    const char *options = strrchr (line, ' ');
-    unsigned major_id, minor_id;
-
-    if (sscanf (line, "%*u %*u %u:%u", &major_id, &minor_id) == 2 &&
-        makedev (major_id, minor_id) == found.st_dev && options != NULL)
-      has_failed = strstr (options, ",emergency_ro") != NULL ||
-        strstr (options, ",shutdown") != NULL;
-  }
-  fclose (mounts);
+  mnt_unref_table (mounts);
   return has_failed;
 }
 

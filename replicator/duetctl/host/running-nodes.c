@@ -30,28 +30,31 @@ volume_of (const char *path)
   return strndup (name, length);
 }
 
+static void
+free_node (void *argument)
+{
+  struct running_node *node = argument;
+
+  g_free (node->volume);
+  g_free (node->socket);
+  g_free (node);
+}
+
 /* Copies VOLUME and SOCKET. */
 static void
-add_node (struct running_nodes *nodes, const char *volume, const char *socket,
+add_node (GPtrArray *nodes, const char *volume, const char *socket,
           bool is_alias)
 {
-  nodes->list = reallocarray (nodes->list, nodes->count + 1,
-                              sizeof *nodes->list);
-  if (nodes->list == NULL)
-    abort ();
-  nodes->list[nodes->count++] = (struct running_node){
-    .volume = volume != NULL ? format_text ("%s", volume) : NULL,
-    .socket = format_text ("%s", socket),
-    .is_alias = is_alias,
-  };
+  struct running_node node = { g_strdup (volume), g_strdup (socket), is_alias };
+
+  g_ptr_array_add (nodes, g_memdup2 (&node, sizeof node));
 }
 
 static void
-add_matching (struct running_nodes *nodes, const char *pattern)
+add_matching (GPtrArray *nodes, const char *pattern)
 {
   json_auto_t *paths = files_glob (pattern);
 
-  *nodes = (struct running_nodes){ .count = 0 };
   list_foreach (path, paths) {
     CLEANUP_FREE char *volume = volume_of (json_string_value (path));
 
@@ -61,7 +64,7 @@ add_matching (struct running_nodes *nodes, const char *pattern)
 
 /* Adds the node of VOLUME, if it runs and has set its own control=. */
 static void
-add_configured (struct running_nodes *nodes, const struct volume *volume)
+add_configured (GPtrArray *nodes, const struct volume *volume)
 {
   CLEANUP_FREE char *path = volume_control (volume->name, volume->conf);
   CLEANUP_FREE char *owner = path != NULL ? volume_of (path) : NULL;
@@ -71,26 +74,16 @@ add_configured (struct running_nodes *nodes, const struct volume *volume)
     add_node (nodes, volume->name, path, owner != NULL);
 }
 
-bool
-running_nodes_list (struct running_nodes *nodes, const char *pattern,
-                    char error[CONF_ERROR])
+GPtrArray *
+running_nodes_list (const char *pattern, char error[CONF_ERROR])
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  bool complete = pattern != NULL || volumes_read (&volumes, error);
+  GPtrArray *nodes = g_ptr_array_new_with_free_func (free_node);
 
+  if (pattern != NULL || volumes_read (&volumes, error))
+    error[0] = '\0';
   add_matching (nodes, pattern != NULL ? pattern : RUN_FOLDER "*" SOCKET);
   for (size_t i = 0; i < volumes.count; i++)
     add_configured (nodes, &volumes.list[i]);
-  return complete;
-}
-
-void
-running_nodes_free (struct running_nodes *nodes)
-{
-  for (size_t i = 0; i < nodes->count; i++) {
-    free (nodes->list[i].volume);
-    free (nodes->list[i].socket);
-  }
-  free (nodes->list);
-  *nodes = (struct running_nodes){ .count = 0 };
+  return nodes;
 }

@@ -5,8 +5,8 @@
 #ifndef DUET_RUNNING_NODES_H
 #define DUET_RUNNING_NODES_H
 
+#include <glib.h>
 #include <stdbool.h>
-#include <stddef.h>
 
 #include "conf/conf.h"
 
@@ -20,18 +20,10 @@ struct running_node {
   bool is_alias;
 };
 
-struct running_nodes {
-  struct running_node *list;
-  size_t count;
-};
-
 /* Lists the default sockets that exist, then those that a VOLUME.conf sets with
- * control=.  If the list is incomplete, returns false with a message in ERROR.
- * With a shell PATTERN, lists only the sockets that match.
+ * control=.  With a shell PATTERN, lists only the sockets that match.  Returns
+ * an array of struct running_node.  ERROR is empty if it is complete.
  */
-bool running_nodes_list (struct running_nodes *nodes, const char *pattern,
-                         char error[CONF_ERROR]);
-
-void running_nodes_free (struct running_nodes *nodes);
+GPtrArray *running_nodes_list (const char *pattern, char error[CONF_ERROR]);
 
 #endif /* DUET_RUNNING_NODES_H */

@@ -5,19 +5,6 @@
 #include "duetctl/output/table.h"
 #include "load.h"
 
-static json_t *
-new_table (const char *heads)
-{
-  return json_pack ("[o]", list_split (heads));
-}
-
-static json_t *
-new_row (json_t *table)
-{
-  json_array_append_new (table, json_array ());
-  return json_array_get (table, json_array_size (table) - 1);
-}
-
 static void
 add_rate (json_t *row, const json_t *object, const char *key)
 {
@@ -57,7 +44,7 @@ add_cause (json_t *row, const json_t *volume)
 static json_t *
 table_of_volumes (const json_t *volumes, size_t most)
 {
-  json_t *table = new_table ("VOLUME,,HOST,READS,MiB/s,ms,WRITES,MiB/s,ms,"
+  json_t *table = table_new ("VOLUME,,HOST,READS,MiB/s,ms,WRITES,MiB/s,ms,"
                              "FLUSHES,ms,LOCAL,SLOW");
 
   list_foreach (volume, volumes) {
@@ -66,7 +53,7 @@ table_of_volumes (const json_t *volumes, size_t most)
 
     if (volume_i == most)
       break;
-    json_t *row = new_row (table);
+    json_t *row = table_new_row (table);
 
     table_add (row, "%s", text_at (volume, "volume"));
     if (json_is_object (guest)) {
@@ -100,10 +87,10 @@ add_shares (json_t *row, const json_t *place)
 static json_t *
 table_of_pools (const json_t *pools)
 {
-  json_t *table = new_table ("POOL,READ MiB/s,WRITE MiB/s,RESYNC,MOVE,VERIFY");
+  json_t *table = table_new ("POOL,READ MiB/s,WRITE MiB/s,RESYNC,MOVE,VERIFY");
 
   list_foreach (pool, pools) {
-    json_t *row = new_row (table);
+    json_t *row = table_new_row (table);
 
     table_add (row, "%s on %s", text_at (pool, "pool"), text_at (pool, "host"));
     add_rate (row, pool, "read_bytes_per_second");
@@ -118,12 +105,12 @@ static json_t *
 table_of_links (const json_t *links)
 {
   enum { BUSY_BYTES = 50 << 10 };
-  json_t *table = new_table ("LINK,MiB/s,Mbit/s,RESYNC,MOVE,VERIFY");
+  json_t *table = table_new ("LINK,MiB/s,Mbit/s,RESYNC,MOVE,VERIFY");
 
   list_foreach (link, links) {
     if (number_at (link, "bytes_per_second") < BUSY_BYTES)
       continue;
-    json_t *row = new_row (table);
+    json_t *row = table_new_row (table);
 
     table_add (row, "%s to %s", text_at (link, "from"), text_at (link, "to"));
     add_rate (row, link, "bytes_per_second");
@@ -139,7 +126,7 @@ table_of_missing (const json_t *hosts)
   json_t *table = json_array ();
 
   list_foreach (host, hosts)
-    table_add (new_row (table),
+    table_add (table_new_row (table),
                "%s is missing: it is down, or refuses the login",
                json_string_value (host));
   return table;
@@ -161,14 +148,14 @@ load_show (const json_t *load, size_t lines, size_t columns)
                                  : VOLUMES_MIN;
   json_auto_t *volumes = table_of_volumes (list, most);
 
-  table_show (missing, "l", columns);
-  table_show (volumes, "lllrrrrrrrrll", columns);
+  table_print (stdout, missing, "l", columns);
+  table_print (stdout, volumes, "lllrrrrrrrrll", columns);
   if (json_array_size (list) > most)
     printf ("and %zu more\n", json_array_size (list) - most);
   putchar ('\n');
-  table_show (pools, "lrrrrr", columns);
+  table_print (stdout, pools, "lrrrrr", columns);
   if (json_array_size (links) > 1) {
     putchar ('\n');
-    table_show (links, "lrrrrr", columns);
+    table_print (stdout, links, "lrrrrr", columns);
   }
 }

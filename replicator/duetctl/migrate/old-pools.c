@@ -6,7 +6,7 @@
  * during the upgrade.
  */
 #include <fcntl.h>
-#include <mntent.h>
+#include <libmount.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
 #include <time.h>
@@ -56,16 +56,11 @@ repair_fstab (void)
 static bool
 is_in_fstab (void)
 {
-  FILE *table = setmntent (FSTAB, "re");
-  const struct mntent *line;
-  bool found = false;
+  struct libmnt_table *table = mnt_new_table_from_file (FSTAB);
+  bool found = mnt_table_find_target (table, DATA_FOLDER, MNT_ITER_FORWARD) !=
+    NULL;
 
-  if (table == NULL)
-    return false;
-  while (!found && (line = getmntent (table)) != NULL)
-    found = strcmp (line->mnt_dir, DATA_FOLDER) == 0 ||
-      strcmp (line->mnt_dir, DATA_FOLDER "/") == 0;
-  endmntent (table);
+  mnt_unref_table (table);
   return found;
 }
 

@@ -7,6 +7,7 @@
 #ifndef DUET_DUETCTL_WATCH_H
 #define DUET_DUETCTL_WATCH_H
 
+#include <libnbd.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -24,6 +25,28 @@ struct watch {
 /* Call these around a function that blocks on FD, which may be -1. */
 void watch_begin (struct watch *watch, int fd);
 void watch_end (struct watch *watch);
+
+/* Each blocking function of libnbd that duetctl uses is watched. */
+#define WATCHED(function, nbd, ...)                             \
+  ({                                                            \
+    struct nbd_handle *watched_nbd = (nbd);                     \
+    struct watch watched;                                       \
+    watch_begin (&watched, nbd_aio_get_fd (watched_nbd));       \
+    int watched_result = function (watched_nbd, ##__VA_ARGS__); \
+    watch_end (&watched);                                       \
+    watched_result;                                             \
+  })
+
+#define nbd_block_status(...) WATCHED (nbd_block_status, __VA_ARGS__)
+#define nbd_flush(...)        WATCHED (nbd_flush, __VA_ARGS__)
+#define nbd_opt_go(...)       WATCHED (nbd_opt_go, __VA_ARGS__)
+#define nbd_opt_info(...)     WATCHED (nbd_opt_info, __VA_ARGS__)
+#define nbd_opt_list(...)     WATCHED (nbd_opt_list, __VA_ARGS__)
+#define nbd_poll(...)         WATCHED (nbd_poll, __VA_ARGS__)
+#define nbd_pread(...)        WATCHED (nbd_pread, __VA_ARGS__)
+#define nbd_pwrite(...)       WATCHED (nbd_pwrite, __VA_ARGS__)
+#define nbd_shutdown(...)     WATCHED (nbd_shutdown, __VA_ARGS__)
+#define nbd_zero(...)         WATCHED (nbd_zero, __VA_ARGS__)
 
 /* Like poll without a timeout. */
 int watch_poll (struct pollfd *polled, unsigned count);

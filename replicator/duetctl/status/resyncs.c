@@ -3,6 +3,7 @@
  * resyncs.c: the part of "duetctl list" that shows the resync queue of this
  * host, and the time until all volumes have two copies.
  */
+#include "duetctl/output/table.h"
 #include "status.h"
 
 struct row {
@@ -40,19 +41,20 @@ show_rows (const struct row *rows, size_t count, bool are_all)
 {
   char time[SIZE_TEXT];
   uint64_t left_bytes = 0, rate = 0;
-  int width = 6;
+  json_auto_t *table = table_new ("RESYNC,LEFT,SPEED");
 
-  for (size_t i = 0; i < count; i++)
-    if ((int) strlen (rows[i].volume) > width)
-      width = (int) strlen (rows[i].volume);
-  printf ("\n%-*s  %10s  %s\n", width, "RESYNC", "LEFT", "SPEED");
   for (const struct row *row = rows; row < rows + count; row++) {
-    printf ("%-*s  %10s  %s%s\n", width, row->volume, SIZE_OF (row->left_bytes),
-            row->waits ? "waiting" : SIZE_OF (row->rate),
-            row->waits ? "" : "/s");
+    json_t *cells = table_new_row (table);
+
+    table_add (cells, "%s", row->volume);
+    table_add (cells, "%s", SIZE_OF (row->left_bytes));
+    table_add (cells, "%s%s", row->waits ? "waiting" : SIZE_OF (row->rate),
+               row->waits ? "" : "/s");
     left_bytes += row->left_bytes;
     rate += row->rate;
   }
+  putchar ('\n');
+  table_print (stdout, table, "lrl", 0);
   printf ("%s left", SIZE_OF (left_bytes));
   if (rate > 0)
     printf (": %s volumes have two copies in about %s",

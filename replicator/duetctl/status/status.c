@@ -4,6 +4,8 @@
  */
 #include <sys/ioctl.h>
 
+#include "duetctl/host/files.h"
+#include "duetctl/output/table.h"
 #include "health/problems.h"
 #include "duetctl/host/host.h"
 #include "status.h"
@@ -250,17 +252,19 @@ static void
 show_requests (FILE *out, json_t *requests)
 {
   char p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
+  json_auto_t *table = table_new ("requests,count,bytes,errors,p50,p99,max");
 
-  fprintf (out, "\n%-8s %12s %12s %8s %10s %10s %10s\n", "requests", "count",
-           "bytes", "errors", "p50", "p99", "max");
-  object_foreach (kind, figures, requests) {
-    fprintf (out, "%-8s %12" PRIu64 " %12s %8" PRIu64 " %10s %10s %10s\n", kind,
-             number_at (figures, "count"), SIZE_AT (figures, "bytes"),
-             number_at (figures, "errors"),
+  object_foreach (kind, figures, requests)
+    table_add_row (
+      table,
+      WORDS (kind, files_text ("%" PRIu64, number_at (figures, "count")),
+             SIZE_AT (figures, "bytes"),
+             files_text ("%" PRIu64, number_at (figures, "errors")),
              format_duration (number_at (figures, "p50_us"), p50),
              format_duration (number_at (figures, "p99_us"), p99),
-             format_duration (number_at (figures, "max_us"), max));
-  }
+             format_duration (number_at (figures, "max_us"), max)));
+  fputc ('\n', out);
+  table_print (out, table, "lrrrrrr", 0);
 }
 
 static void

@@ -16,7 +16,6 @@
  * has one copy, and the task file stays until the other node has its copy.
  */
 #include <fcntl.h>
-#include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include <libnbd.h>
+#include "duetctl/run/watch.h"
 
 enum { IMAGE_FORMAT = 32, IMAGE_CONTENTS = 64 };
 

@@ -2,33 +2,22 @@
 /*
  * show.c: duetctl mirror list and states.
  */
+#include "duetctl/output/table.h"
 #include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
-
-/* Returns the width of the column for KEY, which has this HEADING. */
-static int
-width_of (const json_t *list, const char *key, const char *heading)
-{
-  size_t width = strlen (heading);
-
-  list_foreach (row, list)
-    if (strlen (text_at (row, key)) > width)
-      width = strlen (text_at (row, key));
-  return (int) width;
-}
 
 void
 mirror_show_ages (void)
 {
   json_auto_t *list = mirrors_list ();
-  int mirror = width_of (list, "mirror", "MIRROR");
-  int volume = width_of (list, "volume", "VOLUME");
+  json_auto_t *table = table_new ("MIRROR,VOLUME,NEWEST STATE");
 
-  if (json_array_size (list) > 0)
-    printf ("%-*s  %-*s  NEWEST STATE\n", mirror, "MIRROR", volume, "VOLUME");
   list_foreach (row, list)
-    printf ("%-*s  %-*s  %s\n", mirror, text_at (row, "mirror"), volume,
-            text_at (row, "volume"), text_at (row, "text"));
+    table_add_row (table,
+                   WORDS (text_at (row, "mirror"), text_at (row, "volume"),
+                          text_at (row, "text")));
+  if (json_array_size (list) > 0)
+    table_print (stdout, table, "lll", 0);
 }
 
 int
@@ -83,17 +72,17 @@ add_states (const struct mirror *mirror, json_t *list,
 static void
 show_states (const json_t *list)
 {
-  int width = width_of (list, "volume", "VOLUME");
+  json_auto_t *table = table_new ("VOLUME,STATE,SIZE,NOTE,URI");
 
-  printf ("%-*s  %-20s  %10s  NOTE     URI\n", width, "VOLUME", "STATE",
-          "SIZE");
   list_foreach (row, list)
-    printf ("%-*s  %-20s  %10s  %-7s  %s\n", width, text_at (row, "volume"),
-            text_at (row, "state"), SIZE_AT (row, "size_bytes"),
-            is_true (row, "damaged")  ? "damaged"
-              : is_true (row, "held") ? "held"
-                                      : "-",
-            text_at (row, "uri"));
+    table_add_row (table,
+                   WORDS (text_at (row, "volume"), text_at (row, "state"),
+                          SIZE_AT (row, "size_bytes"),
+                          is_true (row, "damaged")  ? "damaged"
+                            : is_true (row, "held") ? "held"
+                                                    : "-",
+                          text_at (row, "uri")));
+  table_print (stdout, table, "llrll", 0);
   list_foreach (row, list) {
     const json_t *ranges = json_object_get (row, "damaged_ranges");
 
