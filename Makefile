@@ -120,6 +120,11 @@ check-quick:
 check-long:
 	@$(MAKE) check-all LONG=yes
 
+## make check-commands each command of duetctl on whole hosts, under ASan; root
+.PHONY: check-commands
+check-commands: deps-check
+	@$(MAKE) $(all_processors) check-commands-built
+
 ## make test T=pause   one test of any kind, by its name
 test: deps-check
 	@$(MAKE) test-built

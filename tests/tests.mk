@@ -17,6 +17,8 @@ TOOL_SRC := $(sort $(wildcard tests/tools/tool-*.c))
 PRELOAD_SRC := $(sort $(wildcard tests/tools/preload-*.c))
 # Preloaded into nbdkit by tests of sanitizer builds.
 SAN_FIRST_SRC := tests/tools/sanitizer-first.c
+SAN_HOSTS_SRC := tests/tools/sanitizer-on-hosts.c
+SOURCES += $(SAN_HOSTS_SRC)
 SOURCES += $(UNIT_SRC) $(LINEAR_SRC) $(TOOL_SRC) $(PRELOAD_SRC) $(SAN_FIRST_SRC)
 
 UNIT := $(UNIT_SRC:tests/unit/%.c=$(BUILD)/tests/%)
@@ -81,6 +83,12 @@ $(PRELOAD): $(BUILD)/tests/%.so: $(BUILD)/obj/tests/tools/%.o
 $(BUILD)/sanitizer-first.so: $(call obj,$(SAN_FIRST_SRC))
 	$(call say,LD)
 	$(Q)$(CC) -shared -Wl,-z,initfirst $(LDFLAGS_ALL) -o $@ $^
+
+$(BUILD)/tests/duetctl-on-hosts: $(call obj,$(DUETCTL_SRC) $(SAN_HOSTS_SRC)) \
+    $(BUILD)/obj/version.o $(BUILD)/libduet.a
+	@mkdir -p $(@D)
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_DUETCTL) $(LIBS_CORE)
 
 # ---------------------------------------------------------------- runs
 
@@ -159,6 +167,15 @@ check-built: all tests
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' HOST_TESTS='$(HOST_TESTS)' \
 	  tests/run.sh $(RUN_UNIT) \
 	  $(if $(filter thread,$(SAN)),,$(ONE_THREAD)) $(RUNS)
+
+# The units cannot load a sanitized plugin, so the hosts get only duetctl from
+# that build.
+SANITIZED_DUETCTL := build-address/tests/duetctl-on-hosts
+.PHONY: check-commands-built
+check-commands-built: all
+	@$(MAKE) SAN=address CFLAGS='-O1 -g1' $(SANITIZED_DUETCTL)
+	@BUILD=$(BUILD) SANITIZED_DUETCTL=$(SANITIZED_DUETCTL) \
+	  tests/run.sh tests/e2e/cluster/test-cluster-commands.sh
 
 # T is the name of one test of any kind, with or without the prefix.
 T ?=

@@ -7,6 +7,9 @@
 # With LONG=yes, all that is repeated while a host is down, and during a
 # rebuild.  Without it, only the host without a copy runs the slow commands.
 #
+# With SANITIZED_DUETCTL=FILE, the hosts use that program, and the commands run
+# only on the host without a copy, which calls the others.
+#
 # The test fails if a form of a command in --help is missing from it.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
@@ -389,6 +392,7 @@ try_all ()
   local at one groups
   state=$1 up=("${@:2}") has_run=() first_status=()
   for at in "${up[@]}"; do
+    [ -z "${SANITIZED_DUETCTL:-}" ] || [ "$at" = gamma ] || continue
     groups=(queries snapshots clients)
     [ -z "${LONG:-}" ] && [ "$at" = alpha ] || groups+=(nodes)
     [ -z "${LONG:-}" ] && [ "$at" != gamma ] || groups+=(volumes hosts mirror)
@@ -449,6 +453,17 @@ finish_rebuild ()
   does beta data 'read -P 5 2M 30M'
 }
 
+# Fails if there is no report.
+sanitizer_reports ()
+{
+  local name
+  for name in alpha beta gamma delta; do
+    cat "$(root_of $name)"/var/log/duet-sanitizer/* 2> /dev/null || true
+  done | grep .
+}
+
+# These would override the options in the sanitized program.
+unset ASAN_OPTIONS UBSAN_OPTIONS
 start_blank_hosts alpha beta gamma delta
 for name in alpha beta gamma delta; do
   # The test starts each round of the mirror itself.
@@ -457,8 +472,12 @@ for name in alpha beta gamma delta; do
   printf '%s\n' '[Unit]' ConditionPathExists=/root/scheduled > "$unit/test.conf"
   printf '%s\n' '#!/bin/sh' 'cat >> /root/mails' |
     install /dev/stdin "$(root_of $name)/usr/sbin/sendmail"
+  mkdir -m 1777 "$(root_of $name)/var/log/duet-sanitizer"
+  [ -z "${SANITIZED_DUETCTL:-}" ] ||
+    install "$SANITIZED_DUETCTL" "$(root_of $name)/usr/bin/duetctl"
   sync_disks $name
 done
+before_kills 'sanitizer_reports || true'
 mount_pool alpha /srv/extra 16
 mount_pool gamma /srv/extra 16
 succeeds alpha setup beta gamma --yes
@@ -517,4 +536,5 @@ if [ -n "${LONG:-}" ]; then
   try_with_host_down
   try_during_rebuild
 fi
+! sanitizer_reports > /dev/null || fail 'a sanitizer has reported an error'
 [ ! -s "$dir/wrong" ] || fail "$(cat "$dir/wrong")"
