@@ -8,6 +8,7 @@
 #include <fnmatch.h>
 
 #include "image.h"
+#include "sparse.h"
 #include "duetctl/backup/linked-clone.h"
 #include "duetctl/backup/snapshot.h"
 #include "exportname.h"
@@ -103,7 +104,7 @@ copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
       return false;
     if (nbd_pread (from, buffer, length, at, 0) == -1)
       return fail_with (false, "%s", nbd_get_error ());
-    if (image_write_sparse (to, buffer, length, at) == -1)
+    if (sparse_write (to, buffer, length, at) == -1)
       return fail_with (false, "%s", strerror (errno));
     progress->left_bytes -= length;
     progress_show (progress, "copy");

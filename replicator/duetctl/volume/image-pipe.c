@@ -8,6 +8,7 @@
 #include "base/fileio.h"
 #include "duetctl/host/files.h"
 #include "image.h"
+#include "sparse.h"
 
 enum { PIECE = 1024 * 1024, POLL_MS = 100 };
 
@@ -81,8 +82,8 @@ copy_input (int to, const char *file, uint64_t size)
                         "--from=-: the input has more than %" PRIu64
                         " bytes.  Give the exact size of the disk.",
                         size);
-    if (image_write_sparse (to, buffer, (uint64_t) length,
-                            size - progress.left_bytes) == -1)
+    if (sparse_write (to, buffer, (uint64_t) length,
+                      size - progress.left_bytes) == -1)
       return fail_with (false, "%s: %s", file, strerror (errno));
     progress.left_bytes -= (uint64_t) length;
     progress_show (&progress, "copy");

@@ -9,13 +9,11 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/fileio.h"
-#include "format/zeros.h"
 #include "image-check.h"
 #include "image.h"
 #include "net/time-limits.h"
@@ -348,25 +346,6 @@ image_close (struct image *image)
 }
 
 /* ----------------------------------------------------------------- the copy */
-
-int
-image_write_sparse (int fd, const void *buffer, uint64_t length,
-                    uint64_t offset)
-{
-  enum { BLOCK = 4096 };
-  const char *bytes = buffer;
-  uint64_t begin = 0; /* of the data that is not written yet */
-
-  for (uint64_t at = 0, end; at < length; at = end) {
-    end = MIN (at + BLOCK - (offset + at) % BLOCK, length);
-    if (!is_zeros (bytes + at, end - at))
-      continue;
-    if (fileio_write (fd, bytes + begin, at - begin, offset + begin) == -1)
-      return -1;
-    begin = end;
-  }
-  return fileio_write (fd, bytes + begin, length - begin, offset + begin);
-}
 
 /* Copies the image to the sparse raw file TO. */
 static bool

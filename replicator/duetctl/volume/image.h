@@ -60,12 +60,6 @@ bool image_reserve_pipe (void);
 bool image_open_pipe (struct image *image);
 bool image_copy_pipe (const char *file, uint64_t size);
 
-/* Like fileio_write, for a range that reads as zeros.  Its blocks of 4 KiB stay
- * holes if they get only zeros, so the file may end before the range does.
- */
-int image_write_sparse (int fd, const void *buffer, uint64_t length,
-                        uint64_t offset);
-
 /* Returns the format that the suffix of PATH stands for, or "raw". */
 const char *image_format_of_name (const char *path);
 /* Returns the value of qemu-img's --image-opts, which the caller frees. */
