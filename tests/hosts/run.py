@@ -21,6 +21,7 @@ if os.environ.get("DUET_OWN_MOUNTS") != "1":
 sys.path.append(os.path.dirname(os.path.realpath(__file__)) + "/../proxmox")
 
 import changes                                                  # noqa: E402
+import clones                                                   # noqa: E402
 import cuts                                                     # noqa: E402
 import faults                                                   # noqa: E402
 import larger                                                   # noqa: E402
@@ -67,6 +68,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--cluster", action="store_true",
                         help="let the pair grow, and play rounds with moves "
                         "and rebuilds on four hosts")
+    parser.add_argument("--clones", action="store_true",
+                        help="linked clones on three hosts, while each host "
+                        "hangs, loses its power, or has a disk that hangs")
     parser.add_argument("--cuts", type=float, default=0.4, metavar="CHANCE",
                         help="of a power cut during a change, and after it")
     parser.add_argument("--file-system", choices=FILE_SYSTEMS,
@@ -189,12 +193,14 @@ def main() -> int:
         arguments.seed, file_system,
         "Proxmox VE's code" if source else "the stand-in"), flush=True)
     cluster = Cluster(arguments.packages, source, arguments.dead, file_system)
-    kind = larger.LargerWorld if arguments.cluster else World
+    kind = larger.LargerWorld if arguments.cluster or arguments.clones \
+        else World
     world = kind(cluster, arguments.seed, arguments.without)
     world.cut_chance = arguments.cuts
     try:
         if isinstance(world, larger.LargerWorld):
-            rounds = larger.play(world, arguments.seconds)
+            rounds = clones.play(world) if arguments.clones \
+                else larger.play(world, arguments.seconds)
         elif arguments.tour:
             rounds = tour.play(world, arguments.volumes, arguments.tour,
                                arguments.changes)

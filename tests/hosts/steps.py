@@ -109,7 +109,7 @@ def stop_qemu(at: Member, guest: Guest, signal: str = "TERM") -> None:
 def begin_workload(world: World, guest: Guest, vm: VM) -> None:
     guest.workload = Workload(
         vm, guest.content, world.random.getrandbits(32), world.chance(0.3),
-        lambda: world.may_be_full(guest))
+        lambda: world.may_be_full(guest), guest.written_mib)
 
 
 def end_workload(guest: Guest) -> None:

@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import threading
+import time
 from typing import Callable, Iterator, Optional
 
 import nbd
@@ -20,12 +21,15 @@ PAUSE = 0.1                     # seconds between requests
 
 class Workload:
     def __init__(self, vm: VM, content: Content, seed: int,
-                 is_idle: bool, may_be_full: Callable[[], bool]) -> None:
+                 is_idle: bool, may_be_full: Callable[[], bool],
+                 written_mib: Optional[int]) -> None:
         self.vm = vm
         self.content = content
         self.random = random.Random(seed)
         self.is_idle = is_idle          # the guest only reads
         self.may_be_full = may_be_full  # ENOSPC breaks no rule
+        self.written_mib = written_mib  # the rest of the disk is only read
+        self.longest = 0.0              # seconds of the slowest round
         self.may_fail = False           # an I/O error only ends the thread
         self.rounds = 0                 # counts successful calls of one_round
         self.writes = 0                 # counts acknowledged writes of data
@@ -60,7 +64,8 @@ class Workload:
     def write(self, may_free: bool = True) -> None:
         """Writes a few blocks.  Sometimes it frees blocks instead, so that
         later writes need space."""
-        first = self.random.randrange(self.mib) * MIB // BLOCK
+        mib = self.random.randrange(self.written_mib or self.mib)
+        first = mib * MIB // BLOCK
         stamp, count = 0, USED
         if not may_free or self.random.random() < 0.9:
             stamp, count = next(stamps), self.random.randint(1, 8)
@@ -103,7 +108,10 @@ class Workload:
             while not self.stopping.wait(PAUSE):
                 with self.busy:
                     if not self.stopping.is_set():
+                        began = time.monotonic()
                         self.one_round()
+                        self.longest = max(self.longest,
+                                           time.monotonic() - began)
         except nbd.Error as error:
             if os.path.exists(self.marker) and not self.stopping.is_set() \
                     and not self.may_fail:

@@ -42,6 +42,7 @@ class Guest:
     uses_drive: bool            # QEMU opens the disk with -drive
     base: Optional["Guest"] = None
     is_template: bool = False
+    written_mib: Optional[int] = None   # a clone reads the rest from its base
     snapshots: Dict[str, Snapshot] = dataclasses.field(default_factory=dict)
     # Deleted on a host with a possibly outdated copy, while the other was off.
     unsafely_deleted: Set[str] = dataclasses.field(default_factory=set)
