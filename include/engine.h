@@ -184,6 +184,8 @@ int engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset,
 int engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
                  bool punch, bool fast, bool fua);
 int engine_flush (struct engine_conn *conn);
+/* EXTENT may end the search early: it sets errno to ECANCELED, and returns -1.
+ */
 int engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
                     int (*extent) (void *opaque, uint64_t offset,
                                    uint64_t length, bool hole),

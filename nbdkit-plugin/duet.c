@@ -513,11 +513,28 @@ duet_zero (void *handle, uint32_t count, uint64_t offset, uint32_t flags)
     (flags & NBDKIT_FLAG_FAST_ZERO) != 0, (flags & NBDKIT_FLAG_FUA) != 0));
 }
 
+/* The answer to a request for block status. */
+struct extent_list {
+  struct nbdkit_extents *extents;
+  bool wants_one; /* QEMU asks for one extent at a time */
+};
+
+/* Ends the search with ECANCELED if the answer is complete. */
+static int
+add_to_list (struct extent_list *list, uint64_t offset, uint64_t length,
+             uint32_t type)
+{
+  if (nbdkit_add_extent (list->extents, offset, length, type) == -1)
+    return -1;
+  errno = ECANCELED;
+  return list->wants_one && length > 0 ? -1 : 0;
+}
+
 static int
 add_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
 {
-  return nbdkit_add_extent (opaque, offset, length,
-                            hole ? NBDKIT_EXTENT_HOLE | NBDKIT_EXTENT_ZERO : 0);
+  return add_to_list (opaque, offset, length,
+                      hole ? NBDKIT_EXTENT_HOLE | NBDKIT_EXTENT_ZERO : 0);
 }
 
 /* Adds an extent for unchanged data.  It is reported as a hole, but not as
@@ -526,7 +543,7 @@ add_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
 static int
 add_unchanged (void *opaque, uint64_t offset, uint64_t length)
 {
-  return nbdkit_add_extent (opaque, offset, length, NBDKIT_EXTENT_HOLE);
+  return add_to_list (opaque, offset, length, NBDKIT_EXTENT_HOLE);
 }
 
 static int
@@ -534,14 +551,15 @@ duet_extents (void *handle, uint32_t count, uint64_t offset, uint32_t flags,
               struct nbdkit_extents *extents)
 {
   struct engine_conn *conn = conn_of (handle);
+  struct extent_list list = { extents, (flags & NBDKIT_FLAG_REQ_ONE) != 0 };
   const struct engine_extent_calls calls = { .extent = add_extent,
                                              .unchanged = add_unchanged,
-                                             .opaque = extents };
+                                             .opaque = &list };
+  int r = engine_conn_is_diff (conn)
+    ? engine_changed_extents (conn, count, offset, &calls)
+    : engine_extents (conn, count, offset, add_extent, &list);
 
-  (void) flags;
-  if (engine_conn_is_diff (conn))
-    return answer (engine_changed_extents (conn, count, offset, &calls));
-  return answer (engine_extents (conn, count, offset, add_extent, extents));
+  return answer (r == -1 && errno == ECANCELED ? 0 : r);
 }
 
 static int

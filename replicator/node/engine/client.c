@@ -356,7 +356,7 @@ engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
   if (r == 0)
     r = store_extents (conn->engine->store, offset, length, extent, opaque);
   return engine_count_request (conn->engine, ENGINE_EXTENTS, began_us, length,
-                               r);
+                               r == -1 && errno == ECANCELED ? 0 : r);
 }
 
 int
