@@ -173,10 +173,12 @@ note_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
 }
 
 static int failing_whence = -1;
+static unsigned hole_searches;
 
 off_t
 lseek (int fd, off_t offset, int whence)
 {
+  hole_searches += whence == SEEK_HOLE;
   if (whence != failing_whence)
     return syscall (SYS_lseek, fd, offset, whence);
   errno = EIO;
@@ -197,6 +199,34 @@ START_TEST (a_failed_seek_reports_data)
   ck_assert_int_eq (r, 0);
   ck_assert_uint_eq (extents.end, 2 * MIB);
   ck_assert (extents.count == 1 && !extents.last_hole);
+}
+END_TEST
+
+static bool
+ends_with_hole (uint64_t offset, uint64_t length)
+{
+  struct extents extents = { .end = offset };
+
+  ck_assert_int_eq (
+    store_extents (store, offset, length, note_extent, &extents), 0);
+  ck_assert_uint_eq (extents.end, offset + length);
+  return extents.last_hole;
+}
+
+/* The file system would pass all further extents for each range. */
+START_TEST (ranges_of_one_run_share_a_search_for_its_end)
+{
+  must_open (8 * MIB);
+  fill (0, 4 * MIB, 1);
+  hole_searches = 0;
+  for (uint64_t offset = 0; offset < 4 * MIB; offset += MIB / 4)
+    ck_assert (!ends_with_hole (offset, 4096));
+  ck_assert_uint_eq (hole_searches, 1);
+  fill (4 * MIB, MIB, 1);
+  ck_assert (!ends_with_hole (MIB, 4 * MIB));
+  ck_assert (!ends_with_hole (0, MIB));
+  ck_assert_int_eq (store_zero (store, MIB, MIB, true, false), 0);
+  ck_assert (ends_with_hole (0, 2 * MIB));
 }
 END_TEST
 
@@ -406,6 +436,7 @@ main (void)
   tcase_add_test (tcase, zeros_read_back_as_zeros);
   tcase_add_test (tcase, punching_frees_space_and_zeroing_keeps_it);
   tcase_add_test (tcase, extents_have_no_gaps);
+  tcase_add_test (tcase, ranges_of_one_run_share_a_search_for_its_end);
   tcase_add_loop_test (tcase, a_failed_seek_reports_data, 0, 2);
   tcase_add_test (tcase, fast_means_no_writing);
   tcase_add_test (tcase, block_device);

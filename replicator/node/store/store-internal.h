@@ -12,6 +12,7 @@
 
 #include "allocation.h"
 #include "commit-fdatasync.h"
+#include "data-run.h"
 #include "device-progress.h"
 #include "metafile.h"
 #include "rescue.h"
@@ -91,7 +92,8 @@ struct store {
   struct commit *commit;
   struct sync_progress *progress;
   struct allocation *allocation; /* on ZFS; elsewhere NULL */
-  struct uncached *uncached;     /* with cache=none; otherwise NULL */
+  struct data_run *data_run;
+  struct uncached *uncached; /* with cache=none; otherwise NULL */
   const char *cached_why;
   uint8_t *map;       /* as it is on disk; under known.lock after the start */
   uint64_t map_bytes; /* size of "map" */

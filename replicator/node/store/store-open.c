@@ -561,12 +561,14 @@ store_open (const struct store_config *config, struct gen_record *record,
   pthread_mutex_init (&store->sampler.saving, NULL);
   pthread_mutex_init (&store->sampler.lock, NULL);
   pthread_mutex_init (&store->unreadable.lock, NULL);
+  store->data_run = data_run_new ();
   store->path = strdup (config->file);
   if (asprintf (&store->meta_path, "%s%s",
                 config->meta != NULL ? config->meta : config->file,
                 config->meta != NULL ? "" : ".duet") == -1)
     store->meta_path = NULL;
-  if (store->path == NULL || store->meta_path == NULL)
+  if (store->path == NULL || store->meta_path == NULL ||
+      store->data_run == NULL)
     store_refuse (&message, ENOMEM, "out of memory");
   else
     r = open_volume (store, config, record, &message);

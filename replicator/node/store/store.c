@@ -68,6 +68,7 @@ store_close (struct store *store)
   metafile_close (store->meta);
   if (store->fd != -1)
     close (store->fd);
+  data_run_free (store->data_run);
   pthread_mutex_destroy (&store->known.lock);
   pthread_mutex_destroy (&store->sampler.saving);
   pthread_mutex_destroy (&store->sampler.lock);
@@ -643,6 +644,7 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
     if (store->allocation != NULL)
       allocation_remove (store->allocation, offset, length);
     r = zero (store, offset, length, punch, fast);
+    data_run_forget (store->data_run);
     commit_note_write (store->commit);
     if (r == -1)
       note_data (store, offset, length);
@@ -754,7 +756,9 @@ seek_unchecked (const struct store *store, uint64_t offset, uint64_t end,
       : allocation_next_hole (store->allocation, offset, end);
     return 0;
   }
-  off_t r = lseek (store->fd, (off_t) offset, whence);
+  off_t r = whence == SEEK_HOLE
+    ? data_run_next_hole (store->data_run, store->fd, offset)
+    : lseek (store->fd, (off_t) offset, whence);
 
   if (r == -1 && errno == ENXIO)
     *found = end; /* the rest of the file is a hole */
@@ -852,15 +856,12 @@ store_extents (struct store *store, uint64_t offset, uint64_t length,
     /* Without an answer, all counts as data.  If the disk has failed, the next
      * read causes a failover, and the client sees no error.
      */
-    if (seek (store, offset, end, SEEK_DATA, &data) == -1) {
-      data = offset;
-      hole = end;
-    }
-    else if (data == end || seek (store, data, end, SEEK_HOLE, &hole) == -1)
-      hole = end;
-
+    if (seek (store, offset, end, SEEK_DATA, &data) == -1)
+      return extent (opaque, offset, end - offset, false);
     if (data > offset && extent (opaque, offset, data - offset, true) == -1)
       return -1;
+    if (data == end || seek (store, data, end, SEEK_HOLE, &hole) == -1)
+      hole = end;
     if (hole > data && extent (opaque, data, hole - data, false) == -1)
       return -1;
     offset = hole;
