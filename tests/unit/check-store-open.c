@@ -446,6 +446,39 @@ START_TEST (map_is_kept)
 }
 END_TEST
 
+static uint64_t
+written_bytes (void)
+{
+  FILE *counters = fopen ("/proc/self/io", "re");
+  unsigned long long bytes = 0;
+
+  ck_assert_int_eq (fscanf (counters, "rchar: %*u wchar: %llu", &bytes), 1);
+  fclose (counters);
+  return bytes;
+}
+
+START_TEST (only_changed_pages_of_the_map_are_written)
+{
+  enum { PAGES = 40 };
+  static uint8_t bits[PAGES * BITMAPS_PAGE_BYTES];
+  const struct meta_count count = { 0 };
+  uint64_t bytes;
+
+  store = try_open (UINT64_C (32640) * 256 * KIB * PAGES, 256 * KIB);
+  ck_assert_msg (store != NULL, "%s", message);
+  bits[7 * BITMAPS_PAGE_BYTES] = 1;
+  ck_assert_int_eq (store_save_pages (store, 0, PAGES, bits, count), 0);
+  bits[7 * BITMAPS_PAGE_BYTES] = 0;
+  bits[sizeof bits - 1] = 1;
+  uint64_t before = written_bytes ();
+
+  ck_assert_int_eq (store_save_pages (store, 0, PAGES, bits, count), 0);
+  ck_assert_uint_lt (written_bytes () - before, 6 * 4096);
+  reopen ();
+  ck_assert_mem_eq (store_map (store, &bytes), bits, sizeof bits);
+}
+END_TEST
+
 /* Bad, lost, or cut off: all ones, but no more bits than regions. */
 START_TEST (damaged_map_page_counts_as_all_ones)
 {
@@ -571,6 +604,7 @@ main (void)
   tcase_add_test (tcase, large_file_without_superblock_is_not_taken);
   tcase_add_test (tcase, torn_superblock_falls_back);
   tcase_add_test (tcase, map_is_kept);
+  tcase_add_test (tcase, only_changed_pages_of_the_map_are_written);
   tcase_add_test (tcase, damaged_map_page_counts_as_all_ones);
   tcase_add_test (tcase, doubtful_cache_is_forgotten);
   tcase_set_timeout (tcase, 30);

@@ -28,6 +28,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "base/fileio.h"
 #include "fingerprint-file.h"
@@ -61,6 +62,11 @@ struct metafile {
   uint8_t buffer[META_PAGE]; /* the slot or page that is being written */
   struct meta_count count;   /* as it was read with the region map */
   struct rollback_detector rollback;
+  /* A hash of each page of the region map, as this process has last written it.
+   * 0: unknown.
+   */
+  XXH128_hash_t *written;
+  uint32_t written_count;
 };
 
 _Static_assert((int) META_SLOT <= (int) META_PAGE, "the buffer holds either");
@@ -222,6 +228,7 @@ metafile_close (struct metafile *meta)
   close (meta->fd);
   fingerprint_file_free (meta->fingerprints);
   pthread_mutex_destroy (&meta->lock);
+  free (meta->written);
   free (meta->path);
   free (meta->real_path);
   free (meta);
@@ -565,15 +572,50 @@ metafile_is_current (struct metafile *meta)
   return is_current;
 }
 
+/* Returns where the hash of PAGE is kept, or NULL if there is no memory. */
+static XXH128_hash_t *
+hash_of_page (struct metafile *meta, uint32_t page)
+{
+  if (page >= meta->written_count) {
+    XXH128_hash_t *more = reallocarray (meta->written, page + 1, sizeof *more);
+
+    if (more == NULL)
+      return NULL;
+    memset (more + meta->written_count, 0,
+            (page + 1 - meta->written_count) * sizeof *more);
+    meta->written = more;
+    meta->written_count = page + 1;
+  }
+  return &meta->written[page];
+}
+
+/* Returns false if PAGE has these BITS already.  Scattered writes change a few
+ * pages that are far apart.  Page 0 also has the counters.
+ */
+static bool
+begin_page (struct metafile *meta, uint32_t page, const uint8_t *bits)
+{
+  XXH128_hash_t hash = XXH3_128bits (bits, BITMAPS_PAGE_BYTES);
+  XXH128_hash_t *written = hash_of_page (meta, page);
+
+  if (written == NULL || page == 0)
+    return true;
+  bool has_changed = !XXH128_isEqual (*written, hash);
+
+  *written = hash;
+  return has_changed;
+}
+
 static int
 save_pages_locked (struct metafile *meta, uint32_t first, uint32_t count,
                    const uint8_t *bits, struct meta_count counts)
 {
   if (first == 0)
     fingerprint_file_on_map (meta->fingerprints, counts.own);
-  for (uint32_t i = 0; i < count; i++) {
-    meta_encode_page (first + i, bits + (size_t) i * BITMAPS_PAGE_BYTES,
-                      meta->buffer);
+  for (uint32_t i = 0; i < count; i++, bits += BITMAPS_PAGE_BYTES) {
+    if (!begin_page (meta, first + i, bits))
+      continue;
+    meta_encode_page (first + i, bits, meta->buffer);
     if (first + i == 0)
       meta_encode_count (counts, meta->buffer);
     int r = reserve_write (meta->fd, meta->buffer, META_PAGE,
@@ -597,6 +639,8 @@ metafile_save_pages (struct metafile *meta, uint32_t first, uint32_t count,
   int r = failed (meta);
   if (r == 0)
     r = save_pages_locked (meta, first, count, bits, counts);
+  if (r == -1)
+    meta->written_count = 0;
   pthread_mutex_unlock (&meta->lock);
   return r;
 }
@@ -608,6 +652,7 @@ metafile_grow (struct metafile *meta, uint64_t size, uint32_t first)
 
   assert (pages > 0);
   pthread_mutex_lock (&meta->lock);
+  meta->written_count = 0;
   int r = failed (meta);
   if (r == 0 && first < pages)
     r = write_empty_pages (meta, first, pages);
