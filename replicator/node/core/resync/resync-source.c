@@ -425,8 +425,6 @@ pump_chunks (struct core *core)
 void
 resync_source_advance (struct core *core)
 {
-  uint64_t number;
-
   if (core->phase != LINK_DECIDED || core->resync.phase == SYNC_OFF ||
       core->resync.phase == SYNC_MARKS || core->resync.phase == SYNC_JOIN ||
       core->change.kind != GEN_NONE || !record_is_saved (core) ||
@@ -446,7 +444,7 @@ resync_source_advance (struct core *core)
         core->requests.lists[R_RECONCILE].head != NO_SLOT)
       pump_chunks (core);
     if (resync_holes_wanted (core) || any_chunk (core) ||
-        bitmaps_next_chunk (core->bitmaps, 0, &number))
+        !bitmaps_are_clean (core->bitmaps))
       return;
     if (core->peering.relation == REL_SYNC) {
       resync_progress_end (core);

@@ -21,8 +21,9 @@ struct bitmaps {
 
   /* One dirty bit per block.  Each word holds the 64 bits of one chunk. */
   uint64_t *block_map;
-  uint64_t *compare_map;   /* one bit per chunk: it must be compared */
-  uint64_t *dirty_map;     /* one bit per chunk: it has a dirty block */
+  uint64_t *compare_map; /* one bit per chunk: it must be compared */
+  uint64_t *dirty_map;   /* one bit per chunk: it has a dirty block */
+  uint64_t *summary; /* one bit per word of these two: one of them is not 0 */
   uint64_t compare_chunks; /* number of bits set in compare_map */
   /* Number of bits set in block_map, except in chunks to compare. */
   uint64_t dirty_blocks;

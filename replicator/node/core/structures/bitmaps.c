@@ -10,7 +10,8 @@
  *
  * A chunk is "marked" if it has a compare bit or a dirty bit set.  dirty_map
  * has one bit for each word of the block map that is not zero.  So searches and
- * changes of the whole volume handle 64 chunks at a time.
+ * changes of the whole volume handle 64 chunks at a time.  With the summary, a
+ * search passes a clean GiB in one step.
  *
  * Invariant (bitmaps_check): a marked chunk lies in a region whose bit is set
  * (I5 in docs/architecture.md).
@@ -59,6 +60,7 @@ bitmaps_new (uint64_t size, uint32_t region_size)
   bitmaps->block_map = calloc (bitmaps->chunks, sizeof *bitmaps->block_map);
   bitmaps->compare_map = calloc (words, sizeof *bitmaps->compare_map);
   bitmaps->dirty_map = calloc (words, sizeof *bitmaps->dirty_map);
+  bitmaps->summary = calloc (divide_up (words, WORD), sizeof *bitmaps->summary);
   bitmaps->map = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->durable = calloc (pages, BITMAPS_PAGE_BYTES);
   bitmaps->taken = calloc (pages, BITMAPS_PAGE_BYTES);
@@ -67,10 +69,10 @@ bitmaps_new (uint64_t size, uint32_t region_size)
   bitmaps->last_use_ms = calloc (bitmaps->regions,
                                  sizeof *bitmaps->last_use_ms);
   if (bitmaps->block_map == NULL || bitmaps->compare_map == NULL ||
-      bitmaps->dirty_map == NULL || bitmaps->map == NULL ||
-      bitmaps->durable == NULL || bitmaps->taken == NULL ||
-      bitmaps->ahead == NULL || bitmaps->users == NULL ||
-      bitmaps->last_use_ms == NULL) {
+      bitmaps->dirty_map == NULL || bitmaps->summary == NULL ||
+      bitmaps->map == NULL || bitmaps->durable == NULL ||
+      bitmaps->taken == NULL || bitmaps->ahead == NULL ||
+      bitmaps->users == NULL || bitmaps->last_use_ms == NULL) {
     bitmaps_free (bitmaps);
     return NULL;
   }
@@ -85,6 +87,7 @@ bitmaps_free (struct bitmaps *bitmaps)
   free (bitmaps->block_map);
   free (bitmaps->compare_map);
   free (bitmaps->dirty_map);
+  free (bitmaps->summary);
   free (bitmaps->map);
   free (bitmaps->durable);
   free (bitmaps->taken);
@@ -208,6 +211,22 @@ count_bits (uint64_t word)
   return (uint64_t) __builtin_popcountll (word);
 }
 
+/* Returns the bits of the marked chunks among the 64 of WORD. */
+static uint64_t
+marked_word (const struct bitmaps *bitmaps, uint64_t word)
+{
+  return bitmaps->dirty_map[word] | bitmaps->compare_map[word];
+}
+
+static void
+summarize (struct bitmaps *bitmaps, uint64_t word)
+{
+  bool is_marked = marked_word (bitmaps, word) != 0;
+
+  if (get_bit (bitmaps->summary, word) != is_marked)
+    put_bit (bitmaps->summary, word, is_marked);
+}
+
 /* Sets the dirty bits and the compare bit of CHUNK.  All changes go through
  * this function or put_chunks, which keep the counters correct.
  */
@@ -233,6 +252,7 @@ put_chunk (struct bitmaps *bitmaps, uint64_t chunk, uint64_t blocks,
     put_bit (bitmaps->compare_map, chunk, compare);
   if ((blocks != 0) != (old_blocks != 0))
     put_bit (bitmaps->dirty_map, chunk, blocks != 0);
+  summarize (bitmaps, chunk / WORD);
 }
 
 /* If COMPARE, sets the compare bits of CHUNKS.  Otherwise, clears their compare
@@ -254,6 +274,7 @@ put_chunks (struct bitmaps *bitmaps, struct span chunks, bool compare)
     if (changed == 0)
       continue;
     bitmaps->compare_map[word] ^= changed;
+    summarize (bitmaps, word);
     if (compare)
       bitmaps->compare_chunks += count_bits (changed);
     else
@@ -270,8 +291,11 @@ find_marked (const struct bitmaps *bitmaps, struct span chunks)
   uint64_t i = chunks.first, word;
 
   while (i < chunks.end) {
-    word = (bitmaps->dirty_map[i / WORD] | bitmaps->compare_map[i / WORD]) >>
-      (i % WORD);
+    if (bitmaps->summary[i / WORD / WORD] == 0) {
+      i += WORD * WORD - i % (WORD * WORD);
+      continue;
+    }
+    word = marked_word (bitmaps, i / WORD) >> (i % WORD);
     if (word != 0) {
       i += (uint64_t) __builtin_ctzll (word);
       return i < chunks.end ? i : chunks.end;
@@ -499,12 +523,18 @@ bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
 }
 
 bool
+bitmaps_are_clean (const struct bitmaps *bitmaps)
+{
+  return bitmaps->compare_chunks == 0 && bitmaps->dirty_blocks == 0;
+}
+
+bool
 bitmaps_next_chunk (const struct bitmaps *bitmaps, uint64_t chunk,
                     uint64_t *found)
 {
   uint64_t i;
 
-  if (bitmaps->compare_chunks == 0 && bitmaps->dirty_blocks == 0)
+  if (bitmaps_are_clean (bitmaps))
     return false;
   if (chunk >= bitmaps->chunks)
     chunk = 0;
@@ -568,6 +598,8 @@ check_chunks (const struct bitmaps *bitmaps)
       compare_chunks++;
     else
       dirty_blocks += count_bits (bitmaps->block_map[i]);
+    assert (get_bit (bitmaps->summary, i / WORD) ==
+            (marked_word (bitmaps, i / WORD) != 0));
     if (marked)
       assert (
         get_region (bitmaps->map, i / (bitmaps->region_size / BITMAPS_CHUNK)));

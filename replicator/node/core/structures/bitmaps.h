@@ -210,6 +210,8 @@ void bitmaps_forget (struct bitmaps *bitmaps);
 bool bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
                       uint64_t length);
 
+/* Is no chunk dirty, and none to be compared? */
+bool bitmaps_are_clean (const struct bitmaps *bitmaps);
 /* Sets *FOUND to the next chunk that is dirty or must be compared.  The search
  * starts at CHUNK and wraps around.  Returns false if there is none.
  */
