@@ -86,10 +86,12 @@ static void
 finish_open (unsigned node, const struct core_action *action)
 {
   uint8_t *number = &world.nodes[node].process.connections[action->slot];
-  struct connection *c = &world.connections[*number];
   const struct core *core = cores[node];
 
-  assert (*number != NONE && c->server == S_OPENING);
+  assert (*number != NONE);
+  struct connection *c = &world.connections[*number];
+
+  assert (c->server == S_OPENING);
   if (action->error != 0) {
     *number = NONE;
     c->server = S_OVER;

@@ -29,7 +29,7 @@ h.connect_uri('$uri')
 for number in range(2 * $EXTENTS - 1):
     found = []
     h.block_status(h.get_size() - (number << 16), number << 16,
-                   lambda context, offset, entries, error: found.extend(entries),
+                   lambda context, at, entries, error: found.extend(entries),
                    nbd.CMD_FLAG_REQ_ONE)
     assert found == [65536, number % 2 * 3], (number, found)"
 done

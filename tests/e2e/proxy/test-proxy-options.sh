@@ -69,7 +69,7 @@ refused "$dir/dear: this is not a socket: remove it" -U "$dir/dear" node=$good
 "$DUETPROXY" --help | grep -q '^http-expose=yes|no ' ||
   fail 'no parameters in the help'
 "$DUETPROXY" --help | grep -oE -- '--[a-z-]+' | sort -u > "$dir/help"
-sed -n '/^=head1 OPTIONS/,/^=head1 PARAMETERS/{/^=item/p}' docs/man/duetproxy.pod |
-  grep -oE -- '--[a-z-]+' | sort -u > "$dir/manual"
+sed -n '/^=head1 OPTIONS/,/^=head1 PARAMETERS/{/^=item/p}' \
+  docs/man/duetproxy.pod | grep -oE -- '--[a-z-]+' | sort -u > "$dir/manual"
 [ "$(wc -l < "$dir/help")" -gt 10 ] || fail 'no options in the help'
 diff "$dir/help" "$dir/manual" || fail 'the manual has other options'

@@ -72,7 +72,8 @@ reads || fail 'a frozen node stops the reader'
 # Only the node with the late disk answers now.
 echo pread > "$dir/a.img.hang"
 touch "$dir/read"
-wait_for 30 "stall_problem | grep -q '$(node_uri a).* is late with snapshot/base'" ||
+report="$(node_uri a).* is late with snapshot/base"
+wait_for 30 "stall_problem | grep -q '$report'" ||
   fail "the report does not name the node: $(stall_problem)"
 rm "$dir/a.img.hang"
 wait_for 30 "[ ! -e $dir/read ]" || fail 'the request was lost'

@@ -46,7 +46,8 @@ reads /run/client || fail 'the proxy has exited although it had a client'
 on_machine alpha systemctl stop client
 
 on_machine alpha duetctl detach --proxy vm
-wait_for 10 '[ "$(on_machine alpha systemctl is-active duetproxy@vm)" = inactive ]' ||
+wait_for 10 \
+  '[ "$(on_machine alpha systemctl is-active duetproxy@vm)" = inactive ]' ||
   fail "the idle proxy has not exited: $(journal_of alpha -n 20)"
 
 exits ()
