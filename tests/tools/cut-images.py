@@ -242,7 +242,7 @@ def edit(name, old, new):
 
 
 def check_whole_files():
-    """These files have their full length, but not the data of the disk."""
+    """QEMU reads these files without an error, and gets wrong data."""
     foreign_vhd("dynamic")()
     edit_footers("disk.vhd", 60, struct.pack(">I", 4))
     must_refuse("disk.vhd", None, "differences to a parent")
@@ -252,6 +252,9 @@ def check_whole_files():
     must_refuse("outer.vhd", None, "header of another VHD")
 
     enter_new_folder()
+    extents()
+    os.truncate("two.vmdk", 60)
+    must_refuse("disk.vmdk", "vmdk", "ends too early")
     extents()
     edit("disk.vmdk", b"parentCID=ffffffff", b"parentCID=00000001")
     must_refuse("disk.vmdk", "vmdk", "differences to a parent")

@@ -214,23 +214,26 @@ check_descriptor (const struct file *file, size_t extents)
                         : IMAGE_IS_WHOLE;
 }
 
-/* The two formats of ESXi's snapshots state where their tables end.  QEMU
- * checks that itself for the format of VMware Workstation.
+/* Each header states where its tables end: that of VMware Workstation, and the
+ * two of ESXi's snapshots.
  */
 static enum image_fault
 check_vmdk (const struct file *file, size_t extents)
 {
-  enum { AT_FREE_SECTOR = 28, AT_TABLES = 144, AT_TABLES_SIZE = 152 };
+  enum { AT_GRAINS = 64, AT_FREE = 28, AT_TABLES = 144, AT_TABLES_SIZE = 152 };
   const uint8_t *head = file->head;
-  uint64_t sectors = 0;
+  uint64_t sectors;
 
-  if (memcmp (head, "COWD", 4) == 0)
-    sectors = get_u32 (head + AT_FREE_SECTOR);
+  if (memcmp (head, "KDMV", 4) == 0)
+    sectors = get_u64 (head + AT_GRAINS);
+  else if (memcmp (head, "COWD", 4) == 0)
+    sectors = get_u32 (head + AT_FREE);
   else if (get_u64 (head) == 0xcafebabe)
     sectors = get_u64 (head + AT_TABLES) + get_u64 (head + AT_TABLES_SIZE);
-  else if (memcmp (head, "KDMV", 4) != 0)
+  else
     return check_descriptor (file, extents);
-  return sectors <= file->size / SECTOR ? IMAGE_IS_WHOLE : IMAGE_IS_SHORT;
+  return MAX (sectors, 1) <= file->size / SECTOR ? IMAGE_IS_WHOLE
+                                                 : IMAGE_IS_SHORT;
 }
 
 static enum image_fault
@@ -252,6 +255,9 @@ image_header_check (const char *path, const char *format, size_t extents)
 
   if (fileio_read_up_to (fd, file.head, SECTOR, 0) == -1)
     return IMAGE_IS_UNREADABLE;
+  /* Only a descriptor can be shorter than a header. */
+  if (file.size < SECTOR && strcmp (format, "vmdk") != 0)
+    return IMAGE_IS_SHORT;
   return strcmp (format, "qcow") == 0   ? check_qcow (&file)
     : strcmp (format, "qcow2") == 0     ? check_qcow2 (&file)
     : strcmp (format, "vpc") == 0       ? check_vhd (&file)
