@@ -32,6 +32,7 @@
 #include "duetctl/status/clients.h"
 #include "duetctl/host/task.h"
 #include "base/values.h"
+#include "image-file.h"
 
 enum {
   POLL_MS = 20,
@@ -367,7 +368,7 @@ create_import (struct creation *creation)
       !image_import (&creation->image, creation->file,
                      create_get_size (creation)))
     return false;
-  creation->wrapped = image_is_wrapped (creation->file, what);
+  creation->wrapped = image_file_is_wrapped (creation->file, what);
   return true;
 }
 

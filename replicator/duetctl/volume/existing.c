@@ -14,6 +14,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/record/record.h"
 #include "duetctl/status/clients.h"
+#include "image-file.h"
 
 /* Returns the volume on this node whose data is FILE, or NULL.  The caller
  * frees the result.
@@ -43,8 +44,8 @@ existing_check_free (const struct creation *creation)
   if (owner != NULL)
     complain ("%s is the data of the volume %s on %s: choose another name.",
               creation->file, owner, host);
-  else if (image_is_being_written (creation->file) ||
-           image_is_being_written (files_text ("%s.duet", creation->file)))
+  else if (image_file_is_being_written (creation->file) ||
+           image_file_is_being_written (files_text ("%s.duet", creation->file)))
     complain ("%s is in use by a program that runs on %s: choose another name.",
               creation->file, host);
   else if (access (creation->file, F_OK) == -1) {

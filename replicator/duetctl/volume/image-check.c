@@ -8,7 +8,7 @@
 
 #include "base/fileio.h"
 #include "image-check.h"
-#include "image.h"
+#include "image-file.h"
 #include "net/time-limits.h"
 
 enum {
@@ -88,11 +88,11 @@ check_range (char *line, void *argument)
 static enum image_fault
 check_map (struct layer *layer)
 {
-  CLEANUP_FREE char *options = image_qemu_options (layer->path, layer->format);
+  CLEANUP_FREE char *options = image_file_options (layer->path, layer->format);
   const char *data_file = string_at (layer->details, "data-file");
 
   layer->file = data_file != NULL ? data_file : layer->path;
-  if (image_is_being_written (layer->file))
+  if (image_file_is_being_written (layer->file))
     return IMAGE_IS_IN_USE;
   layer->file_size = size_of (layer->file);
   switch (run_for_lines (
@@ -117,7 +117,7 @@ check_headers (struct layer *layer)
     if (fault != IMAGE_IS_WHOLE)
       break;
     layer->file = text_at (extent, "filename");
-    if (image_is_being_written (layer->file))
+    if (image_file_is_being_written (layer->file))
       fault = IMAGE_IS_IN_USE;
     else if (strcmp (type, "FLAT") != 0 && strcmp (type, "VMFS") != 0)
       fault = image_header_check (layer->file, layer->format, 0);
@@ -151,7 +151,7 @@ check_parent (struct layer *layer, const json_t *below)
       ? IMAGE_LACKS_PARENT
       : IMAGE_IS_WHOLE;
   if (!has_key (layer->info, "backing-filename-format") &&
-      !text_is (below, "format", image_format_of_name (path)))
+      !text_is (below, "format", image_file_format (path)))
     return IMAGE_IS_UNTYPED;
   /* A raw file states no size, and the image above it may have grown. */
   if (!is_raw || size_of (path) % SECTOR == 0 ||
@@ -170,7 +170,7 @@ check_layer (struct layer *layer, const json_t *below)
   /* A backing file can also be the export of a server. */
   if (fault != IMAGE_IS_WHOLE || !files_exists (layer->path))
     return fault;
-  if (image_is_being_written (layer->path))
+  if (image_file_is_being_written (layer->path))
     return IMAGE_IS_IN_USE;
   if (strcmp (layer->format, "raw") == 0)
     return IMAGE_IS_WHOLE;

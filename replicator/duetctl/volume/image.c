@@ -5,16 +5,15 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/fileio.h"
 #include "image-check.h"
+#include "image-file.h"
 #include "image.h"
 #include "net/time-limits.h"
 #include "volumes.h"
@@ -22,112 +21,7 @@
 
 enum { SECTOR = 512, INFO_MS = 60000 };
 
-/* --------------------------------------------------------------- in use */
-
-/* Is the file on a local disk?  On a network file system, F_SETLEASE cannot be
- * used to find out whether the file is being written.
- */
-static bool
-is_local (int fd)
-{
-  struct statfs found;
-  uint32_t type;
-
-  if (fstatfs (fd, &found) == -1)
-    return false;
-  type = (uint32_t) found.f_type;
-  return type != NFS_SUPER_MAGIC && type != CIFS_SUPER_MAGIC &&
-    type != SMB2_SUPER_MAGIC;
-}
-
-bool
-image_is_being_written (const char *path)
-{
-  struct stat stat;
-  CLEANUP_CLOSE int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  bool in_use = false;
-
-  if (fd == -1)
-    return false;
-  /* The kernel grants a read lease only if no program has opened the file for
-   * writing.  For a block device, an open with O_EXCL fails if the device is
-   * mounted or belongs to another device (md, LVM).
-   */
-  if (fstat (fd, &stat) == 0 && S_ISBLK (stat.st_mode)) {
-    CLEANUP_CLOSE int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
-
-    in_use = alone == -1 && errno == EBUSY;
-  }
-  else if (is_local (fd)) {
-    in_use = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
-    fcntl (fd, F_SETLEASE, F_UNLCK);
-  }
-  return in_use;
-}
-
 /* --------------------------------------------------------------- format */
-
-static bool
-ends_with (const char *path, const char *end)
-{
-  size_t length = strlen (path), cut = strlen (end);
-
-  return length > cut && strcasecmp (path + length - cut, end) == 0;
-}
-
-const char *
-image_format_of_name (const char *path)
-{
-  static const char *const formats[][2] = {
-    { ".qcow2", "qcow2" },
-    { ".qcow", "qcow2" },
-    { ".qed", "qed" },
-    { ".vmdk", "vmdk" },
-    { ".vdi", "vdi" },
-    { ".vhd", "vpc" },
-    { ".avhd", "vpc" },
-    { ".vpc", "vpc" },
-    { ".vhdx", "vhdx" },
-    { ".avhdx", "vhdx" },
-    { ".dmg", "dmg" },
-    { ".hds", "parallels" },
-    { ".parallels", "parallels" },
-  };
-
-  for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
-    if (ends_with (path, formats[i][0]))
-      return formats[i][1];
-  return "raw";
-}
-
-/* By default, QEMU takes the size of many VHDs from their geometry, which is
- * rounded down.
- */
-char *
-image_qemu_options (const char *path, const char *format)
-{
-  char *options = format_text (
-    "driver=%s,%sfile.filename=", format,
-    strcmp (format, "vpc") == 0 ? "force_size_calc=current_size," : "");
-
-  for (; *path != '\0'; path++)
-    format_append (&options, *path == ',' ? "%c," : "%c", *path);
-  return options;
-}
-
-bool
-image_is_wrapped (const char *path, char what[IMAGE_CONTENTS])
-{
-  struct contents contents;
-  CLEANUP_CLOSE int fd = open (path, O_RDONLY | O_CLOEXEC);
-  off_t size = fd != -1 ? lseek (fd, 0, SEEK_END) : -1;
-  bool wrapped = size > 0 &&
-    contents_probe (fd, (uint64_t) size, &contents) == 0 && contents.wrapped;
-
-  if (wrapped)
-    snprintf (what, IMAGE_CONTENTS, "%s", contents.what);
-  return wrapped;
-}
 
 /* Returns another file that the image needs, or NULL. */
 static const char *
@@ -156,11 +50,11 @@ needed_file (const json_t *info, const char *path)
 static bool
 check_raw_disk (const char *from, const char *path)
 {
-  const char *named = image_format_of_name (path);
+  const char *named = image_file_format (path);
   char what[IMAGE_CONTENTS];
   struct stat stat;
 
-  if (image_is_wrapped (path, what))
+  if (image_file_is_wrapped (path, what))
     return fail_with (
       false,
       "--from=%s is %s: unpack or convert it first.  If a disk really looks "
@@ -188,8 +82,8 @@ check_raw_disk (const char *from, const char *path)
 static bool
 check_suffix (const char *from, const struct image *image)
 {
-  return strcmp (image->format, image_format_of_name (image->path)) == 0 ||
-    ends_with (image->path, files_text (".%s", image->format)) ||
+  return strcmp (image->format, image_file_format (image->path)) == 0 ||
+    image_file_ends_with (image->path, files_text (".%s", image->format)) ||
     fail_with (
            false,
            "--from=%s looks like a %s image, but its name does not say so.  "
@@ -228,7 +122,7 @@ is_fixed_vhd (const char *path)
 {
   char what[IMAGE_CONTENTS];
 
-  return image_is_wrapped (path, what) && strcmp (what, CONTENTS_VHD) == 0;
+  return image_file_is_wrapped (path, what) && strcmp (what, CONTENTS_VHD) == 0;
 }
 
 /* Fills in the format of IMAGE from its content.  Returns false after printing
@@ -268,7 +162,7 @@ ask_qemu (const char *from, const char *format, struct image *image)
     snprintf (image->format, sizeof image->format, "%s", format);
   else if (!detect_format (from, image))
     return false;
-  CLEANUP_FREE char *options = image_qemu_options (image->path, image->format);
+  CLEANUP_FREE char *options = image_file_options (image->path, image->format);
   json_auto_t *info = run_for_json_limited (
     WORDS ("qemu-img", "info", "--output=json", "--image-opts", options),
     INFO_MS);
@@ -320,7 +214,7 @@ image_open (const char *from, const char *format, struct image *image)
     complain ("--from=%s is neither a file nor a disk.  For a pipe, use "
               "--from=-.",
               from);
-  else if (image_is_being_written (image->path))
+  else if (image_file_is_being_written (image->path))
     complain ("--from=%s is in use: a copy would mix old and new data.  Stop "
               "the program that writes to it, or copy a snapshot of it.",
               from);
@@ -355,7 +249,7 @@ copy_image (const struct image *image, const char *to, uint64_t size)
     return image_copy_pipe (to, size);
   if (image->nbd != NULL)
     return image_copy_remote (image, to);
-  CLEANUP_FREE char *options = image_qemu_options (image->path, image->format);
+  CLEANUP_FREE char *options = image_file_options (image->path, image->format);
   const char *const *words = WORDS ("qemu-img", "convert",
                                     terminal_is_used () ? "-p" : "-q", "-Oraw",
                                     "--image-opts", options, to);
@@ -368,7 +262,7 @@ copy_image (const struct image *image, const char *to, uint64_t size)
     complain ("%s was not imported, because qemu-img has failed.", image->path);
   if (status != 0)
     return false;
-  if (!image_is_being_written (image->path))
+  if (!image_file_is_being_written (image->path))
     return true;
   return fail_with (
     false,

@@ -3,6 +3,7 @@
  * image.h: the disk image from which a volume is created.
  *
  *   image.c        files and devices
+ *   image-file.h   facts about one of these files
  *   image-check.h  whether these files are complete
  *   image-pipe.c   standard input
  *   clone.c        exports of an NBD server, and snapshots of other volumes
@@ -15,7 +16,7 @@
 
 #include "duetctl/run/watch.h"
 
-enum { IMAGE_FORMAT = 32, IMAGE_CONTENTS = 64 };
+enum { IMAGE_FORMAT = 32 };
 
 struct image {
   char *path;
@@ -59,20 +60,5 @@ bool image_reserve_pipe (void);
 /* Like image_connect and image_copy_remote, for exactly SIZE bytes of input. */
 bool image_open_pipe (struct image *image);
 bool image_copy_pipe (const char *file, uint64_t size);
-
-/* Returns the format that the suffix of PATH stands for, or "raw". */
-const char *image_format_of_name (const char *path);
-/* Returns the value of qemu-img's --image-opts, which the caller frees. */
-char *image_qemu_options (const char *path, const char *format);
-
-/* Does the data at PATH look like an image or an archive?  Sets WHAT to its
- * type.
- */
-bool image_is_wrapped (const char *path, char what[IMAGE_CONTENTS]);
-
-/* Has a program on this machine opened the file PATH for writing, or is the
- * device PATH mounted?  Returns false if this is unknown.
- */
-bool image_is_being_written (const char *path);
 
 #endif /* DUET_DUETCTL_IMAGE_H */
