@@ -38,12 +38,12 @@ static const char *const fault_texts[] = {
   [IMAGE_IS_SHORT] = "ends too early, so it was not copied completely.  Copy "
                      "it again",
   [IMAGE_IS_DAMAGED] = "is damaged, or was not copied completely: run qemu-img "
-                       "check on it",
+                       "check -f FORMAT on it",
   [IMAGE_IS_AMBIGUOUS] = "begins with the header of another VHD.  If it is a "
                          "VHD of fixed size, give --format=raw",
   [IMAGE_IS_UNTYPED] = "does not state the format of its backing file, which "
                        "may be the raw disk of a guest.  Set the format with "
-                       "qemu-img rebase -u -F",
+                       "qemu-img rebase -u -f FORMAT -b FILE -F FORMAT",
   [IMAGE_LACKS_PARENT] = "has only the differences to a parent that qemu-img "
                          "cannot open.  Merge the two with the program that "
                          "has made them",

@@ -20,8 +20,8 @@ unnamed ()
     for (@commands) {
       s/["\x27,\s]+/ /g;
       my $needs_second = /^ ?qemu-img compare/ || / -b /;
-      # copy_image adds the remaining words, -f among them, one by one.
-      next if $ARGV =~ /image\.c$/ && $_ eq " qemu-img convert ";
+      # detect_format asks for the format, which the suffix must confirm.
+      next if $ARGV =~ /image\.c$/ && /^ qemu-img info --output=json image->/;
       print "$ARGV: $_\n"
         if !/ --image-opts / && (!/ -f / || $needs_second && !/ -F /);
     }' "$@"
