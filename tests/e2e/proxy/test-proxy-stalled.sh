@@ -30,12 +30,19 @@ start_actor b
 touch "$dir/b.refuse"
 : > "$dir/a.asked"
 start_test_proxy a b -- timeout=500 connections=1
-nbd_python "h.pread (1, 0)"
-echo 3 > "$dir/a.slow"
 nbd_python "
+# The proxy opens a new session when it is no longer idle.
+while all (':idle' in name for name in open ('$dir/a.asked')):
+    h.pread (1, 0)
+h.pread (1, 0)
+os.truncate ('$dir/a.asked', 0)
+with open ('$dir/a.slow', 'w') as slow:
+    print (3, file=slow)
 h.pwrite (b'3' * 512, 0)
 assert h.pread (512, 0) == b'3' * 512"
-[ "$(wc -l < "$dir/a.asked")" -eq 1 ] || fail 'left a slow node'
+if grep -v :idle "$dir/a.asked"; then
+  fail 'left a slow node'
+fi
 [ "$(wc -l < "$dir/b.asked")" -ge 2 ] || fail 'b was not probed'
 if grep -q unreachable "$dir/b.asked"; then
   fail 'told b that a cannot be reached'

@@ -56,9 +56,11 @@ nbd_python 'h.pread (512, 0)'
 stop_nbdkit proxy
 
 # Without state=: another id, no generation.
+: > "$dir/b.asked"
 start_test_proxy a b -- connections=1
 nbd_python 'h.pread (512, 0)'
-[[ $(last_of b) == duet/1:*:*:$none* ]] || fail "asked: $(last_of b)"
+[[ $(head -n 1 "$dir/b.asked") == duet/1:*:*:$none* ]] ||
+  fail "asked: $(cat "$dir/b.asked")"
 [ "$(last_of b | cut -d: -f2)" != "$id" ] || fail 'the same client id'
 stop_nbdkit proxy
 
@@ -79,6 +81,12 @@ has_connections ()
 }
 : > "$dir/b.asked"
 start_test_proxy a b -- connections=4 state="$dir/state" "$(http_of proxy)"
+# An idle proxy would open a new session.
+mkfifo "$dir/done"
+nbd_python "open ('$dir/done').read ()" &
+tracked+=($!)
+exec {user}> "$dir/done"
+wait_for 10 "grep -qv :idle '$dir/b.asked'"
 nbd_python 'h.pread (512, 0)'
 has_connections 1 0 || fail 'more connections than are needed'
 touch "$dir/b.full"
@@ -89,8 +97,10 @@ wait_for 10 'read_several; has_connections 4 0' ||
   fail 'it does not ask again for what was missing'
 grep -q '1 of 2 connections.* before the handshake: .*connection limit' \
   "$dir/proxy.log" || fail 'the log has no reason'
-wait_for 10 "[ \$(wc -l < '$dir/b.asked') -eq 4 ]"
-[ "$(sort -u "$dir/b.asked" | wc -l)" -eq 1 ] || fail 'different names'
+wait_for 10 "[ \$(grep -cv :idle '$dir/b.asked') -eq 4 ]"
+[ "$(grep -v :idle "$dir/b.asked" | sort -u | wc -l)" -eq 1 ] ||
+  fail 'different names'
+exec {user}>&-
 
 # Without any client it notes under what it was taken in.
 third=3.00000000000000cc
