@@ -193,7 +193,7 @@ mapfile -t new_python < <(printf '%s\n' "${new_files[@]}" | grep '\.py$')
 
 # cppcheck looks for no system header, and must know the loops of this one.  A
 # fuzzer includes http.c, which is exempt.  POSIX defines NULL as a pointer, so
-# it may end a list of arguments.
+# it may end a list of arguments.  cppcheck cannot parse the macros of watch.h.
 queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
           grep -o '/[^ ]*/queue.h')
 [ ${#new_c[@]} -eq 0 ] || complain_lines < <(
@@ -202,7 +202,7 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
     --suppress=missingInclude --suppress=unmatchedSuppression \
     --suppress='*:replicator/shared/http/http.c' --suppress=varFuncNullUB \
     --template='{file}:{line}: {message} ({id})' \
-    --include="$queue" -D_GNU_SOURCE \
+    --include="$queue" -D_GNU_SOURCE -DDUET_DUETCTL_WATCH_H \
     '-Djson_object_foreach(o,k,v)=while(next(o,&k,&v))' \
     -Iinclude -Ireplicator{,/node,/shared} -Itests "${new_c[@]}" 2>&1)
 # Variables go to and from the functions that tests source, and wait_for.
