@@ -226,7 +226,7 @@ end_dial (unsigned node, struct core_event event)
   node_step (node, &event);
 }
 
-/* What is on its way is lost, and nobody is told.  If IS_ONE_WAY, the peer
+/* What is on its way is lost without an error.  If IS_ONE_WAY, the peer
  * still gets the frames of NODE.
  */
 static void

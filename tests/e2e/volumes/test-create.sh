@@ -166,7 +166,7 @@ done
 : > empty.raw
 refused_at 1 'a disk of 0 bytes' alpha create vm --from=empty.raw --format=raw
 refused_at 2 '^duetctl: 0: ' alpha create vm 0
-# A limit for the process stands in for that of a file system.
+# A limit for the process simulates that of a file system.
 ! on_machine alpha bash -c 'trap "" XFSZ; ulimit -f 1048576
   duetctl create vm 2G --peer-via=ssh' 2> "$dir/says" &&
   grep -q 'allows no file of 2G' "$dir/says" || fail "$(cat "$dir/says")"
