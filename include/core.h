@@ -334,8 +334,9 @@ enum core_event_type {
    * the size is unchanged.
    */
   EV_GROWN,
-  /* ACT_HOLES is finished.  Fields: version, payload (the map page, with a bit
-   * set for each region that is a hole).
+  /* ACT_HOLES is finished.  Fields: version, payload (BITMAPS_PAGE_BYTES, with
+   * a bit set for each hole), bytes (the next offset after the range that may
+   * have data, or the size).
    */
   EV_HOLES,
   /* ACT_SNAPSHOT is finished, and its result is durable.
@@ -644,9 +645,10 @@ enum core_action_type {
    * time.
    */
   ACT_GROW,
-  /* Find the regions of map page "first" that are holes of the data file.
-   * EV_HOLES follows, with the same "version".  If there are several requests,
-   * only the newest counts.
+  /* Find the holes of the data file in a range.  Each bit of the result stands
+   * for "blocks" blocks.  EV_HOLES follows, with the same "version".  If there
+   * are several requests, only the newest counts.
+   * Fields: offset, length, blocks, version.
    */
   ACT_HOLES,
   /* Run a snapshot operation.  A new snapshot must contain all earlier writes

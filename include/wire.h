@@ -115,8 +115,9 @@ enum {
   /* data frames up to seq.  The first MARKS has counts, too: seq is the */    \
   /* sender's, length is the newest that it knows of the peer's */             \
   X (WIRE_COUNT, "count", false)                                               \
-  /* source: which regions of map page offset are */                           \
-  /* holes?  target: a bit for each region */                                  \
+  /* source: which of length chunks, from chunk arg on, are holes? */          \
+  /* target: a bit for each chunk; seq = its next chunk with data. */          \
+  /* length = 0 (release 0.8): the regions of map page offset */               \
   X (WIRE_HOLES_REQUEST, "holes-request", false)                               \
   X (WIRE_HOLES, "holes", true)                                                \
   /* offset = enum wire_snapshot; arg = id.  A new */                          \

@@ -246,8 +246,8 @@ act_persist_map (struct sim *sim, struct node *node,
              node_event (node, map_durable));
 }
 
-/* What the file system says of them may be too little, and is true of the
- * moment when it looks.
+/* The file system may miss a hole, and its answer is true at that moment.  The
+ * range begins at cell event->a, and each bit stands for event->b cells.
  */
 static void
 holes_seen (struct sim *sim, const struct sim_event *event)
@@ -255,15 +255,15 @@ holes_seen (struct sim *sim, const struct sim_event *event)
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_HOLES, .version = event->c };
   uint8_t bits[BITMAPS_PAGE_BYTES] = { 0 };
-  uint32_t cell = 0, end, region;
+  uint32_t cell = event->a, end, i;
 
-  for (region = 0; cell < node->disk.cells; region++) {
-    end = (region + 1) * sim->region_cells;
+  for (i = 0; cell < node->disk.cells; i++) {
+    end = cell + event->b;
     while (cell < end && cell < node->disk.cells &&
            tag_value (node->disk.cache[cell]) == 0)
       cell++;
     if ((cell == end || cell == node->disk.cells) && !sim_chance (sim, 8))
-      bits[region / 8] |= (uint8_t) (1 << region % 8);
+      bits[i / 8] |= (uint8_t) (1 << i % 8);
     cell = end;
   }
   done.payload = bits;
@@ -275,6 +275,8 @@ act_holes (struct sim *sim, struct node *node, const struct core_action *action)
 {
   struct sim_event event = node_event (node, holes_seen);
 
+  event.a = cell_at (action->offset);
+  event.b = (uint32_t) action->blocks * SIM_BLOCK_CELLS;
   event.c = action->version;
   sim_after (sim, sim_delay (sim, 300) + node->disk.slow_us, event);
 }
@@ -542,6 +544,11 @@ act_send (struct sim *sim, struct node *node, const struct core_action *action)
     memcpy (packet->payload,
             core_map_page (node->core, (uint32_t) action->frame.offset),
             BITMAPS_PAGE_BYTES);
+    break;
+  case WIRE_HOLES_REQUEST:
+    /* Release 0.8 neither sets nor reads these fields. */
+    if (sim->options.script == NULL && sim->options.seed % 5 == 3)
+      packet->frame.arg = packet->frame.length = 0;
     break;
   case WIRE_HOLES:
     packet->payload = sim_alloc (sim, BITMAPS_PAGE_BYTES);

@@ -163,7 +163,7 @@ START_TEST (a_resync_sees_the_data_of_another_program)
 
   must_open (8 * MIB);
   write_file (file, 2 * MIB + 5, "x", 1);
-  store_holes (store, 0, MIB, &holes, 1);
+  store_holes (store, 0, 8 * MIB, MIB, &holes);
   ck_assert_uint_eq (holes, 0xff & ~4);
 
   /* While clients write, only a read finds such data. */

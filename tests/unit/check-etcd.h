@@ -60,6 +60,8 @@ static struct {
   uint64_t tx;
   uint64_t frames; /* a bit for each type that was sent */
   unsigned map_saves;
+  struct core_action search; /* the newest ACT_HOLES */
+  struct wire_frame sent;    /* the newest frame, except for pings */
 } w;
 
 static inline struct gen_record
@@ -127,6 +129,8 @@ act (const struct core_action *action)
     w.frames |= UINT64_C (1) << action->frame.type;
     if (action->frame.type == WIRE_PING)
       w.ping = action->frame.arg;
+    else
+      w.sent = action->frame;
     if (action->frame.type == WIRE_FLUSH)
       w.peer_flush = action->frame.arg;
     if (action->frame.type == WIRE_SWITCH_GRANT)
@@ -146,6 +150,7 @@ act (const struct core_action *action)
     w.open_error = action->error;
     break;
   case ACT_PERSIST_MAP: w.map_saves++; break;
+  case ACT_HOLES: w.search = *action; break;
   case ACT_LOCAL: w.local = action->slot + 1; break;
   case ACT_FLUSH_STORE: w.flushing = action->version; break;
   case ACT_GROW: w.grow = action->length; break;

@@ -119,13 +119,19 @@ by_holes (void)
 {
   uint8_t bits;
 
-  store_holes (store, LOST, BYTES, &bits, 1);
+  store_holes (store, LOST, BYTES, BYTES, &bits);
   return (bits & 1) != 0;
+}
+
+static bool
+by_hole_blocks (void)
+{
+  return store_hole_blocks (store, LOST, STORE_BLOCK) != 0;
 }
 
 static bool (*const readers[]) (void) = {
   by_read,    by_cached_read, by_chunk_read, by_new_proxy,
-  by_extents, by_next_data,   by_holes,
+  by_extents, by_next_data,   by_holes,      by_hole_blocks,
 };
 
 enum { READERS = sizeof readers / sizeof readers[0] };

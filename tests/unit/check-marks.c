@@ -562,18 +562,42 @@ END_TEST
 /* All three regions were holes on both nodes when the search began.  One was
  * written since, and a write to another one is in flight.
  */
-START_TEST (a_write_during_the_search_makes_a_hole_dirty)
+START_TEST (a_write_during_the_search_keeps_a_hole_marked)
 {
-  static const uint8_t holes[BITMAPS_PAGE_BYTES] = { 7 };
   struct bitmaps *bitmaps = bitmaps_new (3 * MIB, MIB);
 
   bitmaps_compare_all (bitmaps);
   bitmaps_note_write (bitmaps, 0, 1, 99);
   bitmaps_note_write (bitmaps, MIB, 1, 100);
   bitmaps_use (bitmaps, 2 * MIB, 1, 99);
-  bitmaps_holes (bitmaps, 0, holes, holes, 100);
+  bitmaps_common_hole (bitmaps, 0, bitmaps_chunks (bitmaps), 100);
   ck_assert (!bitmaps_overlap (bitmaps, 0, MIB));
   ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 2 * MIB);
+  bitmaps_free (bitmaps);
+}
+END_TEST
+
+/* Near ranges share a search.  Single dirty blocks get none. */
+START_TEST (a_search_for_holes_covers_only_much_work)
+{
+  enum { PER_GIB = (1 << 30) / BITMAPS_CHUNK, COUNT = 2 * PER_GIB };
+  struct bitmaps *bitmaps = bitmaps_new (16 * GIB, MIB);
+  uint64_t first = 0, end;
+
+  for (uint64_t at = 0; at < 16 * GIB; at += 8 * MIB)
+    bitmaps_dirty (bitmaps, at, 1);
+  bitmaps_compare_range (bitmaps, GIB, 16 * MIB);
+  bitmaps_compare_range (bitmaps, GIB + 48 * MIB, 16 * MIB);
+  bitmaps_dirty (bitmaps, 2 * GIB, 3 * GIB);
+  ck_assert (bitmaps_next_to_search (bitmaps, COUNT, &first, &end));
+  ck_assert_uint_eq (first, PER_GIB);
+  ck_assert_uint_eq (end, PER_GIB + PER_GIB / 16);
+  first = end;
+  ck_assert (bitmaps_next_to_search (bitmaps, COUNT, &first, &end));
+  ck_assert_uint_eq (first, 2 * PER_GIB);
+  ck_assert_uint_eq (end, first + COUNT);
+  first = 5 * PER_GIB;
+  ck_assert (!bitmaps_next_to_search (bitmaps, COUNT, &first, &end));
   bitmaps_free (bitmaps);
 }
 END_TEST
@@ -603,7 +627,8 @@ main (void)
   tcase_add_test (tcase, next_chunk_wraps);
   tcase_add_test (tcase, grown_marks_keep_what_they_know);
   tcase_add_test (tcase, four_gib_at_once);
-  tcase_add_test (tcase, a_write_during_the_search_makes_a_hole_dirty);
+  tcase_add_test (tcase, a_search_for_holes_covers_only_much_work);
+  tcase_add_test (tcase, a_write_during_the_search_keeps_a_hole_marked);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

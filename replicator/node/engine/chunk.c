@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * chunk.c: reads the chunks of a resync.  The target computes hashes of its
- * blocks, and the source compares its own blocks with them.
+ * blocks, and the source compares its own blocks with them.  Neither node reads
+ * a hole.
  */
 #include <errno.h>
 #include <string.h>
@@ -19,52 +20,78 @@ hash_block (const uint8_t *data, size_t length, uint8_t hash[WIRE_HASH])
   memcpy (hash, canonical.digest, WIRE_HASH);
 }
 
-/* Reads COUNT blocks of the chunk, starting with block FIRST.  Sets a bit in
- * *BAD for each block that is still unreadable after an attempt to repair it.
- */
-static int
-read_run (struct engine *engine, const struct core_action *action,
-          uint64_t first, uint64_t count, uint64_t *bad)
-{
-  uint8_t *data = engine->chunks[action->slot].data;
-  uint64_t begin = first * BITMAPS_BLOCK, end = begin + count * BITMAPS_BLOCK;
-  uint64_t found;
+/* The blocks of one chunk.  Each mask has one bit for each block. */
+struct blocks {
+  uint8_t *data;
+  uint64_t offset, length; /* bytes */
+  bool repairs;            /* an unreadable block is fetched from the peer */
+  uint64_t holes;          /* these are zeros, and are not in "data" */
+  uint64_t bad;            /* these cannot be read */
+  uint8_t hole_hash[WIRE_HASH];
+};
 
-  if (end > action->length)
-    end = action->length;
-  engine->work.read_bytes += end - begin;
-  if (store_read_blocks (engine->store, data + begin, action->offset + begin,
-                         end - begin, &found) == -1)
+static size_t
+block_length (const struct blocks *blocks, uint64_t i)
+{
+  uint64_t left = blocks->length - i * BITMAPS_BLOCK;
+
+  return left < BITMAPS_BLOCK ? (size_t) left : BITMAPS_BLOCK;
+}
+
+static void
+hash_of (const struct blocks *blocks, uint64_t i, uint8_t hash[WIRE_HASH])
+{
+  if ((blocks->holes >> i & 1) != 0)
+    memcpy (hash, blocks->hole_hash, WIRE_HASH);
+  else
+    hash_block (blocks->data + i * BITMAPS_BLOCK, block_length (blocks, i),
+                hash);
+}
+
+/* Reads the blocks from FIRST up to LAST, without that one. */
+static int
+read_run (struct engine *engine, struct blocks *blocks, uint64_t first,
+          uint64_t last)
+{
+  uint8_t *data = blocks->data + first * BITMAPS_BLOCK;
+  uint64_t offset = blocks->offset + first * BITMAPS_BLOCK;
+  uint64_t length = (last - 1 - first) * BITMAPS_BLOCK +
+    block_length (blocks, last - 1);
+  uint64_t bad;
+
+  engine->work.read_bytes += length;
+  if (store_read_blocks (engine->store, data, offset, length, &bad) == -1)
     return -1;
-  if (found != 0) {
-    if (engine_repair (engine, action->offset + begin, end - begin, false) ==
-          REPAIR_FAILED ||
-        store_read_blocks (engine->store, data + begin, action->offset + begin,
-                           end - begin, &found) == -1) {
-      errno = EIO;
-      return -1;
-    }
-    *bad |= found << first;
+  if (bad != 0 && blocks->repairs &&
+      (engine_repair (engine, offset, length, false) == REPAIR_FAILED ||
+       store_read_blocks (engine->store, data, offset, length, &bad) == -1)) {
+    errno = EIO;
+    return -1;
   }
+  blocks->bad |= bad << first;
   return 0;
 }
 
-/* Reads the blocks of the chunk that action->blocks selects.  Adjacent blocks
- * are read together.
+/* Reads the WANTED blocks, except for holes.  Adjacent blocks are read
+ * together.  A single block is read without a search for holes.
  */
 static int
-read_blocks (struct engine *engine, const struct core_action *action,
-             uint64_t *bad)
+read_blocks (struct engine *engine, struct blocks *blocks, uint64_t wanted)
 {
-  uint64_t first = 0, last,
-           blocks = (action->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
+  static const uint8_t zeros[BITMAPS_BLOCK];
+  uint64_t count = (blocks->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
 
-  for (; first < blocks; first = last + 1) {
+  if ((wanted & (wanted - 1)) != 0)
+    blocks->holes = wanted &
+      store_hole_blocks (engine->store, blocks->offset, blocks->length);
+  if (blocks->holes != 0)
+    hash_block (zeros, sizeof zeros, blocks->hole_hash);
+  wanted &= ~blocks->holes;
+  for (uint64_t first = 0, last; first < count; first = last + 1) {
     last = first;
-    while (last < blocks && (action->blocks >> last & 1) != 0)
+    while (last < count && (wanted >> last & 1) != 0)
       last++;
-    if (last > first &&
-        read_run (engine, action, first, last - first, bad) == -1)
+    if (last > first && read_run (engine, blocks, first, last) == -1)
       return -1;
   }
   return 0;
@@ -92,14 +119,18 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
 {
   struct engine_chunk *chunk = &engine->chunks[action->slot];
   struct core_event event = { .type = EV_CHUNK_DONE, .slot = action->slot };
+  struct blocks blocks = { .data = chunk->data,
+                           .offset = action->offset,
+                           .length = action->length,
+                           .repairs = true };
   uint64_t i;
 
-  if (read_blocks (engine, action, &event.unreadable) == -1)
+  if (read_blocks (engine, &blocks, action->blocks) == -1)
     event.error = errno;
+  event.unreadable = blocks.bad;
+  /* The core may also send an equal block, and the buffer lacks the holes. */
+  event.zeros = blocks.holes;
   for (i = 0; event.error == 0 && i * BITMAPS_BLOCK < action->length; i++) {
-    const uint8_t *data = chunk->data + i * BITMAPS_BLOCK;
-    uint64_t left = action->length - i * BITMAPS_BLOCK;
-    size_t length = left < BITMAPS_BLOCK ? (size_t) left : BITMAPS_BLOCK;
     uint8_t hash[WIRE_HASH];
 
     if ((action->blocks >> i & 1) == 0)
@@ -111,12 +142,13 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
     if (action->compare && is_zeros (chunk->hashes + i * WIRE_HASH, WIRE_HASH))
       event.peer_unreadable |= UINT64_C (1) << i;
     else if (action->compare) {
-      hash_block (data, length, hash);
+      hash_of (&blocks, i, hash);
       if (memcmp (hash, chunk->hashes + i * WIRE_HASH, WIRE_HASH) == 0)
         continue;
     }
     event.blocks |= UINT64_C (1) << i;
-    if (is_zeros (data, length))
+    if ((blocks.holes >> i & 1) == 0 &&
+        is_zeros (chunk->data + i * BITMAPS_BLOCK, block_length (&blocks, i)))
       event.zeros |= UINT64_C (1) << i;
   }
   if (action->compare &&
@@ -147,29 +179,23 @@ int
 engine_answer_hash (struct engine *engine, uint32_t link,
                     const struct wire_frame *request)
 {
-  uint32_t blocks = (request->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK, i;
+  size_t count = (request->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
   struct core_action action = { .link = link, .frame = *request };
+  struct blocks blocks = { .data = engine->hash_buffer,
+                           .offset = request->offset,
+                           .length = request->length };
   struct out_frame *frame;
-  uint64_t bad;
 
-  if (store_read_blocks (engine->store, engine->hash_buffer, request->offset,
-                         request->length, &bad) == -1)
+  if (read_blocks (engine, &blocks, UINT64_MAX) == -1)
     return errno;
-  engine->work.read_bytes += request->length;
   action.frame.type = WIRE_HASH_REPLY;
   action.frame.flags = 0;
-  frame = engine_new_frame (engine, &action, (size_t) blocks * WIRE_HASH);
-  memset (frame + 1, 0, (size_t) blocks * WIRE_HASH);
-  log_bad (engine, request, bad);
-  for (i = 0; i < blocks; i++) {
-    uint32_t left = request->length - i * BITMAPS_BLOCK;
-
-    if ((bad >> i & 1) != 0)
-      continue;
-    hash_block (engine->hash_buffer + (size_t) i * BITMAPS_BLOCK,
-                left < BITMAPS_BLOCK ? left : BITMAPS_BLOCK,
-                (uint8_t *) (frame + 1) + (size_t) i * WIRE_HASH);
-  }
+  frame = engine_new_frame (engine, &action, count * WIRE_HASH);
+  memset (frame + 1, 0, count * WIRE_HASH);
+  log_bad (engine, request, blocks.bad);
+  for (size_t i = 0; i < count; i++)
+    if ((blocks.bad >> i & 1) == 0)
+      hash_of (&blocks, i, (uint8_t *) (frame + 1) + i * WIRE_HASH);
   pthread_mutex_lock (&engine->lock);
   link_queue (engine->link, &frame->link);
   engine->deferred.flush = true;

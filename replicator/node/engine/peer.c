@@ -206,6 +206,9 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
   /* Other frames may refer to all data that was sent before them. */
   if (!is_data (frame) && frame->type != WIRE_PREPARE)
     engine_apply_waiting (engine);
+  /* A hole must not be reported if a write into it is still held. */
+  if (frame->type == WIRE_HOLES_REQUEST)
+    engine_apply_held (engine);
   pthread_mutex_lock (&engine->lock);
   note_frame_locked (engine, link, frame, payload);
   woken = ack && engine->free_request_count == CORE_REQUESTS_MAX - 1;

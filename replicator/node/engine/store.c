@@ -24,7 +24,7 @@ struct map_job {
 
 struct holes_job {
   uint64_t version;
-  uint64_t region_size, offset; /* bytes */
+  uint64_t offset, length, unit; /* bytes */
   uint8_t bits[BITMAPS_PAGE_BYTES];
 };
 
@@ -95,8 +95,8 @@ run_holes (void *opaque, void *data)
                               .version = job->version,
                               .payload = job->bits };
 
-  store_holes (engine->store, job->offset, job->region_size, job->bits,
-               sizeof job->bits);
+  event.bytes = store_holes (engine->store, job->offset, job->length, job->unit,
+                             job->bits);
   engine_step (engine, &event);
 }
 
@@ -105,10 +105,10 @@ look_for_holes_locked (struct engine *engine, const struct core_action *action)
 {
   struct holes_job *job = job_new (sizeof *job);
 
-  job->version = action->version;
-  job->region_size = core_record (engine->core)->region_size;
-  job->offset = action->first * (uint64_t) BITMAPS_PAGE_BYTES * 8 *
-    job->region_size;
+  *job = (struct holes_job){ .version = action->version,
+                             .offset = action->offset,
+                             .length = action->length,
+                             .unit = action->blocks * BITMAPS_BLOCK };
   jobs_add (engine->jobs, run_holes, job);
 }
 

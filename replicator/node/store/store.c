@@ -797,6 +797,17 @@ store_next_data (const struct store *store, uint64_t offset)
     : offset;
 }
 
+uint64_t
+store_next_hole (const struct store *store, uint64_t offset)
+{
+  uint64_t hole;
+
+  return !store->is_device &&
+      seek (store, offset, store->size, SEEK_HOLE, &hole) == 0
+    ? hole
+    : store->size;
+}
+
 bool
 store_is_device (const struct store *store)
 {
@@ -807,32 +818,6 @@ uint64_t
 store_disk_number (const struct store *store)
 {
   return store->is_device ? UINT64_MAX : store->file_system;
-}
-
-void
-store_holes (struct store *store, uint64_t offset, uint64_t bytes,
-             uint8_t *bits, uint64_t count)
-{
-  uint64_t size = store->size, data = 0, i, start;
-
-  /* Another program may have written into a hole.  The file system is asked
-   * only if that delays no write.
-   */
-  if (store->allocation != NULL && allocation_is_idle (store->allocation))
-    allocation_scan (
-      store->allocation, store->fd, offset,
-      offset + count * 8 * bytes < size ? offset + count * 8 * bytes : size);
-  memset (bits, 0, count);
-  for (i = 0; i < count * 8 && !store->is_device; i++) {
-    start = offset + i * bytes;
-    if (start >= size)
-      return;
-    if (data < start + bytes &&
-        seek (store, start, size, SEEK_DATA, &data) == -1)
-      return;
-    if (data >= start + bytes || data == size)
-      bits[i / 8] |= (uint8_t) (1 << i % 8);
-  }
 }
 
 /* Other threads may write at the same time.  Each answer is right at its own

@@ -125,6 +125,8 @@ void store_set_guard (struct store *store, const struct store_guard *guard);
 int store_check (const struct store *store);
 /* Returns the next offset, from OFFSET on, that may have data. */
 uint64_t store_next_data (const struct store *store, uint64_t offset);
+/* Returns the next offset in a hole, or the size.  This can take long. */
+uint64_t store_next_hole (const struct store *store, uint64_t offset);
 /* On a block device, all of the volume counts as data. */
 bool store_is_device (const struct store *store);
 /* Returns a number that the stores in one file system have in common.  All
@@ -340,11 +342,17 @@ int store_extents (struct store *store, uint64_t offset, uint64_t length,
                    int (*extent) (void *opaque, uint64_t offset,
                                   uint64_t length, bool hole),
                    void *opaque);
-/* Sets bit r % 8 of byte r / 8 of BITS if the BYTES bytes at OFFSET + r * BYTES
- * are certainly a hole.  BITS has COUNT bytes.
+/* Gives BITS one bit for each UNIT bytes of the range, and sets it if they are
+ * certainly a hole.  Returns the next offset after the range that may have
+ * data, or the size.
  */
-void store_holes (struct store *store, uint64_t offset, uint64_t bytes,
-                  uint8_t *bits, uint64_t count);
+uint64_t store_holes (struct store *store, uint64_t offset, uint64_t length,
+                      uint64_t unit, uint8_t *bits);
+/* For up to 64 blocks: returns the bits of those that are certainly holes.  If
+ * the range ends with data, only a hole at its start is found.
+ */
+uint64_t store_hole_blocks (struct store *store, uint64_t offset,
+                            uint64_t length);
 /* Asks the kernel to read ahead (posix_fadvise). */
 int store_cache (struct store *store, uint64_t offset, uint64_t length);
 

@@ -184,6 +184,23 @@ unreadable_is_invalid (struct store *store, uint64_t offset, uint64_t length)
   return invalid;
 }
 
+uint64_t
+unreadable_next (struct store *store, uint64_t offset)
+{
+  struct unreadable *unreadable = &store->unreadable;
+  uint64_t next = UINT64_MAX;
+
+  if (!atomic_load (&unreadable->any))
+    return next;
+  pthread_mutex_lock (&unreadable->lock);
+  uint32_t i = find (&unreadable->list, offset);
+
+  if (i < unreadable->list.count)
+    next = unreadable->list.ranges[i].offset;
+  pthread_mutex_unlock (&unreadable->lock);
+  return next > offset ? next : offset;
+}
+
 void
 unreadable_was_read (struct store *store, uint64_t offset, uint64_t length)
 {

@@ -38,6 +38,10 @@ void unreadable_load (struct store *store);
  */
 bool unreadable_is_invalid (struct store *store, uint64_t offset,
                             uint64_t length);
+/* Returns the first offset from OFFSET on that is in the list of unreadable
+ * blocks, or UINT64_MAX.
+ */
+uint64_t unreadable_next (struct store *store, uint64_t offset);
 /* Call this after a successful read.  Removes earlier read errors in the range
  * from the list of unreadable blocks.
  */

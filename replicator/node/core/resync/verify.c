@@ -5,9 +5,8 @@
  * prevents writes to the chunk on both nodes until the comparison is over, so
  * the result is exact.
  *
- * Regions that are holes on both nodes are skipped.  The search for them covers
- * one page of the region map at a time (resync-holes.c).  If the peer is too
- * old to report its holes, all chunks are read.
+ * Chunks that are holes on both nodes are skipped.  The search for them covers
+ * one range at a time (resync-holes.c).
  *
  * A difference means that a disk has changed data, or that another program
  * wrote to a data file.  The node reports it.  With repair, the primary's block
@@ -121,42 +120,22 @@ verify_runs (const struct core *core)
     (core->verify.slot != NO_SLOT || resync_holes_wanted (core));
 }
 
-static uint64_t
-chunks_per_region (const struct core *core)
-{
-  return core->record.region_size / BITMAPS_CHUNK;
-}
-
-/* Starts the search for holes in the map page that begins with the next chunk.
- */
-static void
-search_holes (struct core *core)
-{
-  struct verify *verify = own (core);
-  uint64_t per_page = HOLES_PAGE_REGIONS * chunks_per_region (core);
-  uint64_t left = bitmaps_chunks (core->bitmaps) - verify->next;
-
-  verify->searched += left < per_page ? left : per_page;
-  resync_holes_search_page (core, (uint32_t) (verify->next / per_page));
-}
-
-/* Counts the next regions as compared, as long as they are holes on both nodes.
+/* Counts the next chunks as compared, as long as they are holes on both nodes.
  */
 static void
 skip_holes (struct core *core)
 {
   struct verify *verify = own (core);
-  uint64_t per_region = chunks_per_region (core);
+  uint64_t begin = verify->next * BITMAPS_CHUNK, end;
 
-  while (verify->next < verify->searched &&
-         resync_holes_on_both (core, verify->next / per_region)) {
-    uint64_t left = core->record.size - verify->next * BITMAPS_CHUNK;
-    uint64_t bytes = left < core->record.region_size ? left
-                                                     : core->record.region_size;
-
-    verify->view.checked_bytes += bytes;
-    verify->next += (bytes + BITMAPS_CHUNK - 1) / BITMAPS_CHUNK;
-  }
+  if (!verify->has_searched)
+    return;
+  verify->next = resync_holes_skip (core, verify->next);
+  end = verify->next * BITMAPS_CHUNK;
+  if (end > core->record.size)
+    end = core->record.size;
+  if (end > begin)
+    verify->view.checked_bytes += end - begin;
 }
 
 static void
@@ -165,8 +144,9 @@ start_next (struct core *core)
   struct verify *verify = own (core);
   uint32_t slot;
 
-  if (verify->next == verify->searched) {
-    search_holes (core);
+  if (!verify->has_searched || verify->next == resync_holes_searched (core)) {
+    verify->has_searched = true;
+    resync_holes_search (core, verify->next);
     return;
   }
   for (slot = 0; slot < CORE_CHUNKS_MAX; slot++)

@@ -11,9 +11,9 @@
 struct verify {
   struct core_verify view;
   bool stop;
+  bool has_searched; /* for holes */
   uint32_t slot;     /* chunk in progress; NO_SLOT: none */
   uint64_t next;     /* number of the next chunk */
-  uint64_t searched; /* the search for holes covers the chunks below this */
   uint64_t rate;     /* bytes per second */
   uint64_t wait_ms;  /* earliest start of the next chunk */
 };

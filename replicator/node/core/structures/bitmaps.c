@@ -28,10 +28,12 @@ enum {
   WORD = 64, /* bits */
   /* 64, so the dirty bits of one chunk fill exactly one word of block_map. */
   CHUNK_BLOCKS = BITMAPS_CHUNK / BITMAPS_BLOCK,
-  /* So many dirty chunks may come from a discard, and are worth a search for
-   * holes.
+  /* So many dirty chunks of 64 may come from a discard, and are worth a search
+   * for holes.
    */
-  MANY_CHUNKS = 64,
+  MANY_CHUNKS = 16,
+  /* Searching so many chunks for holes costs as much as a new request. */
+  SEARCH_GAP = 256,
 };
 
 struct bitmaps *
@@ -415,55 +417,65 @@ bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page, const uint8_t *bits)
   set_page (bitmaps, page, bits, false);
 }
 
-/* The regions of PAGE. */
-static struct span
-page_regions (const struct bitmaps *bitmaps, uint32_t page)
+static bool
+is_worth_a_search (const struct bitmaps *bitmaps, uint64_t word)
 {
-  struct span span = { (uint64_t) page * PAGE_REGIONS,
-                       ((uint64_t) page + 1) * PAGE_REGIONS };
-
-  if (span.end > bitmaps->regions)
-    span.end = bitmaps->regions;
-  return span;
+  return bitmaps->compare_map[word] != 0 ||
+    count_bits (bitmaps->dirty_map[word]) >= MANY_CHUNKS;
 }
 
 bool
-bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page)
+bitmaps_next_to_search (const struct bitmaps *bitmaps, uint64_t count,
+                        uint64_t *first, uint64_t *end)
 {
-  struct span regions = page_regions (bitmaps, page);
-  struct span chunks = { region_chunks (bitmaps, regions.first).first,
-                         region_chunks (bitmaps, regions.end - 1).end };
-  uint64_t i, dirty = 0;
+  struct span chunks = { *first, bitmaps->chunks };
 
-  while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-    if (get_bit (bitmaps->compare_map, i) || ++dirty == MANY_CHUNKS)
-      return true;
-    chunks.first = i + 1;
-  }
-  return false;
+  while ((chunks.first = find_marked (bitmaps, chunks)) < chunks.end &&
+         !is_worth_a_search (bitmaps, chunks.first / WORD))
+    chunks.first += WORD - chunks.first % WORD;
+  if (chunks.first == chunks.end)
+    return false;
+  if (chunks.end - chunks.first > count)
+    chunks.end = chunks.first + count;
+  *first = *end = chunks.first;
+  for (uint64_t word = chunks.first / WORD;
+       word * WORD < chunks.end && word * WORD < *end + SEARCH_GAP; word++)
+    if (is_worth_a_search (bitmaps, word))
+      *end = (word + 1) * WORD;
+  if (*end > chunks.end)
+    *end = chunks.end;
+  return true;
 }
 
 void
-bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
-               const uint8_t *peer, uint64_t since_ms)
+bitmaps_common_hole (struct bitmaps *bitmaps, uint64_t first, uint64_t end,
+                     uint64_t since_ms)
 {
-  struct span regions = page_regions (bitmaps, page), chunks;
-  uint64_t region, i;
-  bool equal;
+  const uint64_t per_region = bitmaps->region_size / BITMAPS_CHUNK;
 
-  for (region = regions.first; region < regions.end; ++region) {
-    if (!get_region (peer, region - regions.first))
+  assert (end <= bitmaps->chunks);
+  for (uint64_t region = first / per_region; region * per_region < end;
+       region++) {
+    if (bitmaps->users[region] == 0 && bitmaps->last_use_ms[region] < since_ms)
       continue;
-    equal = get_region (own, region - regions.first) &&
-      bitmaps->users[region] == 0 && bitmaps->last_use_ms[region] < since_ms;
-    chunks = region_chunks (bitmaps, region);
-    if (equal)
-      put_chunks (bitmaps, chunks, false);
-    while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-      if (get_bit (bitmaps->compare_map, i))
-        put_chunk (bitmaps, i, whole_chunk (bitmaps, i), false);
-      chunks.first = i + 1;
-    }
+    if (first < region * per_region)
+      put_chunks (bitmaps, (struct span){ first, region * per_region }, false);
+    first = (region + 1) * per_region;
+  }
+  if (first < end)
+    put_chunks (bitmaps, (struct span){ first, end }, false);
+}
+
+void
+bitmaps_skip_compare (struct bitmaps *bitmaps, uint64_t first, uint64_t end)
+{
+  struct span chunks = { first, end };
+  uint64_t i;
+
+  while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
+    if (get_bit (bitmaps->compare_map, i))
+      put_chunk (bitmaps, i, whole_chunk (bitmaps, i), false);
+    chunks.first = i + 1;
   }
 }
 

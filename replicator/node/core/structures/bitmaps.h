@@ -188,17 +188,20 @@ void bitmaps_merge_page (struct bitmaps *bitmaps, uint32_t page,
 void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
                         const uint8_t *bits);
 
-/* Must any chunk in the regions of PAGE be compared, or are many chunks dirty?
+/* Finds the next range of at most COUNT chunks, from *FIRST on, in which a
+ * search for holes may save work.  Returns false if there is none.
  */
-bool bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page);
-
-/* Avoids work for the regions of PAGE that are holes on the peer.  The bitmap
- * PEER shows the peer's holes, and OWN shows this node's.  Such a region
- * becomes clean if it is a hole here too and was not written since SINCE_MS.
- * Otherwise its chunks with a compare bit become dirty as a whole.
+bool bitmaps_next_to_search (const struct bitmaps *bitmaps, uint64_t count,
+                             uint64_t *first, uint64_t *end);
+/* The chunks from FIRST to END were holes on both nodes at SINCE_MS.  They
+ * become clean, except in regions that were written since then.
  */
-void bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
-                    const uint8_t *peer, uint64_t since_ms);
+void bitmaps_common_hole (struct bitmaps *bitmaps, uint64_t first, uint64_t end,
+                          uint64_t since_ms);
+/* Each chunk from FIRST to END that has a compare bit becomes dirty as a whole.
+ */
+void bitmaps_skip_compare (struct bitmaps *bitmaps, uint64_t first,
+                           uint64_t end);
 
 /* Sets all region bits, and marks the whole volume for comparison. */
 void bitmaps_compare_all (struct bitmaps *bitmaps);
