@@ -313,7 +313,10 @@ enum core_event_type {
    * the request.  EV_CLOSE follows.  Fields: slot (connection index).
    */
   EV_HANGUP,
-  EV_STOP,        /* the process stops: end all requests that wait */
+  /* The process stops: end all requests that wait.  If the caller finishes the
+   * actions that follow, the node's return needs no comparison.
+   */
+  EV_STOP,
   EV_STORE_SHORT, /* the data file is shorter than the volume */
   /* The administrator gave a command.  Fields: slot (identifies the caller),
    * command.
@@ -765,6 +768,9 @@ bool core_takes_data (const struct core *core);
  */
 enum core_setback { SETBACK_NONE, SETBACK_FULL, SETBACK_SLOW, SETBACK_MISSING };
 enum core_setback core_awaits_store (const struct core *core);
+
+/* After EV_STOP: does the core still need the link for a moment? */
+bool core_awaits_last_acks (const struct core *core);
 
 /* Has an operation on the store been running for longer than dead_ms? */
 bool core_disk_is_late (const struct core *core);

@@ -269,6 +269,10 @@ enum wire_setting {
   WIRE_PRIMARY_HOLDER = 1024, /* WIRE_SWITCH_FOLLOW */
 };
 
+/* In arg of HELLO: the sender's write counter is even only after a clean stop.
+ */
+enum { WIRE_SEALS = 1 << 22 };
+
 /* Always set in arg of HELLO.  Without these bits, 0.8 omits some frames. */
 enum { WIRE_HELLO_BITS = 0x1db63 };
 

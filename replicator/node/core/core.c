@@ -30,7 +30,6 @@
  * The files of this folder must never block or make system calls.  A step never
  * allocates memory.
  */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,6 +45,7 @@
 #include "core/commands/switchover.h"
 #include "core/pair/active-regions.h"
 #include "core/pair/adoption.h"
+#include "core/pair/clean-stop.h"
 #include "core/pair/data-receive.h"
 #include "core/pair/disk-failure.h"
 #include "core/pair/etcd.h"
@@ -185,6 +185,7 @@ apply_rules (struct core *core)
   static void (*const rules[]) (struct core *) = {
     resize_advance, /* first, because the handshake waits for a resize */
     write_counter_advance,
+    clean_stop_advance,
     handshake_advance,
     drain_advance,
     switchover_advance,
@@ -243,15 +244,6 @@ advance (struct core *core)
 }
 
 static void
-on_stop (struct core *core)
-{
-  core->stopping = true;
-  client_requests_end_conns (core, false, ESHUTDOWN);
-  client_requests_end_conns (core, true, ESHUTDOWN);
-  link_bye (core, WIRE_BYE_STOP, REASON_STOPPING);
-}
-
-static void
 on_tick (struct core *core)
 {
   liveness_check_answer (core);
@@ -300,7 +292,7 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_CHUNK_DONE: resync_source_on_chunk_done (core, event); break;
   case EV_CHUNK_FREE: chunk_buffer_free (core, event->slot); break;
   case EV_HANGUP: client_requests_on_hangup (core, event->slot); break;
-  case EV_STOP: on_stop (core); break;
+  case EV_STOP: clean_stop_begin (core); break;
   case EV_ADMIN: admin_on_command (core, event); break;
   case EV_STORE_SHORT: disk_failure_truncated (core); break;
   case EV_STORE_MISSING: disk_failure_missing (core, event->version); break;
@@ -381,6 +373,7 @@ core_deadline (const struct core *core)
     alone_deadline,
     follow_deadline,
     drain_deadline,
+    clean_stop_deadline,
     client_requests_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;

@@ -20,6 +20,7 @@
 #include "core/commands/status-view.h"
 #include "core/commands/switchover.h"
 #include "core/pair/active-regions.h"
+#include "core/pair/clean-stop.h"
 #include "core/pair/data-receive.h"
 #include "core/pair/data-send.h"
 #include "core/pair/peer-bits.h"
@@ -75,6 +76,7 @@ struct core {
   OWNED struct disk disk;                   /* disk.c */
   OWNED struct overruled overruled;         /* overruled.c */
   OWNED struct counters counters;           /* write-counter.c */
+  OWNED struct clean_stop clean_stop;       /* clean-stop.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct bitmaps *bitmaps;
 

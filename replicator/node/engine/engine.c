@@ -328,6 +328,8 @@ engine_stop (struct engine *engine)
     arbiter_stop (engine->arbiter);
   store_stop_growing (engine->store);
   pthread_mutex_lock (&engine->lock);
+  while (engine->running && core_awaits_last_acks (engine->core))
+    pthread_cond_wait (&engine->applied, &engine->lock);
   engine->etcd_stopped = true;
   running = engine->running;
   engine->running = false;

@@ -203,6 +203,8 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
 #ifdef DUET_CHECK
   core_check (engine->core);
 #endif
+  if (engine->stopping)
+    pthread_cond_broadcast (&engine->applied); /* see engine_stop */
   if (atomic_load (&engine->deadline_ms) < engine->timer_target)
     pthread_cond_signal (&engine->timer_wake);
   return has_own;

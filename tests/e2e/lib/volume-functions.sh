@@ -58,3 +58,9 @@ disk_kib ()
   sync "$dir/$1.img"
   du -k "$dir/$1.img" | cut -f 1
 }
+
+# bytes_read NODE: what its process has read so far, from any file.
+bytes_read ()
+{
+  awk '/^rchar/ { print $2 }' "/proc/$(cat "$dir/$1.pid")/io"
+}

@@ -9,12 +9,6 @@ SIZE=256G
 extents=200
 data=$((extents << 16))
 
-# bytes_read NODE
-bytes_read ()
-{
-  awk '/^rchar/ { print $2 }' "/proc/$(cat "$dir/$1.pid")/io"
-}
-
 # reads_data TIMES NODE COMMAND...: NODE reads the data at most TIMES, and a
 # half more for other files.
 reads_data ()

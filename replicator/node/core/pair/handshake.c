@@ -336,7 +336,7 @@ send_hello (struct core *core)
     return;
   hello = link_send (core, WIRE_HELLO_FRAME);
   hello->frame.arg = (uint64_t) core->counters.count.peer << 32 |
-    WIRE_HELLO_BITS | peering_settings (core);
+    WIRE_HELLO_BITS | WIRE_SEALS | peering_settings (core);
   hello->frame.offset = core->config.version;
   hello->frame.seq = counter << 32 | core->record.idle;
   hello->frame.length = discard_fencing (core) |

@@ -39,7 +39,8 @@ new_generation_begin (struct core *core, enum gen_kind kind, uint64_t client,
 void
 new_generation_enter (struct core *core, enum gen_kind kind)
 {
-  if (kind == GEN_TAKEOVER || kind == GEN_FORCE)
+  if ((kind == GEN_TAKEOVER || kind == GEN_FORCE) &&
+      !core->counters.peer_is_sealed)
     bitmaps_compare_active (core->bitmaps);
   if (kind != GEN_JOIN) {
     client_requests_end_conns (core, false, ESHUTDOWN);

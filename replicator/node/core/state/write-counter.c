@@ -34,6 +34,12 @@
  * peer's last increase.  This node therefore remembers the blocks that the peer
  * acknowledged since that increase, and resyncs them if the peer restarts.
  *
+ * Seals.  A running node's counter is odd.  At a clean stop, the node makes it
+ * even, if its copy is durable and it knows of no difference to the peer's.  A
+ * peer that returns with such a new, even counter has all that it has ever
+ * acknowledged or sent.  So it gets only the dirty blocks, whichever node was
+ * the primary.  Any older state of its files has a lower counter.
+ *
  * If the peer refuses this node because a clone has taken its place, this copy
  * is possibly outdated from then on.
  */
@@ -96,9 +102,9 @@ count_up (struct core *core)
 {
   struct counters *counters = own (core);
 
-  counters->count.own = counters->count.own >= META_UNKNOWN - 1
+  counters->count.own = counters->count.own >= META_UNKNOWN - 2
     ? 1
-    : counters->count.own + 1;
+    : (counters->count.own + 1) | 1;
   /* counting_ms is the time of the oldest write that is waiting for an increase
    * of the counter to become durable.  If an earlier increase is still being
    * saved, keep that older time.
@@ -121,9 +127,11 @@ write_counter_begin (struct core *core)
   record_checked (core);
   if (core->counters.counting)
     return;
-  own (core)->counting = true;
-  if (counters->count.own < META_UNKNOWN - JUMP_MAX)
-    counters->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
+  counters->counting = counters->may_seal = true;
+  counters->seal_above = counters->hello_seals ? counters->hello_received
+                                               : META_UNKNOWN;
+  if (counters->count.own < META_UNKNOWN - 2 * JUMP_MAX)
+    counters->count.own += 2 * (uint32_t) (core->config.boot % JUMP_MAX);
   count_up (core);
 }
 
@@ -136,6 +144,7 @@ write_counter_link_lost (struct core *core)
   counters->peer_counted_seq = 0;
   counters->hello_sent = counters->hello_received = 0;
   counters->hello_remembered = 0;
+  counters->hello_seals = counters->peer_is_sealed = false;
 }
 
 /* Called after a write, and again after its flush: an image of the disk from
@@ -341,6 +350,37 @@ write_counter_covered_ms (const struct core *core)
   return ms;
 }
 
+/* ---------------------------------------------------------------- seals */
+
+/* Would this copy be all that the peer expects, once it is synced? */
+bool
+write_counter_may_seal (const struct core *core)
+{
+  return core->counters.may_seal && !core->disk.failed &&
+    !core->record.possibly_outdated && bitmaps_are_clean (core->bitmaps);
+}
+
+/* Called when the node stops, and its copy is durable. */
+void
+write_counter_seal (struct core *core)
+{
+  assert (core->stopping && core->counters.count.own % 2 == 1);
+  own (core)->count.own++;
+  own (core)->may_seal = false;
+  bitmaps_want_first (core->bitmaps);
+}
+
+/* Has the peer sealed its copy since the last link that could carry data? */
+static bool
+has_sealed (const struct core *core)
+{
+  const struct counters *counters = &core->counters;
+  uint32_t theirs = counters->hello_received;
+
+  return theirs % 2 == 0 && theirs > counters->seal_above &&
+    theirs >= counters->count.peer && !core->peer.hello.record.doubt.changed;
+}
+
 /* ------------------------------------------------------------ handshake */
 
 /* Returns the counter that this node sends in its hello.  For a failed copy,
@@ -364,6 +404,7 @@ write_counter_on_hello (struct core *core, const struct wire_frame *frame)
 {
   own (core)->hello_received = (uint32_t) (frame->seq >> 32);
   own (core)->hello_remembered = (uint32_t) (frame->arg >> 32);
+  own (core)->hello_seals = (frame->arg & WIRE_SEALS) != 0;
 }
 
 /* Returns what the hello says of this node's copy (MINE), or of the peer's. */
@@ -395,17 +436,20 @@ write_counter_protects (const struct core *core, bool mine)
 }
 
 /* Is the peer's copy unchanged since the link was lost?  Frames from this node
- * that arrived late do not count as a change.
+ * that arrived late do not count as a change.  With durability=flush, only a
+ * sealed copy is unchanged by a restart.
  */
 static bool
-peer_is_unchanged (const struct core *core)
+peer_is_unchanged (const struct core *core, bool is_sealed)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   const struct counters *counters = &core->counters;
 
-  if (counters->node != peer->node || peer->outdated ||
-      peer->possibly_outdated ||
-      (core_uses_flush (core) && counters->boot != core->peer.hello.boot))
+  if (counters->node != peer->node || peer->doubt.given_up)
+    return false;
+  if (!is_sealed &&
+      (peer->possibly_outdated ||
+       (core_uses_flush (core) && counters->boot != core->peer.hello.boot)))
     return false;
   if (peer->data == DATA_SYNCING)
     return counters->target;
@@ -437,10 +481,17 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
     (verdict == GEN_SYNC && core_is_primary (core));
   bool restarted = counters->boot != core->peer.hello.boot,
        counted = counters->peer_counts;
+  bool is_sealed = has_sealed (core);
+  bool is_unchanged = source && peer_is_unchanged (core, is_sealed);
   uint32_t i;
 
-  if (!source || !peer_is_unchanged (core))
-    counters->known = false;
+  counters->peer_is_sealed = is_unchanged && is_sealed &&
+    (counters->known || counters->was_backup);
+  counters->known = counters->peer_is_sealed ||
+    (is_unchanged && counters->known);
+  if (counters->peer_is_sealed && counters->was_backup)
+    bitmaps_cancel_active (core->bitmaps);
+  counters->may_seal = counters->was_backup = false;
   counters->node = core->peer.hello.record.node;
   counters->peer_counts = false;
   /* Sequence number 0 means that the frame was sent on an earlier link. */
@@ -456,6 +507,9 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
    * source on the next link.
    */
   if (!source)
+    return;
+  counters->boot = core->peer.hello.boot;
+  if (counters->peer_is_sealed)
     return;
   /* A source that is not the primary was the backup until now.  It does not
    * know which blocks the former primary lost, for example in a power cut or a
@@ -474,7 +528,6 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
     resync_recent (core,
                    &counters->recent[(counters->recent_head + i) % RECENT]);
   counters->missed_seq = 0;
-  counters->boot = core->peer.hello.boot;
 }
 
 /* Has this primary forgotten its counter, because another program has changed
@@ -557,7 +610,22 @@ write_counter_joined (struct core *core)
 void
 write_counter_write_failed (struct core *core)
 {
-  own (core)->known = false;
+  own (core)->known = own (core)->may_seal = own (core)->was_backup = false;
+}
+
+static void
+note_role (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (core->disk.failed)
+    counters->may_seal = counters->was_backup = false;
+  else if (counters->counting) {
+    counters->was_backup = core->peering.relation == REL_SYNC &&
+      !core_is_primary (core) && core->record.data == DATA_CURRENT;
+    if (counters->was_backup)
+      counters->gen = gen_current (&core->record);
+  }
 }
 
 /* If the peer has refused a connection because another node, such as a clone of
@@ -568,6 +636,7 @@ write_counter_write_failed (struct core *core)
 void
 write_counter_advance (struct core *core)
 {
+  note_role (core);
   if (core->peer.replaced && core->phase == LINK_NONE &&
       core->change.kind == GEN_NONE && !etcd_key_is_undecided (core))
     record_suspect (core);

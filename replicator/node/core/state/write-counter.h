@@ -34,12 +34,21 @@ struct counters {
     /* A write of the region map is now replacing them. */
     FORGETS_NOW,
   } forgets;
+  /* The last link has reached "counting", and no write has failed since. */
+  bool may_seal;
+  /* A higher, even counter of the peer is a new seal.  META_UNKNOWN if the peer
+   * is of release 0.8, which does not seal.
+   */
+  uint32_t seal_above;
 
   /* The following fields are reset when the link is lost. */
 
   uint32_t hello_sent, hello_received; /* see write_counter_for_hello */
   uint32_t
     hello_remembered; /* this node's counter, as the peer has stored it */
+  bool hello_seals;   /* the peer's hello has WIRE_SEALS */
+  /* The peer's seal shows that the copies differ only in the dirty blocks. */
+  bool peer_is_sealed;
   bool counting;      /* both nodes update their write counters */
   /* This copy, or the peer's copy, was restored to an older state. */
   bool restored, peer_restored;
@@ -50,6 +59,10 @@ struct counters {
    * comparison, or in "recent".  Then no other region has to be compared.
    */
   bool known;
+  /* This node was the backup on the last link.  So "known" holds if the former
+   * primary returns sealed.
+   */
+  bool was_backup;
   uint64_t node, boot; /* the peer's ids at the last handshake */
   struct gen_id gen;   /* the newest generation that the peer may be in */
   bool target;         /* the peer was the target of a resync */
@@ -85,6 +98,9 @@ void write_counter_on_frame (struct core *core, const struct wire_frame *frame);
 void write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
                           uint64_t length);
 uint64_t write_counter_covered_ms (const struct core *core);
+
+bool write_counter_may_seal (const struct core *core);
+void write_counter_seal (struct core *core);
 
 uint32_t write_counter_for_hello (struct core *core);
 void write_counter_on_hello (struct core *core, const struct wire_frame *frame);

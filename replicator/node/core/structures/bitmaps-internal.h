@@ -25,6 +25,7 @@ struct bitmaps {
   uint64_t *dirty_map;   /* one bit per chunk: it has a dirty block */
   uint64_t *summary; /* one bit per word of these two: one of them is not 0 */
   uint64_t compare_chunks; /* number of bits set in compare_map */
+  bool compares_only_active; /* bitmaps_compare_active has set all of them */
   /* Number of bits set in block_map, except in chunks to compare. */
   uint64_t dirty_blocks;
 

@@ -318,17 +318,31 @@ bitmaps_region_marked (const struct bitmaps *bitmaps, uint64_t region)
 static void
 mark_for_compare (struct bitmaps *bitmaps, uint64_t region)
 {
+  bitmaps->compares_only_active = false;
   put_chunks (bitmaps, region_chunks (bitmaps, region), true);
 }
 
 void
 bitmaps_compare_active (struct bitmaps *bitmaps)
 {
-  uint64_t region;
+  bool is_first = bitmaps->compare_chunks == 0;
 
-  for (region = 0; region < bitmaps->regions; ++region)
+  for (uint64_t region = 0; region < bitmaps->regions; ++region)
     if (bitmaps_region_active (bitmaps, region))
       mark_for_compare (bitmaps, region);
+  bitmaps->compares_only_active = is_first;
+}
+
+void
+bitmaps_cancel_active (struct bitmaps *bitmaps)
+{
+  struct span chunks = { 0, bitmaps->chunks };
+
+  while (bitmaps->compares_only_active &&
+         (chunks.first = find_marked (bitmaps, chunks)) < chunks.end) {
+    put_chunk (bitmaps, chunks.first, bitmaps->block_map[chunks.first], false);
+    chunks.first++;
+  }
 }
 
 void
@@ -355,6 +369,7 @@ bitmaps_compare_range (struct bitmaps *bitmaps, uint64_t offset,
   uint64_t i;
 
   bitmaps_set_regions (bitmaps, offset, length);
+  bitmaps->compares_only_active = false;
   for (i = chunks.first; i < chunks.end; ++i)
     if (!get_bit (bitmaps->compare_map, i) &&
         bitmaps->block_map[i] != whole_chunk (bitmaps, i))

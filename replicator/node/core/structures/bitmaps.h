@@ -69,6 +69,10 @@ void bitmaps_loaded (struct bitmaps *bitmaps);
  * known which blocks are dirty, for example after a takeover.
  */
 void bitmaps_compare_active (struct bitmaps *bitmaps);
+/* Undoes bitmaps_compare_active, unless anything else has scheduled a
+ * comparison too.  The dirty bits stay.
+ */
+void bitmaps_cancel_active (struct bitmaps *bitmaps);
 
 /* --- regions ---------------------------------------------------------- */
 
