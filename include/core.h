@@ -437,6 +437,18 @@ enum core_request_kind {
   REQ_FLUSH,
 };
 
+struct core_range {
+  uint64_t offset, length;
+};
+
+/* How many bytes at the beginning and at the end of a request were holes of
+ * this node's copy.  Each may be the whole length, and either may be too small.
+ */
+struct core_hole_edges {
+  uint64_t head, tail;
+  uint64_t found_ms; /* when the search began */
+};
+
 /* What a client reports when it connects (see exportname.h). */
 struct core_open {
   bool proxied;
@@ -535,6 +547,7 @@ struct core_event {
     uint64_t length;
     bool punch; /* ZERO: the space may be freed */
     bool fua;   /* a write that is also a flush, which includes that write */
+    struct core_hole_edges holes; /* only for TRIM, and ZERO with "punch" */
   } request;
   struct core_command command;
   const struct wire_frame *frame;
@@ -740,6 +753,10 @@ uint64_t core_size (const struct core *core);
 const struct gen_record *core_record (const struct core *core);
 const struct wire_hello *core_hello (const struct core *core);
 const uint8_t *core_map_page (const struct core *core, uint32_t page);
+/* As bitmaps_array and bitmaps_cleared_regions, for this core's maps. */
+void *core_map_array (const struct core *core, enum bitmaps_array array,
+                      size_t *bytes);
+uint64_t core_cleared_regions (const struct core *core);
 /* Returns the payload of a HOLDER frame: which client has the right to write.
  */
 const struct gen_holder *core_holder (const struct core *core);

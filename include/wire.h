@@ -62,6 +62,8 @@ enum {
   X (WIRE_BYE, "bye", false)                                                   \
   /* data from the source; applied and acknowledged in the order of seq */     \
   X (WIRE_WRITE, "write", true)                                                \
+  /* arg of a client's ZERO: the bytes at its beginning (high 32 bits) and */  \
+  /* at its end that are durable zeros on both nodes already */                \
   X (WIRE_ZERO, "zero", false)                                                 \
   /* target: all frames up to seq are durable */                               \
   X (WIRE_ACK, "ack", false)                                                   \

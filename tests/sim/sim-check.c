@@ -468,6 +468,14 @@ check_read_kept (struct sim *sim, const struct node *node,
                 'A' + peer->index, tag_value (keeps[i]));
 }
 
+/* A zero in a hole is not resynced to a peer that joins meanwhile. */
+static bool
+is_durable_zero (const struct disk *disk, const struct op *op, uint32_t i)
+{
+  return tag_value (op->values[i]) == 0 &&
+    tag_value (disk->durable[op->first + i]) == 0;
+}
+
 void
 check_answer (struct sim *sim, struct node *node, const struct slot *slot,
               int error)
@@ -510,7 +518,8 @@ check_answer (struct sim *sim, struct node *node, const struct slot *slot,
     if (n != node->index && !record->both)
       continue;
     for (i = 0; i < op->count; i++)
-      if (!(op->durable[n][i / 64] >> (i % 64) & 1))
+      if (!(op->durable[n][i / 64] >> (i % 64) & 1) &&
+          !is_durable_zero (&sim->nodes[n].disk, op, i))
         sim_fail (sim,
                   "I1: %c acknowledges op %u, cell %u is not durable"
                   " on %c",

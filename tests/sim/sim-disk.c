@@ -83,11 +83,18 @@ disk_write (struct sim *sim, int node, uint32_t first, uint32_t count,
   sectors_set (disk, first, count, false);
   evidence_before_write (sim, disk, first, count);
   for (i = 0; i < count; i++) {
+    /* Zeros change nothing in a hole, so they need no sync. */
+    bool is_in_hole = tag_value (tags[i]) == 0 &&
+      tag_value (disk->cache[first + i]) == 0 &&
+      disk->kept[first + i] == disk->written[first + i];
+
     disk->cache[first + i] = tags[i];
     disk->written[first + i]++;
     set_dirty (disk, first + i, true);
     check_cell (sim, first + i);
-    if (eager && sim_chance (sim, 2))
+    if (is_in_hole)
+      make_durable (sim, node, first + i, tags[i], disk->written[first + i]);
+    else if (eager && sim_chance (sim, 2))
       keep_cached (sim, node, first + i);
   }
   evidence_after_write (disk, first, count);

@@ -110,7 +110,8 @@ strike_node (struct sim *sim, const struct fault *fault, int index,
     sim_trace (sim, "%c: is told to stop", 'A' + index);
     node->stopping = true;
     /* Half of the nodes get the time for all steps of a clean stop. */
-    delay = sim_delay (sim, 5 * SIM_MS) + (sim_chance (sim, 2) ? 30 * SIM_MS : 0);
+    delay = sim_delay (sim, 5 * SIM_MS) +
+      (sim_chance (sim, 2) ? 30 * SIM_MS : 0);
     node_step (sim, node, &stop);
     sim_after (sim, delay,
                (struct sim_event){ .run = strike_stop,

@@ -149,6 +149,27 @@ reads_freely (struct sim *sim, const struct node *node, const struct nbd *nbd,
     sim_chance (sim, 2);
 }
 
+/* As store/hole-edges.c.  Each cell of zeros counts as a hole. */
+static struct core_hole_edges
+find_hole_edges (struct sim *sim, const struct node *node, const struct op *op)
+{
+  const uint32_t *cache = node->disk.cache, end = op->first + op->count;
+  uint32_t first = op->first, last = end;
+
+  if (node->disk.sync_failed ||
+      sectors_are_bad (&node->disk, op->first, op->count))
+    return (struct core_hole_edges){ 0 };
+  while (first < end && tag_value (cache[first]) == 0)
+    first++;
+  while (last > op->first && tag_value (cache[last - 1]) == 0)
+    last--;
+  return (struct core_hole_edges){
+    .head = cell_offset (first) - cell_offset (op->first),
+    .tail = cell_offset (end) - cell_offset (last),
+    .found_ms = node_clock_ms (sim, node),
+  };
+}
+
 static void
 serve_request (struct sim *sim, struct node *node, struct nbd *nbd,
                uint32_t number)
@@ -186,6 +207,8 @@ serve_request (struct sim *sim, struct node *node, struct nbd *nbd,
     cell_offset (op->first);
   event.request.fua = op->fua;
   event.request.punch = op->kind == OP_ZERO && op->first % 2 == 0;
+  if (event.request.punch || op->kind == OP_TRIM)
+    event.request.holes = find_hole_edges (sim, node, op);
   node_step (sim, node, &event);
 }
 

@@ -49,6 +49,23 @@ START_TEST (holes_are_found_around_scattered_data)
 }
 END_TEST
 
+START_TEST (the_holes_at_the_edges_of_a_range_are_found)
+{
+  uint64_t head, tail;
+
+  must_open (SIZE);
+  store_hole_edges (store, BLOCK, 60 * CHUNK, &head, &tail);
+  ck_assert (head == 60 * CHUNK && tail == 60 * CHUNK);
+  fill (3 * CHUNK, BLOCK, 1);
+  fill (17 * CHUNK, BLOCK, 1);
+  store_hole_edges (store, 0, 60 * CHUNK, &head, &tail);
+  ck_assert_uint_eq (head, 3 * CHUNK);
+  ck_assert_uint_eq (tail, 28 * CHUNK); /* from the next multiple of 4 MiB */
+  store_hole_edges (store, 3 * CHUNK, 14 * CHUNK + 1, &head, &tail);
+  ck_assert (head == 0 && tail == 0);
+}
+END_TEST
+
 START_TEST (a_long_run_of_data_hides_only_few_holes)
 {
   uint64_t next_data;
@@ -100,6 +117,7 @@ main (void)
   tcase_add_checked_fixture (tcase, setup, teardown);
   tcase_set_timeout (tcase, 60);
   tcase_add_test (tcase, holes_are_found_around_scattered_data);
+  tcase_add_test (tcase, the_holes_at_the_edges_of_a_range_are_found);
   tcase_add_test (tcase, a_long_run_of_data_hides_only_few_holes);
   tcase_add_test (tcase, an_unreadable_block_is_no_hole);
   tcase_add_test (tcase, the_missing_end_of_a_file_is_no_hole);

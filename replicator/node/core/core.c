@@ -150,6 +150,19 @@ core_map_page (const struct core *core, uint32_t page)
   return bitmaps_map (core->bitmaps) + (size_t) page * BITMAPS_PAGE_BYTES;
 }
 
+void *
+core_map_array (const struct core *core, enum bitmaps_array array,
+                size_t *bytes)
+{
+  return bitmaps_array (core->bitmaps, array, bytes);
+}
+
+uint64_t
+core_cleared_regions (const struct core *core)
+{
+  return bitmaps_cleared_regions (core->bitmaps);
+}
+
 const uint64_t *
 core_clear (const struct core *core)
 {
@@ -357,24 +370,12 @@ uint64_t
 core_deadline (const struct core *core)
 {
   static uint64_t (*const parts[]) (const struct core *core) = {
-    switchover_deadline,
-    liveness_deadline,
-    reconnect_deadline,
-    client_accept_deadline,
-    disk_deadline,
-    admin_deadline,
-    verify_deadline,
-    etcd_deadline,
-    lease_deadline,
-    resync_speed_deadline,
-    active_regions_deadline,
-    flush_deadline,
-    snapshot_deadline,
-    alone_deadline,
-    follow_deadline,
-    drain_deadline,
-    clean_stop_deadline,
-    client_requests_deadline,
+    switchover_deadline,    liveness_deadline,       reconnect_deadline,
+    client_accept_deadline, disk_deadline,           admin_deadline,
+    verify_deadline,        etcd_deadline,           lease_deadline,
+    resync_speed_deadline,  active_regions_deadline, flush_deadline,
+    snapshot_deadline,      alone_deadline,          follow_deadline,
+    drain_deadline,         clean_stop_deadline,     client_requests_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

@@ -60,7 +60,8 @@ check_request (const struct core *core, uint32_t slot)
   assert (r->used == (holds && write));
   /* The region bit is durable before the data (I5 in docs/architecture.md). */
   if (write && (r->state == R_READY || r->state == R_RUNNING))
-    assert (bitmaps_durable (core->bitmaps, r->offset, r->length));
+    assert (
+      bitmaps_durable (core->bitmaps, r->changes.offset, r->changes.length));
   if (r->local_busy || r->peer_needed)
     assert (r->state == R_RUNNING);
   /* Only a primary's requests wait for the peer.  After this node is demoted,

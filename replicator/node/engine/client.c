@@ -258,9 +258,15 @@ run_zeroing_step (void *opaque, uint64_t offset, uint64_t length)
 {
   struct zeroing *zeroing = opaque;
   struct core_event event = *zeroing->whole;
+  struct core_hole_edges *holes = &event.request.holes;
 
   event.request.offset = offset;
   event.request.length = length;
+  if (event.request.punch || event.request.kind == REQ_TRIM) {
+    holes->found_ms = engine_now_ms ();
+    store_hole_edges (zeroing->conn->engine->store, offset, length,
+                      &holes->head, &holes->tail);
+  }
   zeroing->has_run = true;
   return run_request (zeroing->conn, &event, NULL);
 }
@@ -286,7 +292,8 @@ run_zeroing (struct engine_conn *conn, const struct core_event *whole,
   };
 
   if (conn->snapshot != 0 || offset > size || length > size - offset)
-    return run_zeroing_step (&zeroing, offset, length);
+    return run_request (conn, &(struct core_event){ .request = whole->request },
+                        NULL);
   WATCH_REQUEST (engine);
   if (snapshots_discard (engine->snapshots.store, &request) == -1)
     return -1;

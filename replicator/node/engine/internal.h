@@ -36,6 +36,7 @@
  *   chunk.c             reads and compares the chunks of a resync
  *   queue-file.c        shares the resync queue with the host's other nodes
  *   repair.c            fetches unreadable blocks from the peer
+ *   map-memory.c        returns the memory of cleared maps to the system
  *   core-clock.c        the core's clock
  *
  * LOCK in comments means engine->lock.  LOCK guards the core and the fields
@@ -496,7 +497,13 @@ struct engine {
   uint64_t apply_seq;
   uint64_t apply_sync_seq; /* the last of them that needs an fdatasync */
   struct engine_syncing syncing;
-  bool polling;       /* run_poll is queued or running */
+  bool polling; /* run_poll is queued or running */
+  /* Only for run_poll: the next release of memory, and core_cleared_regions at
+   * the last one.
+   */
+  struct engine_map_memory {
+    uint64_t next_ms, cleared;
+  } map_memory;
   uint32_t sync_jobs; /* ACT_SYNC_STORE and ACT_FLUSH_STORE in progress */
   struct engine_return back;
   struct engine_missing missing;
@@ -614,6 +621,10 @@ void engine_store_locked (struct engine *engine,
  * snapshots.  LOCK is held.
  */
 void engine_poll_store_locked (struct engine *engine);
+
+/* map-memory.c */
+/* Called once a second, without LOCK. */
+void engine_release_map_memory (struct engine *engine);
 
 /* disk-return.c */
 /* A write of the metadata has failed with ERROR.  If the disk is full, waits a

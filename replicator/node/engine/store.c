@@ -226,6 +226,7 @@ run_poll (void *opaque, void *job)
   engine_poll_snapshots (engine, true);
   store_fill_reserve (engine->store, space);
   engine_poll_return (engine);
+  engine_release_map_memory (engine);
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holes.c: finds the holes that a resync or a verify need not read.
+ * holes.c: finds the holes that need not be read, compared or zeroed.
  *
  * A wrong answer would lose data, so any doubt counts as data: a block that is
  * marked as unreadable, the missing end of a shortened file, and the whole file
@@ -21,6 +21,10 @@ enum {
    */
   ASSUMED_DIVISOR = 4,
   ASSUMED_MAX = 15,
+  /* After data, the search for the edges goes on at the next multiple of this.
+   * So its work does not grow with the number of extents.
+   */
+  EDGE_STEP = 4 << 20,
 };
 
 static uint64_t
@@ -109,4 +113,19 @@ store_hole_blocks (struct store *store, uint64_t offset, uint64_t length)
       at += STORE_BLOCK;
   }
   return holes;
+}
+
+void
+store_hole_edges (struct store *store, uint64_t offset, uint64_t length,
+                  uint64_t *head, uint64_t *tail)
+{
+  const uint64_t end = offset + length;
+  uint64_t data = next_to_read (store, offset), data_end = offset;
+
+  *head = least (data, end) - offset;
+  while (data < end) {
+    data_end = least (data - data % EDGE_STEP + EDGE_STEP, end);
+    data = data_end < end ? next_to_read (store, data_end) : end;
+  }
+  *tail = end - data_end;
 }

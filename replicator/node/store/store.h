@@ -353,6 +353,11 @@ uint64_t store_holes (struct store *store, uint64_t offset, uint64_t length,
  */
 uint64_t store_hole_blocks (struct store *store, uint64_t offset,
                             uint64_t length);
+/* Sets *HEAD and *TAIL to the bytes of holes at the beginning and at the end of
+ * the range.  They may be too small.
+ */
+void store_hole_edges (struct store *store, uint64_t offset, uint64_t length,
+                       uint64_t *head, uint64_t *tail);
 /* Asks the kernel to read ahead (posix_fadvise). */
 int store_cache (struct store *store, uint64_t offset, uint64_t length);
 

@@ -93,6 +93,13 @@ is_write (const struct request *r)
 
 /* ------------------------------------------------------------ requests */
 
+static struct core_range
+changed_part (const struct core *core, const struct request *r)
+{
+  return active_regions_changed_part (
+    core, (struct core_range){ r->offset, r->length }, &r->holes);
+}
+
 /* Called when the request has got its range lock. */
 static void
 client_locked (struct core *core, uint32_t slot)
@@ -104,11 +111,15 @@ client_locked (struct core *core, uint32_t slot)
     move_to (core, slot, R_READY);
     return;
   }
-  bitmaps_use (core->bitmaps, r->offset, r->length, core->now_ms);
+  r->changes = changed_part (core, r);
+  active_regions_use (core, r->changes);
   r->used = true;
-  bool is_durable = active_regions_set (core, r->offset, r->length);
+  bool is_durable = active_regions_set (core, r->changes.offset,
+                                        r->changes.length);
 
-  peer_bits_note_write (core, r->offset, r->length, is_durable);
+  if (r->changes.length > 0)
+    peer_bits_note_write (core, r->changes.offset, r->changes.length,
+                          is_durable);
   move_to (core, slot, is_durable ? R_READY : R_MARKING);
 }
 
@@ -135,7 +146,8 @@ release_range (struct core *core, uint32_t slot)
   struct request *r = &own (core)->list[slot];
 
   if (r->used) {
-    bitmaps_unuse (core->bitmaps, r->offset, r->length, core->now_ms);
+    bitmaps_unuse (core->bitmaps, r->changes.offset, r->changes.length,
+                   core->now_ms);
     r->used = false;
   }
   client_requests_unlock (core, slot);
@@ -152,7 +164,7 @@ finish (struct core *core, uint32_t slot, int error)
   if (error == 0)
     record_answer (core);
   if (is_write (r))
-    flush_wrote (core, r->length);
+    flush_wrote (core, r);
   list_remove (core, slot);
   r->state = R_FREE;
   own (core)->used--;
@@ -265,30 +277,35 @@ start (struct core *core, uint32_t slot)
 }
 
 /* Sends a write to the peer, or marks its blocks dirty.  Returns false if the
- * write has to wait.
+ * write has to wait.  Even a request that changes nothing is sent, because
+ * zeros may take space on the peer.
  */
 static bool
 replicate (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
+  const uint64_t offset = r->changes.offset, length = r->changes.length;
 
   if (flush_holds_back (core) || disk_leaving_error (core) != 0)
     return false;
-  if (peer_bits_hold_back (core, r->offset, r->length))
+  if (length > 0 && peer_bits_hold_back (core, offset, length))
     return false;
   if (!resync_writes_go_to_peer (core))
-    bitmaps_dirty (core->bitmaps, r->offset, r->length);
-  else if (resync_writes_are_deferred (core))
-    resync_writes_defer (core, r->offset, r->length);
+    bitmaps_dirty (core->bitmaps, offset, length);
+  else if (length > 0 && resync_writes_are_deferred (core))
+    resync_writes_defer (core, offset, length);
   else if (!resync_writes_have_room (core,
                                      r->kind == REQ_WRITE ? r->length : 0))
     return false;
   else {
     r->peer_needed = resync_writes_wait_for_ack (core);
-    r->last_seq = data_send_request (core, slot);
+    /* A peer that has connected meanwhile may differ in more regions. */
+    r->last_seq = data_send_request (core, slot, changed_part (core, r));
   }
-  write_counter_wrote (core);
-  flush_begin_write (core, r);
+  if (length > 0) {
+    write_counter_wrote (core);
+    flush_begin_write (core, r);
+  }
   return true;
 }
 
@@ -307,7 +324,8 @@ start_local (struct core *core, uint32_t slot)
   if (own (core)->local++ == 0 || r->local_ms < core->requests.local_ms)
     own (core)->local_ms = r->local_ms;
   action->slot = slot;
-  action->durable = r->flushes || (is_write (r) && !core_uses_flush (core));
+  action->durable = r->flushes ||
+    (r->changes.length > 0 && !core_uses_flush (core));
 }
 
 /* Carries out a READY request, unless it has to wait. */
@@ -364,6 +382,7 @@ client_requests_on_request (struct core *core, const struct core_event *event)
     .conn = event->request.conn,
     .offset = event->request.offset,
     .length = event->request.length,
+    .holes = event->request.holes,
   };
   own (core)->used++;
   own (core)->writes += is_write (r);
@@ -710,7 +729,7 @@ advance_marking (struct core *core)
     const struct request *r = &core->requests.list[slot];
 
     next = r->next;
-    if (bitmaps_durable (core->bitmaps, r->offset, r->length))
+    if (bitmaps_durable (core->bitmaps, r->changes.offset, r->changes.length))
       move_to (core, slot, R_READY);
   }
 }

@@ -63,6 +63,11 @@ struct request {
   uint32_t conn;
   uint64_t offset;
   uint64_t length;
+  struct core_hole_edges holes;
+  /* The part of a write that can change the content.  Only that part needs
+   * dirty bits and an fdatasync.
+   */
+  struct core_range changes;
   uint64_t last_seq; /* sequence number of the last frame sent */
   /* Number of the WIRE_FLUSH that the peer must complete; 0: none. */
   uint64_t flush;

@@ -265,15 +265,17 @@ flush_begin_write (struct core *core, const struct request *r)
                       r->kind == REQ_WRITE ? r->length : 0, core->now_ms);
 }
 
-/* Counts a finished write as unflushed. */
+/* Counts a finished write as unflushed.  A punched hole has no data to flush,
+ * so it counts as one block.
+ */
 void
-flush_wrote (struct core *core, uint64_t bytes)
+flush_wrote (struct core *core, const struct request *r)
 {
   struct flush *f = own (core);
 
-  if (!core_uses_flush (core))
+  if (!core_uses_flush (core) || r->changes.length == 0)
     return;
-  f->wrote += bytes;
+  f->wrote += r->punch ? BITMAPS_BLOCK : r->changes.length;
   f->newest_ms = core->now_ms;
   if (f->oldest_ms == 0)
     f->oldest_ms = core->now_ms;

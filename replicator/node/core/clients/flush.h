@@ -76,7 +76,7 @@ bool flush_prepares_switch (const struct core *core);
 void flush_begin_request (struct core *core, struct request *r);
 void flush_end_request (struct core *core, const struct request *r);
 void flush_begin_write (struct core *core, const struct request *r);
-void flush_wrote (struct core *core, uint64_t bytes);
+void flush_wrote (struct core *core, const struct request *r);
 bool flush_holds_back (const struct core *core);
 
 void flush_on_request (struct core *core, uint64_t number);

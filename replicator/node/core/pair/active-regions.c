@@ -11,7 +11,13 @@
  * regions set, like DRBD's activity log.  The bits of this working set protect
  * nothing once the primary has cleared them.  So a node drops them by itself
  * when the link ends, and only a crash makes the nodes compare their regions.
+ *
+ * Idle bits are cleared at once, with a frame in each millisecond.  Only while
+ * clients scatter their writes over many regions, there is one frame a second.
+ * Such clients would soon wait for the same bits again.
  */
+#include <sys/param.h>
+
 #include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/link.h"
@@ -57,6 +63,46 @@ set_ahead (struct core *core, uint64_t offset)
   bitmaps_set_ahead (core->bitmaps, &group, offset, recent_since_ms (core));
 }
 
+static bool
+is_active_at (const struct core *core, uint64_t offset)
+{
+  return bitmaps_region_active (core->bitmaps,
+                                offset / core->record.region_size);
+}
+
+/* Returns the part of a locked range that punching it can change.
+ *
+ * A region without an active bit is equal and durable on both nodes.  It has
+ * not been written for CORE_REGION_IDLE_MS either, so a hole that was found
+ * since is still there.
+ */
+struct core_range
+active_regions_changed_part (const struct core *core, struct core_range range,
+                             const struct core_hole_edges *holes)
+{
+  const uint64_t size = core->record.region_size;
+  uint64_t first = range.offset, end = range.offset + range.length;
+
+  if (core->now_ms - holes->found_ms >= CORE_REGION_IDLE_MS)
+    return range;
+  const uint64_t data_first = first + holes->head, data_end = end - holes->tail;
+
+  while (first < data_first && !is_active_at (core, first))
+    first = MIN (first - first % size + size, data_first);
+  while (end > MAX (first, data_end) && !is_active_at (core, end - 1))
+    end = MAX (end - 1 - (end - 1) % size, MAX (first, data_end));
+  return (struct core_range){ first, end - first };
+}
+
+/* Called when a client's write to RANGE begins. */
+void
+active_regions_use (struct core *core, struct core_range range)
+{
+  own (core)->woken += range.length > 0 &&
+    bitmaps_last_use_ms (core->bitmaps, range.offset) <= recent_since_ms (core);
+  bitmaps_use (core->bitmaps, range.offset, range.length, core->now_ms);
+}
+
 /* Sets the bits for a write.  Returns true if they are already durable.  May be
  * called again while the write waits.
  */
@@ -64,8 +110,7 @@ bool
 active_regions_set (struct core *core, uint64_t offset, uint64_t length)
 {
   uint64_t last = offset + length - 1;
-  bool is_new = length > 0 &&
-    !bitmaps_region_active (core->bitmaps, last / core->record.region_size);
+  bool is_new = length > 0 && !is_active_at (core, last);
 
   if (bitmaps_set_regions (core->bitmaps, offset, length))
     return true;
@@ -188,34 +233,44 @@ evict_for_sample (struct core *core)
   return true;
 }
 
+static bool
+may_clear (const struct core *core)
+{
+  return core->peering.relation == REL_SYNC && core_is_primary (core) &&
+    core->resync.phase == SYNC_OFF && core_may_serve (core) &&
+    core->now_ms >= CORE_REGION_IDLE_MS;
+}
+
+/* Clears the bits that fit into one frame.  Returns true if that is full. */
+static bool
+clear_idle (struct core *core)
+{
+  uint64_t idle_before = flush_clear_before (core, recent_since_ms (core));
+
+  if (write_counter_covered_ms (core) < idle_before)
+    idle_before = write_counter_covered_ms (core);
+  uint32_t count = bitmaps_clear_idle (core->bitmaps, idle_before,
+                                       own (core)->regions, WIRE_REGIONS_MAX);
+
+  if (count > 0)
+    link_send (core, WIRE_CLEAR)->frame.payload_length = count *
+      (uint32_t) sizeof (uint64_t);
+  return count == WIRE_REGIONS_MAX;
+}
+
 static void
 scan (struct core *core)
 {
   const struct bitmaps_group group = current_group (core);
-  struct core_action *action;
-  uint64_t idle_before;
-  uint32_t count;
+  bool is_scattered = core->clearing.woken > WIRE_REGIONS_MAX;
 
-  own (core)->waited = 0;
+  own (core)->waited = own (core)->woken = 0;
   write_counter_tick (core);
   choose_working_set (core);
   clear_after_demotion (core);
   bitmaps_clear_ahead (core->bitmaps, &group, recent_since_ms (core));
-  if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
-      core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
-      core->now_ms < CORE_REGION_IDLE_MS)
-    return;
-  if (evict_for_sample (core))
-    return;
-  idle_before = flush_clear_before (core, recent_since_ms (core));
-  if (write_counter_covered_ms (core) < idle_before)
-    idle_before = write_counter_covered_ms (core);
-  count = bitmaps_clear_idle (core->bitmaps, idle_before, own (core)->regions,
-                              WIRE_REGIONS_MAX);
-  if (count == 0)
-    return;
-  action = link_send (core, WIRE_CLEAR);
-  action->frame.payload_length = count * (uint32_t) sizeof (uint64_t);
+  own (core)->has_more = may_clear (core) && !evict_for_sample (core) &&
+    clear_idle (core) && !is_scattered;
 }
 
 /* Returns true once a second.  Cleared bits and the peer's write counter wait
@@ -224,8 +279,11 @@ scan (struct core *core)
 bool
 active_regions_tick (struct core *core)
 {
-  if (core->now_ms < core->clearing.next_ms)
+  if (core->now_ms < core->clearing.next_ms) {
+    own (core)->has_more = core->clearing.has_more && may_clear (core) &&
+      clear_idle (core);
     return false;
+  }
   own (core)->next_ms = core->now_ms + TICK_MS;
   scan (core);
   return true;
@@ -238,7 +296,8 @@ active_regions_deadline (const struct core *core)
 
   if (core->phase != LINK_DECIDED)
     return UINT64_MAX;
-  return next_ms > core->now_ms ? next_ms : core->now_ms + 1;
+  return next_ms > core->now_ms && !core->clearing.has_more ? next_ms
+                                                            : core->now_ms + 1;
 }
 
 void

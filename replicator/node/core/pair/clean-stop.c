@@ -4,8 +4,8 @@
  * Only this file changes core->clean_stop.
  *
  * A primary first waits a moment for the acknowledgements of its last writes.
- * The node then ends the link, so that the peer can go on.  Only after that does
- * it sync its copy and seal its write counter (write-counter.c).  If a step
+ * The node then ends the link, so that the peer can go on.  After that, it
+ * syncs its copy and seals its write counter (write-counter.c).  If a step
  * fails, the copy is not sealed, and the stop counts as a crash.
  */
 #include <errno.h>

@@ -20,6 +20,7 @@
 #include "core/structures/bitmaps.h"
 #include "active-regions.h"
 #include "data-receive.h"
+#include "data-send.h"
 #include "disk-failure.h"
 
 static struct target *
@@ -142,14 +143,16 @@ data_receive_on_frame (struct core *core, const struct wire_frame *frame)
   target->rx_seq = frame->seq;
   if ((frame->flags & WIRE_RESYNC) != 0)
     link_note_missing (core, frame->arg);
-  bitmaps_note_write (core->bitmaps, frame->offset, frame->length,
+  const struct core_range changes = data_send_changed_part (frame);
+
+  bitmaps_note_write (core->bitmaps, changes.offset, changes.length,
                       core->now_ms);
   /* The bits of all waiting frames share one write of the region map. */
   if (target->issued_seq + 1 < target->rx_seq)
-    active_regions_set (core, frame->offset, frame->length);
+    active_regions_set (core, changes.offset, changes.length);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
-  target->frames[at].offset = frame->offset;
-  target->frames[at].length = frame->length;
+  target->frames[at].offset = changes.offset;
+  target->frames[at].length = changes.length;
   target->frames[at].durable = !core_uses_flush (core) ||
     core->peering.relation == REL_TARGET || (frame->flags & WIRE_RESYNC) != 0;
 }
@@ -232,7 +235,8 @@ apply_frames (struct core *core)
       target->since_ms = core->now_ms;
     action = action_emit (core, ACT_APPLY);
     action->seq = ++target->issued_seq;
-    action->durable = target->frames[at].durable;
+    action->durable = target->frames[at].durable &&
+      target->frames[at].length > 0;
   }
 }
 

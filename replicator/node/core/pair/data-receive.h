@@ -23,8 +23,8 @@ struct target {
   bool map_sent; /* the region map was sent to the source */
   bool map_due;  /* backup: send the region map after the fdatasync */
   struct {
-    uint64_t offset, length;
-    bool durable; /* the frame needs an fdatasync */
+    uint64_t offset, length; /* the part that can change the content */
+    bool durable;            /* that part needs an fdatasync */
   } frames[CORE_SENT_MAX];
 };
 

@@ -59,11 +59,25 @@ data_send_oldest_ms (const struct core *core)
     : 0;
 }
 
+/* Returns the part of a data frame that can change the peer's content. */
+struct core_range
+data_send_changed_part (const struct wire_frame *frame)
+{
+  uint64_t head = frame->arg >> 32, tail = frame->arg & UINT32_MAX;
+
+  if (frame->type != WIRE_ZERO || frame->flags != WIRE_PUNCH ||
+      head + tail > frame->length)
+    head = tail = 0;
+  return (struct core_range){ frame->offset + head,
+                              frame->length - head - tail };
+}
+
 uint64_t
 data_send_frame (struct core *core, const struct wire_frame *frame,
                  uint32_t slot, bool resync)
 {
   struct core_action *action = link_send (core, (enum wire_type) frame->type);
+  const struct core_range changes = data_send_changed_part (frame);
   struct sent *sent;
 
   assert (core->unacked.count < CORE_SENT_MAX);
@@ -78,15 +92,14 @@ data_send_frame (struct core *core, const struct wire_frame *frame,
   action->frame.length = frame->length;
   action->frame.payload_length = frame->type == WIRE_WRITE ? frame->length : 0;
   action->frame.seq = ++stream_of (core)->tx_seq;
-  if (resync)
-    action->frame.arg = bitmaps_dirty_bytes (core->bitmaps);
+  action->frame.arg = resync ? bitmaps_dirty_bytes (core->bitmaps) : frame->arg;
   sent = &own (core)->frames[(core->unacked.head + own (core)->count++) %
                              CORE_SENT_MAX];
   *sent = (struct sent){
     .seq = core->stream.tx_seq,
     .sent_ms = core->now_ms,
-    .offset = frame->offset,
-    .length = frame->length,
+    .offset = changes.offset,
+    .length = changes.length,
     .cost = action->frame.payload_length,
     .request = resync ? NO_SLOT : slot,
     .chunk = resync ? slot : NO_SLOT,
@@ -101,7 +114,7 @@ data_send_frame (struct core *core, const struct wire_frame *frame,
 
 /* Send a write, in frames of at most WIRE_PAYLOAD_MAX bytes. */
 uint64_t
-data_send_request (struct core *core, uint32_t slot)
+data_send_request (struct core *core, uint32_t slot, struct core_range changes)
 {
   const struct request *r = &core->requests.list[slot];
   struct wire_frame frame = { .type = WIRE_ZERO };
@@ -112,6 +125,8 @@ data_send_request (struct core *core, uint32_t slot)
     frame.flags = r->punch ? WIRE_PUNCH : 0;
     frame.offset = r->offset;
     frame.length = (uint32_t) r->length;
+    frame.arg = (changes.offset - r->offset) << 32 |
+      (r->offset + r->length - changes.offset - changes.length);
     return data_send_frame (core, &frame, slot, false);
   }
   frame.type = WIRE_WRITE;

@@ -11,8 +11,7 @@
 struct sent {
   uint64_t seq;
   uint64_t sent_ms;
-  uint64_t offset;
-  uint64_t length;
+  uint64_t offset, length; /* data_send_changed_part of the frame */
   uint64_t cost;    /* payload bytes, which count against the send window */
   uint32_t request; /* slot of the request; NO_SLOT for resync data */
   uint32_t chunk;   /* slot of the chunk; NO_SLOT for a client's write */
@@ -41,13 +40,17 @@ struct stream {
 
 void data_send_link_up (struct core *core);
 uint64_t data_send_oldest_ms (const struct core *core);
+struct core_range data_send_changed_part (const struct wire_frame *frame);
 /* Sends FRAME, and returns its sequence number.  SLOT is a chunk if RESYNC is
  * true, and otherwise a request.
  */
 uint64_t data_send_frame (struct core *core, const struct wire_frame *frame,
                           uint32_t slot, bool resync);
-/* Sends the request in SLOT.  Returns the sequence number of its last frame. */
-uint64_t data_send_request (struct core *core, uint32_t slot);
+/* Sends the request in SLOT, of which only the part CHANGES can change the
+ * peer's content.  Returns the sequence number of its last frame.
+ */
+uint64_t data_send_request (struct core *core, uint32_t slot,
+                            struct core_range changes);
 void data_send_note_deferred (struct core *core);
 void data_send_link_lost (struct core *core);
 bool data_send_next_received (struct core *core, uint64_t seq,

@@ -309,7 +309,8 @@ write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
   struct counters *counters = own (core);
 
   /* A backup that saves its record delays acknowledgements, but no counter. */
-  if (!core->counters.counting || seq <= counters->peer_counted_seq)
+  if (!core->counters.counting || seq <= counters->peer_counted_seq ||
+      length == 0)
     return;
   if (counters->recent_count == RECENT) {
     counters->known = false;

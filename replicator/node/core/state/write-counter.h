@@ -49,7 +49,7 @@ struct counters {
   bool hello_seals;   /* the peer's hello has WIRE_SEALS */
   /* The peer's seal shows that the copies differ only in the dirty blocks. */
   bool peer_is_sealed;
-  bool counting;      /* both nodes update their write counters */
+  bool counting; /* both nodes update their write counters */
   /* This copy, or the peer's copy, was restored to an older state. */
   bool restored, peer_restored;
   uint64_t peer_counted_seq; /* the last frame that the peer's counter covers */

@@ -24,7 +24,7 @@ struct bitmaps {
   uint64_t *compare_map; /* one bit per chunk: it must be compared */
   uint64_t *dirty_map;   /* one bit per chunk: it has a dirty block */
   uint64_t *summary; /* one bit per word of these two: one of them is not 0 */
-  uint64_t compare_chunks; /* number of bits set in compare_map */
+  uint64_t compare_chunks;   /* number of bits set in compare_map */
   bool compares_only_active; /* bitmaps_compare_active has set all of them */
   /* Number of bits set in block_map, except in chunks to compare. */
   uint64_t dirty_blocks;
@@ -37,6 +37,7 @@ struct bitmaps {
   /* Regions written since then are the working set; 0: there is none. */
   uint64_t working_ms;
   uint64_t set_regions; /* number of bits set in "map" */
+  uint64_t cleared_regions;
   /* Number of bits set in "map" that are neither durable nor being saved. */
   uint64_t urgent_regions;
   /* The pages wanted_first to wanted_last must be saved. */

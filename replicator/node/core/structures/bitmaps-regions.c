@@ -65,6 +65,12 @@ bitmaps_marked_bytes (const struct bitmaps *bitmaps)
   return bitmaps->set_regions * bitmaps->region_size;
 }
 
+uint64_t
+bitmaps_cleared_regions (const struct bitmaps *bitmaps)
+{
+  return bitmaps->cleared_regions;
+}
+
 bool
 bitmaps_set_region (struct bitmaps *bitmaps, uint64_t region)
 {
@@ -90,6 +96,9 @@ clear_region (struct bitmaps *bitmaps, uint64_t region)
     bitmaps->urgent_regions--;
   put_region (bitmaps->map, region, false);
   bitmaps->set_regions--;
+  bitmaps->cleared_regions++;
+  if (bitmaps->last_use_ms[region] != 0)
+    bitmaps->last_use_ms[region] = 0;
   put_region (bitmaps->ahead, region, false);
   want_page (bitmaps, (uint32_t) (region / PAGE_REGIONS));
 }
@@ -201,6 +210,12 @@ bitmaps_unuse (struct bitmaps *bitmaps, uint64_t offset, uint64_t length,
     bitmaps->users[i]--;
     bitmaps->last_use_ms[i] = now_ms;
   }
+}
+
+uint64_t
+bitmaps_last_use_ms (const struct bitmaps *bitmaps, uint64_t offset)
+{
+  return bitmaps->last_use_ms[offset / bitmaps->region_size];
 }
 
 void
@@ -461,6 +476,7 @@ bitmaps_grow_regions (const struct bitmaps *bitmaps, struct bitmaps *room)
       room->last_use_ms[i] = bitmaps->last_use_ms[i];
   }
   room->set_regions = bitmaps->set_regions;
+  room->cleared_regions = bitmaps->cleared_regions;
   room->urgent_regions = bitmaps->urgent_regions;
   room->wanted = bitmaps->wanted;
   room->wanted_first = bitmaps->wanted_first;

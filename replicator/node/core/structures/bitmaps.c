@@ -111,6 +111,30 @@ bitmaps_map (struct bitmaps *bitmaps)
   return bitmaps->map;
 }
 
+void *
+bitmaps_array (struct bitmaps *bitmaps, enum bitmaps_array array, size_t *bytes)
+{
+  const size_t words = divide_up (bitmaps->chunks, WORD);
+  const struct {
+    void *start;
+    size_t bytes;
+  } arrays[BITMAPS_ARRAYS] = {
+    [BITMAPS_BLOCK_MAP] = { bitmaps->block_map,
+                            bitmaps->chunks * sizeof *bitmaps->block_map },
+    [BITMAPS_COMPARE_MAP] = { bitmaps->compare_map,
+                              words * sizeof *bitmaps->compare_map },
+    [BITMAPS_DIRTY_MAP] = { bitmaps->dirty_map,
+                            words * sizeof *bitmaps->dirty_map },
+    [BITMAPS_USERS] = { bitmaps->users,
+                        bitmaps->regions * sizeof *bitmaps->users },
+    [BITMAPS_USE_TIMES] = { bitmaps->last_use_ms,
+                            bitmaps->regions * sizeof *bitmaps->last_use_ms },
+  };
+
+  *bytes = arrays[array].bytes;
+  return arrays[array].start;
+}
+
 uint64_t
 bitmaps_map_bytes (const struct bitmaps *bitmaps)
 {

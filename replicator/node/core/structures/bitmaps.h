@@ -20,6 +20,7 @@
 #define DUET_CORE_BITMAPS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "format/bitmaps-sizes.h"
@@ -60,6 +61,24 @@ uint64_t bitmaps_regions (const struct bitmaps *bitmaps);
 uint64_t bitmaps_chunks (const struct bitmaps *bitmaps);
 uint32_t bitmaps_pages (const struct bitmaps *bitmaps);
 
+/* The arrays that grow with the volume, and are all zeros for a clean one. */
+enum bitmaps_array {
+  BITMAPS_BLOCK_MAP,
+  BITMAPS_COMPARE_MAP,
+  BITMAPS_DIRTY_MAP,
+  BITMAPS_USERS,
+  BITMAPS_USE_TIMES,
+  BITMAPS_ARRAYS,
+};
+
+/* Returns ARRAY and sets *BYTES, so that the caller can release the memory of
+ * pages that have only zeros.
+ */
+void *bitmaps_array (struct bitmaps *bitmaps, enum bitmaps_array array,
+                     size_t *bytes);
+/* Returns how often the bit of a region has been cleared. */
+uint64_t bitmaps_cleared_regions (const struct bitmaps *bitmaps);
+
 /* Call this after loading the region map.  Its bits count as durable, and all
  * set regions are marked for comparison.
  */
@@ -83,6 +102,11 @@ void bitmaps_use (struct bitmaps *bitmaps, uint64_t offset, uint64_t length,
                   uint64_t now_ms);
 void bitmaps_unuse (struct bitmaps *bitmaps, uint64_t offset, uint64_t length,
                     uint64_t now_ms);
+
+/* Returns when the region with OFFSET was last written, or 0 if its bit has
+ * been cleared since.
+ */
+uint64_t bitmaps_last_use_ms (const struct bitmaps *bitmaps, uint64_t offset);
 
 /* Records the time of a write that came from the peer. */
 void bitmaps_note_write (struct bitmaps *bitmaps, uint64_t offset,
