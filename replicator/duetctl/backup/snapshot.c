@@ -37,22 +37,26 @@ snapshot_parse_changes (const json_t *changes)
 }
 
 json_t *
+snapshot_changes_request (const char *from, const char *to, uint64_t after)
+{
+  return json_pack ("{s:s, s:s, s:s*, s:I}", "command", "changes", "from", from,
+                    "to", to, "after", (json_int_t) after);
+}
+
+json_t *
 snapshot_ask_changes (const char *path, const char *from, const char *to,
                       int *status)
 {
   json_auto_t *all = NULL;
-  json_int_t after = 0, next;
+  uint64_t after = 0, next;
 
   do {
     json_auto_t *answer = ask_and_check (
-      path,
-      json_pack ("{s:s, s:s, s:s*, s:I}", "command", "changes", "from", from,
-                 "to", to, "after", after),
-      status);
+      path, snapshot_changes_request (from, to, after), status);
 
     if (answer == NULL)
       return NULL;
-    next = (json_int_t) snapshot_parse_changes (answer).next;
+    next = snapshot_parse_changes (answer).next;
     if (next != 0 && next <= after) {
       complain ("the node's answer is invalid.");
       *status = EXIT_REFUSED;

@@ -22,6 +22,9 @@ struct snapshot_changes {
 };
 
 struct snapshot_changes snapshot_parse_changes (const json_t *changes);
+/* Returns the request for one answer, which begins at the offset AFTER. */
+json_t *snapshot_changes_request (const char *from, const char *to,
+                                  uint64_t after);
 /* Returns what was written between two snapshots, or since FROM if TO is NULL.
  */
 json_t *snapshot_ask_changes (const char *path, const char *from,

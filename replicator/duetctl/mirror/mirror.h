@@ -26,7 +26,8 @@ enum {
   MIRROR_STEP_MS = 5000,   /* time between two checkpoints */
 };
 
-#define MIRROR_WINDOW (UINT64_C (4) << 30) /* bytes that are planned at once */
+/* Bytes that are planned at once.  They fit into one request of NBD. */
+#define MIRROR_WINDOW (UINT64_C (4095) << 20)
 
 /* A mirror, as one machine knows it. */
 struct mirror {
@@ -103,9 +104,20 @@ int mirror_this_node (const char *volume);
 /* Connects to EXPORT at the node.  Returns NULL without a message. */
 struct nbd_handle *mirror_connect (const char *volume, const char *export);
 void mirror_disconnect (struct nbd_handle *nbd);
-/* Replaces PLAN by one for the range from BEGIN to END. */
+/* Returns ranges that include all changes between the snapshots OLD and NEW,
+ * from BEGIN to END.  The parts between them need no request of NBD.
+ */
+json_t *mirror_changes (const char *volume, const char *old, const char *new,
+                        uint64_t begin, uint64_t end);
+/* Returns the first offset from AT on that is in CHANGES, at most END.  If
+ * CHANGES is NULL, that is AT.
+ */
+uint64_t mirror_next_change (const json_t *changes, uint64_t at, uint64_t end);
+/* Replaces PLAN by one for the range from BEGIN to END.  If NBD is an export of
+ * changes, CHANGES comes from mirror_changes.  With NULL, all data is planned.
+ */
 bool mirror_plan (struct plan *plan, struct nbd_handle *nbd,
-                  enum plan_kind kind, uint64_t begin, uint64_t end);
+                  const json_t *changes, uint64_t begin, uint64_t end);
 /* Returns the first planned range from AT on.  At the end, its length is 0. */
 struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
 /* Reads the id of VOLUME, also if no node runs.  Returns "" if that fails. */

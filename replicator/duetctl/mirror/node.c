@@ -88,16 +88,70 @@ mirror_disconnect (struct nbd_handle *nbd)
   nbd_close (nbd);
 }
 
+static void
+append_rest (json_t *ranges, uint64_t begin, uint64_t end)
+{
+  if (begin < end)
+    json_array_append_new (
+      ranges,
+      json_pack ("[o, o]", number_json (begin), number_json (end - begin)));
+}
+
+/* The node lists only its first ranges.  Those are so many that the rest can be
+ * searched window by window.
+ */
+json_t *
+mirror_changes (const char *volume, const char *old, const char *new,
+                uint64_t begin, uint64_t end)
+{
+  json_auto_t *answer = NULL;
+  json_t *ranges = json_array ();
+
+  if (begin + MIRROR_WINDOW < end) {
+    complain_silence (true);
+    answer = ask_volume_current (volume,
+                                 snapshot_changes_request (old, new, begin));
+    complain_silence (false);
+  }
+  struct snapshot_changes listed = snapshot_parse_changes (answer);
+
+  if (json_array_extend (ranges, listed.ranges) == -1)
+    append_rest (ranges, begin, end);
+  else if (listed.next != 0)
+    append_rest (ranges, listed.next, end);
+  return ranges;
+}
+
+uint64_t
+mirror_next_change (const json_t *changes, uint64_t at, uint64_t end)
+{
+  uint64_t next = changes != NULL ? end : at;
+
+  for (size_t low = 0, high = json_array_size (changes); low < high;) {
+    size_t middle = (low + high) / 2;
+    const json_t *range = json_array_get (changes, middle);
+
+    if (list_number_at (range, 0) + list_number_at (range, 1) <= at)
+      low = middle + 1;
+    else {
+      high = middle;
+      next = list_number_at (range, 0);
+    }
+  }
+  return least (next > at ? next : at, end);
+}
+
 bool
-mirror_plan (struct plan *plan, struct nbd_handle *nbd, enum plan_kind kind,
+mirror_plan (struct plan *plan, struct nbd_handle *nbd, const json_t *changes,
              uint64_t begin, uint64_t end)
 {
   free (plan->list);
   *plan = (struct plan){ .size = least (begin, end) };
   while (plan->size < end) {
-    plan->begin = plan->size;
+    plan->begin = mirror_next_change (changes, plan->size, end);
     plan->size = least (end, plan->begin + MIRROR_WINDOW);
-    if (!nbd_reader_make_plan (plan, nbd, kind))
+    if (!nbd_reader_make_plan (plan, nbd,
+                               changes != NULL ? PLAN_CHANGED : PLAN_DATA))
       return false;
     watchdog_restart ();
   }

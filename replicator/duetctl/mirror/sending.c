@@ -82,11 +82,16 @@ sending_plan (struct sending *sending, const struct message_request *request,
 
   snapshot_source_name (&changes, sending->snapshot, since);
   known = since != NULL && snapshot_source_open (&changes);
+  json_auto_t *ranges = known
+    ? mirror_changes (sending->volume, since, sending->snapshot,
+                      request->offset, end)
+    : NULL;
+
   /* The connection is old, and its node may have been restarted. */
   planned = (known ||
              snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0)) &&
     mirror_plan (&sending->plan, known ? changes.nbd : sending->source.nbd,
-                 known ? PLAN_CHANGED : PLAN_DATA, request->offset, end);
+                 ranges, request->offset, end);
   snapshot_source_close (&changes);
   if (!planned)
     return NULL;

@@ -59,13 +59,13 @@ replace_piece (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
 
 static enum sum_result
 add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
-            uint64_t until_ms)
+            const json_t *changes, uint64_t until_ms)
 {
   uint64_t size = (uint64_t) nbd_get_size (new);
   struct plan plan = { .list = NULL };
-  bool read = mirror_plan (&plan, new, old != NULL ? PLAN_CHANGED : PLAN_DATA,
-                           sum->offset,
-                           least (size, sum->offset + MIRROR_WINDOW));
+  uint64_t begin = mirror_next_change (changes, sum->offset, size);
+  bool read = mirror_plan (&plan, new, changes, begin,
+                           least (size, begin + MIRROR_WINDOW));
   struct extent next;
 
   while ((next = mirror_next_extent (&plan, sum->offset)).length > 0 && read &&
@@ -100,10 +100,15 @@ advance (struct sum *sum, const char *volume)
     (sum->base == 0 ||
      (old != NULL && nbd_get_size (old) == nbd_get_size (new)));
   enum sum_result result = is_open ? SUM_CONTINUES : SUM_FAILED;
+  json_auto_t *changes = is_open && old != NULL
+    ? mirror_changes (volume, mirror_time_text (sum->base),
+                      mirror_time_text (sum->time), sum->offset,
+                      (uint64_t) nbd_get_size (new))
+    : NULL;
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
 
   while (result == SUM_CONTINUES && clock_ms () < until_ms)
-    result = add_window (sum, new, old, until_ms);
+    result = add_window (sum, new, old, changes, until_ms);
   mirror_disconnect (new);
   mirror_disconnect (old);
   if (result >= SUM_CONTINUES || sum->base == 0)

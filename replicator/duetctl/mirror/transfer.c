@@ -30,7 +30,7 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
 {
   struct extent next;
 
-  if (!mirror_plan (&transfer->data, transfer->nbd, PLAN_DATA, transfer->size,
+  if (!mirror_plan (&transfer->data, transfer->nbd, NULL, transfer->size,
                     old_size))
     return false;
   for (uint64_t at = 0;
@@ -293,7 +293,7 @@ begin_segment (struct transfer *transfer)
   transfer->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
   return answer != NULL &&
     (!transfer->compares ||
-     mirror_plan (&transfer->data, transfer->nbd, PLAN_DATA, transfer->offset,
+     mirror_plan (&transfer->data, transfer->nbd, NULL, transfer->offset,
                   transfer->end));
 }
 
