@@ -128,8 +128,8 @@ on_machine alpha sed -i 's/"clock_ms":/&99/' /run/duet-problems.json
 expect_metric ''
 
 echo 'stopping the unit stops the comparison'
-# A verify skips holes, so it needs an allocated block to take time.
-on_machine beta dd if=/dev/zero of=/var/lib/duet/four.img bs=4K count=1 \
+# A verify skips holes, so it needs allocated blocks to take time.
+on_machine beta dd if=/dev/zero of=/var/lib/duet/four.img bs=4M count=1 \
   conv=notrunc status=none
 drop_in duet-verify.service '[Unit]' StartLimitBurst=20 '[Service]' ExecStart= \
   'ExecStart=/usr/bin/duetctl verify --all --rate=200K'

@@ -91,12 +91,12 @@ shows_queue ()
 }
 
 # Zeros need no disk space, but at resync-rate= they last for the whole test.
-# Each region gets some data, because a resync skips regions that are holes.
+# The nodes must not see holes, because a resync would skip them.
+add_preload no-holes
 declare -A size
 zero='
 for at in range(0, h.get_size(), 1 << 30):
-    h.zero(1 << 30, at)
-    h.pwrite(b"x", at)'
+    h.zero(1 << 30, at)'
 outdate one 16G "$zero"
 outdate two 24G "$zero"
 outdate three 32G "$zero"
