@@ -260,6 +260,7 @@ try_verify_stop ()
     is_refused 1 'no comparison is running' verify --stop data
     return
   fi
+  does alpha data 'write -P 6 4M 4M' # a verify skips holes
   on_machine alpha duetctl verify data --rate=64k > "$dir/slow" 2>&1 &
   slow=$!
   await alpha data .verify.active
