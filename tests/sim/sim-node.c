@@ -387,6 +387,11 @@ node_worker_next (struct sim *sim, struct node *node)
   if (node->jobs != NULL && !sim_chance (sim, 5))
     sim_after (sim, sim_below (sim, 20) + node->disk.slow_us / 8,
                node_event (node, worker_run));
+  else if (node->written_seq != 0 && node->settling) {
+    /* No report overtakes that of a sync. */
+    settles_beside (sim, node);
+    node_worker_next (sim, node);
+  }
   else if (node->written_seq != 0) {
     waiter.done.link = node->pipe->id;
     waiter.done.seq = node->written_seq;
