@@ -95,7 +95,18 @@ strike_stop (struct sim *sim, const struct sim_event *event)
   struct node *node = &sim->nodes[event->a];
 
   if (node->alive && node->life == event->b)
-    node_crash (sim, node, false);
+    node_crash (sim, node, event->c != 0);
+}
+
+/* Some nodes get the time for all steps of a clean stop, or even wait in vain
+ * for their last acknowledgements.
+ */
+static uint64_t
+stop_time_us (struct sim *sim)
+{
+  static const uint64_t more_ms[] = { 0, 0, 30, 130 };
+
+  return sim_delay (sim, 5 * SIM_MS) + more_ms[sim_below (sim, 4)] * SIM_MS;
 }
 
 static void
@@ -109,15 +120,14 @@ strike_node (struct sim *sim, const struct fault *fault, int index,
   if (kind == FAULT_STOP && node->alive && !node->stopping) {
     sim_trace (sim, "%c: is told to stop", 'A' + index);
     node->stopping = true;
-    /* Half of the nodes get the time for all steps of a clean stop. */
-    delay = sim_delay (sim, 5 * SIM_MS) +
-      (sim_chance (sim, 2) ? 30 * SIM_MS : 0);
+    delay = stop_time_us (sim);
     node_step (sim, node, &stop);
     sim_after (sim, delay,
                (struct sim_event){ .run = strike_stop,
                                    .node = -1,
                                    .a = (uint32_t) index,
-                                   .b = node->life });
+                                   .b = node->life,
+                                   .c = fault->dice % 3 == 0 });
   }
   else
     node_crash (sim, node, kind == FAULT_POWER);

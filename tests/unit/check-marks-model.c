@@ -225,6 +225,13 @@ step_set (struct model *model, struct bitmaps *bitmaps)
 }
 
 static void
+model_clear (struct model *model, uint64_t region)
+{
+  model->set[region] = false;
+  model->last_use_ms[region] = 0;
+}
+
+static void
 step_clear (struct model *model, struct bitmaps *bitmaps)
 {
   uint64_t regions[MAX_CHUNKS], before_ms, i;
@@ -234,7 +241,7 @@ step_clear (struct model *model, struct bitmaps *bitmaps)
     i = below (model->regions);
     bitmaps_clear_region (bitmaps, i);
     if (model_may_clear (model, i))
-      model->set[i] = false;
+      model_clear (model, i);
     return;
   }
   count = (uint32_t) below (MAX_CHUNKS);
@@ -246,7 +253,7 @@ step_clear (struct model *model, struct bitmaps *bitmaps)
   for (i = 0; i < cleared; ++i) {
     ck_assert (model_may_clear (model, regions[i]));
     ck_assert (model->last_use_ms[regions[i]] < before_ms);
-    model->set[regions[i]] = false;
+    model_clear (model, regions[i]);
   }
 }
 
