@@ -96,6 +96,28 @@ START_TEST (view_is_checked_after_the_read)
 }
 END_TEST
 
+/* Otherwise a hangup would end the write, and the copies would differ. */
+START_TEST (failed_write_does_not_wait_for_the_lease)
+{
+  struct wire_frame ack = { .type = WIRE_ACK, .seq = 1 };
+
+  begin (ME);
+  join_up ();
+  frame (WIRE_PONG, w.ping);
+  step ((struct core_event){ .type = EV_OPEN, .slot = 3 });
+  step ((struct core_event){
+    .type = EV_REQUEST,
+    .request = { .kind = REQ_WRITE, .conn = 3, .length = 4096 } });
+  step ((struct core_event){ .type = EV_LOCAL_DONE, .error = ENOSPC });
+  w.now += LEASE;
+  ack.gen = gen_current (core_record (w.core));
+  step ((struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &ack });
+  step ((struct core_event){ .type = EV_HANGUP, .slot = 3 });
+  ck_assert_int_eq (w.record.data, DATA_FAILED);
+  end ();
+}
+END_TEST
+
 START_TEST (reads_bypass_the_core_until_the_lease_ends)
 {
   uint64_t ends_ms;
@@ -276,6 +298,7 @@ main (void)
   tcase_add_test (lease, lease_is_of_one_link);
   tcase_add_test (lease, closing_ends_the_lease_first);
   tcase_add_test (lease, view_is_checked_after_the_read);
+  tcase_add_test (lease, failed_write_does_not_wait_for_the_lease);
   tcase_add_test (lease, reads_bypass_the_core_until_the_lease_ends);
   tcase_add_test (lease, target_has_no_lease);
   tcase_add_test (pair, other_arbiter_is_refused);

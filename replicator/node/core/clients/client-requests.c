@@ -240,11 +240,12 @@ maybe_finish (struct core *core, uint32_t slot)
     move_to (core, slot, R_HELD);
     return;
   }
-  if (r->peer_needed || !(r->aborted || core_may_serve (core)))
+  if (r->peer_needed)
     return;
   /* A local I/O error fails this copy, so that the peer takes over.  An aborted
    * read is exempt, because no client needs its result.  An aborted write is
-   * not, because the peer now has data that is missing here.
+   * not, because the peer now has data that is missing here.  This must not
+   * wait for the lease, because the client may hang up meanwhile.
    */
   if (r->error != 0 && !r->lost && fails_over (core) && !core->disk.failed &&
       (is_write (r) || !r->aborted)) {
@@ -254,6 +255,8 @@ maybe_finish (struct core *core, uint32_t slot)
       disk_failure_begin (core, r->error, REASON_DATA_ERROR);
     return;
   }
+  if (!r->aborted && !core_may_serve (core))
+    return;
   if (r->flushes && r->error == 0)
     flush_end_request (core, r);
   finish (core, slot, r->aborted ? r->abort_error : r->error);
