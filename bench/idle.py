@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Resource use of idle volumes: many pairs, then a proxy for each.
+"""Resource use of idle volumes: many pairs, then a proxy and a guest for each.
+
+The nodes have the settings of duetctl setup.  The guest has written once.
 
 The memory of a process is its private memory plus its share of shared memory
 (PSS).  Kernel memory (thread stacks, page tables, sockets) is reported
@@ -10,12 +12,22 @@ import os
 import time
 from typing import Any
 
+import nbd  # type: ignore
+
+from servers import Pair, free_port
+
 KIB, GIB = 1 << 10, 1 << 30
 KERNEL = ('KernelStack', 'PageTables', 'SUnreclaim')
-WARM_UP_S = 1
 NBDKIT_THREADS = 16  # nbdkit's default for each connection
 LABELS = {'node': 'node, no client yet', 'serving': 'node, an idle proxy',
-          'proxy': 'the idle proxy'}
+          'backup': 'its backup', 'proxy': 'the idle proxy'}
+
+
+class Volume(Pair):  # type: ignore[misc]
+    def node_parameters(self, _node: str) -> list[str]:
+        return ['clients=one', 'durability=flush',
+                'resync-queue=' + self.tools.path('queue'),
+                f'http=127.0.0.1:{free_port()}']
 
 
 def kib_of(path: str, keys: tuple[str, ...]) -> int:
@@ -41,7 +53,6 @@ def measure(bench: Any, pids: list[int], kernel_kib: int) -> dict[str, float]:
 
     KERNEL_KIB is the kernel's memory use before they were started.
     """
-    time.sleep(WARM_UP_S)
     kernel = kib_of('/proc/meminfo', KERNEL) - kernel_kib
     begun, before = time.monotonic(), [usage_of(pid) for pid in pids]
     time.sleep(bench.scale.idle_s)
@@ -65,8 +76,8 @@ def measure(bench: Any, pids: list[int], kernel_kib: int) -> dict[str, float]:
 def run(bench: Any) -> dict[str, Any]:
     count = bench.scale.volumes
     kernel = kib_of('/proc/meminfo', KERNEL)
-    pairs = [bench.tools.pair(f'idle{i}', 10 * GIB, patient=False,
-                              threads=NBDKIT_THREADS) for i in range(count)]
+    pairs = [Volume(bench.tools, f'idle{i}', 10 * GIB, patient=False,
+                    threads=NBDKIT_THREADS) for i in range(count)]
     bench.say(f'idle: {count} volumes')
     for pair in pairs:
         pair.start()
@@ -82,20 +93,24 @@ def run(bench: Any) -> dict[str, Any]:
     results: dict[str, Any] = {
         'start_s': started_s, 'insync_s': time.monotonic() - begun}
     nodes = [pair.nodes['a'].process.pid for pair in pairs]
+    time.sleep(bench.scale.region_idle_s)
     results['node'] = measure(bench, nodes, kernel)
     # The peers run on this machine too, and use half of the kernel memory.
     results['node']['kernel_bytes'] /= 2
     kernel = kib_of('/proc/meminfo', KERNEL)
-    for pair in pairs:
-        pair.start_proxy()
-    for pair in pairs:
-        pair.wait_primary()
+    guests = [nbd.NBD() for _ in pairs]
+    for pair, guest in zip(pairs, guests):
+        guest.connect_uri(pair.start_proxy())
+        guest.pwrite(bytes(4 * KIB), 0, nbd.CMD_FLAG_FUA)
+    roles = [[pair.nodes[node].process.pid for node in pair.wait_primary()]
+             for pair in pairs]
+    # The nodes clear the bit of that write, and take a sample of its region.
+    time.sleep(3 * bench.scale.region_idle_s)
     results['proxy'] = measure(
         bench, [pair.proxy_servers[0].process.pid for pair in pairs], kernel)
-    results['serving'] = measure(
-        bench, [pair.nodes[pair.primary()[0]].process.pid for pair in pairs],
-        kernel)
-    # The additional kernel memory was already counted for the proxy.
-    results['serving']['kernel_bytes'] = results['node']['kernel_bytes']
+    for role, pids in zip(('serving', 'backup'), zip(*roles)):
+        results[role] = measure(bench, list(pids), kernel)
+        # The additional kernel memory was already counted for the proxy.
+        results[role]['kernel_bytes'] = results['node']['kernel_bytes']
     bench.stop_all()
     return results

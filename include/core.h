@@ -88,6 +88,11 @@ enum {
    * older ping does not extend the lease.
    */
   CORE_PINGS = 32,
+  CORE_SLEEP_BEATS = 10, /* interval of pings on a sleeping link, in beats */
+  /* A read that comes this long after the previous request lets the link sleep
+   * on.  The heartbeats of an idle proxy are such reads.
+   */
+  CORE_LONE_READ_MS = 1000,
 };
 
 /* Values of the option arbiter=. */
@@ -385,6 +390,10 @@ enum core_event_type {
    * event is needed only while core_disk_is_late returns true.
    */
   EV_STORE_BUSY,
+  /* A program asks for the status.  A sleeping link sends a ping, so that the
+   * next status shows whether the peer is alive.
+   */
+  EV_STATUS,
 };
 
 /* Commands of the administrator. */
@@ -788,6 +797,11 @@ enum core_setback core_awaits_store (const struct core *core);
 
 /* After EV_STOP: does the core still need the link for a moment? */
 bool core_awaits_last_acks (const struct core *core);
+
+/* Are both nodes idle, so that heartbeats are rare? */
+bool core_is_asleep (const struct core *core);
+/* Returns the time from which the peer's silence counts. */
+uint64_t core_peer_heard_ms (const struct core *core);
 
 /* Has an operation on the store been running for longer than dead_ms? */
 bool core_disk_is_late (const struct core *core);

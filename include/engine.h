@@ -478,6 +478,8 @@ struct engine_status {
   uint64_t link_sends, link_receives; /* sendmsg and recv calls */
 };
 void engine_status (struct engine *engine, struct engine_status *status);
+/* Pings the peer if the link sleeps.  A later status has the result. */
+void engine_test_peer (struct engine *engine);
 
 /* Histograms since the start of the process.  sync_group counts the callers per
  * fdatasync; the others count microseconds.  This struct takes 26 KB, which is

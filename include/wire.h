@@ -69,7 +69,7 @@ enum {
   X (WIRE_ACK, "ack", false)                                                   \
   /* target: its store has failed, and this is recorded; arg = errno */        \
   X (WIRE_NACK, "nack", false)                                                 \
-  /* heartbeat; the answer is PONG with the same arg */                        \
+  /* heartbeat; the answer is PONG with the same arg; offset 1: idle sender */ \
   X (WIRE_PING, "ping", false)                                                 \
   X (WIRE_PONG, "pong", false)                                                 \
   /* to the source: a page of the sender's region map; offset = its number */  \

@@ -141,6 +141,7 @@ core_event_name (enum core_event_type type)
   case EV_METADATA_FULL: return "metadata-full";
   case EV_BUDGET: return "budget";
   case EV_STORE_BUSY: return "store-busy";
+  case EV_STATUS: return "status";
   case EV_STORE_PROGRESS: return "store-progress";
   case EV_STORE_BACK: return "store-back";
   }

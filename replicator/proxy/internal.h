@@ -213,6 +213,10 @@ struct proxy {
   struct local_copy_list unused_copies; /* the disk thread closes them */
   struct local_reads *reads;            /* NULL until the first local read */
 
+  /* Time of the last event, other than the timer or a heartbeat's answer. */
+  uint64_t event_us;
+  bool is_idle; /* the loop ticks rarely */
+
   struct route route;
   struct inflight *table;
   /* The requests in the table, by slot. */

@@ -33,6 +33,12 @@
 
 enum {
   TICK_MS = 250, /* longest time between two calls of route_step */
+  /* The same for an idle proxy, which sends a heartbeat at each tick.  The link
+   * can sleep above CORE_LONE_READ_MS.  A node doubts a writer's host after two
+   * seconds (core/state/writer.c).
+   */
+  IDLE_TICK_MS = 1500,
+  IDLE_AFTER_US = 2000000, /* without an event */
   EVENTS_MAX = 64,
   STANDBY_US = 20000, /* how often the standby thread checks the loop */
   TRIM_MS = 5000,     /* how often unused memory is returned */
@@ -78,6 +84,7 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
     .sent_ms = oldest_sent_ms (proxy),
     .fresh = proxy_is_fresh (proxy),
     .writing = session_is_writing (proxy),
+    .idle = proxy->is_idle,
     .has_backup = type == ROUTE_ACCEPTED &&
       strcmp (proxy->accepted->info.description.state, "primary") == 0,
   };
@@ -134,9 +141,11 @@ next_tick_ms (const struct proxy *proxy, uint64_t now_ms)
   uint64_t deadline_ms;
 
   /* A request may be sent before the next tick.  Tick often enough to notice in
-   * time if its answer is late.
+   * time if its answer is late.  An idle proxy sets its timer again instead.
    */
-  if (proxy->config.timeout_ms / 4 < TICK_MS)
+  if (proxy->is_idle)
+    tick_ms = now_ms + IDLE_TICK_MS;
+  else if (proxy->config.timeout_ms / 4 < TICK_MS)
     tick_ms = now_ms + proxy->config.timeout_ms / 4 + 1;
   deadline_ms = route_deadline (&proxy->route, oldest_sent_ms (proxy));
   TAILQ_FOREACH (snapshot, &proxy->snapshots, next)
@@ -238,6 +247,23 @@ end_round (struct proxy *proxy)
   }
 }
 
+/* Is the next heartbeat the only thing that needs the timer? */
+static bool
+is_idle (const struct proxy *proxy)
+{
+  if (proxy->now_us < proxy->event_us + IDLE_AFTER_US || !proxy->live ||
+      proxy->joining || proxy->stopping)
+    return false;
+  if (inflight_count (proxy->table) > 0 || !TAILQ_EMPTY (&proxy->held) ||
+      !TAILQ_EMPTY (&proxy->queued) || !proxy_is_flushed (proxy))
+    return false;
+  /* No event reports the end of a writer that has closed its connections. */
+  if (proxy->turns.writing && proxy->users == 0)
+    return false;
+  return TAILQ_EMPTY (&proxy->waits) && TAILQ_EMPTY (&proxy->snapshots) &&
+    proxy->claim == NULL;
+}
+
 /* Sets the timer for the next tick, unless it expires earlier anyway.  Passing
  * a timeout to epoll_wait would be slower, because the kernel would have to arm
  * a timer for every call.
@@ -247,6 +273,13 @@ set_timer (struct proxy *proxy)
 {
   struct itimerspec at = { 0 };
 
+  if (proxy->is_idle != is_idle (proxy)) {
+    proxy->is_idle = !proxy->is_idle;
+    proxy->tick_ms = 0;
+    proxy->timer_ms = UINT64_MAX;
+    if (proxy->is_idle)
+      proxy_event_locked (proxy, ROUTE_TICK, 0);
+  }
   if (proxy->tick_ms == 0)
     proxy->tick_ms = next_tick_ms (proxy, proxy->now_us / 1000);
   if (proxy->timer_ms <= proxy->tick_ms)
@@ -321,6 +354,8 @@ handle_events (struct proxy *proxy)
   proxy->now_us = clock_us ();
   for (i = 0; i < count; i++) {
     source = events[i].data.ptr;
+    if (source != &proxy->timer_source && proxy->check.stage == REQUEST_NEW)
+      proxy->event_us = proxy->now_us;
     if (source != NULL)
       source->ready (source, events[i].events);
     else if (read (proxy->kick, &kicks, sizeof kicks) == -1)

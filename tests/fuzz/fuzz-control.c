@@ -24,6 +24,12 @@ static char path[FUZZ_PATH];
 /* ------------------------------------------------------ the fake engine */
 
 void
+engine_test_peer (struct engine *engine)
+{
+  (void) engine;
+}
+
+void
 engine_status (struct engine *engine, struct engine_status *status)
 {
   assert (engine == NULL);

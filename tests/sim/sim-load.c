@@ -302,6 +302,20 @@ plain_begin (struct sim *sim, struct client *client, uint32_t slot)
   nbd_request (sim, client->nbd[0], client->ops[slot]);
 }
 
+/* In one run in seven, the clients often rest until the link sleeps.  Faults
+ * and commands then meet a lapsed lease.
+ */
+static void
+maybe_rest (struct sim *sim)
+{
+  if (sim->options.seed % 7 != 3 || sim->phase != PHASE_RUN ||
+      sim->options.requests != 0 || !sim_chance (sim, 20))
+    return;
+  sim->idle_until = sim->now_us +
+    (sim->dead_ms + sim_below (sim, 2 * CORE_SLEEP_BEATS * sim->heartbeat_ms)) *
+      SIM_MS;
+}
+
 static void
 think (struct sim *sim, const struct sim_event *event)
 {
@@ -318,6 +332,7 @@ think (struct sim *sim, const struct sim_event *event)
       continue;
     client->ops[slot] = new_op (sim, client);
     client->op_count++;
+    maybe_rest (sim);
     sim_trace (sim, "client %d: op %u kind %d cells %u+%u", client->index,
                client->ops[slot] + 1, (int) sim->ops[client->ops[slot]].kind,
                sim->ops[client->ops[slot]].first,

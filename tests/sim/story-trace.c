@@ -50,7 +50,7 @@ static struct {
   uint64_t news_us;
   uint64_t now_us;
   bool clearing; /* tell of regions that are cleared */
-  bool opening;  /* the step in hand is that of an open */
+  bool opening;  /* this step opens a client without a generation */
   uint64_t ping; /* that was told of: so is its answer */
   struct told_node nodes[SIM_NODES];
   struct told_client clients[SIM_CLIENTS];
@@ -427,7 +427,7 @@ trace_event (struct sim *sim, struct node *node, const struct core_event *event)
   char blocks[48];
 
   trace.now_us = sim->now_us;
-  trace.opening = event->type == EV_OPEN;
+  trace.opening = event->type == EV_OPEN && event->open.shown.epoch == 0;
   switch (event->type) {
   case EV_SB_DURABLE: record_durable (node); break;
   case EV_MAP_DURABLE: map_durable (sim, node); break;
@@ -513,6 +513,7 @@ frame_text (const struct sim *sim, const struct node *node,
   case WIRE_PING:
     if (!trace.opening)
       return false;
+    trace.opening = false;
     trace.ping = frame->arg;
     snprintf (text, size, "ping, for the client that opens");
     break;

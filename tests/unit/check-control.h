@@ -40,6 +40,12 @@ static pthread_mutex_t fake_lock = PTHREAD_MUTEX_INITIALIZER;
 /* ------------------------------------------------------- the fake engine */
 
 void
+engine_test_peer (struct engine *engine)
+{
+  (void) engine;
+}
+
+void
 engine_status (struct engine *engine, struct engine_status *status)
 {
   ck_assert_ptr_eq (engine, NULL);

@@ -22,6 +22,7 @@ enum {
   LEASE = 1000,
   PRIMARY_DELAY = 300,
   GRACE = 1100,
+  QUICK = 600, /* dead= and lease= with is_quick */
   ME = 11,
   PEER = 22,
   VOLUME = 7,
@@ -42,6 +43,7 @@ static struct {
   bool follows;   /* primary=holder, on the host "here" */
   bool no_etcd;   /* arbiter=client */
   bool shares_etcd;
+  bool is_quick;
   bool flush;     /* durability=flush */
   int sync_error; /* of each ACT_SYNC_STORE */
   uint64_t boots; /* added to the id of the process */
@@ -58,10 +60,11 @@ static struct {
   uint64_t flushing, peer_flush, granted;
   uint32_t link;
   uint64_t tx;
-  uint64_t frames; /* a bit for each type that was sent */
-  unsigned map_saves;
+  uint64_t frames;           /* a bit for each type that was sent */
   struct core_action search; /* the newest ACT_HOLES */
   struct wire_frame sent;    /* the newest frame, except for pings */
+  unsigned map_saves, pings;
+  bool is_idle; /* as the newest ping or pong reports */
 } w;
 
 static inline struct gen_record
@@ -131,6 +134,9 @@ act (const struct core_action *action)
       w.ping = action->frame.arg;
     else
       w.sent = action->frame;
+    w.pings += action->frame.type == WIRE_PING;
+    if (action->frame.type == WIRE_PING || action->frame.type == WIRE_PONG)
+      w.is_idle = action->frame.offset != 0;
     if (action->frame.type == WIRE_FLUSH)
       w.peer_flush = action->frame.arg;
     if (action->frame.type == WIRE_SWITCH_GRANT)
@@ -236,6 +242,8 @@ boot (const struct gen_record *record, enum core_takeover takeover)
   };
   static uint8_t map[MAP];
 
+  if (w.is_quick)
+    config.dead_ms = config.lease_ms = QUICK;
   if (w.flush) {
     config.durability = DURABILITY_FLUSH;
     config.flush_bytes = 1 << 20;
@@ -302,8 +310,8 @@ peer_hello (void)
   struct wire_hello hello = {
     .record = *core_record (w.core),
     .boot = 9,
-    .features = WIRE_ETCD | (w.flush ? WIRE_CACHED : 0u),
-    .lease_ms = LEASE,
+    .features = (w.no_etcd ? 0u : WIRE_ETCD) | (w.flush ? WIRE_CACHED : 0u),
+    .lease_ms = w.is_quick ? QUICK : LEASE,
     .grace_ms = GRACE,
   };
 

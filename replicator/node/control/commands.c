@@ -34,6 +34,7 @@ on_status (struct engine *engine, json_t *request)
 
   if (json_unpack (request, "{s:s !}", "command", &command) == -1)
     return commands_refusal ("status takes no arguments");
+  engine_test_peer (engine);
   engine_status (engine, &status);
   return status_json (&status);
 }

@@ -197,6 +197,7 @@ apply_rules (struct core *core)
 {
   static void (*const rules[]) (struct core *) = {
     resize_advance, /* first, because the handshake waits for a resize */
+    liveness_advance,
     write_counter_advance,
     clean_stop_advance,
     handshake_advance,
@@ -287,12 +288,18 @@ handle_event (struct core *core, const struct core_event *event)
     alone_start (core);
     break;
   case EV_TICK: on_tick (core); break;
-  case EV_OPEN: client_accept_on_open (core, event); break;
+  case EV_OPEN:
+    heartbeat_note_work (core);
+    client_accept_on_open (core, event);
+    break;
   case EV_CLOSE:
     writer_on_disconnect (core, &core->conns.list[event->slot]);
     conns_on_close (core, event->slot);
     break;
-  case EV_REQUEST: client_requests_on_request (core, event); break;
+  case EV_REQUEST:
+    heartbeat_note_request (core);
+    client_requests_on_request (core, event);
+    break;
   case EV_LOCAL_DONE: store_events_on_local_done (core, event); break;
   case EV_LINK_UP: link_events_on_up (core, event); break;
   case EV_LINK_DOWN: link_events_on_down (core, event); break;
@@ -306,7 +313,11 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_CHUNK_FREE: chunk_buffer_free (core, event->slot); break;
   case EV_HANGUP: client_requests_on_hangup (core, event->slot); break;
   case EV_STOP: clean_stop_begin (core); break;
-  case EV_ADMIN: admin_on_command (core, event); break;
+  case EV_ADMIN:
+    heartbeat_note_work (core);
+    admin_on_command (core, event);
+    break;
+  case EV_STATUS: liveness_on_status (core); break;
   case EV_STORE_SHORT: disk_failure_truncated (core); break;
   case EV_STORE_MISSING: disk_failure_missing (core, event->version); break;
   case EV_LINK_CLOSING: lease_on_link_closing (core, event); break;

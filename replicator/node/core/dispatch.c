@@ -120,7 +120,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_ACK: data_ack_on_durable (core, frame->seq); break;
   case WIRE_NACK:
   case WIRE_HANDOVER: on_peer_failed (core); break;
-  case WIRE_PONG: liveness_on_pong (core, frame->arg); break;
+  case WIRE_PONG: liveness_on_pong (core, frame); break;
   case WIRE_MARKS: resync_source_on_marks (core, frame, event->payload); break;
   case WIRE_HASH_REPLY: resync_source_on_hash_reply (core, frame); break;
   case WIRE_CLEAR: active_regions_on_clear (core, frame, event->payload); break;
@@ -140,7 +140,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_SWITCH_OFFER: switchover_on_offer (core, frame->arg); break;
   case WIRE_RESIGN: link_pause_on_resign (core); break;
   case WIRE_RESIGNED: on_backup_resigned (core, frame->arg); break;
-  case WIRE_PING: liveness_on_ping (core, frame->arg); break;
+  case WIRE_PING: liveness_on_ping (core, frame); break;
   case WIRE_RECEIVED: data_ack_on_received (core, frame->seq); break;
   case WIRE_FLUSH: flush_on_request (core, frame->arg); break;
   case WIRE_FLUSHED:
@@ -180,7 +180,7 @@ dispatch_frame (struct core *core, const struct core_event *event)
   if (event->link != core->link || core->phase == LINK_NONE ||
       core->phase == LINK_DROPPING)
     return;
-  heartbeat_received (core);
+  heartbeat_received (core, (enum wire_type) event->frame->type);
   if (event->frame->type == WIRE_HELLO_FRAME)
     handshake_on_hello (core, event->hello, event->frame);
   else if (event->frame->type == WIRE_BYE)

@@ -463,7 +463,7 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
 static bool
 is_stale (const struct engine_conn *conn)
 {
-  enum { NOTICE_MS = 1500 };
+  enum { NOTICE_MS = 2500 };
 
   return conn->ended_ms != 0 && engine_now_ms () >= conn->ended_ms + NOTICE_MS;
 }
@@ -496,6 +496,12 @@ name_clients_locked (const struct engine *engine, struct engine_status *status)
       status->client_count++;
     }
   }
+}
+
+void
+engine_test_peer (struct engine *engine)
+{
+  engine_step (engine, &(struct core_event){ .type = EV_STATUS });
 }
 
 void

@@ -184,7 +184,8 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
   do {
     event->now_ms = engine_now_ms ();
     if (event->now_ms >= atomic_load (&engine->deadline_ms))
-      link_poll_path (engine->link, event->now_ms, &event->path);
+      link_poll_path (engine->link, event->now_ms,
+                      core_peer_heard_ms (engine->core), &event->path);
     event->wall_s = (uint64_t) time (NULL);
     event->random = engine_random_locked (engine);
     actions = core_step (engine->core, event);
@@ -316,7 +317,7 @@ retry_jobs_locked (struct engine *engine)
 void *
 engine_timer (void *opaque)
 {
-  enum { LONGEST_MS = 1000, POLL_MS = 1000 };
+  enum { LONGEST_MS = 1000, LONGEST_ASLEEP_MS = 2000, POLL_MS = 1000 };
   struct engine *engine = opaque;
   uint64_t poll_ms = 0, paused_ms = 0, progress = 0, busy_ms = 0, queue_ms;
 
@@ -354,8 +355,11 @@ engine_timer (void *opaque)
     queue_ms = engine_poll_queue_locked (engine);
     if (deadline > queue_ms)
       deadline = queue_ms;
-    if (deadline > now + LONGEST_MS)
-      deadline = now + LONGEST_MS;
+    uint64_t longest_ms = core_is_asleep (engine->core) ? LONGEST_ASLEEP_MS
+                                                        : LONGEST_MS;
+
+    if (deadline > now + longest_ms)
+      deadline = now + longest_ms;
     engine->timer_target = deadline;
     at = engine_monotonic_after (deadline - now);
     pthread_cond_timedwait (&engine->timer_wake, &engine->lock, &at);

@@ -243,7 +243,6 @@ limit_segments (struct link *link, bool stuck)
 static void
 use_connection (struct link *link)
 {
-  const struct timeval wait = { .tv_usec = LINK_RECEIVE_MS * 1000 };
   struct channel *channel = &link->present;
   uint32_t id = link->id;
   struct channel ended;
@@ -251,7 +250,6 @@ use_connection (struct link *link)
   bool peer_closed, stuck;
 
   fcntl (channel->fd, F_SETFL, fcntl (channel->fd, F_GETFL) & ~O_NONBLOCK);
-  setsockopt (channel->fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
   channel->sends_apart = link_max_segment (link) == SEGMENTS_SMALLEST;
   sender_open (link->sender, channel, id);
   link->callbacks.up (link->opaque, id);
@@ -464,14 +462,16 @@ add_back_ms (const struct link *link, uint64_t now_ms, struct core_path *path)
 }
 
 void
-link_poll_path (struct link *link, uint64_t now_ms, struct core_path *path)
+link_poll_path (struct link *link, uint64_t now_ms, uint64_t heard_ms,
+                struct core_path *path)
 {
   *path = (struct core_path){ 0 };
   pthread_mutex_lock (&link->mutex);
   if (link->id != 0) {
     path_poll (&link->path, link->present.fd, sender_is_full (link->sender),
                now_ms);
-    if (path_is_silent (&link->path, now_ms) && !atomic_load (&link->ended))
+    if (path_is_silent (&link->path, now_ms, heard_ms) &&
+        !atomic_load (&link->ended))
       connector_probe (link->connector, link->probe_ms);
     *path = link->path.times;
     add_back_ms (link, now_ms, path);

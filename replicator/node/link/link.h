@@ -154,9 +154,10 @@ bool link_receive_acks (struct link *link, bool (*enough) (void *opaque),
 void link_resume_receiver (struct link *link);
 
 /* Fills PATH with what TCP knows about the connection at NOW_MS, or with zeros
- * if there is none.
+ * if there is none.  The time before HEARD_MS does not count as silence,
+ * because the link may have slept.
  */
-void link_poll_path (struct link *link, uint64_t now_ms,
+void link_poll_path (struct link *link, uint64_t now_ms, uint64_t heard_ms,
                      struct core_path *path);
 
 /* If the network has dropped large packets, returns the size to which the link

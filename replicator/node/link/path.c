@@ -57,9 +57,10 @@ path_poll (struct path *path, int fd, bool queued, uint64_t now_ms)
 }
 
 bool
-path_is_silent (const struct path *path, uint64_t now_ms)
+path_is_silent (const struct path *path, uint64_t now_ms, uint64_t heard_ms)
 {
-  return path->broken && now_ms - path->times.received_ms >= SILENT_MS;
+  return path->broken && now_ms - path->times.received_ms >= SILENT_MS &&
+    now_ms >= heard_ms + SILENT_MS;
 }
 
 /* Is there a sign that small packets get through?  A dead path has none.  If no

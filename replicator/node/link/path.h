@@ -36,7 +36,8 @@ void path_poll (struct path *path, int fd, bool queued, uint64_t now_ms);
 /* Is TCP waiting for overdue acknowledgements, while no data has arrived
  * recently?
  */
-bool path_is_silent (const struct path *path, uint64_t now_ms);
+bool path_is_silent (const struct path *path, uint64_t now_ms,
+                     uint64_t heard_ms);
 
 /* Returns true if large packets do not reach the peer, although small ones get
  * through.  This suggests a path MTU problem.  Call this when the connection

@@ -22,6 +22,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 
 #include "receiver.h"
@@ -269,6 +270,22 @@ receiver_resume (struct receiver *receiver)
   pthread_mutex_unlock (&receiver->mutex);
 }
 
+/* Only a worker needs a time limit.  On an idle link, the limit would wake the
+ * receiver's thread needlessly.
+ */
+static void
+limit_wait (struct receiver *receiver, bool is_limited)
+{
+  const struct timeval wait = { .tv_usec = is_limited ? LINK_RECEIVE_MS * 1000
+                                                      : 0 };
+
+  if (receiver->is_wait_limited == is_limited)
+    return;
+  receiver->is_wait_limited = is_limited;
+  setsockopt (receiver->channel->fd, SOL_SOCKET, SO_RCVTIMEO, &wait,
+              sizeof wait);
+}
+
 const char *
 receiver_run (struct receiver *receiver, struct channel *channel, uint32_t link,
               const struct link_callbacks *callbacks, void *opaque,
@@ -285,7 +302,10 @@ receiver_run (struct receiver *receiver, struct channel *channel, uint32_t link,
   receiver->stop = stop;
   receiver->why = NULL;
   receiver->peer_closed = false;
+  receiver->is_wait_limited = false;
   do {
+    if (next == NEXT_PAUSE || next == NEXT_NOTHING)
+      limit_wait (receiver, next == NEXT_PAUSE);
     if (next == NEXT_PAUSE)
       next = pause_receiver (receiver, &why);
     else

@@ -42,6 +42,7 @@ struct receiver {
   const struct link_callbacks *callbacks;
   void *opaque;
   const atomic_bool *stop;
+  bool is_wait_limited; /* to LINK_RECEIVE_MS */
 };
 
 /* -1 with errno: no memory; receiver_free is to be called all the same. */

@@ -387,6 +387,8 @@ route_step (struct route *route, const struct route_event *event)
   route->fresh = event->fresh;
   if (route->live && !event->fresh)
     route->answer_backoff = 0;
+  if (event->idle)
+    route->probe_backoff = 0;
   on_event (route, event, &step);
   if (route_is_draining (route))
     advance_drain (route, event, &step);

@@ -111,6 +111,10 @@ struct route_event {
   bool fresh;
   /* The live session has a write that is neither answered nor refused. */
   bool writing;
+  /* The clients are idle.  The link may then sleep, and a backup notices the
+   * primary's death only after a probe.  So the next probe is not delayed.
+   */
+  bool idle;
   /* For ROUTE_ACCEPTED: the node is a primary with a backup. */
   bool has_backup;
 };

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Ten volumes have idle clients.  When a machine with one node of each volume
-# dies, the other nodes serve within a second, without any client request.
+# dies, the other nodes serve within two seconds, without any client request.
 # First the backups die, then the primaries.
 #
 # Runs alone: it measures the time with the default timeouts.
@@ -10,7 +10,7 @@
 
 SIZE=16M
 volumes=10
-limit_ms=$((1000 * patience))
+limit_ms=$((2000 * patience))
 
 # start_one NAME PEER
 start_one ()

@@ -22,7 +22,8 @@ is_steady (const struct core *core)
 bool
 core_reads_bypass (const struct core *core)
 {
-  return core->requests.writes == 0 && is_steady (core);
+  return core->requests.writes == 0 && !core_is_asleep (core) &&
+    is_steady (core);
 }
 
 /* If this node freezes, its peer may have got the last heartbeat an interval
@@ -33,7 +34,7 @@ permit_end_ms (const struct core *core)
 {
   uint64_t end_ms = core->now_ms +
     (core->config.dead_ms - core->config.heartbeat_ms) / 2;
-  uint64_t lease_ms = lease_deadline (core);
+  uint64_t lease_ms = lease_change_ms (core);
 
   return lease_ms < end_ms ? lease_ms : end_ms;
 }

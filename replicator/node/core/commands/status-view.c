@@ -21,6 +21,7 @@
 #include "core/state/overruled.h"
 #include "core/state/reboot.h"
 #include "core/state/record.h"
+#include "core/state/role.h"
 #include "core/state/rollback.h"
 #include "core/state/write-counter.h"
 #include "core/structures/bitmaps.h"
@@ -291,7 +292,7 @@ is_ready (const struct core *core, enum core_state state)
       core->peering.switching == SWITCH_GRANTED)
     return false;
   return !core->record.possibly_outdated && core->disk.metadata_full == 0 &&
-    lease_holds (core) && !alone_searching (core) &&
+    lease_is_available (core) && !alone_searching (core) &&
     !reboot_awaits_peer (core) && !etcd_key_is_undecided (core) &&
     !etcd_key_is_ahead (core);
 }
@@ -300,7 +301,7 @@ void
 core_view (const struct core *core, struct core_view *view)
 {
   *view = (struct core_view){
-    .serving = core_may_serve (core),
+    .serving = role_is_serving (core),
     .linked = core->phase == LINK_DECIDED,
     .link_reason = core->peer.lost,
     .paused = core->pause.here,

@@ -21,6 +21,7 @@
 #include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/link.h"
+#include "core/state/role.h"
 #include "core/state/write-counter.h"
 #include "core/structures/bitmaps.h"
 #include "active-regions.h"
@@ -237,7 +238,7 @@ static bool
 may_clear (const struct core *core)
 {
   return core->peering.relation == REL_SYNC && core_is_primary (core) &&
-    core->resync.phase == SYNC_OFF && core_may_serve (core) &&
+    core->resync.phase == SYNC_OFF && role_is_serving (core) &&
     core->now_ms >= CORE_REGION_IDLE_MS;
 }
 
@@ -296,6 +297,9 @@ active_regions_deadline (const struct core *core)
 
   if (core->phase != LINK_DECIDED)
     return UINT64_MAX;
+  /* The tick for the next ping normally comes first. */
+  if (core_is_asleep (core))
+    next_ms += 2 * TICK_MS;
   return next_ms > core->now_ms && !core->clearing.has_more ? next_ms
                                                             : core->now_ms + 1;
 }

@@ -625,7 +625,7 @@ pair_reason (const struct core *core)
   bool missed = etcd->read_done > 0 && !core->etcd_key.reached;
   bool source = core->peering.relation == REL_SOURCE;
 
-  if (!source && core_is_primary (core) && !lease_holds (core))
+  if (!source && core_is_primary (core) && !lease_is_available (core))
     return REASON_ETCD_LEASE_OVER;
   if (source ? etcd->wanted == GEN_NONE : core->resync.phase != SYNC_OFF)
     return REASON_NONE;

@@ -2,15 +2,85 @@
 /*
  * liveness.c: sends the heartbeats (pings).  Drops the link if the peer is
  * silent, does not acknowledge frames, or does not answer in time.
+ *
+ * Each ping and pong says whether its sender is idle.  If both nodes are, the
+ * link sleeps: pings are rare, the lease lapses, and silence is no failure.
+ * Work, a client that connects, or the end of the sleep wakes the link with a
+ * ping.  So a request waits no longer for a dead peer than on a busy link.
+ * Releases up to 0.8 never report that they are idle.
  */
 #include "core/internal.h"
 #include "core/state/heartbeat.h"
 #include "core/state/holder.h"
 #include "core/state/lease.h"
 #include "core/state/link.h"
+#include "core/state/role.h"
 #include "liveness.h"
 
+/* -------------------------------------------------------------------- idle */
+
+static bool
+has_waiting_client (const struct core *core)
+{
+  for (uint32_t i = 0; i < CORE_CONNS_MAX; i++)
+    if (core->conns.list[i].state == CONN_OPENING)
+      return true;
+  return false;
+}
+
+/* Does anything need the peer or the lease, now or at a later deadline? */
+static bool
+has_work (const struct core *core)
+{
+  if (core->peering.relation != REL_SYNC || core->resync.phase != SYNC_OFF ||
+      role_is_changing (core) || core->stopping)
+    return true;
+  if (core->requests.writes > 0 || core->flush.asked != core->flush.done ||
+      (core_is_primary (core) && core->flush.oldest_ms != 0))
+    return true;
+  if (core->target.issued_seq > core->target.applied_seq ||
+      core->snapshot_link.busy)
+    return true;
+  return core->reply.due || core->verify.view.active ||
+    has_waiting_client (core);
+}
+
+static bool
+is_idle (const struct core *core)
+{
+  return core->now_ms >= core->heartbeat.work_ms + core->config.dead_ms &&
+    !has_work (core);
+}
+
+static bool
+needs_lease (const struct core *core)
+{
+  return core_is_primary (core) && !lease_holds (core);
+}
+
+/* Follows the peer's report in the ping or pong FRAME.  A primary falls asleep
+ * only with a lease, because a sleep would hide that pongs come too late.
+ */
+static void
+note_peer (struct core *core, const struct wire_frame *frame)
+{
+  if (frame->offset == 0)
+    heartbeat_wake (core);
+  else if (is_idle (core) && !needs_lease (core))
+    heartbeat_sleep (core);
+}
+
 /* ------------------------------------------------------------------- pings */
+
+static void
+send_heartbeat (struct core *core, enum wire_type type, uint64_t token)
+{
+  struct wire_frame *frame = &link_send (core, type)->frame;
+
+  heartbeat_note_report (core, is_idle (core));
+  frame->arg = token;
+  frame->offset = core->heartbeat.has_reported_idle;
+}
 
 /* Sends a ping, and returns its number. */
 uint64_t
@@ -18,27 +88,54 @@ liveness_ping (struct core *core)
 {
   uint64_t token = heartbeat_next_ping (core);
 
-  link_send (core, WIRE_PING)->frame.arg = token;
+  send_heartbeat (core, WIRE_PING, token);
   lease_pinged (core);
   return token;
 }
 
 void
-liveness_on_ping (struct core *core, uint64_t token)
+liveness_on_ping (struct core *core, const struct wire_frame *frame)
 {
   lease_grant (core);
-  link_send (core, WIRE_PONG)->frame.arg = token;
+  send_heartbeat (core, WIRE_PONG, frame->arg);
+  note_peer (core, frame);
 }
 
 void
-liveness_on_pong (struct core *core, uint64_t token)
+liveness_on_pong (struct core *core, const struct wire_frame *frame)
 {
-  if (token > core->heartbeat.ping_token) {
+  if (frame->arg > core->heartbeat.ping_token) {
     link_error (core, REASON_BAD_PONG);
     return;
   }
-  heartbeat_answered (core, token);
-  lease_answered (core, token);
+  heartbeat_answered (core, frame->arg);
+  lease_answered (core, frame->arg);
+  note_peer (core, frame);
+}
+
+void
+liveness_on_status (struct core *core)
+{
+  if (core->now_ms >= core->heartbeat.received_ms + core->config.heartbeat_ms)
+    heartbeat_wake (core);
+}
+
+/* Wakes the link if it is needed.  Called before any rule that sends data. */
+void
+liveness_advance (struct core *core)
+{
+  const struct heartbeat *heartbeat = &core->heartbeat;
+
+  if (core->phase != LINK_DECIDED)
+    return;
+  if ((heartbeat->is_asleep || heartbeat->has_reported_idle) && has_work (core))
+    heartbeat_note_work (core);
+  if (heartbeat->is_asleep &&
+      (core->now_ms >= heartbeat_sleep_ends_ms (core) ||
+       (core->requests.used > 0 && needs_lease (core))))
+    heartbeat_wake (core);
+  if (heartbeat->is_ping_urgent)
+    liveness_ping (core);
 }
 
 /* ---------------------------------------------------------------- timeouts */
@@ -82,18 +179,22 @@ static uint64_t
 silent_at (const struct core *core)
 {
   if (core->target.issued_seq > core->target.applied_seq ||
-      core->snapshot_link.busy)
+      core->snapshot_link.busy || core->heartbeat.is_asleep)
     return UINT64_MAX;
   return core_add_time (heartbeat_alive_ms (core), core->config.dead_ms);
 }
 
 /* Returns when the next ping is due. With arbiter=etcd, pings are sent
  * regularly to renew the lease. Otherwise any frame serves as a heartbeat, so a
- * ping is sent only if the link is idle.
+ * ping is sent only if no other frame was.
  */
 static uint64_t
 ping_due_ms (const struct core *core)
 {
+  if (core->heartbeat.is_ping_urgent)
+    return core->now_ms;
+  if (core->heartbeat.is_asleep)
+    return heartbeat_sleep_ends_ms (core);
   return core_add_time (core_uses_etcd (core) ? core->heartbeat.ping_ms
                                               : core->heartbeat.sent_ms,
                         core->config.heartbeat_ms);
@@ -120,6 +221,8 @@ liveness_tick (struct core *core)
 {
   if (core->phase != LINK_DECIDED)
     return;
+  if (core->now_ms >= heartbeat_sleep_ends_ms (core))
+    heartbeat_wake (core);
   if (core->now_ms >= silent_at (core))
     link_drop_now (core, REASON_PEER_SILENT);
   else if (core->now_ms >= heartbeat_stalled_at (core, CORE_STALL_FACTOR))

@@ -8,9 +8,11 @@
 #include "core.h"
 
 uint64_t liveness_ping (struct core *core);
-void liveness_on_ping (struct core *core, uint64_t token);
-void liveness_on_pong (struct core *core, uint64_t token);
+void liveness_on_ping (struct core *core, const struct wire_frame *frame);
+void liveness_on_pong (struct core *core, const struct wire_frame *frame);
 void liveness_on_progress (struct core *core);
+void liveness_on_status (struct core *core);
+void liveness_advance (struct core *core);
 void liveness_check_answer (struct core *core);
 void liveness_tick (struct core *core);
 uint64_t liveness_deadline (const struct core *core);

@@ -19,6 +19,7 @@
  * clock set forward when it continues.
  */
 #include "core/internal.h"
+#include "heartbeat.h"
 #include "lease.h"
 
 static struct lease *
@@ -138,6 +139,16 @@ lease_holds (const struct core *core)
     core->now_ms >= lease_free_ms (core);
 }
 
+/* Like lease_holds, but also true if the lease has lapsed only because the link
+ * slept.  The next request renews such a lease.
+ */
+bool
+lease_is_available (const struct core *core)
+{
+  return lease_holds (core) ||
+    (core->record.both && heartbeat_is_resting (core));
+}
+
 uint64_t
 lease_left_ms (const struct core *core)
 {
@@ -155,9 +166,9 @@ lease_wait_ms (const struct core *core)
     : 0;
 }
 
-/* Returns when lease_holds changes.  Reads that bypass the core rely on it. */
+/* Returns when lease_holds changes. */
 uint64_t
-lease_deadline (const struct core *core)
+lease_change_ms (const struct core *core)
 {
   if (core->record.both && lease_left_ms (core) > 0)
     return core->lease.ends_ms;
@@ -165,6 +176,15 @@ lease_deadline (const struct core *core)
       !peer_has_no_lease (core) && lease_free_ms (core) > core->now_ms
     ? lease_free_ms (core)
     : UINT64_MAX;
+}
+
+/* Reads that bypass the core rely on this deadline.  There are none while the
+ * link sleeps.
+ */
+uint64_t
+lease_deadline (const struct core *core)
+{
+  return core_is_asleep (core) ? UINT64_MAX : lease_change_ms (core);
 }
 
 void

@@ -29,8 +29,10 @@ void lease_resigned (struct core *core);
 uint64_t lease_free_ms (const struct core *core);
 
 bool lease_holds (const struct core *core);
+bool lease_is_available (const struct core *core);
 uint64_t lease_left_ms (const struct core *core);
 uint64_t lease_wait_ms (const struct core *core);
+uint64_t lease_change_ms (const struct core *core);
 uint64_t lease_deadline (const struct core *core);
 void lease_check (const struct core *core);
 

@@ -54,7 +54,7 @@ link_send (struct core *core, enum wire_type type)
   action->slot = NO_SLOT;
   action->frame.type = (uint8_t) type;
   action->frame.gen = gen_current (&core->record);
-  heartbeat_sent (core);
+  heartbeat_sent (core, type);
   return action;
 }
 

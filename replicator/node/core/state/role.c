@@ -36,11 +36,9 @@ role_is_drained (const struct core *core)
   return true;
 }
 
-/* May requests start, and may their replies be sent?  This enforces invariants
- * I2 and I7 in docs/architecture.md.
- */
+/* Does this node serve, apart from a lease that the next request renews? */
 bool
-core_may_serve (const struct core *core)
+role_is_serving (const struct core *core)
 {
   if (core->record.data != DATA_CURRENT || core->record.outdated ||
       core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
@@ -52,7 +50,7 @@ core_may_serve (const struct core *core)
   if (core->record.possibly_outdated || alone_searching (core) ||
       reboot_awaits_peer (core) || etcd_key_is_ahead (core))
     return false;
-  if (!lease_holds (core))
+  if (!lease_is_available (core))
     return false;
   /* No request starts during the handshake (LINK_HELLO), or while the node
    * waits for running requests to finish before the handshake (LINK_DRAINING).
@@ -71,6 +69,15 @@ core_may_serve (const struct core *core)
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->resync.phase != SYNC_MARKS && core->peering.peer_joined &&
     core->peering.switching != SWITCH_GRANTED;
+}
+
+/* May requests start, and may their replies be sent?  This enforces invariants
+ * I2 and I7 in docs/architecture.md.
+ */
+bool
+core_may_serve (const struct core *core)
+{
+  return role_is_serving (core) && lease_holds (core);
 }
 
 /* Does this node send data to the peer? */

@@ -8,6 +8,7 @@
 #include "core.h"
 
 bool role_is_drained (const struct core *core);
+bool role_is_serving (const struct core *core);
 bool role_is_source (const struct core *core);
 bool role_is_changing (const struct core *core);
 

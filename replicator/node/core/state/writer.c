@@ -4,7 +4,7 @@
  * client becomes the holder (holder.c) only if it has no such rival.
  *
  * A proxy reports in each handshake whether one of its programs writes.  If so,
- * it sends a request at least twice a second.  That program keeps the volume
+ * it sends a request at least every 1.5 seconds.  That program keeps the volume
  *
  *   - until its proxy opens a session without that report;
  *   - or until the proxy has been silent for some seconds: its host is dead,
@@ -22,6 +22,7 @@
 #include "core/internal.h"
 #include "conns.h"
 #include "holder.h"
+#include "role.h"
 #include "writer.h"
 
 enum {
@@ -133,7 +134,7 @@ writer_advance (struct core *core)
     return;
   if (!core_is_primary (core))
     *writer = (struct writer){ .is_known = false };
-  if (!core_may_serve (core))
+  if (!role_is_serving (core))
     writer_note_pause (core);
   else if (writer->is_paused || !writer->is_known) {
     writer->is_known = true;
