@@ -41,6 +41,11 @@ static const char *const secrets[][2] = {
   { "a\nHTTP-Password = two words\nb", "a\nHTTP-Password = (hidden)\nb" },
   { "{\"token\": \"x\", \"a\": 1}", "{\"token\": \"(hidden)\", \"a\": 1}" },
   { "\xff sshpass -p x ssh", "\xff sshpass -p (hidden) ssh" },
+  { "{\"token\": \"a\\\"b\"}", "{\"token\": \"(hidden)\"}" },
+  { "{\"secrets\":[1,2]}", "{\"secrets\":[1,2]}" },
+  { "{\"passwords\": {\"a\": 1}}", "{\"passwords\": {\"a\": 1}}" },
+  { "tokens: solo: serving alone", "tokens: solo: serving alone" },
+  { "Password: two words", "Password: (hidden)" },
   { "password:\nnext line", "password:\nnext line" },
 };
 

@@ -20,16 +20,20 @@ struct filter {
 
 /* ------------------------------------------------------------------- times */
 
+/* A time without a date is the last one until NOW, or the first one from SINCE
+ * on if that is not 0.
+ */
 static bool
-parse_date (const char *text, time_t now, uint64_t *seconds)
+parse_date (const char *text, time_t now, time_t since, uint64_t *seconds)
 {
   static const char *const formats[] = { "%F %T", "%F %R", "%FT%T", "%FT%R",
                                          "%F",    "%T",    "%R" };
 
   for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
     struct tm parts;
+    const bool has_date = formats[i][1] == 'F';
 
-    localtime_r (&now, &parts);
+    localtime_r (has_date || since == 0 ? &now : &since, &parts);
     parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
     parts.tm_isdst = -1;
     if (strcasecmp (text, "yesterday") == 0)
@@ -41,8 +45,10 @@ parse_date (const char *text, time_t now, uint64_t *seconds)
         continue;
     }
     /* At breakfast, 23:00 means last night. */
-    if (formats[i][1] != 'F' && mktime (&parts) > now)
+    if (!has_date && since == 0 && mktime (&parts) > now)
       parts.tm_mday--;
+    else if (!has_date && mktime (&parts) < since)
+      parts.tm_mday++;
     *seconds = mktime (&parts) > 0 ? (uint64_t) mktime (&parts) : 0;
     return true;
   }
@@ -50,7 +56,8 @@ parse_date (const char *text, time_t now, uint64_t *seconds)
 }
 
 static bool
-parse_time (const char *option, const char *text, uint64_t *seconds)
+parse_time (const char *option, const char *text, time_t since,
+            uint64_t *seconds)
 {
   time_t now = time (NULL);
   /* As with journalctl, 30m means 30min. */
@@ -59,7 +66,7 @@ parse_time (const char *option, const char *text, uint64_t *seconds)
     strcmp (text + strspn (text, "-0123456789"), "m") == 0 ? "in" : "");
   uint64_t ms;
 
-  if (parse_date (text, now, seconds))
+  if (parse_date (text, now, since, seconds))
     return true;
   if (text[strspn (text, "0123456789")] == '\0' ||
       values_time (duration, 1000, &ms) != NULL)
@@ -81,10 +88,15 @@ read_filter (const struct command_line *line, struct filter *filter)
   *filter = (struct filter){ .until_s = UINT64_MAX,
                              .volume = line->volume,
                              .host = line->options[OPTION_FROM] };
-  if (until != NULL && !parse_time ("until", until, &filter->until_s))
+  if ((since != NULL && !parse_time ("since", since, 0, &filter->since_s)) ||
+      (until != NULL &&
+       !parse_time ("until", until, (time_t) filter->since_s,
+                    &filter->until_s)))
     return false;
   if (since != NULL)
-    return parse_time ("since", since, &filter->since_s);
+    return filter->since_s <= filter->until_s ||
+      fail_with (false, "--until=%s is before --since=%s.  Swap them.", until,
+                 since);
   filter->since_s = until != NULL ? filter->until_s : (uint64_t) time (NULL);
   filter->since_s -= filter->since_s > DAY_S ? DAY_S : filter->since_s;
   return true;

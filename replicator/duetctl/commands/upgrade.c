@@ -84,9 +84,12 @@ may_restart (const char *volume, const struct volume_conf *conf,
   if (answer == GATE_NO_ETCD)
     return fail_with (false,
                       "%s: not restarted, because the volume would stop until "
-                      "etcd works again.\nRepair or replace the witness "
-                      "(duetctl witness), and run this command again.",
-                      volume);
+                      "etcd works again.\n%s, and run this command again.",
+                      volume,
+                      cluster_exists ()
+                        ? "Start the hosts that are down, or run duetctl host "
+                          "repair"
+                        : "Repair or replace the witness (duetctl witness)");
   return fail_with (false, "%s: not restarted, because %s.", volume,
                     gate_explain (answer));
 }

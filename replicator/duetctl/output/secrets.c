@@ -8,10 +8,17 @@
 
 #include "output.h"
 
-/* In each alternative, the secret follows \K. */
+#define SECRET_NAME "(?:passw|passphrase|secret|token)"
+
+/* In each alternative, the secret follows \K.  In JSON, only the inside of a
+ * string is replaced, so the file stays valid.  In a log, "tokens: " begins a
+ * line about the volume of that name.
+ */
 static const char pattern[] =
   "://[^][\\s/:@\"]*:\\K[^\\s/\"]*(?=@)"
-  "|(passw|passphrase|secret|token)[a-z_-]*\"?[ \t]*[=:][ \t]*\"?\\K[^\"\n]+"
+  "|" SECRET_NAME "[a-z_-]*\"[ \t]*:[ \t]*\"\\K(?:\\\\.|[^\"\\\\\n])+"
+  "|(?:" SECRET_NAME "[a-z_-]*[ \t]*=|(?:password|passphrase|secret|token):)"
+  "[ \t]*+\"?\\K(?:\\\\\"|[^\"\n])+"
   "|sshpass +-p *\\K[^\\s\"]+";
 
 char *

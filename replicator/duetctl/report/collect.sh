@@ -108,9 +108,9 @@ collect ()
   part list.json duetctl list --json --peer-via=none
   part nodes.txt statuses
   part units.txt systemctl list-units --all 'duet*' 'etcd*'
-  part journal.txt journalctl -q -o short-iso-precise --since=-7d -n 20000 \
-    -u 'duet*'
-  part kernel.txt journalctl -q -o short-iso-precise --since=-7d -n 2000 \
+  # With --since, systemd before 254 would print the first lines.
+  part journal.txt journalctl -q -o short-iso-precise -n 20000 -u 'duet*'
+  part kernel.txt journalctl -q -o short-iso-precise -n 2000 \
     -p warning _TRANSPORT=kernel
   part disks.txt disks
   part networks.txt networks
