@@ -54,6 +54,7 @@ describe_host (const struct overview_sources *sources,
     json_object_get (saved, "copies"), "pools",
     pools != NULL ? json_incref (pools) : json_object ());
 
+  json_object_set (host, "maintenance", json_object_get (saved, "maintenance"));
   json_object_update_new (host,
                           cluster_view_describe_system (sources->view, name));
   return host;

@@ -147,6 +147,10 @@ verdict_list_notes (const struct health_view *view, const enum fact *fits)
         json_sprintf ("if %s is lost, the other hosts have no room for all its "
                       "copies",
                       view->hosts[i].name));
+  for (size_t i = 0; i < view->host_count; i++)
+    if (view->hosts[i].is_in_maintenance)
+      json_array_append_new (
+        notes, json_sprintf ("%s is in maintenance", view->hosts[i].name));
   sum_up_rebuilds (view, notes);
   compare_versions (view, notes);
   return notes;

@@ -40,7 +40,7 @@ def save(path, text):
     os.rename(path + '.new', path)
 
 
-def report(problems=(), jobs=(), beta='up', **more):
+def report(problems=(), jobs=(), beta='up', gamma=None, **more):
     now = {'clock_ms': int(time.monotonic() * 1000)}
     volume = {'healthy': True, 'problem': None, 'problems': [],
               'served_by': 'alpha', 'size_bytes': 64 * GIB,
@@ -51,7 +51,8 @@ def report(problems=(), jobs=(), beta='up', **more):
         **now, **more, 'problems': problems, 'jobs': jobs,
         'volumes': {'vm%d' % n: volume for n in range(3)},
         'systems': {'alpha': {'load': {**load, 'volumes': {'vm1': load}}}},
-        'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2)}
+        'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2),
+                   **(gamma if gamma and name == 'gamma' else {})}
                   for n, name in enumerate(NAMES)],
         'pools': {name: {'default': {'mounted': True, 'total_bytes': 900 * GIB,
                                      'free_bytes': (n + 1) * 200 * GIB}}
@@ -108,7 +109,10 @@ with Browser(program) as page:
                  'to': 'gamma', 'done_bytes': 5 * GIB,
                  'total_bytes': 20 * GIB}], 'unreachable')
     shows('verdict', 'The cluster needs attention', '3 of 4 hosts',
-          'beta: This host does not answer', 'vm0, vm1, vm2: No node answers')
+          'beta: this host does not answer', 'Affects vm0, vm1, vm2.')
+    page.wait('document.querySelectorAll ("#problems .warn").length === 1'
+              ' && document.title.startsWith ("1 problem ")'
+              ' && document.querySelectorAll ("#volumes .warn").length === 3')
     shows('members', 'beta: unreachable')
     shows('jobs', 'vm1: rebuild from alpha to gamma', '5 GiB of 20 GiB')
     page.picture(build + '/page/cluster-failure.png')
@@ -118,6 +122,11 @@ with Browser(program) as page:
             % (800 * GIB),
             'duet_cluster_job_done_bytes{name="vm1",kind="rebuild"} %d'
             % (5 * GIB)} <= set(metrics()), metrics()
+    report([{'kind': 'diverged', 'subject': 'vm1', 'text': 'both written'}])
+    shows('verdict', 'Guests or data are affected', 'critical vm1: both')
+    report(gamma={'maintenance': {'host': 'gamma', 'until': 1800000000}})
+    shows('verdict', 'note gamma is in maintenance')
+    shows('hosts', 'in maintenance until 15 Jan 2027')
     report(hints=['delta is nearly empty'])
     has('jobs', 'Hint: delta is nearly empty')
     report(queue={
