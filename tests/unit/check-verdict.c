@@ -32,6 +32,7 @@ make_view (const char *hosts, const char *copies,
     view.hosts[i] = (struct health_host){
       .name = names[i],
       .is_up = facts[(size_t) hosts[i]],
+      .is_this = i == view.me,
       .has_clock = true,
       .pools = { { "default", "/var/lib/duet", 500, 1000 } },
       .pool_count = 1,
@@ -146,6 +147,14 @@ static const struct {
       { PROBLEM_UNREADABLE, "beta:/var/lib/duet" } },
     "pool failed pool default on alpha+/var/lib/duet;unreadable "
     "beta:/var/lib/duet;",
+    SEVERITY_WARNING },
+  /* So is a disk that is missing after a boot. */
+  { "yyy",
+    "ynyn",
+    { { PROBLEM_DOWN, "vm1" },
+      { PROBLEM_UNREADABLE, "beta:/var/lib/duet" },
+      { PROBLEM_DEGRADED, "vm1" } },
+    "unreadable beta:/var/lib/duet+vm1;",
     SEVERITY_WARNING },
   { "yyy",
     "yyyy",

@@ -153,7 +153,39 @@ find_volume (const struct health_view *view, const char *name)
   return NULL;
 }
 
-/* Returns the failure or the replacement of POOL on HOST, or NULL. */
+static bool
+is_below (const char *path, const char *folder)
+{
+  size_t length = strlen (folder);
+
+  return length > 0 && strncmp (path, folder, length) == 0 &&
+    (path[length] == '\0' || path[length] == '/');
+}
+
+/* Returns the pool on HOST in which PROBLEM is an unreadable folder, or NULL.
+ * Its subject is "HOST:PATH", or only a PATH on this host.
+ */
+static const char *
+find_pool_of_folder (const struct health_host *host, const json_t *problem)
+{
+  const char *subject = listed_problem (problem).subject;
+  const char *path = find_unreadable_folder (problem);
+  size_t length = strlen (host->name);
+
+  if (path == NULL ||
+      (path == subject ? !host->is_this
+                       : strncmp (subject, host->name, length) != 0 ||
+           subject[length] != ':'))
+    return NULL;
+  for (size_t i = 0; i < host->pool_count; i++)
+    if (is_below (path, host->pools[i].folder))
+      return host->pools[i].name;
+  return NULL;
+}
+
+/* Returns the failure or the replacement of POOL on HOST, or else its first
+ * missing folder, or NULL.
+ */
 static const json_t *
 find_pool_problem (const json_t *problems, const struct health_host *host,
                    const char *pool)
@@ -162,12 +194,19 @@ find_pool_problem (const json_t *problems, const struct health_host *host,
 
   if (subject == NULL)
     return NULL;
-  const json_t *failure = problems_find (problems, PROBLEM_POOL,
-                                         json_string_value (subject));
+  const json_t *found = problems_find (problems, PROBLEM_POOL,
+                                       json_string_value (subject));
 
-  return failure != NULL
-    ? failure
-    : problems_find (problems, PROBLEM_UNFINISHED, json_string_value (subject));
+  if (found == NULL)
+    found = problems_find (problems, PROBLEM_UNFINISHED,
+                           json_string_value (subject));
+  list_foreach (problem, found == NULL ? problems : NULL) {
+    const char *own = find_pool_of_folder (host, problem);
+
+    if (own != NULL && strcmp (own, pool) == 0)
+      return problem;
+  }
+  return found;
 }
 
 /* Returns the problem of the host or the pool that has COPY, or NULL. */
@@ -183,31 +222,15 @@ explain_copy (const struct health_view *view, const json_t *problems,
     : find_pool_problem (problems, host, volume->pool);
 }
 
-static bool
-is_below (const char *path, const char *folder)
-{
-  size_t length = strlen (folder);
-
-  return length > 0 && strncmp (path, folder, length) == 0 &&
-    (path[length] == '\0' || path[length] == '/');
-}
-
-/* SUBJECT is "HOST:PATH", or only the PATH of a folder on this host. */
 static const json_t *
 explain_folder (const struct health_view *view, const json_t *problems,
-                const char *subject, const char *path)
+                const json_t *problem)
 {
   for (size_t i = 0; i < view->host_count; i++) {
-    const struct health_host *host = &view->hosts[i];
-    size_t length = strlen (host->name);
+    const char *pool = find_pool_of_folder (&view->hosts[i], problem);
 
-    if (path == subject ? i != view->me
-                        : strncmp (subject, host->name, length) != 0 ||
-            subject[length] != ':')
-      continue;
-    for (size_t j = 0; j < host->pool_count; j++)
-      if (is_below (path, host->pools[j].folder))
-        return find_pool_problem (problems, host, host->pools[j].name);
+    if (pool != NULL)
+      return find_pool_problem (problems, &view->hosts[i], pool);
   }
   return NULL;
 }
@@ -269,15 +292,14 @@ find_cause (const struct health_view *view, const json_t *problems,
   const char *kind = listed_problem (problem).kind;
   const char *subject = listed_problem (problem).subject;
   const struct health_volume *volume = find_volume (view, subject);
-  const char *folder = find_unreadable_folder (problem);
 
   if (volume != NULL &&
       IS_AMONG (kind, PROBLEM_DEGRADED, PROBLEM_DOWN, PROBLEM_ONE_COPY))
     return explain_lack (view, problems, volume, kind);
   if (volume != NULL && IS_AMONG (kind, PROBLEM_UNREADABLE))
     return explain_blocks (view, problems, volume);
-  if (folder != NULL)
-    return explain_folder (view, problems, subject, folder);
+  if (find_unreadable_folder (problem) != NULL)
+    return explain_folder (view, problems, problem);
   if (!IS_AMONG (kind, PROBLEM_ETCD))
     return NULL;
   return volume != NULL ? problems_find (problems, PROBLEM_ETCD, "cluster")
