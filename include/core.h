@@ -803,6 +803,9 @@ bool core_is_asleep (const struct core *core);
 /* Returns the time from which the peer's silence counts. */
 uint64_t core_peer_heard_ms (const struct core *core);
 
+/* Has the store failed for a reason that only a restart ends? */
+bool core_disk_is_broken (const struct core *core);
+
 /* Has an operation on the store been running for longer than dead_ms? */
 bool core_disk_is_late (const struct core *core);
 

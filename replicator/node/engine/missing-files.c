@@ -24,10 +24,24 @@ enum {
   STOP_POLL_MS = 1000,
 };
 
+/* If a disk has failed and was mounted again, a restart is the cure. */
+static bool
+has_new_mount (struct engine *engine)
+{
+  pthread_mutex_lock (&engine->lock);
+  bool has_failed = core_disk_is_broken (engine->core);
+
+  pthread_mutex_unlock (&engine->lock);
+  return has_failed && store_is_mounted_over (engine->store);
+}
+
 /* While files are being saved, the check of the snapshots would wait. */
 static const char *
 find_missing (struct engine *engine, bool is_saving, bool *is_copy)
 {
+  *is_copy = false;
+  if (has_new_mount (engine))
+    return NULL;
   const char *path = store_missing_file (engine->store);
 
   *is_copy = path != NULL;

@@ -36,6 +36,15 @@ store_missing_file (const struct store *store)
   return metafile_is_missing (store->meta) ? store->meta_path : NULL;
 }
 
+bool
+store_is_mounted_over (const struct store *store)
+{
+  struct stat named;
+
+  return !store->is_device && stat (store->real_path, &named) == 0 &&
+    named.st_dev != store->file_system;
+}
+
 uint64_t
 store_file_number (const struct store *store)
 {

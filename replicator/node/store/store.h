@@ -245,6 +245,8 @@ bool store_is_whole (const struct store *store);
  * This writes nothing.
  */
 const char *store_missing_file (const struct store *store);
+/* Is the data's path now in another file system, as after a new mount? */
+bool store_is_mounted_over (const struct store *store);
 /* Copies the missing files to their paths, and continues with these copies.
  * Other calls may be in progress, but only one of this function.  See
  * rescue_begin for errno.

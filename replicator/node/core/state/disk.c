@@ -333,6 +333,12 @@ disk_restart_sync (struct core *core)
 
 /* ------------------------------------------------------ a disk that fails */
 
+bool
+core_disk_is_broken (const struct core *core)
+{
+  return core->disk.failed && core->disk.setback == SETBACK_NONE;
+}
+
 /* Records an error of the store.  Returns false if it had already failed. */
 bool
 disk_set_failed (struct core *core, int error, enum reason reason)
