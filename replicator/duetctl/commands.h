@@ -219,6 +219,11 @@ int help_refuse_command (const char *typed, const char *next);
 int run_status (const struct command_line *line);
 int run_events (const struct command_line *line);
 int run_health (const struct command_line *line);
+/* Calls RUN, which is the whole program.  If that fails without a verdict, ends
+ * as a plugin for Nagios must: with the status 3, and one line on stdout.
+ */
+int commands_guard_health (int (*run) (int argc, char **argv), int argc,
+                           char **argv);
 int run_top (const struct command_line *line);
 int run_history (const struct command_line *line);
 int run_report (const struct command_line *line);

@@ -270,11 +270,32 @@ show_versions (const char *socket)
   return status;
 }
 
-int
-main (int argc, char **argv)
+static int
+run_arguments (int argc, char **argv)
 {
   struct command_line line = { .command = NULL };
 
+  if (!command_line_read_options (&line, argc, argv))
+    return help_wrong_usage (NULL);
+  if (!remote_check_caller ())
+    return EXIT_UNREACHABLE;
+  if (is_given (&line, OPTION_VERSION))
+    return finish (show_versions (line.socket));
+  return finish (run_command (&line, argc - optind, argv + optind));
+}
+
+/* This must be known even if an option is wrong. */
+static bool
+means_health (char **argv)
+{
+  while (*++argv != NULL && **argv == '-')
+    argv += strcmp (*argv, "-s") == 0 && argv[1] != NULL;
+  return *argv != NULL && strcmp (*argv, "health") == 0;
+}
+
+int
+main (int argc, char **argv)
+{
   if (strcmp (program_invocation_short_name, "duet-start") == 0)
     return start_main (argc, argv);
   if (argc > 1 && strcmp (argv[1], TUNNEL_RELAY) == 0)
@@ -284,11 +305,6 @@ main (int argc, char **argv)
   if (argc == 2 && strcmp (argv[1], SHUTDOWN_STEP) == 0)
     return shutdown_await_peers ();
   audit_remember (argc, argv);
-  if (!command_line_read_options (&line, argc, argv))
-    return help_wrong_usage (NULL);
-  if (!remote_check_caller ())
-    return EXIT_UNREACHABLE;
-  if (is_given (&line, OPTION_VERSION))
-    return finish (show_versions (line.socket));
-  return finish (run_command (&line, argc - optind, argv + optind));
+  return means_health (argv) ? commands_guard_health (run_arguments, argc, argv)
+                             : run_arguments (argc, argv);
 }

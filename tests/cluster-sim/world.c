@@ -82,6 +82,7 @@ world_add_host (void)
   disk_create (host->disk, DATA_FOLDER)->is_folder = true;
   disk_create (host->disk, NAMED_MOUNT)->is_folder = true;
   disk_create (host->disk, "/run")->is_folder = true;
+  disk_store (host->disk, MONITOR_TIMER_LINK, "", 0);
   return host;
 }
 

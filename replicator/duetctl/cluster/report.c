@@ -178,6 +178,22 @@ has_full_system_disk (void)
     (uint64_t) disk.f_bfree * disk.f_frsize < FULL_BYTES;
 }
 
+/* The other hosts learn of this one's problems only from its monitor.  A result
+ * is missing for two minutes after each boot.
+ */
+static void
+check_monitor (const struct cluster *cluster, json_t *problems)
+{
+  json_auto_t *result = problems_of_monitor ();
+
+  if (!files_exists (MONITOR_TIMER_LINK) ||
+      (result == NULL && files_exists (PROBLEMS_FILE)))
+    problems_add (problems, PROBLEM_UNKNOWN,
+                  cluster_host_name (cluster, cluster->me),
+                  "this host does not check itself.  Run there: systemctl "
+                  "enable --now duet-monitor.timer");
+}
+
 /* Adds the present problems of the pools to those of the timer's last run,
  * which may be NULL.  So the end of a disk's replacement counts at once.
  */
@@ -188,6 +204,7 @@ with_pools (const struct cluster *cluster, json_t *of_timer)
 
   json_array_extend (problems, of_timer);
   pool_health_add_problems (problems, cluster->pair);
+  check_monitor (cluster, problems);
   return problems;
 }
 
@@ -215,6 +232,8 @@ report_send (struct cluster *cluster)
     json_object_del (report, "problems");
     json_object_del (report, "monitor");
   }
+  if (problems_monitor_is_silent ())
+    json_object_set_new (report, "no_mails", json_true ());
   if (has_full_system_disk ())
     json_object_set_new (report, "system_disk_full", json_true ());
   thin_status_renew ();
@@ -492,7 +511,7 @@ report_publish (const struct cluster *cluster)
     set_number (seen, id,
                 cluster_view_stamp (view, before, typed_host (host).name,
                                     typed_report (report).stamp));
-    if (typed_report (report).monitor != NULL)
+    if (typed_report (report).sends_mails)
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)
       cluster_view_merge (cluster_view_of (view).monitor,

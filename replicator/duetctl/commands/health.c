@@ -12,6 +12,8 @@
 
 enum { NAMES_SHOWN = 4 };
 
+static bool has_verdict; /* it was printed */
+
 static bool
 check_this_host (struct findings *findings, bool tests_hosts)
 {
@@ -23,6 +25,10 @@ check_this_host (struct findings *findings, bool tests_hosts)
   if (is_volume (PAIR_NAME) &&
       (findings->pair = conf_files_read_pair ()) == NULL)
     return false;
+  if (findings->pair == NULL && volumes.count == 0)
+    return fail_with (false,
+                      "this host has no setup and no volume.  See "
+                      "duetctl setup --help.");
   settings_read (&settings);
   if (tests_hosts && findings->pair != NULL)
     findings->silent = overview_find_silent (findings->pair);
@@ -143,6 +149,10 @@ run_health (const struct command_line *line)
 {
   CLEANUP_FINDINGS struct findings findings = { 0 };
 
+  if (line->socket != NULL)
+    return fail_with (SEVERITY_UNKNOWN,
+                      "health judges all volumes, and takes no socket.  For "
+                      "one node, run duetctl status.");
   if (!check_this_host (&findings, !is_given (line, OPTION_SECOND)))
     return SEVERITY_UNKNOWN;
   if (is_given (line, OPTION_SECOND)) {
@@ -161,5 +171,25 @@ run_health (const struct command_line *line)
     terminal_show_json (summary);
   else
     show_summary (summary, status);
+  has_verdict = true;
   return (int) status;
+}
+
+int
+commands_guard_health (int (*run) (int argc, char **argv), int argc,
+                       char **argv)
+{
+  complain_collect (true);
+  int status = run (argc, argv);
+  json_auto_t *messages = complain_take ();
+  const char *why = json_string_value (messages);
+
+  complain_collect (false);
+  if (why[0] != '\0')
+    complain ("%s", why);
+  if (status == EXIT_OK || (has_verdict && !ferror (stdout)))
+    return status;
+  printf ("UNKNOWN: %s\n",
+          why[0] != '\0' ? why : "a wrong option.  See duetctl health --help.");
+  return SEVERITY_UNKNOWN;
 }

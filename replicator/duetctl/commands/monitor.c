@@ -100,7 +100,7 @@ report (const struct settings *settings, json_t *state, int64_t now_ms,
   json_object_set_new (state, "mail_ms", json_integer (now_ms));
   /* Each host of a cluster keeps all alerts, so any can send the next mail.
    */
-  sent = cluster_view_of (cluster).mails_elsewhere ||
+  sent = !settings->mails || cluster_view_of (cluster).mails_elsewhere ||
     mail_send_alerts (settings, alerts);
   alerts_record_mail (alerts, sent);
   save_state (state, MONITOR_FOLDER);
@@ -164,8 +164,9 @@ check_host (const struct settings *settings)
   json_auto_t *list = NULL;
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
   json_auto_t *problems = find_problems (settings, alerts, &volumes, &list);
-  json_auto_t *result = json_pack ("{s:O, s:I}", "problems", problems,
-                                   "clock_ms", (json_int_t) now_ms);
+  json_auto_t *result = json_pack ("{s:O, s:I, s:b}", "problems", problems,
+                                   "clock_ms", (json_int_t) now_ms, "is_silent",
+                                   !settings->mails);
   json_auto_t *cluster = cluster_view_load ();
   int status;
 

@@ -23,6 +23,7 @@
 enum { SETTING_TEXT = 512 };
 
 struct settings {
+  bool mails;
   char mail_to[SETTING_TEXT];
   char mail_from[SETTING_TEXT]; /* "": sendmail chooses the sender */
   char sendmail[SETTING_TEXT];

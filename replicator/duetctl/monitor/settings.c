@@ -62,6 +62,8 @@ read_line (struct settings *settings, const char *key, const char *value,
     complain ("warning: monitor.rc has %s= more than once.  The last value "
               "counts.",
               key);
+  if (strcmp (key, "mail") == 0)
+    return values_yes_no (value, &settings->mails);
   if (strcmp (key, "mail-from") == 0)
     return read_text (value, settings->mail_from);
   if (strcmp (key, "sendmail") == 0)
@@ -70,7 +72,7 @@ read_line (struct settings *settings, const char *key, const char *value,
     return read_delay (value, &settings->delay_ms);
   if (strcmp (key, "full") == 0)
     return read_full (value, &settings->full_percent);
-  return "unknown key; use mail-to, mail-from, sendmail, delay or full";
+  return "unknown key; use mail, mail-to, mail-from, sendmail, delay or full";
 }
 
 void
@@ -82,7 +84,8 @@ settings_read (struct settings *settings)
   json_auto_t *keys = json_object ();
   const char *wrong;
 
-  *settings = (struct settings){ .mail_to = "root",
+  *settings = (struct settings){ .mails = true,
+                                 .mail_to = "root",
                                  .sendmail = "/usr/sbin/sendmail",
                                  .delay_ms = DELAY_MS,
                                  .full_percent = 90 };

@@ -81,6 +81,7 @@ typed_report (const json_t *report)
     .arrived = json_object_get (report, "arrived"),
     .other_data = json_object_get (report, "other_data"),
     .problems = json_object_get (report, "problems"),
+    .sends_mails = has_key (report, "monitor") && !is_true (report, "no_mails"),
     .monitor = json_object_get (report, "monitor"),
     .is_too_old = report != NULL && !has_key (report, "version"),
     .has_full_system_disk = is_true (report, "system_disk_full"),

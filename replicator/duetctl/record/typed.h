@@ -54,6 +54,7 @@ struct typed_report {
   json_t *copies;    /* by volume, for typed_copy */
   json_t *volumes;   /* in a pair instead: for listed_volume */
   json_t *spares, *arrived, *other_data, *problems, *monitor;
+  bool sends_mails;
   bool has_full_system_disk;
   bool is_too_old; /* the nodes of other hosts refuse its release */
   bool is_shutting_down, has_stopped_guests;

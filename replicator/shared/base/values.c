@@ -235,3 +235,18 @@ values_human_size (uint64_t bytes, bool exact, char text[VALUES_TEXT])
               units[unit]);
   return text;
 }
+
+const char *
+values_yes_no (const char *text, bool *is_yes)
+{
+  static const char *const words[] = { "no",    "yes",  "n", "y",
+                                       "false", "true", "f", "t",
+                                       "off",   "on",   "0", "1" };
+
+  for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    if (strcasecmp (text, words[i]) == 0) {
+      *is_yes = i % 2 == 1;
+      return NULL;
+    }
+  return "must be yes or no";
+}

@@ -39,4 +39,7 @@ const char *values_size_text (uint64_t bytes, char text[VALUES_TEXT]);
 const char *values_human_size (uint64_t bytes, bool exact,
                                char text[VALUES_TEXT]);
 
+/* Accepts the same words as nbdkit does for its own parameters. */
+const char *values_yes_no (const char *text, bool *is_yes);
+
 #endif /* DUET_VALUES_H */

@@ -10,6 +10,8 @@
 /* "systemctl enable" creates this link for the node of a volume. */
 #define NODES_UNIT_LINK(volume) \
   "/etc/systemd/system/multi-user.target.wants/duet@" volume ".service"
+#define MONITOR_TIMER_LINK \
+  "/etc/systemd/system/timers.target.wants/duet-monitor.timer"
 
 /* Does this host start a node of VOLUME at boot? */
 bool nodes_is_enabled (const char *volume);

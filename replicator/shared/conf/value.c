@@ -70,20 +70,14 @@ parse_word (const struct conf_option *option, const char *value)
   return i;
 }
 
-/* Accepts the same words as nbdkit for its own parameters. */
 static const char *
 parse_yes_no (const char *value, uint64_t *number)
 {
-  static const char *const words[] = { "no",    "yes",  "n", "y",
-                                       "false", "true", "f", "t",
-                                       "off",   "on",   "0", "1" };
+  bool is_yes = false;
+  const char *wrong = values_yes_no (value, &is_yes);
 
-  for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-    if (strcasecmp (value, words[i]) == 0) {
-      *number = i % 2;
-      return NULL;
-    }
-  return "must be yes or no";
+  *number = is_yes;
+  return wrong;
 }
 
 static const char *

@@ -78,6 +78,14 @@ problems_of_monitor (void)
   return json_incref (json_object_get (saved, "problems"));
 }
 
+bool
+problems_monitor_is_silent (void)
+{
+  json_auto_t *saved = json_load_file (PROBLEMS_FILE, 0, NULL);
+
+  return is_true (saved, "is_silent");
+}
+
 /* ------------------------------------------------------------------ status */
 
 enum reason

@@ -50,11 +50,13 @@ void problems_add_mirrors (json_t *problems, const json_t *mirrors);
 json_t *problems_of_status (const json_t *status);
 
 /* Only root can check the whole host.  So "duetctl monitor" saves its result
- * for the nodes, with the keys "problems" and "clock_ms".
+ * for the nodes, with the keys "problems", "clock_ms" and "is_silent", which
+ * means that it sends no mails.
  */
 #define PROBLEMS_FILE "/run/duet-problems.json"
 /* Returns a new list from that file, or NULL if it is missing or outdated. */
 json_t *problems_of_monitor (void);
+bool problems_monitor_is_silent (void);
 
 /* Would a client be served now, by the node with STATUS or by its peer? */
 bool problems_is_available (const json_t *status);

@@ -22,12 +22,27 @@ next_mail_is ()
   on_machine "$1" cat /root/mails > "$dir/says"
 }
 
+# is_unknown TEXT HOST ARGUMENT...: the one line on stdout has TEXT.
+is_unknown ()
+{
+  local status=0
+  on_machine "$2" duetctl "${@:3}" > "$dir/says" 2> /dev/null || status=$?
+  [ "$status $(wc -l < "$dir/says")" = '3 1' ] || fail "$(cat "$dir/says")"
+  said "^UNKNOWN: .*$1"
+}
+
 start_blank_hosts alpha beta gamma
+is_unknown 'no setup' alpha health
 succeeds alpha setup root@beta --yes
 for name in vm1 vm2; do
   succeeds alpha create $name 8M
 done
 does alpha vm1 'write -P 1 0 1M'
+
+echo 'A failure of the command is never OK'
+is_unknown 'wrong option' alpha health --jsno
+is_unknown 'not an option' alpha health --force
+is_unknown 'takes no socket' alpha -s /run/none health
 
 echo 'A pair'
 verdict_is 0 '' alpha beta
@@ -78,6 +93,9 @@ monitor_with gamma wrong
 verdict_is 1 'configuration error monitor.rc' alpha beta gamma
 lists alpha '^warning: monitor.rc: gamma reports'
 monitor_with gamma ''
+on_machine gamma systemctl disable -q --now duet-monitor.timer
+verdict_is 3 'unknown gamma' alpha gamma
+on_machine gamma systemctl enable -q --now duet-monitor.timer
 
 echo 'A host whose node is stopped names the one that serves'
 on_machine gamma systemctl stop duet@vm3

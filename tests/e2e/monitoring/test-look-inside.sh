@@ -143,6 +143,9 @@ soon_answers gamma '.missing_hosts == ["beta"] and
 soon_answers gamma '[.events[] | select(.text | test("create before"))] |
   length == 1' history
 soon_answers gamma '.events == []' history --until=30m
+soon_answers gamma '.events != []' history --since="$(date -d -1hour +%R)" \
+  --until="$(date -d 1hour +%R)"
+refused_at 2 'Swap them' gamma history --since=1h --until=2h
 refused_at 2 'not a time' gamma history --since=soon
 soon_answers gamma '.missing_hosts == ["beta"] and
   .volumes[0].served_by == "alpha"' top

@@ -137,6 +137,10 @@ for line in delay=soon full=200 mailto=root mail-to= root; do
 done
 after 0
 after 5 'configuration error (1)'
+forget_all
+configure mail=no full=200
+after 0
+after 5
 configure
 forget_all
 
