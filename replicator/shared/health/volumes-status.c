@@ -105,6 +105,23 @@ server_of (const struct query *query, const json_t *status)
   return NULL;
 }
 
+/* A host that gets a copy writes the file first, and then enables the unit.
+ * Both may have happened since the file was read.
+ */
+static bool
+has_stray_unit (const struct volume *volume)
+{
+  char error[CONF_ERROR], host[CONF_HOST];
+
+  if (!nodes_is_enabled (volume->name))
+    return false;
+  struct volume_conf *now = conf_read (volume->conf->path, error);
+  bool is_stray = now != NULL && conf_this_node (now, host) == -1;
+
+  conf_free (now);
+  return is_stray;
+}
+
 /* Returns the problems of a volume without the status of a node. */
 static json_t *
 problems_without_node (const struct query *query)
@@ -116,7 +133,7 @@ problems_without_node (const struct query *query)
   if (volume->conf == NULL)
     problems_add (problems, PROBLEM_CONF, "", "%s", volume->error);
   else if (query->me == -1) {
-    if (nodes_is_enabled (volume->name))
+    if (has_stray_unit (volume))
       problems_add (problems, PROBLEM_CONF, "", "%s",
                     nodes_explain_unlisted (volume->conf, text));
   }
