@@ -278,7 +278,8 @@ mirror: deps-check
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 ##          proxies processor lines idle snapshots snapshot_scale mirror
-##          volumes cluster power harddisk ceph drbd"
+##          volumes cluster power harddisk features ceph drbd"
+##   PVE_SRC=          features: also through the plugin for Proxmox VE
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built

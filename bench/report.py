@@ -10,6 +10,7 @@ import ceph
 import commits
 import disk
 import drbd
+import features
 import harddisk
 import hosts
 import limits
@@ -334,6 +335,15 @@ def snapshot_scale_lines(results: dict) -> list[str]:
         'During these operations', *snapshot_scale.probe_table(part))
 
 
+def features_lines(results: dict) -> list[str]:
+    part = results['features']
+    if why := part.get('skipped'):
+        return ['', f'Features: skipped: {why}']
+    return [line for count in features.COUNTS for line in section(
+        f'Features, and a local file in brackets (seed {part["seed"]})',
+        *features.table(part['cases'], count))]
+
+
 def volumes_lines(results: dict) -> list[str]:
     if why := results['volumes'].get('skipped'):
         return ['', f'Many volumes on two hosts: skipped: {why}']
@@ -465,7 +475,7 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
          'volumes': volumes_lines, 'cluster': cluster_lines,
          'harddisk': harddisk_lines, 'ceph': ceph_lines,
-         'power': power_lines, 'drbd': drbd_lines}
+         'power': power_lines, 'features': features_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -8,7 +8,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 the folder of the data files, which must be on the disk that is meant;
 PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 proxies processor lines idle snapshots snapshot_scale mirror volumes cluster
-power harddisk ceph drbd" chooses.
+power harddisk features ceph drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -30,6 +30,7 @@ import commits
 import counts
 import disk
 import drbd
+import features
 import figures
 import growth
 import harddisk
@@ -108,7 +109,8 @@ PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts, 'commits': commits,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
          'mirror': mirror, 'volumes': volumes, 'cluster': cluster,
-         'power': power, 'harddisk': harddisk, 'ceph': ceph, 'drbd': drbd}
+         'power': power, 'harddisk': harddisk, 'features': features,
+         'ceph': ceph, 'drbd': drbd}
 
 
 class Bench:

@@ -199,10 +199,10 @@ def create_folder() -> str:
 
 
 def create_hosts(disks_mib: List[int]) -> List[Host]:
-    """Creates alpha, beta and perhaps gamma with these data disks, on one
-    switch.  Does not boot them."""
+    """Creates alpha, beta and perhaps gamma and delta with these data disks, on
+    one switch.  Does not boot them."""
     folder = create_folder()
-    addresses = dict(ADDRESSES, gamma="192.0.2.3")
+    addresses = dict(ADDRESSES, gamma="192.0.2.3", delta="192.0.2.4")
     hosts = [Host(name, folder, mib) for name, mib in zip(addresses, disks_mib)]
     switch = "pve%d-switch" % os.getpid()
     shell('ip netns add "$1"', switch)

@@ -58,6 +58,8 @@ wrong=$(jq -r '
     mirror: (.mirror | .skipped or
       (.sent_bytes > .changed_bytes and .p99.ssd.round_ms > 2)),
     volumes: (.volumes | .skipped or all (.steps[]; .create_s * .threads > 0)),
+    features: (.features | .skipped or all (.cases[];
+      .verify.duetctl.read > 0 and .trim.port.processor_s > 0)),
     versions: (.machine.versions | length > 4)
   } | to_entries[] | select(.value | not) | .key' "$dir/out/results.json")
 if [ -n "$wrong" ]; then
@@ -96,7 +98,7 @@ for plot in "${plots[@]}"; do
 done
 if jq -e '.jobs.jobs["write-32"].mirror and
   ([.disk, .limits, .hosts, .mirror, .commits, .slow, .cluster, .harddisk,
-    .ceph, .power] |
+    .ceph, .power, .features] |
   all (.skipped | not))' "$dir/out/results.json" > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -q '^| block device, one writer | 0.25 ' \
