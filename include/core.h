@@ -763,8 +763,7 @@ const struct gen_record *core_record (const struct core *core);
 const struct wire_hello *core_hello (const struct core *core);
 const uint8_t *core_map_page (const struct core *core, uint32_t page);
 /* As bitmaps_array and bitmaps_cleared_regions, for this core's maps. */
-void *core_map_array (const struct core *core, enum bitmaps_array array,
-                      size_t *bytes);
+struct bitmaps_array core_map_array (const struct core *core, unsigned number);
 uint64_t core_cleared_regions (const struct core *core);
 /* Returns the payload of a HOLDER frame: which client has the right to write.
  */

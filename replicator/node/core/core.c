@@ -150,11 +150,10 @@ core_map_page (const struct core *core, uint32_t page)
   return bitmaps_map (core->bitmaps) + (size_t) page * BITMAPS_PAGE_BYTES;
 }
 
-void *
-core_map_array (const struct core *core, enum bitmaps_array array,
-                size_t *bytes)
+struct bitmaps_array
+core_map_array (const struct core *core, unsigned number)
 {
-  return bitmaps_array (core->bitmaps, array, bytes);
+  return bitmaps_array (core->bitmaps, number);
 }
 
 uint64_t

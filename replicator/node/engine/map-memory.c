@@ -18,16 +18,16 @@ enum {
   CLEARED_REGIONS_MIN = 256,
 };
 
+/* mincore would spare the look at untouched pages, but systemd's filter for
+ * services forbids it.
+ */
 static void
-release_zero_pages (uint8_t *start, size_t pages, size_t page_bytes)
+release_zero_pages (uint8_t *start, size_t pages, size_t page_bytes,
+                    bool is_zero)
 {
-  unsigned char is_resident[SLICE_PAGES];
-
-  if (mincore (start, pages * page_bytes, is_resident) == -1)
-    return;
   for (size_t first = 0, end; first < pages; first = end + 1) {
-    for (end = first; end < pages && (is_resident[end] & 1) != 0 &&
-         is_zeros (start + end * page_bytes, page_bytes);
+    for (end = first; end < pages &&
+         (is_zero || is_zeros (start + end * page_bytes, page_bytes));
          end++)
       continue;
     if (end > first)
@@ -36,22 +36,23 @@ release_zero_pages (uint8_t *start, size_t pages, size_t page_bytes)
   }
 }
 
-/* Handles the whole pages of ARRAY from page FIRST on.  Returns false if this
- * was the last slice.  A resize can replace the array between two calls.
+/* Handles the whole pages of the array NUMBER from page FIRST on.  Returns
+ * false if this was the last slice.  The array can change between two calls.
  */
 static bool
-release_slice_locked (const struct engine *engine, enum bitmaps_array array,
+release_slice_locked (const struct engine *engine, unsigned number,
                       size_t first)
 {
   const size_t page_bytes = (size_t) sysconf (_SC_PAGESIZE);
-  size_t bytes;
-  uint8_t *start = core_map_array (engine->core, array, &bytes);
-  size_t skipped = -(uintptr_t) start % page_bytes + first * page_bytes;
-  size_t pages = bytes > skipped ? (bytes - skipped) / page_bytes : 0;
+  const struct bitmaps_array array = core_map_array (engine->core, number);
+  size_t skipped = -(uintptr_t) array.start % page_bytes + first * page_bytes;
+  size_t pages = array.bytes > skipped ? (array.bytes - skipped) / page_bytes
+                                       : 0;
 
   if (pages > 0)
-    release_zero_pages (start + skipped,
-                        pages < SLICE_PAGES ? pages : SLICE_PAGES, page_bytes);
+    release_zero_pages ((uint8_t *) array.start + skipped,
+                        pages < SLICE_PAGES ? pages : SLICE_PAGES, page_bytes,
+                        array.is_zero);
   return pages > SLICE_PAGES;
 }
 

@@ -111,28 +111,20 @@ bitmaps_map (struct bitmaps *bitmaps)
   return bitmaps->map;
 }
 
-void *
-bitmaps_array (struct bitmaps *bitmaps, enum bitmaps_array array, size_t *bytes)
+struct bitmaps_array
+bitmaps_array (struct bitmaps *bitmaps, unsigned number)
 {
-  const size_t words = divide_up (bitmaps->chunks, WORD);
-  const struct {
-    void *start;
-    size_t bytes;
-  } arrays[BITMAPS_ARRAYS] = {
-    [BITMAPS_BLOCK_MAP] = { bitmaps->block_map,
-                            bitmaps->chunks * sizeof *bitmaps->block_map },
-    [BITMAPS_COMPARE_MAP] = { bitmaps->compare_map,
-                              words * sizeof *bitmaps->compare_map },
-    [BITMAPS_DIRTY_MAP] = { bitmaps->dirty_map,
-                            words * sizeof *bitmaps->dirty_map },
-    [BITMAPS_USERS] = { bitmaps->users,
-                        bitmaps->regions * sizeof *bitmaps->users },
-    [BITMAPS_USE_TIMES] = { bitmaps->last_use_ms,
-                            bitmaps->regions * sizeof *bitmaps->last_use_ms },
+  const size_t chunks = bitmaps_are_clean (bitmaps) ? bitmaps->chunks : 0;
+  const size_t words = divide_up (chunks, WORD), regions = bitmaps->regions;
+  const struct bitmaps_array arrays[BITMAPS_ARRAYS] = {
+    { bitmaps->block_map, chunks * sizeof *bitmaps->block_map, true },
+    { bitmaps->compare_map, words * sizeof *bitmaps->compare_map, true },
+    { bitmaps->dirty_map, words * sizeof *bitmaps->dirty_map, true },
+    { bitmaps->users, regions * sizeof *bitmaps->users, false },
+    { bitmaps->last_use_ms, regions * sizeof *bitmaps->last_use_ms, false },
   };
 
-  *bytes = arrays[array].bytes;
-  return arrays[array].start;
+  return arrays[number];
 }
 
 uint64_t

@@ -61,21 +61,19 @@ uint64_t bitmaps_regions (const struct bitmaps *bitmaps);
 uint64_t bitmaps_chunks (const struct bitmaps *bitmaps);
 uint32_t bitmaps_pages (const struct bitmaps *bitmaps);
 
-/* The arrays that grow with the volume, and are all zeros for a clean one. */
-enum bitmaps_array {
-  BITMAPS_BLOCK_MAP,
-  BITMAPS_COMPARE_MAP,
-  BITMAPS_DIRTY_MAP,
-  BITMAPS_USERS,
-  BITMAPS_USE_TIMES,
-  BITMAPS_ARRAYS,
+/* An array that grows with the volume, and is all zeros for a clean one. */
+struct bitmaps_array {
+  void *start;
+  size_t bytes;
+  bool is_zero; /* false: only some pages may be */
 };
 
-/* Returns ARRAY and sets *BYTES, so that the caller can release the memory of
- * pages that have only zeros.
+enum { BITMAPS_ARRAYS = 5 };
+
+/* Returns the array NUMBER, so that the caller can release the memory of its
+ * zeros.  The largest ones have no bytes unless they are all zeros.
  */
-void *bitmaps_array (struct bitmaps *bitmaps, enum bitmaps_array array,
-                     size_t *bytes);
+struct bitmaps_array bitmaps_array (struct bitmaps *bitmaps, unsigned number);
 /* Returns how often the bit of a region has been cleared. */
 uint64_t bitmaps_cleared_regions (const struct bitmaps *bitmaps);
 
