@@ -27,6 +27,7 @@ import ceph
 import commits
 import disk
 import drbd
+import features
 import harddisk
 import hosts
 import limits
@@ -40,7 +41,7 @@ TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
          'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
-         'slow', 'cluster', 'harddisk', 'ceph', 'power')
+         'slow', 'cluster', 'harddisk', 'ceph', 'power', 'features')
 SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -248,6 +249,10 @@ def idle(results: Results) -> str:
                             ('proxy', results['idle']['proxy']))))
 
 
+def costs_of_features(results: Results) -> str:
+    return table(*features.table(results['features']['cases'], 'processor_s'))
+
+
 def four_hosts(results: Results) -> str:
     return table(['four hosts', 'median'],
                  (row[:2] for row in results['cluster']['rows']))
@@ -294,6 +299,7 @@ BLOCKS: dict[str, Callable[[Results], str]] = {
     'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'mirror': rounds_of_mirror, 'idle': idle,
     'cluster': four_hosts, 'hard disk': hard_disk, 'ceph': versus_ceph,
+    'features': costs_of_features,
     'power cuts': power_cuts, 'summary of power cuts': summary_of_power_cuts}
 
 
