@@ -36,8 +36,8 @@ enum {
 #define LINK_CIPHERS                                                    \
   "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-256-GCM:+AES-128-GCM" \
   ":+CHACHA20-POLY1305"
-/* This is appended to the system's default, and moves ChaCha20 to the end. */
-#define NBD_CIPHERS "-CHACHA20-POLY1305:+CHACHA20-POLY1305:%SERVER_PRECEDENCE"
+/* This is appended to the system's default. */
+#define NBD_CIPHERS TLS_CHACHA20_LAST ":%SERVER_PRECEDENCE"
 
 struct psk {
   char name[NAME_MAX_PSK];

@@ -9,6 +9,9 @@
 
 #include <stddef.h>
 
+/* Moves ChaCha20 to the end of a list of priorities.  See tls-keys.c. */
+#define TLS_CHACHA20_LAST "-CHACHA20-POLY1305:+CHACHA20-POLY1305"
+
 struct tls_context;
 
 enum tls_use {

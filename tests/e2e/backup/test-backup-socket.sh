@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # With -s SOCKET, duetctl backup and snapshot rollback need no --from, because
 # the node reports its NBD address.  This works with TCP, with a unix socket and
-# with TLS.
+# with TLS, for which duetctl prefers AES.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/tls-functions.sh
@@ -32,6 +32,9 @@ backup_at a
 backup_at b
 node_status b '.nbd[]' | grep -q "^nbds://me@127.0.0.1:${nbd_port[b]}/" ||
   fail "$(node_status b .nbd)"
+GNUTLS_DEBUG_LEVEL=4 ctl b backup day "$dir/logged.qcow2"
+grep -q 'Selected cipher suite: GNUTLS_AES' "$dir/says" ||
+  fail "$(grep 'Selected cipher' "$dir/says")"
 
 # With certificates, duetctl needs the CA certificate.  It is in the same folder
 # as the server's certificate.
