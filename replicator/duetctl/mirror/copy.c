@@ -2,7 +2,8 @@
 /*
  * copy.c: the configuration of a copy.  Between two states, the volume itself
  * is a mixture of both.  So its proxy serves only snapshots, and its node needs
- * a key.  A full disk stops the rounds, and never destroys a state.
+ * a key.  A full disk stops the rounds, and never destroys a state.  A round
+ * flushes before each checkpoint, so its single writes need no sync.
  */
 #include <sys/stat.h>
 
@@ -11,8 +12,9 @@
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
 
-#define KEEP_LINE  "when-full=keep-snapshots\n"
-#define COPY_LINES "clients=any\n" KEEP_LINE "proxy-snapshots-only=yes\n"
+#define KEEP_LINE "when-full=keep-snapshots\n"
+#define COPY_LINES \
+  "clients=any\ndurability=flush\n" KEEP_LINE "proxy-snapshots-only=yes\n"
 #define key_path() files_text ("%s/mirror.psk", conf_folder ())
 
 /* Writes the configuration of a single node to TEXT, followed by MORE.  Creates
