@@ -297,10 +297,13 @@ class Case:
 
     def use_mirror(self) -> None:
         sync = "duetctl mirror sync offsite"
-        run(self.alpha, "duetctl mirror add offsite --to=delta --interval=7d")
+        # The timer begins the first round at once, so it is measured from here.
+        is_done = self.measure(
+            "first round of the mirror", "duetctl",
+            f"duetctl mirror add offsite --to=delta --interval=7d; {sync}")
         for machine in self.machines:
             run(machine, "systemctl stop duet-mirror@offsite.timer")
-        if self.measure("first round of the mirror", "duetctl", sync):
+        if is_done:
             self.change()
             self.measure("round with changes", "duetctl", sync)
             self.measure("unchanged round", "duetctl", sync)
