@@ -149,7 +149,7 @@ reads_freely (struct sim *sim, const struct node *node, const struct nbd *nbd,
     sim_chance (sim, 2);
 }
 
-/* As store/hole-edges.c.  Each cell of zeros counts as a hole. */
+/* As store_hole_edges.  Each cell of zeros counts as a hole. */
 static struct core_hole_edges
 find_hole_edges (struct sim *sim, const struct node *node, const struct op *op)
 {

@@ -20,7 +20,7 @@ receive (struct wire_frame in, const struct wire_hello *hello,
                              .payload = payload });
 }
 
-/* The peer connects with COUNTER.  SEALS is WIRE_SEALS, or 0 for release 0.8. */
+/* The peer connects with COUNTER.  SEALS is WIRE_SEALS, or 0 as in 0.8. */
 static void
 greet (const struct wire_hello *hello, uint64_t counter, uint64_t seals)
 {

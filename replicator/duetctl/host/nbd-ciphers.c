@@ -4,8 +4,8 @@
  * the proxy do.
  *
  * libnbd has no call for that.  So duetctl replaces the function of GnuTLS with
- * which libnbd sets its ciphers.  libcurl calls it too, and so does GnuTLS, with
- * NULL for the default.  Their priorities stay as they are.
+ * which libnbd sets its ciphers.  libcurl calls it too, and so does GnuTLS,
+ * with NULL for the default.  Their priorities stay as they are.
  */
 #include <string.h>
 
