@@ -88,6 +88,17 @@ bind_folder ()
   [ ! -d "$1" ] || mount --bind -o X-mount.mkdir "$1" "$root$2"
 }
 
+# "make install" enables this timer.  But it runs only if a test starts it.
+enable_monitor ()
+{
+  local timer=duet-monitor.timer folder=/etc/systemd/system
+  [ -e /lib/systemd/system/$timer ] || return 0
+  mkdir $folder/timers.target.wants $folder/$timer.d
+  ln -s /lib/systemd/system/$timer $folder/timers.target.wants
+  printf '%s\n' '[Unit]' ConditionPathExists=/run/host-is-up \
+    > $folder/$timer.d/after-boot.conf
+}
+
 # Hides the services, mounts and logs of this machine from the host.
 # Call only after pivot_root.
 first_boot ()
@@ -103,6 +114,7 @@ first_boot ()
     ! -name systemd-tmpfiles-setup.service -delete
   mkdir -p /etc/systemd/system/multi-user.target.wants
   ln -s $units/ssh.service /etc/systemd/system/multi-user.target.wants
+  enable_monitor
   printf '%s\n' '[Journal]' Audit= ReadKMsg=no RateLimitBurst=0 \
     > /etc/systemd/journald.conf
   printf '%s\n' '127.0.0.1 localhost' '192.0.2.1 alpha' '192.0.2.2 beta' \
