@@ -73,6 +73,12 @@ end_all_silent (void)
     client_sockets_each (end_silent, 0);
 }
 
+bool
+connections_are_stopping (void)
+{
+  return atomic_load (&is_stopping);
+}
+
 /* Refuses a new client if the process is close to its limit of file
  * descriptors.  Otherwise nbdkit would use up all descriptors, and the node
  * could not connect to its peer.  When this function refuses a client, it also
@@ -83,8 +89,6 @@ int
 connections_preconnect (int readonly)
 {
   (void) readonly;
-  if (atomic_load (&is_stopping))
-    return -1;
   if (!process_is_at_client_limit ())
     return 0;
   end_all_silent ();

@@ -11,9 +11,10 @@
 
 #include "engine.h"
 
-/* nbdkit's .preconnect: refuses a client while few descriptors are left, or
- * while the server stops.
- */
+/* Does the server stop?  It then admits no client. */
+bool connections_are_stopping (void);
+
+/* nbdkit's .preconnect: refuses a client while few descriptors are left. */
 int connections_preconnect (int readonly);
 
 /* Fills in what is known of the client that is connecting. */

@@ -335,7 +335,8 @@ duet_preconnect (int readonly)
   struct engine_client client = { .socket = -1 };
 
   connection_client (&client);
-  if (!client.is_local && client_mtu_avoids (client.name))
+  if (connections_are_stopping () ||
+      (!client.is_local && client_mtu_avoids (client.name)))
     return -1;
   int result = connections_preconnect (readonly);
 
