@@ -87,6 +87,24 @@ START_TEST (collected_errors_nest)
 }
 END_TEST
 
+static const char *const reasons[][2] = {
+  { "both copies are in sync", "both copies are in sync" },
+  { "run duetctl resume there", "run duetctl resume vm there" },
+  { "(or run duetctl take VOLUME --fence)",
+    "(or run duetctl take vm --fence)" },
+  { "duetctl discard, or duetctl promote --force",
+    "duetctl discard vm, or duetctl promote --force vm" },
+  { "run duetctl host repair", "run duetctl host repair" },
+};
+
+START_TEST (the_commands_of_a_reason_name_the_volume)
+{
+  json_auto_t *text = advice_name_volume (reasons[_i][0], "vm");
+
+  ck_assert_str_eq (json_string_value (text), reasons[_i][1]);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -97,6 +115,8 @@ main (void)
   tcase_add_test (tcase, a_refusal_becomes_the_problem_of_another_host);
   tcase_add_loop_test (tcase, a_long_cause_never_cuts_a_command, 0, 2);
   tcase_add_test (tcase, collected_errors_nest);
+  tcase_add_loop_test (tcase, the_commands_of_a_reason_name_the_volume, 0,
+                       sizeof reasons / sizeof reasons[0]);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -178,3 +178,41 @@ advice_append (char *text, size_t size, const json_t *advice)
     if (strstr (text, text_at (step, "text")) == NULL)
       append_sentence (text, size, text_at (step, "text"));
 }
+
+/* Returns the length of the command that TEXT begins with, if that command
+ * takes a volume next.  Otherwise returns 0.
+ */
+static size_t
+measure_command (const char *text)
+{
+  static const char *const commands[] = {
+    "duetctl discard", "duetctl promote --force", "duetctl resume",
+    "duetctl take",    "duetctl verify --repair", "duetctl witness recover",
+  };
+
+  for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
+    if (strncmp (text, commands[i], strlen (commands[i])) == 0)
+      return strlen (commands[i]);
+  return 0;
+}
+
+json_t *
+advice_name_volume (const char *reason, const char *volume)
+{
+  static const char placeholder[] = " VOLUME";
+
+  for (const char *at = reason; *at != '\0'; at++) {
+    const char *end = at + measure_command (at);
+
+    if (end == at)
+      continue;
+    bool has_placeholder = strncmp (end, placeholder, strlen (placeholder)) ==
+      0;
+    json_auto_t *rest = advice_name_volume (
+      has_placeholder ? end + strlen (placeholder) : end, volume);
+
+    return json_sprintf ("%.*s %s%s", (int) (end - reason), reason, volume,
+                         rest != NULL ? json_string_value (rest) : "");
+  }
+  return json_string (reason);
+}

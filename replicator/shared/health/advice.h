@@ -69,4 +69,9 @@ json_t *advice_new (const struct advice_step *steps, size_t count);
  */
 void advice_append (char *text, size_t size, const json_t *advice);
 
+/* Returns the REASON of a node as a new string, with the name of its VOLUME in
+ * each command.  The node itself need not know that name.
+ */
+json_t *advice_name_volume (const char *reason, const char *volume);
+
 #endif /* DUET_ADVICE_H */

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/json-lists.h"
 #include "base/json-values.h"
 #include "base/values.h"
 #include "format/reasons.h"
@@ -197,6 +198,20 @@ add_total (json_t *entry, const char *key, const json_t *status,
                json_object_get (json_object_get (requests, kind), "bytes")));
 }
 
+/* Makes the commands in the node's REASON complete, wherever ENTRY has it. */
+static void
+name_volume (json_t *entry, const char *reason)
+{
+  struct listed_volume volume = listed_volume (entry);
+  json_auto_t *text = advice_name_volume (reason, volume.name);
+
+  list_foreach (problem, volume.problems)
+    if (strcmp (listed_problem (problem).text, reason) == 0)
+      json_object_set (problem, "text", text);
+  if (volume.problem != NULL && strcmp (volume.problem, reason) == 0)
+    json_object_set (entry, "problem", text);
+}
+
 /* STATUS is the node's answer, or NULL if there is none. */
 static json_t *
 volume_json (const struct query *query, const json_t *status)
@@ -233,6 +248,7 @@ volume_json (const struct query *query, const json_t *status)
     json_object_get (status, "compared"), "serving", node.is_serving, "ready",
     node.is_ready, "available", problems_is_available (status));
 
+  name_volume (entry, node_details_of (status).reason);
   add_total (entry, "read_bytes", status, "read");
   add_total (entry, "write_bytes", status, "write");
   return with_placement (entry, volume->conf, status);

@@ -65,6 +65,13 @@ for name in alpha beta; do
 done
 verdict_is 0 '' alpha
 
+echo 'The advice runs as it is printed'
+succeeds alpha pause vm1
+verdict_is 1 'degraded vm1' alpha
+said 'run duetctl resume vm1'
+on_machine alpha sh -c "$(grep -om 1 'duetctl resume [^ ]*' "$dir/says")"
+verdict_is 0 '' alpha
+
 echo 'A host that cannot be asked'
 on_machine beta systemctl stop ssh
 verdict_is 3 'unknown beta' alpha
