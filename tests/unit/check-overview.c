@@ -31,10 +31,12 @@ expect (const json_t *found, const char *text)
   ck_assert_msg (json_equal (found, wanted), "%s", json_dumps (found, 0));
 }
 
-#define SOURCE "'serial': 1, 'state': 'solo', 'serving': true, 'used_bytes': 80"
-#define RATE   "'done_bytes': 10, 'total_bytes': 40, 'bytes_per_second': 3"
-#define RESYNC ", 'resync': {" RATE
-#define JOB    "[{'volume': 'vm', 'from': 'beta', "
+#define SOURCE        "'serial': 1, 'state': 'solo', 'serving': true, 'used_bytes': 80"
+#define RATE          "'done_bytes': 10, 'total_bytes': 40, 'bytes_per_second': 3"
+#define RESYNC        ", 'resync': {" RATE
+#define JOB           "[{'volume': 'vm', 'from': 'beta', "
+#define MOVE          "[{'volume': 'vm', 'from': 'gamma', 'to': 'alpha', 'kind': 'move'"
+#define MOVED(serial) "'moved': {'from': 'c', 'serial': " #serial "}"
 
 static const struct {
   const char *entry; /* further keys in the record */
@@ -53,6 +55,17 @@ static const struct {
   { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'primary'", "[]" },
   { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'waiting'", "[]" },
   { ", 'filling': true", SOURCE, "[]" },
+  /* A move keeps its name until the new copy is complete. */
+  { ", 'filling': true, " MOVED (1), SOURCE RESYNC "}", MOVE ", " RATE "}]" },
+  { ", 'filling': true, " MOVED (0), SOURCE RESYNC "}",
+    JOB "'kind': 'rebuild', 'to': 'alpha', " RATE "}]" },
+  /* The report has the revision 5, and may be older than that end. */
+  { ", 'filled': 6, " MOVED (1), SOURCE, MOVE "}]" },
+  { ", 'filled': 5, " MOVED (1), SOURCE, "[]" },
+  { ", 'filled': 6, " MOVED (1),
+    "'serial': 1, 'state': 'primary', 'in_sync': true", "[]" },
+  { ", 'filling': true, 'first_size': 8", SOURCE,
+    JOB "'kind': 'create', 'to': 'alpha'}]" },
   { ", 'next': {'owner': 'b', 'from': 'a', 'to': 'c', 'serial': 7}", SOURCE,
     JOB "'kind': 'rebuild', 'to': 'gamma'}]" },
   { ", 'next': {'owner': 'b', 'from': 'b', 'to': 'c', 'serial': 7}", SOURCE,
@@ -68,13 +81,37 @@ START_TEST (the_record_and_the_reports_give_the_jobs)
     "'hosts': {'a': 1, 'b': 0}%s}}}",
     jobs[_i].entry));
   json_auto_t *reports = parse (files_text (
-    "{'b': {'copies': {'k': {%s}}}, 'c': {'arrived': {'k-6.incoming': 70, "
+    "{'b': {'revision': 5, 'copies': {'k': {%s}}}, 'c': {'arrived': {'k-6.incoming': 70, "
     "'k-7.incoming': 30}}}",
     jobs[_i].copy));
-  json_auto_t *found = report_jobs (
+  json_auto_t *found = job_list_build (
     &(struct cluster){ .record = record, .reports = reports });
 
   expect (found, jobs[_i].jobs);
+}
+END_TEST
+
+/* Makes the view that follows *VIEW at NOW_S.  Returns whether its job is stuck. */
+static bool
+is_stuck_at (json_t **view, uint64_t now_s, int done_bytes)
+{
+  json_auto_t *before = *view;
+
+  *view = parse (
+    files_text ("{'jobs': " MOVE ", 'done_bytes': %d}]}", done_bytes));
+  job_list_mark_stuck (*view, before, now_s * 1000);
+  return is_true (json_array_get (cluster_view_of (*view).jobs, 0), "stuck");
+}
+
+START_TEST (a_job_is_stuck_after_a_minute_without_progress)
+{
+  json_auto_t *view = NULL;
+
+  ck_assert (!is_stuck_at (&view, 100, 1));
+  ck_assert (!is_stuck_at (&view, 150, 2));
+  ck_assert (!is_stuck_at (&view, 209, 2));
+  ck_assert (is_stuck_at (&view, 210, 2));
+  ck_assert (!is_stuck_at (&view, 220, 3));
 }
 END_TEST
 
@@ -147,6 +184,7 @@ main (void)
 
   tcase_add_loop_test (tests, the_record_and_the_reports_give_the_jobs, 0,
                        sizeof jobs / sizeof jobs[0]);
+  tcase_add_test (tests, a_job_is_stuck_after_a_minute_without_progress);
   tcase_add_test (tests, only_lasting_problems_come_from_the_monitors);
   tcase_add_loop_test (tests, a_report_ages_by_the_clock_of_this_host, 0, 2);
   tcase_add_loop_test (tests, an_old_report_leaves_its_copies_unknown, 0, 2);

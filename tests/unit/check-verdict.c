@@ -14,7 +14,9 @@ enum { ALPHA, BETA, GAMMA, PROBLEMS_MAX = 6 };
 
 /* vm1 is on alpha and beta, and vm2 is on alpha and gamma.  In HOSTS and
  * COPIES, each letter is a fact: y, n or ?.  A copy with u has blocks that
- * cannot be read.
+ * cannot be read.  One with s serves alone, and one with r gets a resync.  A
+ * host with M is in maintenance, and one with m is also down.  With B and b,
+ * the maintenance has just ended.
  */
 static struct health_view
 make_view (const char *hosts, const char *copies,
@@ -22,7 +24,9 @@ make_view (const char *hosts, const char *copies,
 {
   static const char *const names[] = { "alpha", "beta", "gamma" };
   static const enum fact facts[128] = {
-    ['y'] = FACT_YES, ['n'] = FACT_NO, ['u'] = FACT_NO
+    ['y'] = FACT_YES, ['s'] = FACT_YES, ['r'] = FACT_YES,
+    ['M'] = FACT_YES, ['B'] = FACT_YES, ['b'] = FACT_NO,
+    ['n'] = FACT_NO,  ['u'] = FACT_NO,  ['m'] = FACT_NO,
   };
   struct health_view view = {
     .is_cluster = true, .host_count = 3, .volumes = volumes, .volume_count = 2
@@ -33,20 +37,30 @@ make_view (const char *hosts, const char *copies,
       .name = names[i],
       .is_up = facts[(size_t) hosts[i]],
       .is_this = i == view.me,
+      .is_in_maintenance = hosts[i] == 'm' || hosts[i] == 'M',
+      .is_returning = hosts[i] == 'b' || hosts[i] == 'B',
       .has_clock = true,
       .pools = { { "default", "/var/lib/duet", 500, 1000 } },
       .pool_count = 1,
     };
-  for (size_t i = 0; i < view.volume_count; i++)
+  for (size_t i = 0; i < view.volume_count; i++) {
     volumes[i] = (struct health_volume){
       .name = i == 0 ? "vm1" : "vm2",
       .pool = "default",
-      .copies = { { ALPHA, facts[(size_t) copies[2 * i]],
-                    copies[2 * i] == 'u' },
-                  { BETA + i, facts[(size_t) copies[2 * i + 1]],
-                    copies[2 * i + 1] == 'u' } },
       .copy_count = 2,
     };
+    for (size_t j = 0; j < 2; j++) {
+      char letter = copies[2 * i + j];
+
+      volumes[i].copies[j] = (struct health_copy){
+        .host = j == 0 ? ALPHA : BETA + i,
+        .is_available = facts[(size_t) letter],
+        .has_unreadable_blocks = letter == 'u',
+        .is_current = letter == 'y' || letter == 's',
+        .is_alone = letter == 's',
+      };
+    }
+  }
   return view;
 }
 
@@ -59,6 +73,7 @@ expect (const struct health_view *view, json_t *problems, const char *wanted)
   FILE *out = open_memstream (&text, &length);
 
   verdict_judge (view, problems);
+  json_decref (verdict_excuse (view, problems));
   json_auto_t *causes = verdict_list_causes (problems);
 
   list_foreach (cause, causes) {
@@ -171,6 +186,89 @@ static const struct {
     { { PROBLEM_UNKNOWN, "beta" }, { PROBLEM_FULL, "/srv" } },
     "nearly full /srv;unknown beta;",
     SEVERITY_WARNING },
+  /* A maintenance explains that its host is away, and nothing else. */
+  { "ymy",
+    "snyy",
+    { { PROBLEM_DOWN, "beta" },
+      { PROBLEM_ETCD, "beta" },
+      { PROBLEM_DEGRADED, "vm1" } },
+    "",
+    SEVERITY_OK },
+  { "yMy", "sryy", { { PROBLEM_DEGRADED, "vm1" } }, "", SEVERITY_OK },
+  { "yMy",
+    "rsyy",
+    { { PROBLEM_DEGRADED, "vm1" } },
+    "degraded vm1;",
+    SEVERITY_WARNING },
+  { "yMy",
+    "ysyy",
+    { { PROBLEM_DEGRADED, "vm1" } },
+    "degraded vm1;",
+    SEVERITY_WARNING },
+  { "ymy",
+    "snsn",
+    { { PROBLEM_DOWN, "beta" },
+      { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "degraded vm2;",
+    SEVERITY_WARNING },
+  { "ymy",
+    "nnyy",
+    { { PROBLEM_DOWN, "beta" }, { PROBLEM_DOWN, "vm1" } },
+    "stopped vm1;",
+    SEVERITY_CRITICAL },
+  { "ymy",
+    "?nyy",
+    { { PROBLEM_DOWN, "beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "degraded vm1;",
+    SEVERITY_WARNING },
+  { "yMy",
+    "snyy",
+    { { PROBLEM_POOL, "pool default on beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "pool failed pool default on beta+vm1;",
+    SEVERITY_WARNING },
+  { "yBy",
+    "syyy",
+    { { PROBLEM_ETCD, "beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "",
+    SEVERITY_OK },
+  { "yby",
+    "snyy",
+    { { PROBLEM_DOWN, "beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "node down beta+vm1;",
+    SEVERITY_WARNING },
+  /* So does a move of vm1, marked by +, unless a fault has taken the copy. */
+  {
+    "yyy",
+    "snsn+",
+    { { PROBLEM_DOWN, "vm1" },
+      { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_ONE_COPY, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "degraded vm2;",
+    SEVERITY_WARNING,
+  },
+  {
+    "yny",
+    "snyy+",
+    { { PROBLEM_DOWN, "beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "node down beta+vm1;",
+    SEVERITY_WARNING,
+  },
+  {
+    "yyy",
+    "nnyy+",
+    { { PROBLEM_DOWN, "vm1" } },
+    "stopped vm1;",
+    SEVERITY_CRITICAL,
+  },
+  {
+    "yyy",
+    "yyyy+",
+    { { PROBLEM_DIFFERENT, "vm1" } },
+    "copies differ vm1;",
+    SEVERITY_CRITICAL,
+  },
 };
 
 START_TEST (each_cause_is_named_once)
@@ -180,6 +278,7 @@ START_TEST (each_cause_is_named_once)
                                        volumes);
   json_auto_t *problems = json_array ();
 
+  volumes[0].change = views[_i].copies[4] == '+' ? "move" : NULL;
   for (int i = 0; i < PROBLEMS_MAX && views[_i].problems[i][0] != NULL; i++) {
     const char *subject = views[_i].problems[i][1];
 

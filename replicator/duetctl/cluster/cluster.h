@@ -146,8 +146,11 @@ int view_choose (const struct cluster *cluster,
 
 /* Reports this host's pools and nodes.  The caller holds sync_lock. */
 bool report_send (struct cluster *cluster);
-/* Saves what the scheduled run has found, for the next reports. */
-void report_problems (const struct cluster *cluster, json_t *problems);
+/* Saves what the scheduled run has found since it read the record's REVISION,
+ * for the next reports.
+ */
+void report_problems (const struct cluster *cluster, json_t *problems,
+                      uint64_t revision);
 /* Saves that the record could not be read, with the PROBLEMS that say why. */
 void report_failure (json_t *problems);
 /* Saves what the list, the page and the mail show of the other hosts. */
@@ -160,13 +163,22 @@ void report_refresh (void);
 json_t *report_newest_record (void);
 /* Returns the name, id, state and number of copies of each host. */
 json_t *report_hosts (const struct cluster *cluster);
-/* Returns the running moves, rebuilds and resyncs, as in health/overview.h. */
-json_t *report_jobs (const struct cluster *cluster);
+/* Returns the host whose node knows most about the volume KEY, or "". */
+const char *report_best_host (const struct cluster *cluster, const char *key);
 /* Returns the saved state of POOL for each host of PAIR, this one first. */
 json_t *report_pool (const struct volume_conf *pair, const char *pool);
 /* Add the saved spares of all hosts to the LIST of volumes, or print them. */
 void report_add_spares (json_t *list);
 void report_show_spares (void);
+
+/* --------------------------------------------------------------- job-list.c */
+
+/* Returns the running jobs, as in health/overview.h. */
+json_t *job_list_build (const struct cluster *cluster);
+/* Marks the jobs of VIEW that have not advanced for a minute.  BEFORE is the
+ * previous view, or NULL.
+ */
+void job_list_mark_stuck (json_t *view, const json_t *before, uint64_t now_ms);
 
 /* ------------------------------------------------------------- etcd-check.c */
 

@@ -146,6 +146,10 @@ commit (struct cluster *cluster, void *argument)
   if (from[0] != '\0')
     json_object_set (child_at (entry, "replaced", json_object ()), from,
                      commitment->keeper);
+  if (strcmp (from, typed_next (entry).owner) == 0)
+    json_object_set_new (entry, "moved",
+                         json_pack ("{s:s, s:o}", "from", from, "serial",
+                                    number_json (change->serial)));
   set_number (entry, "serial", change->serial);
   json_object_set_new (entry, "text",
                        restart_applied_text (typed_entry (entry).name));

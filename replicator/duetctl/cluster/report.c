@@ -216,10 +216,12 @@ report_send (struct cluster *cluster)
   json_auto_t *report = json_pack (
     "{s:s, s:O?, s:{}, s:{}, s:{}, s:o?, s:o*}", "host", cluster->me,
     "revision", json_object_get (cluster->record, "revision"), "pools",
-    "copies", "other_data", "problems", with_pools (cluster, of_timer),
-    "monitor", problems_of_monitor ());
+    "copies", "other_data", "problems",
+    with_pools (cluster, typed_report (of_timer).problems), "monitor",
+    problems_of_monitor ());
   json_auto_t *pools = pool_list (cluster->pair);
 
+  json_object_set (report, "checked", json_object_get (of_timer, "checked"));
   json_object_set (report, "load", json_object_get (last, "load"));
   /* Without this key, 0.8 warns that this host ignores a maintenance. */
   json_object_set_new (report, "knows_maintenance", json_true ());
@@ -246,11 +248,16 @@ report_send (struct cluster *cluster)
 }
 
 void
-report_problems (const struct cluster *cluster, json_t *problems)
+report_problems (const struct cluster *cluster, json_t *problems,
+                 uint64_t revision)
 {
-  json_object_set_new (json_object_get (cluster->reports, cluster->me),
-                       "problems", with_pools (cluster, problems));
-  files_save (LAST_PROBLEMS, problems);
+  json_t *report = json_object_get (cluster->reports, cluster->me);
+  json_auto_t *saved = json_pack ("{s:O, s:o}", "problems", problems, "checked",
+                                  number_json (revision));
+
+  json_object_set_new (report, "problems", with_pools (cluster, problems));
+  set_number (report, "checked", revision);
+  files_save (LAST_PROBLEMS, saved);
 }
 
 /* ---------------------------------------------------------- the other hosts */
@@ -267,9 +274,8 @@ is_newer (const struct cluster *cluster, const char *host, const char *other)
   return stamp == 0 || (before != 0 && stamp > before);
 }
 
-/* Returns the host whose node knows most about the volume KEY, or "". */
-static const char *
-find_best_host (const struct cluster *cluster, const char *key)
+const char *
+report_best_host (const struct cluster *cluster, const char *key)
 {
   const char *best = "";
 
@@ -365,6 +371,16 @@ list_problems (const struct cluster *cluster)
   return problems;
 }
 
+/* Does a report have facts from before the end of HOST's maintenance? */
+static bool
+is_returning (const struct cluster *cluster, const json_t *host)
+{
+  object_foreach (id, report, cluster->reports)
+    if (typed_report (report).checked < typed_host (host).returned)
+      return true;
+  return false;
+}
+
 json_t *
 report_hosts (const struct cluster *cluster)
 {
@@ -385,84 +401,11 @@ report_hosts (const struct cluster *cluster)
                               typed_host (host).name))
       json_object_set (json_array_get (list, json_array_size (list) - 1),
                        "maintenance", maintenance_of (cluster->record));
+    else if (is_returning (cluster, host))
+      json_object_set_new (json_array_get (list, json_array_size (list) - 1),
+                           "returning", json_true ());
   }
   return list;
-}
-
-static json_t *
-new_job (const struct cluster *cluster, const json_t *entry, const char *kind,
-         const char *from, const char *to)
-{
-  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", typed_entry (entry).name,
-                    "kind", kind, "from", cluster_host_name (cluster, from),
-                    "to", cluster_host_name (cluster, to));
-}
-
-/* The record names the next host of the volume KEY, which has no node yet. */
-static json_t *
-describe_next (const struct cluster *cluster, const char *key)
-{
-  const json_t *entry = cluster_entry (cluster, key);
-  struct typed_next next = typed_next (entry);
-  uint64_t done = number_at (
-    cluster_report_of (cluster, next.to).arrived,
-    files_text ("%s-%" PRIu64 "." COPY_NEW, key, next.serial));
-  uint64_t total = listed_volume (view_copy (cluster, key, next.owner))
-                     .used_bytes;
-  bool is_move = strcmp (next.from, next.owner) == 0;
-  json_t *job = new_job (cluster, entry, is_move ? "move" : "rebuild",
-                         next.owner, next.to);
-
-  if (is_move) {
-    set_number (job, "done_bytes", done < total ? done : total);
-    set_number (job, "total_bytes", total);
-  }
-  return job;
-}
-
-/* Returns NULL unless a node of the volume KEY sends data to the other one, or
- * is about to fill a new copy.
- */
-static json_t *
-describe_resync (const struct cluster *cluster, const char *key)
-{
-  const json_t *entry = cluster_entry (cluster, key);
-  const char *source = find_best_host (cluster, key), *target = "";
-  const json_t *resync = listed_volume (view_copy (cluster, key, source))
-                           .resync;
-  bool is_due = typed_entry (entry).is_filling && typed_entry (entry).has_id &&
-    json_object_size (entry_hosts (entry)) == CONF_NODES &&
-    node_state_of (view_copy (cluster, key, source)).state == STATE_SOLO;
-
-  if (source[0] == '\0' || (resync == NULL && !is_due))
-    return NULL;
-  object_foreach (host, since, entry_hosts (entry))
-    if (strcmp (host, source) != 0)
-      target = host;
-  json_t *job = new_job (cluster, entry,
-                         typed_entry (entry).is_filling ? "rebuild" : "resync",
-                         source, target);
-
-  if (resync != NULL && !typed_resync (resync).waits) {
-    set_number (job, "bytes_per_second",
-                typed_resync (resync).bytes_per_second);
-    set_number (job, "done_bytes", typed_resync (resync).done_bytes);
-    set_number (job, "total_bytes", typed_resync (resync).total_bytes);
-  }
-  return job;
-}
-
-json_t *
-report_jobs (const struct cluster *cluster)
-{
-  json_t *jobs = json_array ();
-
-  object_foreach (key, entry, cluster_volumes (cluster))
-    json_array_append_new (jobs,
-                           entry_next (entry) != NULL
-                             ? describe_next (cluster, key)
-                             : describe_resync (cluster, key));
-  return jobs;
 }
 
 static void
@@ -483,7 +426,7 @@ add_volume (const struct cluster *cluster, json_t *view, const char *key,
 {
   const json_t *entry = cluster_entry (cluster, key);
   const char *name = typed_entry (entry).name;
-  const char *best = find_best_host (cluster, key);
+  const char *best = report_best_host (cluster, key);
   json_t *copy = json_copy (view_copy (cluster, key, best));
 
   json_object_set (copy, "seen_ms", json_object_get (seen, best));
@@ -521,7 +464,8 @@ report_publish (const struct cluster *cluster)
   object_foreach (key, entry, cluster_volumes (cluster))
     add_volume (cluster, view, key, seen);
   json_object_set_new (view, "hosts", report_hosts (cluster));
-  json_object_set_new (view, "jobs", report_jobs (cluster));
+  json_object_set_new (view, "jobs", job_list_build (cluster));
+  job_list_mark_stuck (view, before, clock_ms ());
   json_object_set_new (view, "hints", hints_list (cluster));
   if (queue_is_active (cluster->record))
     json_object_set_new (view, "queue", queue_view_describe (cluster));

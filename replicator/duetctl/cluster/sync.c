@@ -831,6 +831,7 @@ note_complete (struct cluster *cluster, void *ids)
     if (entry_next (entry) == NULL &&
         typed_entry (entry).serial == typed_entry (seen).serial) {
       json_object_update (entry, seen);
+      set_number (entry, "filled", typed_record (cluster->record).revision);
       json_object_del (entry, "filling");
       json_object_del (entry, "bytes");
       json_object_del (entry, "evicts");

@@ -6,6 +6,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/monitor/all-hosts.h"
 #include "health/cluster-view.h"
+#include "health/mirrors.h"
 #include "health/overview.h"
 #include "health/verdict.h"
 #include "duetctl/status/status.h"
@@ -13,6 +14,14 @@
 enum { NAMES_SHOWN = 4 };
 
 static bool has_verdict; /* it was printed */
+
+static bool
+has_mirror (void)
+{
+  json_auto_t *files = files_glob (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
+
+  return json_array_size (files) > 0;
+}
 
 static bool
 check_this_host (struct findings *findings, bool tests_hosts)
@@ -25,7 +34,7 @@ check_this_host (struct findings *findings, bool tests_hosts)
   if (is_volume (PAIR_NAME) &&
       (findings->pair = conf_files_read_pair ()) == NULL)
     return false;
-  if (findings->pair == NULL && volumes.count == 0)
+  if (findings->pair == NULL && volumes.count == 0 && !has_mirror ())
     return fail_with (false,
                       "this host has no setup and no volume.  See "
                       "duetctl setup --help.");
@@ -35,6 +44,9 @@ check_this_host (struct findings *findings, bool tests_hosts)
   /* If a host is down, etcd can take many seconds.  The timer has asked it. */
   if (json_array_size (findings->silent) == 0)
     report_refresh ();
+  /* A job that ends while the nodes are asked still explains their answers. */
+  if (conf_is_cluster (findings->pair))
+    findings->view = cluster_view_load ();
   findings->problems = problems_of_host (&settings, &volumes,
                                          &findings->volumes, NULL);
   cluster_view_complete (findings->volumes, &volumes, findings->silent);
@@ -105,10 +117,11 @@ show_job (const json_t *job)
   printf ("%s: %s from %s to %s: ", text_at (job, "kind"),
           text_at (job, "volume"), text_at (job, "from"), text_at (job, "to"));
   if (number_at (job, "total_bytes") == 0)
-    puts ("waiting");
+    printf ("waiting");
   else
-    printf ("%s of %s\n", SIZE_OF (number_at (job, "done_bytes")),
+    printf ("%s of %s", SIZE_OF (number_at (job, "done_bytes")),
             SIZE_OF (number_at (job, "total_bytes")));
+  puts (is_true (job, "stuck") ? "; no progress for over a minute" : "");
 }
 
 static void

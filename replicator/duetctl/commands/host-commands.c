@@ -67,6 +67,8 @@ run_once (bool *has_new_files)
       host_change_continue (&cluster, problems);
     return EXIT_UNREACHABLE;
   }
+  uint64_t revision = typed_record (cluster.record).revision;
+
   object_foreach (key, text, errors)
     problems_advise (problems, PROBLEM_UNFINISHED,
                      cluster_host_name (&cluster, cluster.me),
@@ -93,7 +95,7 @@ run_once (bool *has_new_files)
   queue_run_watch (&cluster);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
-  report_problems (&cluster, problems);
+  report_problems (&cluster, problems, revision);
   report_publish (&cluster);
   return EXIT_OK;
 }

@@ -122,8 +122,10 @@ edit_record (struct cluster *cluster, void *change)
     return false;
   if (next != NULL)
     json_object_set (cluster->record, "maintenance", next);
-  else
-    json_object_del (cluster->record, "maintenance");
+  else if (json_object_del (cluster->record, "maintenance") == 0)
+    object_foreach (id, host, cluster_hosts (cluster))
+      if (names_is_host (typed_host (host).name, parse_change (change).host))
+        set_number (host, "returned", typed_record (cluster->record).revision);
   return true;
 }
 

@@ -127,9 +127,10 @@ all_hosts_judge (struct findings *findings)
     ? json_incref (findings->silent)
     : overview_find_silent (pair);
 
-  findings->view = conf_is_cluster (findings->pair)
-    ? cluster_view_load ()
-    : view_of_pair (findings, silent);
+  if (findings->view == NULL)
+    findings->view = conf_is_cluster (findings->pair)
+      ? cluster_view_load ()
+      : view_of_pair (findings, silent);
   findings->overview = overview_build (
     &(struct overview_sources){ .pair = pair,
                                 .view = findings->view,

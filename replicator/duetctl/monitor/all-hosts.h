@@ -24,7 +24,7 @@ struct findings {
 void all_hosts_free (struct findings *findings);
 /* Returns the answer to the other host of a pair. */
 json_t *all_hosts_describe_this (const struct findings *findings);
-/* Tests which hosts answer, and sets the view and the overview. */
+/* Tests which hosts answer, and sets the overview, and a missing view. */
 void all_hosts_judge (struct findings *findings);
 
 #endif /* DUET_DUETCTL_ALL_HOSTS_H */

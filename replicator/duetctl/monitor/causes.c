@@ -58,7 +58,6 @@ causes_find (json_t *own, json_t *list, json_t *problems, json_t *alerts)
   list_foreach (problem, cluster_view_of (findings.overview).problems)
     if (needs_all_hosts (findings.overview, problem))
       json_array_append (more, problem);
-  expected_remove (more, list, alerts);
   cluster_view_merge (problems, more, NULL);
   overview_explain (findings.overview, findings.view, problems);
   json_t *causes = verdict_list_causes (problems);

@@ -290,13 +290,14 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
 /* ---------------------------------------------------------------- the host */
 
 /* Finds the commands that are not complete on both hosts.  A running command
- * can take hours, and causes no mail.
+ * can take hours, and causes no mail.  A cluster's timer continues TASK_PLACE,
+ * and reports if that fails.
  */
 static void
 check_tasks (struct search *search)
 {
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    json_auto_t *names = task_list (kind);
+    json_auto_t *names = kind != TASK_PLACE ? task_list (kind) : NULL;
 
     list_foreach (one, names) {
       const char *name = json_string_value (one);

@@ -26,6 +26,7 @@ typed_host (const json_t *host)
 {
   return (struct typed_host){
     .name = text_at (host, "name"),
+    .returned = number_at (host, "returned"),
     .is_leaving = is_true (host, "leaving"),
   };
 }
@@ -33,6 +34,8 @@ typed_host (const json_t *host)
 struct typed_entry
 typed_entry (const json_t *entry)
 {
+  const json_t *moved = json_object_get (entry, "moved");
+
   return (struct typed_entry){
     .name = text_at (entry, "name"),
     .pool = text_at (entry, "pool"),
@@ -40,6 +43,10 @@ typed_entry (const json_t *entry)
     .serial = number_at (entry, "serial"),
     .text = string_at (entry, "text"),
     .evicts = number_at (entry, "evicts"),
+    .filled = number_at (entry, "filled"),
+    .moved_from = number_at (moved, "serial") == number_at (entry, "serial")
+      ? string_at (moved, "from")
+      : NULL,
     .replaced = json_object_get (entry, "replaced"),
     .number = number_at (entry, "number"),
     .first_size = number_at (entry, "first_size"),
@@ -73,6 +80,8 @@ typed_report (const json_t *report)
     .stamp = number_at (report, "stamp"),
     .time_s = number_at (report, "time_s"),
     .revision = number_at (report, "revision"),
+    .checked = number_at (report,
+                          has_key (report, "checked") ? "checked" : "revision"),
     .guests = json_object_get (report, "guests"),
     .pools = json_object_get (report, "pools"),
     .copies = json_object_get (report, "copies"),

@@ -22,6 +22,7 @@ struct typed_record {
 
 struct typed_host {
   const char *name;
+  uint64_t returned; /* the revision that has ended its last maintenance */
   bool is_leaving;
 };
 
@@ -29,7 +30,9 @@ struct typed_entry {
   const char *name, *pool, *id;
   const char *text; /* of VOLUME.conf; may be NULL */
   uint64_t serial, evicts;
-  uint64_t number; /* of its ports, if it has one */
+  uint64_t filled; /* the revision at which its newest copy was complete */
+  const char *moved_from; /* NULL unless a move has made the newest copy */
+  uint64_t number;        /* of its ports, if it has one */
   uint64_t first_size, filling_bytes;
   bool has_number;
   bool is_filling;
@@ -49,6 +52,7 @@ struct typed_report {
   uint64_t stamp;    /* the revision of etcd that has stored it; 0: unknown */
   uint64_t time_s;   /* by the clock of that host; 0: unknown */
   uint64_t revision; /* of the record that it has followed */
+  uint64_t checked;  /* the revision before its timer found the "problems" */
   json_t *guests;    /* by volume; NULL: its release has no queue of moves */
   json_t *pools;     /* by name, for listed_pool */
   json_t *copies;    /* by volume, for typed_copy */

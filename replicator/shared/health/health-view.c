@@ -24,6 +24,7 @@ health_host_of (const json_t *json)
                                              : FACT_YES,
     .is_this = is_true (json, "this"),
     .is_in_maintenance = has_key (json, "maintenance"),
+    .is_returning = is_true (json, "returning"),
     .report_age_s = number_at (json, "report_age_s"),
     .has_clock = json_is_integer (offset),
     .clock_offset_s = json_integer_value (offset),
@@ -83,6 +84,8 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
       volume->bytes = number_at (node, "bytes");
     if (i == view->me)
       node = entry;
+    struct node_state state = node_state_of (node);
+
     volume->copies[volume->copy_count++] = (struct health_copy){
       .host = i,
       .is_available = i == view->me ||
@@ -92,6 +95,9 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
       .has_unreadable_blocks = problems_find (
                                  json_object_get (node, "problems"),
                                  PROBLEM_UNREADABLE, NULL) != NULL,
+      .is_current = state.is_in_charge || state.state == STATE_BACKUP ||
+        state.state == STATE_CANDIDATE,
+      .is_alone = state.state == STATE_SOLO,
     };
   }
 }
@@ -102,8 +108,12 @@ parse_job (struct health_view *view, const json_t *job)
   for (size_t i = 0; i < view->volume_count; i++) {
     struct health_volume *volume = &view->volumes[i];
 
-    if (!text_is (job, "kind", "rebuild") ||
-        !text_is (job, "volume", volume->name))
+    if (!text_is (job, "volume", volume->name))
+      continue;
+    if ((text_is (job, "kind", "move") || text_is (job, "kind", "create")) &&
+        !is_true (job, "stuck"))
+      volume->change = text_at (job, "kind");
+    if (!text_is (job, "kind", "rebuild"))
       continue;
     volume->is_rebuilding = true;
     volume->rebuilt_bytes = number_at (job, "done_bytes");

@@ -27,6 +27,7 @@ struct health_host {
   const char *version; /* NULL: unknown */
   enum fact is_up;
   bool is_this, is_in_maintenance;
+  bool is_returning;     /* some reports are older than the maintenance's end */
   uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
   bool has_clock;
   int64_t clock_offset_s; /* from the clock of this host */
@@ -39,6 +40,8 @@ struct health_copy {
   /* Would a client be served, as far as the node of this copy knows? */
   enum fact is_available;
   bool has_unreadable_blocks;
+  bool is_current; /* its node runs, and needs no resync */
+  bool is_alone;   /* its node serves without the peer */
 };
 
 struct health_volume {
@@ -48,6 +51,8 @@ struct health_volume {
   uint64_t bytes; /* of one copy, with the snapshots */
   struct health_copy copies[CONF_NODES];
   size_t copy_count;
+  /* "move" or "create" while such a job advances, or else NULL. */
+  const char *change;
   /* It gets a new copy.  The figures are 0 while they are unknown. */
   bool is_rebuilding;
   uint64_t rebuilt_bytes, rebuild_bytes_per_second;

@@ -11,6 +11,7 @@
 #include "net/paths.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
+#include "node-state.h"
 #include "problems.h"
 #include "verdict.h"
 
@@ -37,16 +38,12 @@ describe_host (const struct overview_sources *sources,
 
   if (list_has_text (sources->silent, node->name)) {
     state = "away";
-    if (health_host_of (saved).is_in_maintenance)
-      problems_add (problems, PROBLEM_DOWN, name,
-                    "this host is down for its maintenance");
-    else
-      problems_advise (
-        problems, PROBLEM_DOWN, name,
-        conf_is_cluster (sources->pair)
-          ? ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name })
-          : ADVISE ({ ADVICE_START_HOST, name }),
-        "this host does not answer.  Check its network");
+    problems_advise (
+      problems, PROBLEM_DOWN, name,
+      conf_is_cluster (sources->pair)
+        ? ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_REMOVE_LOST, name })
+        : ADVISE ({ ADVICE_START_HOST, name }),
+      "this host does not answer.  Check its network");
   }
   json_t *host = json_pack (
     "{s:s, s:o, s:s, s:O?, s:o}", "host", name, "addresses",
@@ -55,6 +52,7 @@ describe_host (const struct overview_sources *sources,
     pools != NULL ? json_incref (pools) : json_object ());
 
   json_object_set (host, "maintenance", json_object_get (saved, "maintenance"));
+  json_object_set (host, "returning", json_object_get (saved, "returning"));
   json_object_update_new (host,
                           cluster_view_describe_system (sources->view, name));
   return host;
@@ -94,7 +92,9 @@ overview_find_silent (const struct volume_conf *pair)
 
 /* ----------------------------------------------------------------- problems */
 
-/* A node that the administrator has stopped has no problems in its ENTRY. */
+/* A node that the administrator has stopped has no problems in its ENTRY.  Nor
+ * has one that is briefly unhealthy in a switchover.
+ */
 static void
 add_volume_problems (json_t *problems, const json_t *entry)
 {
@@ -107,7 +107,8 @@ add_volume_problems (json_t *problems, const json_t *entry)
                   problem.subject[0] != '\0' ? problem.subject : volume.name,
                   "%s", problem.text);
   }
-  if (json_array_size (volume.problems) == 0 && volume.problem != NULL)
+  if (json_array_size (volume.problems) == 0 && volume.problem != NULL &&
+      !volume.is_elsewhere && !node_state_of (entry).is_in_sync)
     problems_add (problems, volume.is_down ? PROBLEM_DOWN : PROBLEM_DEGRADED,
                   volume.name, "%s", volume.problem);
 }
@@ -192,6 +193,7 @@ add_verdict (json_t *overview, const json_t *nodes)
   if (overview == NULL || !health_view_parse (&view, overview, nodes))
     return false;
   verdict_judge (&view, problems);
+  json_object_set_new (overview, "excused", verdict_excuse (&view, problems));
   for (size_t i = 0; i < view.host_count; i++) {
     fits[i] = verdict_can_rebuild (&view, i);
     json_object_set_new (

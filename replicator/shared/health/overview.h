@@ -8,17 +8,18 @@
  *   cluster   false for a pair
  *   status    the worst severity, or "ok"
  *   problems  all that needs attention, after verdict_judge
+ *   excused   the result of verdict_excuse
  *   causes    the result of verdict_list_causes
  *   notes     the result of verdict_list_notes
  *   hosts     for each one: "host", "addresses", "copies", "pools",
  *             "rebuild_fits", and the "state" up, leaving, away or unknown.  If
  *             they apply, also "this", "version", "clock_offset_s",
- *             "report_age_s", and the "load" as in duetctl/load/served.h
+ *             "report_age_s", "maintenance", "returning", and the "load" as in duetctl/load/served.h
  *   etcd      "writable", and "members", each with its "host", and the "state"
  *             up, unreachable or "no quorum".  null: it was not tested lately
- *   jobs      "volume", the "kind" move, rebuild or resync, "from" and "to";
- *             if they are known, also "done_bytes", "total_bytes" and
- *             "bytes_per_second"
+ *   jobs      "volume", the "kind" move, create, rebuild or resync, "from" and
+ *             "to"; if they apply, also "done_bytes", "total_bytes",
+ *             "bytes_per_second" and "stuck"
  *   queue     as "duetctl rebalance status --json" prints it; null: it is empty
  *   hints     texts that suggest a rebalance
  *   volumes   as "duetctl list --json" prints them

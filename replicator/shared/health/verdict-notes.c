@@ -150,7 +150,11 @@ verdict_list_notes (const struct health_view *view, const enum fact *fits)
   for (size_t i = 0; i < view->host_count; i++)
     if (view->hosts[i].is_in_maintenance)
       json_array_append_new (
-        notes, json_sprintf ("%s is in maintenance", view->hosts[i].name));
+        notes,
+        json_sprintf ("%s is in maintenance%s", view->hosts[i].name,
+                      view->hosts[i].is_up == FACT_NO
+                        ? ", and down: its volumes have one copy"
+                        : ""));
   sum_up_rebuilds (view, notes);
   compare_versions (view, notes);
   return notes;

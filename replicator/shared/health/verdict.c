@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * verdict.c: finds stopped volumes and wrong clocks, and names each cause once.
+ * verdict.c: finds stopped volumes and wrong clocks, names each cause once, and
+ * leaves out what a maintenance or a job explains.
  */
 #include "verdict.h"
 
@@ -329,6 +330,7 @@ verdict_explain (const struct health_view *view, json_t *problems)
     json_object_set_new (
       problem, "severity",
       json_string (verdict_severity_name (severity_of (problem))));
+    json_object_del (problem, "cause");
     /* A volume may have the name of a host. */
     if (cause != NULL && cause != problem)
       json_object_set_new (problem, "cause",
@@ -336,6 +338,86 @@ verdict_explain (const struct health_view *view, json_t *problems)
                                       listed_problem (cause).kind, "subject",
                                       listed_problem (cause).subject));
   }
+}
+
+/* ------------------------------------------------- maintenances and jobs */
+
+static bool
+may_be_away (const struct health_host *host)
+{
+  return host->is_in_maintenance ||
+    (host->is_returning && host->is_up == FACT_YES);
+}
+
+static bool
+is_in_maintenance (const struct health_view *view, const char *name)
+{
+  for (size_t i = 0; i < view->host_count; i++)
+    if (strcmp (view->hosts[i].name, name) == 0)
+      return may_be_away (&view->hosts[i]);
+  return false;
+}
+
+/* A maintenance does not explain the loss of the other host's copy. */
+static bool
+lacks_only_maintained_copy (const struct health_view *view,
+                            const struct health_volume *volume)
+{
+  for (size_t i = 0; i < CONF_NODES && volume->copy_count == CONF_NODES; i++) {
+    const struct health_copy *copy = &volume->copies[i];
+    const struct health_host *host = &view->hosts[copy->host];
+
+    if (may_be_away (host))
+      return volume->copies[1 - i].is_current &&
+        (host->is_up == FACT_NO || !copy->is_alone);
+  }
+  return false;
+}
+
+/* Returns what explains PROBLEM, or NULL. */
+static const char *
+find_excuse (const struct health_view *view, const json_t *problem)
+{
+  struct listed_problem own = listed_problem (problem);
+  struct listed_problem cause = listed_problem (own.cause);
+  const struct health_volume *volume = find_volume (view, own.subject);
+
+  if (volume == NULL)
+    return IS_AMONG (own.kind, PROBLEM_DOWN, PROBLEM_ETCD, PROBLEM_UNKNOWN) &&
+        is_in_maintenance (view, own.subject)
+      ? "maintenance"
+      : NULL;
+  /* Is the cause anything but a stopped node, or the host in maintenance? */
+  bool has_fault = own.cause != NULL &&
+    (strcmp (cause.kind, PROBLEM_DOWN) != 0 ||
+     (strcmp (cause.subject, own.subject) != 0 &&
+      !is_in_maintenance (view, cause.subject)));
+
+  if (has_fault ||
+      !IS_AMONG (own.kind, PROBLEM_DEGRADED, PROBLEM_DOWN, PROBLEM_ONE_COPY))
+    return NULL;
+  return lacks_only_maintained_copy (view, volume) ? "maintenance"
+                                                   : volume->change;
+}
+
+json_t *
+verdict_excuse (const struct health_view *view, json_t *problems)
+{
+  json_t *excuses = json_object ();
+
+  for (size_t i = json_array_size (problems); i-- > 0;) {
+    const json_t *problem = json_array_get (problems, i);
+    const char *excuse = find_excuse (view, problem);
+
+    if (excuse == NULL)
+      continue;
+    json_object_set_new (excuses, listed_problem (problem).subject,
+                         json_string (excuse));
+    json_array_remove (problems, i);
+  }
+  /* A problem that stays must not lose its cause, or nothing would name it. */
+  verdict_explain (view, problems);
+  return excuses;
 }
 
 /* ---------------------------------------------------------------- the whole */

@@ -27,6 +27,10 @@ void verdict_judge (const struct health_view *view, json_t *problems);
  * gets a "cause", with the kind and the subject of that one.
  */
 void verdict_explain (const struct health_view *view, json_t *problems);
+/* Removes the judged PROBLEMS that a maintenance or a job explains.  Returns a
+ * new object that maps their subjects to "maintenance", "move" or "create".
+ */
+json_t *verdict_excuse (const struct health_view *view, json_t *problems);
 /* Returns a new list of the judged PROBLEMS without a cause, the worst first.
  * Each one has the array "affects", with the other subjects that it explains.
  */

@@ -72,6 +72,7 @@ shut_down beta
 await alpha data '.state == "solo"'
 await alpha vm-100-disk-0 '.state == "solo" or .state == "candidate"'
 no_mail_from alpha
+verdict_is 0 '' alpha
 comes_back beta
 nobody_is_in_maintenance alpha beta
 
@@ -90,11 +91,14 @@ lists alpha 'beta: this host is down for its maintenance'
 wait_for 120 "jq -e '[.copies[].alone_ms] | min > 15000' \
   $(root_of alpha)/run/duet-report.json || ! sleep 1"
 no_mail_from alpha gamma
+verdict_is 0 '' alpha gamma
+said 'beta is in maintenance, and down'
 [ "$(hosts_of alpha data)" = alpha,beta ] || fail 'a copy was rebuilt'
 
 echo 'A second failure is reported'
 on_machine alpha systemctl stop duet@vm-100-disk-0
 mails_of alpha gamma | grep 'stopped (1)$' || fail 'there is no mail'
+verdict_is 2 'stopped vm-100-disk-0' alpha gamma
 on_machine alpha systemctl start duet@vm-100-disk-0
 comes_back beta
 nobody_is_in_maintenance beta
