@@ -4,7 +4,7 @@
  * volumes, one at a time or for a return from a mirror.
  */
 #include "check-suite.h"
-#include "duetctl/decide/place.h"
+#include "duetctl/decide/ledger.h"
 
 enum { HOSTS = 3, TOTAL = 1000 };
 
@@ -151,6 +151,28 @@ START_TEST (copies_and_queued_moves_count)
 }
 END_TEST
 
+/* A volume of 100 bytes is on the hosts 0 and 1.  The reserve is 100 too. */
+START_TEST (the_margin_is_what_a_rebuild_leaves)
+{
+  struct place_volume volume = make_volume (0, 0);
+  struct place_view view = make_view ((uint64_t[]){ 900, 900, 250 }, &volume,
+                                      1);
+  struct ledger ledger;
+
+  volume.hosts[0] = 0;
+  volume.hosts[1] = 1;
+  volume.bytes[0] = volume.bytes[1] = 100;
+  ledger_open (&ledger, &view, 0, NULL);
+  ck_assert_int_eq (ledger_margin (&ledger, 0), 50);
+  ck_assert_int_eq (ledger_margin (&ledger, 2), INT64_MAX);
+  ck_assert_int_eq (place_check (&view, &volume, 2), PLACE_OK);
+  view.hosts[2].free_bytes[0] = 170;
+  ledger_open (&ledger, &view, 0, NULL);
+  ck_assert_int_eq (ledger_margin (&ledger, 1), -30);
+  ck_assert_int_eq (place_check (&view, &volume, 2), PLACE_FULL);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -164,6 +186,7 @@ main (void)
   tcase_add_test (choices, a_surviving_volume_keeps_its_room);
   tcase_add_test (choices, room_for_a_rebuild_is_kept);
   tcase_add_test (choices, copies_and_queued_moves_count);
+  tcase_add_test (choices, the_margin_is_what_a_rebuild_leaves);
   suite_add_tcase (suite, choices);
 
   return run_suite (suite);

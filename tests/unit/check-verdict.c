@@ -343,25 +343,58 @@ START_TEST (a_host_without_a_version_is_too_old)
 }
 END_TEST
 
-START_TEST (a_rebuild_needs_room_on_a_third_host)
+static uint64_t
+room_of (const struct health_view *view)
+{
+  json_auto_t *pools = verdict_list_pools (view);
+
+  ck_assert_uint_eq (json_array_size (pools), 1);
+  return number_at (json_array_get (pools, 0), "room_bytes");
+}
+
+START_TEST (each_byte_needs_room_on_two_hosts)
 {
   struct health_volume volumes[2];
   struct health_view view = make_view ("yyy", "yyyy", volumes);
 
-  volumes[0].bytes = volumes[1].bytes = 400;
-  for (size_t i = 0; i < view.host_count; i++)
-    ck_assert_int_eq (verdict_can_rebuild (&view, i), FACT_YES);
-  volumes[0].bytes = 401;
-  ck_assert_int_eq (verdict_can_rebuild (&view, BETA), FACT_NO);
-  ck_assert_int_eq (verdict_can_rebuild (&view, GAMMA), FACT_YES);
-  /* Both volumes then need the same room. */
-  volumes[0].bytes = 1;
-  volumes[1].copies[1].host = BETA;
-  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_NO);
-  volumes[1].bytes = 1;
-  view.hosts[GAMMA].pools[0].name = "other";
-  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_NO);
+  ck_assert_uint_eq (room_of (&view), 750);
+  view.hosts[BETA].pools[0].free_bytes = 20;
+  view.hosts[GAMMA].pools[0].free_bytes = 30;
+  ck_assert_uint_eq (room_of (&view), 50);
   view.hosts[GAMMA].is_up = FACT_NO;
+  ck_assert_uint_eq (room_of (&view), 20);
+}
+END_TEST
+
+static void
+expect_note (const struct health_view *view, const char *wanted)
+{
+  json_auto_t *notes = verdict_list_notes (view);
+
+  ck_assert_uint_eq (json_array_size (notes), wanted != NULL);
+  ck_assert_pstr_eq (json_string_value (json_array_get (notes, 0)), wanted);
+}
+
+START_TEST (a_shortage_names_its_pool_and_the_worst_host)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("yyy", "yyyy", volumes);
+
+  for (size_t i = 0; i < view.host_count; i++)
+    view.hosts[i].pools[0].has_margin = true;
+  expect_note (&view, NULL);
+  view.hosts[ALPHA].pools[0].margin_bytes = -1024;
+  view.hosts[BETA].pools[0].margin_bytes = -2048;
+  expect_note (
+    &view, "if beta is lost, the pool default lacks 2 KiB for the rebuilds");
+  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_NO);
+  ck_assert_int_eq (verdict_can_rebuild (&view, GAMMA), FACT_YES);
+  view.hosts[GAMMA].pool_count = 0;
+  expect_note (
+    &view,
+    "no third host has the pool default, so its copies cannot be rebuilt");
+  view.hosts[GAMMA].is_up = FACT_NO;
+  expect_note (&view, NULL);
   ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_UNKNOWN);
 }
 END_TEST
@@ -371,9 +404,8 @@ START_TEST (the_rebuilds_of_a_lost_host_are_one_problem_and_one_note)
 {
   struct health_volume volumes[2];
   struct health_view view = make_view ("yny", "yyyy", volumes);
-  const enum fact fits[CONF_HOSTS] = { FACT_UNKNOWN };
   json_auto_t *problems = json_array ();
-  json_auto_t *before = verdict_list_notes (&view, fits);
+  json_auto_t *before = verdict_list_notes (&view);
 
   volumes[0].bytes = volumes[1].bytes = UINT64_C (8) << 30;
   volumes[1].is_rebuilding = true;
@@ -383,7 +415,7 @@ START_TEST (the_rebuilds_of_a_lost_host_are_one_problem_and_one_note)
   problems_add (problems, PROBLEM_DEGRADED, "vm1", "text");
   problems_add (problems, PROBLEM_DEGRADED, "vm2", "text");
   expect (&view, problems, "node down beta+vm1+vm2;");
-  json_auto_t *notes = verdict_list_notes (&view, fits);
+  json_auto_t *notes = verdict_list_notes (&view);
 
   ck_assert_uint_eq (json_array_size (before), 0);
   ck_assert_str_eq (json_string_value (json_array_get (notes, 0)),
@@ -396,13 +428,12 @@ START_TEST (another_release_is_a_note)
 {
   struct health_volume volumes[2];
   struct health_view view = make_view ("yyy", "yyyy", volumes);
-  const enum fact fits[] = { FACT_YES, FACT_YES, FACT_UNKNOWN };
 
   view.hosts[ALPHA].version = view.hosts[BETA].version = "1";
-  json_auto_t *none = verdict_list_notes (&view, fits);
+  json_auto_t *none = verdict_list_notes (&view);
 
   view.hosts[GAMMA].version = "2";
-  json_auto_t *one = verdict_list_notes (&view, fits);
+  json_auto_t *one = verdict_list_notes (&view);
 
   ck_assert_uint_eq (json_array_size (none), 0);
   ck_assert_uint_eq (json_array_size (one), 1);
@@ -420,7 +451,8 @@ main (void)
                        COUNT (clocks));
   tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
   tcase_add_test (tests, a_host_without_a_version_is_too_old);
-  tcase_add_test (tests, a_rebuild_needs_room_on_a_third_host);
+  tcase_add_test (tests, each_byte_needs_room_on_two_hosts);
+  tcase_add_test (tests, a_shortage_names_its_pool_and_the_worst_host);
   tcase_add_test (tests,
                   the_rebuilds_of_a_lost_host_are_one_problem_and_one_note);
   tcase_add_test (tests, another_release_is_a_note);

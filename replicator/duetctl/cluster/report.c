@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "cluster.h"
+#include "duetctl/decide/ledger.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
@@ -436,6 +437,25 @@ add_volume (const struct cluster *cluster, json_t *view, const char *key,
                            view_copy (cluster, key, host));
 }
 
+/* Returns the pools of the host ID, each with its "rebuild_margin_bytes". */
+static json_t *
+describe_pools (const struct cluster *cluster, const struct place_view *view,
+                const char *id)
+{
+  json_t *pools = json_deep_copy (cluster_report_of (cluster, id).pools);
+  int host = view_index (cluster, id);
+  struct ledger ledger;
+
+  object_foreach (name, pool, host != NO_HOST ? pools : NULL) {
+    ledger_open (&ledger, view, view_pool_index (cluster, name), NULL);
+    int64_t margin = ledger_margin (&ledger, host);
+
+    if (margin != INT64_MAX)
+      json_object_set_new (pool, "rebuild_margin_bytes", json_integer (margin));
+  }
+  return pools;
+}
+
 void
 report_publish (const struct cluster *cluster)
 {
@@ -443,13 +463,15 @@ report_publish (const struct cluster *cluster)
   json_auto_t *view = json_pack (
     "{s:o, s:{}, s:{}, s:o, s:[]}", "clock_ms", number_json (clock_ms ()),
     "volumes", "pools", "problems", list_problems (cluster), "monitor");
+  struct cluster borrowed = view_borrow (cluster);
 
+  view_build (&borrowed);
   object_foreach (id, host, cluster_hosts (cluster)) {
     const json_t *report = json_object_get (cluster->reports, id);
     bool is_me = strcmp (id, cluster->me) == 0;
 
-    json_object_set (cluster_view_of (view).pools, typed_host (host).name,
-                     typed_report (report).pools);
+    json_object_set_new (cluster_view_of (view).pools, typed_host (host).name,
+                         describe_pools (cluster, &borrowed.view, id));
     cluster_view_add_system (view, typed_host (host).name, report);
     set_number (seen, id,
                 cluster_view_stamp (view, before, typed_host (host).name,
@@ -461,6 +483,7 @@ report_publish (const struct cluster *cluster)
                           typed_report (report).monitor,
                           typed_host (host).name);
   }
+  view_free (&borrowed);
   object_foreach (key, entry, cluster_volumes (cluster))
     add_volume (cluster, view, key, seen);
   json_object_set_new (view, "hosts", report_hosts (cluster));

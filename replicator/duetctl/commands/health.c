@@ -72,13 +72,14 @@ summarize (const json_t *overview)
   uint64_t free_bytes = sum_pools (overview, "free_bytes");
 
   return json_pack (
-    "{s:O, s:O, s:O, s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
+    "{s:O, s:O, s:O, s:O, s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
     json_object_get (overview, "status"), "problems",
     json_object_get (overview, "causes"), "notes",
     json_object_get (overview, "notes"), "jobs",
     json_object_get (overview, "jobs"), "queue",
     json_object_get (overview, "queue"), "hints",
-    json_object_get (overview, "hints"), "hosts",
+    json_object_get (overview, "hints"), "pools",
+    json_object_get (overview, "pools"), "hosts",
     number_json (json_array_size (json_object_get (overview, "hosts"))),
     "volumes",
     number_json (json_array_size (json_object_get (overview, "volumes"))),
@@ -125,11 +126,27 @@ show_job (const json_t *job)
 }
 
 static void
+show_pool (const json_t *pool)
+{
+  const json_t *margin = json_object_get (pool, "rebuild_margin_bytes");
+
+  if (!json_is_integer (json_object_get (pool, "room_bytes")))
+    return;
+  printf ("pool %s: room for %s more; %s promised, %s in snapshots",
+          text_at (pool, "pool"), SIZE_OF (number_at (pool, "room_bytes")),
+          SIZE_OF (number_at (pool, "promised_bytes")),
+          SIZE_OF (number_at (pool, "snapshot_bytes")));
+  if (json_is_integer (margin) && json_integer_value (margin) >= 0)
+    printf ("; a rebuild fits, with %s to spare",
+            SIZE_OF ((uint64_t) json_integer_value (margin)));
+  putchar ('\n');
+}
+
+static void
 show_summary (const json_t *summary, enum severity status)
 {
   static const char *const words[] = { "OK", "WARNING", "CRITICAL", "UNKNOWN" };
   const json_t *problems = json_object_get (summary, "problems");
-  char used[SIZE_TEXT], left[SIZE_TEXT];
 
   printf ("%s: ", words[status]);
   if (status != SEVERITY_OK)
@@ -139,10 +156,6 @@ show_summary (const json_t *summary, enum severity status)
     printf (" on ");
     show_count (number_at (summary, "hosts"), "host", "");
   }
-  if (number_at (summary, "used_bytes") + number_at (summary, "free_bytes") > 0)
-    printf ("; %s used, %s free",
-            format_size (number_at (summary, "used_bytes"), used),
-            format_size (number_at (summary, "free_bytes"), left));
   putchar ('\n');
   list_foreach (problem, problems)
     show_problem (problem);
@@ -151,6 +164,8 @@ show_summary (const json_t *summary, enum severity status)
   if (json_is_object (json_object_get (summary, "queue")))
     printf ("rebalance: %s\n",
             text_at (json_object_get (summary, "queue"), "text"));
+  list_foreach (pool, json_object_get (summary, "pools"))
+    show_pool (pool);
   list_foreach (hint, json_object_get (summary, "hints"))
     printf ("hint: %s\n", json_string_value (hint));
   list_foreach (note, json_object_get (summary, "notes"))

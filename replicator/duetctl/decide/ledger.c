@@ -205,14 +205,18 @@ ledger_fill (const struct ledger *ledger, int host)
 
 /* ----------------------------------------------------------------- rebuilds */
 
-/* Takes from ROOMS what the large volumes of LOST need.  Returns the bytes for
- * which no host has room.
+/* Sets ROOMS to what the large volumes of LOST leave on each host.  Returns the
+ * bytes for which no host has room.
  */
 static int64_t
 rebuild_large (const struct ledger *ledger, int lost, int64_t rooms[HOSTS_MAX])
 {
   int64_t shortage = 0;
 
+  for (int i = 0; i < HOSTS_MAX; i++)
+    rooms[i] = i != lost && ledger->hosts[i].takes_copies
+      ? MAX (ledger->hosts[i].free_bytes - reserve_of (&ledger->hosts[i]), 0)
+      : 0;
   for (size_t i = 0; i < ledger->large_count; i++) {
     const struct ledger_volume *one = &ledger->large[i];
     int best = lost;
@@ -236,12 +240,7 @@ rebuild_large (const struct ledger *ledger, int lost, int64_t rooms[HOSTS_MAX])
 int64_t
 ledger_shortage (const struct ledger *ledger, int host)
 {
-  int64_t rooms[HOSTS_MAX] = { 0 }, room = 0, sum = 0, worst = 0;
-
-  for (int i = 0; i < ledger->host_count; i++)
-    if (i != host && ledger->hosts[i].takes_copies)
-      rooms[i] = MAX (
-        ledger->hosts[i].free_bytes - reserve_of (&ledger->hosts[i]), 0);
+  int64_t rooms[HOSTS_MAX], room = 0, sum = 0, worst = 0;
   int64_t shortage = rebuild_large (ledger, host, rooms);
 
   for (int i = 0; i < ledger->host_count; i++) {
@@ -250,6 +249,39 @@ ledger_shortage (const struct ledger *ledger, int host)
     worst = MAX (worst, ledger->small_bytes[host][i] + rooms[i]);
   }
   return shortage + MAX (MAX (sum, worst) - room, 0);
+}
+
+static bool
+share_volume (const struct ledger *ledger, int host, int peer)
+{
+  for (size_t i = 0; i < ledger->large_count; i++)
+    if (place_has_copy (&ledger->large[i], host) &&
+        place_has_copy (&ledger->large[i], peer))
+      return true;
+  return ledger->small_bytes[host][peer] > 0;
+}
+
+/* All small volumes count as if they needed the same host. */
+int64_t
+ledger_margin (const struct ledger *ledger, int host)
+{
+  int64_t shortage = ledger_shortage (ledger, host);
+  int64_t rooms[HOSTS_MAX], margin = INT64_MAX, small = 0;
+
+  if (shortage > 0)
+    return -shortage;
+  rebuild_large (ledger, host, rooms);
+  for (int i = 0; i < ledger->host_count; i++)
+    small += ledger->small_bytes[host][i];
+  for (int peer = 0; peer < ledger->host_count; peer++) {
+    int64_t most = 0;
+
+    for (int i = 0; i < ledger->host_count; i++)
+      most = i != peer ? MAX (most, rooms[i]) : most;
+    if (peer != host && share_volume (ledger, host, peer))
+      margin = MIN (margin, MAX (most - small, 0));
+  }
+  return margin;
 }
 
 unsigned

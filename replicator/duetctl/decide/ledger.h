@@ -61,6 +61,10 @@ double ledger_weigh (const struct ledger *ledger, int host);
 double ledger_fill (const struct ledger *ledger, int host);
 /* Returns how many bytes could not be rebuilt after the loss of HOST. */
 int64_t ledger_shortage (const struct ledger *ledger, int host);
+/* Returns by how much any of these copies can grow before there is a shortage.
+ * A shortage is negative.  Returns INT64_MAX if HOST shares no volume.
+ */
+int64_t ledger_margin (const struct ledger *ledger, int host);
 /* Returns a bit for each host that has a shortage. */
 unsigned ledger_find_shortages (const struct ledger *ledger);
 

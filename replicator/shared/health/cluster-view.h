@@ -9,9 +9,11 @@
  *   systems          by host: its "version", "clock_offset_s" and "load", the
  *                    "stamp" of its report, and "seen_ms", when that was new
  *   hosts            as "duetctl host --json" prints them
- *   jobs             the moves, rebuilds and resyncs, as in overview.h
+ *   jobs             as in overview.h
+ *   progress         since when each job has had its present progress
  *   queue, hints     as in overview.h
- *   pools            by host and pool: the result of pool_measure
+ *   pools            by host and pool: the result of pool_measure, and the
+ *                    "rebuild_margin_bytes" if that host is lost
  *   problems         of the cluster itself
  *   monitor          what "duetctl monitor" has found on the other hosts
  *   mails_elsewhere  another host sends the mails

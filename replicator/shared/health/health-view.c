@@ -8,6 +8,7 @@
 
 #include "base/host-names.h"
 #include "base/json-lists.h"
+#include "node-details.h"
 #include "node-state.h"
 #include "problems.h"
 
@@ -32,8 +33,12 @@ health_host_of (const json_t *json)
   object_foreach (name, pool, json_object_get (json, "pools"))
     if (host.pool_count < HEALTH_POOLS)
       host.pools[host.pool_count++] = (struct health_pool){
-        name, text_at (pool, "folder"), number_at (pool, "free_bytes"),
-        number_at (pool, "total_bytes")
+        name,
+        text_at (pool, "folder"),
+        number_at (pool, "free_bytes"),
+        number_at (pool, "total_bytes"),
+        has_key (pool, "rebuild_margin_bytes"),
+        json_integer_value (json_object_get (pool, "rebuild_margin_bytes"))
       };
   return host;
 }
@@ -73,6 +78,8 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
     .pool = text_at (entry, "pool"),
     .problem = string_at (first, "text"),
     .bytes = number_at (entry, "used_bytes"),
+    .snapshot_bytes = node_details_snapshots (entry).disk_bytes,
+    .size_bytes = number_at (entry, "size_bytes"),
   };
   for (size_t i = 0; i < view->host_count; i++) {
     const json_t *node = json_object_get (nodes, view->hosts[i].name);
@@ -82,6 +89,10 @@ parse_volume (const struct health_view *view, struct health_volume *volume,
       continue;
     if (number_at (node, "bytes") > volume->bytes)
       volume->bytes = number_at (node, "bytes");
+    if (number_at (node, "bytes") >
+        number_at (node, "used_bytes") + volume->snapshot_bytes)
+      volume->snapshot_bytes = number_at (node, "bytes") -
+        number_at (node, "used_bytes");
     if (i == view->me)
       node = entry;
     struct node_state state = node_state_of (node);

@@ -20,6 +20,9 @@ enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
 struct health_pool {
   const char *name, *folder;
   uint64_t free_bytes, total_bytes; /* 0 if they are unknown */
+  /* The room that a rebuild of this host's copies would leave, or lack. */
+  bool has_margin;
+  int64_t margin_bytes;
 };
 
 struct health_host {
@@ -49,6 +52,7 @@ struct health_volume {
   /* Its first problem.  NULL: it has none, or only one that is expected. */
   const char *problem;
   uint64_t bytes; /* of one copy, with the snapshots */
+  uint64_t snapshot_bytes, size_bytes;
   struct health_copy copies[CONF_NODES];
   size_t copy_count;
   /* "move" or "create" while such a job advances, or else NULL. */

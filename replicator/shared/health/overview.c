@@ -187,7 +187,6 @@ static bool
 add_verdict (json_t *overview, const json_t *nodes)
 {
   json_t *problems = json_object_get (overview, "problems");
-  enum fact fits[CONF_HOSTS];
   struct health_view view;
 
   if (overview == NULL || !health_view_parse (&view, overview, nodes))
@@ -195,18 +194,19 @@ add_verdict (json_t *overview, const json_t *nodes)
   verdict_judge (&view, problems);
   json_object_set_new (overview, "excused", verdict_excuse (&view, problems));
   for (size_t i = 0; i < view.host_count; i++) {
-    fits[i] = verdict_can_rebuild (&view, i);
+    enum fact fits = verdict_can_rebuild (&view, i);
+
     json_object_set_new (
       json_array_get (json_object_get (overview, "hosts"), i), "rebuild_fits",
-      fits[i] == FACT_UNKNOWN ? json_null ()
-                              : json_boolean (fits[i] == FACT_YES));
+      fits == FACT_UNKNOWN ? json_null () : json_boolean (fits == FACT_YES));
   }
   json_object_update_new (
     overview,
-    json_pack ("{s:s, s:o, s:o}", "status",
+    json_pack ("{s:s, s:o, s:o, s:o}", "status",
                verdict_severity_name (verdict_status (problems)), "causes",
                verdict_list_causes (problems), "notes",
-               verdict_list_notes (&view, fits)));
+               verdict_list_notes (&view), "pools",
+               verdict_list_pools (&view)));
   free (view.volumes);
   return true;
 }

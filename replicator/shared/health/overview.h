@@ -11,6 +11,8 @@
  *   excused   the result of verdict_excuse
  *   causes    the result of verdict_list_causes
  *   notes     the result of verdict_list_notes
+ *   pools     for each one: "pool", "room_bytes", "promised_bytes",
+ *             "snapshot_bytes" and "rebuild_margin_bytes"; null: unknown
  *   hosts     for each one: "host", "addresses", "copies", "pools",
  *             "rebuild_fits", and the "state" up, leaving, away or unknown.  If
  *             they apply, also "this", "version", "clock_offset_s",

@@ -1,76 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * verdict-notes.c: finds what an administrator should know, although it is no
- * problem: too little room for a rebuild, the progress of all rebuilds, and
- * hosts with different releases.
+ * problem: a maintenance, the progress of all rebuilds, and hosts with
+ * different releases.
  */
 #include "verdict.h"
 
 #include <string.h>
 
 #include "base/values.h"
-
-/* What the simulated rebuilds have taken from each pool of each host. */
-struct taken {
-  uint64_t bytes[CONF_HOSTS][HEALTH_POOLS];
-};
-
-static bool
-has_copy (const struct health_volume *volume, size_t host)
-{
-  for (size_t i = 0; i < volume->copy_count; i++)
-    if (volume->copies[i].host == host)
-      return true;
-  return false;
-}
-
-/* A rebuild leaves a tenth of the pool free. */
-static uint64_t
-room_in (const struct health_pool *pool, uint64_t taken)
-{
-  uint64_t kept = pool->total_bytes / 10 + taken;
-
-  return pool->free_bytes > kept ? pool->free_bytes - kept : 0;
-}
-
-/* Gives VOLUME to the host with the most room.  Returns false if none fits. */
-static bool
-place (const struct health_view *view, const struct health_volume *volume,
-       struct taken *taken)
-{
-  uint64_t *chosen = NULL, most = 0;
-
-  for (size_t i = 0; i < view->host_count; i++)
-    for (size_t j = 0; j < view->hosts[i].pool_count; j++) {
-      const struct health_pool *pool = &view->hosts[i].pools[j];
-      uint64_t room = room_in (pool, taken->bytes[i][j]);
-
-      if (!has_copy (volume, i) && strcmp (pool->name, volume->pool) == 0 &&
-          room > most) {
-        most = room;
-        chosen = &taken->bytes[i][j];
-      }
-    }
-  if (chosen == NULL || most < volume->bytes)
-    return false;
-  *chosen += volume->bytes;
-  return true;
-}
-
-enum fact
-verdict_can_rebuild (const struct health_view *view, size_t host)
-{
-  struct taken taken = { 0 };
-
-  for (size_t i = 0; i < view->host_count; i++)
-    if (!view->is_cluster || view->hosts[i].is_up != FACT_YES)
-      return FACT_UNKNOWN;
-  for (size_t i = 0; i < view->volume_count; i++)
-    if (has_copy (&view->volumes[i], host) &&
-        !place (view, &view->volumes[i], &taken))
-      return FACT_NO;
-  return FACT_YES;
-}
 
 static bool
 awaits_rebuild (const struct health_view *view,
@@ -136,17 +74,11 @@ compare_versions (const struct health_view *view, json_t *notes)
 }
 
 json_t *
-verdict_list_notes (const struct health_view *view, const enum fact *fits)
+verdict_list_notes (const struct health_view *view)
 {
   json_t *notes = json_array ();
 
-  for (size_t i = 0; i < view->host_count; i++)
-    if (fits[i] == FACT_NO)
-      json_array_append_new (
-        notes,
-        json_sprintf ("if %s is lost, the other hosts have no room for all its "
-                      "copies",
-                      view->hosts[i].name));
+  verdict_note_shortages (view, notes);
   for (size_t i = 0; i < view->host_count; i++)
     if (view->hosts[i].is_in_maintenance)
       json_array_append_new (

@@ -40,10 +40,11 @@ enum severity verdict_status (const json_t *problems);
 
 /* Would the other hosts have room for the copies of HOST? */
 enum fact verdict_can_rebuild (const struct health_view *view, size_t host);
-/* Returns a new list of sentences about things that are no problems.  FITS
- * has the result of verdict_can_rebuild for each host.
- */
-json_t *verdict_list_notes (const struct health_view *view,
-                            const enum fact *fits);
+/* Returns a new list with the "pools" of overview.h. */
+json_t *verdict_list_pools (const struct health_view *view);
+/* Adds a sentence for each pool in which a rebuild would not fit. */
+void verdict_note_shortages (const struct health_view *view, json_t *notes);
+/* Returns a new list of sentences about things that are no problems. */
+json_t *verdict_list_notes (const struct health_view *view);
 
 #endif /* DUET_VERDICT_H */

@@ -47,8 +47,9 @@ is_unknown 'takes no socket' alpha -s /run/none health
 echo 'A pair'
 verdict_is 0 '' alpha beta
 succeeds beta health
-[ "$(wc -l < "$dir/says")" = 1 ] || fail "$(cat "$dir/says")"
-said '^OK: 2 volumes on 2 hosts'
+[ "$(wc -l < "$dir/says")" = 2 ] || fail "$(cat "$dir/says")"
+said '^OK: 2 volumes on 2 hosts$'
+said '^pool default: room for .* more; 16 MiB promised, 0 B in snapshots$'
 on_machine beta sh -c 'echo wrong > /etc/duet/monitor.rc'
 verdict_is 1 'configuration error monitor.rc' alpha beta
 succeeds alpha list
@@ -69,7 +70,7 @@ echo 'The advice runs as it is printed'
 succeeds alpha pause vm1
 verdict_is 1 'degraded vm1' alpha
 said 'run duetctl resume vm1'
-on_machine alpha sh -c "$(grep -om 1 'duetctl resume [^ ]*' "$dir/says")"
+on_machine alpha sh -c "$(grep -om 1 'duetctl resume [a-z0-9]*' "$dir/says")"
 verdict_is 0 '' alpha
 
 echo 'A host that cannot be asked'
@@ -89,6 +90,8 @@ echo 'A cluster'
 succeeds alpha host add root@gamma --yes
 succeeds alpha create vm3 8M --to=alpha,gamma
 verdict_is 0 '' alpha beta gamma
+succeeds beta health
+said '^pool default: .* 24 MiB promised, .* a rebuild fits, with .* to spare$'
 # The first run of the timer starts the page, and tests etcd.
 wait_for 20 "on_machine alpha curl -s -u $(page_login alpha) \
   127.0.0.1:17099/metrics > '$dir/says' &&
