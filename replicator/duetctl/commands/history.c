@@ -225,7 +225,11 @@ run_history (const struct command_line *line)
 
   if (!commands_needs_text (line, result))
     return EXIT_OK;
-  show_events (json_object_get (result, "events"), &filter);
+  json_t *each = json_object_get (result, "events");
+  json_auto_t *lines = is_given (line, OPTION_ALL) ? json_incref (each)
+                                                   : history_tell (each);
+
+  show_events (lines, &filter);
   fflush (stdout);
   list_foreach (host, missing)
     complain ("%s cannot be asked, so its newest events may be missing.",

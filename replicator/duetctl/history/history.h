@@ -5,6 +5,7 @@
  *   read.c      reads the events in this host's journal (base/journal.h)
  *   share.c     copies them to the other hosts, and to Proxmox VE's log
  *   merge.c     puts the events of several hosts in order
+ *   story.c     joins the equal events of many volumes
  *   note.c      stores the events that duetctl sees
  *
  * An event is an object with "time_us", "host", "kind" and "text".  If they
@@ -47,6 +48,10 @@ void history_free_page (struct history_page *page);
  * several hosts have reported is listed once.
  */
 json_t *history_merge (const json_t *events);
+/* Returns a new list of the merged EVENTS for people.  What has happened to
+ * several volumes of a host at about the same time is one event there.
+ */
+json_t *history_tell (const json_t *events);
 
 /* Stores an event of this host.  VOLUME may be NULL. */
 void history_note (const char *kind, const char *volume, const char *format,

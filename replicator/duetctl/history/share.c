@@ -88,7 +88,7 @@ send_to_proxmox (const json_t *events)
 static void
 publish_newest (const json_t *events)
 {
-  json_auto_t *newest = history_merge (events);
+  json_auto_t *merged = history_merge (events), *newest = history_tell (merged);
   json_auto_t *before = files_load (OVERVIEW_HISTORY_FILE);
 
   while (json_array_size (newest) > PAGE_EVENTS)

@@ -43,7 +43,10 @@ engine_note_generation_locked (struct engine *engine,
   const struct gen_record *record = &view->record;
   const char *why = reason_text (
     view->link_reason != REASON_NONE ? view->link_reason : REASON_NO_PEER_YET);
+  const char *peer = engine->config.names.peer;
 
+  if (peer == NULL)
+    peer = "its peer";
   if (record->primary != record->node)
     return;
   switch ((enum gen_kind) record->history[0].kind) {
@@ -52,10 +55,11 @@ engine_note_generation_locked (struct engine *engine,
     if (engine->events.had_backup)
       note (engine,
             reason_is_planned (view->link_reason) ? KIND_STOP : KIND_FAILURE,
-            "this copy continues alone: %s", why);
+            "this copy continues without %s: %s", peer, why);
     break;
   case GEN_TAKEOVER:
-    note (engine, KIND_TAKEOVER, "this copy serves now: %s", why);
+    note (engine, KIND_TAKEOVER, "this copy serves now, without %s: %s", peer,
+          why);
     break;
   case GEN_FORCE:
     note (engine, KIND_TAKEOVER, "this copy was promoted by force");

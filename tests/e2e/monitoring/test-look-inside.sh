@@ -164,8 +164,12 @@ done
 soon_answers beta '[.events[] | select(.subject == "node down: beta").kind] ==
   ["problem", "resolved"] and
   any(.events[]; .kind == "resync" and .volume == "vm3")' history
+succeeds beta history --all
+lines=$(wc -l < "$dir/says")
 succeeds beta history
 cat "$dir/says"
+said 'takeover .* without beta'
+[ "$(wc -l < "$dir/says")" -lt "$lines" ] || fail 'no events share a line'
 on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:17099/cluster.json \
   > "$dir/says"
 jq -e '(.history | length > 5) and (.samples | length > 0) and
