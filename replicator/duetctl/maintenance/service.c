@@ -211,6 +211,10 @@ service_begin (struct service *service, uint64_t wanted_s)
   if (conf_is_cluster (pair)) {
     if (!store_in_cluster (&service->cluster, change))
       return false;
+    /* This host may be off before the timers of the others run. */
+    complain_silence (true);
+    calls_sync_all (&service->cluster, "");
+    complain_silence (false);
   }
   else if (!edit_file (pair, change))
     return false;

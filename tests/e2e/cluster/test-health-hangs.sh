@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl health answers within seconds, and does not say OK, while a node, a
-# member of etcd or a disk hangs, and while a host is off for its maintenance.
+# duetctl health answers within seconds while a node, a member of etcd or a disk
+# hangs, and while a host is off for its maintenance.  Only that is no problem.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/pool-functions.sh
 
@@ -50,8 +50,10 @@ verdict_is 0 '' alpha beta gamma
 echo 'A host is off for its maintenance'
 succeeds gamma host maintenance
 shut_down gamma
+succeeds alpha health
+said 'gamma is in maintenance, and down'
 answers_soon alpha
-verdict_is 1 'node down gamma' alpha beta
+verdict_is 0 '' alpha beta
 succeeds alpha host
 said '^gamma  *away'
 give_power gamma
