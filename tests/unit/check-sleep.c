@@ -102,6 +102,25 @@ START_TEST (idle_link_beats_rarely)
 }
 END_TEST
 
+/* Until then, a restore of the peer could go unnoticed. */
+START_TEST (counter_of_the_peer_is_saved_within_a_second)
+{
+  fall_asleep (ME, false);
+  answer_pings (SLEEP + (uint64_t) _i * BEAT, true);
+  struct wire_frame count = { .type = WIRE_COUNT,
+                              .arg = 23,
+                              .gen = gen_current (core_record (w.core)) };
+
+  step (
+    (struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &count });
+  unsigned saves = w.map_saves;
+
+  answer_pings (1000, true);
+  ck_assert (view ().linked && w.map_saves > saves);
+  end ();
+}
+END_TEST
+
 /* Releases up to 0.8 expect a frame in each beat. */
 START_TEST (older_peer_gets_each_beat)
 {
@@ -231,6 +250,8 @@ main (void)
   tcase_add_loop_test (tcase, proxy_waits_no_longer_for_a_dead_primary, 0, 2);
   tcase_add_loop_test (tcase, status_tests_the_peer, 0, 2);
   tcase_add_loop_test (tcase, frozen_node_gains_no_time, 0, 2);
+  tcase_add_loop_test (tcase, counter_of_the_peer_is_saved_within_a_second, 0,
+                       CORE_SLEEP_BEATS);
   tcase_add_test (tcase, only_lone_reads_let_the_link_sleep);
   tcase_add_test (tcase, request_renews_a_lapsed_lease_first);
   tcase_add_test (tcase, permit_ends_with_the_lease_in_a_sleep);

@@ -297,8 +297,11 @@ active_regions_deadline (const struct core *core)
 
   if (core->phase != LINK_DECIDED)
     return UINT64_MAX;
-  /* The tick for the next ping normally comes first. */
-  if (core_is_asleep (core))
+  /* The tick for the next ping normally comes first.  But the write counters
+   * must be saved in time, or a restore could go unnoticed.
+   */
+  if (core_is_asleep (core) && core->counters.wrote_ms == 0 &&
+      !bitmaps_pages_wanted (core->bitmaps))
     next_ms += 2 * TICK_MS;
   return next_ms > core->now_ms && !core->clearing.has_more ? next_ms
                                                             : core->now_ms + 1;
