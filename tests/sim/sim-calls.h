@@ -205,6 +205,8 @@ void snapshot_check_end (struct sim *sim);
 void check_cell (struct sim *sim, uint32_t cell);
 void check_map (struct sim *sim);
 void check_durable (struct sim *sim, int node, uint32_t cell, uint32_t tag);
+bool check_is_durable_zero (const struct disk *disk, const struct op *op,
+                            uint32_t i);
 void check_answer (struct sim *sim, struct node *node, const struct slot *slot,
                    int error);
 void check_action (struct sim *sim, struct node *node,

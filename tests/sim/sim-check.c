@@ -469,8 +469,8 @@ check_read_kept (struct sim *sim, const struct node *node,
 }
 
 /* A zero in a hole is not resynced to a peer that joins meanwhile. */
-static bool
-is_durable_zero (const struct disk *disk, const struct op *op, uint32_t i)
+bool
+check_is_durable_zero (const struct disk *disk, const struct op *op, uint32_t i)
 {
   return tag_value (op->values[i]) == 0 &&
     tag_value (disk->durable[op->first + i]) == 0;
@@ -519,7 +519,7 @@ check_answer (struct sim *sim, struct node *node, const struct slot *slot,
       continue;
     for (i = 0; i < op->count; i++)
       if (!(op->durable[n][i / 64] >> (i % 64) & 1) &&
-          !is_durable_zero (&sim->nodes[n].disk, op, i))
+          !check_is_durable_zero (&sim->nodes[n].disk, op, i))
         sim_fail (sim,
                   "I1: %c acknowledges op %u, cell %u is not durable"
                   " on %c",

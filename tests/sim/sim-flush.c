@@ -112,7 +112,9 @@ check_written (struct sim *sim, const struct node *node,
   const uint32_t *content = op->fua ? disk->durable : disk->cache;
 
   for (i = 0; i < op->count; i++)
-    if (content[op->first + i] != op->values[i])
+    if (content[op->first + i] != op->values[i] &&
+        !(tag_value (content[op->first + i]) == 0 &&
+          check_is_durable_zero (disk, op, i)))
       sim_fail (sim, "flush: %c answers op %u, %c does not have cell %u",
                 'A' + node->index, slot->op + 1, 'A' + n, op->first + i);
 }
