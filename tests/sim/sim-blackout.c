@@ -170,7 +170,11 @@ cut_power (struct sim *sim, const struct sim_event *event)
 {
   struct blackout *blackout = &sim->blackout;
   struct node *bad = bad_node (sim), *good = good_node (sim);
-  bool restores = restore_fits (sim, bad->index) && !sim_chance (sim, 4);
+  /* A limit of write-counter.c: the image is older than the first counter. */
+  bool is_too_early = flush_mode (sim) &&
+    sim->images[bad->index].count.own == 0;
+  bool restores = restore_fits (sim, bad->index) && !is_too_early &&
+    !sim_chance (sim, 4);
 
   (void) event;
   sim->repairs--;

@@ -20,7 +20,9 @@
  *   - A restore to the last second before both nodes stopped is not detected.
  *   - A new node that dies before it saves its first counter cannot be told
  *     from one that was restored to that time.  If the peer's copy has failed
- *     but is intact, the node reports a restore, and that copy is kept.
+ *     but is intact, the node reports a restore, and that copy is kept.  With
+ *     durability=flush, a restore to that time goes unnoticed if the peer has
+ *     resigned in the same generation.
  *
  * Clones of a node start with the same counter.  To tell them apart, a node
  * adds a small number to its counter at the start of each link.  Each process
