@@ -293,6 +293,28 @@ START_TEST (a_backup_that_becomes_the_source_compares_its_regions)
 }
 END_TEST
 
+/* A clone of this node has granted a switchover, and may have written since. */
+START_TEST (a_suspect_copy_stays_so_until_it_adopts_a_switchover)
+{
+  struct gen_record record = member (ME);
+
+  w.no_etcd = record.cached = true;
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  struct wire_hello hello = peer_hello ();
+
+  hello.record.cached = hello.record.possibly_outdated = false;
+  gen_advance (&hello.record, GEN_SWITCH, 77, 0, 0);
+  hello.record.primary = PEER;
+  link_up ();
+  say_hello (hello);
+  ck_assert (view ().linked);
+  link_down (true);
+  ck_assert (core_record (w.core)->possibly_outdated);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -316,6 +338,7 @@ main (void)
   tcase_add_loop_test (tests, an_uncounted_write_is_sent_again_after_a_restart,
                        0, 2);
   tcase_add_test (tests, a_backup_that_becomes_the_source_compares_its_regions);
+  tcase_add_test (tests, a_suspect_copy_stays_so_until_it_adopts_a_switchover);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

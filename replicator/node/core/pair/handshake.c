@@ -292,8 +292,11 @@ decide (struct core *core)
     return;
   }
   write_counter_handshake (core, verdict);
+  /* Before a switchover is adopted, the peer has yet to check this counter. */
+  bool awaits_check = verdict == GEN_ADOPT_PEER && record_is_suspect (core);
+
   if (verdict <= GEN_CREATE_PEER)
-    record_set_peer (core, verdict != GEN_TARGET);
+    record_set_peer (core, verdict != GEN_TARGET && !awaits_check);
   switch (verdict) {
   case GEN_SYNC: become_member (core); break;
   case GEN_ADOPT_MINE:
