@@ -31,11 +31,13 @@ expect (const json_t *found, const char *text)
   ck_assert_msg (json_equal (found, wanted), "%s", json_dumps (found, 0));
 }
 
-#define SOURCE        "'serial': 1, 'state': 'solo', 'serving': true, 'used_bytes': 80"
-#define RATE          "'done_bytes': 10, 'total_bytes': 40, 'bytes_per_second': 3"
-#define RESYNC        ", 'resync': {" RATE
-#define JOB           "[{'volume': 'vm', 'from': 'beta', "
-#define MOVE          "[{'volume': 'vm', 'from': 'gamma', 'to': 'alpha', 'kind': 'move'"
+#define SOURCE "'serial': 1, 'state': 'solo', 'serving': true, 'used_bytes': 80"
+#define RATE   "'done_bytes': 10, 'total_bytes': 40, 'bytes_per_second': 3"
+#define RESYNC ", 'resync': {" RATE
+#define JOB    "[{'volume': 'vm', 'from': 'beta', "
+
+#define MOVE "[{'volume': 'vm', 'from': 'gamma', 'to': 'alpha', 'kind': 'move'"
+
 #define MOVED(serial) "'moved': {'from': 'c', 'serial': " #serial "}"
 
 static const struct {
@@ -80,10 +82,10 @@ START_TEST (the_record_and_the_reports_give_the_jobs)
     "{'name': 'gamma'}}, 'volumes': {'k': {'name': 'vm', 'serial': 1, "
     "'hosts': {'a': 1, 'b': 0}%s}}}",
     jobs[_i].entry));
-  json_auto_t *reports = parse (files_text (
-    "{'b': {'revision': 5, 'copies': {'k': {%s}}}, 'c': {'arrived': {'k-6.incoming': 70, "
-    "'k-7.incoming': 30}}}",
-    jobs[_i].copy));
+  json_auto_t *reports = parse (
+    files_text ("{'b': {'revision': 5, 'copies': {'k': {%s}}}, "
+                "'c': {'arrived': {'k-6.incoming': 70, 'k-7.incoming': 30}}}",
+                jobs[_i].copy));
   json_auto_t *found = job_list_build (
     &(struct cluster){ .record = record, .reports = reports });
 
@@ -91,7 +93,7 @@ START_TEST (the_record_and_the_reports_give_the_jobs)
 }
 END_TEST
 
-/* Makes the view that follows *VIEW at NOW_S.  Returns whether its job is stuck. */
+/* Makes the view that follows *VIEW at NOW_S.  Is its job stuck? */
 static bool
 is_stuck_at (json_t **view, uint64_t now_s, int done_bytes)
 {
