@@ -173,10 +173,11 @@ START_TEST (a_primary_waits_a_moment_for_its_last_acknowledgement)
 }
 END_TEST
 
-START_TEST (a_failed_sync_leaves_the_copy_unsealed)
+START_TEST (only_a_completed_sync_seals_the_copy)
 {
   begin_pair (PEER, WIRE_SEALS);
   w.sync_error = _i == 1 ? EIO : 0;
+  w.hold_sync = _i == 2;
   step ((struct core_event){ .type = EV_STOP });
   w.sync_error = 0;
   ck_assert_int_eq (is_sealed (), _i == 0);
@@ -208,7 +209,7 @@ main (void)
     tests, a_former_backup_trusts_the_seal_but_finishes_a_full_resync, 0, 2);
   tcase_add_loop_test (
     tests, a_primary_waits_a_moment_for_its_last_acknowledgement, 0, 2);
-  tcase_add_loop_test (tests, a_failed_sync_leaves_the_copy_unsealed, 0, 2);
+  tcase_add_loop_test (tests, only_a_completed_sync_seals_the_copy, 0, 3);
   tcase_add_test (tests, a_node_that_has_not_met_its_peer_keeps_its_counter);
   suite_add_tcase (suite, tests);
   return run_suite (suite);

@@ -45,6 +45,7 @@ static struct {
   bool shares_etcd;
   bool is_quick;
   bool flush;     /* durability=flush */
+  bool hold_sync; /* no ACT_SYNC_STORE ends */
   int sync_error; /* of each ACT_SYNC_STORE */
   uint64_t boots; /* added to the id of the process */
   uint64_t held;  /* version of one that waits */
@@ -185,7 +186,7 @@ step (struct core_event event)
     act (&copy[i]);
   core_check (w.core);
   for (i = 0; i < count; i++)
-    if (copy[i].type == ACT_SYNC_STORE)
+    if (copy[i].type == ACT_SYNC_STORE && !w.hold_sync)
       step ((struct core_event){ .type = EV_STORE_SYNCED,
                                  .error = w.sync_error,
                                  .version = copy[i].version });
@@ -262,7 +263,7 @@ boot (const struct gen_record *record, enum core_takeover takeover)
   ck_assert_ptr_nonnull (w.core);
   w.record = *record;
   w.held = 0;
-  w.hold_disk = w.hold_map = false;
+  w.hold_disk = w.hold_map = w.hold_sync = false;
   forget_actions ();
   step ((struct core_event){ .type = EV_START });
 }
