@@ -315,6 +315,43 @@ START_TEST (a_suspect_copy_stays_so_until_it_adopts_a_switchover)
 }
 END_TEST
 
+/* This node has completed a switchover that it had begun before a clone took
+ * its place.  The peer may have written with the clone meanwhile.
+ */
+START_TEST (a_suspect_primary_loses_to_its_backup)
+{
+  struct gen_record record = member (PEER);
+
+  w.no_etcd = true;
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  struct wire_hello hello = peer_hello ();
+
+  gen_advance (&record, GEN_SWITCH, 77, 0, 0);
+  record.primary = ME;
+  record.cached = _i == 1;
+  boot (&record, TAKEOVER_PROXY);
+  core_load_count (w.core, (struct meta_count){ .own = 3, .peer = 9 });
+  struct wire_frame in = HELLO_FRAME (0);
+  const uint8_t page[BITMAPS_PAGE_BYTES] = { 0 };
+  struct wire_frame marks = { .type = WIRE_MARKS,
+                              .seq = 9,
+                              .length = 3,
+                              .arg = 1,
+                              .gen = gen_current (&record),
+                              .payload_length = sizeof page };
+
+  in.seq = UINT64_C (9) << 32;
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+  ck_assert_int_eq (w.record.data, _i == 1 ? DATA_SYNCING : DATA_CURRENT);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -339,6 +376,7 @@ main (void)
                        0, 2);
   tcase_add_test (tests, a_backup_that_becomes_the_source_compares_its_regions);
   tcase_add_test (tests, a_suspect_copy_stays_so_until_it_adopts_a_switchover);
+  tcase_add_loop_test (tests, a_suspect_primary_loses_to_its_backup, 0, 2);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

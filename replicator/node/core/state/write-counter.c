@@ -146,6 +146,7 @@ write_counter_link_lost (struct core *core)
   counters->peer_counted_seq = 0;
   counters->hello_sent = counters->hello_received = 0;
   counters->hello_remembered = 0;
+  counters->was_suspect = false;
   counters->hello_seals = counters->peer_is_sealed = false;
 }
 
@@ -395,10 +396,11 @@ write_counter_for_hello (struct core *core)
 {
   struct counters *counters = own (core);
 
+  counters->was_suspect = record_is_suspect (core);
   if (core->record.data == DATA_FAILED)
     counters->hello_sent = counters->count.peer > 0 ? counters->count.peer : 1;
   else
-    counters->hello_sent = record_is_suspect (core) ? 0 : counters->durable;
+    counters->hello_sent = counters->was_suspect ? 0 : counters->durable;
   return counters->hello_sent;
 }
 
@@ -537,6 +539,9 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
  * its data?  The backup's copy must then win, even if the backup has not stored
  * that counter.  THEIRS is the backup's own counter.  The counters alone prove
  * nothing: the primary of a new pair can die before it saves its first one.
+ *
+ * A primary that a clone has replaced has a counter, but reports none.  It too
+ * loses to a backup that reports one.
  */
 static bool
 has_forgotten (const struct core *core, uint64_t theirs)
@@ -544,8 +549,11 @@ has_forgotten (const struct core *core, uint64_t theirs)
   const struct gen_record *at_hello = &core->hello.record;
   bool is_certain = at_hello->possibly_outdated && at_hello->cache_id == 0;
 
-  return core->peering.relation == REL_SYNC && core->counters.durable == 0 &&
-    (is_certain || (at_hello->doubt.changed && theirs > 0));
+  if (core->peering.relation != REL_SYNC)
+    return false;
+  if (core->counters.durable != 0)
+    return core->counters.was_suspect && core->counters.hello_received != 0;
+  return is_certain || (at_hello->doubt.changed && theirs > 0);
 }
 
 /* Checks whether either copy was restored to an older state.  FRAME, the first

@@ -47,6 +47,7 @@ struct counters {
   uint32_t
     hello_remembered; /* this node's counter, as the peer has stored it */
   bool hello_seals;   /* the peer's hello has WIRE_SEALS */
+  bool was_suspect;   /* this copy was, when the node sent its hello */
   /* The peer's seal shows that the copies differ only in the dirty blocks. */
   bool peer_is_sealed;
   bool counting; /* both nodes update their write counters */
