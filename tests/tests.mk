@@ -51,7 +51,7 @@ $(BUILD)/tests/check-advice $(BUILD)/tests/check-restart \
 $(BUILD)/tests/check-retain $(BUILD)/tests/check-waits \
   $(BUILD)/tests/check-move $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
 
-$(BUILD)/tests/check-history-story \
+$(BUILD)/tests/check-history-story $(BUILD)/tests/check-report-pack \
   $(BUILD)/tests/check-overview $(BUILD)/tests/check-downtime \
   $(BUILD)/tests/check-logins $(BUILD)/tests/check-conf \
   $(BUILD)/tests/check-life \

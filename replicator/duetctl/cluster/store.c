@@ -5,6 +5,7 @@
 #include "arbiter/arbiter.h"
 #include "cluster.h"
 #include "net/time-limits.h"
+#include "report-pack.h"
 
 #define FOLDER     CLUSTER_PREFIX "state/"
 #define FOLDER_END CLUSTER_PREFIX "state0"
@@ -152,6 +153,20 @@ check_record (const struct cluster *cluster, const json_t *stored)
   return false;
 }
 
+/* PAIR is the key from etcd, and VALUE is freed. */
+static void
+take_report (struct cluster *cluster, const json_t *pair, json_t *value)
+{
+  json_t *report = report_unpack (value);
+
+  if (strcmp (typed_report (value).host, cluster->me) == 0)
+    cluster->lease = json_incref (json_object_get (pair, "lease"));
+  set_number (report, "stamp",
+              strtoull (text_at (pair, "mod_revision"), NULL, 10));
+  json_object_set_new (cluster->reports, typed_report (value).host, report);
+  json_decref (value);
+}
+
 /* Reads the keys from FIRST on.  The record is the last one. */
 static bool
 read_unchecked (struct cluster *cluster, const char *first)
@@ -169,13 +184,8 @@ read_unchecked (struct cluster *cluster, const char *first)
   list_foreach (pair, json_object_get (answer, "kvs")) {
     json_t *value = etcd_decode_json (json_object_get (pair, "value"));
 
-    if (has_key (value, "host")) {
-      set_number (value, "stamp",
-                  strtoull (text_at (pair, "mod_revision"), NULL, 10));
-      if (strcmp (typed_report (value).host, cluster->me) == 0)
-        cluster->lease = json_incref (json_object_get (pair, "lease"));
-      json_object_set_new (cluster->reports, typed_report (value).host, value);
-    }
+    if (has_key (value, "host"))
+      take_report (cluster, pair, value);
     else {
       json_decref (cluster->record);
       json_decref (cluster->revision);
@@ -337,14 +347,17 @@ renew_report (const struct cluster *cluster, const json_t *report)
 bool
 cluster_report (struct cluster *cluster, json_t *report)
 {
+  json_auto_t *value = report_pack (report, cluster_hosts (cluster),
+                                    cluster->reports);
+
   json_object_set (cluster->reports, cluster->me, report);
-  if (renew_report (cluster, report))
+  if (renew_report (cluster, value))
     return true;
   json_auto_t *lease = call (cluster, "/v3/lease/grant",
                              json_pack ("{s:i}", "TTL", REPORT_S));
   json_auto_t *answer = lease != NULL
     ? call (cluster, "/v3/kv/put",
-            put_request (cluster, report, text_at (lease, "ID")))
+            put_request (cluster, value, text_at (lease, "ID")))
     : NULL;
 
   return answer != NULL;

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * report-pack.h: compresses the reports, because each member of etcd keeps the
+ * last 6,000 of them in memory.  docs/disk-format.md has the format.
+ */
+#ifndef DUET_DUETCTL_REPORT_PACK_H
+#define DUET_DUETCTL_REPORT_PACK_H
+
+#include <jansson.h>
+
+/* Returns the new value for REPORT in etcd.  It is compressed if each of the
+ * record's HOSTS can read that, by the REPORTS from report_unpack.
+ */
+json_t *report_pack (json_t *report, json_t *hosts, json_t *reports);
+/* Returns a new reference to the report in VALUE, or NULL if it is damaged. */
+json_t *report_unpack (json_t *value);
+
+#endif /* DUET_DUETCTL_REPORT_PACK_H */
