@@ -6,7 +6,7 @@
 #include <stdarg.h>
 #include <xxhash.h>
 
-#include "duetctl/load/served.h"
+#include "duetctl/load/guest-load.h"
 #include "world.h"
 
 enum { CONF_SLOTS = 1024, JSON_SLOTS = 128 };
@@ -328,7 +328,8 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
 /* ------------------------------------------------------------------ display */
 
 /* The load decides nothing. */
-WRAP (json_t *, served_measure, const json_t *list UNUSED)
+WRAP (json_t *, guest_load_measure, const struct volume_conf *pair UNUSED,
+      const struct volumes *volumes UNUSED, const json_t *list UNUSED)
 {
   return NULL;
 }

@@ -5,22 +5,20 @@
  */
 #include "base/clock.h"
 #include "duetctl/decide/hint.h"
-#include "duetctl/host/proxy-ask.h"
+#include "health/proxy-ask.h"
 #include "queue.h"
 
 #define ADVICE "To see a plan, run: duetctl rebalance"
 
-/* Adds the time and the reads since LAST.  The nodes report the rate. */
+/* Adds the time and the reads since this host's previous REPORT. */
 static struct typed_guest
-follow_remote_guest (const struct cluster *cluster, const json_t *entry,
-                     struct typed_guest last)
+follow_remote_guest (const json_t *report, const char *key, const char *name)
 {
-  uint64_t now_ms = clock_ms (), rate = 0;
+  struct typed_guest last = queue_record_guest_of (
+    json_object_get (typed_report (report).guests, key));
+  uint64_t now_ms = clock_ms (), rate = queue_record_read_rate (report, name);
   uint64_t passed_ms = last.clock_ms != 0 ? now_ms - last.clock_ms : 0;
 
-  object_foreach (host, since, entry_hosts (entry))
-    rate += queue_record_read_rate (json_object_get (cluster->reports, host),
-                                    typed_entry (entry).name);
   return (struct typed_guest){ now_ms, last.remote_ms + passed_ms,
                                last.read_bytes + rate * passed_ms / 1000 };
 }
@@ -37,9 +35,7 @@ hints_describe_guests (const struct cluster *cluster, const json_t *last)
     if (!has_key (used, files_text (PROXY_SOCKET, typed_entry (entry).name)))
       continue;
     if (!has_key (entry_hosts (entry), cluster->me))
-      guest = follow_remote_guest (cluster, entry,
-                                   queue_record_guest_of (json_object_get (
-                                     typed_report (last).guests, key)));
+      guest = follow_remote_guest (last, key, typed_entry (entry).name);
     json_object_set_new (guests, key, queue_record_guest (&guest));
   }
   return guests;

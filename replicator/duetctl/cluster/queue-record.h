@@ -44,7 +44,7 @@ struct typed_guest queue_record_guest_of (const json_t *guest);
 /* Returns how much of the copy KEY-SERIAL has arrived at the host of REPORT. */
 uint64_t queue_record_arrived_bytes (const json_t *report, const char *key,
                                      uint64_t serial);
-/* Returns the bytes per second that clients read from the volume NAME there. */
+/* Returns the bytes per second that guests there read from the volume NAME. */
 uint64_t queue_record_read_rate (const json_t *report, const char *name);
 
 /* The reverse.  Stores the numbers and flags of QUEUE, and its lists. */

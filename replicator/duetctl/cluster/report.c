@@ -13,7 +13,7 @@
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
-#include "duetctl/load/served.h"
+#include "duetctl/load/guest-load.h"
 #include "health/cluster-view.h"
 #include "health/problems.h"
 #include "queue.h"
@@ -151,7 +151,8 @@ add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
       copies, key, describe_copy (conf, entry, json_object_get (last, key)));
   }
   if (asked.count == json_object_size (copies))
-    json_object_set_new (report, "load", served_measure (list));
+    json_object_set_new (report, "load",
+                         guest_load_measure (cluster->pair, &volumes, list));
   return list != NULL;
 }
 

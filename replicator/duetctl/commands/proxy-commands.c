@@ -4,7 +4,7 @@
  * --all".  The hooks of a hypervisor run them when a guest starts or stops.
  */
 #include "base/clock.h"
-#include "duetctl/host/proxy-ask.h"
+#include "health/proxy-ask.h"
 #include "duetctl/volume/delete.h"
 #include "duetctl/commands.h"
 #include "duetctl/status/clients.h"

@@ -7,11 +7,9 @@
 
 #include "base/host-names.h"
 #include "conf/nodes.h"
+#include "conf/volumes.h"
 #include "duetctl/output/output.h"
 #include "duetctl/run/remote.h"
-
-/* The socket for the clients of a volume, as a format for printf. */
-#define PROXY_SOCKET "/run/duetproxy/%s.sock"
 
 /* ---------------------------------------------------------------- volumes.c */
 

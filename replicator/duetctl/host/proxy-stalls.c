@@ -8,7 +8,7 @@
 
 #include "files.h"
 #include "health/problems.h"
-#include "proxy-ask.h"
+#include "health/proxy-ask.h"
 
 /* If the node has reported a stall too, its text stays: it is nearer to the
  * cause.

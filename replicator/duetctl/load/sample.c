@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "duetctl/host/pool.h"
-#include "duetctl/host/proxy-ask.h"
+#include "health/proxy-ask.h"
 #include "health/pool-state.h"
 #include "net/control-query.h"
 
@@ -113,33 +113,15 @@ add_nodes (const json_t *list, json_t *sample)
   }
 }
 
-/* Parses the answer to EXPORTNAME_LOAD. */
-static json_t *
-parse_proxy (const char *text)
-{
-  static const char *const keys[] = { "read",  "read_bytes",  "read_us",
-                                      "write", "write_bytes", "write_us",
-                                      "flush", "flush_bytes", "flush_us" };
-  json_t *totals = json_object ();
-  char *end;
-
-  for (size_t i = 0; i < sizeof keys / sizeof keys[0] && *text != '\0'; i++) {
-    set_number (totals, keys[i], strtoull (text, &end, 10));
-    text = end + (*end == ',');
-  }
-  return json_pack ("{s:o, s:o}", "totals", totals, "waiting_us",
-                    number_json (strtoull (text, NULL, 10)));
-}
-
 static void
 add_proxies (const json_t *list, json_t *sample)
 {
-  json_auto_t *answers = proxy_ask_all (list, EXPORTNAME_LOAD);
+  json_auto_t *loads = proxy_ask_load (list);
 
-  object_foreach (name, answer, answers)
-    json_object_set_new (
+  object_foreach (name, load, loads)
+    json_object_set (
       json_object_get (json_object_get (sample, "volumes"), name), "proxy",
-      parse_proxy (text_at (answers, name)));
+      load);
 }
 
 /* A move writes the files of a copy itself, before that copy has a node. */

@@ -20,6 +20,9 @@
  */
 #define PAIR_NAME "pair"
 
+/* The socket for the clients of a volume, as a format for printf. */
+#define PROXY_SOCKET "/run/duetproxy/%s.sock"
+
 struct volume {
   char *name;
   struct volume_conf *conf; /* NULL: ERROR says why it cannot be read */

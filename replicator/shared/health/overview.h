@@ -17,7 +17,7 @@
  *             "rebuild_fits", and the "state" up, leaving, away or unknown.  If
  *             they apply, also "this", "version", "clock_offset_s",
  *             "report_age_s", "maintenance", "returning", and the "load" as in
- *             duetctl/load/served.h
+ *             duetctl/load/guest-load.h
  *   etcd      "writable", and "members", each with its "host", and the "state"
  *             up, unreachable or "no quorum".  null: it was not tested lately
  *   jobs      "volume", the "kind" move, create, rebuild or resync, "from" and

@@ -4,23 +4,38 @@
  * the first answer is read, so that a proxy that hangs does not delay the
  * others.
  */
+#include "proxy-ask.h"
+
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/clock.h"
-#include "host.h"
+#include "base/json-lists.h"
+#include "conf/volumes.h"
+#include "listed.h"
 #include "nbd/nbd-handshake.h"
 #include "net/socketfile.h"
-#include "proxy-ask.h"
+
+enum { PATH_SIZE = 300 };
+
+static const char *
+socket_of (const char *volume, char path[PATH_SIZE])
+{
+  snprintf (path, PATH_SIZE, PROXY_SOCKET, volume);
+  return path;
+}
 
 /* Returns a connection on which the question was sent, or -1. */
 static int
 send_question (const char *volume, const char *export)
 {
-  CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
+  char path[PATH_SIZE];
   uint8_t bytes[2 * NBD_HANDSHAKE_SENT_MAX];
   size_t length = nbd_handshake_flags (bytes);
-  int fd = socketfile_connect (path, 0);
+  int fd = socketfile_connect (socket_of (volume, path), 0);
 
   length += nbd_handshake_info (export, bytes + length);
   if (fd == -1 || send (fd, bytes, length, MSG_NOSIGNAL) == (ssize_t) length)
@@ -124,7 +139,7 @@ json_t *
 proxy_ask_all (const json_t *list, const char *export)
 {
   json_auto_t *used = proxy_ask_used_sockets ();
-  CLEANUP_FREE int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
+  int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
   json_t *answers = json_object ();
   uint64_t until_ms;
 
@@ -132,9 +147,11 @@ proxy_ask_all (const json_t *list, const char *export)
     abort ();
   list_foreach (entry, list) {
     const char *volume = listed_volume (entry).name;
-    CLEANUP_FREE char *path = format_text (PROXY_SOCKET, volume);
+    char path[PATH_SIZE];
 
-    fds[entry_i] = is_true (used, path) ? send_question (volume, export) : -1;
+    fds[entry_i] = is_true (used, socket_of (volume, path))
+      ? send_question (volume, export)
+      : -1;
   }
   until_ms = clock_ms () + VOLUMES_MS;
   list_foreach (entry, list)
@@ -143,5 +160,35 @@ proxy_ask_all (const json_t *list, const char *export)
                            read_answer (fds[entry_i], until_ms));
       close (fds[entry_i]);
     }
+  free (fds);
   return answers;
+}
+
+/* Parses the answer to EXPORTNAME_LOAD. */
+static json_t *
+parse_load (const char *text)
+{
+  static const char *const keys[] = { "read",  "read_bytes",  "read_us",
+                                      "write", "write_bytes", "write_us",
+                                      "flush", "flush_bytes", "flush_us" };
+  json_t *totals = json_object ();
+  char *end;
+
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0] && *text != '\0'; i++) {
+    set_number (totals, keys[i], strtoull (text, &end, 10));
+    text = end + (*end == ',');
+  }
+  return json_pack ("{s:o, s:o}", "totals", totals, "waiting_us",
+                    number_json (strtoull (text, NULL, 10)));
+}
+
+json_t *
+proxy_ask_load (const json_t *list)
+{
+  json_auto_t *answers = proxy_ask_all (list, EXPORTNAME_LOAD);
+  json_t *loads = json_object ();
+
+  object_foreach (name, answer, answers)
+    json_object_set_new (loads, name, parse_load (text_at (answers, name)));
+  return loads;
 }

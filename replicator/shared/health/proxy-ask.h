@@ -2,10 +2,11 @@
 /*
  * proxy-ask.h: questions to the proxies of this host.
  */
-#ifndef DUET_DUETCTL_PROXY_ASK_H
-#define DUET_DUETCTL_PROXY_ASK_H
+#ifndef DUET_PROXY_ASK_H
+#define DUET_PROXY_ASK_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "exportname.h"
 
@@ -15,6 +16,11 @@
  * proxy that does not know EXPORT describes the volume, and gives "".
  */
 json_t *proxy_ask_all (const json_t *list, const char *export);
+/* Likewise returns the load of each proxy: "waiting_us", and the "totals".
+ * These are "read", "write" and "flush", and each of them with "_bytes" and
+ * with "_us".  A proxy that does not answer has none of them.
+ */
+json_t *proxy_ask_load (const json_t *list);
 /* Asks the proxy of VOLUME to exit.  Returns true if it does. */
 bool proxy_ask_to_exit (const char *volume);
 /* Returns an object whose keys are the paths of the unix sockets that have
@@ -22,4 +28,4 @@ bool proxy_ask_to_exit (const char *volume);
  */
 json_t *proxy_ask_used_sockets (void);
 
-#endif /* DUET_DUETCTL_PROXY_ASK_H */
+#endif /* DUET_PROXY_ASK_H */
