@@ -1,21 +1,21 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Alert rules for Prometheus.  It scrapes the http= addresses of the nodes as
-# job "duet" and those of the proxies as job "duetproxy":
+# Alert rules for Prometheus.  A pair or a cluster needs one target for each
+# host, at the address of host-http=:
 #
 #   scrape_configs:
+#     - job_name: duet-cluster
+#       static_configs: [{targets: ['alpha:17099', 'beta:17099']}]
+#   rule_files: [duet.rules.yml]
+#
+# Without pair.conf, scrape the http= addresses of the nodes and the proxies:
+#
 #     - job_name: duet
 #       scrape_interval: 5s
 #       static_configs: [{targets: ['alpha:7180', 'beta:7180']}]
 #     - job_name: duetproxy
 #       scrape_interval: 5s
 #       static_configs: [{targets: ['client:7181']}]
-#   rule_files: [duet.rules.yml]
-#
-# A cluster needs only one target for each host, as job "duet-cluster":
-#
-#     - job_name: duet-cluster
-#       static_configs: [{targets: ['alpha:17099', 'beta:17099', 'gamma:17099']}]
 #
 # docs/metrics.md describes the metrics, and duetctl(1) the states.  An alert is
 # critical if clients are affected or an operator has to act.

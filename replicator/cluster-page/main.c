@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * main.c: duet-status serves the page and the metrics of the whole cluster.  It
- * follows changes of pair.conf, and ends when this host is in no cluster.
- * duet-cluster.service starts it.
+ * main.c: duet-status serves the page and the metrics of the whole pair or
+ * cluster.  It follows changes of pair.conf, and ends when that is gone.
  */
 #include <errno.h>
 #include <signal.h>
@@ -13,6 +12,7 @@
 #include "health/overview.h"
 #include "http/http.h"
 #include "samples.h"
+#include "volume-metrics.h"
 
 enum { CONF_POLL_S = 5 };
 
@@ -60,6 +60,7 @@ say_metrics (struct http_answer *answer, int stop)
     return;
   if (m != NULL) {
     list_metrics_of_cluster (m, overview);
+    volume_metrics_write (m, json_object_get (overview, "volumes"));
     text = metrics_end (m, &length);
   }
   http_say (answer, metrics_content_type (false), text, length);
@@ -102,8 +103,7 @@ on_request (void *unused, const struct http_request *request,
 
 struct server {
   struct http *http; /* NULL: it does not listen */
-  char address[OVERVIEW_ADDRESS];
-  bool expose;
+  struct overview_page page;
   char logged[CONF_ERROR]; /* the last error, which is not repeated */
 };
 
@@ -128,8 +128,8 @@ stop_server (struct server *server)
 static void
 start_server (struct server *server)
 {
-  struct http_config config = { .address = server->address,
-                                .expose = server->expose,
+  struct http_config config = { .address = server->page.address,
+                                .expose = server->page.is_exposed,
                                 .password_file = conf_password_file (),
                                 .answer = on_request };
   char error[CONF_ERROR];
@@ -148,16 +148,16 @@ start_server (struct server *server)
 static void
 follow_pair (struct server *server, const struct volume_conf *pair)
 {
-  char address[OVERVIEW_ADDRESS] = "";
-  bool expose = conf_is_yes (pair, "http-expose");
-  bool is_wanted = overview_address (pair, address);
+  struct overview_page wanted = overview_page (pair);
 
-  if (strcmp (address, server->address) != 0 || expose != server->expose)
+  if (strcmp (wanted.address, server->page.address) != 0 ||
+      wanted.is_exposed != server->page.is_exposed)
     stop_server (server);
-  strcpy (server->address, address);
-  server->expose = expose;
-  if (is_wanted && server->http == NULL)
+  server->page = wanted;
+  if (wanted.address[0] != '\0' && server->http == NULL)
     start_server (server);
+  if (server->http != NULL)
+    samples_poll (pair);
 }
 
 /* While pair.conf has an error, the server continues, and reports it. */
@@ -167,22 +167,17 @@ main (void)
   struct server server = { .http = NULL };
   char error[CONF_ERROR];
   char *path = conf_path (PAIR_NAME);
-  bool is_cluster = true;
 
   signal (SIGPIPE, SIG_IGN);
-  while (is_cluster && path != NULL && access (path, F_OK) == 0) {
+  while (path != NULL && access (path, F_OK) == 0) {
     struct volume_conf *pair = conf_read (path, error);
 
-    is_cluster = pair == NULL || conf_is_cluster (pair);
     if (pair == NULL)
       log_once (&server, error);
-    else if (is_cluster)
+    else
       follow_pair (&server, pair);
     conf_free (pair);
-    if (server.http != NULL)
-      samples_poll ();
-    if (is_cluster)
-      sleep (CONF_POLL_S);
+    sleep (CONF_POLL_S);
   }
   stop_server (&server);
   free (path);

@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/json-lists.h"
-#include "health/cluster-view.h"
+#include "health/overview.h"
 
 enum { INTERVAL_MS = 30000, SAMPLES_MAX = 120 };
 
@@ -36,9 +36,9 @@ describe_host (const json_t *view, const char *name, const json_t *system)
 }
 
 static json_t *
-take_sample (void)
+take_sample (const struct volume_conf *pair)
 {
-  json_auto_t *view = cluster_view_load ();
+  json_auto_t *view = overview_load_view (pair);
   json_t *hosts = json_object ();
 
   object_foreach (name, system, json_object_get (view, "systems"))
@@ -48,7 +48,7 @@ take_sample (void)
 }
 
 void
-samples_poll (void)
+samples_poll (const struct volume_conf *pair)
 {
   static uint64_t due_ms;
 
@@ -57,7 +57,7 @@ samples_poll (void)
     samples = json_array ();
   if (clock_ms () >= due_ms) {
     due_ms = clock_ms () + INTERVAL_MS;
-    json_array_append_new (samples, take_sample ());
+    json_array_append_new (samples, take_sample (pair));
   }
   if (json_array_size (samples) > SAMPLES_MAX)
     json_array_remove (samples, 0);

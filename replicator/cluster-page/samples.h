@@ -6,10 +6,10 @@
 #ifndef DUET_CLUSTER_PAGE_SAMPLES_H
 #define DUET_CLUSTER_PAGE_SAMPLES_H
 
-#include <jansson.h>
+#include "conf/volumes.h"
 
 /* Takes a sample from the hosts' reports, if one is due. */
-void samples_poll (void);
+void samples_poll (const struct volume_conf *pair);
 /* Returns a new list, the oldest sample first.  Each has its "time_s", and
  * "hosts".  By name, these have the keys of the "load" without "volumes", and
  * "used_bytes".

@@ -97,7 +97,7 @@ is_among (const char *key, const char *list)
 #define DERIVED     " listen peer placement "
 /* duetctl reads these in pair.conf: the tests with hosts use each of them.
  */
-#define FOR_DUETCTL " peer-via rebuild-after pool "
+#define FOR_DUETCTL " peer-via rebuild-after pool host-http host-http-expose "
 
 static void
 check_setting (const struct option_table *table,
@@ -144,7 +144,8 @@ check_setting (const struct option_table *table,
   if (option->type == TYPE_LISTEN ||
       (option->type == TYPE_PATH && strstr (key, "tls-") == NULL &&
        strstr (key, "etcd-") == NULL && strcmp (key, "resync-queue") != 0))
-    ck_assert_msg (is_copied || in_pair.refusal[0] != '\0',
+    ck_assert_msg (is_copied || is_among (key, FOR_DUETCTL) ||
+                     in_pair.refusal[0] != '\0',
                    "all volumes would share %s=", key);
 }
 

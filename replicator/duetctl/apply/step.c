@@ -96,8 +96,12 @@ carry_out (const struct step_request *request)
 {
   const char *step = request->step, *name = request->volume;
 
-  if (strcmp (step, "files") == 0)
-    return applied_store (request->files, request->keeps_edits);
+  if (strcmp (step, "files") == 0) {
+    bool is_stored = applied_store (request->files, request->keeps_edits);
+
+    units_start_page ();
+    return is_stored;
+  }
   if (strcmp (step, "replace") == 0) {
     task_end (PAIR_NAME, TASK_APPLY);
     return true;

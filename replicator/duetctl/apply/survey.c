@@ -136,7 +136,7 @@ own_settings (const struct volume_conf *conf, const struct volume_conf *pair)
     bool has_port = value != NULL && inherit_is_for_new_volumes (key) &&
       (strstr (key, "port") != NULL || strchr (value, ':') != NULL);
 
-    if (!has_port && strcmp (key, "peer-via") != 0 &&
+    if (!has_port && !inherit_is_for_hosts (key) &&
         !inherit_is_same (conf, pair, key))
       json_object_set_new (own, key, json_string (value != NULL ? value : ""));
   }

@@ -4,7 +4,7 @@
  */
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
-#include "duetctl/monitor/all-hosts.h"
+#include "duetctl/monitor/pair-view.h"
 #include "health/cluster-view.h"
 #include "health/mirrors.h"
 #include "health/overview.h"
@@ -184,7 +184,7 @@ run_health (const struct command_line *line)
   if (!check_this_host (&findings, !is_given (line, OPTION_SECOND)))
     return SEVERITY_UNKNOWN;
   if (is_given (line, OPTION_SECOND)) {
-    json_auto_t *answer = all_hosts_describe_this (&findings);
+    json_auto_t *answer = pair_view_describe_this (&findings);
 
     terminal_show_json (answer);
     return EXIT_OK;

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "duetctl/commands.h"
+#include "duetctl/monitor/pair-view.h"
 #include "duetctl/output/table.h"
 #include "health/overview.h"
 #include "duetctl/history/history.h"
@@ -118,10 +119,12 @@ answer_other_host (void)
 {
   json_auto_t *request = json_loadf (stdin, 0, NULL);
 
-  if (has_key (request, "events"))
+  if (has_key (request, "events")) {
+    pair_view_note_news ();
     return history_store_copies (json_object_get (request, "events"))
       ? EXIT_OK
       : EXIT_REFUSED;
+  }
   json_auto_t *answer = json_pack ("{s:o}", "events",
                                    read_since (number_at (request, "since_s")));
 

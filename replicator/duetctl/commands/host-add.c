@@ -10,7 +10,6 @@
 #include "duetctl/commands.h"
 #include "duetctl/setup/setup.h"
 #include "duetctl/apply/apply.h"
-#include "health/overview.h"
 
 enum { LOGIN_MS = 120000, PORTS_S = 30 };
 
@@ -343,10 +342,7 @@ work (struct change *change, size_t machine)
 static void
 show_result (const struct setup *setup)
 {
-  char page[OVERVIEW_ADDRESS];
-
-  if (overview_address (setup->pair, page))
-    printf ("The status page and /metrics, on each host: http://%s/\n", page);
+  pair_text_show_page (setup->pair);
   printf ("The cluster has %zu hosts.\n", setup->host_count);
 }
 

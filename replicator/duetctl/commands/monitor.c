@@ -17,12 +17,11 @@
 #include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/maintenance/service.h"
-#include "duetctl/monitor/monitor.h"
+#include "duetctl/monitor/pair-view.h"
 #include "health/cluster-view.h"
 #include "duetctl/migrate/migrate.h"
 
-#define RUNTIME_FOLDER "/run/duet-monitor"
-#define STATE_FILE     "/state.json"
+#define STATE_FILE "/state.json"
 
 /* The content of STATE_FILE.  A time is 0 if there was no such event. */
 struct saved {
@@ -56,7 +55,7 @@ read_state (const char *path)
 static json_t *
 load_state (int64_t now_ms)
 {
-  json_t *state = read_state (RUNTIME_FOLDER STATE_FILE);
+  json_t *state = read_state (MONITOR_RUNTIME_FOLDER STATE_FILE);
 
   if (state != NULL)
     return state;
@@ -175,13 +174,17 @@ check_host (const struct settings *settings)
   expected_remove (problems, list, alerts);
   files_publish (PROBLEMS_FILE, result);
   json_auto_t *all = json_deep_copy (problems), *causes = NULL;
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
 
   cluster_view_merge (all, cluster_view_of (cluster).monitor, NULL);
-  if (is_verdict_due (state, all, now_ms)) {
+  if (pair_view_is_outdated (pair) || is_verdict_due (state, all, now_ms)) {
     set_number (state, "judged_ms", (uint64_t) now_ms);
     cluster_view_complete (list, &volumes, NULL);
     causes = causes_find (problems, list, all, alerts);
   }
+  pair_view_publish (
+    &(struct findings){ .pair = pair, .problems = problems, .volumes = list },
+    &volumes);
   json_auto_t *before = alerts_problems (alerts);
 
   alerts_update (alerts, causes, now_ms, settings->delay_ms);
@@ -189,7 +192,7 @@ check_host (const struct settings *settings)
 
   history_note_problems (before, after);
   status = report (settings, state, now_ms, cluster);
-  if (!save_state (state, RUNTIME_FOLDER))
+  if (!save_state (state, MONITOR_RUNTIME_FOLDER))
     status = EXIT_REFUSED;
   complain_silence (true);
   history_share (MONITOR_FOLDER "/history.json");
@@ -215,8 +218,8 @@ run_monitor (const struct command_line *line)
   if (is_given (line, OPTION_TEST))
     return send_test (&settings);
   /* Wait for other runs. */
-  if (mkdir (RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST)
-    lock = open (RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (mkdir (MONITOR_RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST)
+    lock = open (MONITOR_RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (lock != -1 && flock (lock, LOCK_EX) == 0) {
     migrate_after_boot ();
     /* The administrator can mount a file system there at any time. */
@@ -226,6 +229,7 @@ run_monitor (const struct command_line *line)
     complain_silence (false);
     return check_host (&settings);
   }
-  complain (RUNTIME_FOLDER ": %s.  Run the command as root.", strerror (errno));
+  complain (MONITOR_RUNTIME_FOLDER ": %s.  Run the command as root.",
+            strerror (errno));
   return EXIT_REFUSED;
 }

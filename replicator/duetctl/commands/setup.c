@@ -426,9 +426,9 @@ set_up (struct setup *setup, const struct command_line *line)
     return fail_with (
       status, "the setup is not complete.  Fix the cause, and run it again.");
   CLEANUP_CONF struct volume_conf *stored = conf_files_read_pair ();
-  const char *http = conf_value (stored, "http");
-  if (http != NULL && setup->mode == SETUP_ASK)
-    printf ("The first volume's status page and /metrics: http://%s/\n", http);
+
+  if (stored != NULL && setup->mode == SETUP_ASK)
+    pair_text_show_page (stored);
   if (!is_second && setup->witness == NULL &&
       conf_find (setup->pair, "arbiter") == NULL)
     printf ("The pair has no witness, so a failed host's volumes wait for "

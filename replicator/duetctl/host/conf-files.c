@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/fileio.h"
+#include "conf/exposure.h"
 #include "conf/inherit.h"
 #include "host.h"
 
@@ -40,6 +41,11 @@ conf_files_check_places (const struct volume_conf *conf)
   const char *place;
   const struct conf_line *line = inherit_find_misplaced (conf, &place);
 
+  if (line == NULL && exposure_refuses_page (conf)) {
+    line = conf_find (conf, "host-http");
+    place = "is not a loopback address, and the server has no TLS: use "
+            "127.0.0.1, or let anybody read the page with host-http-expose=yes";
+  }
   return line == NULL ||
     fail_with (false, "%s:%u: %s= %s.", conf->path, line->line, line->key,
                place);

@@ -152,6 +152,8 @@ bool units_halt_node (const char *name);
  */
 bool units_set_enabled (const char *const *units, bool enabled);
 bool units_has_systemd (void);
+/* Starts duet-status.service if pair.conf has host-http=.  Ignores errors. */
+void units_start_page (void);
 bool units_is_enabled (const char *unit);
 bool units_are_enabled (const char *name);
 /* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or

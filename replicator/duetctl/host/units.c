@@ -33,6 +33,16 @@ units_has_systemd (void)
   return access ("/run/systemd/system", F_OK) == 0;
 }
 
+void
+units_start_page (void)
+{
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+
+  if (conf_find (pair, "host-http") != NULL)
+    run_quietly (
+      WORDS ("systemctl", "start", "--no-block", "duet-status.service"));
+}
+
 bool
 units_is_enabled (const char *unit)
 {

@@ -90,7 +90,7 @@ add_volume (json_t *load, const char *name, const json_t *now,
 
 json_t *
 guest_load_measure (const struct volume_conf *pair,
-                     const struct volumes *volumes, const json_t *list)
+                    const struct volumes *volumes, const json_t *list)
 {
   json_auto_t *last = files_load (TOTALS_FILE);
   uint64_t now_ms = clock_ms ();

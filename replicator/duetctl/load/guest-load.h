@@ -16,6 +16,6 @@
  * keys for each of the busiest volumes, by name.
  */
 json_t *guest_load_measure (const struct volume_conf *pair,
-                             const struct volumes *volumes, const json_t *list);
+                            const struct volumes *volumes, const json_t *list);
 
 #endif /* DUET_DUETCTL_GUEST_LOAD_H */

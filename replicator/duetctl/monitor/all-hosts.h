@@ -2,8 +2,7 @@
 /*
  * all-hosts.h: the verdict on the whole pair or cluster, for "duetctl health",
  * the list and the mail.  In a cluster, the facts about other hosts are their
- * reports.  The other host of a pair is asked through ssh, and answers "health
- * --second".
+ * reports.  For a pair, see pair-view.h.
  */
 #ifndef DUET_DUETCTL_ALL_HOSTS_H
 #define DUET_DUETCTL_ALL_HOSTS_H
@@ -17,13 +16,12 @@ struct findings {
   json_t *problems, *volumes;
   /* From all_hosts_judge, as in cluster-view.h and overview.h. */
   json_t *view, *overview;
+  json_t *answer; /* of the other host of a pair, or NULL */
 };
 
 #define CLEANUP_FINDINGS __attribute__ ((cleanup (all_hosts_free)))
 
 void all_hosts_free (struct findings *findings);
-/* Returns the answer to the other host of a pair. */
-json_t *all_hosts_describe_this (const struct findings *findings);
 /* Tests which hosts answer, and sets the overview, and a missing view. */
 void all_hosts_judge (struct findings *findings);
 

@@ -3,10 +3,10 @@
  * causes.c: applies the verdict to the problems of a mail.  So a mail has the
  * problems that only all hosts together show, and names a dead host once.
  */
-#include "all-hosts.h"
 #include "health/cluster-view.h"
 #include "health/overview.h"
 #include "health/verdict.h"
+#include "pair-view.h"
 
 static bool
 is_away (const json_t *overview, const char *name)
@@ -55,6 +55,7 @@ causes_find (json_t *own, json_t *list, json_t *problems, json_t *alerts)
   if (findings.pair == NULL || list == NULL)
     return json_incref (problems);
   all_hosts_judge (&findings);
+  pair_view_keep_answer (findings.answer);
   list_foreach (problem, cluster_view_of (findings.overview).problems)
     if (needs_all_hosts (findings.overview, problem))
       json_array_append (more, problem);

@@ -8,6 +8,7 @@
  *   open-logins.c  finds the hosts that can log in where they should not
  *   expected.c  leaves out those that a maintenance explains
  *   causes.c    adds the verdict (all-hosts.h), and names each cause once
+ *   pair-view.c  gives the page of a pair the facts about both hosts
  *   alerts.c    decides when a mail is due
  *   mail.c      writes a mail, and passes it to sendmail
  */
@@ -18,7 +19,8 @@
 #include "duetctl/host/files.h"
 
 /* This folder is outside the pools, which may be full or unmounted. */
-#define MONITOR_FOLDER "/var/lib/duet-monitor"
+#define MONITOR_FOLDER         "/var/lib/duet-monitor"
+#define MONITOR_RUNTIME_FOLDER "/run/duet-monitor"
 
 enum { SETTING_TEXT = 512 };
 

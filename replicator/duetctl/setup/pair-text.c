@@ -3,12 +3,11 @@
  * pair-text.c: the lines that "duetctl setup" writes into pair.conf.  In an
  * existing file, it changes a value only if an option asks for that.
  */
+#include "health/overview.h"
 #include "setup.h"
 
-/* Only a new pair gets this line, so that its user can remove it permanently.
- * The 1000 ports from here overlap neither with the link's nor with NBD's.
- */
-#define HTTP_LINE "http=127.0.0.1:17100\n"
+/* Only a new pair gets this line, so that its user can remove it for good. */
+#define HTTP_LINE "host-http=127.0.0.1:17099\n"
 
 /* duetctl(1) explains them. */
 static const struct setting {
@@ -100,7 +99,7 @@ pair_text_explain (const struct setup *setup)
                 "acknowledged\n");
   if (setup->pair == NULL) {
     printf ("  let only one host at a time write to a volume\n"
-            "  serve status pages and metrics on loopback, with the password "
+            "  serve a status page and metrics on loopback, with the password "
             "in %s\n"
             "  write these and the recommended settings to %s\n",
             conf_password_file (), setup->path);
@@ -112,6 +111,16 @@ pair_text_explain (const struct setup *setup)
   object_foreach (key, line, setup->settings)
     printf (" %s", json_string_value (line));
   printf ("\n");
+}
+
+void
+pair_text_show_page (const struct volume_conf *pair)
+{
+  struct overview_page page = overview_page (pair);
+
+  if (page.address[0] != '\0')
+    printf ("The status page and /metrics, on each host: http://%s/\n",
+            page.address);
 }
 
 static bool

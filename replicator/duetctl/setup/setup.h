@@ -98,6 +98,8 @@ bool pair_text_is_own_via (const char *via);
 void pair_text_choose (struct setup *setup);
 /* Prints the meaning of the new lines. */
 void pair_text_explain (const struct setup *setup);
+/* Prints the address of the status page, if PAIR has one. */
+void pair_text_show_page (const struct volume_conf *pair);
 /* Returns the TEXT of PAIR with the changes of SETUP.  PAIR is NULL for a new
  * pair.  The caller frees the result.
  */

@@ -61,7 +61,7 @@ new_conf_text (const struct creation *creation)
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
         strcmp (line->key, ports[1]) == 0 || inherit_is_for_arbiter (line) ||
-        has_key (settings, line->key) ||
+        has_key (settings, line->key) || strncmp (line->key, "host-", 5) == 0 ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
     if (port != 0 && colon != NULL &&

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * exposure.c: detects an NBD port that other machines can use without a key.
+ * exposure.c: detects a port that other machines can use without a key.
  */
 #include "exposure.h"
 
@@ -79,6 +79,22 @@ bool
 exposure_is_refused (const struct volume_conf *conf)
 {
   return exposure_of_conf (conf) && !conf_is_yes (conf, "insecure");
+}
+
+bool
+exposure_refuses_page (const struct volume_conf *conf)
+{
+  const char *value = conf_value (conf, "host-http");
+  const char *colon = value != NULL ? strrchr (value, ':') : NULL;
+  char host[NI_MAXHOST];
+
+  if (colon == NULL || conf_is_yes (conf, "host-http-expose"))
+    return false;
+  int brackets = value[0] == '[';
+
+  snprintf (host, sizeof host, "%.*s", (int) (colon - value) - 2 * brackets,
+            value + brackets);
+  return !is_loopback (host);
 }
 
 bool

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * exposure.h: detects an NBD port that other machines can use without a key.
+ * exposure.h: detects a port that other machines can use without a key.
  */
 #ifndef DUET_EXPOSURE_H
 #define DUET_EXPOSURE_H
@@ -29,6 +29,8 @@ bool exposure_is_refused (const struct volume_conf *conf);
 /* Has CONF a key in a line nbdkit=, but does not say whether TLS is required?
  */
 bool exposure_has_implied_tls (const struct volume_conf *conf);
+/* Is host-http= no loopback address, and does CONF lack host-http-expose=? */
+bool exposure_refuses_page (const struct volume_conf *conf);
 
 /* For a server that needs no key from its clients and listens at ADDRESS.  If
  * other machines can reach ADDRESS, writes the problem and its remedy to TEXT,

@@ -85,12 +85,20 @@ is_for_one_volume (const char *key)
   return is_listed (key, keys);
 }
 
+bool
+inherit_is_for_hosts (const char *key)
+{
+  static const char *const keys[] = { "peer-via", "host-http",
+                                      "host-http-expose", NULL };
+
+  return is_listed (key, keys);
+}
+
 static bool
 is_inherited (const char *key)
 {
-  /* Only duetctl reads peer-via=, so a change restarts no node. */
   return !inherit_is_for_new_volumes (key) && !is_for_one_volume (key) &&
-    strcmp (key, "peer-via") != 0;
+    !inherit_is_for_hosts (key);
 }
 
 /* Does only duetctl read LINE, and only in pair.conf?  A converted file may
@@ -99,12 +107,13 @@ is_inherited (const char *key)
 static bool
 is_only_for_pair (const struct volume_conf *conf, const struct conf_line *line)
 {
-  static const char *const keys[] = { "peer-via", "rebuild-after", NULL };
   char pool[POOL_NAME];
 
-  return pools_get_name (line, pool) ? pools_find (conf->pair, pool) == NULL
-                                     : is_listed (line->key, keys) &&
-      !inherit_is_same (conf, conf->pair, line->key);
+  if (pools_get_name (line, pool))
+    return pools_find (conf->pair, pool) == NULL;
+  return (inherit_is_for_hosts (line->key) ||
+          strcmp (line->key, "rebuild-after") == 0) &&
+    !inherit_is_same (conf, conf->pair, line->key);
 }
 
 const struct conf_line *

@@ -181,6 +181,8 @@ static const struct conf_option file_options[] = {
   { "same-host", TYPE_WORD, .words = { "port", "socket" } },
   { "peer-via", TYPE_TEXT, .example = "ssh" },
   { "rebuild-after", TYPE_SECONDS, .initial = "30min" },
+  { "host-http", TYPE_LISTEN, .example = "127.0.0.1:17099" },
+  { "host-http-expose", TYPE_YES_NO, .example = "yes" },
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },
 };
 

@@ -77,6 +77,17 @@ put_hosts (struct metrics *m, const json_t *hosts)
 }
 
 static void
+put_room (struct metrics *m, const json_t *pools)
+{
+  metrics_family (m, METRICS_GAUGE, "duet_cluster_pool_room_bytes",
+                  "What guests can still write to a pool.");
+  list_foreach (pool, pools)
+    if (json_is_integer (json_object_get (pool, "room_bytes")))
+      metrics_number (m, number_at (pool, "room_bytes"), "pool",
+                      text_at (pool, "pool"), NULL);
+}
+
+static void
 put_etcd (struct metrics *m, const json_t *etcd)
 {
   if (!json_is_object (etcd))
@@ -131,6 +142,7 @@ list_metrics_of_cluster (struct metrics *m, const json_t *overview)
                  json_array_size (json_object_get (overview, "problems")));
   put_verdict (m, overview);
   put_hosts (m, json_object_get (overview, "hosts"));
+  put_room (m, json_object_get (overview, "pools"));
   put_etcd (m, json_object_get (overview, "etcd"));
   metrics_family (m, METRICS_GAUGE, "duet_cluster_job_done_bytes",
                   "Data that a move, rebuild or resync has copied.");

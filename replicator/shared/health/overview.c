@@ -227,7 +227,13 @@ overview_build (const struct overview_sources *sources)
   if (me != -1)
     json_object_set_new (json_array_get (hosts, (size_t) me), "this",
                          json_true ());
-  cluster_view_add_problems (problems, sources->view);
+  if (conf_is_cluster (pair) || sources->view != NULL)
+    cluster_view_add_problems (problems, sources->view);
+  else
+    problems_add (problems, PROBLEM_UNKNOWN, here,
+                  "this host has not checked itself lately.  It begins two "
+                  "minutes after a boot.  Check: systemctl status "
+                  "duet-monitor.timer");
   list_foreach (volume, sources->volumes) {
     add_volume_problems (problems, volume);
     add_other_nodes (problems, volume, sources->view, hosts);
@@ -276,6 +282,13 @@ overview_read_pair (char error[CONF_ERROR])
 }
 
 json_t *
+overview_load_view (const struct volume_conf *pair)
+{
+  return cluster_view_load_file (conf_is_cluster (pair) ? CLUSTER_VIEW_FILE
+                                                        : OVERVIEW_PAIR_FILE);
+}
+
+json_t *
 overview_read (int stop, char error[CONF_ERROR])
 {
   json_auto_t *volumes = cluster_view_list (stop, error);
@@ -285,7 +298,8 @@ overview_read (int stop, char error[CONF_ERROR])
   if (pair == NULL)
     return NULL;
   json_auto_t *silent = overview_find_silent (pair);
-  json_auto_t *view = cluster_view_load (), *monitor = problems_of_monitor ();
+  json_auto_t *view = overview_load_view (pair);
+  json_auto_t *monitor = problems_of_monitor ();
   json_auto_t *etcd = cluster_view_load_file (OVERVIEW_ETCD_FILE);
 
   json_object_del (etcd, "clock_ms");
@@ -296,17 +310,22 @@ overview_read (int stop, char error[CONF_ERROR])
   return overview;
 }
 
-bool
-overview_address (const struct volume_conf *pair,
-                  char address[OVERVIEW_ADDRESS])
+struct overview_page
+overview_page (const struct volume_conf *pair)
 {
-  const char *http = conf_value (pair, "http");
+  const char *own = conf_value (pair, "host-http");
+  const char *http = conf_is_cluster (pair) ? conf_value (pair, "http") : NULL;
   const char *colon = http != NULL ? strrchr (http, ':') : NULL;
   unsigned long port = colon != NULL ? strtoul (colon + 1, NULL, 10) : 0;
+  struct overview_page page = {
+    .is_exposed = conf_is_yes (pair, "host-http-expose") ||
+      (own == NULL && conf_is_yes (pair, "http-expose")),
+  };
 
-  if (port < 2)
-    return false;
-  snprintf (address, OVERVIEW_ADDRESS, "%.*s:%lu", (int) (colon - http), http,
-            port - 1);
-  return true;
+  if (own != NULL)
+    snprintf (page.address, sizeof page.address, "%s", own);
+  else if (port > 1)
+    snprintf (page.address, sizeof page.address, "%.*s:%lu",
+              (int) (colon - http), http, port - 1);
+  return page;
 }

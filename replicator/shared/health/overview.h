@@ -38,7 +38,14 @@
 /* duet-monitor.service saves the newest events of "duetctl history" here. */
 #define OVERVIEW_HISTORY_FILE "/run/duet-history.json"
 
-enum { OVERVIEW_ADDRESS = 300 };
+/* In a pair, it also saves the view here, as in cluster-view.h. */
+#define OVERVIEW_PAIR_FILE "/run/duet-pair.json"
+
+/* Where duet-status listens. */
+struct overview_page {
+  char address[300]; /* "": there is no page */
+  bool is_exposed;
+};
 
 /* What the overview is made of.  Each JSON value may be NULL. */
 struct overview_sources {
@@ -59,6 +66,8 @@ json_t *overview_build (const struct overview_sources *sources);
 /* Calls verdict_explain for other PROBLEMS.  OVERVIEW was built from VIEW. */
 void overview_explain (const json_t *overview, const json_t *view,
                        json_t *problems);
+/* Returns the last view that a timer has saved, or NULL if it is old. */
+json_t *overview_load_view (const struct volume_conf *pair);
 /* Reads the sources, and calls overview_build.  Takes up to some seconds, or
  * less if STOP becomes readable.  Returns NULL with a message in ERROR.
  */
@@ -69,10 +78,9 @@ struct volume_conf *overview_read_pair (char error[CONF_ERROR]);
  * report outlasts its host, but this test does not.
  */
 json_t *overview_find_silent (const struct volume_conf *pair);
-/* Finds the ADDRESS of the cluster's page: that of http=, with the port before
- * those of the volumes.  Returns false if PAIR has no such line.
+/* Follows host-http=.  A cluster without it has the address of http=, with the
+ * port before those of the volumes.
  */
-bool overview_address (const struct volume_conf *pair,
-                       char address[OVERVIEW_ADDRESS]);
+struct overview_page overview_page (const struct volume_conf *pair);
 
 #endif /* DUET_OVERVIEW_H */

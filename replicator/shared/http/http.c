@@ -403,7 +403,7 @@ on_request (void *opaque, struct MHD_Connection *connection, const char *path,
   else if (!http->config.expose && host[0] != '\0' && !is_of_here (host))
     http_line (&answer, MHD_HTTP_MISDIRECTED_REQUEST,
                "this server is on loopback: use localhost or its IP address "
-               "in the URL (or set http-expose=yes)");
+               "in the URL (or set http-expose=yes or host-http-expose=yes)");
   else if (!is_authorized (&http->config, connection))
     http_line (&answer, MHD_HTTP_UNAUTHORIZED,
                "log in with any user name, and the password in %s",

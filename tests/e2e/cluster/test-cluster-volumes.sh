@@ -28,7 +28,7 @@ refused_at 2 'for all hosts' beta delete data --data --yes --peer-via=none
 refused_at 1 'needs no witness' beta witness remove --yes
 lists gamma 'data .* 64.* alpha,beta  *[a-z]* ([0-9]* s ago) '
 on_machine gamma curl -sSf -u "$(page_login gamma)" \
-  http://127.0.0.1:17101/volumes/metrics > "$dir/says"
+  http://127.0.0.1:17099/metrics > "$dir/says"
 said '^duet_volume_host{name="data",host="alpha"} 1$'
 said '^duet_volume_problems{name="data"} [0-9]'
 said '^duet_volume_report_age_seconds{name="data"} [0-9]'

@@ -31,6 +31,18 @@ is_unknown ()
   said "^UNKNOWN: .*$1"
 }
 
+# page_agrees HOST: after the next run of its timer, its page has the problems
+# that "health" prints.
+page_agrees ()
+{
+  local keys='map({severity, kind, subject, affects})'
+  on_machine "$1" systemctl start duet-monitor
+  duetctl_at "$1" health --json || true
+  on_machine "$1" curl -sSf -u "$(page_login "$1")" \
+    127.0.0.1:17099/cluster.json | jq ".causes | $keys" |
+    diff - <(jq ".problems | $keys" "$dir/says") || fail "the page of $1"
+}
+
 start_blank_hosts alpha beta gamma
 is_unknown 'no setup' alpha health
 succeeds alpha setup root@beta --yes
@@ -50,17 +62,23 @@ succeeds beta health
 [ "$(wc -l < "$dir/says")" = 2 ] || fail "$(cat "$dir/says")"
 said '^OK: 2 volumes on 2 hosts$'
 said '^pool default: room for .* more; 16 MiB promised, 0 B in snapshots$'
+page_agrees beta
+page_agrees alpha
 on_machine beta sh -c 'echo wrong > /etc/duet/monitor.rc'
 verdict_is 1 'configuration error monitor.rc' alpha beta
+page_agrees beta
+page_agrees alpha
 succeeds alpha list
 said '^warning: monitor.rc: beta reports'
 on_machine beta rm /etc/duet/monitor.rc
+page_agrees alpha
 on_machine beta systemctl stop duet@vm1
 verdict_is 1 'node down vm1' alpha beta
 does alpha vm1 'read -P 1 0 1M'
 lists beta '^vm1  *- .* alpha  '
 on_machine alpha systemctl stop duet@vm1
 verdict_is 2 'stopped vm1' alpha beta
+page_agrees alpha
 for name in alpha beta; do
   on_machine $name systemctl start duet@vm1
 done
@@ -76,15 +94,23 @@ verdict_is 0 '' alpha
 echo 'A host that cannot be asked'
 on_machine beta systemctl stop ssh
 verdict_is 3 'unknown beta' alpha
+page_agrees alpha
 on_machine beta systemctl start ssh
 
 echo 'The idle volume of a dead host has not stopped'
 cut_power beta
 verdict_is 1 'node down beta+vm1+vm2' alpha
+page_agrees alpha
 next_mail_is alpha 'node down (1)'
 said 'affects vm1, vm2$'
 give_power beta
 verdict_is 0 '' alpha
+
+echo 'A page without a password is never the result of its address alone'
+on_machine alpha sed -i.old 's/^host-http=127.0.0.1/host-http=0.0.0.0/' \
+  /etc/duet/pair.conf
+refused_at 1 'host-http= is not a loopback address' alpha apply --yes
+on_machine alpha mv /etc/duet/pair.conf{.old,}
 
 echo 'A cluster'
 succeeds alpha host add root@gamma --yes

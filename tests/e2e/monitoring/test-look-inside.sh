@@ -18,7 +18,8 @@ soon_answers ()
   wait_for 30 "answers $(printf '%q ' "$@")" || fail "$2: $(cat "$dir/says")"
 }
 
-# start_guest HOST VOLUME: it commits 64 KiB twenty times a second.
+# start_guest HOST VOLUME: it commits 64 KiB and reads 4 KiB, twenty times a
+# second.
 start_guest ()
 {
   on_machine "$1" /usr/bin/python3 -c "
@@ -28,6 +29,7 @@ h.connect_unix('/run/duetproxy/$2.sock')
 while True:
     h.pwrite(b'guest-data-4711 ' * 4096, 1 << 20)
     h.flush()
+    h.pread(4096, 0)
     time.sleep(0.05 - time.monotonic() % 0.05)" 2> /dev/null &
   tracked+=($!)
 }
@@ -45,6 +47,21 @@ soon_answers alpha '.missing_hosts == [] and (.volumes[0] |
   .write.bytes_per_second > 1100000 and .write.bytes_per_second < 1500000) and
   (.links[] | select(.from == "beta").bytes_per_second > 1100000) and
   all(.pools[]; .write_bytes_per_second > 1100000)' top
+on_machine beta curl -sSf -u "$(page_login beta)" 127.0.0.1:17099/metrics |
+  /usr/bin/python3 -c '
+import sys
+from prometheus_client.parser import text_string_to_metric_families as parse
+got = {(s.name.removeprefix("duet_volume_"), s.labels.get("kind")): s.value
+       for family in parse(sys.stdin.read()) for s in family.samples
+       if s.labels.get("name") == "vm1"}
+writes = got["requests_total", "write"]
+assert writes >= 20, got
+for kind, size in ("write", 65536), ("read", 4096), ("flush", 0):
+    assert abs(got["request_bytes_total", kind] - size * writes) <= size, got
+    assert got["request_seconds_total", kind] > 0, got
+assert got["size_bytes", None] == 8 << 20, got
+assert 65536 <= got["used_bytes", None] < 1 << 20, got
+assert got["snapshot_bytes", None] == 0, got'
 soon_answers beta '[.events[] | select(.kind == "command") | .host + .text] |
   any(test("^alpharoot.*: duetctl create vm1 8M$"))' history
 succeeds beta verify --all --hosts
@@ -173,5 +190,5 @@ said 'takeover .* without beta'
 on_machine alpha curl -s -u "$(page_login alpha)" 127.0.0.1:17099/cluster.json \
   > "$dir/says"
 jq -e '(.history | length > 5) and (.samples | length > 0) and
-  any(.hosts[]; .load.write_bytes_per_second > 0)' "$dir/says" ||
-  fail "$(cat "$dir/says")"
+  (.hosts[] | select(.host == "gamma").load.volumes | has("vm3"))' \
+  "$dir/says" || fail "$(cat "$dir/says")"

@@ -168,6 +168,18 @@ with Browser(program) as page:
     os.remove('/run/duet-cluster.json')
     shows('verdict', "does not follow the cluster's record")
 
+    # A pair has no etcd and no moves.  Its page waits for the first check.
+    for n in range(3):
+        os.remove('%s/vm%d.conf' % (conf, n))
+    save(conf + '/pair.conf', 'node=alpha 192.0.2.1\nnode=delta 192.0.2.4\n'
+         'insecure=yes\nhost-http=127.0.0.1:17099\n')
+    shows('verdict', 'A part of the pair cannot be checked')
+    report()
+    os.rename('/run/duet-cluster.json', '/run/duet-pair.json')
+    shows('verdict', 'Nothing needs attention', '2 of 2 hosts')
+    page.wait('document.getElementById ("etcd").offsetParent === null')
+    page.picture(build + '/page/pair.png')
+
     os.remove(conf + '/pair.conf')
     assert server.wait(60) == 0
     shows('verdict', 'Open this page on another host')

@@ -120,7 +120,7 @@ diff "$dir/host.fw" "$pve/nodes/beta/host.fw" || fail "beta's rules"
 
 succeeds setup --peer=gamma --peer=beta --witness=none
 grep -q -e '--peer was given more' "$dir/says" || fail "$(cat "$dir/says")"
-grep -q 'status page.* http://127.0.0.1:17100/' "$dir/says" ||
+grep -q 'status page.* http://127.0.0.1:17099/' "$dir/says" ||
   fail "the address of the page is missing: $(cat "$dir/says")"
 cp "$(root_of beta)/etc/duet/pair.conf" "$dir/pair.conf"
 echo 'echo Welcome' > "$(root_of beta)/root/.bashrc"
@@ -130,6 +130,6 @@ diff "$dir/pair.conf" "$(root_of alpha)/etc/duet/pair.conf" ||
   fail 'the two setups differ'
 for line in durability=flush same-host=socket overruled=resync primary=holder \
             when-full=keep-snapshots clients=one peer-via=ssh cache=none \
-            http=127.0.0.1:17100; do
+            host-http=127.0.0.1:17099; do
   grep -qx $line "$dir/pair.conf" || fail "pair.conf lacks $line"
 done

@@ -79,8 +79,11 @@ grep 'waits up to 30 seconds for port 7100 of beta' "$dir/says"
 page=$(grep -o 'http://.*' "$dir/says")
 # One login for the command, and one that tests root's key.
 [ "$(count_logins beta)" = 2 ] || fail "$(count_logins beta) logins"
-echo dead=3s | tee -a {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.conf
+pair_confs=({"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.conf)
+# Only the first volume gets a page of its own.
+printf 'dead=3s\nhttp=127.0.0.1:17100\n' | tee -a "${pair_confs[@]}"
 succeeds alpha create vm 64M
+sed -i '$d' "${pair_confs[@]}"
 [ "$(count_logins beta)" = 3 ] || fail "$(count_logins beta) logins"
 succeeds beta create old 16M
 cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/pair.json
@@ -93,7 +96,7 @@ for name in alpha beta; do
   ! on_machine "$name" curl -fsS "$page" || fail "$name needs no password"
   "${get[@]}" "$page" | grep '<title>duet' ||
     fail "$name has no page at $page"
-  "${get[@]}" "${page}metrics" | grep -x 'duet_link_up 1' ||
+  "${get[@]}" "${page}metrics" | grep '^duet_volume_size_bytes{name="vm"}' ||
     fail "$name has no metrics at $page"
 done
 
@@ -101,7 +104,7 @@ echo '--- the ports of the user duet, and the access of other users'
 on_machine alpha sh -c 'ss -Hltne | grep "uid:$(id -u duet) "' |
   awk '{ print $4 }' | sort |
   diff - <({ printf "${address[alpha]}:%s\n" 10809 10810 7100 7101
-             printf '127.0.0.1:%s\n' 17100 17101; } | sort) ||
+             printf '127.0.0.1:%s\n' 17099 17100; } | sort) ||
   fail 'other ports are open'
 for file in /etc/duet/pair.{,nbd.}psk /var/lib/duet/vm.img \
             /run/duet/vm/{control,local} /run/duetproxy/vm.sock; do

@@ -85,7 +85,7 @@ done
 counts beta vm1
 [ -z "$(on_machine beta dpkg --verify duet-tools nbdkit-plugin-duet |
         grep -v /usr/share/)" ] || fail 'beta has other files than the packages'
-on_machine alpha bash -c 'sed -i s/:17100/:7180/ /etc/duet/pair.conf
+on_machine alpha bash -c 'echo http=127.0.0.1:7180 >> /etc/duet/pair.conf
   duetctl apply --yes'
 run_blocks "$dir/volumes"
 for name in alpha beta; do

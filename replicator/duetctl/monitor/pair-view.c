@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pair-view.c: see pair-view.h.
+ */
+#include "pair-view.h"
+
+#include <time.h>
+
+#include "base/clock.h"
+#include "duetctl/host/maintenance.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/load/guest-load.h"
+#include "duetctl/record/typed.h"
+#include "health/cluster-view.h"
+#include "health/overview.h"
+#include "version.h"
+
+/* It has the "answer", and the "clock_ms" of its arrival. */
+#define ANSWER_FILE MONITOR_RUNTIME_FOLDER "/answer.json"
+#define NEWS_FILE   MONITOR_RUNTIME_FOLDER "/news"
+
+json_t *
+pair_view_describe_this (const struct findings *findings)
+{
+  json_auto_t *names = pool_list (findings->pair);
+  json_t *pools = json_object ();
+
+  list_foreach (name, names)
+    json_object_set_new (
+      pools, json_string_value (name),
+      pool_measure (findings->pair, json_string_value (name), ""));
+  return json_pack ("{s:I, s:s, s:o, s:O, s:O}", "time_s",
+                    (json_int_t) time (NULL), "version", duet_version, "pools",
+                    pools, "problems", findings->problems, "volumes",
+                    findings->volumes);
+}
+
+static bool
+has_login (const struct volume_conf *pair)
+{
+  const char *via = conf_value (pair, "peer-via");
+
+  return via != NULL && strcmp (via, "none") != 0;
+}
+
+/* Adds the ANSWER of HOST to VIEW, as if it were a report in a cluster. */
+static void
+add_host (json_t *view, const char *host, const json_t *answer,
+          const json_t *maintenance)
+{
+  json_array_append_new (
+    child_at (view, "hosts", json_array ()),
+    json_pack ("{s:s, s:s, s:O*}", "host", host, "state",
+               answer != NULL ? "up" : "unknown", "maintenance",
+               maintenance_has_host (maintenance, host) ? maintenance : NULL));
+  json_object_set (child_at (view, "pools", json_object ()), host,
+                   typed_report (answer).pools);
+  cluster_view_add_system (view, host, answer);
+  list_foreach (entry, typed_report (answer).volumes)
+    cluster_view_add_node (view, listed_volume (entry).name, host, entry);
+}
+
+/* OWN and OTHER are the answers of the two hosts.  OTHER may be NULL. */
+static json_t *
+build_view (const struct volume_conf *pair, const json_t *own,
+            const json_t *other, const json_t *silent)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  json_auto_t *maintenance = maintenance_load ();
+  json_t *view = json_pack ("{s:[], s:[]}", "problems", "monitor");
+
+  for (int i = 0; pair != NULL && i < pair->node_count; i++)
+    add_host (view, pair->nodes[i].name, &pair->nodes[i] == peer ? other : own,
+              maintenance);
+  if (peer == NULL)
+    return view;
+  cluster_view_merge (cluster_view_of (view).monitor,
+                      typed_report (other).problems, peer->name);
+  if (other == NULL && has_login (pair) && !list_has_text (silent, peer->name))
+    problems_add (cluster_view_of (view).problems, PROBLEM_UNKNOWN, peer->name,
+                  "this host cannot be asked.  Check the login, and that it "
+                  "has the same release: duetctl list --hosts --peer-via=ssh");
+  return view;
+}
+
+/* If this host's node is stopped or has no link, only the other host's ANSWER
+ * can name the node that serves.
+ */
+static void
+add_servers (json_t *volumes, const char *peer, const json_t *answer)
+{
+  list_foreach (entry, volumes)
+    if (listed_volume (entry).served_by == NULL &&
+        !listed_volume (entry).is_healthy &&
+        node_state_of (listed_find_volume (typed_report (answer).volumes,
+                                           listed_volume (entry).name))
+          .is_ready)
+      json_object_set_new (entry, "served_by", json_string (peer));
+}
+
+void
+pair_view_ask (struct findings *findings, const json_t *silent)
+{
+  const struct volume_conf *pair = findings->pair;
+  const struct conf_node *peer = volume_other_node (pair);
+
+  if (peer != NULL && has_login (pair) && !list_has_text (silent, peer->name)) {
+    complain_silence (true);
+    findings->answer = remote_ask_quietly (conf_value (pair, "peer-via"), peer,
+                                           WORDS ("health", "--second"));
+    complain_silence (false);
+    add_servers (findings->volumes, peer->name, findings->answer);
+  }
+  json_auto_t *own = pair != NULL ? pair_view_describe_this (findings) : NULL;
+
+  findings->view = build_view (pair, own, findings->answer, silent);
+}
+
+/* ------------------------------------------------------------- for the page */
+
+static bool
+has_page (const struct volume_conf *pair)
+{
+  return pair != NULL && !conf_is_cluster (pair) &&
+    overview_page (pair).address[0] != '\0';
+}
+
+void
+pair_view_keep_answer (const json_t *answer)
+{
+  json_auto_t *kept = json_pack ("{s:O, s:o}", "answer", answer, "clock_ms",
+                                 number_json (clock_ms ()));
+
+  files_save (ANSWER_FILE, kept);
+}
+
+/* Returns NULL if there is none.  Its clock has gone on since it came. */
+static json_t *
+load_answer (void)
+{
+  json_auto_t *kept = files_load (ANSWER_FILE);
+  json_t *answer = json_incref (json_object_get (kept, "answer"));
+
+  set_number (answer, "time_s",
+              typed_report (answer).time_s +
+                (clock_ms () - number_at (kept, "clock_ms")) / 1000);
+  return answer;
+}
+
+void
+pair_view_note_news (void)
+{
+  if (files_exists (ANSWER_FILE))
+    files_save_text (NEWS_FILE, "", 0600);
+}
+
+bool
+pair_view_is_outdated (const struct volume_conf *pair)
+{
+  json_auto_t *answer = load_answer ();
+
+  return has_page (pair) && has_login (pair) &&
+    (unlink (NEWS_FILE) == 0 || answer == NULL ||
+     json_array_size (typed_report (answer).problems) > 0);
+}
+
+void
+pair_view_publish (const struct findings *findings,
+                   const struct volumes *volumes)
+{
+  const struct volume_conf *pair = findings->pair;
+
+  if (!has_page (pair) || findings->volumes == NULL)
+    return;
+  json_auto_t *own = pair_view_describe_this (findings);
+  json_auto_t *other = load_answer ();
+  json_auto_t *silent = other == NULL && has_login (pair)
+    ? overview_find_silent (pair)
+    : NULL;
+
+  json_object_set_new (own, "load",
+                       guest_load_measure (pair, volumes, findings->volumes));
+  json_auto_t *view = build_view (pair, own, other, silent);
+
+  set_number (view, "clock_ms", clock_ms ());
+  files_publish (OVERVIEW_PAIR_FILE, view);
+}

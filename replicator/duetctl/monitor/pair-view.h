@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pair-view.h: the view of a pair, in the form of cluster-view.h.  The other
+ * host is asked through ssh, and answers "health --second".
+ *
+ * duet-status cannot log in there, so each run of the monitor publishes a view
+ * with the last answer.  A login leaves lines in the journal.  So the monitor
+ * asks again only after a problem or an event on either host, or after an hour.
+ */
+#ifndef DUET_DUETCTL_PAIR_VIEW_H
+#define DUET_DUETCTL_PAIR_VIEW_H
+
+#include "all-hosts.h"
+
+/* Returns the answer to the other host. */
+json_t *pair_view_describe_this (const struct findings *findings);
+/* Asks the other host, unless it is SILENT.  Sets the answer and the view. */
+void pair_view_ask (struct findings *findings, const json_t *silent);
+
+/* Keeps ANSWER for pair_view_publish.  NULL: the other host gave none. */
+void pair_view_keep_answer (const json_t *answer);
+/* Notes that the other host has sent events. */
+void pair_view_note_news (void);
+/* Does the page of PAIR need a new answer?  News count for one call.  PAIR may
+ * be NULL.
+ */
+bool pair_view_is_outdated (const struct volume_conf *pair);
+/* Does nothing unless the FINDINGS are those of a pair with a page. */
+void pair_view_publish (const struct findings *findings,
+                        const struct volumes *volumes);
+
+#endif /* DUET_DUETCTL_PAIR_VIEW_H */
