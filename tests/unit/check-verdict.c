@@ -440,6 +440,46 @@ START_TEST (another_release_is_a_note)
 }
 END_TEST
 
+static const struct {
+  const char *hosts, *copies, *kinds[2], *state, *severity;
+} states[] = {
+  { "yyy", "yyyy", { NULL }, "healthy", "ok" },
+  { "yny", "syyy", { PROBLEM_DOWN }, "degraded", "warning" },
+  { "yny", "syyy", { PROBLEM_DEGRADED, PROBLEM_ETCD }, "degraded", "warning" },
+  { "ymy", "syyy", { PROBLEM_DEGRADED }, "maintenance", "ok" },
+  { "yyy",
+    "syyy",
+    { PROBLEM_DOWN, PROBLEM_STALLED },
+    PROBLEM_STALLED,
+    "critical" },
+  { "yyy", "nnyy", { PROBLEM_DIVERGED }, "stopped", "critical" },
+};
+
+START_TEST (the_state_of_a_volume_is_that_of_its_worst_problem)
+{
+  struct health_volume volumes[2];
+  size_t row = (size_t) _i / 2;
+  struct health_view view = make_view (states[row].hosts, states[row].copies,
+                                       volumes);
+  json_auto_t *problems = json_array ();
+
+  volumes[0].problem = "text";
+  /* Each row runs with both orders. */
+  for (int i = _i; i < _i + 2; i++)
+    if (states[row].kinds[i % 2] != NULL)
+      problems_add (problems, states[row].kinds[i % 2], "vm1", "text");
+  verdict_judge (&view, problems);
+  json_auto_t *excuses = verdict_excuse (&view, problems);
+  json_auto_t *all = verdict_list_states (&view, problems, excuses);
+
+  ck_assert_str_eq (text_at (json_object_get (all, "vm1"), "state"),
+                    states[row].state);
+  ck_assert_str_eq (text_at (json_object_get (all, "vm1"), "severity"),
+                    states[row].severity);
+  ck_assert_str_eq (text_at (json_object_get (all, "vm2"), "state"), "healthy");
+}
+END_TEST
+
 int
 main (void)
 {
@@ -449,6 +489,9 @@ main (void)
   tcase_add_loop_test (tests, each_cause_is_named_once, 0, COUNT (views));
   tcase_add_loop_test (tests, each_host_names_the_same_wrong_clock, 0,
                        COUNT (clocks));
+  tcase_add_loop_test (tests,
+                       the_state_of_a_volume_is_that_of_its_worst_problem, 0,
+                       2 * COUNT (states));
   tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
   tcase_add_test (tests, a_host_without_a_version_is_too_old);
   tcase_add_test (tests, each_byte_needs_room_on_two_hosts);

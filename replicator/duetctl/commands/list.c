@@ -59,8 +59,21 @@ server_text (const json_t *volume, char text[PATH_MAX])
     : server;
 }
 
+/* In a cluster, a node's role says little, and most volumes have none here. */
+static const char *
+state_text (const json_t *volume, const json_t *overview)
+{
+  const json_t *states = json_object_get (overview, "states");
+
+  return format_get_text (
+    is_true (overview, "cluster")
+      ? json_object_get (states, listed_volume (volume).name)
+      : volume,
+    "state");
+}
+
 static void
-show_volumes (json_t *list)
+show_volumes (json_t *list, const json_t *overview)
 {
   char holder[HOLDER_TEXT], hosts[PATH_MAX], server[PATH_MAX];
   json_auto_t *table = table_new (
@@ -71,8 +84,7 @@ show_volumes (json_t *list)
       json_array_set_new (json_array_get (table, 0), 4, json_string ("HOSTS"));
     table_add_row (
       table,
-      WORDS (format_get_text (volume, "volume"),
-             format_get_text (volume, "state"),
+      WORDS (format_get_text (volume, "volume"), state_text (volume, overview),
              SIZE_IF_KNOWN (volume, "size_bytes"),
              SIZE_IF_KNOWN (volume, "used_bytes"), hosts_text (volume, hosts),
              server_text (volume, server),
@@ -209,23 +221,14 @@ show_problems (const json_t *list, const json_t *problems)
               format_get_text (problem, "text"));
 }
 
-/* A cluster has the reports, so the list need not wait for its hosts.  The
- * other host of a pair is asked only if ASKS_PEER is true.
- */
+/* The other host of a pair is asked only if ASKS_PEER is true. */
 static void
 judge (struct findings *findings, bool asks_peer)
 {
   const char *via = conf_value (findings->pair, "peer-via");
 
-  if (conf_is_cluster (findings->pair)) {
-    findings->view = cluster_view_load ();
-    if (findings->view != NULL)
-      findings->overview = overview_build (
-        &(struct overview_sources){ .pair = findings->pair,
-                                    .view = findings->view,
-                                    .volumes = findings->volumes });
-  }
-  else if (asks_peer && via != NULL && strcmp (via, "none") != 0)
+  if (conf_is_cluster (findings->pair) ||
+      (asks_peer && via != NULL && strcmp (via, "none") != 0))
     all_hosts_judge (findings);
 }
 
@@ -282,7 +285,9 @@ list_with (const char *peer_via, bool json, bool asks_peer)
                                         NULL);
   json_t *list = findings.volumes;
 
-  cluster_view_complete (list, &volumes, NULL);
+  if (!json && conf_is_cluster (findings.pair))
+    findings.silent = overview_find_silent (findings.pair);
+  cluster_view_complete (list, &volumes, findings.silent);
   if (json) {
     report_add_spares (list);
     show_json (list, &volumes, peer_via);
@@ -294,7 +299,7 @@ list_with (const char *peer_via, bool json, bool asks_peer)
   if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
   else
-    show_volumes (list);
+    show_volumes (list, findings.overview);
   resyncs_show (list);
   mirror_show_ages ();
   report_show_spares ();

@@ -192,7 +192,10 @@ add_verdict (json_t *overview, const json_t *nodes)
   if (overview == NULL || !health_view_parse (&view, overview, nodes))
     return false;
   verdict_judge (&view, problems);
-  json_object_set_new (overview, "excused", verdict_excuse (&view, problems));
+  json_auto_t *excuses = verdict_excuse (&view, problems);
+
+  json_object_set_new (overview, "states",
+                       verdict_list_states (&view, problems, excuses));
   for (size_t i = 0; i < view.host_count; i++) {
     enum fact fits = verdict_can_rebuild (&view, i);
 

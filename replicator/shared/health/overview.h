@@ -8,7 +8,7 @@
  *   cluster   false for a pair
  *   status    the worst severity, or "ok"
  *   problems  all that needs attention, after verdict_judge
- *   excused   the result of verdict_excuse
+ *   states    the result of verdict_list_states
  *   causes    the result of verdict_list_causes
  *   notes     the result of verdict_list_notes
  *   pools     for each one: "pool", "room_bytes", "promised_bytes",

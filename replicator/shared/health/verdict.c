@@ -485,6 +485,55 @@ verdict_list_causes (const json_t *problems)
   return causes;
 }
 
+/* Each host sees another symptom of a lost copy, and all get the same name. */
+static const char *
+name_state (const json_t *problem)
+{
+  return listed_problem_is (problem, PROBLEM_DOWN)
+    ? PROBLEM_DEGRADED
+    : listed_problem (problem).kind;
+}
+
+/* Returns the problem that gives the volume NAME its state, or NULL.  That does
+ * not depend on the order of the PROBLEMS, which differs between the hosts.
+ */
+static const json_t *
+find_worst (const json_t *problems, const char *name)
+{
+  const json_t *worst = problems_find (problems, PROBLEM_STOPPED, name);
+
+  for (size_t i = 0; worst == NULL && i < COUNT (worst_first); i++)
+    list_foreach (problem, problems)
+      if (strcmp (listed_problem (problem).subject, name) == 0 &&
+          severity_of (problem) == worst_first[i] &&
+          (worst == NULL ||
+           strcmp (name_state (problem), name_state (worst)) < 0))
+        worst = problem;
+  return worst;
+}
+
+json_t *
+verdict_list_states (const struct health_view *view, const json_t *problems,
+                     const json_t *excuses)
+{
+  json_t *states = json_object ();
+
+  for (size_t i = 0; i < view->volume_count; i++) {
+    const char *name = view->volumes[i].name;
+    const char *excuse = string_at (excuses, name);
+    const json_t *worst = find_worst (problems, name);
+
+    json_object_set_new (
+      states, name,
+      worst != NULL
+        ? json_pack ("{s:s, s:s}", "state", name_state (worst), "severity",
+                     verdict_severity_name (severity_of (worst)))
+        : json_pack ("{s:s, s:s}", "state", excuse != NULL ? excuse : "healthy",
+                     "severity", verdict_severity_name (SEVERITY_OK)));
+  }
+  return states;
+}
+
 enum severity
 verdict_status (const json_t *problems)
 {

@@ -35,6 +35,11 @@ json_t *verdict_excuse (const struct health_view *view, json_t *problems);
  * Each one has the array "affects", with the other subjects that it explains.
  */
 json_t *verdict_list_causes (const json_t *problems);
+/* Returns a new object with the "state" and the "severity" of each volume.  The
+ * state is "healthy", one of the EXCUSES, or the kind of its worst problem.
+ */
+json_t *verdict_list_states (const struct health_view *view,
+                             const json_t *problems, const json_t *excuses);
 /* Returns the worst severity of the causes.  Unknown is the mildest. */
 enum severity verdict_status (const json_t *problems);
 

@@ -16,7 +16,8 @@ nobody_is_in_maintenance ()
   local name
   for name; do
     succeeds "$name" list
-    ! grep maintenance "$dir/says" || fail "$name: $(cat "$dir/says")"
+    ! grep '\(in\|its\) maintenance' "$dir/says" ||
+      fail "$name: $(cat "$dir/says")"
   done
 }
 

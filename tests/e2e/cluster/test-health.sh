@@ -136,11 +136,16 @@ on_machine gamma systemctl enable -q --now duet-monitor.timer
 echo 'A host whose node is stopped names the one that serves'
 on_machine gamma systemctl stop duet@vm3
 does gamma vm3 'read -P 0 0 1M'
-lists gamma '^vm3  *- .* alpha ([0-9]* s ago)'
+lists beta '^vm3  *degraded '
+lists gamma '^vm3  *degraded .* alpha ([0-9]* s ago)'
 on_machine alpha systemctl stop duet@vm3
 succeeds gamma list --json
 jq -e '.[] | select(.volume == "vm3").served_by == null' "$dir/says"
 verdict_is 2 'stopped vm3' alpha beta gamma
+for name in alpha beta gamma; do
+  lists $name '^vm3  *stopped '
+  said '^vm1  *healthy '
+done
 next_mail_is alpha 'stopped (1)'
 for name in alpha gamma; do
   on_machine $name systemctl start duet@vm3
