@@ -97,11 +97,14 @@ static const char *const reasons[][2] = {
   { "run duetctl host repair", "run duetctl host repair" },
 };
 
-START_TEST (the_commands_of_a_reason_name_the_volume)
+START_TEST (the_commands_of_a_reason_name_volume_and_hosts)
 {
-  json_auto_t *text = advice_name_volume (reasons[_i][0], "vm");
+  json_auto_t *alone = advice_complete (reasons[_i][0], "vm", "a", NULL);
+  json_auto_t *text = advice_complete (reasons[_i][0], "vm", "a", "b");
 
-  ck_assert_str_eq (json_string_value (text), reasons[_i][1]);
+  ck_assert_str_eq (json_string_value (alone), reasons[_i][1]);
+  ck_assert_str_eq (json_string_value (text) + strlen (reasons[_i][1]),
+                    _i > 0 ? " (this node is on a, and its peer on b)" : "");
 }
 END_TEST
 
@@ -115,7 +118,7 @@ main (void)
   tcase_add_test (tcase, a_refusal_becomes_the_problem_of_another_host);
   tcase_add_loop_test (tcase, a_long_cause_never_cuts_a_command, 0, 2);
   tcase_add_test (tcase, collected_errors_nest);
-  tcase_add_loop_test (tcase, the_commands_of_a_reason_name_the_volume, 0,
+  tcase_add_loop_test (tcase, the_commands_of_a_reason_name_volume_and_hosts, 0,
                        sizeof reasons / sizeof reasons[0]);
   suite_add_tcase (suite, tcase);
 

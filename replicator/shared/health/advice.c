@@ -196,8 +196,8 @@ measure_command (const char *text)
   return 0;
 }
 
-json_t *
-advice_name_volume (const char *reason, const char *volume)
+static json_t *
+name_volume (const char *reason, const char *volume)
 {
   static const char placeholder[] = " VOLUME";
 
@@ -208,11 +208,24 @@ advice_name_volume (const char *reason, const char *volume)
       continue;
     bool has_placeholder = strncmp (end, placeholder, strlen (placeholder)) ==
       0;
-    json_auto_t *rest = advice_name_volume (
+    json_auto_t *rest = name_volume (
       has_placeholder ? end + strlen (placeholder) : end, volume);
 
     return json_sprintf ("%.*s %s%s", (int) (end - reason), reason, volume,
                          rest != NULL ? json_string_value (rest) : "");
   }
   return json_string (reason);
+}
+
+json_t *
+advice_complete (const char *reason, const char *volume, const char *host,
+                 const char *peer)
+{
+  json_auto_t *named = name_volume (reason, volume);
+  const char *text = json_string_value (named);
+
+  if (text == NULL || peer == NULL || strstr (text, "duetctl ") == NULL)
+    return json_incref (named);
+  return json_sprintf ("%s (this node is on %s, and its peer on %s)", text,
+                       host, peer);
 }

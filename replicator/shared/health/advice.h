@@ -70,8 +70,10 @@ json_t *advice_new (const struct advice_step *steps, size_t count);
 void advice_append (char *text, size_t size, const json_t *advice);
 
 /* Returns the REASON of a node as a new string, with the name of its VOLUME in
- * each command.  The node itself need not know that name.
+ * each command.  Other hosts show it too, so it also says where "here" and
+ * "there" are: on HOST, and on PEER, which may be NULL.
  */
-json_t *advice_name_volume (const char *reason, const char *volume);
+json_t *advice_complete (const char *reason, const char *volume,
+                         const char *host, const char *peer);
 
 #endif /* DUET_ADVICE_H */

@@ -200,10 +200,13 @@ add_total (json_t *entry, const char *key, const json_t *status,
 
 /* Makes the commands in the node's REASON complete, wherever ENTRY has it. */
 static void
-name_volume (json_t *entry, const char *reason)
+complete_advice (const struct query *query, json_t *entry, const char *reason)
 {
+  const struct volume_conf *conf = query->volume->conf;
   struct listed_volume volume = listed_volume (entry);
-  json_auto_t *text = advice_name_volume (reason, volume.name);
+  json_auto_t *text = advice_complete (
+    reason, volume.name, conf->nodes[query->me].name,
+    conf->node_count == CONF_NODES ? conf->nodes[1 - query->me].name : NULL);
 
   list_foreach (problem, volume.problems)
     if (strcmp (listed_problem (problem).text, reason) == 0)
@@ -248,7 +251,8 @@ volume_json (const struct query *query, const json_t *status)
     json_object_get (status, "compared"), "serving", node.is_serving, "ready",
     node.is_ready, "available", problems_is_available (status));
 
-  name_volume (entry, node_details_of (status).reason);
+  if (status != NULL)
+    complete_advice (query, entry, node_details_of (status).reason);
   add_total (entry, "read_bytes", status, "read");
   add_total (entry, "write_bytes", status, "write");
   return with_placement (entry, volume->conf, status);

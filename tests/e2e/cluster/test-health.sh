@@ -87,7 +87,7 @@ verdict_is 0 '' alpha
 echo 'The advice runs as it is printed'
 succeeds alpha pause vm1
 verdict_is 1 'degraded vm1' alpha
-said 'run duetctl resume vm1'
+said 'run duetctl resume vm1 (this node is on alpha, and its peer on beta)'
 on_machine alpha sh -c "$(grep -om 1 'duetctl resume [a-z0-9]*' "$dir/says")"
 verdict_is 0 '' alpha
 
