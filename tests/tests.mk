@@ -229,8 +229,13 @@ mirror-built: all $(TOOLS)
 demo-built: all $(TOOLS)
 	@BUILD=$(BUILD) tests/e2e/demo.sh
 
+# The verdict, and all that it calls in its folder.
+VERDICT := $(wildcard $(patsubst %,replicator/shared/health/%.c,verdict* \
+  health-view problems advice listed node-state node-details))
+
 .PHONY: tidy-built
-tidy-built: $(call obj,$(PURE) $(DUETCTL_SRC))
+tidy-built: $(call obj,$(PURE) $(VERDICT) $(DUETCTL_SRC))
 	@SOURCES='$(SOURCES)' MUTABLE='$(PURE) $(CLUSTER_MUTABLE)' \
 	  PURE='$(call obj,$(PURE) replicator/duetctl/mirror/life.c)' \
+	  VERDICT='$(call obj,$(VERDICT))' \
 	  DUETCTL='$(call obj,$(DUETCTL_SRC))' tests/tidy.sh

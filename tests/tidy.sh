@@ -3,7 +3,7 @@
 #
 # tidy.sh: the house rules that a program can check.  `make tidy` runs it
 # with SOURCES (every .c that the Makefile builds), MUTABLE (those that may have
-# mutants), PURE (the objects of the pure files) and DUETCTL (its objects).  It
+# mutants), and the objects PURE (of the pure files), VERDICT and DUETCTL.  It
 # says all that is wrong, not only the first, and changes nothing.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -25,6 +25,12 @@ pure_imports='
 # Only these may also make text.
 text_objects='wire exportname'
 text_imports='snprintf __snprintf_chk'
+# The verdict may also build JSON in memory, and convert text.
+verdict_imports='
+  json_(array|object|string|integer|true|false|null|pack|sprintf)(_[a-z_]*)?
+  json_deep_copy json_delete vsnprintf __vsnprintf_chk strdup strncasecmp
+  strtoull __isoc23_strtoull
+  pool_state_parse textfile_make_printable values_human_size'
 
 faults=0
 
@@ -255,16 +261,27 @@ complain_lines < <(tests/sim/planted.py tests/sim/mutants.txt $MUTABLE)
 
 # ----------------------------------------------------------------- pure
 
+# check_imports OBJECT ALLOWED
+check_imports ()
+{
+  complain_lines < <(
+    nm -u "$1" | awk '{ print $NF }' |
+      grep -vxE -f <(tr -s ' \n' '\n' <<< "$2" | grep .) |
+      sed "s|^|$1: not pure: imports |")
+}
+
 # shellcheck disable=SC2086  # lists, split on purpose
 own=$(nm --defined-only -g $PURE | awk 'NF == 3 { print $3 }')
 for object in $PURE; do
   name=$(basename "$object" .o)
   allowed="$pure_imports $own"
   [[ " $text_objects " != *" $name "* ]] || allowed+=" $text_imports"
-  complain_lines < <(
-    nm -u "$object" | awk '{ print $NF }' |
-      grep -vxE -f <(tr -s ' \n' '\n' <<< "$allowed" | grep .) |
-      sed "s|^|$object: not pure: imports |")
+  check_imports "$object" "$allowed"
+done
+# shellcheck disable=SC2086
+own+=" $(nm --defined-only -g $VERDICT | awk 'NF == 3 { print $3 }')"
+for object in $VERDICT; do
+  check_imports "$object" "$pure_imports $text_imports $verdict_imports $own"
 done
 
 [ $faults -gt 0 ] || exit 0

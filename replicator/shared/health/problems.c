@@ -5,7 +5,6 @@
  */
 #include <stdarg.h>
 
-#include "base/clock.h"
 #include "base/json-lists.h"
 #include "base/values.h"
 #include "engine.h"
@@ -17,8 +16,6 @@
 #include "base/temporary-snapshots.h"
 
 enum { TEXT_MAX = 900 }; /* a line of a mail has at most 998 bytes */
-/* The monitor runs each minute, for at most five minutes, unless it is off. */
-enum { MONITOR_AGE_MS = 10 * 60 * 1000 };
 
 /* ------------------------------------------------------------------- lists */
 
@@ -66,24 +63,6 @@ problems_advise (json_t *problems, const char *kind, const char *subject,
                          json_pack ("{s:s, s:s, s:s, s:O*}", "kind", kind,
                                     "subject", make_line (line), "text",
                                     make_line (text), "advice", steps));
-}
-
-json_t *
-problems_of_monitor (void)
-{
-  json_auto_t *saved = json_load_file (PROBLEMS_FILE, 0, NULL);
-
-  if (clock_ms () - number_at (saved, "clock_ms") > MONITOR_AGE_MS)
-    return NULL;
-  return json_incref (json_object_get (saved, "problems"));
-}
-
-bool
-problems_monitor_is_silent (void)
-{
-  json_auto_t *saved = json_load_file (PROBLEMS_FILE, 0, NULL);
-
-  return is_true (saved, "is_silent");
 }
 
 /* ------------------------------------------------------------------ status */
