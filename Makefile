@@ -6,7 +6,7 @@
 #   make check                  plain build, below build/
 #   make check SAN=address      ASan, UBSan and LSan, below build-address/
 #   make check SAN=thread       TSan, below build-thread/
-#   make CC=clang               below build-clang/
+#   make CC=clang-22            below build-clang/
 #
 # Every build folder is complete in itself; build-deps/ is shared by all
 # and survives `make clean`.
@@ -50,7 +50,7 @@ all: $(PLUGIN) $(BUILD)/duetctl $(BUILD)/duetproxy $(BUILD)/nbdkit $(MAN)
 ## make deps           install what is missing (apt-get, as root)
 ## make deps-check     also what the tests need
 ## make deps-page      also a browser, for the test of the page
-## make deps-dev       also what CC=clang needs
+## make deps-dev       also what CC=clang-22 needs
 
 ## make demo           build, then demonstrate a failover
 demo: deps

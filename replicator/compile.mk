@@ -15,12 +15,25 @@ endif
 is_clang := $(findstring clang,$(notdir $(CC)))
 BUILD := build$(if $(is_clang),-clang)$(if $(SAN),-$(SAN))
 
+# The version is checked at the first compilation, so that `make deps` and the
+# installation of a finished build need no compiler.
+least_version := $(if $(is_clang),22,16)
+major_version = $$($(CC) -dumpversion | cut -d . -f 1)
+check_compiler = $(eval check_compiler :=)$(if $(shell \
+  [ "$(major_version)" -ge $(least_version) ] && echo yes),,\
+  $(error $(CC) is missing or too old: duet needs GCC 16 or clang 22.  Put its \
+    folder first in PATH))
+# Without this, an initializer of GCC zeroes only the first member of a union.
+ZERO_FLAGS := $(if $(is_clang),,-fzero-init-padding-bits=all)
+
 CFLAGS ?= -O2 -g
 CPPFLAGS_ALL = -D_GNU_SOURCE -Iinclude -Ireplicator -Ireplicator/node \
   -Ireplicator/shared $(CPPFLAGS)
-CFLAGS_ALL = -std=c11 $(CFLAGS) -fPIC -fvisibility=hidden -pthread \
+CFLAGS_ALL = $(check_compiler) -std=c23 $(CFLAGS) $(ZERO_FLAGS) -fPIC \
+  -fvisibility=hidden -pthread \
   -Wall -Wextra -Wshadow -Wvla -Wconversion -Wstrict-prototypes -Werror
-LDFLAGS_ALL = -pthread -Wl,--as-needed $(LDFLAGS)
+# The packages with debug symbols need the id.
+LDFLAGS_ALL = -pthread -Wl,--as-needed,--build-id $(LDFLAGS)
 # The plugin finds nbdkit_* in the server that loads it.
 LDFLAGS_PLUGIN = -shared -Wl,-z,relro,-z,now
 
@@ -42,7 +55,7 @@ LDFLAGS_PLUGIN += -Wl,-z,nodelete
 CPPFLAGS_ALL += -DDUET_CHECK=1
 endif
 
-# `make fuzz` calls make with FUZZ=1 and CC=clang: everything is
+# `make fuzz` calls make with FUZZ=1 and CC=clang-22: everything is
 # sanitized, and libFuzzer replaces fuzz-main.c.
 FUZZ ?=
 ifneq ($(FUZZ),)

@@ -96,6 +96,8 @@ build ()
 {
   local dir make
   unset CC CFLAGS CPPFLAGS LDFLAGS MAKEFLAGS MFLAGS MAKELEVEL
+  # With Debian's compiler, the package needs only Debian's libraries.
+  PATH=/usr/bin:$PATH
   cd "$cache"/src/nbdkit-*/
   # Debian's patches are newer than what autotools made of the patched
   # files.  None changes the build of what we need: no autotools here.

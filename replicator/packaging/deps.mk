@@ -20,8 +20,8 @@ DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
   btrfs-progs etcd-server etcd-client nftables curl python3-prometheus-client \
   vde2 libjson-perl strace systemd dbus openssh-server fuse3 ca-certificates \
   xfsprogs procps openssl faketime util-linux-extra $(DEPS_REPOSITORY)
-# For `make tidy`, CC=clang and `make fuzz`.
-DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
+# For `make tidy`, CC=clang-22 and `make fuzz`.
+DEPS_DEV := $(DEPS_CHECK) clang-22 clang-format llvm-22 libclang-rt-22-dev
 # For `make tidy`.
 DEPS_TIDY := $(DEPS_CHECK) clang-format cppcheck shellcheck flake8 mypy
 # For `make bench`: gnuplot, and the servers to compare with.

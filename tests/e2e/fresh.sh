@@ -24,6 +24,7 @@ mkdir -p "$root"
 debootstrap "$suite" "$root" \
   "${MIRROR:-http://deb.debian.org/debian}" > "$log" 2>&1 ||
   fail "$suite: $(tail "$log")"
+tests/tools/lend-gcc.sh "$root"
 git clone -q "$(git rev-parse --git-common-dir)" "$root/root/duet"
 git -C "$root/root/duet" checkout -q "$(git rev-parse HEAD)"
 

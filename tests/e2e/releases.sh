@@ -58,7 +58,8 @@ make_root ()
     touch "$cache/$suite.complete"
   }
   in_root 'apt-get -q update; apt-get install -y -q git make'
-  say 'a bare system, git and make'
+  tests/tools/lend-gcc.sh "$cache/$suite"
+  say 'a bare system, git, make and GCC'
   in_root "rm -rf /root/*
     git config --global --add safe.directory '*'
     git clone -q file:///repository /root/duet
@@ -67,7 +68,7 @@ make_root ()
   say "make deb: $(cd "$cache/$suite/root/duet/build/deb" && echo *.deb)"
   in_root "git clone -q file:///repository /root/previous
     cd /root/previous && git checkout -q $previous
-    DEB_BUILD_OPTIONS='noopt noautodbgsym' make deb-built"
+    PATH=/usr/bin:\$PATH DEB_BUILD_OPTIONS='noopt noautodbgsym' make deb-built"
   say 'packages of 0.8'
 }
 

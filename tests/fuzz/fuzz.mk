@@ -23,7 +23,7 @@ fuzzers: $(FUZZERS)
 
 # Each target for SECONDS, from tests/fuzz/corpus/NAME; TARGETS= chooses some.
 TARGETS ?= $(FUZZ_SRC:tests/fuzz/fuzz-%.c=%)
-make_fuzzers = $(MAKE) CC=clang BUILD=build-fuzz FUZZ=1 fuzzers
+make_fuzzers = $(MAKE) CC=clang-22 BUILD=build-fuzz FUZZ=1 fuzzers
 
 .PHONY: fuzz-built
 fuzz-built:

@@ -63,7 +63,7 @@ sim-mutants-built: $(BUILD)/sim $(BUILD)/cluster-sim $(STORY) $(UNIT) \
     $(EXPLORE)
 	@$(mutants_env) tests/sim/sim-mutants.sh $(MUTANTS)
 
-GCOV ?= $(if $(is_clang),llvm-cov gcov,gcov)
+GCOV ?= $(if $(is_clang),llvm-cov-22 gcov,gcov)
 COVERAGE_SEEDS ?= 5000
 
 .PHONY: sim-coverage-built

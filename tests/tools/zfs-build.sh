@@ -10,7 +10,8 @@
 # apt fetches the packages with lists of its own, and none is installed.
 # The build takes about 13 minutes of one processor, once for each VERSION.
 set -euo pipefail
-export LC_ALL=C
+# A module needs the compiler of Debian's kernel.
+export LC_ALL=C PATH=/usr/bin:$PATH
 
 [ $# -eq 2 ] || { echo "usage: $0 CACHE VERSION" >&2; exit 2; }
 mkdir -p "$1"

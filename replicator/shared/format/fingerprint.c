@@ -57,7 +57,7 @@ enum {
 _Static_assert(AT_SAMPLES + FINGERPRINT_SAMPLES * SAMPLE <= AT_CRC,
                "all blocks and samples fit into a slot");
 
-static const char magic[8] = "DUETSEEN";
+static const char magic[8] __attribute__ ((nonstring)) = "DUETSEEN";
 
 void
 fingerprint_encode (const struct fingerprint *fingerprint,

@@ -4,7 +4,7 @@
 # release-functions.sh: the programs of the previous release, which must work
 # beside those of this build.  Sourced after functions.sh.
 
-require_command git make "${CC:-gcc}"
+require_command git make /usr/bin/gcc
 [ -z "$SAN" ] || skip 'older releases are built without sanitizers'
 
 # release_commit RELEASE: prints the commit of a release such as 0.8, from the
@@ -35,7 +35,9 @@ build_older ()
   fi
   older=$sources/build
   # Only programs: the target "all" would replace the nbdkit in build-deps.
-  make -j2 -C "$sources" CFLAGS=-O0 "${@:2}" > "$dir/make.out" 2>&1 ||
+  # Earlier releases were written for Debian's GCC.
+  PATH=/usr/bin:$PATH make -j2 -C "$sources" CC=gcc CFLAGS=-O0 "${@:2}" \
+    > "$dir/make.out" 2>&1 ||
     fail "$1 is not built: $(tail -n 20 "$dir/make.out")"
   exec {lock}>&-
 }
