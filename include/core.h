@@ -18,7 +18,6 @@
 #ifndef DUET_CORE_H
 #define DUET_CORE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/structures/bitmaps.h"

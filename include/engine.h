@@ -14,7 +14,6 @@
 #ifndef DUET_ENGINE_H
 #define DUET_ENGINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -64,7 +64,6 @@
 #ifndef DUET_EXPORTNAME_H
 #define DUET_EXPORTNAME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "format/generation.h"

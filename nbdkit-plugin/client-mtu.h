@@ -6,8 +6,6 @@
 #ifndef DUET_CLIENT_MTU_H
 #define DUET_CLIENT_MTU_H
 
-#include <stdbool.h>
-
 /* Checks all clients.  If large packets to one are lost, limits the packets of
  * all new connections, resets that connection, and calls REPORT with the
  * client's address and the limit.  One thread calls this every

@@ -5,7 +5,6 @@
 #ifndef DUET_CLIENT_SOCKETS_H
 #define DUET_CLIENT_SOCKETS_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 /* Remembers the listening sockets that were opened since the last call.  SERVER

@@ -124,7 +124,7 @@ connection_client (struct engine_client *client)
 
 /* -------------------------------------------------- disconnected clients */
 
-static _Thread_local atomic_bool *current;
+static thread_local atomic_bool *current;
 
 void
 connection_enter (atomic_bool *closed)

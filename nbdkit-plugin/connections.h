@@ -7,7 +7,6 @@
 #define DUET_CONNECTIONS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "engine.h"
 

@@ -10,7 +10,6 @@
 #include <arpa/inet.h>
 #include <getopt.h>
 #include <netdb.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

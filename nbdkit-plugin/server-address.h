@@ -6,8 +6,6 @@
 #ifndef DUET_SERVER_ADDRESS_H
 #define DUET_SERVER_ADDRESS_H
 
-#include <stdbool.h>
-
 /* Call this in .config_complete.  Deletes the unix socket of a server that was
  * killed, because nbdkit would not start otherwise.  Unless INSECURE, refuses a
  * port that other machines could use without a key, and then returns -1.

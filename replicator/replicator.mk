@@ -51,24 +51,6 @@ $(call obj,$(PAGE)/page.c): $(BUILD)/gen/page.inc
 $(call obj,$(STATUS_SRC)): $(BUILD)/gen/cluster-page.inc
 $(call obj,$(PAGE)/page.c $(STATUS_SRC)): CPPFLAGS_ALL += -I$(BUILD)/gen
 
-# The scripts that duetctl runs on other hosts, as the bytes of an array.
-SCRIPTS := $(addprefix $(BUILD)/gen/,\
-  collect.inc instance.inc machine.inc prepare.inc)
-$(BUILD)/gen/collect.inc: replicator/duetctl/report/collect.sh
-$(BUILD)/gen/machine.inc: replicator/duetctl/change/machine.sh
-$(BUILD)/gen/instance.inc: replicator/duetctl/etcd/instance.sh
-$(BUILD)/gen/prepare.inc: replicator/duetctl/setup/prepare.sh
-$(SCRIPTS):
-	@mkdir -p $(@D)
-	$(call say,EMBED)
-	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
-
-SCRIPT_SRC := $(addprefix replicator/duetctl/,\
-  etcd/instance.c change/facts.c commands/bug-report.c setup/prepare.c)
-SCRIPT_OBJ := $(call obj,$(SCRIPT_SRC)) $(call checkobj,$(SCRIPT_SRC))
-$(SCRIPT_OBJ): $(SCRIPTS)
-$(SCRIPT_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen
-
 # q instead of r: objects of different folders may have the same name.
 $(BUILD)/libduet.a: $(call obj,$(LIBRARY))
 	@rm -f $@

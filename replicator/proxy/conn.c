@@ -28,9 +28,9 @@ enum {
   INDEX_MASK = (1 << PROXY_COOKIE_BITS) - 1,
 };
 
-_Static_assert(sizeof ((struct sending *) 0)->header == NBD_REQUEST_BYTES,
+static_assert (sizeof ((struct sending *) 0)->header == NBD_REQUEST_BYTES,
                "a request's head fits exactly");
-_Static_assert((int) PROXY_SENDINGS_MAX <= (int) INDEX_MASK,
+static_assert ((int) PROXY_SENDINGS_MAX <= (int) INDEX_MASK,
                "all indices fit a cookie");
 
 static const enum nbd_command commands[] = {

@@ -6,7 +6,6 @@
 #ifndef DUET_PROXY_HTTP_H
 #define DUET_PROXY_HTTP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct http;

@@ -11,7 +11,6 @@
 
 #include <pthread.h>
 #include <semaphore.h>
-#include <stdbool.h>
 
 struct private_fd {
   int fd; /* -1: none, or the thread has it */

@@ -5,7 +5,6 @@
 #ifndef DUET_PROGRAM_ID_H
 #define DUET_PROGRAM_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proxy/core/turns.h"

@@ -349,7 +349,7 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
   return false;
 }
 
-_Static_assert((int) PROXY_NODES_MAX == (int) ROUTE_NODES_MAX,
+static_assert ((int) PROXY_NODES_MAX == (int) ROUTE_NODES_MAX,
                "route.c has a place for each node");
 
 /* Sets the name of this machine, which the nodes show as the writer of a volume

@@ -19,7 +19,6 @@
 #ifndef DUET_PROXY_H
 #define DUET_PROXY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

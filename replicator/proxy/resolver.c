@@ -3,7 +3,6 @@
  * resolver.c: finds the addresses of a node.
  */
 #include <poll.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>

@@ -6,7 +6,6 @@
 #ifndef DUET_TLS_FILES_H
 #define DUET_TLS_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct proxy_config;

@@ -7,7 +7,6 @@
 #ifndef DUET_TURNFILE_H
 #define DUET_TURNFILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef DUET_UPSTREAM_H
 #define DUET_UPSTREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

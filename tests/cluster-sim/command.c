@@ -94,7 +94,7 @@ command_answer_question (void)
   process_give_input (running, pick (4) != 0 ? "yes\n" : "no\n");
 }
 
-__typeof__ (advice_append) __real_advice_append;
+typeof (advice_append) __real_advice_append;
 
 WRAP (void, advice_append, char *text, size_t size, const json_t *advice)
 {

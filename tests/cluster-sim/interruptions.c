@@ -15,8 +15,8 @@ enum {
   LIMIT_S = 600,         /* of real time, from one interruption to the next */
 };
 
-__typeof__ (fork) __real_fork;
-__typeof__ (waitpid) __real_waitpid;
+typeof (fork) __real_fork;
+typeof (waitpid) __real_waitpid;
 
 struct interruptions interruptions = { .share = 1 };
 

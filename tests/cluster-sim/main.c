@@ -22,9 +22,9 @@ enum {
   LIMIT_S = 600,    /* of real time for one seed */
 };
 
-__typeof__ (fork) __real_fork;
-__typeof__ (getenv) __real_getenv;
-__typeof__ (waitpid) __real_waitpid;
+typeof (fork) __real_fork;
+typeof (getenv) __real_getenv;
+typeof (waitpid) __real_waitpid;
 
 /* All seeds with the same number of hosts share the setup of their cluster. */
 static void

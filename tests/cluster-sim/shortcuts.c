@@ -19,9 +19,9 @@ hash_text (const char *text, uint64_t before)
 
 /* ------------------------------------------------------------ configuration */
 
-__typeof__ (conf_read) __real_conf_read;
-__typeof__ (conf_parse) __real_conf_parse;
-__typeof__ (conf_parse_in_pair) __real_conf_parse_in_pair;
+typeof (conf_read) __real_conf_read;
+typeof (conf_parse) __real_conf_parse;
+typeof (conf_parse_in_pair) __real_conf_parse_in_pair;
 
 /* Returns the place for the file PATH with TEXT.  A new place has NULL. */
 static struct volume_conf **
@@ -78,8 +78,8 @@ WRAP (void, conf_free, struct volume_conf *conf UNUSED)
 
 /* --------------------------------------------------------------------- JSON */
 
-__typeof__ (json_loadb) __real_json_loadb;
-__typeof__ (json_dumps) __real_json_dumps;
+typeof (json_loadb) __real_json_loadb;
+typeof (json_dumps) __real_json_dumps;
 
 /* Like find_conf. */
 static json_t **
@@ -137,7 +137,7 @@ WRAP (json_t *, json_loads, const char *text, size_t flags, json_error_t *error)
   return text != NULL ? json_loadb (text, strlen (text), flags, error) : NULL;
 }
 
-__typeof__ (json_loadf) __real_json_loadf;
+typeof (json_loadf) __real_json_loadf;
 
 WRAP (json_t *, json_loadf, FILE *file, size_t flags, json_error_t *error)
 {
@@ -241,7 +241,7 @@ WRAP (json_t *, files_load, const char *path)
   return disk_load (running->host->disk, path);
 }
 
-__typeof__ (files_save) __real_files_save;
+typeof (files_save) __real_files_save;
 
 /* A change in /run never fails. */
 WRAP (bool, files_save, const char *path, const json_t *content)

@@ -13,8 +13,8 @@
 /* Defines the function that the linker uses instead of NAME.  The first
  * declaration makes the compiler compare their types.
  */
-#define WRAP(type, name, ...)      \
-  __typeof__ (name) __wrap_##name; \
+#define WRAP(type, name, ...)  \
+  typeof (name) __wrap_##name; \
   type __wrap_##name (__VA_ARGS__)
 #define UNUSED __attribute__ ((unused))
 

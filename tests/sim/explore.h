@@ -36,7 +36,6 @@
 #ifndef DUET_EXPLORE_H
 #define DUET_EXPLORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

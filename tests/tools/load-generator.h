@@ -8,7 +8,6 @@
 
 #include <libnbd.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -7,7 +7,6 @@
 #define DUET_DUETCTL_SURVEYED_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct surveyed_host {

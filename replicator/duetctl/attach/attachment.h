@@ -6,7 +6,6 @@
 #ifndef DUET_KERNEL_ATTACHMENT_H
 #define DUET_KERNEL_ATTACHMENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "device.h"

@@ -6,7 +6,6 @@
 #ifndef DUET_KERNEL_DEVICE_H
 #define DUET_KERNEL_DEVICE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { DEVICE_NONE = -1 };

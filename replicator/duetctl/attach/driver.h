@@ -9,7 +9,6 @@
 #ifndef DUET_KERNEL_DRIVER_H
 #define DUET_KERNEL_DRIVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct nl_sock;

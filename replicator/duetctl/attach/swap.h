@@ -9,8 +9,6 @@
 #ifndef DUET_KERNEL_SWAP_H
 #define DUET_KERNEL_SWAP_H
 
-#include <stdbool.h>
-
 /* Opens /proc/swaps, for which poll reports POLLPRI after swapon and swapoff.
  * Returns -1 if the kernel does not support swap.
  */

@@ -16,7 +16,7 @@
 enum { DESCRIBE_MS = 30000, STEP_MS = 150000 };
 
 static const char script[] = {
-#include "machine.inc"
+#embed "machine.sh" suffix(, )
   0
 };
 

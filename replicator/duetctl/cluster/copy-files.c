@@ -137,7 +137,7 @@ bool
 copy_files_scan (const char *file, uint64_t *offset, uint64_t until_ms)
 {
   enum { BLOCK = 4096, PIECE = 1 << 20 };
-  static _Alignas(BLOCK) uint8_t buffer[PIECE];
+  static alignas (BLOCK) uint8_t buffer[PIECE];
   CLEANUP_CLOSE int fd = open_file (file);
 
   if (fd == -1)

@@ -50,7 +50,7 @@ struct transfer {
   bool is_stopped, is_unreadable, is_full;
 };
 
-static _Alignas(BLOCK) uint8_t buffer[PIECE];
+static alignas (BLOCK) uint8_t buffer[PIECE];
 
 /* The pool belongs to the user duet, so root must not follow a link there. */
 static void

@@ -18,7 +18,7 @@
 enum { COLLECT_MS = 300000, STEP_MS = 60000 };
 
 static const char script[] = {
-#include "collect.inc"
+#embed "../report/collect.sh" suffix(, )
   0
 };
 

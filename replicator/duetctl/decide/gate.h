@@ -9,7 +9,6 @@
 #ifndef DUET_DUETCTL_GATE_H
 #define DUET_DUETCTL_GATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { GATE_MEMBERS = 8 };

@@ -6,8 +6,6 @@
 #ifndef DUET_DUETCTL_LEFTOVER_H
 #define DUET_DUETCTL_LEFTOVER_H
 
-#include <stdbool.h>
-
 /* How far a volume has been used, in order of how much would be lost by
  * deleting it.
  */

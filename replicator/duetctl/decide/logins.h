@@ -6,8 +6,6 @@
 #ifndef DUET_DUETCTL_DECIDE_LOGINS_H
 #define DUET_DUETCTL_DECIDE_LOGINS_H
 
-#include <stdbool.h>
-
 /* The texts point into the line. */
 struct authorized_key {
   const char *key;  /* in base64 */

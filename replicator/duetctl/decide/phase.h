@@ -10,8 +10,6 @@
 #ifndef DUET_DUETCTL_PHASE_H
 #define DUET_DUETCTL_PHASE_H
 
-#include <stdbool.h>
-
 /* In the order of a change.  Each change leaves some of them out. */
 enum phase {
   PHASE_STABLE,

@@ -14,7 +14,7 @@ enum {
 };
 
 static const char script[] = {
-#include "instance.inc"
+#embed "instance.sh" suffix(, )
   0
 };
 

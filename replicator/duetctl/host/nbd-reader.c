@@ -81,7 +81,7 @@ connect_with_timeout (struct nbd_handle *nbd, const char *uri, bool is_last)
 }
 
 /* Was the last connection refused before libnbd was asked? */
-static _Thread_local bool was_unverified;
+static thread_local bool was_unverified;
 
 const char *
 nbd_reader_connect_error (void)

@@ -5,7 +5,6 @@
 #ifndef DUET_DUETCTL_NBD_READER_H
 #define DUET_DUETCTL_NBD_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

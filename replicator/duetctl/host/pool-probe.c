@@ -46,7 +46,7 @@ create_file (const char *folder)
 static int
 store_and_read (const char *folder, enum pool_step *step)
 {
-  static _Alignas(BLOCK) uint8_t written[BLOCK], found[BLOCK];
+  static alignas (BLOCK) uint8_t written[BLOCK], found[BLOCK];
   CLEANUP_CLOSE int fd = create_file (folder);
 
   /* A file system that compresses would not store zeros. */

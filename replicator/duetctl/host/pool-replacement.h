@@ -6,7 +6,6 @@
 #define DUET_DUETCTL_POOL_REPLACEMENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct pool_replacement {
   bool has_begun; /* an earlier command has stored it */

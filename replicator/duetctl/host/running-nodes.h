@@ -6,7 +6,6 @@
 #define DUET_RUNNING_NODES_H
 
 #include <glib.h>
-#include <stdbool.h>
 
 #include "conf/conf.h"
 

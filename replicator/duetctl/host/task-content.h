@@ -8,7 +8,6 @@
 #define DUET_DUETCTL_TASK_CONTENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "conf/conf.h"
 

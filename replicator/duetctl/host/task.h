@@ -14,7 +14,6 @@
 #define DUET_DUETCTL_TASK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "conf/conf.h"
 #include "task-content.h"

@@ -6,7 +6,6 @@
 #define DUET_DUETCTL_UNIT_STATE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Returns the words of the command line of the process PID.  The list is empty
  * if there is no such process.

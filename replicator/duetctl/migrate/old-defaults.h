@@ -6,8 +6,6 @@
 #ifndef DUET_DUETCTL_OLD_DEFAULTS_H
 #define DUET_DUETCTL_OLD_DEFAULTS_H
 
-#include <stdbool.h>
-
 #include "conf/conf.h"
 
 /* Does VERSION have the old defaults?  False if the text is no version. */

@@ -6,8 +6,6 @@
 #ifndef DUET_DUETCTL_LIFE_H
 #define DUET_DUETCTL_LIFE_H
 
-#include <stdbool.h>
-
 struct entry;
 
 /* Each phase after LIFE_PROMOTED names a step that promote.c must run next.  A

@@ -8,7 +8,6 @@
 #define DUET_DUETCTL_MIRROR_SENDER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Returns what this host knows: its "host" id, the id of its "pair", the
  * "revision" of the record, and the ids of its "hosts" and of the "retired"

@@ -6,8 +6,6 @@
 #ifndef DUET_DUETCTL_WAITING_H
 #define DUET_DUETCTL_WAITING_H
 
-#include <stdbool.h>
-
 /* While ON is true, a line on stderr names the present step at intervals. */
 void waiting_show (bool on);
 /* Names the present step, for example "reading the record". */

@@ -10,7 +10,6 @@
 #define DUET_DUETCTL_RECORD_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #define DUET_DUETCTL_TYPED_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct typed_record {

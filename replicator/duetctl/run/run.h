@@ -6,7 +6,6 @@
 #define DUET_DUETCTL_RUN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

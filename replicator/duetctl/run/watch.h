@@ -9,7 +9,6 @@
 
 #include <libnbd.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -13,7 +13,7 @@ struct step {
 };
 
 static const char script[] = {
-#include "prepare.inc"
+#embed "prepare.sh" suffix(, )
   0
 };
 

@@ -9,7 +9,6 @@
 #ifndef DUET_DUETCTL_CREATE_H
 #define DUET_DUETCTL_CREATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "duetctl/decide/leftover.h"

@@ -5,8 +5,6 @@
 #ifndef DUET_DUETCTL_IMAGE_FILE_H
 #define DUET_DUETCTL_IMAGE_FILE_H
 
-#include <stdbool.h>
-
 enum { IMAGE_CONTENTS = 64 };
 
 /* Does PATH have the suffix END, in any case? */

@@ -11,7 +11,6 @@
 #ifndef DUET_DUETCTL_IMAGE_H
 #define DUET_DUETCTL_IMAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "duetctl/run/watch.h"

@@ -8,7 +8,6 @@
 #define DUET_RESOLVE_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 struct lookup;
 

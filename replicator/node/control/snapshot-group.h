@@ -7,7 +7,6 @@
 #define DUET_SNAPSHOT_GROUP_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "engine.h"
 

@@ -63,7 +63,7 @@ alloc_conn_locked (struct engine *engine, bool plain)
 /* The result of this thread's last engine_open.  If a refused client goes on to
  * list the exports, the same thread serves it and can report the reason.
  */
-static _Thread_local struct {
+static thread_local struct {
   struct engine_open_result result;
   char text[ENGINE_REASON]; /* buffer for result.why */
 } refused;

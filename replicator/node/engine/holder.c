@@ -12,7 +12,7 @@
 #include "internal.h"
 #include "exportname.h"
 
-_Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
+static_assert ((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
                "a host name is as long everywhere");
 
 /* Returns the client id that all connections from ADDRESS share if they have no

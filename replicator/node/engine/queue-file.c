@@ -21,7 +21,7 @@
 
 enum { ENTRY_BYTES = sizeof (struct queue_entry), ENTRIES_MAX = 1024 };
 
-_Static_assert(ENTRY_BYTES == 64, "all versions use the same positions");
+static_assert (ENTRY_BYTES == 64, "all versions use the same positions");
 
 /* Opens the file, and locks the first free entry.  Returns 0 or an errno. */
 static int

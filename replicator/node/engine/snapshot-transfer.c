@@ -21,7 +21,7 @@ enum {
   ANSWERS_PER_SECOND = 10, /* at least, if the rate allows that */
 };
 
-_Static_assert((int) SNAPSHOT_REQUEST == (int) WIRE_DIFFERENCE_BYTES,
+static_assert ((int) SNAPSHOT_REQUEST == (int) WIRE_DIFFERENCE_BYTES,
                "the wire format checks the length");
 
 /* Queues a frame on LINK.  LOCK is held. */

@@ -7,7 +7,6 @@
 #ifndef DUET_PATH_H
 #define DUET_PATH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "core.h"

@@ -7,7 +7,6 @@
 #ifndef DUET_TLS_CONTEXT_H
 #define DUET_TLS_CONTEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The tls- options.  Either "psk" is set, or "ca", "cert" and "key".  If all

@@ -67,7 +67,7 @@ local_on_done (void *opaque, struct engine_call *list)
   uint32_t answered = 0; /* a bit for each client */
   bool needs_loop = false;
 
-  _Static_assert(LOCAL_CLIENTS_MAX <= 32, "each client has a bit");
+  static_assert (LOCAL_CLIENTS_MAX <= 32, "each client has a bit");
   pthread_mutex_lock (&local->mutex);
   while (list != NULL) {
     struct local_task *task = (struct local_task *) list;

@@ -52,7 +52,7 @@ enum {
 
 enum result { RESULT_OK, RESULT_STALE, RESULT_NO_CONTENT, RESULT_ERROR };
 
-_Static_assert(HEAD + RECORD + SNAPSHOT_PIECE <= SNAPSHOT_ANSWER_MIN,
+static_assert (HEAD + RECORD + SNAPSHOT_PIECE <= SNAPSHOT_ANSWER_MIN,
                "a piece fits");
 
 /* ------------------------------------------------------------ answering */

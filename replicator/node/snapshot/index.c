@@ -67,7 +67,7 @@ enum {
   EXTENDED = SLOT + EXTENSION,
 };
 
-_Static_assert(MISSED_AT + SNAPSHOTS_MISSED * MISSED <= SLOT, "all fit");
+static_assert (MISSED_AT + SNAPSHOTS_MISSED * MISSED <= SLOT, "all fit");
 
 static const char magic[8] = { 'D', 'U', 'E', 'T', 'S', 'N', 'A', 'P' };
 

@@ -7,7 +7,6 @@
 #define DUET_PIECE_FILE_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/piece-set.h"

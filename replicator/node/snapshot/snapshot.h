@@ -17,7 +17,6 @@
 #ifndef DUET_SNAPSHOT_H
 #define DUET_SNAPSHOT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #ifndef DUET_SNAPSHOT_TWIN_H
 #define DUET_SNAPSHOT_TWIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Makes TWIN equal to the first LENGTH bytes of FD, which are durable.  One

@@ -11,7 +11,6 @@
 #ifndef DUET_ALLOCATION_H
 #define DUET_ALLOCATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct allocation;

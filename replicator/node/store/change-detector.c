@@ -58,7 +58,7 @@ enum {
   LAG_S = 60,
 };
 
-_Static_assert((int) SIGNATURE_BLOCK == (int) FINGERPRINT_BLOCK_BYTES,
+static_assert ((int) SIGNATURE_BLOCK == (int) FINGERPRINT_BLOCK_BYTES,
                "a block is a block");
 
 /* The blocks that are monitored for changes (superblocks, labels and partition

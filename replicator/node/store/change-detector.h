@@ -6,7 +6,6 @@
 #ifndef DUET_CHANGE_DETECTOR_H
 #define DUET_CHANGE_DETECTOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef DUET_CONTENTS_H
 #define DUET_CONTENTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CONTENTS_VHD "a VHD image"

@@ -5,7 +5,6 @@
 #include "data-run.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <unistd.h>
 

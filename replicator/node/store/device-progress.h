@@ -5,7 +5,6 @@
 #ifndef DUET_DEVICE_PROGRESS_H
 #define DUET_DEVICE_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

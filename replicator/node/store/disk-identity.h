@@ -6,7 +6,6 @@
 #ifndef DUET_DISK_IDENTITY_H
 #define DUET_DISK_IDENTITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 #ifndef DUET_DISKNAME_H
 #define DUET_DISKNAME_H
 
-#include <stdbool.h>
-
 #include "format/meta.h"
 
 /* Stores a persistent identifier of the device FD in NAME.  The identifier

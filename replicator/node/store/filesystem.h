@@ -6,8 +6,6 @@
 #ifndef DUET_FILESYSTEM_H
 #define DUET_FILESYSTEM_H
 
-#include <stdbool.h>
-
 /* If PATH, which does not exist, would be created below /dev, /proc, /sys or
  * /run, returns that folder.  PATH is then probably a mistyped device name.
  * Otherwise returns NULL.

@@ -7,7 +7,6 @@
 #ifndef DUET_FINGERPRINT_FILE_H
 #define DUET_FINGERPRINT_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "format/fingerprint.h"

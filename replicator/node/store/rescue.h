@@ -7,7 +7,6 @@
 #ifndef DUET_RESCUE_H
 #define DUET_RESCUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { RESCUE_STEP = 1024 * 1024 }; /* bytes that are read at once */

@@ -6,7 +6,6 @@
 #include "signatures.h"
 
 #include <blkid.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

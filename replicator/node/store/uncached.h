@@ -5,7 +5,6 @@
 #ifndef DUET_UNCACHED_H
 #define DUET_UNCACHED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct uncached;

@@ -18,7 +18,6 @@
 #ifndef DUET_INFLIGHT_H
 #define DUET_INFLIGHT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { INFLIGHT_MAX = 4096 }; /* largest capacity */

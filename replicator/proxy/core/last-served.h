@@ -15,7 +15,6 @@
 #ifndef DUET_LAST_SERVED_H
 #define DUET_LAST_SERVED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "format/generation.h"

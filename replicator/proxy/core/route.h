@@ -46,7 +46,6 @@
 #ifndef DUET_ROUTE_H
 #define DUET_ROUTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -33,7 +33,6 @@
 #ifndef DUET_TURNS_H
 #define DUET_TURNS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "exportname.h"

@@ -19,7 +19,6 @@
 #ifndef DUET_UNFLUSHED_H
 #define DUET_UNFLUSHED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct unflushed;

@@ -10,7 +10,6 @@
 #ifndef DUET_CLIENT_H
 #define DUET_CLIENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -7,7 +7,6 @@
 #define DUET_GUARD_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define GUARD_NAME "duet-guard" /* of the process */

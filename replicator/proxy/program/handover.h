@@ -8,7 +8,6 @@
 #ifndef DUET_HANDOVER_H
 #define DUET_HANDOVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

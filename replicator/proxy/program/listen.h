@@ -5,7 +5,6 @@
 #ifndef DUET_LISTEN_H
 #define DUET_LISTEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "client.h"

@@ -12,7 +12,6 @@
 #ifndef DUET_BUFFER_H
 #define DUET_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -6,7 +6,6 @@
 #define DUET_FILEIO_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -6,7 +6,6 @@
 #ifndef DUET_FREE_SPACE_H
 #define DUET_FREE_SPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Only root can query a thin pool.  So duetctl saves the output of

@@ -5,7 +5,6 @@
 #ifndef DUET_HOST_NAMES_H
 #define DUET_HOST_NAMES_H
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

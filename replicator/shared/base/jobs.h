@@ -5,7 +5,6 @@
 #ifndef DUET_JOBS_H
 #define DUET_JOBS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct jobs;

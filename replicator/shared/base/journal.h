@@ -12,7 +12,6 @@
 #ifndef DUET_JOURNAL_H
 #define DUET_JOURNAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define JOURNAL_MESSAGE_ID "6b1f0c5e9d3a4c27a8e4d0b7f2596c31"

@@ -11,7 +11,6 @@
 #ifndef DUET_LIMITER_H
 #define DUET_LIMITER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

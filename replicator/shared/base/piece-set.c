@@ -10,7 +10,7 @@
 #include <string.h>
 
 enum { WORDS = PIECE_SET_LEAF / 64 };
-_Static_assert(WORDS == 64, "\"stored\" has one bit for each word");
+static_assert (WORDS == 64, "\"stored\" has one bit for each word");
 
 struct piece_leaf {
   uint64_t first;  /* piece of bit 0; a multiple of PIECE_SET_LEAF */

@@ -7,7 +7,6 @@
 #ifndef DUET_PIECE_SET_H
 #define DUET_PIECE_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

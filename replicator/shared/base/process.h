@@ -6,7 +6,6 @@
 #ifndef DUET_PROCESS_H
 #define DUET_PROCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

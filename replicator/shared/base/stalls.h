@@ -13,7 +13,6 @@
 #ifndef DUET_STALLS_H
 #define DUET_STALLS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -8,7 +8,6 @@
 #define DUET_TEMPORARY_SNAPSHOTS_H
 
 #include <fnmatch.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

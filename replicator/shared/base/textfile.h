@@ -9,7 +9,6 @@
 #define DUET_TEXTFILE_H
 
 #include <locale.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { TEXTFILE_MAX = 1024 * 1024 };

@@ -4,7 +4,7 @@
  * fractional part.
  */
 #include <inttypes.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -42,8 +42,8 @@ read_decimal (const char *text, struct decimal *number)
   if (!is_digit (text[*text == '.']))
     return NULL;
   for (; is_digit (*text); text++)
-    if (__builtin_mul_overflow (number->whole, 10, &number->whole) ||
-        __builtin_add_overflow (number->whole, *text - '0', &number->whole))
+    if (ckd_mul (&number->whole, number->whole, 10) ||
+        ckd_add (&number->whole, number->whole, *text - '0'))
       return NULL;
   if (*text == '.' && is_digit (text[1]))
     for (text++; is_digit (*text); text++) {
@@ -103,8 +103,7 @@ values_size (const char *text, uint64_t *bytes)
     return "not a size, write one as 256G";
   /* As in nbdkit, "s" means sectors. */
   if (is_unit (unit, "s") && number.part == 0)
-    return __builtin_mul_overflow (number.whole, SECTOR, bytes) ? "too large"
-                                                                : NULL;
+    return ckd_mul (bytes, number.whole, SECTOR) ? "too large" : NULL;
   if (*unit == ',')
     return "not a size: write a point before a fraction, as 1.5T";
   if (!read_size_unit (unit, &shift))
@@ -154,7 +153,7 @@ values_rate (const char *text, uint64_t *bytes)
   const char *unit = read_decimal (amount, &number);
   for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++, one *= 1000)
     if (unit != NULL && is_unit (unit, prefixes[i]) &&
-        !__builtin_mul_overflow (number.whole, one, &bits)) {
+        !ckd_mul (&bits, number.whole, one)) {
       *bytes = bits / 8 + number.part * one / number.scale / 8;
       return NULL;
     }
@@ -191,8 +190,8 @@ values_time (const char *text, uint32_t unit_ms, uint64_t *ms)
   }
   if (number.part * unit_ms % number.scale != 0)
     return "not a time: fractions of a millisecond are not allowed";
-  if (__builtin_mul_overflow (number.whole, unit_ms, ms) ||
-      __builtin_add_overflow (*ms, number.part * unit_ms / number.scale, ms))
+  if (ckd_mul (ms, number.whole, unit_ms) ||
+      ckd_add (ms, *ms, number.part * unit_ms / number.scale))
     return "too long";
   return NULL;
 }

@@ -6,7 +6,6 @@
 #ifndef DUET_VALUES_H
 #define DUET_VALUES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

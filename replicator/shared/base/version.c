@@ -24,7 +24,7 @@ enum {
   PATCH_BITS = 6,
   TIME_BITS = 45,
 };
-_Static_assert(MAJOR_BITS + MINOR_BITS + PATCH_BITS + TIME_BITS == 63,
+static_assert (MAJOR_BITS + MINOR_BITS + PATCH_BITS + TIME_BITS == 63,
                "the sign bit is clear");
 #define TIME_MAX (UINT64_C (1) << TIME_BITS)
 

@@ -13,7 +13,6 @@
 #define DUET_CONF_H
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "table.h"

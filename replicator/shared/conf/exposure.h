@@ -5,7 +5,6 @@
 #ifndef DUET_EXPOSURE_H
 #define DUET_EXPOSURE_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #include "conf.h"

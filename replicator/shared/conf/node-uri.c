@@ -7,7 +7,6 @@
  * client.  So libnbd gets a clean copy of such a file, which is only in memory.
  */
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

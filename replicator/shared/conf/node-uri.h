@@ -5,8 +5,6 @@
 #ifndef DUET_NODE_URI_H
 #define DUET_NODE_URI_H
 
-#include <stdbool.h>
-
 #define NODE_URI_NO_AUTHORITY                                              \
   "nothing can verify this server: add ?tls-psk-file=FILE to the URI, or " \
   "?tls-certificates=FOLDER with its authority in FOLDER/ca-cert.pem"

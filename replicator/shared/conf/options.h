@@ -9,7 +9,6 @@
 #ifndef DUET_OPTIONS_H
 #define DUET_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,8 +6,6 @@
 #ifndef DUET_POOLS_H
 #define DUET_POOLS_H
 
-#include <stdbool.h>
-
 #include "conf.h"
 
 /* The default pool needs no pool= line.  Its volumes are in DATA_FOLDER. */

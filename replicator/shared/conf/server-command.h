@@ -5,7 +5,6 @@
 #ifndef DUET_SERVER_COMMAND_H
 #define DUET_SERVER_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -186,7 +186,7 @@ static const struct conf_option file_options[] = {
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },
 };
 
-_Static_assert(sizeof node_options <= 64 * sizeof node_options[0],
+static_assert (sizeof node_options <= 64 * sizeof node_options[0],
                "the member \"given\" has a bit for each option");
 
 #define TABLE(list) list, sizeof (list) / sizeof (list)[0]

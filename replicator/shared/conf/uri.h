@@ -6,7 +6,6 @@
 #ifndef DUET_URI_H
 #define DUET_URI_H
 
-#include <stdbool.h>
 #include <sys/un.h>
 
 #include "net/paths.h"

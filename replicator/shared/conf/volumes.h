@@ -10,7 +10,6 @@
 #define DUET_VOLUMES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "conf.h"

@@ -54,7 +54,7 @@ enum {
   FLAG_STOPPED = 1,
 };
 
-_Static_assert(AT_SAMPLES + FINGERPRINT_SAMPLES * SAMPLE <= AT_CRC,
+static_assert (AT_SAMPLES + FINGERPRINT_SAMPLES * SAMPLE <= AT_CRC,
                "all blocks and samples fit into a slot");
 
 static const char magic[8] __attribute__ ((nonstring)) = "DUETSEEN";

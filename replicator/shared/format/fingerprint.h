@@ -12,7 +12,6 @@
 #ifndef DUET_CORE_FINGERPRINT_H
 #define DUET_CORE_FINGERPRINT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

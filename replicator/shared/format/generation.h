@@ -12,7 +12,6 @@
 #ifndef DUET_CORE_GENERATION_H
 #define DUET_CORE_GENERATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "reasons.h"

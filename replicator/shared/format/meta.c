@@ -212,13 +212,13 @@ enum {
   PAGE_CRC = PAGE_MAGIC + 12,
 };
 
-_Static_assert(SLOT_MADE_SIZE + 8 == SLOT_HISTORY, "no byte is unread");
-_Static_assert(SLOT_FORK_END <= SLOT_UNREADABLE && SLOT_RANGES_END <= SLOT_CRC,
+static_assert (SLOT_MADE_SIZE + 8 == SLOT_HISTORY, "no byte is unread");
+static_assert (SLOT_FORK_END <= SLOT_UNREADABLE && SLOT_RANGES_END <= SLOT_CRC,
                "all that is known of the data fits into a slot");
-_Static_assert(PAGE_CRC + 4 == META_PAGE, "a page is full");
-_Static_assert(META_MAP_OFFSET >= META_SLOTS * META_SLOT,
+static_assert (PAGE_CRC + 4 == META_PAGE, "a page is full");
+static_assert (META_MAP_OFFSET >= META_SLOTS * META_SLOT,
                "the map begins after the slots");
-_Static_assert(META_MAP_OFFSET % META_PAGE == 0, "map pages are aligned");
+static_assert (META_MAP_OFFSET % META_PAGE == 0, "map pages are aligned");
 
 #define RANGE_INVALID (UINT64_C (1) << 63)
 

@@ -7,7 +7,6 @@
 #ifndef DUET_CORE_META_H
 #define DUET_CORE_META_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "bitmaps-sizes.h"

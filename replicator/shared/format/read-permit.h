@@ -11,7 +11,6 @@
 #define DUET_READ_PERMIT_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A moment on CLOCK_BOOTTIME and on the wall clock.  Only the wall clock shows

@@ -6,8 +6,6 @@
 #ifndef DUET_CORE_REASONS_H
 #define DUET_CORE_REASONS_H
 
-#include <stdbool.h>
-
 #define REASON(name, what)       REASON_##name,
 #define ADVICE(name, what, todo) REASON (name, what)
 enum reason {

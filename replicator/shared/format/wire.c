@@ -51,12 +51,12 @@ enum hello_bit {
   HELLO_BITS = 31,
 };
 
-_Static_assert(WIRE_HELLO == HELLO_HISTORY + GEN_HISTORY * HELLO_ENTRY,
+static_assert (WIRE_HELLO == HELLO_HISTORY + GEN_HISTORY * HELLO_ENTRY,
                "the hello's parts fill it exactly");
-_Static_assert(WIRE_GREETING == 4 * sizeof (uint64_t),
+static_assert (WIRE_GREETING == 4 * sizeof (uint64_t),
                "the greeting is four numbers");
-_Static_assert(WIRE_TYPE_COUNT <= UINT8_MAX, "a type fits its byte");
-_Static_assert((size_t) BITMAPS_PAGE_BYTES <= WIRE_PAYLOAD_MAX,
+static_assert (WIRE_TYPE_COUNT <= UINT8_MAX, "a type fits its byte");
+static_assert ((size_t) BITMAPS_PAGE_BYTES <= WIRE_PAYLOAD_MAX,
                "a page of the map fits a frame");
 
 /* ------------------------------------------------------------- names */

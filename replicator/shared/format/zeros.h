@@ -5,7 +5,6 @@
 #ifndef DUET_CORE_ZEROS_H
 #define DUET_CORE_ZEROS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #define DUET_MIRROR_FILES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* MIRRORS_SETTINGS.  "duetctl mirror add" writes it. */

@@ -8,7 +8,6 @@
 #define DUET_NODE_DETAILS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct node_details {

@@ -11,7 +11,6 @@
 #define DUET_POOL_STATE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #define POOL_STATE_FOLDER "/run/duet-pools"
 

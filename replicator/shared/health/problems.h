@@ -17,7 +17,6 @@
 #define DUET_PROBLEMS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "advice.h"
 #include "base/problem-kinds.h"

@@ -6,7 +6,6 @@
 #define DUET_PROXY_ASK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "exportname.h"
 

@@ -2,7 +2,6 @@
 /*
  * accept.c: reads the weights in an Accept header.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>

@@ -6,7 +6,6 @@
 #ifndef DUET_NBD_CLIENT_H
 #define DUET_NBD_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef DUET_NBD_HANDSHAKE_H
 #define DUET_NBD_HANDSHAKE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,7 +26,7 @@ enum {
   NBD_HANDSHAKE_NAME_MAX = 224, /* longest export name, with its zero byte */
 };
 
-_Static_assert((int) NBD_HANDSHAKE_NAME_MAX >= (int) EXPORTNAME_MAX,
+static_assert ((int) NBD_HANDSHAKE_NAME_MAX >= (int) EXPORTNAME_MAX,
                "a proxy's own name fits");
 
 /* What the server has reported about the export. */

@@ -9,7 +9,6 @@
 #ifndef DUET_NBD_LIST_H
 #define DUET_NBD_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef DUET_NBD_SERVER_H
 #define DUET_NBD_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef DUET_CHANNEL_H
 #define DUET_CHANNEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

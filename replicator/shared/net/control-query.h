@@ -7,7 +7,6 @@
 #define DUET_CONTROL_QUERY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct control_query {

@@ -8,7 +8,6 @@
 #define DUET_DIAL_H
 
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lookup.h"

@@ -11,7 +11,6 @@
 #ifndef DUET_KEEPALIVE_H
 #define DUET_KEEPALIVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Enables TCP keepalive: a probe after IDLE_S seconds without a packet, and

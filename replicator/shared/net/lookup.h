@@ -9,7 +9,6 @@
 #ifndef DUET_LOOKUP_H
 #define DUET_LOOKUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

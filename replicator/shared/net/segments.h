@@ -9,7 +9,6 @@
 #ifndef DUET_SEGMENTS_H
 #define DUET_SEGMENTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include <sys/uio.h>

@@ -6,7 +6,6 @@
 #ifndef DUET_SOCKETFILE_H
 #define DUET_SOCKETFILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 #include <sys/un.h>

@@ -6,7 +6,6 @@
 #ifndef DUET_TLS_H
 #define DUET_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -19,7 +19,6 @@
 #ifndef DUET_CORE_BITMAPS_H
 #define DUET_CORE_BITMAPS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef DUET_CORE_FLUSH_WINDOW_H
 #define DUET_CORE_FLUSH_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Costs are in bytes. */

@@ -13,7 +13,6 @@
 #ifndef DUET_CORE_RANGE_LOCKS_H
 #define DUET_CORE_RANGE_LOCKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct ranges;
