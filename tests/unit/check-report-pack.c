@@ -33,9 +33,9 @@ stored_report (const char *host, char kind)
   json_auto_t *away = json_pack ("{s:{}}", "away");
   json_auto_t *value = kind == 'o'
     ? json_incref (report)
-    : report_pack (report, kind == 'c' ? none : away, none);
+    : report_pack_encode (report, kind == 'c' ? none : away, none);
 
-  return kind != '-' ? report_unpack (value) : NULL;
+  return kind != '-' ? report_pack_decode (value) : NULL;
 }
 
 START_TEST (a_report_is_packed_only_if_all_hosts_can_read_it)
@@ -50,8 +50,8 @@ START_TEST (a_report_is_packed_only_if_all_hosts_can_read_it)
     json_object_set_new (reports, id,
                          stored_report (id, clusters[_i].hosts[i]));
   }
-  json_auto_t *value = report_pack (report, hosts, reports);
-  json_auto_t *back = report_unpack (value);
+  json_auto_t *value = report_pack_encode (report, hosts, reports);
+  json_auto_t *back = report_pack_decode (value);
 
   ck_assert_int_eq (!has_key (value, "copies"), clusters[_i].is_packed);
   ck_assert (json_equal (back, report));
@@ -61,7 +61,7 @@ END_TEST
 START_TEST (a_cut_report_is_no_report)
 {
   json_auto_t *report = new_report ("a"), *none = json_object ();
-  json_auto_t *value = report_pack (report, none, none);
+  json_auto_t *value = report_pack_encode (report, none, none);
   const char *text = text_at (value, "zstd");
 
   ck_assert_uint_gt (strlen (text), 0);
@@ -69,7 +69,7 @@ START_TEST (a_cut_report_is_no_report)
     json_auto_t *cut = json_pack ("{s:s, s:s%}", "host", "a", "zstd", text,
                                   length);
 
-    ck_assert_ptr_null (report_unpack (cut));
+    ck_assert_ptr_null (report_pack_decode (cut));
   }
 }
 END_TEST

@@ -32,7 +32,7 @@ can_all_unpack (json_t *hosts, json_t *reports)
 }
 
 json_t *
-report_pack (json_t *report, json_t *hosts, json_t *reports)
+report_pack_encode (json_t *report, json_t *hosts, json_t *reports)
 {
   json_object_set_new (report, "unpacks", json_true ());
   json_object_del (report, "was_packed");
@@ -56,7 +56,7 @@ report_pack (json_t *report, json_t *hosts, json_t *reports)
 }
 
 json_t *
-report_unpack (json_t *value)
+report_pack_decode (json_t *value)
 {
   gsize packed_size;
 

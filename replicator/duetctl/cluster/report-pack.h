@@ -9,10 +9,10 @@
 #include <jansson.h>
 
 /* Returns the new value for REPORT in etcd.  It is compressed if each of the
- * record's HOSTS can read that, by the REPORTS from report_unpack.
+ * record's HOSTS can read that, as their decoded REPORTS show.
  */
-json_t *report_pack (json_t *report, json_t *hosts, json_t *reports);
+json_t *report_pack_encode (json_t *report, json_t *hosts, json_t *reports);
 /* Returns a new reference to the report in VALUE, or NULL if it is damaged. */
-json_t *report_unpack (json_t *value);
+json_t *report_pack_decode (json_t *value);
 
 #endif /* DUET_DUETCTL_REPORT_PACK_H */

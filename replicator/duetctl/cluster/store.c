@@ -157,7 +157,7 @@ check_record (const struct cluster *cluster, const json_t *stored)
 static void
 take_report (struct cluster *cluster, const json_t *pair, json_t *value)
 {
-  json_t *report = report_unpack (value);
+  json_t *report = report_pack_decode (value);
 
   if (strcmp (typed_report (value).host, cluster->me) == 0)
     cluster->lease = json_incref (json_object_get (pair, "lease"));
@@ -347,8 +347,8 @@ renew_report (const struct cluster *cluster, const json_t *report)
 bool
 cluster_report (struct cluster *cluster, json_t *report)
 {
-  json_auto_t *value = report_pack (report, cluster_hosts (cluster),
-                                    cluster->reports);
+  json_auto_t *value = report_pack_encode (report, cluster_hosts (cluster),
+                                           cluster->reports);
 
   json_object_set (cluster->reports, cluster->me, report);
   if (renew_report (cluster, value))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * guest-load.h: the load of the guests of this host, for the page and the hints.
+ * guest-load.h: the load of this host's guests, for the page and the hints.
  */
 #ifndef DUET_DUETCTL_GUEST_LOAD_H
 #define DUET_DUETCTL_GUEST_LOAD_H

@@ -56,7 +56,9 @@ succeeds alpha create vm2 64M --to=alpha,gamma
 for name in archive vm1 vm2; do
   does alpha $name 'write -P 1 0 16M'
 done
-start_writer "$(uri alpha vm1)" rate=150
+on_machine alpha systemd-run -q fio --name=guest --ioengine=nbd --rw=randrw \
+  --uri='nbd+unix:///?socket=/run/duetproxy/vm1.sock' --bs=16k --rate=2m,1m \
+  --size=16M --time_based --runtime=1h
 page_agrees well 0 '' gamma
 
 echo 'A stopped volume'
