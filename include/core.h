@@ -740,6 +740,33 @@ struct core *core_new (const struct core_config *config,
 void core_load_count (struct core *core, struct meta_count count);
 void core_free (struct core *core);
 
+/* What a node that has served alone knows of its peer's copy when it stops. */
+struct core_missed {
+  uint64_t node, cache_id, size;
+  struct gen_id gen;
+  struct meta_count count;
+  uint64_t peer;
+  struct gen_id peer_gen;
+  uint32_t seal_above;
+  bool was_target;
+};
+
+struct core_range {
+  uint64_t offset, length;
+};
+
+/* After a clean stop: do the dirty blocks suffice for a peer that returns
+ * sealed?  Then sets *MISSED.
+ */
+bool core_describe_missed (const struct core *core, struct core_missed *missed);
+/* Replaces *RANGE, which begins as zeros, with the next dirty blocks. */
+bool core_next_missed (const struct core *core, struct core_range *range);
+/* Gives the results of both to the next core, after core_load_count.  Nothing
+ * may have changed the data since the stop.  Ignores what does not fit.
+ */
+void core_load_missed (struct core *core, const struct core_missed *missed,
+                       const struct core_range *ranges, size_t count);
+
 /* Processes an event, and returns the actions to carry out.  The list is valid
  * until the next call.
  */

@@ -72,6 +72,8 @@ struct engine_config {
   bool insecure;         /* allow a link to another machine without TLS */
   /* The file with the resync queue of this host; NULL: no queue. */
   const char *resync_queue;
+  /* Keeps what the peer has missed across a restart; may be NULL. */
+  const char *missed_file;
   /* engine_new sets "boot", "version", "rollback" and "limit". */
   struct core_config core;
   struct arbiter_config arbiter; /* only with ARBITER_ETCD */

@@ -196,8 +196,12 @@ open_http (char *error, size_t error_size)
 static int
 duet_get_ready (void)
 {
+  static char missed[PATH_MAX];
   char error[MESSAGE], host[HOST_NAME_MAX + 1];
 
+  if (options.control != NULL &&
+      snprintf (missed, sizeof missed, "%s.missed", options.control) < PATH_MAX)
+    options.config.missed_file = missed;
   notice_before_fork ();
   process_prepare ();
   process_host_name (host, sizeof host);

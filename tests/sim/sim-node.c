@@ -548,6 +548,35 @@ node_init (struct sim *sim, int index)
   record->has_data = sim->options.seed % 16 == 3 && index == 0;
 }
 
+static void
+save_missed (struct node *node)
+{
+  struct sim_missed *missed = &node->missed;
+  struct core_range range = { 0, 0 };
+
+  missed->exists = core_describe_missed (node->core, &missed->head);
+  if (!missed->exists)
+    return;
+  for (missed->count = 0; core_next_missed (node->core, &range);) {
+    assert (missed->count < SIM_CELLS);
+    missed->ranges[missed->count++] = range;
+  }
+  memcpy (missed->cache, node->disk.cache, sizeof missed->cache);
+  memcpy (missed->written, node->disk.written, sizeof missed->written);
+}
+
+static void
+load_missed (struct node *node)
+{
+  struct sim_missed *missed = &node->missed;
+
+  if (missed->exists &&
+      memcmp (missed->cache, node->disk.cache, sizeof missed->cache) == 0 &&
+      memcmp (missed->written, node->disk.written, sizeof missed->written) == 0)
+    core_load_missed (node->core, &missed->head, missed->ranges, missed->count);
+  missed->exists = false;
+}
+
 void
 node_start (struct sim *sim, struct node *node)
 {
@@ -605,6 +634,7 @@ node_start (struct sim *sim, struct node *node)
                          sizeof node->disk.map);
   assert (node->core != NULL);
   core_load_count (node->core, node->disk.count);
+  load_missed (node);
   node_step (sim, node, &event);
 }
 
@@ -666,6 +696,7 @@ node_crash (struct sim *sim, struct node *node, bool power)
   for (i = 0; i < SIM_CONNS; i++)
     if (node->conns[i] != NULL)
       nbd_server_died (sim, node->conns[i], silent);
+  save_missed (node);
   core_free (node->core);
   node->core = NULL;
   forget (node);

@@ -291,6 +291,16 @@ struct accepted {
   uint64_t client, session;
 };
 
+/* What a clean stop leaves for the next process, as engine/missed-file.c. */
+struct sim_missed {
+  bool exists;
+  struct core_missed head;
+  struct core_range ranges[SIM_CELLS];
+  size_t count;
+  /* These stand for the time at which the data file was last changed. */
+  uint32_t cache[SIM_CELLS], written[SIM_CELLS];
+};
+
 struct node {
   int index;
   bool alive;
@@ -300,6 +310,7 @@ struct node {
   int64_t drift;        /* in SIM_DRIFT_UNIT: it goes so much faster */
   struct core *core;
   struct disk disk;
+  struct sim_missed missed;
   bool misses_files; /* its open files were deleted (sim-missing.c) */
   uint64_t boot;
   bool stopping;

@@ -146,8 +146,10 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   map = store_map (engine->store, &map_bytes);
   link_config.node = record.node;
   engine->core = core_new (&config->core, &record, map, map_bytes);
-  if (engine->core != NULL)
+  if (engine->core != NULL) {
     core_load_count (engine->core, store_count (engine->store));
+    engine_load_missed (engine);
+  }
   engine->link = link_new (&link_config, &engine_link_callbacks, engine, error,
                            error_size);
   if (engine->link == NULL)
@@ -352,6 +354,8 @@ engine_stop (struct engine *engine)
     engine_rescue_at_stop (engine);
   jobs_stop (engine->missing.jobs);
   jobs_stop (engine->log_jobs);
+  if (running)
+    engine_save_missed (engine);
 }
 
 void

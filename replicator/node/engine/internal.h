@@ -36,6 +36,7 @@
  *   chunk.c             reads and compares the chunks of a resync
  *   queue-file.c        shares the resync queue with the host's other nodes
  *   repair.c            fetches unreadable blocks from the peer
+ *   missed-file.c       keeps what the peer has missed across a restart
  *   map-memory.c        returns the memory of cleared maps to the system
  *   core-clock.c        the core's clock
  *
@@ -639,6 +640,10 @@ void engine_poll_return (struct engine *engine);
 void engine_poll_missing (struct engine *engine);
 /* Saves missing files before the node ends.  Call this after the last poll. */
 void engine_rescue_at_stop (struct engine *engine);
+
+/* missed-file.c.  Call these while no other thread runs. */
+void engine_load_missed (struct engine *engine);
+void engine_save_missed (const struct engine *engine);
 /* Returns false if there is nothing to report.  LOCK is held. */
 bool engine_describe_missing_locked (const struct engine *engine,
                                      char text[ENGINE_REASON]);

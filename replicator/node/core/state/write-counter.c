@@ -374,6 +374,31 @@ write_counter_seal (struct core *core)
   bitmaps_want_first (core->bitmaps);
 }
 
+/* Is this node alone, and would it compare nothing with a sealed peer? */
+bool
+write_counter_knows_missed (const struct core *core)
+{
+  const struct counters *counters = &core->counters;
+
+  return !core->record.both && core->record.data == DATA_CURRENT &&
+    !core->record.possibly_outdated && !core->disk.failed &&
+    (counters->known || counters->trusts_seal) &&
+    bitmaps_compares_nothing (core->bitmaps, counters->trusts_seal);
+}
+
+/* Without a seal, the peer still gets the comparison of the loaded map. */
+void
+write_counter_load_missed (struct core *core, const struct core_missed *missed)
+{
+  struct counters *counters = own (core);
+
+  counters->trusts_seal = true;
+  counters->node = missed->peer;
+  counters->gen = missed->peer_gen;
+  counters->seal_above = missed->seal_above;
+  counters->target = missed->was_target;
+}
+
 /* Has the peer sealed its copy since the last link that could carry data? */
 static bool
 has_sealed (const struct core *core)
@@ -491,12 +516,12 @@ write_counter_handshake (struct core *core, enum gen_verdict verdict)
   uint32_t i;
 
   counters->peer_is_sealed = is_unchanged && is_sealed &&
-    (counters->known || counters->was_backup);
+    (counters->known || counters->trusts_seal);
   counters->known = counters->peer_is_sealed ||
     (is_unchanged && counters->known);
-  if (counters->peer_is_sealed && counters->was_backup)
+  if (counters->peer_is_sealed && counters->trusts_seal)
     bitmaps_cancel_active (core->bitmaps);
-  counters->may_seal = counters->was_backup = false;
+  counters->may_seal = counters->trusts_seal = false;
   counters->node = core->peer.hello.record.node;
   counters->peer_counts = false;
   /* Sequence number 0 means that the frame was sent on an earlier link. */
@@ -621,7 +646,7 @@ write_counter_joined (struct core *core)
 void
 write_counter_write_failed (struct core *core)
 {
-  own (core)->known = own (core)->may_seal = own (core)->was_backup = false;
+  own (core)->known = own (core)->may_seal = own (core)->trusts_seal = false;
 }
 
 static void
@@ -630,11 +655,11 @@ note_role (struct core *core)
   struct counters *counters = own (core);
 
   if (core->disk.failed)
-    counters->may_seal = counters->was_backup = false;
+    counters->may_seal = counters->trusts_seal = false;
   else if (counters->counting) {
-    counters->was_backup = core->peering.relation == REL_SYNC &&
+    counters->trusts_seal = core->peering.relation == REL_SYNC &&
       !core_is_primary (core) && core->record.data == DATA_CURRENT;
-    if (counters->was_backup)
+    if (counters->trusts_seal)
       counters->gen = gen_current (&core->record);
   }
 }

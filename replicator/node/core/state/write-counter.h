@@ -60,10 +60,10 @@ struct counters {
    * comparison, or in "recent".  Then no other region has to be compared.
    */
   bool known;
-  /* This node was the backup on the last link.  So "known" holds if the former
-   * primary returns sealed.
+  /* "known" holds if the peer returns sealed: this node was the backup on the
+   * last link, or has loaded the blocks that the peer has missed.
    */
-  bool was_backup;
+  bool trusts_seal;
   uint64_t node, boot; /* the peer's ids at the last handshake */
   struct gen_id gen;   /* the newest generation that the peer may be in */
   bool target;         /* the peer was the target of a resync */
@@ -102,6 +102,9 @@ uint64_t write_counter_covered_ms (const struct core *core);
 
 bool write_counter_may_seal (const struct core *core);
 void write_counter_seal (struct core *core);
+bool write_counter_knows_missed (const struct core *core);
+void write_counter_load_missed (struct core *core,
+                                const struct core_missed *missed);
 
 uint32_t write_counter_for_hello (struct core *core);
 void write_counter_on_hello (struct core *core, const struct wire_frame *frame);

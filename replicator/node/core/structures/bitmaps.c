@@ -361,6 +361,13 @@ bitmaps_cancel_active (struct bitmaps *bitmaps)
   }
 }
 
+bool
+bitmaps_compares_nothing (const struct bitmaps *bitmaps, bool cancels)
+{
+  return bitmaps->compare_chunks == 0 ||
+    (cancels && bitmaps->compares_only_active);
+}
+
 void
 bitmaps_dirty (struct bitmaps *bitmaps, uint64_t offset, uint64_t length)
 {
@@ -587,6 +594,34 @@ bitmaps_next_chunk (const struct bitmaps *bitmaps, uint64_t chunk,
   assert (get_bit (bitmaps->dirty_map, i) || get_bit (bitmaps->compare_map, i));
   *found = i;
   return true;
+}
+
+uint64_t
+bitmaps_next_dirty (const struct bitmaps *bitmaps, uint64_t *offset)
+{
+  struct span chunks = { *offset / BITMAPS_CHUNK, bitmaps->chunks };
+  uint64_t first = *offset / BITMAPS_BLOCK;
+
+  if (*offset >= bitmaps->size)
+    return 0;
+  for (; (chunks.first = find_marked (bitmaps, chunks)) < chunks.end;
+       chunks.first++) {
+    uint64_t start = chunks.first * WORD;
+    uint64_t block = first > start ? first : start;
+    uint64_t word = bitmaps->block_map[chunks.first] >> (block - start);
+
+    if (word == 0)
+      continue;
+    block += (uint64_t) __builtin_ctzll (word);
+    word >>= __builtin_ctzll (word);
+    uint64_t blocks = word == UINT64_MAX ? WORD
+                                         : (uint64_t) __builtin_ctzll (~word);
+    uint64_t end = (block + blocks) * BITMAPS_BLOCK;
+
+    *offset = block * BITMAPS_BLOCK;
+    return (end < bitmaps->size ? end : bitmaps->size) - *offset;
+  }
+  return 0;
 }
 
 uint64_t

@@ -89,6 +89,8 @@ void bitmaps_compare_active (struct bitmaps *bitmaps);
  * comparison too.  The dirty bits stay.
  */
 void bitmaps_cancel_active (struct bitmaps *bitmaps);
+/* Is no comparison scheduled?  With CANCELS: after bitmaps_cancel_active. */
+bool bitmaps_compares_nothing (const struct bitmaps *bitmaps, bool cancels);
 
 /* --- regions ---------------------------------------------------------- */
 
@@ -245,6 +247,10 @@ bool bitmaps_are_clean (const struct bitmaps *bitmaps);
  */
 bool bitmaps_next_chunk (const struct bitmaps *bitmaps, uint64_t chunk,
                          uint64_t *found);
+/* Finds the first dirty blocks at or after *OFFSET, a multiple of the block's
+ * size.  They end within one chunk.  Returns their length, or 0.
+ */
+uint64_t bitmaps_next_dirty (const struct bitmaps *bitmaps, uint64_t *offset);
 uint64_t bitmaps_chunk_blocks (const struct bitmaps *bitmaps, uint64_t chunk);
 bool bitmaps_chunk_to_compare (const struct bitmaps *bitmaps, uint64_t chunk);
 
