@@ -145,6 +145,33 @@ fault_reboot (struct sim *sim, int node)
 }
 
 static void
+restart_cleanly (struct sim *sim, const struct sim_event *event)
+{
+  struct fault fault = { .length_us = sim_below (sim, 50 * SIM_MS), .dice = 1 };
+
+  sim->repairs--;
+  if (sim->nodes[event->a].alive && !sim->nodes[event->a].stopping)
+    strike_node (sim, &fault, (int) event->a, FAULT_STOP);
+}
+
+/* In every other stop, the peer restarts while it is alone, as in a move.  It
+ * is back first, as the models with one fault at a time require.
+ */
+static void
+strike_stop_of (struct sim *sim, const struct fault *fault)
+{
+  struct fault away = *fault;
+
+  if (fault->dice % 2 == 1) {
+    away.length_us += 300 * SIM_MS;
+    repair_after (sim, sim_below (sim, away.length_us), restart_cleanly,
+                  (uint32_t) (1 - fault->node), 0);
+    away.length_us += 300 * SIM_MS;
+  }
+  strike_node (sim, &away, fault->node, FAULT_STOP);
+}
+
+static void
 strike_both (struct sim *sim, const struct fault *fault)
 {
   struct fault other = *fault;
@@ -625,8 +652,8 @@ strike (struct sim *sim, const struct fault *fault)
              (unsigned long long) fault->length_us);
   switch (fault->kind) {
   case FAULT_CRASH:
-  case FAULT_POWER:
-  case FAULT_STOP: strike_node (sim, fault, fault->node, fault->kind); break;
+  case FAULT_POWER: strike_node (sim, fault, fault->node, fault->kind); break;
+  case FAULT_STOP: strike_stop_of (sim, fault); break;
   case FAULT_BOTH: strike_both (sim, fault); break;
   case FAULT_TOGETHER: strike_together (sim, fault); break;
   case FAULT_CUT: strike_cut (sim, fault); break;
