@@ -16,10 +16,10 @@ on_machine alpha bash -ec 'cd /etc/duet; file=$(echo witness-*.pem)
   url=$(grep -o "https://$0:[0-9]*" pair.conf)
   get=(curl -sSf --cacert $file --cert $file)
   state=$(sed -n "s/^etcd-prefix=//p" pair.conf)state
-  jq -n --arg s "$state" "{key: \$s + \"/\" | @base64,
-                           range_end: \$s + \"/g\" | @base64}" |
+  jq -n --arg s "$state" "{key: (\$s + \"/\" | @base64),
+                           range_end: (\$s + \"/g\" | @base64)}" |
     "${get[@]}" -d @- "$url/v3/kv/range" |
-    jq "{key: \"copy\" | @base64, value: [.kvs[].value] | max_by(length)}" \
+    jq "{key: (\"x\" | @base64), value: ([.kvs[].value] | max_by(length))}" \
       > /run/put.json
   "${get[@]}" -d @/run/put.json "$url/v3/kv/put?[1-6000]" > /dev/null
   echo "figure|$(jq -r .value /run/put.json | base64 -d | wc -c)|$(

@@ -60,7 +60,9 @@ build_older_packages ()
     touch -c -d 2000-01-01 "$older/../replicator/packaging/build-nbdkit.sh"
     ln -sfn "$(realpath "$BUILD/nbdkit")" "$older/nbdkit"
     build_older "$1" installed
-    DEB_BUILD_OPTIONS=noautodbgsym build_older "$1" deb-built PREBUILT=yes
+    # dpkg-shlibdeps must not find the libraries of another GCC first.
+    LD_LIBRARY_PATH=/usr/lib/$(dpkg-architecture -q DEB_HOST_MULTIARCH) \
+      DEB_BUILD_OPTIONS=noautodbgsym build_older "$1" deb-built PREBUILT=yes
   fi
   exec {packages_lock}>&-
 }
