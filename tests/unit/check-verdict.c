@@ -455,6 +455,19 @@ static const struct {
   { "yyy", "nnyy", { PROBLEM_DIVERGED }, "stopped", "critical" },
 };
 
+START_TEST (a_stopped_volume_explains_its_waiting_requests)
+{
+  struct health_volume volumes[2];
+  struct health_view view = make_view ("yyy", "nnyy", volumes);
+  json_auto_t *problems = json_array ();
+
+  volumes[0].problem = "text";
+  problems_add (problems, PROBLEM_STALLED, "vm1", "text");
+  problems_add (problems, PROBLEM_STALLED, "vm2", "text");
+  expect (&view, problems, PROBLEM_STALLED " vm2;stopped vm1;");
+}
+END_TEST
+
 START_TEST (the_state_of_a_volume_is_that_of_its_worst_problem)
 {
   struct health_volume volumes[2];
@@ -492,6 +505,7 @@ main (void)
   tcase_add_loop_test (tests,
                        the_state_of_a_volume_is_that_of_its_worst_problem, 0,
                        2 * COUNT (states));
+  tcase_add_test (tests, a_stopped_volume_explains_its_waiting_requests);
   tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
   tcase_add_test (tests, a_host_without_a_version_is_too_old);
   tcase_add_test (tests, each_byte_needs_room_on_two_hosts);

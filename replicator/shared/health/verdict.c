@@ -297,6 +297,8 @@ find_cause (const struct health_view *view, const json_t *problems,
   if (volume != NULL &&
       IS_AMONG (kind, PROBLEM_DEGRADED, PROBLEM_DOWN, PROBLEM_ONE_COPY))
     return explain_lack (view, problems, volume, kind);
+  if (volume != NULL && IS_AMONG (kind, PROBLEM_STALLED))
+    return problems_find (problems, PROBLEM_STOPPED, subject);
   if (volume != NULL && IS_AMONG (kind, PROBLEM_UNREADABLE))
     return explain_blocks (view, problems, volume);
   if (find_unreadable_folder (problem) != NULL)
