@@ -23,7 +23,7 @@ trace (const char *format, ...)
   if (!world.is_traced)
     return;
   dprintf (STDOUT_FILENO, "%8.3f ",
-           (double) (world.now_ms % 10000000) / SECOND);
+           (double) (world.now_ms % 10000000) / (double) SECOND);
   if (running != NULL && running->host != NULL)
     dprintf (STDOUT_FILENO, "%s/%-4d ", running->host->name, running->pid);
   va_start (arguments, format);

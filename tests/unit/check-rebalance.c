@@ -318,7 +318,8 @@ START_TEST (a_new_host_gets_its_share)
   uint64_t copies = rebalance (&scene) / (TOTAL / 40);
 
   ck_assert (copies >= 12 && copies <= 15);
-  ck_assert (measure (&scene).spread * 100 <= REBALANCE_SPREAD_PERCENT + 0.01);
+  ck_assert (measure (&scene).spread * 100 <=
+             (double) REBALANCE_SPREAD_PERCENT + 0.01);
 }
 END_TEST
 
@@ -445,7 +446,8 @@ judge_placement (struct search *search, struct scene *one, uint64_t moved)
   search->finds_better |= aims.shortages != reached->shortages ||
     aims.remote < reached->remote;
   if (aims.remote <= reached->remote && aims.apart <= reached->apart &&
-      aims.spread <= MAX (reached->spread, REBALANCE_SPREAD_PERCENT / 100.0))
+      aims.spread <=
+        MAX (reached->spread, (double) REBALANCE_SPREAD_PERCENT / 100.0))
     search->least = MIN (search->least, moved);
 }
 

@@ -40,7 +40,7 @@ make_view (const char *hosts, const char *copies,
       .is_in_maintenance = hosts[i] == 'm' || hosts[i] == 'M',
       .is_returning = hosts[i] == 'b' || hosts[i] == 'B',
       .has_clock = true,
-      .pools = { { "default", "/var/lib/duet", 500, 1000 } },
+      .pools = { { "default", "/var/lib/duet", 500, 1000, false, 0 } },
       .pool_count = 1,
     };
   for (size_t i = 0; i < view.volume_count; i++) {

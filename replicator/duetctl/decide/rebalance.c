@@ -606,7 +606,7 @@ level_pool (struct planner *planner, unsigned pool)
   size_t first = planner->draft->count;
   double change = 0;
 
-  if (measure_spread (ledger) * 100 <= REBALANCE_SPREAD_PERCENT)
+  if (measure_spread (ledger) * 100 <= (double) REBALANCE_SPREAD_PERCENT)
     return;
   pursue (planner,
           &(struct goal){ REBALANCE_FILL, pool, NO_HOST, NULL, NULL, false });

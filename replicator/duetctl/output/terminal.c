@@ -81,6 +81,6 @@ terminal_show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
 
   fprintf (out, "%-11s [", name);
   for (i = 0; i < WIDTH; i++)
-    fputc (i < (int) (part * WIDTH) ? '#' : '.', out);
+    fputc (i < (int) (part * (double) WIDTH) ? '#' : '.', out);
   fprintf (out, "] %d %%, ", (int) (part * 100));
 }
