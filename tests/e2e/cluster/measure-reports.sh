@@ -15,7 +15,7 @@ all_is_well alpha
 on_machine alpha bash -ec 'cd /etc/duet; file=$(echo witness-*.pem)
   url=$(grep -o "https://$0:[0-9]*" pair.conf)
   get=(curl -sSf --cacert $file --cert $file)
-  state=$(sed -n "s/^etcd-prefix=//p" pair.conf)state
+  state=/duet/cluster-1/state
   jq -n --arg s "$state" "{key: (\$s + \"/\" | @base64),
                            range_end: (\$s + \"/g\" | @base64)}" |
     "${get[@]}" -d @- "$url/v3/kv/range" |
