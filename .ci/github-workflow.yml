@@ -10,8 +10,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 100
     container:
-      # Debian 12 with git.
-      image: buildpack-deps:bookworm-scm
+      # Debian 12 with git, and GCC 16 in /usr/local.
+      image: gcc:16-bookworm
       # Test hosts need namespaces, cgroups, and loop devices that appear later.
       options: --privileged --init
       volumes:
