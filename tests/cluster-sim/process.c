@@ -52,11 +52,13 @@ static uint64_t tick_ms;
 
 #include <sanitizer/asan_interface.h>
 
-/* A process that ends or is killed does not free its memory. */
+/* A process that ends or is killed does not free its memory.  A jump to another
+ * stack would destroy the frames with which ASan detects a use after return.
+ */
 __attribute__ ((visibility ("default"))) const char *
 __asan_default_options (void)
 {
-  return "detect_leaks=0";
+  return "detect_leaks=0:detect_stack_use_after_return=0";
 }
 
 /* ASan must know the current stack.  NULL stands for the scheduler. */

@@ -34,8 +34,8 @@ diff <(node_status a | keys) <(http_get a status.json | keys) ||
 health_says b '^backup: '
 
 # Every name is in the manual, and every one of the manual is there but for
-# those of arbiter=etcd, the monitor, a cluster, and a comparison.
-diff <(documented 'duet\|process' | grep -v '^duet_host_\|^duet_cluster_' |
+# those of arbiter=etcd, the monitor, the host's page, and a comparison.
+diff <(documented 'duet\|process' | grep -v '^duet_\(host\|cluster\|volume\)_' |
        grep -v '^duet_arbiter_\|^duet_lease_left_seconds$' |
        grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
      <(metric_names a | grep -v ^duet_host_) ||
@@ -133,7 +133,7 @@ stop_node a
 # What arbiter=etcd adds; nothing answers there.
 start_node a "$(http_of a)" file="$dir/c.img" arbiter=etcd \
   etcd=http://127.0.0.1:1 clients=one
-diff <(documented 'duet\|process' | grep -v '^duet_host_\|^duet_cluster_' |
+diff <(documented 'duet\|process' | grep -v '^duet_\(host\|cluster\|volume\)_' |
        grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
      <(metric_names a | grep -v ^duet_host_) ||
   fail 'the manual has other names with etcd'
