@@ -57,7 +57,7 @@ enum {
 static_assert (AT_SAMPLES + FINGERPRINT_SAMPLES * SAMPLE <= AT_CRC,
                "all blocks and samples fit into a slot");
 
-static const char magic[8] __attribute__ ((nonstring)) = "DUETSEEN";
+static const char magic[8] = { 'D', 'U', 'E', 'T', 'S', 'E', 'E', 'N' };
 
 void
 fingerprint_encode (const struct fingerprint *fingerprint,

@@ -222,7 +222,7 @@ static_assert (META_MAP_OFFSET % META_PAGE == 0, "map pages are aligned");
 
 #define RANGE_INVALID (UINT64_C (1) << 63)
 
-static const char slot_magic[8] __attribute__ ((nonstring)) = "DUETMETA";
+static const char slot_magic[8] = { 'D', 'U', 'E', 'T', 'M', 'E', 'T', 'A' };
 static const uint32_t page_magic = UINT32_C (0x50414d44);  /* "DMAP" */
 static const uint32_t count_magic = UINT32_C (0x544e4344); /* "DCNT" */
 
