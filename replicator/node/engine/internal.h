@@ -365,9 +365,11 @@ struct engine_queue {
   /* LOCK guards the following fields. */
   bool updating; /* the job is queued or running */
   uint64_t due_ms;
+  uint64_t active_until_ms; /* so long, the timer polls for the next update */
+  uint64_t seen_answer_ms;  /* the slow call that has last woken the timer */
   /* Values of the last update. */
   enum queue_work work;
-  uint64_t requests;
+  uint64_t requests, told_answer_ms;
   uint32_t position;
   bool waits;
   uint64_t
@@ -653,6 +655,8 @@ bool engine_describe_missing_locked (const struct engine *engine,
  * time at which the timer must call again.  LOCK is held.
  */
 uint64_t engine_poll_queue_locked (struct engine *engine);
+/* Wakes the timer if the disk has answered a slow call.  LOCK is held. */
+void engine_note_answer_locked (struct engine *engine);
 
 /* log.c */
 void engine_log (struct engine *engine, const char *format, ...)

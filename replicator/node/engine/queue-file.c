@@ -136,20 +136,55 @@ count_requests_locked (struct engine *engine)
     engine->work.replica_bytes;
 }
 
-/* A node without requests, background work and a working set stays silent. */
+/* Do the other nodes lack news from this one, or does it wait for theirs? */
+static bool
+has_news (const struct engine *engine, const struct core_view *view,
+          uint64_t requests)
+{
+  const struct engine_queue *queue = &engine->queue;
+
+  return queue->work != WORK_NONE || requests != queue->requests ||
+    view->disk_late_ms != 0 ||
+    store_disk_answered_ms (engine->store) != queue->told_answer_ms;
+}
+
+/* A node without news and a working set stays silent. */
 static bool
 is_update_due (const struct engine_queue *queue, const struct core_view *view,
-               uint64_t requests)
+               bool is_active)
 {
   uint64_t now_ms = engine_now_ms ();
 
   if (work_of (view) != queue->work)
     return true;
-  if (queue->work != WORK_NONE || requests != queue->requests ||
-      view->disk_late_ms != 0)
+  if (is_active)
     return now_ms >= queue->due_ms;
   return view->marked_bytes != 0 &&
     now_ms >= queue->due_ms + QUEUE_IDLE_POLL_MS;
+}
+
+/* Reads do not wake the link.  So the timer of a node whose guest only reads
+ * would sleep until its entry has expired.
+ */
+static uint64_t
+next_poll_ms (const struct engine_queue *queue)
+{
+  uint64_t now_ms = engine_now_ms ();
+
+  if (now_ms >= queue->active_until_ms)
+    return UINT64_MAX;
+  return queue->due_ms > now_ms ? queue->due_ms : now_ms + QUEUE_SLOW_POLL_MS;
+}
+
+void
+engine_note_answer_locked (struct engine *engine)
+{
+  uint64_t answered_ms = store_disk_answered_ms (engine->store);
+
+  if (answered_ms == engine->queue.seen_answer_ms)
+    return;
+  engine->queue.seen_answer_ms = answered_ms;
+  pthread_cond_signal (&engine->timer_wake);
 }
 
 uint64_t
@@ -160,14 +195,20 @@ engine_poll_queue_locked (struct engine *engine)
   struct queue_input *input;
   struct core_view view;
 
-  if (engine->config.resync_queue == NULL || queue->updating ||
-      engine->stopping)
+  if (engine->config.resync_queue == NULL || engine->stopping)
     return UINT64_MAX;
+  if (queue->updating)
+    return next_poll_ms (queue);
   core_view (engine->core, &view);
   requests = count_requests_locked (engine);
-  if (!is_update_due (queue, &view, requests))
-    return queue->work != WORK_NONE ? queue->due_ms : UINT64_MAX;
+  bool is_active = has_news (engine, &view, requests);
+
+  if (is_active)
+    queue->active_until_ms = engine_now_ms () + QUEUE_EXPIRES_MS;
+  if (!is_update_due (queue, &view, is_active))
+    return next_poll_ms (queue);
   queue->work = work_of (&view);
+  queue->told_answer_ms = store_disk_answered_ms (engine->store);
   input = job_new (sizeof *input);
   *input = (struct queue_input){
     .work = queue->work,
@@ -179,10 +220,10 @@ engine_poll_queue_locked (struct engine *engine)
     .work_bytes = core_resync_work (engine->core),
     .disk = store_disk_number (engine->store),
     .marked_bytes = view.marked_bytes,
-    .answered_ms = store_disk_answered_ms (engine->store),
+    .answered_ms = queue->told_answer_ms,
   };
   queue->requests = requests;
   queue->updating = true;
   jobs_add (queue->jobs, run_update, input);
-  return UINT64_MAX;
+  return next_poll_ms (queue);
 }

@@ -208,6 +208,8 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
     pthread_cond_broadcast (&engine->applied); /* see engine_stop */
   if (atomic_load (&engine->deadline_ms) < engine->timer_target)
     pthread_cond_signal (&engine->timer_wake);
+  if (core_is_asleep (engine->core))
+    engine_note_answer_locked (engine);
   return has_own;
 }
 
@@ -284,18 +286,20 @@ report_progress_locked (struct engine *engine, uint64_t *seen)
 
 /* While an operation is late, tells the core if the disk works for other
  * requests.  *POLLED_MS is the time of the last poll; 0: nothing was late.
+ * Returns the time of the next poll.
  */
-static void
+static uint64_t
 report_busy_locked (struct engine *engine, uint64_t *polled_ms)
 {
   uint64_t now_ms = engine_now_ms (), last_ms = *polled_ms;
+  uint64_t pause_ms = engine->config.core.dead_ms / 2;
 
   if (!core_disk_is_late (engine->core)) {
     *polled_ms = 0;
-    return;
+    return UINT64_MAX;
   }
-  if (last_ms != 0 && now_ms < last_ms + engine->config.core.dead_ms / 2)
-    return;
+  if (last_ms != 0 && now_ms < last_ms + pause_ms)
+    return last_ms + pause_ms;
   *polled_ms = now_ms;
   uint64_t since_ms = clock_ms () - (now_ms - last_ms);
   bool has_answered = engine->queue.answered_ms > since_ms ||
@@ -305,6 +309,7 @@ report_busy_locked (struct engine *engine, uint64_t *polled_ms)
   if (store_disk_is_busy (engine->store, has_answered) && last_ms != 0)
     engine_step (engine, &(struct core_event){ .type = EV_STORE_BUSY });
   pthread_mutex_lock (&engine->lock);
+  return now_ms + pause_ms;
 }
 
 static void
@@ -324,7 +329,7 @@ engine_timer (void *opaque)
   pthread_mutex_lock (&engine->lock);
   while (engine->running) {
     report_progress_locked (engine, &progress);
-    report_busy_locked (engine, &busy_ms);
+    uint64_t next_busy_ms = report_busy_locked (engine, &busy_ms);
     uint64_t now = engine_now_ms ();
     uint64_t deadline = core_deadline (engine->core);
     struct core_event tick = { .type = EV_TICK };
@@ -355,6 +360,8 @@ engine_timer (void *opaque)
     queue_ms = engine_poll_queue_locked (engine);
     if (deadline > queue_ms)
       deadline = queue_ms;
+    if (deadline > next_busy_ms)
+      deadline = next_busy_ms > now ? next_busy_ms : now + 1;
     uint64_t longest_ms = core_is_asleep (engine->core) ? LONGEST_ASLEEP_MS
                                                         : LONGEST_MS;
 
