@@ -12,9 +12,10 @@ In these comments, a link to "#heading" leads to DOCUMENT if DOCUMENT has the
 heading, and otherwise to recovery.md.
 
 The files REFUSALS have duetctl's table of refusals, and the macros in it.  They
-become one more section.  So do the errors and problems that the C files in the
-folder CLUSTER and the commands for hosts report.  That section omits messages
-that have only common words, or that a table in DOCUMENT explains.
+become one more section.  So do the errors of the C files in the folder CLUSTER
+and of the commands for hosts, with the findings about a cluster.  That section
+omits messages that have only common words, or that a table in DOCUMENT
+explains.
 """
 
 import re
@@ -35,11 +36,11 @@ BLOCK = re.compile(
     r'(?:[|*].*\n|\n)*(?P<end><!-- end -->\n)')
 HEAD = '| message | explanation |\n|---|---|\n'
 # The functions that report a message, and the index of its argument.
-REPORTERS = {'complain': 0, 'fail_with': 1, 'problems_add': 3,
-             'complain_advise': 1, 'fail_advising': 2, 'problems_advise': 4}
+REPORTERS = {'complain': 0, 'fail_with': 1, 'complain_advise': 1,
+             'fail_advising': 2, 'FINDING': 4}
 CALL = re.compile(rf'\b({"|".join(REPORTERS)}) \(')
 TOKEN = re.compile(rf"{LITERAL}|'(?:[^'\\]|\\.)'|[(),]")
-CONVERSION = re.compile(r'(?:%[-.*\d]*[lz]*[a-z])+')
+CONVERSION = re.compile(r'(?:%[-.*\d]*[lz]*[a-z]|\$\d)+')
 # A reader cannot find a message by these words.
 COMMON = set('a as be because cannot changed command complete exists has is '
              'not nothing reached read renamed saved sent text the '
@@ -140,6 +141,8 @@ def cluster_as_section(folder: Path, document: str) -> str:
     """Returns the messages of a cluster in the format of REASON_TABLE."""
     paths = [*folder.glob('*.[ch]'), *folder.parent.glob('commands/host-*.c')]
     source = ''.join(path.read_text('utf-8') for path in sorted(paths))
+    for table in folder.parents[1].glob('shared/health/finding-table.h'):
+        source += table.read_text('utf-8').partition('/* --- A cluster */')[2]
     messages = sorted(set(find_messages(source, find_macros(source))),
                       key=lambda text: (text.lstrip('".: ').lower(), text))
     explained = BLOCK.sub('', document)

@@ -386,10 +386,6 @@ enum {
   ENGINE_CLIENTS = 8,
 };
 
-#define ENGINE_PATH_DOWN                                               \
-  "the path to %s is down: check its cable, switch and firewall, and " \
-  "that the peer has this address"
-
 /* Totals since the start of the node.  They are cheap to read. */
 struct engine_load {
   uint64_t boot; /* changes when the totals begin again */

@@ -45,7 +45,7 @@ $(BUILD)/gen/cluster-page.inc: replicator/cluster-page/page.html
 $(PAGES): $(addprefix $(PAGE)/,page.pl common.css common.js)
 	@mkdir -p $(@D)
 	$(call say,PAGE)
-	$(Q)perl $(PAGE)/page.pl $(filter %.html,$^) > $@
+	$(Q)perl $(PAGE)/page.pl $(filter %.html,$^) $(@:.inc=.html) > $@
 
 $(call obj,$(PAGE)/page.c): $(BUILD)/gen/page.inc
 $(call obj,$(STATUS_SRC)): $(BUILD)/gen/cluster-page.inc

@@ -54,7 +54,7 @@ $(BUILD)/tests/check-retain $(BUILD)/tests/check-waits \
 $(BUILD)/tests/check-history-story $(BUILD)/tests/check-report-pack \
   $(BUILD)/tests/check-overview $(BUILD)/tests/check-downtime \
   $(BUILD)/tests/check-logins $(BUILD)/tests/check-conf \
-  $(BUILD)/tests/check-life \
+  $(BUILD)/tests/check-life $(BUILD)/tests/check-alerts \
   $(BUILD)/tests/check-gate $(BUILD)/tests/check-sender: $(BUILD)/libduetctl.a
 $(BUILD)/tests/check-output: $(BUILD)/libduetctl.a
 
@@ -231,7 +231,7 @@ demo-built: all $(TOOLS)
 
 # The verdict, and all that it calls in its folder.
 VERDICT := $(wildcard $(patsubst %,replicator/shared/health/%.c,verdict* \
-  health-view problems advice listed node-state node-details))
+  findings advice))
 
 .PHONY: tidy-built
 tidy-built: $(call obj,$(PURE) $(VERDICT) $(DUETCTL_SRC))

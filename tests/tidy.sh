@@ -25,12 +25,10 @@ pure_imports='
 # Only these may also make text.
 text_objects='wire exportname'
 text_imports='snprintf __snprintf_chk'
-# The verdict may also build JSON in memory, and convert text.
+# The verdict may also make text.  It knows no JSON.
 verdict_imports='
-  json_(array|object|string|integer|true|false|null|pack|sprintf)(_[a-z_]*)?
-  json_deep_copy json_delete vsnprintf __vsnprintf_chk strdup strncasecmp
-  strtoull __isoc23_strtoull
-  pool_state_parse textfile_make_printable values_human_size'
+  reallocarray vasprintf __vasprintf_chk stpcpy imaxabs
+  textfile_make_printable values_human_size'
 
 faults=0
 

@@ -13,54 +13,59 @@
 #include "http/http.h"
 #include "samples.h"
 #include "volume-metrics.h"
+#include "world-metrics.h"
 
 enum { CONF_POLL_S = 5 };
 
-static const char page[] = {
+static const unsigned char page[] = {
 #include "cluster-page.inc"
 };
 
 /* ------------------------------------------------------------------ answers */
 
-/* Returns NULL after setting ANSWER. */
-static json_t *
-read_overview (struct http_answer *answer, int stop)
+/* Returns false after setting ANSWER. */
+static bool
+read_overview (struct overview *overview, struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory";
-  json_t *overview = overview_read (stop, error);
 
-  if (overview == NULL)
-    http_line (answer, 503, "%s", error);
-  return overview;
+  if (overview_read (overview, stop, error))
+    return true;
+  http_line (answer, 503, "%s", error);
+  return false;
 }
 
 static void
 say_overview (struct http_answer *answer, int stop)
 {
-  json_t *overview = read_overview (answer, stop);
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
 
-  if (overview == NULL)
+  if (!read_overview (&overview, answer, stop))
     return;
-  json_object_update_new (
-    overview,
-    json_pack ("{s:o, s:o?}", "samples", samples_list (), "history",
-               json_load_file (OVERVIEW_HISTORY_FILE, 0, NULL)));
-  http_json (answer, overview);
+  json_t *json = overview_json (&overview);
+
+  json_object_update_new (json,
+                          json_pack ("{s:o, s:o?}", "samples", samples_list (),
+                                     "history",
+                                     world_file_load (WORLD_HISTORY)));
+  http_json (answer, json);
 }
 
 static void
 say_metrics (struct http_answer *answer, int stop)
 {
-  json_auto_t *overview = read_overview (answer, stop);
-  struct metrics *m = overview != NULL ? metrics_new (false) : NULL;
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
   size_t length = 0;
   char *text = NULL;
 
-  if (overview == NULL)
+  if (!read_overview (&overview, answer, stop))
     return;
+  struct metrics *m = metrics_new (false);
+
   if (m != NULL) {
-    list_metrics_of_cluster (m, overview);
-    volume_metrics_write (m, json_object_get (overview, "volumes"));
+    world_metrics_write (m, &overview.world, &overview.verdict);
+    list_metrics_of_volumes (m, overview.sources.volumes);
+    volume_metrics_write (m, overview.sources.volumes);
     text = metrics_end (m, &length);
   }
   http_say (answer, metrics_content_type (false), text, length);
@@ -69,14 +74,15 @@ say_metrics (struct http_answer *answer, int stop)
 static void
 say_health (struct http_answer *answer, int stop)
 {
-  json_auto_t *overview = read_overview (answer, stop);
-  const json_t *first = json_array_get (json_object_get (overview, "causes"),
-                                        0);
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
 
-  if (first != NULL)
-    http_line (answer, 503, "%s: %s", text_at (first, "subject"),
-               text_at (first, "text"));
-  else if (overview != NULL)
+  if (!read_overview (&overview, answer, stop))
+    return;
+  if (overview.verdict.cause_count > 0)
+    http_line (answer, 503, "%s: %s",
+               overview.verdict.causes[0]->finding->subject,
+               overview.verdict.causes[0]->finding->text);
+  else
     http_line (answer, 200, "nothing needs attention");
 }
 
@@ -89,7 +95,7 @@ on_request (void *unused, const struct http_request *request,
     *answer = (struct http_answer){ .status = 200,
                                     .type = "text/html; charset=utf-8",
                                     .policy = PAGE_POLICY,
-                                    .constant = page,
+                                    .constant = (const char *) page,
                                     .length = sizeof page };
   else if (strcmp (request->path, "/cluster.json") == 0)
     answer->later = say_overview;

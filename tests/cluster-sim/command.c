@@ -91,20 +91,23 @@ command_answer_question (void)
 
   require (lock == NULL, "question: %s is locked while a question waits", lock);
   process_sleep (pick (40 * SECOND));
-  process_give_input (running, pick (4) != 0 ? "yes\n" : "no\n");
+  bool agrees = pick (4) != 0 ||
+    (running->job != NULL && running->job->is_agreed);
+
+  process_give_input (running, agrees ? "yes\n" : "no\n");
 }
 
 typeof (advice_append) __real_advice_append;
 
-WRAP (void, advice_append, char *text, size_t size, const json_t *advice)
+WRAP (void, advice_append, char *text, size_t size, const struct advice *advice)
 {
-  if (running->job != NULL)
-    list_foreach (step, advice) {
-      json_t *noted = json_copy (step);
+  json_auto_t *steps = running->job != NULL ? findings_json_advice (advice)
+                                            : NULL;
 
-      json_object_set_new (noted, "host", json_string (running->host->name));
-      json_array_append_new (running->job->advice, noted);
-    }
+  list_foreach (step, steps) {
+    json_object_set_new (step, "host", json_string (running->host->name));
+    json_array_append (running->job->advice, step);
+  }
   __real_advice_append (text, size, advice);
 }
 
@@ -131,7 +134,7 @@ command_start (struct host *host, const char *line)
   job->line = strdup (line);
   job->words = words.we_wordv;
   job->verb = job->words[1];
-  job->name = job->words[2];
+  job->name = job->words[2] != NULL ? job->words[2] : "";
   job->advice = json_array ();
   job->erases = strstr (line, "--data") != NULL;
   job->keeps = strstr (line, "--keep") != NULL;

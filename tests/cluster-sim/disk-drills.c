@@ -4,8 +4,6 @@
  * is replaced.
  */
 #include "admin.h"
-#include "health/cluster-view.h"
-#include "health/problems.h"
 
 enum { MINUTE = 60 * SECOND, FOREVER_MS = 1000 * MINUTE };
 
@@ -24,11 +22,12 @@ expect_report (const struct host *broken, int pool)
                                     broken->name);
 
   host_foreach (host) {
-    json_auto_t *view = disk_load (host->disk, CLUSTER_VIEW_FILE);
-    const json_t *problems = json_object_get (view, "problems");
+    json_auto_t *view = world_load_view (host);
+    CLEANUP_FINDINGS struct findings found = findings_parse (
+      json_object_get (view, "problems"));
 
-    require (problems_find (problems, PROBLEM_POOL, subject) != NULL &&
-               problems_find (problems, PROBLEM_DOWN, broken->name) == NULL,
+    require (findings_find (&found, PROBLEM_POOL, subject) != NULL &&
+               findings_find (&found, PROBLEM_DOWN, broken->name) == NULL,
              "report: %s does not show %s", host->name, subject);
   }
 }

@@ -144,7 +144,9 @@ static void
 lose_and_remove (struct process *change, struct host *host)
 {
   struct host *lost = change->host;
-  json_auto_t *advice = ADVISE ({ ADVICE_REMOVE_LOST, lost->name });
+  CLEANUP_ADVICE struct advice *steps = ADVISE (
+    { ADVICE_REMOVE_LOST, lost->name });
+  json_auto_t *advice = findings_json_advice (steps);
 
   world_lose_host (lost);
   if (host == lost || host->is_unwanted || !is_recorded_host (host))

@@ -30,7 +30,7 @@ typeof (waitpid) __real_waitpid;
 static void
 prepare_world (uint64_t seed, int count)
 {
-  static struct world clusters[HOSTS_MAX + 1];
+  static struct model_world clusters[HOSTS_MAX + 1];
 
   world.seed = seed;
   if (clusters[count].host_count == 0) {
@@ -126,7 +126,11 @@ run_as_test (void)
     return false;
   for (unsigned i = 0; drills_name (i) != NULL; i++) {
     drills_wanted = drills_name (i);
-    if (!run_seeds (1, SEEDS_PER_DRILL / SLOWNESS, false))
+    unsigned seeds = is_word (drills_wanted, "follow_printed_advice")
+      ? ADVICE_COUNT
+      : SEEDS_PER_DRILL;
+
+    if (!run_seeds (1, seeds / SLOWNESS, false))
       return false;
   }
   drills_wanted = "";

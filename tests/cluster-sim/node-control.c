@@ -15,6 +15,13 @@
   json_pack ("{s:s, s:s*}", "error", text, "error_id", \
              reason_name (reason_of_text (text)))
 
+/* Such a node takes over as soon as etcd agrees. */
+static bool
+is_candidate (const struct node *node)
+{
+  return node->state == NODE_WAITING && node->peer == NULL && node->was_in_sync;
+}
+
 static const char *
 state_of (const struct node *node)
 {
@@ -22,6 +29,8 @@ state_of (const struct node *node)
     return node_serves (node) ? "primary" : "backup";
   if (node->state == NODE_FAILED || node->state == NODE_HUNG)
     return "failed";
+  if (is_candidate (node))
+    return "candidate";
   return node->state == NODE_SOLO ? "solo"
     : node->state == NODE_TARGET  ? "syncing"
                                   : "waiting";
@@ -62,9 +71,9 @@ reason_of (struct node *node)
 {
   if (node->state == NODE_FAILED)
     return reason_text (REASON_DATA_ERROR);
-  return node_needs_recovery (node)
-    ? reason_text (REASON_ETCD_UNKNOWN_GENERATION)
-    : state_of (node);
+  if (node_needs_recovery (node))
+    return reason_text (REASON_ETCD_UNKNOWN_GENERATION);
+  return is_candidate (node) ? reason_text (REASON_LINK_LOST) : state_of (node);
 }
 
 static json_t *

@@ -163,6 +163,8 @@ node_start (const char *name, const struct volume_conf *conf, pid_t pid)
 static void
 forget_peer (struct node *node)
 {
+  if (node->peer != NULL)
+    node->was_in_sync = node->state == NODE_IN_SYNC;
   node->peer = NULL;
   node->acts_ms = world.now_ms + pick (DEAD_MS);
   if (node->state != NODE_SOLO)

@@ -4,7 +4,6 @@
  * The administrator knows which hosts are lost, and nothing else.
  */
 #include "admin.h"
-#include "health/cluster-view.h"
 
 enum {
   POLL_MS = 2 * SECOND,
@@ -77,8 +76,8 @@ recovery_replace_disk (struct host *host, int pool)
 }
 
 /* The administrator has saved these files, or does not need them. */
-static void
-delete_by_hand (struct host *host, const char *start)
+void
+recovery_delete_by_hand (struct host *host, const char *start)
 {
   trace ("ADVICE on %s: rm -r %s*", host->name, start);
   rules_check_unused (host, start);
@@ -116,18 +115,26 @@ applies (const json_t *step)
   return !text_is (step, "id", "continue-addition") || lost == 0;
 }
 
-/* Returns the command that removes the lost hosts of HOST, or NULL. */
-static char *
-format_removal (const struct host *host)
+char *
+recovery_list_lost (const struct host *host)
 {
-  CLEANUP_FREE char *names = NULL;
+  char *names = NULL;
 
   host_foreach (one)
     if (one->is_lost &&
         strstr (disk_text (host->disk, PAIR_FILE),
                 files_text ("node=%s ", one->name)) != NULL)
-      format_append (&names, " %s", one->name);
-  return names != NULL ? format_text ("duetctl host remove%s --yes", names)
+      format_append (&names, names != NULL ? " %s" : "%s", one->name);
+  return names;
+}
+
+/* Returns the command that removes the lost hosts of HOST, or NULL. */
+static char *
+format_removal (const struct host *host)
+{
+  CLEANUP_FREE char *names = recovery_list_lost (host);
+
+  return names != NULL ? format_text ("duetctl host remove %s --yes", names)
                        : NULL;
 }
 
@@ -181,7 +188,7 @@ move_named_files (const struct job *job, const json_t *step)
 
   if (text_is (step, "id", "move-files") &&
       strstr (job->output.bytes, files_text ("on %s: %s", host, file)) != NULL)
-    delete_by_hand (world_find_host (host), file);
+    recovery_delete_by_hand (world_find_host (host), file);
 }
 
 void
@@ -228,7 +235,7 @@ act_by_hand (const json_t *problem, const json_t *step)
     return;
   if (text_is (step, "id", "delete-files") ||
       text_is (step, "id", "move-files"))
-    delete_by_hand (host, text_at (step, "about"));
+    recovery_delete_by_hand (host, text_at (step, "about"));
   if (text_is (step, "id", "edit-addresses"))
     drills_edit_addresses (host);
   if (text_is (step, "id", "open-ports"))
@@ -263,14 +270,14 @@ move_leftover (const char *place)
     if (host->nodes[i] != NULL && is_word (host->nodes[i]->file, file))
       return;
   if (host->is_on && host->followed == number_at (world.record, "revision"))
-    delete_by_hand (host, file);
+    recovery_delete_by_hand (host, file);
 }
 
 /* Follows the problems that "duetctl list" shows on HOST. */
 static void
 follow_problems (struct host *host)
 {
-  json_auto_t *view = disk_load (host->disk, CLUSTER_VIEW_FILE);
+  json_auto_t *view = world_load_view (host);
   json_auto_t *advice = json_array ();
 
   list_foreach (problem, json_object_get (view, "problems")) {

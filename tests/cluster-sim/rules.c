@@ -2,7 +2,6 @@
 /*
  * rules.c: the rules that hold at any time.  README.md lists them.
  */
-#include "health/cluster-view.h"
 #include "queue.h"
 
 enum {
@@ -515,7 +514,8 @@ rules_check_status (const struct job *job, int status)
     check_host_status (job, status);
   else if (!is_word (job->verb, "pool") && !is_word (job->verb, "witness") &&
            !is_word (job->verb, "rebalance") && !is_word (job->verb, "pause") &&
-           !is_word (job->verb, "resume"))
+           !is_word (job->verb, "resume") && !is_word (job->verb, "restart") &&
+           !is_word (job->verb, "switchover"))
     check_volume_status (job, status);
 }
 
@@ -571,7 +571,7 @@ rules_check_reported (const struct process *timer)
         volume->in_sync_ms + REPORT_AGE_MS >= timer->began_ms)
       continue;
     if (view == NULL)
-      view = disk_load (timer->host->disk, CLUSTER_VIEW_FILE);
+      view = world_load_view (timer->host);
     const json_t *copy = json_object_get (json_object_get (view, "volumes"),
                                           volume->name);
 

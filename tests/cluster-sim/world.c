@@ -6,11 +6,13 @@
 
 #include "world.h"
 
+#include "health/world-file.h"
+
 #define FIRST_KEY "duet:00112233445566778899aabbccddeeff\n"
 
 enum { TIMER_MS = 10 * SECOND, CHECK_MS = 30 * SECOND };
 
-struct world world;
+struct model_world world;
 
 /* Exists only in a build for coverage. */
 void __gcov_dump (void) __attribute__ ((weak));
@@ -94,9 +96,9 @@ world_create (void)
     "tls-psk=" LINK_KEY_FILE "\nnbd-tls-psk=" NBD_KEY_FILE "\n"
     "pool=" NAMED_POOL " " NAMED_MOUNT "\n";
 
-  world = (struct world){ .seed = world.seed,
-                          .is_traced = world.is_traced,
-                          .now_ms = UINT64_C (1800000000) * SECOND };
+  world = (struct model_world){ .seed = world.seed,
+                                .is_traced = world.is_traced,
+                                .now_ms = UINT64_C (1800000000) * SECOND };
   for (int i = 0; i < 2; i++) {
     struct disk *disk = world_add_host ()->disk;
 
@@ -327,4 +329,13 @@ world_tick (void)
     if (volume->is_recorded && volume->is_created && !volume->is_idle &&
         pick (volume->is_moving ? 2 : 150) == 0)
       world_write (volume);
+}
+
+json_t *
+world_load_view (const struct host *host)
+{
+  json_auto_t *file = disk_load (host->disk, WORLD_FILE);
+
+  return json_incref (json_object_get (
+    json_object_get (file, world_file_part_name (WORLD_CLUSTER)), "value"));
 }

@@ -202,7 +202,7 @@ struct host {
   struct process *timer, *check, *finisher;
 };
 
-extern struct world {
+extern struct model_world {
   uint64_t seed, pool_seed, random, now_ms;
   char variant[128]; /* of the seed, for the message of a failure */
   bool is_traced;
@@ -251,6 +251,8 @@ unsigned world_write (struct model_volume *volume);
 void world_tick (void);
 /* NAME may also be an id or an address.  Returns NULL if no host has it. */
 struct host *world_find_host (const char *name);
+/* Returns the view of the cluster that HOST has last saved, or NULL. */
+json_t *world_load_view (const struct host *host);
 bool world_connects (const struct host *a, const struct host *b);
 /* Does not return if the calling process runs on HOST. */
 void world_cut_power (struct host *host, uint64_t for_ms);
@@ -310,6 +312,7 @@ struct job {
   /* What its transactions have done. */
   unsigned added, removed, renamed, moved;
   struct model_volume *volume;
+  bool is_agreed; /* each of its questions gets a yes */
 };
 
 struct process {
@@ -432,6 +435,7 @@ struct node {
   enum model_state state;
   struct node *peer; /* NULL: not connected */
   bool has_existed;  /* as duet-start has told it */
+  bool was_in_sync;  /* when it last lost its peer */
   bool is_paused, has_met_peer, needs_full_resync, was_incomplete,
     snapshots_fill_pool;
   uint64_t acts_ms, fetches_ms;

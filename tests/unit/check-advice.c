@@ -5,8 +5,6 @@
  */
 #include "check-suite.h"
 #include "duetctl/output/output.h"
-#include "health/cluster-view.h"
-#include "health/problems.h"
 
 #define LOST_BETA \
   ADVISE ({ ADVICE_START_HOST, "beta" }, { ADVICE_REMOVE_LOST, "beta" })
@@ -14,7 +12,9 @@
 
 START_TEST (each_step_shows_its_command)
 {
-  json_auto_t *advice = ADVISE ({ (enum advice_id) _i, "beta" });
+  CLEANUP_ADVICE struct advice *given = ADVISE (
+    { (enum advice_id) _i, "beta" });
+  json_auto_t *advice = findings_json_advice (given);
   const json_t *step = json_array_get (advice, 0);
 
   ck_assert_str_ne (text_at (step, "id"), "");
@@ -24,30 +24,65 @@ START_TEST (each_step_shows_its_command)
 }
 END_TEST
 
+static const struct {
+  const char *row;
+  int words;
+} rows[FINDING_COUNT] = {
+#define FINDING(name, count, ...) [name] = { #__VA_ARGS__, count },
+#include "health/finding-table.h"
+#undef FINDING
+};
+
+/* The compiler checks that a caller gives as many words as the row says. */
+START_TEST (each_finding_uses_exactly_its_words)
+{
+  for (int word = 0; word <= 9; word++)
+    ck_assert_msg (
+      (strstr (rows[_i].row, (char[]){ '$', (char) ('0' + word), '\0' }) !=
+       NULL) == (word >= 1 && word <= rows[_i].words),
+      "%s", rows[_i].row);
+}
+END_TEST
+
+START_TEST (a_word_stays_text)
+{
+  CLEANUP_FINDINGS struct findings found = { NULL };
+
+  findings_note (&found, FINDING_BAD_SETTINGS, "/a\n$2", "%s \033$1");
+  ck_assert_str_eq (found.first->subject, "/a $2");
+  ck_assert_ptr_null (strchr (found.first->text, '\033'));
+  ck_assert_mem_eq (found.first->text, "%s ", 3);
+  ck_assert_ptr_nonnull (strstr (found.first->text, "$1"));
+}
+END_TEST
+
 START_TEST (a_refusal_becomes_the_problem_of_another_host)
 {
-  json_auto_t *own = json_array (), *other = json_array (), *given = LOST_BETA;
+  CLEANUP_FINDINGS struct findings own = { NULL }, other = { NULL };
+  CLEANUP_ADVICE struct advice *given = LOST_BETA, *taken = NULL, *next = NULL;
 
   complain_collect (true);
-  complain_advise (json_incref (given), "%s is away.", "beta");
-  json_auto_t *why = complain_take_problem ();
-  json_auto_t *next = complain_take_problem ();
+  complain_advise (LOST_BETA, "%s is away.", "beta");
+  json_auto_t *why = complain_take_advised (&taken);
 
-  problems_advise (own, PROBLEM_DOWN, "vm", problems_get_advice (why),
-                   "it waits, because %s", text_at (why, "text"));
-  cluster_view_merge (other, own, "alpha");
-  const json_t *problem = json_array_get (other, 0);
+  json_decref (complain_take_advised (&next));
+  complain_collect (false);
+  findings_advise (&own, FINDING_NO_ETCD, taken, json_string_value (why));
+  json_auto_t *report = findings_json (&own);
 
-  ck_assert_str_eq (text_at (problem, "text"),
-                    "alpha reports: it waits, because beta is away" LOST_TEXT);
-  ck_assert (json_equal (json_object_get (problem, "advice"), given));
-  ck_assert (!has_key (next, "advice"));
+  findings_merge (&other, report, "alpha");
+  json_auto_t *sent = findings_json_advice (given);
+  json_auto_t *received = findings_json_advice (other.first->advice);
+
+  ck_assert_str_eq (other.first->text, "alpha reports: beta is away" LOST_TEXT);
+  ck_assert (json_equal (received, sent));
+  ck_assert_ptr_null (next);
 }
 END_TEST
 
 START_TEST (a_long_cause_never_cuts_a_command)
 {
-  json_auto_t *advice = LOST_BETA;
+  CLEANUP_ADVICE struct advice *advice = LOST_BETA;
   char text[100];
 
   for (int length = 1; length < 120; length++) {
@@ -64,6 +99,8 @@ END_TEST
 /* An inner step must not end the collection or the silence of its caller. */
 START_TEST (collected_errors_nest)
 {
+  CLEANUP_ADVICE struct advice *of_inner = NULL, *of_outer = NULL;
+
   complain_collect (true);
   complain ("first");
   complain_silence (true);
@@ -72,18 +109,18 @@ START_TEST (collected_errors_nest)
   complain ("dropped");
   complain_collect (true);
   complain_advise (ADVISE ({ ADVICE_REPAIR, "" }), "inner.");
-  json_auto_t *inner = complain_take_problem ();
+  json_auto_t *inner = complain_take_advised (&of_inner);
 
   complain_collect (false);
   complain ("dropped too");
   complain_silence (false);
   complain ("second");
-  json_auto_t *outer = complain_take_problem ();
+  json_auto_t *outer = complain_take_advised (&of_outer);
 
   complain_collect (false);
-  ck_assert_mem_eq (text_at (inner, "text"), "inner.", strlen ("inner."));
-  ck_assert (has_key (inner, "advice") && !has_key (outer, "advice"));
-  ck_assert_str_eq (text_at (outer, "text"), "first. second");
+  ck_assert_mem_eq (json_string_value (inner), "inner.", strlen ("inner."));
+  ck_assert (of_inner != NULL && of_outer == NULL);
+  ck_assert_str_eq (json_string_value (outer), "first. second");
 }
 END_TEST
 
@@ -99,11 +136,12 @@ static const char *const reasons[][2] = {
 
 START_TEST (the_commands_of_a_reason_name_volume_and_hosts)
 {
-  json_auto_t *alone = advice_complete (reasons[_i][0], "vm", "a", NULL);
-  json_auto_t *text = advice_complete (reasons[_i][0], "vm", "a", "b");
+  char text[ADVICE_TEXT];
 
-  ck_assert_str_eq (json_string_value (alone), reasons[_i][1]);
-  ck_assert_str_eq (json_string_value (text) + strlen (reasons[_i][1]),
+  ck_assert_str_eq (advice_complete (reasons[_i][0], "vm", "a", NULL, text),
+                    reasons[_i][1]);
+  advice_complete (reasons[_i][0], "vm", "a", "b", text);
+  ck_assert_str_eq (text + strlen (reasons[_i][1]),
                     _i > 0 ? " (this node is on a, and its peer on b)" : "");
 }
 END_TEST
@@ -115,6 +153,9 @@ main (void)
   TCase *tcase = tcase_create ("advice");
 
   tcase_add_loop_test (tcase, each_step_shows_its_command, 0, ADVICE_COUNT);
+  tcase_add_loop_test (tcase, each_finding_uses_exactly_its_words, 0,
+                       FINDING_COUNT);
+  tcase_add_test (tcase, a_word_stays_text);
   tcase_add_test (tcase, a_refusal_becomes_the_problem_of_another_host);
   tcase_add_loop_test (tcase, a_long_cause_never_cuts_a_command, 0, 2);
   tcase_add_test (tcase, collected_errors_nest);

@@ -187,7 +187,7 @@ START_TEST (status_has_the_keys_and_values)
     " \"awaits_peer\": false, \"rollback\": null}, \"mirrors\": []}",
     0, NULL);
   ck_assert_ptr_nonnull (expected);
-  /* check-problems.c tests the content. */
+  /* check-node-findings.c tests the content. */
   ck_assert_int_eq (json_object_del (answer, "problems"), 0);
   ck_assert_int_eq (json_object_del (answer, "reason_id"), 0);
   ck_assert_int_eq (json_equal (answer, expected), 1);

@@ -8,30 +8,6 @@
 
 enum { NOW = 1000000, HOUR = 3600 };
 
-static const struct {
-  struct node_state node;
-  bool is_explained_here, is_explained_by_peer;
-} nodes[] = {
-  { { true, STATE_PRIMARY, .is_in_charge = true }, false, true },
-  { { true, STATE_BACKUP, .peer_is_in_charge = true }, true, false },
-  { { true, .state = STATE_BACKUP }, false, false },
-  { { true, STATE_SOLO, .is_in_charge = true }, false, true },
-  { { true, STATE_SYNCING, .peer_is_in_charge = true }, true, false },
-  { { true, .state = STATE_WAITING }, false, false },
-  { { .answers = false }, true, false },
-  /* Without a client, a node of a pair does not begin to serve alone. */
-  { { true, .state = STATE_CANDIDATE }, false, true },
-};
-
-START_TEST (a_second_failure_is_not_expected)
-{
-  const struct node_state *node = &nodes[_i].node;
-
-  ck_assert (downtime_explains (node, true) == nodes[_i].is_explained_here);
-  ck_assert (downtime_explains (node, false) == nodes[_i].is_explained_by_peer);
-}
-END_TEST
-
 START_TEST (each_host_uses_its_own_clock)
 {
   json_auto_t *state = json_pack ("{s:i, s:i, s:{s:i}}", "since", NOW, "until",
@@ -99,8 +75,6 @@ main (void)
   Suite *suite = suite_create ("downtime");
   TCase *tcase = tcase_create ("downtime");
 
-  tcase_add_loop_test (tcase, a_second_failure_is_not_expected, 0,
-                       sizeof nodes / sizeof nodes[0]);
   tcase_add_test (tcase, each_host_uses_its_own_clock);
   tcase_add_test (tcase, a_wrong_clock_does_not_extend_it_much);
   tcase_add_test (tcase, only_a_stated_time_shortens_it);

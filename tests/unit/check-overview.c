@@ -7,7 +7,6 @@
 #include "check-suite.h"
 #include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
-#include "health/health-view.h"
 #include "health/overview.h"
 
 static json_t *
@@ -55,8 +54,12 @@ static const struct {
   { ", 'filling': true, 'id': 'i'", SOURCE,
     JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
   { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'primary'", "[]" },
-  { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'waiting'", "[]" },
+  { ", 'filling': true, 'id': 'i'", "'serial': 1, 'state': 'waiting'",
+    JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
   { ", 'filling': true", SOURCE, "[]" },
+  /* The report is about the hosts before the rebuild. */
+  { ", 'filling': true, 'id': 'i'", "'serial': 0",
+    JOB "'kind': 'rebuild', 'to': 'alpha'}]" },
   /* A move keeps its name until the new copy is complete. */
   { ", 'filling': true, " MOVED (1), SOURCE RESYNC "}", MOVE ", " RATE "}]" },
   { ", 'filling': true, " MOVED (0), SOURCE RESYNC "}",
@@ -117,27 +120,40 @@ START_TEST (a_job_is_stuck_after_a_minute_without_progress)
 }
 END_TEST
 
+static struct overview
+overview_with (const char *view, const char *volumes)
+{
+  static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n";
+  struct overview overview = overview_begin ();
+
+  setenv ("DUET_NODE", "alpha", 1);
+  overview.sources.pair = conf_parse ("pair.conf", text, strlen (text),
+                                      (char[CONF_ERROR]){ "" });
+  overview.sources.view = parse (view);
+  overview.sources.volumes = parse (volumes);
+  return overview;
+}
+
 /* A monitor may still have a problem that is resolved. */
 START_TEST (only_lasting_problems_come_from_the_monitors)
 {
-  static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n";
-  CLEANUP_CONF struct volume_conf *pair = conf_parse (
-    "pair.conf", text, strlen (text), (char[CONF_ERROR]){ "" });
-  json_auto_t *view = parse (
+  CLEANUP_OVERVIEW struct overview overview = overview_with (
     "{'monitor': [{'kind': 'nearly full', 'subject': 'beta:/', 'text': "
-    "'a'}, {'kind': 'degraded', 'subject': 'vm', 'text': 'b'}]}");
+    "'a'}, {'kind': 'degraded', 'subject': 'vm', 'text': 'b'}, {'kind': 'not "
+    "finished', 'subject': 'beta', 'text': 'f', 'from_view': true}]}",
+    "[{'volume': 'new', 'problem': 'e', 'problems': []}]");
   json_auto_t *monitor = parse (
     "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
-    "'not verified', 'subject': 'vm', 'text': 'd'}, {'kind': 'not finished', "
-    "'subject': 'beta', 'text': 'f', 'from_view': true}]");
-  json_auto_t *volumes = parse (
-    "[{'volume': 'new', 'problem': 'e', 'problems': []}]");
-  json_auto_t *overview = overview_build (&(struct overview_sources){
-    .pair = pair, .view = view, .monitor = monitor, .volumes = volumes });
+    "'not verified', 'subject': 'vm', 'text': 'd'}]");
 
-  list_foreach (problem, json_object_get (overview, "problems"))
+  overview.sources.findings = findings_parse (monitor);
+  world_parse (&overview.world, &overview.sources);
+  overview.verdict = verdict_of (&overview.world);
+  json_auto_t *json = overview_json (&overview);
+
+  list_foreach (problem, json_object_get (json, "problems"))
     json_object_del (problem, "severity");
-  expect (json_object_get (overview, "problems"),
+  expect (json_object_get (json, "problems"),
           "[{'kind': 'degraded', 'subject': 'new', 'text': 'e'}, {'kind': 'not "
           "verified', 'subject': 'vm', 'text': 'd'}, {'kind': 'nearly full', "
           "'subject': 'beta:/', 'text': 'a'}]");
@@ -147,34 +163,62 @@ END_TEST
 /* The clock of beta is decades behind. */
 START_TEST (a_report_ages_by_the_clock_of_this_host)
 {
+  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
   json_auto_t *report = parse ("{'time_s': 5}");
   json_auto_t *before = parse (
     files_text ("{'systems': {'beta': {'stamp': 7, 'seen_ms': %" PRIu64 "}}}",
                 clock_ms () - 10000));
-  json_auto_t *view = json_object ();
 
-  cluster_view_add_system (view, "beta", report);
-  cluster_view_stamp (view, before, "beta", _i == 0 ? 7 : 8);
-  json_auto_t *host = cluster_view_describe_system (view, "beta");
-
-  ck_assert_int_eq (health_host_of (host).report_age_s >= 10, _i == 0);
-  ck_assert_uint_lt (health_host_of (host).report_age_s, 1000);
+  cluster_view_add_system (overview.sources.view, "beta", report);
+  cluster_view_stamp (overview.sources.view, before, "beta", _i == 0 ? 7 : 8);
+  world_parse (&overview.world, &overview.sources);
+  ck_assert_int_eq (overview.world.hosts[1].report_age_s >= 10, _i == 0);
+  ck_assert_uint_lt (overview.world.hosts[1].report_age_s, 1000);
 }
 END_TEST
 
 START_TEST (an_old_report_leaves_its_copies_unknown)
 {
-  json_auto_t *overview = parse (files_text (
-    "{'hosts': [{'host': 'beta', 'state': 'up', 'report_age_s': %d}], "
-    "'volumes': [{'volume': 'vm', 'placement': ['beta']}]}",
-    HEALTH_AGE_S + _i));
-  json_auto_t *nodes = parse ("{'vm': {'beta': {'available': true}}}");
-  struct health_view view;
+  CLEANUP_OVERVIEW struct overview overview = overview_with (
+    files_text ("{'systems': {'beta': {'report_age_s': %d}}, "
+                "'nodes': {'vm': {'beta': {'available': true}}}}",
+                WORLD_AGE_S + _i),
+    "[{'volume': 'vm', 'placement': ['beta']}]");
 
-  ck_assert (health_view_parse (&view, overview, nodes));
-  ck_assert_int_eq (view.volumes[0].copies[0].is_available,
+  world_parse (&overview.world, &overview.sources);
+  ck_assert_int_eq (overview.world.volumes[0].copies[0].is_available,
                     _i == 0 ? FACT_YES : FACT_UNKNOWN);
-  free (view.volumes);
+}
+END_TEST
+
+/* The times are milliseconds after the run began to ask. */
+static const struct {
+  int until_ms, ended_ms;
+  size_t jobs;
+  bool has_ended;
+} notices[] = {
+  { 60000, 0, 1, false },
+  { 60000, 1, 1, false },
+  { 60000, -1, 1, true },
+  { 0, 0, 0, false },
+};
+
+START_TEST (a_notice_counts_until_the_run_after_its_end)
+{
+  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
+  int64_t began_ms = (int64_t) --overview.sources.began_ms;
+
+  overview.sources.notices = parse (files_text (
+    "{'a': {'kind': 'restart', 'volume': 'vm', 'host': 'BETA.example.org', "
+    "'until_ms': %" PRId64 ", 'ended_ms': %" PRId64 "}}",
+    began_ms + notices[_i].until_ms,
+    notices[_i].ended_ms != 0 ? began_ms + notices[_i].ended_ms : 0));
+  world_parse (&overview.world, &overview.sources);
+  ck_assert_uint_eq (overview.world.job_count, notices[_i].jobs);
+  for (size_t i = 0; i < overview.world.job_count; i++) {
+    ck_assert_str_eq (overview.world.jobs[i].to, "beta");
+    ck_assert (overview.world.jobs[i].has_ended == notices[_i].has_ended);
+  }
 }
 END_TEST
 
@@ -190,6 +234,8 @@ main (void)
   tcase_add_test (tests, only_lasting_problems_come_from_the_monitors);
   tcase_add_loop_test (tests, a_report_ages_by_the_clock_of_this_host, 0, 2);
   tcase_add_loop_test (tests, an_old_report_leaves_its_copies_unknown, 0, 2);
+  tcase_add_loop_test (tests, a_notice_counts_until_the_run_after_its_end, 0,
+                       sizeof notices / sizeof notices[0]);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -1,16 +1,31 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-verdict.c: tables of views, and the verdict on each.
+ * check-verdict.c: tables of worlds, and the verdict on each.
  */
 #include "check-suite.h"
 
-#include "base/json-lists.h"
-#include "health/problems.h"
+#include <stdio.h>
+
 #include "health/verdict.h"
 
 #define COUNT(array) ((int) (sizeof (array) / sizeof (array)[0]))
 
 enum { ALPHA, BETA, GAMMA, PROBLEMS_MAX = 6 };
+
+static struct world_volume volumes[2];
+static struct world_job jobs[2];
+static struct world world;
+static struct verdict verdict;
+
+static void
+clean_up (void)
+{
+  verdict_free (&verdict);
+  findings_free (&world.of_cluster);
+  for (size_t i = 0; i < world.volume_count; i++)
+    findings_free (&volumes[i].findings);
+  verdict = (struct verdict){ .status = SEVERITY_OK };
+}
 
 /* vm1 is on alpha and beta, and vm2 is on alpha and gamma.  In HOSTS and
  * COPIES, each letter is a fact: y, n or ?.  A copy with u has blocks that
@@ -18,9 +33,8 @@ enum { ALPHA, BETA, GAMMA, PROBLEMS_MAX = 6 };
  * host with M is in maintenance, and one with m is also down.  With B and b,
  * the maintenance has just ended.
  */
-static struct health_view
-make_view (const char *hosts, const char *copies,
-           struct health_volume volumes[2])
+static void
+make_world (const char *hosts, const char *copies)
 {
   static const char *const names[] = { "alpha", "beta", "gamma" };
   static const enum fact facts[128] = {
@@ -28,23 +42,29 @@ make_view (const char *hosts, const char *copies,
     ['M'] = FACT_YES, ['B'] = FACT_YES, ['b'] = FACT_NO,
     ['n'] = FACT_NO,  ['u'] = FACT_NO,  ['m'] = FACT_NO,
   };
-  struct health_view view = {
-    .is_cluster = true, .host_count = 3, .volumes = volumes, .volume_count = 2
-  };
 
-  for (size_t i = 0; i < view.host_count; i++)
-    view.hosts[i] = (struct health_host){
+  world = (struct world){ .is_cluster = true,
+                          .has_view = true,
+                          .host_count = 3,
+                          .volumes = volumes,
+                          .volume_count = 2,
+                          .jobs = jobs };
+  for (size_t i = 0; i < world.host_count; i++)
+    world.hosts[i] = (struct world_host){
       .name = names[i],
       .is_up = facts[(size_t) hosts[i]],
-      .is_this = i == view.me,
+      .is_this = i == ALPHA,
       .is_in_maintenance = hosts[i] == 'm' || hosts[i] == 'M',
       .is_returning = hosts[i] == 'b' || hosts[i] == 'B',
       .has_clock = true,
-      .pools = { { "default", "/var/lib/duet", 500, 1000, false, 0 } },
+      .pools = { { .name = "default",
+                   .folder = "/var/lib/duet",
+                   .free_bytes = 500,
+                   .total_bytes = 1000 } },
       .pool_count = 1,
     };
-  for (size_t i = 0; i < view.volume_count; i++) {
-    volumes[i] = (struct health_volume){
+  for (size_t i = 0; i < world.volume_count; i++) {
+    volumes[i] = (struct world_volume){
       .name = i == 0 ? "vm1" : "vm2",
       .pool = "default",
       .copy_count = 2,
@@ -52,34 +72,60 @@ make_view (const char *hosts, const char *copies,
     for (size_t j = 0; j < 2; j++) {
       char letter = copies[2 * i + j];
 
-      volumes[i].copies[j] = (struct health_copy){
+      volumes[i].copies[j] = (struct world_copy){
         .host = j == 0 ? ALPHA : BETA + i,
         .is_available = facts[(size_t) letter],
-        .has_unreadable_blocks = letter == 'u',
+        .is_damaged = letter == 'u',
         .is_current = letter == 'y' || letter == 's',
         .is_alone = letter == 's',
       };
     }
   }
-  return view;
+}
+
+static void
+add_finding (const char *kind, const char *subject)
+{
+  struct finding finding = { .kind = kind, .subject = subject, .text = "text" };
+
+  findings_add (&world.of_cluster, &finding, "");
+  for (size_t i = 0; i < world.volume_count; i++)
+    if (strcmp (volumes[i].name, subject) == 0)
+      findings_add (&volumes[i].findings, &finding, "");
+}
+
+static struct world_job *
+add_job (enum job_kind kind, const char *volume, const char *host)
+{
+  jobs[world.job_count] = (struct world_job){
+    .kind = kind, .volume = volume, .from = host, .to = host
+  };
+  return &jobs[world.job_count++];
+}
+
+static const struct verdict *
+judge (void)
+{
+  verdict_free (&verdict);
+  verdict = verdict_of (&world);
+  return &verdict;
 }
 
 /* Expects "KIND SUBJECT+AFFECTED...;" for each cause. */
 static void
-expect (const struct health_view *view, json_t *problems, const char *wanted)
+expect (const char *wanted)
 {
   char *text = NULL;
   size_t length;
   FILE *out = open_memstream (&text, &length);
 
-  verdict_judge (view, problems);
-  json_decref (verdict_excuse (view, problems));
-  json_auto_t *causes = verdict_list_causes (problems);
+  judge ();
+  for (size_t i = 0; i < verdict.cause_count; i++) {
+    const struct problem *cause = verdict.causes[i];
 
-  list_foreach (cause, causes) {
-    fprintf (out, "%s %s", text_at (cause, "kind"), text_at (cause, "subject"));
-    list_foreach (name, json_object_get (cause, "affects"))
-      fprintf (out, "+%s", json_string_value (name));
+    fprintf (out, "%s %s", cause->finding->kind, cause->finding->subject);
+    for (size_t j = 0; j < cause->affect_count; j++)
+      fprintf (out, "+%s", cause->affects[j]);
     fputc (';', out);
   }
   fclose (out);
@@ -152,15 +198,16 @@ static const struct {
     "yuyy",
     { { PROBLEM_POOL, "pool default on beta" },
       { PROBLEM_UNREADABLE, "beta:/var/lib/duet" },
-      { PROBLEM_UNREADABLE, "vm1" } },
+      { PROBLEM_UNREADABLE, "vm1" },
+      { PROBLEM_LOST, "vm1" } },
     "pool failed pool default on beta+beta:/var/lib/duet+vm1;",
     SEVERITY_WARNING },
   { "yyy",
     "nyny",
     { { PROBLEM_POOL, "pool default on alpha" },
-      { PROBLEM_UNREADABLE, "/var/lib/duet" },
+      { PROBLEM_UNREADABLE, "alpha:/var/lib/duet" },
       { PROBLEM_UNREADABLE, "beta:/var/lib/duet" } },
-    "pool failed pool default on alpha+/var/lib/duet;unreadable "
+    "pool failed pool default on alpha+alpha:/var/lib/duet;unreadable "
     "beta:/var/lib/duet;",
     SEVERITY_WARNING },
   /* So is a disk that is missing after a boot. */
@@ -269,40 +316,96 @@ static const struct {
     "copies differ vm1;",
     SEVERITY_CRITICAL,
   },
+  /* R is a restart of vm1 on beta. */
+  { "yyy",
+    "snsnR",
+    { { PROBLEM_DOWN, "vm1" },
+      { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "degraded vm2;",
+    SEVERITY_WARNING },
+  { "yyy",
+    "ryyyR",
+    { { PROBLEM_DEGRADED, "vm1" } },
+    "degraded vm1;",
+    SEVERITY_WARNING },
+  { "yyy",
+    "nnyyR",
+    { { PROBLEM_DOWN, "vm1" } },
+    "stopped vm1;",
+    SEVERITY_CRITICAL },
+  { "yny",
+    "snyyR",
+    { { PROBLEM_DOWN, "beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "node down beta+vm1;",
+    SEVERITY_WARNING },
+  /* D is its deletion. */
+  { "yyy",
+    "nnnnD",
+    { { PROBLEM_DOWN, "vm1" },
+      { PROBLEM_UNFINISHED, "vm1" },
+      { PROBLEM_DOWN, "vm2" } },
+    "stopped vm2;",
+    SEVERITY_CRITICAL },
 };
 
 START_TEST (each_cause_is_named_once)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view (views[_i].hosts, views[_i].copies,
-                                       volumes);
-  json_auto_t *problems = json_array ();
+  char job = views[_i].copies[4];
 
-  volumes[0].change = views[_i].copies[4] == '+' ? "move" : NULL;
-  for (int i = 0; i < PROBLEMS_MAX && views[_i].problems[i][0] != NULL; i++) {
-    const char *subject = views[_i].problems[i][1];
-
-    problems_add (problems, views[_i].problems[i][0], subject, "text");
-    for (size_t j = 0; j < view.volume_count; j++)
-      if (strcmp (volumes[j].name, subject) == 0)
-        volumes[j].problem = "text";
-  }
-  expect (&view, problems, views[_i].causes);
-  ck_assert_int_eq (verdict_status (problems), views[_i].status);
+  make_world (views[_i].hosts, views[_i].copies);
+  if (job != '\0')
+    add_job (job == '+'     ? JOB_MOVE
+               : job == 'R' ? JOB_RESTART
+                            : JOB_DELETE,
+             "vm1", "beta");
+  for (int i = 0; i < PROBLEMS_MAX && views[_i].problems[i][0] != NULL; i++)
+    add_finding (views[_i].problems[i][0], views[_i].problems[i][1]);
+  expect (views[_i].causes);
+  ck_assert_int_eq (verdict.status, views[_i].status);
 }
 END_TEST
 
 START_TEST (a_stop_is_not_explained_by_an_old_report)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("nny", "yyyy", volumes);
-  json_auto_t *problems = json_array ();
-
-  volumes[0].problem = "serving alone";
-  verdict_judge (&view, problems);
+  make_world ("nny", "yyyy");
+  add_finding (PROBLEM_DEGRADED, "vm1");
   ck_assert_ptr_nonnull (
-    strstr (text_at (problems_find (problems, PROBLEM_STOPPED, "vm1"), "text"),
+    strstr (verdict_find (judge (), PROBLEM_STOPPED, "vm1")->finding->text,
             "(none of its hosts answers)"));
+}
+END_TEST
+
+/* This is gamma.  Each of the other two has reported the restart of its node. */
+START_TEST (a_report_from_before_the_end_of_a_restart_raises_nothing)
+{
+  make_world ("yyy", "nnyy");
+  world.hosts[ALPHA].is_this = false;
+  volumes[0].is_elsewhere = true;
+  volumes[0].copies[1].why_down = "text";
+  findings_note (&volumes[0].findings, FINDING_DEGRADED, "text");
+  struct world_job *job = add_job (JOB_RESTART, "vm1", "beta");
+
+  job->has_ended = true;
+  expect ("");
+  job->ended_s = 30;
+  expect ("stopped vm1;");
+  world.hosts[BETA].report_age_s = 25;
+  expect ("");
+  findings_note (&volumes[0].findings, FINDING_NODE_SILENT, "beta");
+  expect ("node down vm1;");
+}
+END_TEST
+
+START_TEST (a_failed_node_is_down_unless_the_other_copy_serves)
+{
+  make_world ("yyy", "nsyy");
+  volumes[0].has_failed = true;
+  volumes[0].why_ill = "text";
+  add_finding (PROBLEM_DEGRADED, "vm1");
+  expect ("degraded vm1;");
+  volumes[0].copies[1].is_available = FACT_UNKNOWN;
+  expect ("node down vm1;");
 }
 END_TEST
 
@@ -322,121 +425,95 @@ static const struct {
 
 START_TEST (each_host_names_the_same_wrong_clock)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view (clocks[_i].hosts, "yyyy", volumes);
-  json_auto_t *problems = json_array ();
-
-  for (size_t i = 0; i < view.host_count; i++)
-    view.hosts[i].clock_offset_s = clocks[_i].offsets_s[i];
-  expect (&view, problems, clocks[_i].causes);
+  make_world (clocks[_i].hosts, "yyyy");
+  for (size_t i = 0; i < world.host_count; i++)
+    world.hosts[i].clock_offset_s = clocks[_i].offsets_s[i];
+  expect (clocks[_i].causes);
 }
 END_TEST
 
 START_TEST (a_host_without_a_version_is_too_old)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("yyy", "yyyy", volumes);
-  json_auto_t *problems = json_array ();
-
-  view.hosts[BETA].version = "";
-  expect (&view, problems, "configuration error beta;");
+  make_world ("yyy", "yyyy");
+  world.hosts[BETA].version = "";
+  expect ("configuration error beta;");
 }
 END_TEST
 
 static uint64_t
-room_of (const struct health_view *view)
+room (void)
 {
-  json_auto_t *pools = verdict_list_pools (view);
-
-  ck_assert_uint_eq (json_array_size (pools), 1);
-  return number_at (json_array_get (pools, 0), "room_bytes");
+  ck_assert_uint_eq (judge ()->pool_count, 1);
+  return verdict.pools[0].room_bytes;
 }
 
 START_TEST (each_byte_needs_room_on_two_hosts)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("yyy", "yyyy", volumes);
-
-  ck_assert_uint_eq (room_of (&view), 750);
-  view.hosts[BETA].pools[0].free_bytes = 20;
-  view.hosts[GAMMA].pools[0].free_bytes = 30;
-  ck_assert_uint_eq (room_of (&view), 50);
-  view.hosts[GAMMA].is_up = FACT_NO;
-  ck_assert_uint_eq (room_of (&view), 20);
+  make_world ("yyy", "yyyy");
+  ck_assert_uint_eq (room (), 750);
+  world.hosts[BETA].pools[0].free_bytes = 20;
+  world.hosts[GAMMA].pools[0].free_bytes = 30;
+  ck_assert_uint_eq (room (), 50);
+  world.hosts[GAMMA].pool_count = 0;
+  ck_assert_uint_eq (room (), 20);
 }
 END_TEST
 
 static void
-expect_note (const struct health_view *view, const char *wanted)
+expect_note (const char *wanted)
 {
-  json_auto_t *notes = verdict_list_notes (view);
-
-  ck_assert_uint_eq (json_array_size (notes), wanted != NULL);
-  ck_assert_pstr_eq (json_string_value (json_array_get (notes, 0)), wanted);
+  ck_assert_uint_eq (judge ()->note_count, wanted != NULL);
+  if (wanted != NULL)
+    ck_assert_str_eq (verdict.notes[0], wanted);
 }
 
 START_TEST (a_shortage_names_its_pool_and_the_worst_host)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("yyy", "yyyy", volumes);
-
-  for (size_t i = 0; i < view.host_count; i++)
-    view.hosts[i].pools[0].has_margin = true;
-  expect_note (&view, NULL);
-  view.hosts[ALPHA].pools[0].margin_bytes = -1024;
-  view.hosts[BETA].pools[0].margin_bytes = -2048;
+  make_world ("yyy", "yyyy");
+  for (size_t i = 0; i < world.host_count; i++)
+    world.hosts[i].pools[0].has_margin = true;
+  expect_note (NULL);
+  world.hosts[ALPHA].pools[0].margin_bytes = -1024;
+  world.hosts[BETA].pools[0].margin_bytes = -2048;
   expect_note (
-    &view, "if beta is lost, the pool default lacks 2 KiB for the rebuilds");
-  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_NO);
-  ck_assert_int_eq (verdict_can_rebuild (&view, GAMMA), FACT_YES);
-  view.hosts[GAMMA].pool_count = 0;
+    "if beta is lost, the pool default lacks 2 KiB for the rebuilds");
+  ck_assert_int_eq (verdict.rebuild_fits[ALPHA], FACT_NO);
+  ck_assert_int_eq (verdict.rebuild_fits[GAMMA], FACT_YES);
+  world.hosts[GAMMA].pool_count = 0;
   expect_note (
-    &view,
     "no third host has the pool default, so its copies cannot be rebuilt");
-  view.hosts[GAMMA].is_up = FACT_NO;
-  expect_note (&view, NULL);
-  ck_assert_int_eq (verdict_can_rebuild (&view, ALPHA), FACT_UNKNOWN);
+  world.hosts[GAMMA].is_up = FACT_NO;
+  expect_note (NULL);
+  ck_assert_int_eq (verdict.rebuild_fits[ALPHA], FACT_UNKNOWN);
 }
 END_TEST
 
 /* beta is lost, and vm2 has had a copy there too. */
 START_TEST (the_rebuilds_of_a_lost_host_are_one_problem_and_one_note)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("yny", "yyyy", volumes);
-  json_auto_t *problems = json_array ();
-  json_auto_t *before = verdict_list_notes (&view);
+  make_world ("yny", "yyyy");
+  expect_note (NULL);
+  struct world_job *job = add_job (JOB_REBUILD, "vm2", "gamma");
 
   volumes[0].bytes = volumes[1].bytes = UINT64_C (8) << 30;
-  volumes[1].is_rebuilding = true;
-  volumes[1].rebuilt_bytes = UINT64_C (6) << 30;
-  volumes[1].rebuild_bytes_per_second = 100 << 20;
-  problems_add (problems, PROBLEM_DOWN, "beta", "text");
-  problems_add (problems, PROBLEM_DEGRADED, "vm1", "text");
-  problems_add (problems, PROBLEM_DEGRADED, "vm2", "text");
-  expect (&view, problems, "node down beta+vm1+vm2;");
-  json_auto_t *notes = verdict_list_notes (&view);
-
-  ck_assert_uint_eq (json_array_size (before), 0);
-  ck_assert_str_eq (json_string_value (json_array_get (notes, 0)),
-                    "rebuilds: 1 running, 1 waiting; 10 GiB left, or about 2 "
-                    "min at the present rate");
+  job->done_bytes = UINT64_C (6) << 30;
+  job->bytes_per_second = 100 << 20;
+  add_finding (PROBLEM_DOWN, "beta");
+  add_finding (PROBLEM_DEGRADED, "vm1");
+  add_finding (PROBLEM_DEGRADED, "vm2");
+  expect ("node down beta+vm1+vm2;");
+  expect_note (
+    "rebuilds: 1 running, 1 waiting; 10 GiB left, or about 2 min at the present rate");
 }
 END_TEST
 
 START_TEST (another_release_is_a_note)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("yyy", "yyyy", volumes);
-
-  view.hosts[ALPHA].version = view.hosts[BETA].version = "1";
-  json_auto_t *none = verdict_list_notes (&view);
-
-  view.hosts[GAMMA].version = "2";
-  json_auto_t *one = verdict_list_notes (&view);
-
-  ck_assert_uint_eq (json_array_size (none), 0);
-  ck_assert_uint_eq (json_array_size (one), 1);
+  make_world ("yyy", "yyyy");
+  world.hosts[ALPHA].version = world.hosts[BETA].version = "1";
+  expect_note (NULL);
+  world.hosts[GAMMA].version = "2";
+  expect_note ("alpha has duet 1, and gamma has 2");
 }
 END_TEST
 
@@ -457,39 +534,26 @@ static const struct {
 
 START_TEST (a_stopped_volume_explains_its_waiting_requests)
 {
-  struct health_volume volumes[2];
-  struct health_view view = make_view ("yyy", "nnyy", volumes);
-  json_auto_t *problems = json_array ();
-
-  volumes[0].problem = "text";
-  problems_add (problems, PROBLEM_STALLED, "vm1", "text");
-  problems_add (problems, PROBLEM_STALLED, "vm2", "text");
-  expect (&view, problems, PROBLEM_STALLED " vm2;stopped vm1;");
+  make_world ("yyy", "nnyy");
+  add_finding (PROBLEM_STALLED, "vm1");
+  add_finding (PROBLEM_STALLED, "vm2");
+  expect (PROBLEM_STALLED " vm2;stopped vm1;");
 }
 END_TEST
 
 START_TEST (the_state_of_a_volume_is_that_of_its_worst_problem)
 {
-  struct health_volume volumes[2];
   size_t row = (size_t) _i / 2;
-  struct health_view view = make_view (states[row].hosts, states[row].copies,
-                                       volumes);
-  json_auto_t *problems = json_array ();
 
-  volumes[0].problem = "text";
+  make_world (states[row].hosts, states[row].copies);
   /* Each row runs with both orders. */
   for (int i = _i; i < _i + 2; i++)
     if (states[row].kinds[i % 2] != NULL)
-      problems_add (problems, states[row].kinds[i % 2], "vm1", "text");
-  verdict_judge (&view, problems);
-  json_auto_t *excuses = verdict_excuse (&view, problems);
-  json_auto_t *all = verdict_list_states (&view, problems, excuses);
-
-  ck_assert_str_eq (text_at (json_object_get (all, "vm1"), "state"),
-                    states[row].state);
-  ck_assert_str_eq (text_at (json_object_get (all, "vm1"), "severity"),
+      add_finding (states[row].kinds[i % 2], "vm1");
+  ck_assert_str_eq (judge ()->states[0].name, states[row].state);
+  ck_assert_str_eq (verdict_severity_name (verdict.states[0].severity),
                     states[row].severity);
-  ck_assert_str_eq (text_at (json_object_get (all, "vm2"), "state"), "healthy");
+  ck_assert_str_eq (verdict.states[1].name, "healthy");
 }
 END_TEST
 
@@ -499,6 +563,7 @@ main (void)
   Suite *suite = suite_create ("verdict");
   TCase *tests = tcase_create ("views");
 
+  tcase_add_checked_fixture (tests, NULL, clean_up);
   tcase_add_loop_test (tests, each_cause_is_named_once, 0, COUNT (views));
   tcase_add_loop_test (tests, each_host_names_the_same_wrong_clock, 0,
                        COUNT (clocks));
@@ -507,6 +572,9 @@ main (void)
                        2 * COUNT (states));
   tcase_add_test (tests, a_stopped_volume_explains_its_waiting_requests);
   tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
+  tcase_add_test (tests,
+                  a_report_from_before_the_end_of_a_restart_raises_nothing);
+  tcase_add_test (tests, a_failed_node_is_down_unless_the_other_copy_serves);
   tcase_add_test (tests, a_host_without_a_version_is_too_old);
   tcase_add_test (tests, each_byte_needs_room_on_two_hosts);
   tcase_add_test (tests, a_shortage_names_its_pool_and_the_worst_host);

@@ -95,7 +95,7 @@ format_leaving (const struct change *change, const char *host)
 }
 
 /* Returns NULL if the text of the refusal says all. */
-static json_t *
+static struct advice *
 advise (const struct change *change, const char *host)
 {
   const struct decision *plan = &change->plan;

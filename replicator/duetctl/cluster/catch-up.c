@@ -13,7 +13,6 @@
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
 #include "etcd-move.h"
-#include "health/problems.h"
 
 /* What another host has answered. */
 struct offer {
@@ -356,21 +355,14 @@ lacks_login (const struct cluster *cluster)
 }
 
 void
-catch_up_check (const struct cluster *cluster, json_t *problems)
+catch_up_check (const struct cluster *cluster, struct findings *findings)
 {
   const char *me = cluster_host_name (cluster, cluster->me);
   const char *unlisted = find_unlisted_host (cluster);
 
   if (unlisted != NULL)
-    problems_advise (problems, PROBLEM_UNFINISHED,
-                     files_text ("%s:%s", me, cluster->pair->path),
-                     ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
-                     "this file lacks %s, as after a restore from a backup",
-                     unlisted);
+    findings_note (findings, FINDING_FILE_LACKS_HOST, me, cluster->pair->path,
+                   unlisted);
   else if (lacks_login (cluster))
-    problems_advise (
-      problems, PROBLEM_UNFINISHED, files_text ("%s:ssh", me),
-      ADVISE ({ ADVICE_REPAIR_ELSEWHERE, me }),
-      "this host has missed the addition of another one, and may lack its "
-      "keys for ssh");
+    findings_note (findings, FINDING_MISSED_ADDITION, me);
 }

@@ -15,8 +15,8 @@ bool catch_up_lacks_host (const struct volume_conf *pair, const json_t *record);
 /* A may be NULL. */
 bool catch_up_has_same_etcd (const struct volume_conf *a,
                              const struct volume_conf *b);
-/* Adds to PROBLEMS what this host has missed, and cannot fetch by itself. */
-void catch_up_check (const struct cluster *cluster, json_t *problems);
+/* Adds to FINDINGS what this host has missed, and cannot fetch by itself. */
+void catch_up_check (const struct cluster *cluster, struct findings *findings);
 /* Asks the other hosts.  Returns true if pair.conf was replaced. */
 bool catch_up_fetch (void);
 /* Answers the REQUEST of such a host. */

@@ -78,7 +78,7 @@ void cluster_close (struct cluster *cluster);
 bool cluster_update (struct cluster *cluster,
                      bool (*edit) (struct cluster *, void *), void *argument);
 /* Returns the advice for a record that is frozen. */
-json_t *cluster_advise_unfinished (const struct cluster *cluster);
+struct advice *cluster_advise_unfinished (const struct cluster *cluster);
 /* etcd may have been down or full when a command froze this host's copy of the
  * record.  Freezes it there too, because the next etcd would undo any change.
  */
@@ -149,10 +149,10 @@ bool report_send (struct cluster *cluster);
 /* Saves what the scheduled run has found since it read the record's REVISION,
  * for the next reports.
  */
-void report_problems (const struct cluster *cluster, json_t *problems,
-                      uint64_t revision);
-/* Saves that the record could not be read, with the PROBLEMS that say why. */
-void report_failure (json_t *problems);
+void report_findings (const struct cluster *cluster,
+                      const struct findings *findings, uint64_t revision);
+/* Saves that the record could not be read, with the FINDINGS that say why. */
+void report_failure (const struct findings *findings);
 /* Saves what the list, the page and the mail show of the other hosts. */
 void report_publish (const struct cluster *cluster);
 /* The same with new reports, if this is a cluster.  Prints no error. */
@@ -182,15 +182,16 @@ void job_list_mark_stuck (json_t *view, const json_t *before, uint64_t now_ms);
 
 /* ------------------------------------------------------------- etcd-check.c */
 
-/* Tests each member of etcd on each path, and adds to PROBLEMS.  Saves the
+/* Tests each member of etcd on each path, and adds to FINDINGS.  Saves the
  * result for the page, together with IS_WRITABLE.
  */
 void etcd_check_members (const struct cluster *cluster, bool is_writable,
-                         json_t *problems);
+                         struct findings *findings);
 /* Returns the names of the members that this host cannot reach on any path. */
 json_t *etcd_check_list_unreachable (const struct cluster *cluster);
-/* Adds to PROBLEMS if etcd answers reads but refuses writes. */
-void etcd_check_writes (const struct cluster *cluster, json_t *problems);
+/* Adds to FINDINGS if etcd answers reads but refuses writes. */
+void etcd_check_writes (const struct cluster *cluster,
+                        struct findings *findings);
 
 /* ------------------------------------------------------------------ calls.c */
 
@@ -343,9 +344,9 @@ bool replace_begin (struct cluster *cluster, struct replacement *change);
 bool replace_commit (struct cluster *cluster, struct replacement *change);
 /* Both steps for a copy that starts empty. */
 bool replace_rebuild (struct cluster *cluster, struct replacement *change);
-/* Begins the rebuilds that are due on this host, or adds to PROBLEMS why not.
+/* Begins the rebuilds that are due on this host, or adds to FINDINGS why not.
  */
-void replace_lost_copies (struct cluster *cluster, json_t *problems);
+void replace_lost_copies (struct cluster *cluster, struct findings *findings);
 
 /* ------------------------------------------------------- move.c, transfer.c */
 
@@ -428,7 +429,8 @@ bool etcd_hosts_is_member (const struct cluster *cluster, const char *host);
 bool etcd_hosts_is_working (const struct cluster *cluster, const char *host);
 /* Does this host's member of etcd answer, if there is one? */
 bool etcd_hosts_is_back (const struct cluster *cluster);
-/* Adds to PROBLEMS if etcd would not survive the loss of a host. */
-void etcd_hosts_check (const struct cluster *cluster, json_t *problems);
+/* Adds to FINDINGS if etcd would not survive the loss of a host. */
+void etcd_hosts_check (const struct cluster *cluster,
+                       struct findings *findings);
 
 #endif /* DUET_DUETCTL_CLUSTER_H */

@@ -6,10 +6,8 @@
  * work well while the third one is their leader.
  */
 #include "arbiter/etcd.h"
-#include "base/clock.h"
 #include "cluster.h"
-#include "health/overview.h"
-#include "health/problems.h"
+#include "duetctl/host/world-store.h"
 #include "members.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
@@ -72,7 +70,7 @@ enum member_state { MEMBER_UP, MEMBER_UNREACHABLE, MEMBER_WITHOUT_QUORUM };
 
 static enum member_state
 check_member (const struct cluster *cluster, const json_t *member,
-              const struct ports *ports, json_t *problems)
+              const struct ports *ports, struct findings *findings)
 {
   const json_t *lists[] = { members_parse (member).client_urls,
                             members_parse (member).peer_urls };
@@ -86,26 +84,18 @@ check_member (const struct cluster *cluster, const json_t *member,
     if (closed == NULL)
       continue;
     if (find_port (ports, lists[i], true) != NULL) {
-      problems_add (problems, PROBLEM_PATH, name,
-                    "%s cannot reach this member of etcd at %s, port %u, and "
-                    "uses another path.  Check the network and the firewall",
-                    here, closed->address, closed->port);
+      findings_note (findings, FINDING_MEMBER_PATH_DOWN, name, here,
+                     closed->address, FINDINGS_NUMBER (closed->port));
       continue;
     }
-    problems_advise (
-      problems, PROBLEM_ETCD, name,
-      ADVISE ({ ADVICE_OPEN_PORTS, name }, { ADVICE_REPAIR, "" }),
-      "%s cannot reach this member of etcd at %s, port %u, so the next "
-      "failure can stop all failovers",
-      here, closed->address, closed->port);
+    findings_note (findings, FINDING_MEMBER_UNREACHABLE, name, here,
+                   closed->address, FINDINGS_NUMBER (closed->port));
     return MEMBER_UNREACHABLE;
   }
   /* If no member has sent the record, further reads would only take long. */
   if (cluster->record != NULL && answers (lists[0]))
     return MEMBER_UP;
-  problems_advise (problems, PROBLEM_ETCD, name, ADVISE ({ ADVICE_REPAIR, "" }),
-                   "this member of etcd does not answer: see journalctl -u "
-                   "'duet-witness-*' there");
+  findings_note (findings, FINDING_MEMBER_SILENT, name);
   return MEMBER_WITHOUT_QUORUM;
 }
 
@@ -129,7 +119,7 @@ list_voters (const struct cluster *cluster)
  * port to UNREACHABLE, which may be NULL.
  */
 static json_t *
-check_voters (const struct cluster *cluster, json_t *problems,
+check_voters (const struct cluster *cluster, struct findings *findings,
               json_t *unreachable)
 {
   static const char *const names[] = { [MEMBER_UP] = "up",
@@ -146,7 +136,7 @@ check_voters (const struct cluster *cluster, json_t *problems,
   probe_all (ports.probes, ports.count, LIMIT_PROBE_NODE_MS);
   list_foreach (member, voters) {
     const char *host = members_parse (member).name;
-    enum member_state state = check_member (cluster, member, &ports, problems);
+    enum member_state state = check_member (cluster, member, &ports, findings);
 
     json_array_append_new (
       states, json_pack ("{s:s, s:s}", "host", host, "state", names[state]));
@@ -159,36 +149,32 @@ check_voters (const struct cluster *cluster, json_t *problems,
 json_t *
 etcd_check_list_unreachable (const struct cluster *cluster)
 {
-  json_auto_t *problems = json_array ();
+  CLEANUP_FINDINGS struct findings unused = { NULL };
   json_t *names = json_array ();
 
-  json_decref (check_voters (cluster, problems, names));
+  json_decref (check_voters (cluster, &unused, names));
   return names;
 }
 
 void
 etcd_check_members (const struct cluster *cluster, bool is_writable,
-                    json_t *problems)
+                    struct findings *findings)
 {
-  json_auto_t *states = check_voters (cluster, problems, NULL);
-  json_auto_t *result = json_pack ("{s:o, s:b, s:O}", "clock_ms",
-                                   number_json (clock_ms ()), "writable",
-                                   is_writable, "members", states);
+  json_auto_t *states = check_voters (cluster, findings, NULL);
+  json_auto_t *result = json_pack ("{s:b, s:O}", "writable", is_writable,
+                                   "members", states);
 
-  files_publish (OVERVIEW_ETCD_FILE, result);
+  world_store (WORLD_ETCD, result);
 }
 
 void
-etcd_check_writes (const struct cluster *cluster, json_t *problems)
+etcd_check_writes (const struct cluster *cluster, struct findings *findings)
 {
   struct etcd_value value;
 
   if (etcd_read (cluster->etcd, TEST_KEY, &value) != ETCD_DONE ||
       etcd_write_refusal (cluster->etcd)[0] == '\0')
     return;
-  problems_advise (
-    problems, PROBLEM_ETCD, "cluster",
-    ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }, { ADVICE_REPAIR, "" }),
-    "etcd refuses writes, so no node can take over (%s)",
-    etcd_write_refusal (cluster->etcd));
+  findings_note (findings, FINDING_ETCD_READ_ONLY,
+                 etcd_write_refusal (cluster->etcd));
 }

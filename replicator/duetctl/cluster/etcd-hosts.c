@@ -14,7 +14,6 @@
 #include "duetctl/output/waiting.h"
 #include "duetctl/apply/apply.h"
 #include "etcd-move.h"
-#include "health/problems.h"
 #include "members.h"
 
 enum {
@@ -68,22 +67,16 @@ etcd_hosts_is_back (const struct cluster *cluster)
 }
 
 void
-etcd_hosts_check (const struct cluster *cluster, json_t *problems)
+etcd_hosts_check (const struct cluster *cluster, struct findings *findings)
 {
   size_t members = 0;
 
   object_foreach (id, host, cluster_hosts (cluster))
     members += etcd_hosts_is_member (cluster, id);
   if (cluster->pair->node_count < INSTANCE_MEMBERS)
-    problems_advise (
-      problems, PROBLEM_ETCD, "cluster", ADVISE ({ ADVICE_ADD_HOST, "" }),
-      "with fewer than three hosts, no volume survives the loss of one");
+    findings_note (findings, FINDING_FEW_HOSTS);
   else if (members < INSTANCE_MEMBERS)
-    problems_advise (
-      problems, PROBLEM_ETCD, "cluster",
-      ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" }),
-      "etcd has fewer than three members, so the next failure can stop all "
-      "failovers");
+    findings_note (findings, FINDING_FEW_MEMBERS);
 }
 
 /* An etcd with an alarm answers reads, and refuses writes. */

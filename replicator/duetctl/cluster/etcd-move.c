@@ -21,7 +21,6 @@
 #include "duetctl/output/waiting.h"
 #include "duetctl/volume/create.h"
 #include "etcd-move.h"
-#include "health/problems.h"
 
 #define move_of(record)  json_object_get (record, "etcd_move")
 #define hosts_of(record) json_object_get (move_of (record), "hosts")
@@ -36,7 +35,7 @@ struct work {
   struct cluster *cluster;
   struct etcd_move move;
   struct arbiter *next, *previous; /* the second one may be NULL */
-  json_t *problems;
+  struct findings *findings;
   bool has_nodes, has_keys; /* that have not moved */
 };
 
@@ -319,9 +318,8 @@ restart_for_move (struct work *work, const char *name)
   complain_collect (false);
   work->has_nodes |= !is_done;
   if (!is_done)
-    problems_add (work->problems, PROBLEM_UNFINISHED, name,
-                  "its node cannot restart for the new etcd: %s",
-                  json_string_value (why));
+    findings_note (work->findings, FINDING_NO_RESTART_FOR_ETCD, name,
+                   json_string_value (why));
 }
 
 static void
@@ -353,13 +351,8 @@ move_volume (struct work *work, const json_t *entry, uint64_t id,
   if ((steps & ETCD_PLAN_WAIT) == 0)
     return;
   work->has_keys = true;
-  const char *host = cluster_host_name (cluster, peer);
-
-  problems_advise (
-    work->problems, PROBLEM_UNFINISHED, name,
-    ADVISE ({ ADVICE_START_HOST, host }, { ADVICE_REPAIR, "" },
-            { ADVICE_GIVE_UP, host }),
-    "it cannot fail over, because its move to the new etcd was interrupted");
+  findings_note (work->findings, FINDING_HALF_MOVED_KEY, name,
+                 cluster_host_name (cluster, peer));
 }
 
 static void
@@ -393,13 +386,13 @@ move_volumes (struct work *work)
 }
 
 void
-etcd_move_volumes (struct cluster *cluster, json_t *problems)
+etcd_move_volumes (struct cluster *cluster, struct findings *findings)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
   CLEANUP_WORK struct work work = {
     .cluster = cluster,
     .move = etcd_move_parse (cluster->record, cluster->pair),
-    .problems = problems,
+    .findings = findings,
   };
 
   if (lock != -1 && open_work (&work, true))

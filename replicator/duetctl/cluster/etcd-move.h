@@ -30,10 +30,10 @@ void etcd_move_begin (json_t *record, const char *from, const char *to,
 /* Notes in RECORD that all nodes and keys have moved. */
 void etcd_move_end (json_t *record);
 
-/* The step of a host for its own volumes.  Adds to PROBLEMS what it has to wait
+/* The step of a host for its own volumes.  Adds to FINDINGS what it has to wait
  * for.  The caller has the pair's lock.
  */
-void etcd_move_volumes (struct cluster *cluster, json_t *problems);
+void etcd_move_volumes (struct cluster *cluster, struct findings *findings);
 /* The same step in a command, which restarts both nodes itself.  This is the
  * function "leave_etcd" of struct apply.
  */

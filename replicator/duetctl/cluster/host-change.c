@@ -12,7 +12,6 @@
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
 #include "etcd-move.h"
-#include "health/problems.h"
 
 /* A host may have to fetch the files, restart its nodes, and then release the
  * keys for which the other hosts have restarted theirs.
@@ -119,7 +118,7 @@ admit_hosts (struct cluster *cluster)
  */
 static void
 take_locked_step (struct cluster *cluster, enum phase_step step, unsigned done,
-                  json_t *problems)
+                  struct findings *findings)
 {
   CLEANUP_CLOSE int lock = lock_try_pair ();
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
@@ -136,7 +135,7 @@ take_locked_step (struct cluster *cluster, enum phase_step step, unsigned done,
     return;
   switch (step) {
   case PHASE_STEP_STOP_PREVIOUS: instance_remove_member (move.from); break;
-  case PHASE_STEP_MOVE_VOLUMES: etcd_move_volumes (cluster, problems); break;
+  case PHASE_STEP_MOVE_VOLUMES: etcd_move_volumes (cluster, findings); break;
   case PHASE_STEP_ADMIT: admit_hosts (cluster); break;
   case PHASE_STEP_DELETE_PREVIOUS: instance_delete_file (move.from); break;
   default: break;
@@ -144,7 +143,7 @@ take_locked_step (struct cluster *cluster, enum phase_step step, unsigned done,
 }
 
 bool
-host_change_continue (struct cluster *cluster, json_t *problems)
+host_change_continue (struct cluster *cluster, struct findings *findings)
 {
   for (unsigned done = 0;;) {
     struct phase_view view = host_change_view (cluster);
@@ -157,7 +156,7 @@ host_change_continue (struct cluster *cluster, json_t *problems)
     else if (step == PHASE_STEP_FREEZE)
       cluster_repeat_freeze (cluster);
     else if (step != PHASE_STEP_FETCH)
-      take_locked_step (cluster, step, done, problems);
+      take_locked_step (cluster, step, done, findings);
     else if (catch_up_fetch ())
       return true;
     done |= 1u << step;
@@ -179,7 +178,8 @@ has_other_addresses (const struct volume_conf *pair,
 }
 
 void
-host_change_check_addresses (const struct volume_conf *pair, json_t *problems)
+host_change_check_addresses (const struct volume_conf *pair,
+                             struct findings *findings)
 {
   CLEANUP_CONF struct volume_conf *applied = applied_conf (pair);
   char here[CONF_HOST];
@@ -187,16 +187,10 @@ host_change_check_addresses (const struct volume_conf *pair, json_t *problems)
 
   if (me == -1 || task_is_locked (PAIR_NAME))
     return;
-  const char *subject = files_text ("%s:%s", here, pair->path);
-
   if (has_other_addresses (pair, applied))
-    problems_advise (problems, PROBLEM_UNFINISHED, subject,
-                     ADVISE ({ ADVICE_APPLY, here }),
-                     "this file has new addresses, which are not applied");
+    findings_note (findings, FINDING_NEW_ADDRESSES, here, pair->path);
   else if (!survey_has_address (&pair->nodes[me]))
-    problems_advise (problems, PROBLEM_UNFINISHED, subject,
-                     ADVISE ({ ADVICE_EDIT_ADDRESSES, here }),
-                     "this host has none of its addresses in this file");
+    findings_note (findings, FINDING_OLD_ADDRESSES, here, pair->path);
 }
 
 /* ------------------------------------------------------------- the commands */
@@ -205,7 +199,7 @@ json_t *
 host_change_answer (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *problems = json_array ();
+  CLEANUP_FINDINGS struct findings unused = { NULL };
 
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return NULL;
@@ -217,7 +211,7 @@ host_change_answer (void)
   /* The other hosts move their volumes only if this one reports. */
   if (view.part != PHASE_PART_NONE && !view.is_locked)
     json_decref (sync_host (&cluster));
-  bool has_fetched = host_change_continue (&cluster, problems);
+  bool has_fetched = host_change_continue (&cluster, &unused);
 
   /* The timer may do the same steps meanwhile. */
   bool is_locked = view.is_locked || task_is_locked (PAIR_NAME);

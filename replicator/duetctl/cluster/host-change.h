@@ -11,13 +11,13 @@
 
 /* CLUSTER has pair.conf, and perhaps the record. */
 struct phase_view host_change_view (const struct cluster *cluster);
-/* Carries out the steps that are due on this host.  Adds to PROBLEMS what they
+/* Carries out the steps that are due on this host.  Adds to FINDINGS what they
  * wait for.  Returns true if pair.conf was replaced; CLUSTER is then outdated.
  */
-bool host_change_continue (struct cluster *cluster, json_t *problems);
-/* Adds to PROBLEMS if the addresses in pair.conf need the user. */
+bool host_change_continue (struct cluster *cluster, struct findings *findings);
+/* Adds to FINDINGS if the addresses in pair.conf need the user. */
 void host_change_check_addresses (const struct volume_conf *pair,
-                                  json_t *problems);
+                                  struct findings *findings);
 
 /* A command for hosts calls this first.  If an earlier change has steps left,
  * the hosts that answer carry them out now, and not in the next run of their

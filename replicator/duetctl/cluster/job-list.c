@@ -102,10 +102,15 @@ describe_filling (const struct cluster *cluster, const char *key,
 
     return new_job (cluster, entry, "create", from, find_other (entry, from));
   }
-  /* The new node may not have connected yet. */
+  struct node_state node = node_state_of (copy);
+  const char *to = node.is_in_charge ? find_other (entry, source)
+                                     : find_newest (entry);
+
+  /* The nodes may not have connected yet, or not have reported again. */
   return listed_volume (copy).resync != NULL ||
-      (volume.has_id && node_state_of (copy).state == STATE_SOLO)
-    ? new_job (cluster, entry, "rebuild", source, find_other (entry, source))
+      (volume.has_id && node.state != STATE_PRIMARY &&
+       node.state != STATE_BACKUP)
+    ? new_job (cluster, entry, "rebuild", find_other (entry, to), to)
     : NULL;
 }
 

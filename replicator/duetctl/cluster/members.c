@@ -16,7 +16,6 @@
 #include "duetctl/output/waiting.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/apply/apply.h"
-#include "health/problems.h"
 #include "members.h"
 
 #define LOCK_KEY   CLUSTER_PREFIX "members-lock"
@@ -620,7 +619,7 @@ replace_lost_member (struct members *members)
 }
 
 void
-members_watch (struct cluster *cluster, json_t *problems)
+members_watch (struct cluster *cluster, struct findings *findings)
 {
   CLEANUP_MEMBERS struct members members = { .list = NULL };
 
@@ -641,11 +640,8 @@ members_watch (struct cluster *cluster, json_t *problems)
   if (is_complete (&members.view))
     json_object_del (members.state, "failure");
   if (parse_state (members.state).failure != NULL)
-    problems_advise (
-      problems, PROBLEM_ETCD, "cluster",
-      ADVISE ({ ADVICE_REPAIR, "" }, { ADVICE_REMOVE_ANY_LOST, "" }),
-      "a lost member of etcd is not replaced, because %s",
-      parse_state (members.state).failure);
+    findings_note (findings, FINDING_MEMBER_NOT_REPLACED,
+                   parse_state (members.state).failure);
   if (!json_equal (before, members.state))
     files_save (STATE_FILE, members.state);
 }

@@ -21,9 +21,9 @@ struct listed_member members_parse (const json_t *member);
 json_t *members_list (struct etcd *etcd);
 
 /* For the timer: stores the present members for this host's nodes, and replaces
- * a member that is lost.  Adds to PROBLEMS if that has failed.
+ * a member that is lost.  Adds to FINDINGS if that has failed.
  */
-void members_watch (struct cluster *cluster, json_t *problems);
+void members_watch (struct cluster *cluster, struct findings *findings);
 /* Can the present etcd serve the hosts of the pair.conf NEXT, if necessary with
  * other members?  Changes nothing, and prints no error.
  */

@@ -12,7 +12,6 @@
 #include "cluster.h"
 #include "duetctl/history/history.h"
 #include "duetctl/run/reach.h"
-#include "health/problems.h"
 #include "spares.h"
 
 #define SCAN_FILE(key) files_text ("/run/duet-scan/%s.json", key)
@@ -247,12 +246,12 @@ check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
   return true;
 }
 
-/* Adds to PROBLEMS why a lost copy cannot be rebuilt.  Such a volume then
+/* Adds to FINDINGS why a lost copy cannot be rebuilt.  Such a volume then
  * counts as paused in VIEW, so that it does not hold back the others.
  */
 static void
 find_obstacles (struct cluster *cluster, struct place_view *view,
-                json_t *problems)
+                struct findings *findings)
 {
   int me = view_index (cluster, cluster->me);
   uint64_t until_ms = clock_ms () + SCAN_MS;
@@ -265,14 +264,13 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
     if (!place_is_lost (volume, me, view_rebuild_after_ms (cluster)))
       continue;
     bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
-    json_auto_t *why = complain_take_problem ();
+    CLEANUP_ADVICE struct advice *advice = NULL;
+    json_auto_t *why = complain_take_advised (&advice);
 
     if (!good)
-      problems_advise (problems, PROBLEM_UNFINISHED,
+      findings_advise (findings, FINDING_NOT_REBUILT, advice,
                        typed_entry (cluster_entry (cluster, volume->key)).name,
-                       problems_get_advice (why),
-                       "its second copy is not rebuilt, because %s",
-                       listed_problem (why).text);
+                       json_string_value (why));
     volume->is_paused = !is_ready;
   }
   complain_collect (false);
@@ -282,7 +280,8 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
  * run, so that they do not hold back the other volumes.
  */
 static bool
-rebuild_next (struct cluster *cluster, json_t *problems, json_t *failed)
+rebuild_next (struct cluster *cluster, struct findings *findings,
+              json_t *failed)
 {
   struct place_view *view = view_build (cluster);
   struct replacement change = { .to = NO_HOST };
@@ -291,7 +290,7 @@ rebuild_next (struct cluster *cluster, json_t *problems, json_t *failed)
 
   for (size_t i = 0; i < view->count; i++)
     view->volumes[i].is_paused |= has_key (failed, view->volumes[i].key);
-  find_obstacles (cluster, view, problems);
+  find_obstacles (cluster, view, findings);
   /* The report of a host outlasts it by some seconds. */
   while ((volume = place_next_rebuild (
             view, me, view_rebuild_after_ms (cluster), &change.to)) != NULL &&
@@ -311,7 +310,7 @@ rebuild_next (struct cluster *cluster, json_t *problems, json_t *failed)
 
 /* Such a copy never joins again, so a wait for rebuild-after= gains nothing. */
 static void
-report_refused_copies (struct cluster *cluster, json_t *problems)
+report_refused_copies (struct cluster *cluster, struct findings *findings)
 {
   const struct place_view *view = view_build (cluster);
   int me = view_index (cluster, cluster->me);
@@ -328,22 +327,17 @@ report_refused_copies (struct cluster *cluster, json_t *problems)
 
     if (format_has_reason (status, REASON_OTHER_PEER_HERE) ||
         format_has_reason (status, REASON_OTHER_PEER_THERE))
-      problems_advise (
-        problems, PROBLEM_UNFINISHED, name,
-        ADVISE ({ ADVICE_REBUILD, files_text ("%s --from=%s", name, host) }),
-        "the copy on %s cannot be resynced, because it is from a time when "
-        "it had another peer",
-        host);
+      findings_note (findings, FINDING_COPY_OF_OTHER_PEER, name, host);
   }
 }
 
 void
-replace_lost_copies (struct cluster *cluster, json_t *problems)
+replace_lost_copies (struct cluster *cluster, struct findings *findings)
 {
   json_auto_t *failed = json_object ();
 
-  while (cluster->record != NULL && rebuild_next (cluster, problems, failed))
+  while (cluster->record != NULL && rebuild_next (cluster, findings, failed))
     ;
   if (cluster->record != NULL)
-    report_refused_copies (cluster, problems);
+    report_refused_copies (cluster, findings);
 }

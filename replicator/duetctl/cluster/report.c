@@ -2,7 +2,6 @@
 /*
  * report.c: each host tells the others about its pools, nodes and problems.
  */
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
@@ -13,9 +12,9 @@
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/thin-status.h"
+#include "duetctl/host/world-store.h"
 #include "duetctl/load/guest-load.h"
 #include "health/cluster-view.h"
-#include "health/problems.h"
 #include "queue.h"
 #include "shutdown.h"
 #include "spares.h"
@@ -24,8 +23,7 @@
 /* The previous report.  It is in /run, so the wait for a rebuild begins again
  * after a boot.
  */
-#define LAST_REPORT   "/run/duet-report.json"
-#define LAST_PROBLEMS "/run/duet-report-problems.json"
+#define LAST_REPORT "/run/duet-report.json"
 
 /* ENTRY is from volumes_json, and LAST is from the previous report. */
 static json_t *
@@ -183,44 +181,40 @@ has_full_system_disk (void)
 /* The other hosts learn of this one's problems only from its monitor.  A result
  * is missing for two minutes after each boot.
  */
-static void
-check_monitor (const struct cluster *cluster, json_t *problems)
+static bool
+lacks_monitor (const json_t *file)
 {
-  json_auto_t *result = problems_of_monitor ();
-
-  if (!files_exists (MONITOR_TIMER_LINK) ||
-      (result == NULL && files_exists (PROBLEMS_FILE)))
-    problems_add (problems, PROBLEM_UNKNOWN,
-                  cluster_host_name (cluster, cluster->me),
-                  "this host does not check itself.  Run there: systemctl "
-                  "enable --now duet-monitor.timer");
+  return !files_exists (MONITOR_TIMER_LINK) ||
+    (world_file_monitor (file).findings == NULL &&
+     world_file_age_ms (file, WORLD_MONITOR) != UINT64_MAX);
 }
 
-/* Adds the present problems of the pools to those of the timer's last run,
- * which may be NULL.  So the end of a disk's replacement counts at once.
+/* Adds the present findings of the pools to those of the timer's last run.  So
+ * the end of a disk's replacement counts at once.  FILE is the world's file.
  */
 static json_t *
-with_pools (const struct cluster *cluster, json_t *of_timer)
+list_own_findings (const struct cluster *cluster, const json_t *file)
 {
-  json_t *problems = json_array ();
+  CLEANUP_FINDINGS struct findings findings = findings_parse (
+    typed_report (world_file_part (file, WORLD_TIMER)).problems);
 
-  json_array_extend (problems, of_timer);
-  pool_health_add_problems (problems, cluster->pair);
-  check_monitor (cluster, problems);
-  return problems;
+  pool_health_add_findings (&findings, cluster->pair);
+  if (lacks_monitor (file))
+    findings_note (&findings, FINDING_NO_MONITOR,
+                   cluster_host_name (cluster, cluster->me));
+  return findings_json (&findings);
 }
 
 bool
 report_send (struct cluster *cluster)
 {
-  json_auto_t *last = files_load (LAST_REPORT);
-  json_auto_t *of_timer = files_load (LAST_PROBLEMS);
+  json_auto_t *last = files_load (LAST_REPORT), *file = world_file_read ();
+  const json_t *of_timer = world_file_part (file, WORLD_TIMER);
   json_auto_t *report = json_pack (
-    "{s:s, s:O?, s:{}, s:{}, s:{}, s:o?, s:o*}", "host", cluster->me,
+    "{s:s, s:O?, s:{}, s:{}, s:{}, s:o?, s:O*}", "host", cluster->me,
     "revision", json_object_get (cluster->record, "revision"), "pools",
-    "copies", "other_data", "problems",
-    with_pools (cluster, typed_report (of_timer).problems), "monitor",
-    problems_of_monitor ());
+    "copies", "other_data", "problems", list_own_findings (cluster, file),
+    "monitor", world_file_monitor (file).findings);
   json_auto_t *pools = pool_list (cluster->pair);
 
   json_object_set (report, "checked", json_object_get (of_timer, "checked"));
@@ -236,7 +230,7 @@ report_send (struct cluster *cluster)
     json_object_del (report, "problems");
     json_object_del (report, "monitor");
   }
-  if (problems_monitor_is_silent ())
+  if (world_file_monitor (file).is_silent)
     json_object_set_new (report, "no_mails", json_true ());
   if (has_full_system_disk ())
     json_object_set_new (report, "system_disk_full", json_true ());
@@ -250,16 +244,19 @@ report_send (struct cluster *cluster)
 }
 
 void
-report_problems (const struct cluster *cluster, json_t *problems,
+report_findings (const struct cluster *cluster, const struct findings *findings,
                  uint64_t revision)
 {
   json_t *report = json_object_get (cluster->reports, cluster->me);
-  json_auto_t *saved = json_pack ("{s:O, s:o}", "problems", problems, "checked",
+  json_auto_t *saved = json_pack ("{s:o, s:o}", "problems",
+                                  findings_json (findings), "checked",
                                   number_json (revision));
 
-  json_object_set_new (report, "problems", with_pools (cluster, problems));
+  world_store (WORLD_TIMER, saved);
+  json_auto_t *file = world_file_read ();
+
+  json_object_set_new (report, "problems", list_own_findings (cluster, file));
   set_number (report, "checked", revision);
-  files_save (LAST_PROBLEMS, saved);
 }
 
 /* ---------------------------------------------------------- the other hosts */
@@ -297,26 +294,24 @@ report_best_host (const struct cluster *cluster, const char *key)
 }
 
 static void
-add_kept_spares (const struct cluster *cluster, json_t *problems)
+add_kept_spares (const struct cluster *cluster, struct findings *findings)
 {
   json_auto_t *spares = spares_of_cluster (cluster);
 
-  list_foreach (spare, spares)
-    if (typed_spare (spare).advice[0] != '\0')
-      problems_advise (
-        problems, PROBLEM_SUPERSEDED,
-        files_text ("%s:%s", typed_spare (spare).host,
-                    typed_spare (spare).file),
-        ADVISE ({ ADVICE_DELETE_FILES, typed_spare (spare).file }),
-        "this superseded copy%s%s stays, because %s.  %s",
-        typed_spare (spare).name[0] != '\0' ? " of " : "",
-        typed_spare (spare).name, typed_spare (spare).reason,
-        typed_spare (spare).advice);
+  list_foreach (one, spares) {
+    struct typed_spare spare = typed_spare (one);
+
+    if (spare.advice[0] != '\0')
+      findings_note (findings, FINDING_KEPT_COPY, spare.host, spare.file,
+                     spare.name[0] != '\0' ? files_text (" of %s", spare.name)
+                                           : "",
+                     spare.reason, spare.advice);
+  }
 }
 
 /* Such a host holds back "duetctl apply", and each unfinished task of it. */
 static void
-add_half_added_hosts (const struct cluster *cluster, json_t *problems)
+add_half_added_hosts (const struct cluster *cluster, struct findings *findings)
 {
   const struct record *stored = record_stored ();
   char id[ID_TEXT];
@@ -325,52 +320,46 @@ add_half_added_hosts (const struct cluster *cluster, json_t *problems)
     const char *name = stored->hosts[i].name;
 
     if (!has_key (cluster_hosts (cluster), id_text (stored->hosts[i].id, id)))
-      problems_advise (problems, PROBLEM_UNFINISHED, name,
-                       ADVISE ({ ADVICE_CONTINUE_ADDITION, name },
-                               { ADVICE_CANCEL_ADDITION, name },
-                               { ADVICE_REMOVE_LOST, name }),
-                       "the addition of this host is not complete");
+      findings_note (findings, FINDING_HOST_HALF_ADDED, name);
   }
 }
 
-static json_t *
-list_problems (const struct cluster *cluster)
+static void
+check_host (const struct cluster *cluster, const char *id,
+            struct findings *findings)
 {
-  json_t *problems = json_array ();
+  struct typed_host host = typed_host (
+    json_object_get (cluster_hosts (cluster), id));
+  const json_t *report = json_object_get (cluster->reports, id);
 
-  if (typed_record (cluster->record).is_frozen)
-    problems_advise (problems, PROBLEM_UNFINISHED, "cluster",
-                     cluster_advise_unfinished (cluster),
-                     "a change of hosts is not complete");
-  else
-    add_half_added_hosts (cluster, problems);
-  object_foreach (id, host, cluster_hosts (cluster)) {
-    const json_t *report = json_object_get (cluster->reports, id);
-    const char *name = typed_host (host).name;
+  if (record_has_retired (strtoull (id, NULL, 16)))
+    findings_note (findings, FINDING_HOST_RETIRED, host.name);
+  else if (report == NULL &&
+           maintenance_has_host (maintenance_of (cluster->record), host.name))
+    findings_note (findings, FINDING_HOST_IN_MAINTENANCE, host.name);
+  else if (report == NULL)
+    findings_note (findings, FINDING_HOST_AWAY, host.name);
+  else if (host.is_leaving)
+    findings_note (findings, FINDING_HOST_LEAVES, host.name);
+  findings_merge (findings, typed_report (report).problems, NULL);
+}
 
-    if (record_has_retired (strtoull (id, NULL, 16)))
-      problems_advise (problems, PROBLEM_UNFINISHED, name,
-                       ADVISE ({ ADVICE_CONTINUE_REMOVAL, name }),
-                       "this host is being removed");
-    else if (report == NULL &&
-             maintenance_has_host (maintenance_of (cluster->record), name))
-      problems_add (problems, PROBLEM_DOWN, name,
-                    "this host is down for its maintenance");
-    else if (report == NULL)
-      problems_advise (
-        problems, PROBLEM_DOWN, name,
-        ADVISE ({ ADVICE_START_HOST, name }, { ADVICE_CHECK_TIMER, name },
-                { ADVICE_REMOVE_LOST, name }, { ADVICE_REPAIR, "" }),
-        "this host does not report");
-    else if (typed_host (host).is_leaving)
-      problems_advise (
-        problems, PROBLEM_UNFINISHED, name,
-        ADVISE ({ ADVICE_CONTINUE_REMOVAL, name }, { ADVICE_KEEP_HOST, name }),
-        "this host is being removed");
-    cluster_view_merge (problems, typed_report (report).problems, NULL);
+static json_t *
+list_findings (const struct cluster *cluster)
+{
+  CLEANUP_FINDINGS struct findings findings = { NULL };
+
+  if (typed_record (cluster->record).is_frozen) {
+    CLEANUP_ADVICE struct advice *advice = cluster_advise_unfinished (cluster);
+
+    findings_advise (&findings, FINDING_RECORD_FROZEN, advice);
   }
-  add_kept_spares (cluster, problems);
-  return problems;
+  else
+    add_half_added_hosts (cluster, &findings);
+  object_foreach (id, host, cluster_hosts (cluster))
+    check_host (cluster, id, &findings);
+  add_kept_spares (cluster, &findings);
+  return findings_json (&findings);
 }
 
 /* Does a report have facts from before the end of HOST's maintenance? */
@@ -408,17 +397,6 @@ report_hosts (const struct cluster *cluster)
                            "returning", json_true ());
   }
   return list;
-}
-
-static void
-save_view (const json_t *view)
-{
-  FILE *lock = files_lock (CLUSTER_VIEW_FILE ".lock", LOCK_EX);
-
-  if (lock != NULL) {
-    files_publish (CLUSTER_VIEW_FILE, view);
-    fclose (lock);
-  }
 }
 
 /* SEEN has the result of cluster_view_stamp for each host. */
@@ -460,10 +438,10 @@ describe_pools (const struct cluster *cluster, const struct place_view *view,
 void
 report_publish (const struct cluster *cluster)
 {
-  json_auto_t *before = cluster_view_load (), *seen = json_object ();
-  json_auto_t *view = json_pack (
-    "{s:o, s:{}, s:{}, s:o, s:[]}", "clock_ms", number_json (clock_ms ()),
-    "volumes", "pools", "problems", list_problems (cluster), "monitor");
+  json_auto_t *before = world_file_load (WORLD_CLUSTER), *seen = json_object ();
+  json_auto_t *view = json_pack ("{s:{}, s:{}, s:o}", "volumes", "pools",
+                                 "problems", list_findings (cluster));
+  CLEANUP_FINDINGS struct findings of_others = { NULL };
   struct cluster borrowed = view_borrow (cluster);
 
   view_build (&borrowed);
@@ -480,11 +458,11 @@ report_publish (const struct cluster *cluster)
     if (typed_report (report).sends_mails)
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)
-      cluster_view_merge (cluster_view_of (view).monitor,
-                          typed_report (report).monitor,
-                          typed_host (host).name);
+      findings_merge (&of_others, typed_report (report).monitor,
+                      typed_host (host).name);
   }
   view_free (&borrowed);
+  json_object_set_new (view, "monitor", findings_json (&of_others));
   object_foreach (key, entry, cluster_volumes (cluster))
     add_volume (cluster, view, key, seen);
   json_object_set_new (view, "hosts", report_hosts (cluster));
@@ -494,16 +472,15 @@ report_publish (const struct cluster *cluster)
   if (queue_is_active (cluster->record))
     json_object_set_new (view, "queue", queue_view_describe (cluster));
   json_object_set_new (view, "spares", spares_of_cluster (cluster));
-  save_view (view);
+  world_store (WORLD_CLUSTER, view);
 }
 
 void
-report_failure (json_t *problems)
+report_failure (const struct findings *findings)
 {
-  json_auto_t *view = json_pack (
-    "{s:o, s:O}", "clock_ms", number_json (clock_ms ()), "problems", problems);
+  json_auto_t *view = json_pack ("{s:o}", "problems", findings_json (findings));
 
-  save_view (view);
+  world_store (WORLD_CLUSTER, view);
 }
 
 /* Programs poll the list, so it does not wait for an etcd that the last
@@ -512,7 +489,7 @@ report_failure (json_t *problems)
 static bool
 open_quietly (struct cluster *cluster)
 {
-  json_auto_t *view = cluster_view_load ();
+  json_auto_t *view = world_file_load (WORLD_CLUSTER);
 
   complain_silence (true);
   bool is_open = cluster_view_of (view).volumes != NULL &&
@@ -546,7 +523,7 @@ report_newest_record (void)
 json_t *
 report_pool (const struct volume_conf *pair, const char *pool)
 {
-  json_auto_t *view = cluster_view_load ();
+  json_auto_t *view = world_file_load (WORLD_CLUSTER);
   int me = conf_this_node (pair, (char[CONF_HOST]){ "" });
   json_t *hosts = json_array ();
 
@@ -570,7 +547,7 @@ report_pool (const struct volume_conf *pair, const char *pool)
 void
 report_add_spares (json_t *list)
 {
-  json_auto_t *view = cluster_view_load ();
+  json_auto_t *view = world_file_load (WORLD_CLUSTER);
 
   list_foreach (spare, cluster_view_of (view).spares) {
     json_t *volume = listed_find_volume (list, typed_spare (spare).name);
@@ -590,7 +567,7 @@ report_add_spares (json_t *list)
 void
 report_show_spares (void)
 {
-  json_auto_t *view = cluster_view_load ();
+  json_auto_t *view = world_file_load (WORLD_CLUSTER);
 
   list_foreach (spare, cluster_view_of (view).spares) {
     CLEANUP_FREE char *place = spares_format (spare);

@@ -118,7 +118,7 @@ encode (const json_t *value)
 }
 
 /* A removal retires its hosts before it freezes the record. */
-json_t *
+struct advice *
 cluster_advise_unfinished (const struct cluster *cluster)
 {
   CLEANUP_FREE char *retired = NULL;

@@ -33,10 +33,10 @@ sync_lock (void)
 void
 sync_note_error (const struct cluster *cluster, json_t *errors, const char *key)
 {
-  json_auto_t *problem = complain_take_problem ();
+  CLEANUP_ADVICE struct advice *advice = NULL;
 
-  json_object_set (errors, key, json_object_get (problem, "text"));
-  json_object_set (cluster->advice, key, json_object_get (problem, "advice"));
+  json_object_set_new (errors, key, complain_take_advised (&advice));
+  json_object_set_new (cluster->advice, key, findings_json_advice (advice));
 }
 
 /* -------------------------------------------------------------- VOLUME.conf */

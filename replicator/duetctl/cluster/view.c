@@ -336,7 +336,7 @@ view_explain_refusal (const struct cluster *cluster,
 }
 
 /* WANTED is as for view_choose. */
-static json_t *
+static struct advice *
 advise_place (const struct cluster *cluster, const struct place_volume *volume,
               int wanted)
 {

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "cluster.h"
+#include "duetctl/host/notice.h"
 #include "duetctl/change/change.h"
 #include "duetctl/host/await.h"
 #include "duetctl/host/pool.h"
@@ -150,8 +151,14 @@ delete_in_cluster (struct cluster *cluster, struct work *work,
   if ((!request->confirmed && !confirm_deletion (work)) ||
       !delete_check_clients (request, clients))
     return fail_with (false, "%s: nothing was changed.", request->name);
+  struct notice notice = { JOB_DELETE, request->name, request->peer_via };
+
   work->erases = request->data;
-  if (!change_everywhere (cluster, work, delete_entry))
+  notice_begin (&notice);
+  bool is_deleted = change_everywhere (cluster, work, delete_entry);
+
+  notice_end (&notice, is_deleted);
+  if (!is_deleted)
     return false;
   printf ("%s: deleted%s\n", request->name,
           request->data ? "" : "; its hosts still have the data");

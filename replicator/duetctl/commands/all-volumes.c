@@ -277,7 +277,7 @@ enum { RECENT_S = 14 * 24 * 3600 };
 static const char *
 verify_skip_reason (const struct target *target, const json_t *node)
 {
-  uint64_t compared_s = problems_compared_s (target->volume, node);
+  uint64_t compared_s = host_check_compared_s (target->volume, node);
   uint64_t now_s = (uint64_t) time (NULL);
 
   if (node_state_of (node).peer_is_in_charge ||
@@ -304,7 +304,7 @@ compare_copies (const struct target *target)
   /* duetctl monitor finds differences in the node's status. */
   if (status == EXIT_DIFFERENT || run_was_interrupted ())
     status = EXIT_OK;
-  problems_record_verify (target->volume, status != EXIT_OK);
+  host_check_record_verify (target->volume, status != EXIT_OK);
   return status;
 }
 
@@ -321,7 +321,7 @@ verify_one (const struct target *target)
     return skip (target, "this host has no node of it");
   if (target->volume->conf->node_count == 1)
     return skip (target, "it has only one node");
-  if (problems_is_disabled (target->volume))
+  if (host_check_is_disabled (target->volume))
     return skip (target, "its node is disabled");
   node = ask_for_status (target->socket, &status);
   if (node == NULL)
@@ -329,7 +329,7 @@ verify_one (const struct target *target)
   why = verify_skip_reason (target, node);
   if (why == NULL)
     return compare_copies (target);
-  problems_record_verify (target->volume, false);
+  host_check_record_verify (target->volume, false);
   return skip (target, why);
 }
 

@@ -5,10 +5,7 @@
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/monitor/pair-view.h"
-#include "health/cluster-view.h"
 #include "health/mirrors.h"
-#include "health/overview.h"
-#include "health/verdict.h"
 #include "duetctl/status/status.h"
 
 enum { NAMES_SHOWN = 4 };
@@ -24,69 +21,34 @@ has_mirror (void)
 }
 
 static bool
-check_this_host (struct findings *findings, bool tests_hosts)
+check_this_host (struct world_sources *sources, struct volumes *volumes,
+                 bool tests_hosts)
 {
-  CLEANUP_VOLUMES struct volumes volumes = { 0 };
   struct settings settings;
 
-  if (!volumes_check_access () || !volumes_list (&volumes))
+  if (!volumes_check_access () || !volumes_list (volumes))
     return false;
   if (is_volume (PAIR_NAME) &&
-      (findings->pair = conf_files_read_pair ()) == NULL)
+      (sources->pair = conf_files_read_pair ()) == NULL)
     return false;
-  if (findings->pair == NULL && volumes.count == 0 && !has_mirror ())
+  if (sources->pair == NULL && volumes->count == 0 && !has_mirror ())
     return fail_with (false,
                       "this host has no setup and no volume.  See "
                       "duetctl setup --help.");
   settings_read (&settings);
-  if (tests_hosts && findings->pair != NULL)
-    findings->silent = overview_find_silent (findings->pair);
+  if (tests_hosts)
+    all_hosts_test (sources);
   /* If a host is down, etcd can take many seconds.  The timer has asked it. */
-  if (json_array_size (findings->silent) == 0)
+  if (json_array_size (sources->silent) == 0)
     report_refresh ();
   /* A job that ends while the nodes are asked still explains their answers. */
-  if (conf_is_cluster (findings->pair))
-    findings->view = cluster_view_load ();
-  findings->problems = problems_of_host (&settings, &volumes,
-                                         &findings->volumes, NULL);
-  cluster_view_complete (findings->volumes, &volumes, findings->silent);
+  if (conf_is_cluster (sources->pair))
+    sources->view = world_file_load (WORLD_CLUSTER);
+  host_check (sources, &settings, volumes, NULL);
   return true;
 }
 
 /* --------------------------------------------------------------- the output */
-
-static uint64_t
-sum_pools (const json_t *overview, const char *key)
-{
-  uint64_t bytes = 0;
-
-  list_foreach (host, json_object_get (overview, "hosts"))
-    object_foreach (name, pool, json_object_get (host, "pools"))
-      bytes += number_at (pool, key);
-  return bytes;
-}
-
-static json_t *
-summarize (const json_t *overview)
-{
-  uint64_t free_bytes = sum_pools (overview, "free_bytes");
-
-  return json_pack (
-    "{s:O, s:O, s:O, s:O, s:O, s:O, s:O, s:o, s:o, s:o, s:o}", "status",
-    json_object_get (overview, "status"), "problems",
-    json_object_get (overview, "causes"), "notes",
-    json_object_get (overview, "notes"), "jobs",
-    json_object_get (overview, "jobs"), "queue",
-    json_object_get (overview, "queue"), "hints",
-    json_object_get (overview, "hints"), "pools",
-    json_object_get (overview, "pools"), "hosts",
-    number_json (json_array_size (json_object_get (overview, "hosts"))),
-    "volumes",
-    number_json (json_array_size (json_object_get (overview, "volumes"))),
-    "used_bytes",
-    number_json (sum_pools (overview, "total_bytes") - free_bytes),
-    "free_bytes", number_json (free_bytes));
-}
 
 static void
 show_count (uint64_t count, const char *noun, const char *end)
@@ -95,112 +57,107 @@ show_count (uint64_t count, const char *noun, const char *end)
 }
 
 static void
-show_problem (const json_t *problem)
+show_cause (const struct problem *cause)
 {
-  const json_t *affected = json_object_get (problem, "affects");
-
-  printf ("%s: %s: %s: %s\n", text_at (problem, "severity"),
-          text_at (problem, "kind"), text_at (problem, "subject"),
-          text_at (problem, "text"));
-  list_foreach (name, affected)
-    if (name_i < NAMES_SHOWN)
-      printf ("%s%s", name_i == 0 ? "  affects " : ", ",
-              json_string_value (name));
-  if (json_array_size (affected) > NAMES_SHOWN)
-    printf (" and %zu more", json_array_size (affected) - NAMES_SHOWN);
-  if (json_array_size (affected) > 0)
+  printf ("%s: %s: %s: %s\n", verdict_severity_name (cause->severity),
+          cause->finding->kind, cause->finding->subject, cause->finding->text);
+  for (size_t i = 0; i < cause->affect_count && i < NAMES_SHOWN; i++)
+    printf ("%s%s", i == 0 ? "  affects " : ", ", cause->affects[i]);
+  if (cause->affect_count > NAMES_SHOWN)
+    printf (" and %zu more", cause->affect_count - NAMES_SHOWN);
+  if (cause->affect_count > 0)
     putchar ('\n');
 }
 
 static void
-show_job (const json_t *job)
+show_job (const struct world_job *job)
 {
-  printf ("%s: %s from %s to %s: ", text_at (job, "kind"),
-          text_at (job, "volume"), text_at (job, "from"), text_at (job, "to"));
-  if (number_at (job, "total_bytes") == 0)
-    printf ("waiting");
-  else
-    printf ("%s of %s", SIZE_OF (number_at (job, "done_bytes")),
-            SIZE_OF (number_at (job, "total_bytes")));
-  puts (is_true (job, "stuck") ? "; no progress for over a minute" : "");
+  if (job->has_ended)
+    return;
+  printf ("%s: %s", world_job_name (job->kind), job->volume);
+  if (job->kind == JOB_RESTART)
+    printf (" on %s", job->to);
+  else if (job->kind != JOB_DELETE && job->total_bytes == 0)
+    printf (" from %s to %s: waiting", job->from, job->to);
+  else if (job->kind != JOB_DELETE)
+    printf (" from %s to %s: %s of %s", job->from, job->to,
+            SIZE_OF (job->done_bytes), SIZE_OF (job->total_bytes));
+  puts (job->is_stuck ? "; no progress for over a minute" : "");
 }
 
 static void
-show_pool (const json_t *pool)
+show_pool (const struct verdict_pool *pool)
 {
-  const json_t *margin = json_object_get (pool, "rebuild_margin_bytes");
-
-  if (!json_is_integer (json_object_get (pool, "room_bytes")))
+  if (!pool->has_room)
     return;
-  printf ("pool %s: room for %s more; %s promised, %s in snapshots",
-          text_at (pool, "pool"), SIZE_OF (number_at (pool, "room_bytes")),
-          SIZE_OF (number_at (pool, "promised_bytes")),
-          SIZE_OF (number_at (pool, "snapshot_bytes")));
-  if (json_is_integer (margin) && json_integer_value (margin) >= 0)
+  printf ("pool %s: room for %s more; %s promised, %s in snapshots", pool->name,
+          SIZE_OF (pool->room_bytes), SIZE_OF (pool->promised_bytes),
+          SIZE_OF (pool->snapshot_bytes));
+  if (pool->has_margin && pool->margin_bytes >= 0)
     printf ("; a rebuild fits, with %s to spare",
-            SIZE_OF ((uint64_t) json_integer_value (margin)));
+            SIZE_OF ((uint64_t) pool->margin_bytes));
   putchar ('\n');
 }
 
 static void
-show_summary (const json_t *summary, enum severity status)
+show_headline (const struct world *world, const struct verdict *verdict)
 {
   static const char *const words[] = { "OK", "WARNING", "CRITICAL", "UNKNOWN" };
-  const json_t *problems = json_object_get (summary, "problems");
 
-  printf ("%s: ", words[status]);
-  if (status != SEVERITY_OK)
-    show_count (json_array_size (problems), "problem", "; ");
-  show_count (number_at (summary, "volumes"), "volume", "");
-  if (number_at (summary, "hosts") > 0) {
+  printf ("%s: ", words[verdict->status]);
+  if (verdict->status != SEVERITY_OK)
+    show_count (verdict->cause_count, "problem", "; ");
+  show_count (world->volume_count, "volume", "");
+  if (world->host_count > 0) {
     printf (" on ");
-    show_count (number_at (summary, "hosts"), "host", "");
+    show_count (world->host_count, "host", "");
   }
   putchar ('\n');
-  list_foreach (problem, problems)
-    show_problem (problem);
-  list_foreach (job, json_object_get (summary, "jobs"))
-    show_job (job);
-  if (json_is_object (json_object_get (summary, "queue")))
-    printf ("rebalance: %s\n",
-            text_at (json_object_get (summary, "queue"), "text"));
-  list_foreach (pool, json_object_get (summary, "pools"))
-    show_pool (pool);
-  list_foreach (hint, json_object_get (summary, "hints"))
-    printf ("hint: %s\n", json_string_value (hint));
-  list_foreach (note, json_object_get (summary, "notes"))
-    printf ("note: %s\n", json_string_value (note));
+}
+
+static void
+show_verdict (const struct world *world, const struct verdict *verdict)
+{
+  show_headline (world, verdict);
+  for (size_t i = 0; i < verdict->cause_count; i++)
+    show_cause (verdict->causes[i]);
+  for (size_t i = 0; i < world->job_count; i++)
+    show_job (&world->jobs[i]);
+  if (world->queue != NULL)
+    printf ("rebalance: %s\n", world->queue);
+  for (size_t i = 0; i < verdict->pool_count; i++)
+    show_pool (&verdict->pools[i]);
+  for (size_t i = 0; i < world->hint_count; i++)
+    printf ("hint: %s\n", world->hints[i]);
+  for (size_t i = 0; i < verdict->note_count; i++)
+    printf ("note: %s\n", verdict->notes[i]);
 }
 
 int
 run_health (const struct command_line *line)
 {
-  CLEANUP_FINDINGS struct findings findings = { 0 };
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
+  json_auto_t *json = NULL;
 
   if (line->socket != NULL)
     return fail_with (SEVERITY_UNKNOWN,
                       "health judges all volumes, and takes no socket.  For "
                       "one node, run duetctl status.");
-  if (!check_this_host (&findings, !is_given (line, OPTION_SECOND)))
+  if (!check_this_host (&overview.sources, &volumes,
+                        !is_given (line, OPTION_SECOND)))
     return SEVERITY_UNKNOWN;
   if (is_given (line, OPTION_SECOND)) {
-    json_auto_t *answer = pair_view_describe_this (&findings);
-
-    terminal_show_json (answer);
+    terminal_show_json (json = pair_view_describe_this (&overview.sources));
     return EXIT_OK;
   }
-  all_hosts_judge (&findings);
-  json_auto_t *summary = summarize (findings.overview);
-  enum severity status = verdict_status (json_object_get (summary, "problems"));
-
-  if (summary == NULL)
-    abort ();
+  all_hosts_judge (&overview, &volumes);
   if (is_given (line, OPTION_JSON))
-    terminal_show_json (summary);
+    terminal_show_json (json = overview_json_summary (&overview));
   else
-    show_summary (summary, status);
+    show_verdict (&overview.world, &overview.verdict);
   has_verdict = true;
-  return (int) status;
+  return (int) overview.verdict.status;
 }
 
 int

@@ -10,13 +10,13 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
 #include "duetctl/host/maintenance.h"
+#include "duetctl/host/notice.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/cluster/host-change.h"
 #include "health/overview.h"
-#include "health/problems.h"
 #include "duetctl/cluster/members.h"
 #include "duetctl/cluster/queue.h"
 #include "duetctl/cluster/spares.h"
@@ -26,24 +26,40 @@
 
 /* This host could not read the record, or not report.  WHY has the errors. */
 static void
-report_no_etcd (const struct cluster *cluster, const json_t *why)
+report_no_etcd (const struct cluster *cluster, const char *why,
+                const struct advice *advice)
 {
-  json_auto_t *problems = json_array (), *unused = json_array ();
+  CLEANUP_FINDINGS struct findings findings = { NULL }, unused = { NULL };
 
   if (cluster->record != NULL)
-    etcd_check_writes (cluster, problems);
-  problems_advise (problems, PROBLEM_ETCD, "cluster", problems_get_advice (why),
-                   "%s",
-                   text_is (why, "text", "") ? "etcd has stopped answering"
-                                             : text_at (why, "text"));
-  pool_health_add_problems (problems, cluster->pair);
+    etcd_check_writes (cluster, &findings);
+  if (why[0] != '\0')
+    findings_advise (&findings, FINDING_NO_ETCD, advice, why);
+  else
+    findings_note (&findings, FINDING_ETCD_SILENT);
+  pool_health_add_findings (&findings, cluster->pair);
   if (cluster->pair != NULL)
-    host_change_check_addresses (cluster->pair, problems);
-  report_failure (problems);
+    host_change_check_addresses (cluster->pair, &findings);
+  report_failure (&findings);
   if (cluster->pair != NULL && cluster->record == NULL)
     calls_confirm_names (cluster);
   if (cluster->etcd != NULL)
-    etcd_check_members (cluster, false, unused);
+    etcd_check_members (cluster, false, &unused);
+}
+
+/* ERRORS is from sync_host. */
+static void
+add_errors (const struct cluster *cluster, json_t *errors,
+            struct findings *findings)
+{
+  object_foreach (key, text, errors) {
+    CLEANUP_ADVICE struct advice *advice = findings_parse_advice (
+      json_object_get (cluster->advice, key));
+
+    findings_advise (findings, FINDING_NOT_FOLLOWED, advice,
+                     cluster_host_name (cluster, cluster->me),
+                     json_string_value (text));
+  }
 }
 
 /* Sets *HAS_NEW_FILES if the run has ended early, with another pair.conf. */
@@ -51,51 +67,48 @@ static int
 run_once (bool *has_new_files)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *problems = json_array (), *errors = NULL;
+  CLEANUP_FINDINGS struct findings findings = { NULL };
+  CLEANUP_ADVICE struct advice *advice = NULL;
+  json_auto_t *errors = NULL;
 
   if (!cluster_exists () || record_retires_this_host ())
     return EXIT_OK;
   complain_collect (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
     errors = sync_host (&cluster);
-  json_auto_t *why = complain_take_problem ();
+  json_auto_t *why = complain_take_advised (&advice);
 
   complain_collect (false);
   if (errors == NULL) {
-    report_no_etcd (&cluster, why);
+    report_no_etcd (&cluster, json_string_value (why), advice);
     *has_new_files = cluster.etcd != NULL &&
-      host_change_continue (&cluster, problems);
+      host_change_continue (&cluster, &findings);
     return EXIT_UNREACHABLE;
   }
   uint64_t revision = typed_record (cluster.record).revision;
 
-  object_foreach (key, text, errors)
-    problems_advise (problems, PROBLEM_UNFINISHED,
-                     cluster_host_name (&cluster, cluster.me),
-                     json_incref (json_object_get (cluster.advice, key)),
-                     "this host cannot follow the cluster's record: %s",
-                     json_string_value (text));
-  host_change_check_addresses (cluster.pair, problems);
-  *has_new_files = host_change_continue (&cluster, problems);
+  add_errors (&cluster, errors, &findings);
+  host_change_check_addresses (cluster.pair, &findings);
+  *has_new_files = host_change_continue (&cluster, &findings);
   if (*has_new_files)
     return EXIT_UNREACHABLE;
   move_snapshots_check (&cluster);
-  members_watch (&cluster, problems);
+  members_watch (&cluster, &findings);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
-  etcd_hosts_check (&cluster, problems);
+  etcd_hosts_check (&cluster, &findings);
   /* A change of hosts stores pair.conf, and starts and stops members. */
   if (!task_is_locked (PAIR_NAME)) {
-    catch_up_check (&cluster, problems);
-    etcd_check_members (&cluster, true, problems);
+    catch_up_check (&cluster, &findings);
+    etcd_check_members (&cluster, true, &findings);
   }
   /* "duetctl apply" restarts nodes, and expects them to keep their hosts. */
   if (!task_is_locked (PAIR_NAME))
-    replace_lost_copies (&cluster, problems);
+    replace_lost_copies (&cluster, &findings);
   queue_run_watch (&cluster);
   if (cluster.record == NULL)
     return EXIT_UNREACHABLE;
-  report_problems (&cluster, problems, revision);
+  report_findings (&cluster, &findings, revision);
   report_publish (&cluster);
   return EXIT_OK;
 }
@@ -194,7 +207,7 @@ parse_request (const json_t *request)
 }
 
 static json_t *
-answer (const json_t *received)
+answer (json_t *received)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   struct host_request request = parse_request (received);
@@ -203,6 +216,10 @@ answer (const json_t *received)
   const char *step = request.step;
   json_t *result;
 
+  if (strcmp (step, "notice") == 0) {
+    notice_receive (received);
+    return json_object ();
+  }
   if (strcmp (step, "join") == 0)
     return join (request.logins) ? json_object () : NULL;
   if (strcmp (step, "record") == 0)

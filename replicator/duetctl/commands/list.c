@@ -16,7 +16,6 @@
 #include "duetctl/status/status.h"
 #include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
-#include "health/overview.h"
 
 static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
@@ -61,19 +60,14 @@ server_text (const json_t *volume, char text[PATH_MAX])
 
 /* In a cluster, a node's role says little, and most volumes have none here. */
 static const char *
-state_text (const json_t *volume, const json_t *overview)
+state_text (const json_t *volume, size_t i, const struct overview *overview)
 {
-  const json_t *states = json_object_get (overview, "states");
-
-  return format_get_text (
-    is_true (overview, "cluster")
-      ? json_object_get (states, listed_volume (volume).name)
-      : volume,
-    "state");
+  return overview->world.is_cluster ? overview->verdict.states[i].name
+                                    : format_get_text (volume, "state");
 }
 
 static void
-show_volumes (json_t *list, const json_t *overview)
+show_volumes (json_t *list, const struct overview *overview)
 {
   char holder[HOLDER_TEXT], hosts[PATH_MAX], server[PATH_MAX];
   json_auto_t *table = table_new (
@@ -84,7 +78,8 @@ show_volumes (json_t *list, const json_t *overview)
       json_array_set_new (json_array_get (table, 0), 4, json_string ("HOSTS"));
     table_add_row (
       table,
-      WORDS (format_get_text (volume, "volume"), state_text (volume, overview),
+      WORDS (format_get_text (volume, "volume"),
+             state_text (volume, volume_i, overview),
              SIZE_IF_KNOWN (volume, "size_bytes"),
              SIZE_IF_KNOWN (volume, "used_bytes"), hosts_text (volume, hosts),
              server_text (volume, server),
@@ -100,26 +95,24 @@ is_exposed (const struct volume *volume)
   return volume->conf != NULL && exposure_of_conf (volume->conf);
 }
 
-/* Does the column PROBLEM of VOLUME have the text of PROBLEM? */
+/* Does the column PROBLEM of VOLUME have this TEXT? */
 static bool
-is_in_row (const json_t *volume, const json_t *problem)
+is_in_row (const json_t *volume, const char *text)
 {
-  const char *text = listed_volume (volume).problem;
+  const char *own = listed_volume (volume).problem;
 
-  return text != NULL && strcmp (text, listed_problem (problem).text) == 0;
+  return own != NULL && strcmp (own, text) == 0;
 }
 
-/* Is PROBLEM, one of the host's, in the row of the volume that has it? */
+/* Is FINDING, one of the host's, in the row of the volume that has it? */
 static bool
-is_in_table (const json_t *list, const json_t *problem)
+is_in_table (const json_t *list, const struct finding *finding)
 {
-  const char *subject = listed_problem (problem).subject;
-
   list_foreach (volume, list)
-    if (is_in_row (volume, problem) &&
-        (strcmp (listed_volume (volume).name, subject) == 0 ||
-         problems_find (listed_volume (volume).problems,
-                        listed_problem (problem).kind, subject) != NULL))
+    if (is_in_row (volume, finding->text) &&
+        (strcmp (listed_volume (volume).name, finding->subject) == 0 ||
+         list_find (listed_volume (volume).problems, "subject",
+                    finding->subject) != NULL))
       return true;
   return false;
 }
@@ -203,7 +196,7 @@ show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
     json_t *warnings = child_at (volume, "warnings", json_array ());
 
     list_foreach (problem, json_object_get (volume, "problems"))
-      if (!is_in_row (volume, problem))
+      if (!is_in_row (volume, text_at (problem, "text")))
         json_array_append (warnings, json_object_get (problem, "text"));
     if (is_exposed (&volumes->list[volume_i]))
       json_array_append_new (warnings, json_string (exposure_warning));
@@ -212,48 +205,43 @@ show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
   terminal_show_json (list);
 }
 
-static void
-show_problems (const json_t *list, const json_t *problems)
-{
-  list_foreach (problem, problems)
-    if (!is_in_table (list, problem))
-      printf ("warning: %s: %s\n", format_get_text (problem, "subject"),
-              format_get_text (problem, "text"));
-}
-
 /* The other host of a pair is asked only if ASKS_PEER is true. */
-static void
-judge (struct findings *findings, bool asks_peer)
+static bool
+judges (const struct volume_conf *pair, bool asks_peer)
 {
-  const char *via = conf_value (findings->pair, "peer-via");
+  const char *via = conf_value (pair, "peer-via");
 
-  if (conf_is_cluster (findings->pair) ||
-      (asks_peer && via != NULL && strcmp (via, "none") != 0))
-    all_hosts_judge (findings);
+  return conf_is_cluster (pair) ||
+    (asks_peer && via != NULL && strcmp (via, "none") != 0);
 }
 
-/* Returns the problems of this host, and those that only the other hosts or the
- * verdict show.  The rows have those of the volumes.
- */
-static json_t *
-list_problems (const struct findings *findings)
+static bool
+is_of_this_host (const struct overview *overview, const struct problem *problem)
 {
-  json_t *problems = json_copy (findings->problems);
-  const char *here = text_at (findings->overview, "host");
+  findings_foreach (one, &overview->sources.findings)
+    if (verdict_find_own (&overview->verdict, &overview->world, one) == problem)
+      return true;
+  return false;
+}
 
-  list_foreach (one, json_object_get (findings->overview, "problems")) {
-    const char *kind = listed_problem (one).kind,
-               *subject = listed_problem (one).subject;
-    const char *path = strstr (subject, ":/");
-    bool is_own = path != NULL &&
-      names_is_host (here,
-                     files_text ("%.*s", (int) (path - subject), subject));
+/* Prints the findings of this host, and the problems that only the other hosts
+ * or the verdict show.  The rows have those of the volumes.
+ */
+static void
+show_warnings (const struct overview *overview)
+{
+  CLEANUP_FINDINGS struct findings all = all_hosts_list_findings (
+    &overview->sources);
 
-    if (!is_own && !overview_is_current (kind) &&
-        strcmp (kind, PROBLEM_UNKNOWN) != 0)
-      problems_add (problems, kind, subject, "%s", listed_problem (one).text);
-  }
-  return problems;
+  verdict_foreach (problem, &overview->verdict)
+    if (problem->excuse == NULL && problem->severity != SEVERITY_UNKNOWN &&
+        !verdict_is_current (problem->finding->kind) &&
+        (strstr (problem->finding->subject, ":/") == NULL ||
+         !is_of_this_host (overview, problem)))
+      findings_add (&all, problem->finding, "");
+  findings_foreach (one, &all)
+    if (!is_in_table (overview->sources.volumes, one))
+      printf ("warning: %s: %s\n", one->subject, one->text);
 }
 
 /* Prints one warning for all volumes that it applies to. */
@@ -272,8 +260,8 @@ show_exposure_warning (const struct volumes *volumes)
 static int
 list_with (const char *peer_via, bool json, bool asks_peer)
 {
-  CLEANUP_FINDINGS struct findings findings = { .pair = volume_read_conf (
-                                                  PAIR_NAME) };
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
+  struct world_sources *sources = &overview.sources;
   struct settings settings;
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
 
@@ -281,30 +269,30 @@ list_with (const char *peer_via, bool json, bool asks_peer)
     return EXIT_REFUSED;
   settings_read (&settings);
   report_refresh ();
-  findings.problems = problems_of_host (&settings, &volumes, &findings.volumes,
-                                        NULL);
-  json_t *list = findings.volumes;
+  sources->pair = volume_read_conf (PAIR_NAME);
+  if (conf_is_cluster (sources->pair))
+    sources->view = world_file_load (WORLD_CLUSTER);
+  host_check (sources, &settings, &volumes, NULL);
+  json_t *list = sources->volumes;
 
-  if (!json && conf_is_cluster (findings.pair))
-    findings.silent = overview_find_silent (findings.pair);
-  cluster_view_complete (list, &volumes, findings.silent);
+  if (!json && judges (sources->pair, asks_peer))
+    all_hosts_judge (&overview, &volumes);
+  else
+    cluster_view_complete (list, &volumes, sources->view, NULL);
   if (json) {
     report_add_spares (list);
     show_json (list, &volumes, peer_via);
     return EXIT_OK;
   }
-  judge (&findings, asks_peer);
-  json_auto_t *problems = list_problems (&findings);
-
   if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
   else
-    show_volumes (list, findings.overview);
+    show_volumes (list, &overview);
   resyncs_show (list);
   mirror_show_ages ();
   report_show_spares ();
   maintenance_show ();
-  show_problems (list, problems);
+  show_warnings (&overview);
   show_exposure_warning (&volumes);
   return EXIT_OK;
 }

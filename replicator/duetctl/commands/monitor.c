@@ -1,198 +1,180 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * monitor.c: duetctl monitor checks this host once, and sends a mail if one is
- * due.  Its state is a JSON object with the keys "alerts", "mail_ms" and
- * "judged_ms".  These are the times of the last attempt to send a mail, and of
- * the last verdict.
- *
- * Each run saves the state below /run, which works even if the disks are full.
- * After each attempt, the state is also saved on disk, for the next boot.
+ * monitor.c: duetctl monitor checks this host once, saves the result for the
+ * pages and the other hosts, and sends a mail if one is due.
  */
 #include <sys/file.h>
 #include <sys/stat.h>
 
 #include "base/clock.h"
-#include "base/fileio.h"
 #include "duetctl/commands.h"
 #include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/host/world-store.h"
 #include "duetctl/maintenance/service.h"
+#include "duetctl/migrate/migrate.h"
 #include "duetctl/monitor/pair-view.h"
 #include "health/cluster-view.h"
-#include "duetctl/migrate/migrate.h"
 
-#define STATE_FILE "/state.json"
-
-/* The content of STATE_FILE.  A time is 0 if there was no such event. */
-struct saved {
-  json_t *alerts;
-  int64_t mail_ms;   /* the last attempt to send a mail */
-  int64_t judged_ms; /* the last verdict about all hosts */
+struct run {
+  const struct settings *settings;
+  int64_t now_ms;
+  struct alerts *alerts;
+  struct overview *overview;
+  bool is_judged;
 };
-
-static struct saved
-parse_state (const json_t *state)
-{
-  return (struct saved){
-    .alerts = json_object_get (state, "alerts"),
-    .mail_ms = json_integer_value (json_object_get (state, "mail_ms")),
-    .judged_ms = json_integer_value (json_object_get (state, "judged_ms")),
-  };
-}
-
-/* Returns NULL if the file is missing or damaged. */
-static json_t *
-read_state (const char *path)
-{
-  json_t *state = json_load_file (path, 0, NULL);
-
-  if (json_is_object (parse_state (state).alerts))
-    return state;
-  json_decref (state);
-  return NULL;
-}
-
-static json_t *
-load_state (int64_t now_ms)
-{
-  json_t *state = read_state (MONITOR_RUNTIME_FOLDER STATE_FILE);
-
-  if (state != NULL)
-    return state;
-  state = read_state (MONITOR_FOLDER STATE_FILE);
-  if (state == NULL)
-    return json_pack ("{s:{}}", "alerts");
-  json_object_del (state, "mail_ms");
-  json_object_del (state, "judged_ms");
-  alerts_reset_times (parse_state (state).alerts, now_ms);
-  return state;
-}
-
-/* Returns false after printing an error. */
-static bool
-save_state (const json_t *state, const char *folder)
-{
-  const char *path = files_text ("%s" STATE_FILE, folder);
-  CLEANUP_FREE char *text = json_dumps (state, JSON_INDENT (1));
-
-  mkdir (folder, 0700);
-  if (text != NULL && fileio_replace (path, text, 0600, FILEIO_OWN_GROUP) == 0)
-    return true;
-  complain ("%s: %s.  A mail may be sent twice.", path, strerror (errno));
-  return false;
-}
 
 /* Sends a mail if one is due.  Two attempts are at least delay= apart.  Returns
  * the exit status.
  */
 static int
-report (const struct settings *settings, json_t *state, int64_t now_ms,
-        const json_t *cluster)
+report (const struct run *run)
 {
-  json_t *alerts = parse_state (state).alerts;
-  int64_t mail_ms = parse_state (state).mail_ms;
-  bool sent;
+  struct alerts *alerts = run->alerts;
+  int64_t delay_ms = run->settings->delay_ms;
 
-  if (!alerts_need_mail (alerts, now_ms, settings->delay_ms) ||
-      (mail_ms != 0 && now_ms - mail_ms < settings->delay_ms))
+  if (!alerts_need_mail (alerts, run->now_ms, delay_ms) ||
+      (alerts->mail_ms != 0 && run->now_ms - alerts->mail_ms < delay_ms))
     return EXIT_OK;
-  json_object_set_new (state, "mail_ms", json_integer (now_ms));
-  /* Each host of a cluster keeps all alerts, so any can send the next mail.
-   */
-  sent = !settings->mails || cluster_view_of (cluster).mails_elsewhere ||
-    mail_send_alerts (settings, alerts);
+  alerts->mail_ms = run->now_ms;
+  /* Each host of a cluster keeps all alerts, so any can send the next mail. */
+  bool sent = !run->settings->mails ||
+    cluster_view_of (run->overview->sources.view).mails_elsewhere ||
+    mail_send_alerts (run->settings, alerts);
+
   alerts_record_mail (alerts, sent);
-  save_state (state, MONITOR_FOLDER);
+  alerts_save (alerts, MONITOR_FOLDER);
   return sent ? EXIT_OK : EXIT_UNREACHABLE;
 }
 
-static json_t *
-find_problems (const struct settings *settings, json_t *alerts,
-               struct volumes *volumes, json_t **list)
+static void
+check (const struct run *run, struct volumes *volumes)
 {
-  json_auto_t *previous = alerts_problems (alerts);
+  struct world_sources *sources = &run->overview->sources;
+  json_auto_t *file = world_file_read ();
+  CLEANUP_FINDINGS struct findings previous = findings_parse (
+    world_file_monitor (file).findings);
   char error[CONF_ERROR];
 
-  /* Nothing can be checked, so no problem is resolved. */
-  if (!volumes_read (volumes, error)) {
-    problems_add (previous, PROBLEM_CONF, conf_folder (), "%s", error);
-    return json_incref (previous);
+  sources->pair = volume_read_conf (PAIR_NAME);
+  if (conf_is_cluster (sources->pair))
+    sources->view = json_incref (world_file_part (file, WORLD_CLUSTER));
+  if (volumes_read (volumes, error)) {
+    host_check (sources, run->settings, volumes, &previous);
+    return;
   }
-  return problems_of_host (settings, volumes, list, previous);
+  *volumes = (struct volumes){ .count = 0 };
+  findings_note (&sources->findings, FINDING_BAD_SETTINGS, conf_folder (),
+                 error);
 }
 
 /* The verdict connects to the other hosts, which log that.  While all is well,
  * it could only find clocks that differ.
  */
 static bool
-is_verdict_due (json_t *state, const json_t *problems, int64_t now_ms)
+is_verdict_due (const struct run *run, const struct findings *found,
+                const struct findings *before)
 {
   enum { INTERVAL_MS = 3600 * 1000 };
-  struct saved saved = parse_state (state);
-  json_auto_t *previous = alerts_problems (saved.alerts);
+  const struct world_sources *sources = &run->overview->sources;
+  int64_t judged_ms = run->alerts->judged_ms;
+  CLEANUP_FINDINGS struct findings others = findings_parse (
+    cluster_view_of (sources->view).monitor);
 
-  return json_array_size (problems) + json_array_size (previous) > 0 ||
-    saved.judged_ms == 0 || now_ms - saved.judged_ms >= INTERVAL_MS;
+  return pair_view_is_outdated (sources->pair) || found->first != NULL ||
+    before->first != NULL || others.first != NULL || judged_ms == 0 ||
+    run->now_ms - judged_ms >= INTERVAL_MS;
 }
 
 static void
-show_problems (const json_t *problems)
+show_findings (const struct findings *findings)
 {
-  list_foreach (problem, problems)
-    printf ("%s: %s: %s\n", format_get_text (problem, "kind"),
-            format_get_text (problem, "subject"),
-            format_get_text (problem, "text"));
-  if (json_array_size (problems) == 0)
+  findings_foreach (one, findings)
+    printf ("%s: %s: %s\n", one->kind, one->subject, one->text);
+  if (findings->first == NULL)
     printf ("This host has no problems.\n");
 }
 
 static void
-restore_folders (const json_t *problems)
+restore_folders (const struct findings *findings)
 {
-  list_foreach (problem, problems)
-    if (listed_problem_is (problem, PROBLEM_FILES))
-      pool_restore_folder (format_get_text (problem, "subject"));
+  findings_foreach (one, findings)
+    if (strcmp (one->kind, PROBLEM_FILES) == 0)
+      pool_restore_folder (one->subject);
+}
+
+/* Leaves out what a job, a maintenance or a failed pool explains.  A host of
+ * 0.8 would mail it, and the page of a node would show it.
+ */
+static json_t *
+list_unexplained (const struct run *run, const struct findings *findings)
+{
+  const struct overview *overview = run->overview;
+  CLEANUP_FINDINGS struct findings kept = { NULL };
+
+  findings_foreach (one, findings) {
+    const struct problem *problem = verdict_find_own (&overview->verdict,
+                                                      &overview->world, one);
+
+    if (problem == NULL ||
+        (problem->excuse == NULL &&
+         (problem->cause == NULL ||
+          strcmp (problem->cause->finding->kind, PROBLEM_POOL) != 0)))
+      findings_add (&kept, one, "");
+  }
+  return findings_json (&kept);
+}
+
+/* FOUND is from all_hosts_list_findings. */
+static void
+publish (const struct run *run, const struct findings *found)
+{
+  json_auto_t *result = json_pack (
+    "{s:o, s:o, s:b}", "findings",
+    list_unexplained (run, &run->overview->sources.findings), "problems",
+    list_unexplained (run, found), "is_silent", !run->settings->mails);
+
+  world_store (WORLD_MONITOR, result);
+}
+
+static void
+update_alerts (const struct run *run, const struct findings *before)
+{
+  alerts_update (run->alerts, run->is_judged ? &run->overview->verdict : NULL,
+                 run->is_judged ? &run->overview->world : NULL, run->now_ms,
+                 run->settings->delay_ms);
+  CLEANUP_FINDINGS struct findings after = alerts_list_found (run->alerts);
+
+  history_note_problems (before, &after);
 }
 
 static int
 check_host (const struct settings *settings)
 {
-  int64_t now_ms = (int64_t) clock_ms ();
-  json_auto_t *state = load_state (now_ms);
-  json_t *alerts = parse_state (state).alerts;
-  json_auto_t *list = NULL;
+  CLEANUP_OVERVIEW struct overview overview = overview_begin ();
+  int64_t now_ms = (int64_t) overview.sources.began_ms;
+  CLEANUP_ALERTS struct alerts alerts = alerts_load (now_ms);
+  CLEANUP_FINDINGS struct findings before = alerts_list_found (&alerts);
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
-  json_auto_t *problems = find_problems (settings, alerts, &volumes, &list);
-  json_auto_t *result = json_pack ("{s:O, s:I, s:b}", "problems", problems,
-                                   "clock_ms", (json_int_t) now_ms, "is_silent",
-                                   !settings->mails);
-  json_auto_t *cluster = cluster_view_load ();
-  int status;
+  struct run run = { settings, now_ms, &alerts, &overview, false };
 
-  restore_folders (problems);
-  show_problems (problems);
-  expected_remove (problems, list, alerts);
-  files_publish (PROBLEMS_FILE, result);
-  json_auto_t *all = json_deep_copy (problems), *causes = NULL;
-  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  check (&run, &volumes);
+  CLEANUP_FINDINGS struct findings found = all_hosts_list_findings (
+    &overview.sources);
 
-  cluster_view_merge (all, cluster_view_of (cluster).monitor, NULL);
-  if (pair_view_is_outdated (pair) || is_verdict_due (state, all, now_ms)) {
-    set_number (state, "judged_ms", (uint64_t) now_ms);
-    cluster_view_complete (list, &volumes, NULL);
-    causes = causes_find (problems, list, all, alerts);
+  restore_folders (&found);
+  show_findings (&found);
+  if ((run.is_judged = is_verdict_due (&run, &found, &before))) {
+    alerts.judged_ms = now_ms;
+    all_hosts_judge (&overview, &volumes);
+    pair_view_keep_answer (&overview.sources);
   }
-  pair_view_publish (
-    &(struct findings){ .pair = pair, .problems = problems, .volumes = list },
-    &volumes);
-  json_auto_t *before = alerts_problems (alerts);
+  publish (&run, &found);
+  pair_view_publish (&overview.sources, &volumes);
+  update_alerts (&run, &before);
+  int status = report (&run);
 
-  alerts_update (alerts, causes, now_ms, settings->delay_ms);
-  json_auto_t *after = alerts_problems (alerts);
-
-  history_note_problems (before, after);
-  status = report (settings, state, now_ms, cluster);
-  if (!save_state (state, MONITOR_RUNTIME_FOLDER))
+  if (!alerts_save (&alerts, MONITOR_RUNTIME_FOLDER))
     status = EXIT_REFUSED;
   complain_silence (true);
   history_share (MONITOR_FOLDER "/history.json");

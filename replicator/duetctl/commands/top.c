@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "health/cluster-view.h"
+#include "health/world-file.h"
 #include "duetctl/load/load.h"
 
 enum { GUESTS_MS = 30000 }; /* Proxmox VE's files are slow to read */
@@ -54,7 +54,8 @@ static json_t *
 measure (struct top *top)
 {
   json_auto_t *samples = load_hosts_sample (&top->hosts);
-  json_auto_t *view = has_arrivals (samples) ? cluster_view_load () : NULL;
+  json_auto_t *view = has_arrivals (samples) ? world_file_load (WORLD_CLUSTER)
+                                             : NULL;
   json_t *load = load_combine (samples, json_object_get (view, "jobs"));
 
   add_guests (top, json_object_get (load, "volumes"));

@@ -10,6 +10,7 @@
 #include "duetctl/host/await.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/gate-facts.h"
+#include "duetctl/host/notice.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/running-nodes.h"
 
@@ -111,6 +112,14 @@ restart_member (const char *path, const char *volume,
                                                     : EXIT_REFUSED;
 }
 
+/* The hosts of a pair that was set up by hand may have no login. */
+static const char *
+notice_via (const struct volume_conf *conf)
+{
+  return cluster_exists () ? volume_via (conf)
+                           : conf_value (conf->pair, "peer-via");
+}
+
 static int
 upgrade_node (const char *path, const char *volume, bool always,
               struct restarts *restarts)
@@ -139,7 +148,11 @@ upgrade_node (const char *path, const char *volume, bool always,
            !may_restart (volume, conf, node, always))
     status = EXIT_REFUSED;
   else if (state.is_in_sync) {
+    struct notice notice = { JOB_RESTART, volume, notice_via (conf) };
+
+    notice_begin (&notice);
     status = restart_member (path, volume, &state);
+    notice_end (&notice, status == EXIT_OK);
     restarts->is_done = status == EXIT_OK;
   }
   else if (restart_unit (volume, ""))

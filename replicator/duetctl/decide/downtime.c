@@ -24,15 +24,6 @@ downtime_renew (struct downtime present, uint64_t wanted_s, uint64_t now_s)
   return next;
 }
 
-bool
-downtime_explains (const struct node_state *node, bool is_here)
-{
-  if (is_here)
-    return !node->answers || node->peer_is_in_charge;
-  /* A candidate serves alone when a client comes. */
-  return node->is_in_charge || node->state == STATE_CANDIDATE;
-}
-
 enum downtime_step
 downtime_next_step (struct downtime_hosts hosts, bool is_in_maintenance,
                     uint64_t waited_ms)

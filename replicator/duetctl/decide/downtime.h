@@ -31,12 +31,6 @@ bool downtime_is_active (struct downtime time, uint64_t now_s);
 struct downtime downtime_renew (struct downtime present, uint64_t wanted_s,
                                 uint64_t now_s);
 
-/* Does the maintenance of this host, or else of the peer's, explain why the
- * volume of this host's NODE lacks a copy?  A second failure is never
- * explained.
- */
-bool downtime_explains (const struct node_state *node, bool is_here);
-
 /* The hosts of a cluster, including this one, while this one shuts down. */
 struct downtime_hosts {
   unsigned running;         /* are on, and are not known to shut down */

@@ -58,7 +58,8 @@ void history_note (const char *kind, const char *volume, const char *format,
                    ...) __attribute__ ((format (printf, 3, 4)));
 /* Stores which problems have begun and ended between two runs of the monitor.
  */
-void history_note_problems (const json_t *before, const json_t *now);
+void history_note_problems (const struct findings *before,
+                            const struct findings *now);
 /* Stores the EVENTS that another host has sent.  Returns false after printing
  * an error.
  */

@@ -4,8 +4,6 @@
  */
 #include <stdarg.h>
 
-#include "health/listed.h"
-#include "health/problems.h"
 #include "history.h"
 
 /* With DUET_CONF_DIR, the command does not concern this host's services. */
@@ -29,39 +27,28 @@ history_note (const char *kind, const char *volume, const char *format, ...)
     &(struct journal_event){ .kind = kind, .volume = volume, .text = text });
 }
 
-static bool
-has_problem (const json_t *problems, const json_t *wanted)
-{
-  struct listed_problem problem = listed_problem (wanted);
-
-  return problems_find (problems, problem.kind, problem.subject) != NULL;
-}
-
 static void
-note_problem (const char *kind, const json_t *problem, bool has_text)
+note_problem (const char *kind, const struct finding *problem, bool has_text)
 {
-  const char *subject = listed_problem (problem).subject;
-  const char *name = files_text ("%s: %s", listed_problem (problem).kind,
-                                 subject);
+  const char *name = files_text ("%s: %s", problem->kind, problem->subject);
 
   store (&(struct journal_event){
     .kind = kind,
-    .volume = is_volume (subject) ? subject : NULL,
+    .volume = is_volume (problem->subject) ? problem->subject : NULL,
     .subject = name,
-    .text = has_text
-      ? files_text ("%s: %s", name, listed_problem (problem).text)
-      : name });
+    .text = has_text ? files_text ("%s: %s", name, problem->text) : name });
 }
 
 void
-history_note_problems (const json_t *before, const json_t *now)
+history_note_problems (const struct findings *before,
+                       const struct findings *now)
 {
-  list_foreach (problem, before)
-    if (!has_problem (now, problem))
-      note_problem (KIND_RESOLVED, problem, false);
-  list_foreach (problem, now)
-    if (!has_problem (before, problem))
-      note_problem (KIND_PROBLEM, problem, true);
+  findings_foreach (one, before)
+    if (findings_find (now, one->kind, one->subject) == NULL)
+      note_problem (KIND_RESOLVED, one, false);
+  findings_foreach (one, now)
+    if (findings_find (before, one->kind, one->subject) == NULL)
+      note_problem (KIND_PROBLEM, one, true);
 }
 
 bool

@@ -5,8 +5,8 @@
  * receiver, a file has the journal's cursor of the last entry that it has got.
  * If that is lost, the receiver gets events twice, and merge.c drops them.
  */
+#include "duetctl/host/world-store.h"
 #include "duetctl/run/reach.h"
-#include "health/overview.h"
 #include "history.h"
 #include "net/time-limits.h"
 
@@ -89,12 +89,12 @@ static void
 publish_newest (const json_t *events)
 {
   json_auto_t *merged = history_merge (events), *newest = history_tell (merged);
-  json_auto_t *before = files_load (OVERVIEW_HISTORY_FILE);
+  json_auto_t *before = world_file_load (WORLD_HISTORY);
 
   while (json_array_size (newest) > PAGE_EVENTS)
     json_array_remove (newest, 0);
   if (!json_equal (before, newest))
-    files_publish (OVERVIEW_HISTORY_FILE, newest);
+    world_store (WORLD_HISTORY, newest);
 }
 
 /* NODE is NULL for Proxmox VE. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pool-health.c: turns probes into stored states, and these into problems.
+ * pool-health.c: turns probes into stored states, and these into findings.
  */
 #include "pool-health.h"
 
@@ -91,7 +91,8 @@ pool_health_is_down (const struct volume_conf *conf, const char *pool,
 }
 
 void
-pool_health_add_problems (json_t *problems, const struct volume_conf *conf)
+pool_health_add_findings (struct findings *findings,
+                          const struct volume_conf *conf)
 {
   json_auto_t *pools = pool_list (conf);
   char host[CONF_HOST];
@@ -100,22 +101,15 @@ pool_health_add_problems (json_t *problems, const struct volume_conf *conf)
 
   list_foreach (one, pools) {
     const char *pool = json_string_value (one);
-    const char *subject = POOL_SUBJECT (
-      pool, conf != NULL && me != -1 ? conf->nodes[me].name : host);
+    const char *name = conf != NULL && me != -1 ? conf->nodes[me].name : host;
     json_auto_t *stored = pool_state_load (pool);
 
     if (pool_replacement_has_begun (pool))
-      problems_advise (problems, PROBLEM_UNFINISHED, subject,
-                       ADVISE ({ ADVICE_CONTINUE_REPLACEMENT, pool }),
-                       "the replacement of its disk is not complete");
+      findings_note (findings, FINDING_POOL_HALF_REPLACED, pool, name);
     else if (pool_state_cause (stored) != NULL)
-      problems_advise (
-        problems, PROBLEM_POOL, subject, ADVISE ({ ADVICE_REPLACE_DISK, pool }),
-        "%s.  Check the mount, and journalctl -k", pool_state_cause (stored));
+      findings_note (findings, FINDING_POOL_FAILED, pool, name,
+                     pool_state_cause (stored));
     else if (pool_state_ignores_syncs (stored))
-      problems_add (
-        problems, PROBLEM_CONF, subject,
-        "its ZFS dataset has sync=disabled, so a power cut loses "
-        "flushed writes.  Run there: zfs set sync=standard DATASET");
+      findings_note (findings, FINDING_POOL_IGNORES_SYNCS, pool, name);
   }
 }

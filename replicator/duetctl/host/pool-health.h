@@ -6,11 +6,8 @@
 #ifndef DUET_DUETCTL_POOL_HEALTH_H
 #define DUET_DUETCTL_POOL_HEALTH_H
 
-#include "health/problems.h"
+#include "health/findings.h"
 #include "pool-probe.h"
-
-/* The subject of a pool's problem.  HOST is its name in pair.conf. */
-#define POOL_SUBJECT(pool, host) files_text (PROBLEMS_POOL_SUBJECT, pool, host)
 
 /* Like pool_probe_all, and stores the states.  Returns false after printing an
  * error.
@@ -24,8 +21,8 @@ bool pool_health_awaits_disk (const char *pool);
  */
 bool pool_health_is_down (const struct volume_conf *conf, const char *pool,
                           char *why);
-/* Adds one problem for each pool that has failed, or is being replaced. */
-void pool_health_add_problems (json_t *problems,
+/* Adds one finding for each pool that has failed, or is being replaced. */
+void pool_health_add_findings (struct findings *findings,
                                const struct volume_conf *conf);
 
 #endif /* DUET_DUETCTL_POOL_HEALTH_H */

@@ -7,17 +7,15 @@
 #include "proxy-stalls.h"
 
 #include "files.h"
-#include "health/problems.h"
 #include "health/proxy-ask.h"
 
 /* If the node has reported a stall too, its text stays: it is nearer to the
  * cause.
  */
 static void
-add_problem (json_t *entry, const char *text)
+add_stall (json_t *entry, const struct findings *stall)
 {
-  problems_add (listed_volume (entry).problems, PROBLEM_STALLED, "", "%s",
-                text);
+  findings_add_to_entry (entry, stall);
   json_object_set_new (entry, "healthy", json_false ());
   if (listed_volume (entry).problem == NULL)
     json_object_set_new (entry, "problem", json_string (PROBLEM_STALLED));
@@ -30,13 +28,13 @@ proxy_stalls_add (json_t *list)
 
   list_foreach (entry, list) {
     const char *volume = listed_volume (entry).name;
+    CLEANUP_FINDINGS struct findings stall = { NULL };
 
     if (json_is_null (json_object_get (answers, volume)))
-      add_problem (entry,
-                   files_text ("the proxy has clients, but does not answer: "
-                               "systemctl status duetproxy@%s",
-                               volume));
+      findings_note (&stall, FINDING_PROXY_HANGS, volume);
     else if (text_at (answers, volume)[0] != '\0')
-      add_problem (entry, text_at (answers, volume));
+      findings_note (&stall, FINDING_PROXY_STALLS, text_at (answers, volume));
+    if (stall.first != NULL)
+      add_stall (entry, &stall);
   }
 }

@@ -7,7 +7,6 @@
 #include <time.h>
 
 #include "duetctl/run/reach.h"
-#include "health/problems.h"
 #include "service.h"
 
 /* A smaller difference may only be the time of the call. */
@@ -86,9 +85,10 @@ reaches (const struct service *service, const char *from, const char *to)
   list_foreach (one, names)
     if (json_is_string (one) && names_is_host (json_string_value (one), name))
       return false;
-  return names != NULL ||
-    problems_find (cluster_report_of (cluster, from).problems, PROBLEM_ETCD,
-                   name) == NULL;
+  CLEANUP_FINDINGS struct findings reported = findings_parse (
+    cluster_report_of (cluster, from).problems);
+
+  return names != NULL || findings_find (&reported, PROBLEM_ETCD, name) == NULL;
 }
 
 struct gate_members

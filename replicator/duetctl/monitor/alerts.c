@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * alerts.c: decides when a mail is due.  An alert is stored as its problem,
- * with further keys.  It has these phases:
+ * alerts.c: decides when a mail is due.  An alert has these phases:
  *
  *   NEW ---- a mail ----> REPORTED ---- absent for the hold time ----> GONE
  *   NEW ------------------------------- absent for delay= -----------> GONE
@@ -10,9 +9,7 @@
  * The hold time is delay= at first, and grows each time the problem is reported
  * again.  So a problem that comes and goes causes few mails.
  */
-#include "monitor.h"
-
-enum phase { PHASE_NEW, PHASE_REPORTED, PHASE_GONE };
+#include "alerts.h"
 
 enum {
   HOLD_FACTOR = 4,
@@ -20,40 +17,145 @@ enum {
   FORGET_MS = 2 * HOLD_MAX_MS,
 };
 
-struct alert {
-  enum phase phase;
-  int64_t since_ms; /* when the phase NEW began */
-  int64_t seen_ms;  /* the last run that found the problem */
-  int64_t mails;    /* how often the phase REPORTED has begun */
-  bool is_found;    /* this run has found the problem */
-  /* A mail, sent or not, has listed the problem as open, and no sent mail has
-   * listed it as resolved since.
-   */
-  bool is_listed;
-};
+#define has_kind(alert, name) g_str_equal ((alert)->kind, name)
 
-static struct alert
-parse_alert (const json_t *stored)
+static void
+free_alert (void *opaque)
 {
-  return (struct alert){
-    .phase = (enum phase) number_at (stored, "phase"),
-    .since_ms = json_integer_value (json_object_get (stored, "since_ms")),
-    .seen_ms = json_integer_value (json_object_get (stored, "seen_ms")),
-    .mails = json_integer_value (json_object_get (stored, "mails")),
-    .is_found = is_true (stored, "found"),
-    .is_listed = is_true (stored, "listed"),
-  };
+  struct alert *alert = opaque;
+
+  g_free (alert->kind);
+  g_free (alert->subject);
+  g_free (alert->text);
+  g_strfreev (alert->affects);
+  g_free (alert);
+}
+
+struct alerts
+alerts_new (void)
+{
+  return (struct alerts){ .list = g_ptr_array_new_with_free_func (free_alert) };
+}
+
+void
+alerts_free (struct alerts *alerts)
+{
+  g_ptr_array_unref (alerts->list);
+}
+
+static struct alert *
+find_alert (const struct alerts *alerts, const char *kind, const char *subject)
+{
+  alerts_foreach (alert, alerts)
+    if (has_kind (alert, kind) && g_str_equal (alert->subject, subject))
+      return alert;
+  return NULL;
+}
+
+struct alert *
+alerts_get (struct alerts *alerts, const char *kind, const char *subject)
+{
+  struct alert *alert = find_alert (alerts, kind, subject);
+
+  if (alert != NULL)
+    return alert;
+  alert = g_new (struct alert, 1);
+  *alert = (struct alert){ .kind = g_strdup (kind),
+                           .subject = g_strdup (subject),
+                           .phase = ALERT_GONE };
+  g_ptr_array_add (alerts->list, alert);
+  return alert;
+}
+
+struct findings
+alerts_list_found (const struct alerts *alerts)
+{
+  struct findings found = { NULL };
+
+  alerts_foreach (alert, alerts)
+    if (alert->is_found)
+      findings_add (&found,
+                    &(struct finding){ .kind = alert->kind,
+                                       .subject = alert->subject,
+                                       .text = alert->text },
+                    "");
+  return found;
+}
+
+/* ------------------------------------------------------------- a new verdict */
+
+/* Can WORLD tell whether the problem of ALERT has ended?  A volume that has a
+ * new problem may hide an older one.
+ */
+static bool
+can_check (const struct world *world, const struct alert *alert)
+{
+  if (!world->knows_volumes)
+    return false;
+  if (has_kind (alert, PROBLEM_CONF) || has_kind (alert, PROBLEM_STOPPED) ||
+      has_kind (alert, PROBLEM_UNFINISHED))
+    return true;
+  for (size_t i = 0; i < world->volume_count; i++) {
+    const struct world_volume *volume = &world->volumes[i];
+
+    if (!g_str_equal (volume->name, alert->subject))
+      continue;
+    if (volume->findings.first == NULL || volume->is_elsewhere)
+      return true;
+    return has_kind (alert, PROBLEM_DIVERGED) || has_kind (alert, PROBLEM_PATH)
+      ? volume->is_connected
+      : volume->is_checked;
+  }
+  return findings_find (&world->of_this_host, PROBLEM_CONF, alert->subject) ==
+    NULL;
+}
+
+/* Each host of a pair mails what only its own monitor finds. */
+static bool
+is_for_mail (const struct world *world, const struct problem *cause)
+{
+  return cause->source != SOURCE_EXPECTED &&
+    (world->is_cluster || cause->source != SOURCE_MONITOR ||
+     cause->affect_count > 0);
 }
 
 static void
-store (json_t *stored, const struct alert *alert)
+on_found (struct alerts *alerts, const struct problem *problem, int64_t now_ms)
 {
-  json_object_update_new (
-    stored,
-    json_pack ("{s:i, s:I, s:I, s:I, s:b, s:b}", "phase", (int) alert->phase,
-               "since_ms", (json_int_t) alert->since_ms, "seen_ms",
-               (json_int_t) alert->seen_ms, "mails", (json_int_t) alert->mails,
-               "found", alert->is_found, "listed", alert->is_listed));
+  struct alert *alert = alerts_get (alerts, problem->finding->kind,
+                                    problem->finding->subject);
+  g_autoptr (GStrvBuilder) affects = g_strv_builder_new ();
+
+  if (alert->phase == ALERT_GONE) {
+    alert->phase = ALERT_NEW;
+    alert->since_ms = now_ms;
+  }
+  alert->is_found = true;
+  for (size_t i = 0; i < problem->affect_count; i++)
+    g_strv_builder_add (affects, problem->affects[i]);
+  g_strfreev (alert->affects);
+  alert->affects = g_strv_builder_end (affects);
+  g_free (alert->text);
+  alert->text = g_strdup (problem->finding->text);
+}
+
+/* A mail has the causes.  A problem that a mail has listed also stays if it has
+ * got a cause or an excuse, or the next mail would call it resolved.
+ */
+static void
+note_verdict (struct alerts *alerts, const struct verdict *verdict,
+              const struct world *world, int64_t now_ms)
+{
+  for (size_t i = 0; i < verdict->cause_count; i++)
+    if (is_for_mail (world, verdict->causes[i]))
+      on_found (alerts, verdict->causes[i], now_ms);
+  verdict_foreach (problem, verdict) {
+    const struct alert *alert = find_alert (alerts, problem->finding->kind,
+                                            problem->finding->subject);
+
+    if (alert != NULL && alert->is_listed && problem->source != SOURCE_EXPECTED)
+      on_found (alerts, problem, now_ms);
+  }
 }
 
 static int64_t
@@ -61,171 +163,93 @@ hold_ms (const struct alert *alert, int64_t delay_ms)
 {
   int64_t ms = delay_ms;
 
-  if (alert->phase != PHASE_REPORTED)
+  if (alert->phase != ALERT_REPORTED)
     return delay_ms;
   for (int64_t i = 1; i < alert->mails && ms < HOLD_MAX_MS; i++)
     ms *= HOLD_FACTOR;
-  return ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS;
-}
-
-#define name_of(problem)                               \
-  files_text ("%s: %s", listed_problem (problem).kind, \
-              listed_problem (problem).subject)
-
-bool
-alerts_have_listed (const json_t *alerts, const json_t *problem)
-{
-  return parse_alert (json_object_get (alerts, name_of (problem))).is_listed;
-}
-
-static void
-on_found (json_t *alerts, json_t *problem, int64_t now_ms)
-{
-  const char *key = name_of (problem);
-  json_t *stored = json_object_get (alerts, key);
-  struct alert alert = parse_alert (stored);
-
-  if (!json_is_object (stored)) {
-    alert.phase = PHASE_GONE;
-    if (json_object_set_new (alerts, key, stored = json_object ()) == -1)
-      return;
-  }
-  if (alert.phase == PHASE_GONE) {
-    alert.phase = PHASE_NEW;
-    alert.since_ms = now_ms;
-  }
-  alert.seen_ms = now_ms;
-  alert.is_found = true;
-  store (stored, &alert);
-  json_object_del (stored, "affects");
-  json_object_update (stored, problem);
+  return MIN (ms, HOLD_MAX_MS);
 }
 
 void
-alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
-               int64_t delay_ms)
+alerts_update (struct alerts *alerts, const struct verdict *verdict,
+               const struct world *world, int64_t now_ms, int64_t delay_ms)
 {
-  const char *key;
-  json_t *stored;
-  void *next;
+  alerts_foreach (alert, alerts)
+    alert->is_found &= world != NULL && alert->is_listed &&
+      !can_check (world, alert);
+  if (verdict != NULL)
+    note_verdict (alerts, verdict, world, now_ms);
+  for (unsigned i = alerts->list->len; i-- > 0;) {
+    struct alert *alert = alerts->list->pdata[i];
 
-  object_foreach (name, old, alerts) {
-    struct alert alert = parse_alert (old);
-
-    alert.is_found = false;
-    store (old, &alert);
-  }
-  list_foreach (problem, problems)
-    on_found (alerts, problem, now_ms);
-  json_object_foreach_safe (alerts, next, key, stored) {
-    struct alert alert = parse_alert (stored);
-    int64_t absent_ms = now_ms - alert.seen_ms;
-
-    if (alert.is_found)
-      continue;
-    if (absent_ms >= hold_ms (&alert, delay_ms))
-      alert.phase = PHASE_GONE;
-    store (stored, &alert);
-    if (absent_ms >= FORGET_MS)
-      json_object_del (alerts, key);
+    if (alert->is_found)
+      alert->seen_ms = now_ms;
+    else if (now_ms - alert->seen_ms >= FORGET_MS)
+      g_ptr_array_remove_index (alerts->list, i);
+    else if (now_ms - alert->seen_ms >= hold_ms (alert, delay_ms))
+      alert->phase = ALERT_GONE;
   }
 }
 
-json_t *
-alerts_problems (json_t *alerts)
-{
-  json_t *problems = json_array ();
-  const char *colon;
+/* -------------------------------------------------------------------- mails */
 
-  /* The key of an alert is "KIND: SUBJECT". */
-  object_foreach (key, stored, alerts)
-    if (parse_alert (stored).is_found && (colon = strstr (key, ": ")) != NULL)
-      problems_add (problems, listed_problem (stored).kind, colon + 2, "%s",
-                    listed_problem (stored).text);
-  return problems;
+bool
+alert_is_open (const struct alert *alert)
+{
+  return alert->is_found || (alert->is_listed && alert->phase != ALERT_GONE);
 }
 
 bool
-alert_is_open (const json_t *stored)
+alert_is_resolved (const struct alert *alert)
 {
-  struct alert alert = parse_alert (stored);
-
-  return alert.is_found || (alert.is_listed && alert.phase != PHASE_GONE);
-}
-
-bool
-alert_is_resolved (const json_t *stored)
-{
-  struct alert alert = parse_alert (stored);
-
-  return alert.is_listed && alert.phase == PHASE_GONE;
-}
-
-/* These problems cannot end by themselves. */
-static bool
-is_urgent (const json_t *problem)
-{
-  return listed_problem_is (problem, PROBLEM_DIVERGED) ||
-    listed_problem_is (problem, PROBLEM_DIFFERENT);
+  return alert->is_listed && alert->phase == ALERT_GONE;
 }
 
 static bool
-is_due (const json_t *stored, int64_t now_ms, int64_t delay_ms)
+is_due (const struct alert *alert, int64_t now_ms, int64_t delay_ms)
 {
-  struct alert alert = parse_alert (stored);
+  /* These problems cannot end by themselves. */
+  bool is_urgent = has_kind (alert, PROBLEM_DIVERGED) ||
+    has_kind (alert, PROBLEM_DIFFERENT);
 
-  return alert.phase == PHASE_NEW && alert.is_found &&
-    (is_urgent (stored) || now_ms - alert.since_ms >= delay_ms);
+  return alert->phase == ALERT_NEW && alert->is_found &&
+    (is_urgent || now_ms - alert->since_ms >= delay_ms);
 }
 
 /* After an outage, the volumes get in sync one by one.  Only the last of them
  * causes a mail.
  */
 static bool
-is_last_of_kind (json_t *alerts, const json_t *resolved)
+is_last_of_kind (const struct alerts *alerts, const struct alert *resolved)
 {
-  object_foreach (key, stored, alerts)
-    if (alert_is_open (stored) &&
-        listed_problem_is (stored, listed_problem (resolved).kind))
+  alerts_foreach (alert, alerts)
+    if (alert_is_open (alert) && has_kind (alert, resolved->kind))
       return false;
   return true;
 }
 
 bool
-alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms)
+alerts_need_mail (const struct alerts *alerts, int64_t now_ms, int64_t delay_ms)
 {
-  object_foreach (key, stored, alerts)
-    if (is_due (stored, now_ms, delay_ms) ||
-        (alert_is_resolved (stored) && is_last_of_kind (alerts, stored)))
+  alerts_foreach (alert, alerts)
+    if (is_due (alert, now_ms, delay_ms) ||
+        (alert_is_resolved (alert) && is_last_of_kind (alerts, alert)))
       return true;
   return false;
 }
 
 void
-alerts_record_mail (json_t *alerts, bool sent)
+alerts_record_mail (struct alerts *alerts, bool sent)
 {
-  object_foreach (key, stored, alerts) {
-    struct alert alert = parse_alert (stored);
-    bool is_open = alert_is_open (stored);
+  alerts_foreach (alert, alerts) {
+    bool is_open = alert_is_open (alert);
 
-    if (sent && is_open && alert.phase != PHASE_REPORTED) {
-      alert.phase = PHASE_REPORTED;
-      alert.mails++;
+    if (sent && is_open && alert->phase != ALERT_REPORTED) {
+      alert->phase = ALERT_REPORTED;
+      alert->mails++;
     }
     /* A problem that ends before sendmail works is reported as resolved. */
     if (sent || is_open)
-      alert.is_listed = is_open;
-    store (stored, &alert);
-  }
-}
-
-void
-alerts_reset_times (json_t *alerts, int64_t now_ms)
-{
-  object_foreach (key, stored, alerts) {
-    struct alert alert = parse_alert (stored);
-
-    alert.since_ms = alert.seen_ms = now_ms;
-    store (stored, &alert);
+      alert->is_listed = is_open;
   }
 }

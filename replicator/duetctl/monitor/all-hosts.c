@@ -4,40 +4,37 @@
  */
 #include "all-hosts.h"
 
+#include "duetctl/record/record.h"
 #include "health/cluster-view.h"
-#include "health/overview.h"
 #include "pair-view.h"
 
 void
-all_hosts_free (struct findings *findings)
+all_hosts_test (struct world_sources *sources)
 {
-  conf_free (findings->pair);
-  json_decref (findings->silent);
-  json_decref (findings->problems);
-  json_decref (findings->volumes);
-  json_decref (findings->answer);
-  json_decref (findings->view);
-  json_decref (findings->overview);
+  if (sources->silent == NULL && sources->pair != NULL)
+    sources->silent = overview_find_silent (sources->pair);
 }
 
 void
-all_hosts_judge (struct findings *findings)
+all_hosts_judge (struct overview *overview, const struct volumes *volumes)
 {
-  const struct volume_conf *pair = findings->pair != NULL
-    ? findings->pair
-    : &(struct volume_conf){ .node_count = 0 };
-  json_auto_t *silent = findings->silent != NULL
-    ? json_incref (findings->silent)
-    : overview_find_silent (pair);
+  struct world_sources *sources = &overview->sources;
 
-  if (!conf_is_cluster (findings->pair))
-    pair_view_ask (findings, silent);
-  else if (findings->view == NULL)
-    findings->view = cluster_view_load ();
-  findings->overview = overview_build (
-    &(struct overview_sources){ .pair = pair,
-                                .view = findings->view,
-                                .monitor = findings->problems,
-                                .silent = silent,
-                                .volumes = findings->volumes });
+  all_hosts_test (sources);
+  cluster_view_complete (sources->volumes, volumes, sources->view,
+                         sources->silent);
+  if (!conf_is_cluster (sources->pair))
+    pair_view_ask (sources);
+  overview_judge (overview);
+}
+
+struct findings
+all_hosts_list_findings (const struct world_sources *sources)
+{
+  struct findings findings = { NULL };
+
+  findings_add_all (&findings, &sources->findings, "");
+  if (conf_is_cluster (sources->pair) && !record_retires_this_host ())
+    cluster_view_add_findings (&findings, sources->view);
+  return findings;
 }

@@ -7,22 +7,14 @@
 #ifndef DUET_DUETCTL_ALL_HOSTS_H
 #define DUET_DUETCTL_ALL_HOSTS_H
 
+#include "health/overview.h"
 #include "monitor.h"
 
-struct findings {
-  struct volume_conf *pair; /* NULL: there is no pair.conf */
-  json_t *silent; /* from overview_find_silent; NULL: not tested yet */
-  /* From problems_of_host, and after cluster_view_complete. */
-  json_t *problems, *volumes;
-  /* From all_hosts_judge, as in cluster-view.h and overview.h. */
-  json_t *view, *overview;
-  json_t *answer; /* of the other host of a pair, or NULL */
-};
-
-#define CLEANUP_FINDINGS __attribute__ ((cleanup (all_hosts_free)))
-
-void all_hosts_free (struct findings *findings);
-/* Tests which hosts answer, and sets the overview, and a missing view. */
-void all_hosts_judge (struct findings *findings);
+/* Tests which hosts of pair.conf answer, unless that is known. */
+void all_hosts_test (struct world_sources *sources);
+/* Adds what the other hosts know to what host_check has found, and judges. */
+void all_hosts_judge (struct overview *overview, const struct volumes *volumes);
+/* Returns new findings: those of this host, and those about the cluster. */
+struct findings all_hosts_list_findings (const struct world_sources *sources);
 
 #endif /* DUET_DUETCTL_ALL_HOSTS_H */

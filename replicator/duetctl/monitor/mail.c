@@ -71,52 +71,62 @@ send_mail (const struct settings *settings, const char *subject,
   return sent;
 }
 
+/* Counts the open alerts of KIND before END, which may be NULL. */
+static unsigned
+count_open (const struct alerts *alerts, const char *kind,
+            const struct alert *end)
+{
+  unsigned count = 0;
+
+  alerts_foreach (alert, alerts) {
+    if (alert == end)
+      break;
+    count += alert_is_open (alert) && strcmp (alert->kind, kind) == 0;
+  }
+  return count;
+}
+
 /* Lists the kinds of the open alerts, with numbers.  The caller frees this. */
 static char *
-summarize (json_t *alerts)
+summarize (const struct alerts *alerts)
 {
-  json_auto_t *counts = json_object ();
   char *subject = NULL;
 
-  object_foreach (name, alert, alerts) {
-    const char *kind = format_get_text (alert, "kind");
-
-    if (alert_is_open (alert))
-      set_number (counts, kind, number_at (counts, kind) + 1);
-  }
-  object_foreach (kind, count, counts)
-    format_append (&subject, "%s%s (%" PRIu64 ")", subject != NULL ? ", " : "",
-                   kind, number_at (counts, kind));
+  alerts_foreach (alert, alerts)
+    if (alert_is_open (alert) && count_open (alerts, alert->kind, alert) == 0)
+      format_append (&subject, "%s%s (%u)", subject != NULL ? ", " : "",
+                     alert->kind, count_open (alerts, alert->kind, NULL));
   return subject != NULL ? subject : format_text ("all problems are resolved");
 }
 
 static void
-add_alert (char **body, const char *name, const json_t *alert)
+add_alert (char **body, const struct alert *alert)
 {
   enum { NAMES_PER_LINE = 4 };
 
-  format_append (body, "%s  %s\n    %s", *body == NULL ? "Problems:\n\n" : "",
-                 name, format_get_text (alert, "text"));
-  list_foreach (one, json_object_get (alert, "affects"))
+  format_append (body, "%s  %s: %s\n    %s",
+                 *body == NULL ? "Problems:\n\n" : "", alert->kind,
+                 alert->subject, alert->text);
+  for (size_t i = 0; alert->affects[i] != NULL; i++)
     format_append (body, "%s%s",
-                   one_i == 0                      ? "\n    affects "
-                     : one_i % NAMES_PER_LINE == 0 ? ",\n      "
-                                                   : ", ",
-                   json_string_value (one));
+                   i == 0                      ? "\n    affects "
+                     : i % NAMES_PER_LINE == 0 ? ",\n      "
+                                               : ", ",
+                   alert->affects[i]);
   format_append (body, "\n\n");
 }
 
 bool
-mail_send_alerts (const struct settings *settings, json_t *alerts)
+mail_send_alerts (const struct settings *settings, const struct alerts *alerts)
 {
   CLEANUP_FREE char *subject = summarize (alerts);
   CLEANUP_FREE char *body = NULL, *resolved = NULL;
 
-  object_foreach (name, alert, alerts) {
+  alerts_foreach (alert, alerts) {
     if (alert_is_open (alert))
-      add_alert (&body, name, alert);
+      add_alert (&body, alert);
     if (alert_is_resolved (alert))
-      format_append (&resolved, "  %s\n", name);
+      format_append (&resolved, "  %s: %s\n", alert->kind, alert->subject);
   }
   if (resolved != NULL)
     format_append (&body, "Resolved:\n\n%s\n", resolved);

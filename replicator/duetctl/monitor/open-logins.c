@@ -14,7 +14,7 @@
 /* The mirror knows the present logins, and the source those of its last round.
  */
 static void
-check_mirror (json_t *problems, const char *name)
+check_mirror (struct findings *findings, const char *name)
 {
   json_auto_t *settings = files_load (mirror_path (name, MIRRORS_SETTINGS));
   json_auto_t *report = files_load (mirror_path (name, MIRRORS_REPORT));
@@ -29,18 +29,10 @@ check_mirror (json_t *problems, const char *name)
       format_append (&names, "%s%.64s", names != NULL ? ", " : "",
                      json_string_value (host));
   if (names != NULL)
-    problems_add (
-      problems, PROBLEM_LOGIN, files_text ("mirror %s", name),
-      "root of %s can log in at the mirror, and erase its states.  Give "
-      "yourself another login there, and run there: duetctl mirror add "
-      "%s.  See \"Root's login\" in docs/mirror.md",
-      names, name);
+    findings_note (findings, FINDING_LOGIN_AT_MIRROR, name, names);
   if (!is_mirror && access_is_exposed (name, settings))
-    problems_add (problems, PROBLEM_LOGIN,
-                  files_text ("key of mirror %s", name),
-                  "the retired host %s may have this key.  To replace it, run: "
-                  "duetctl mirror add %s",
-                  record_stored ()->retired[0].name, name);
+    findings_note (findings, FINDING_MIRROR_KEY_EXPOSED, name,
+                   record_stored ()->retired[0].name);
 }
 
 /* A running member of the Proxmox cluster needs its login. */
@@ -57,7 +49,7 @@ is_online_in_proxmox (const char *name)
  * If a successor has the retired host's name, only it knows its own keys.
  */
 static void
-check_proxmox (json_t *problems, const struct record_host *retired)
+check_proxmox (struct findings *findings, const struct record_host *retired)
 {
   const struct record_host *successor = record_find_name (retired->name);
 
@@ -69,16 +61,12 @@ check_proxmox (json_t *problems, const struct record_host *retired)
   object_foreach (key, host, authorized)
     if (strcasecmp (json_string_value (host), retired->name) == 0 &&
         !list_has_text (own, key))
-      problems_add (
-        problems, PROBLEM_LOGIN, retired->name,
-        "this retired host can still log in as root.  Delete its node from "
-        "the Proxmox cluster, and the line of its key, which ends in %s, "
-        "from /etc/pve/priv/authorized_keys",
-        key + strlen (key) - least (strlen (key), 12));
+      findings_note (findings, FINDING_LOGIN_ON_PROXMOX, retired->name,
+                     key + strlen (key) - least (strlen (key), 12));
 }
 
 void
-open_logins_add (json_t *problems)
+open_logins_add (struct findings *findings)
 {
   const struct record *record = record_stored ();
 
@@ -88,8 +76,8 @@ open_logins_add (json_t *problems)
 
   list_foreach (path, paths)
     check_mirror (
-      problems,
+      findings,
       basename (dirname (files_text ("%s", json_string_value (path)))));
   for (size_t i = 0; i < record->retired_count && root_keys_are_shared (); i++)
-    check_proxmox (problems, &record->retired[i]);
+    check_proxmox (findings, &record->retired[i]);
 }

@@ -6,33 +6,30 @@
 
 #include <time.h>
 
-#include "base/clock.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool.h"
+#include "duetctl/host/world-store.h"
 #include "duetctl/load/guest-load.h"
 #include "duetctl/record/typed.h"
 #include "health/cluster-view.h"
-#include "health/overview.h"
 #include "version.h"
 
-/* It has the "answer", and the "clock_ms" of its arrival. */
-#define ANSWER_FILE MONITOR_RUNTIME_FOLDER "/answer.json"
-#define NEWS_FILE   MONITOR_RUNTIME_FOLDER "/news"
+#define NEWS_FILE MONITOR_RUNTIME_FOLDER "/news"
 
 json_t *
-pair_view_describe_this (const struct findings *findings)
+pair_view_describe_this (const struct world_sources *sources)
 {
-  json_auto_t *names = pool_list (findings->pair);
+  json_auto_t *names = pool_list (sources->pair);
   json_t *pools = json_object ();
 
   list_foreach (name, names)
     json_object_set_new (
       pools, json_string_value (name),
-      pool_measure (findings->pair, json_string_value (name), ""));
-  return json_pack ("{s:I, s:s, s:o, s:O, s:O}", "time_s",
+      pool_measure (sources->pair, json_string_value (name), ""));
+  return json_pack ("{s:I, s:s, s:o, s:o, s:O}", "time_s",
                     (json_int_t) time (NULL), "version", duet_version, "pools",
-                    pools, "problems", findings->problems, "volumes",
-                    findings->volumes);
+                    pools, "problems", findings_json (&sources->findings),
+                    "volumes", sources->volumes);
 }
 
 static bool
@@ -67,19 +64,19 @@ build_view (const struct volume_conf *pair, const json_t *own,
 {
   const struct conf_node *peer = volume_other_node (pair);
   json_auto_t *maintenance = maintenance_load ();
-  json_t *view = json_pack ("{s:[], s:[]}", "problems", "monitor");
+  CLEANUP_FINDINGS struct findings of_pair = { NULL }, of_peer = { NULL };
+  json_t *view = json_object ();
 
   for (int i = 0; pair != NULL && i < pair->node_count; i++)
     add_host (view, pair->nodes[i].name, &pair->nodes[i] == peer ? other : own,
               maintenance);
   if (peer == NULL)
     return view;
-  cluster_view_merge (cluster_view_of (view).monitor,
-                      typed_report (other).problems, peer->name);
+  findings_merge (&of_peer, typed_report (other).problems, peer->name);
   if (other == NULL && has_login (pair) && !list_has_text (silent, peer->name))
-    problems_add (cluster_view_of (view).problems, PROBLEM_UNKNOWN, peer->name,
-                  "this host cannot be asked.  Check the login, and that it "
-                  "has the same release: duetctl list --hosts --peer-via=ssh");
+    findings_note (&of_pair, FINDING_PEER_NOT_ASKED, peer->name);
+  json_object_set_new (view, "problems", findings_json (&of_pair));
+  json_object_set_new (view, "monitor", findings_json (&of_peer));
   return view;
 }
 
@@ -99,21 +96,22 @@ add_servers (json_t *volumes, const char *peer, const json_t *answer)
 }
 
 void
-pair_view_ask (struct findings *findings, const json_t *silent)
+pair_view_ask (struct world_sources *sources)
 {
-  const struct volume_conf *pair = findings->pair;
+  const json_t *silent = sources->silent;
+  const struct volume_conf *pair = sources->pair;
   const struct conf_node *peer = volume_other_node (pair);
 
   if (peer != NULL && has_login (pair) && !list_has_text (silent, peer->name)) {
     complain_silence (true);
-    findings->answer = remote_ask_quietly (conf_value (pair, "peer-via"), peer,
-                                           WORDS ("health", "--second"));
+    sources->answer = remote_ask_quietly (conf_value (pair, "peer-via"), peer,
+                                          WORDS ("health", "--second"));
     complain_silence (false);
-    add_servers (findings->volumes, peer->name, findings->answer);
+    add_servers (sources->volumes, peer->name, sources->answer);
   }
-  json_auto_t *own = pair != NULL ? pair_view_describe_this (findings) : NULL;
+  json_auto_t *own = pair != NULL ? pair_view_describe_this (sources) : NULL;
 
-  findings->view = build_view (pair, own, findings->answer, silent);
+  sources->view = build_view (pair, own, sources->answer, silent);
 }
 
 /* ------------------------------------------------------------- for the page */
@@ -126,62 +124,60 @@ has_page (const struct volume_conf *pair)
 }
 
 void
-pair_view_keep_answer (const json_t *answer)
+pair_view_keep_answer (const struct world_sources *sources)
 {
-  json_auto_t *kept = json_pack ("{s:O, s:o}", "answer", answer, "clock_ms",
-                                 number_json (clock_ms ()));
-
-  files_save (ANSWER_FILE, kept);
+  if (has_page (sources->pair))
+    world_store (WORLD_ANSWER, sources->answer);
 }
 
 /* Returns NULL if there is none.  Its clock has gone on since it came. */
 static json_t *
 load_answer (void)
 {
-  json_auto_t *kept = files_load (ANSWER_FILE);
-  json_t *answer = json_incref (json_object_get (kept, "answer"));
+  json_auto_t *file = world_file_read ();
+  json_t *answer = json_incref (world_file_part (file, WORLD_ANSWER));
 
   set_number (answer, "time_s",
               typed_report (answer).time_s +
-                (clock_ms () - number_at (kept, "clock_ms")) / 1000);
+                world_file_age_ms (file, WORLD_ANSWER) / 1000);
   return answer;
 }
 
 void
 pair_view_note_news (void)
 {
-  if (files_exists (ANSWER_FILE))
+  if (files_exists (MONITOR_RUNTIME_FOLDER))
     files_save_text (NEWS_FILE, "", 0600);
 }
 
 bool
 pair_view_is_outdated (const struct volume_conf *pair)
 {
+  if (!has_page (pair) || !has_login (pair))
+    return false;
   json_auto_t *answer = load_answer ();
 
-  return has_page (pair) && has_login (pair) &&
-    (unlink (NEWS_FILE) == 0 || answer == NULL ||
-     json_array_size (typed_report (answer).problems) > 0);
+  return unlink (NEWS_FILE) == 0 || answer == NULL ||
+    json_array_size (typed_report (answer).problems) > 0;
 }
 
 void
-pair_view_publish (const struct findings *findings,
+pair_view_publish (const struct world_sources *sources,
                    const struct volumes *volumes)
 {
-  const struct volume_conf *pair = findings->pair;
+  const struct volume_conf *pair = sources->pair;
 
-  if (!has_page (pair) || findings->volumes == NULL)
+  if (!has_page (pair) || sources->volumes == NULL)
     return;
-  json_auto_t *own = pair_view_describe_this (findings);
+  json_auto_t *own = pair_view_describe_this (sources);
   json_auto_t *other = load_answer ();
   json_auto_t *silent = other == NULL && has_login (pair)
     ? overview_find_silent (pair)
     : NULL;
 
   json_object_set_new (own, "load",
-                       guest_load_measure (pair, volumes, findings->volumes));
+                       guest_load_measure (pair, volumes, sources->volumes));
   json_auto_t *view = build_view (pair, own, other, silent);
 
-  set_number (view, "clock_ms", clock_ms ());
-  files_publish (OVERVIEW_PAIR_FILE, view);
+  world_store (WORLD_PAIR, view);
 }

@@ -13,20 +13,20 @@
 #include "all-hosts.h"
 
 /* Returns the answer to the other host. */
-json_t *pair_view_describe_this (const struct findings *findings);
-/* Asks the other host, unless it is SILENT.  Sets the answer and the view. */
-void pair_view_ask (struct findings *findings, const json_t *silent);
+json_t *pair_view_describe_this (const struct world_sources *sources);
+/* Asks the other host, unless it is silent.  Sets the answer and the view. */
+void pair_view_ask (struct world_sources *sources);
 
-/* Keeps ANSWER for pair_view_publish.  NULL: the other host gave none. */
-void pair_view_keep_answer (const json_t *answer);
+/* Keeps the answer for pair_view_publish, or that there was none. */
+void pair_view_keep_answer (const struct world_sources *sources);
 /* Notes that the other host has sent events. */
 void pair_view_note_news (void);
 /* Does the page of PAIR need a new answer?  News count for one call.  PAIR may
  * be NULL.
  */
 bool pair_view_is_outdated (const struct volume_conf *pair);
-/* Does nothing unless the FINDINGS are those of a pair with a page. */
-void pair_view_publish (const struct findings *findings,
+/* Does nothing unless the SOURCES are those of a pair with a page. */
+void pair_view_publish (const struct world_sources *sources,
                         const struct volumes *volumes);
 
 #endif /* DUET_DUETCTL_PAIR_VIEW_H */

@@ -20,7 +20,7 @@ struct level {
   struct level *outer;
   unsigned silences;
   char text[COMPLAIN_TEXT];
-  json_t *advice;
+  struct advice *advice;
 };
 
 static struct level printing, *collecting;
@@ -60,7 +60,7 @@ complain_collect (bool on)
     return;
   }
   collecting = level->outer;
-  json_decref (level->advice);
+  advice_free (&level->advice);
   free (level);
 }
 
@@ -80,16 +80,15 @@ complain_take (void)
     *at = ' ';
   text = text_json (textfile_trim (level->text));
   level->text[0] = '\0';
-  json_decrefp (&level->advice);
+  advice_free (&level->advice);
   return text;
 }
 
 json_t *
-complain_take_problem (void)
+complain_take_advised (struct advice **advice)
 {
-  json_t *advice = json_incref (present_level ()->advice);
-
-  return json_pack ("{s:o, s:o*}", "text", complain_take (), "advice", advice);
+  advice_extend (advice, present_level ()->advice);
+  return complain_take ();
 }
 
 void
@@ -124,10 +123,10 @@ complain (const char *format, ...)
 }
 
 void
-complain_advise (json_t *advice, const char *format, ...)
+complain_advise (struct advice *advice, const char *format, ...)
 {
   struct level *level = present_level ();
-  json_auto_t *steps = advice;
+  CLEANUP_ADVICE struct advice *steps = advice;
   char text[ADVISED_TEXT];
   va_list arguments;
 
@@ -142,11 +141,7 @@ complain_advise (json_t *advice, const char *format, ...)
     return;
   }
   complain ("%s", text);
-  if (level->advice == NULL)
-    level->advice = json_array ();
-  list_foreach (step, steps)
-    if (list_find (level->advice, "text", text_at (step, "text")) == NULL)
-      json_array_append (level->advice, step);
+  advice_extend (&level->advice, steps);
   advice_append (level->text, sizeof level->text, level->advice);
 }
 

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "output.h"
-#include "health/problems.h"
+#include "health/node-findings.h"
 #include "base/values.h"
 
 char *
@@ -168,5 +168,5 @@ format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
 bool
 format_has_reason (const json_t *status, enum reason reason)
 {
-  return problems_reason (status) == reason;
+  return node_findings_reason (status) == reason;
 }

@@ -12,7 +12,7 @@
 #include "base/json-values.h"
 #include "duetctl/cleanup.h"
 #include "format/reasons.h"
-#include "health/advice.h"
+#include "health/findings-json.h"
 #include "health/listed.h"
 #include "health/node-details.h"
 #include "health/node-state.h"
@@ -43,7 +43,7 @@ void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 /* Prints a message, and has the value RESULT, for a return statement. */
 #define fail_with(result, ...) (complain (__VA_ARGS__), result)
 /* The same for a message that ends with ADVICE, which is freed. */
-void complain_advise (json_t *advice, const char *format, ...)
+void complain_advise (struct advice *advice, const char *format, ...)
   __attribute__ ((format (printf, 2, 3)));
 #define fail_advising(result, ...) (complain_advise (__VA_ARGS__), result)
 
@@ -60,8 +60,8 @@ void complain_stop_collecting (void);
  * last call, as a JSON string of one line.
  */
 json_t *complain_take (void);
-/* The same as an object: "text", and "advice" if the messages had any. */
-json_t *complain_take_problem (void);
+/* The same, and sets *ADVICE to that of these messages. */
+json_t *complain_take_advised (struct advice **advice);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 

@@ -20,7 +20,7 @@
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool-health.h"
 #include "base/clock.h"
-#include "health/problems.h"
+#include "health/node-findings.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
@@ -524,25 +524,26 @@ find_problems (const struct takeover *takeover)
                                        PROBLEM_DIFFERENT, PROBLEM_UNREADABLE };
   const struct takeover_request *request = takeover->request;
   size_t count = request->snapshot != NULL ? 2 : sizeof kinds / sizeof *kinds;
+  CLEANUP_FINDINGS struct findings found = { NULL };
   char why[POOL_WHY];
 
   if (is_pool_down (takeover, why)) {
-    json_t *problems = json_array ();
-
-    problems_add (problems, PROBLEM_DEGRADED, "", "%s", why);
-    return problems;
+    findings_note (&found, FINDING_DEGRADED, why);
+    return findings_json (&found);
   }
   for (uint64_t until_ms = clock_ms () + PROBLEM_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *status = ask_status_quietly (takeover->socket);
-    json_auto_t *all = status != NULL ? problems_of_status (status) : NULL;
-    json_auto_t *problems = json_array ();
+    CLEANUP_FINDINGS struct findings all = status != NULL
+      ? node_findings_of (status)
+      : (struct findings){ NULL };
 
+    findings_free (&found);
     for (size_t i = 0; i < count; i++)
-      json_array_append_new (
-        problems, json_deep_copy (problems_find (all, kinds[i], NULL)));
-    if (json_array_size (problems) == 0 || request->other != OTHER_ONLINE ||
+      if (findings_find (&all, kinds[i], NULL) != NULL)
+        findings_add (&found, findings_find (&all, kinds[i], NULL), "");
+    if (found.first == NULL || request->other != OTHER_ONLINE ||
         clock_ms () > until_ms)
-      return json_incref (problems);
+      return findings_json (&found);
   }
 }
 

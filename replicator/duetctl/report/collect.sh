@@ -104,7 +104,7 @@ collect ()
   part settings.txt settings
   [ ! -f "$folder/pair.json" ] || part hosts.json cat "$folder/pair.json"
   [ ! -f "$folder/cluster.json" ] || part record.json cat "$folder/cluster.json"
-  [ ! -f /run/duet-cluster.json ] || part view.json cat /run/duet-cluster.json
+  [ ! -f /run/duet-world.json ] || part view.json cat /run/duet-world.json
   part list.json duetctl list --json --peer-via=none
   part nodes.txt statuses
   part units.txt systemctl list-units --all 'duet*' 'etcd*'

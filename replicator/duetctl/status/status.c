@@ -6,7 +6,7 @@
 
 #include "duetctl/host/files.h"
 #include "duetctl/output/table.h"
-#include "health/problems.h"
+#include "health/node-findings.h"
 #include "duetctl/host/host.h"
 #include "status.h"
 
@@ -290,14 +290,13 @@ show_costs (FILE *out, const json_t *status)
 static void
 show_problems (FILE *out, const json_t *status)
 {
-  json_auto_t *problems = problems_of_status (status);
+  CLEANUP_FINDINGS struct findings findings = node_findings_of (status);
 
-  list_foreach (problem, problems)
-    if (text_is (problem, "kind", PROBLEM_KEY))
-      fprintf (out, "problem     " PROBLEM_KEY ": %s\n",
-               text_at (problem, "text"));
+  findings_foreach (one, &findings)
+    if (strcmp (one->kind, PROBLEM_KEY) == 0)
+      fprintf (out, "problem     " PROBLEM_KEY ": %s\n", one->text);
     else
-      fprintf (out, "problem     %s\n", text_at (problem, "kind"));
+      fprintf (out, "problem     %s\n", one->kind);
   list_foreach (warning, json_object_get (status, "warnings"))
     fprintf (out, "warning     %s\n", json_string_value (warning));
 }

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "duetctl/host/notice.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/metadata.h"
 #include "base/fileio.h"
@@ -297,8 +298,12 @@ delete_first (const struct volume_request *request,
   /* The other host checks its own clients, also if it follows much later. */
   if (request->if_unused)
     json_object_set_new (task, "if_unused", json_true ());
+  struct notice notice = { JOB_DELETE, request->name, clients.peer_via };
+
+  notice_begin (&notice);
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
+  notice_end (&notice, status == EXIT_OK);
   if (status == EXIT_OK && peer != NULL &&
       task_content_deletion (task).peer.via == NULL)
     printf ("Run the same command on %s, unless this host is retired.\n",

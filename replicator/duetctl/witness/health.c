@@ -3,7 +3,7 @@
  * health.c: compares the keys in the witness with the status of the nodes.
  */
 #include "arbiter/arbiter.h"
-#include "health/problems.h"
+#include "health/node-findings.h"
 #include "health.h"
 
 /* A node notices a missing or old key only at its next read, seconds later. */
@@ -42,8 +42,8 @@ static bool
 check_node (const struct volume_conf *pair, const char *name,
             const json_t *status)
 {
-  json_auto_t *problems = problems_of_status (status);
-  const json_t *problem = problems_find (problems, PROBLEM_ETCD, NULL);
+  CLEANUP_FINDINGS struct findings findings = node_findings_of (status);
+  const struct finding *problem = findings_find (&findings, PROBLEM_ETCD, NULL);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   bool good = !uses_witness (pair, conf) ||
     (problem == NULL && !has_lost_key (conf, status));
@@ -52,7 +52,7 @@ check_node (const struct volume_conf *pair, const char *name,
     complain (
       "%s: %s.", name,
       problem != NULL
-        ? listed_problem (problem).text
+        ? problem->text
         : "etcd has lost data, or has never had the volume's current key");
   return good;
 }

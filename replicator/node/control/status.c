@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "health/mirrors.h"
-#include "health/problems.h"
+#include "health/node-findings.h"
 #include "engine.h"
 #include "core/structures/bitmaps.h"
 #include "status.h"
@@ -428,14 +428,18 @@ values_json (const struct engine_status *status)
 json_t *
 status_json (const struct engine_status *status)
 {
-  json_t *json = values_json (status), *known = json_array ();
+  json_t *json = values_json (status);
+  CLEANUP_FINDINGS struct findings known = { NULL };
 
   for (uint32_t i = 0; i < status->warning_count; i++)
     if (status->warning_kinds[i] != NULL)
-      problems_add (known, status->warning_kinds[i], "", "%s",
-                    status->warnings[i]);
-  /* problems_of_status adds those that follow from the other keys. */
-  json_object_set_new (json, "problems", known);
+      findings_add (&known,
+                    &(struct finding){ .kind = status->warning_kinds[i],
+                                       .subject = "",
+                                       .text = status->warnings[i] },
+                    "");
+  /* node_findings_json adds those that follow from the other keys. */
+  json_object_set_new (json, "problems", findings_json (&known));
   json_object_set_new (json, "missing_file",
                        status->missing_file != NULL
                          ? text_json (status->missing_file)
@@ -445,6 +449,6 @@ status_json (const struct engine_status *status)
   json_object_set_new (json, "ready", json_boolean (status->view.ready));
   json_object_set_new (json, "reason_id",
                        json_pack ("s?", reason_name (status->view.reason)));
-  json_object_set_new (json, "problems", problems_of_status (json));
+  json_object_set_new (json, "problems", node_findings_json (json));
   return json;
 }

@@ -20,7 +20,7 @@
 #include "version.h"
 #include "health/cluster-view.h"
 #include "health/list-metrics.h"
-#include "health/problems.h"
+#include "health/world-file.h"
 #include "conf/volumes.h"
 #include "base/json-lists.h"
 #include "base/json-values.h"
@@ -210,10 +210,19 @@ put_mirror_values (struct metrics *m, const json_t *mirrors, const char *key,
   }
 }
 
+/* Returns a new list, or NULL if the monitor has not run lately. */
+static json_t *
+load_host_problems (void)
+{
+  json_auto_t *file = world_file_read ();
+
+  return json_incref (world_file_monitor (file).problems);
+}
+
 static void
 put_problems (struct metrics *m, const struct engine_status *status)
 {
-  json_auto_t *of_host = problems_of_monitor ();
+  json_auto_t *of_host = load_host_problems ();
   json_t *json = status_json (status);
   const json_t *mirrors = json_object_get (json, "mirrors");
 
@@ -418,7 +427,7 @@ on_request (void *opaque, const struct http_request *request,
       .status = 200,
       .type = "text/html; charset=utf-8",
       .policy = page_policy,
-      .constant = page_html,
+      .constant = (const char *) page_html,
       .length = page_length,
     };
   else if (strcmp (path, "/metrics") == 0)
@@ -437,8 +446,7 @@ on_request (void *opaque, const struct http_request *request,
   else if (strcmp (path, "/volumes/metrics") == 0)
     answer->later = say_volume_metrics;
   else if (strcmp (path, "/host.json") == 0)
-    http_json (answer,
-               json_pack ("{s:o?}", "problems", problems_of_monitor ()));
+    http_json (answer, json_pack ("{s:o?}", "problems", load_host_problems ()));
   else if (strcmp (path, "/history.json") == 0)
     http_json (answer, history_json (node->history, request->after));
 }

@@ -4,7 +4,7 @@
  */
 #include "page.h"
 
-const char page_html[] = {
+const unsigned char page_html[] = {
 #include "page.inc"
 };
 

@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-extern const char page_html[];
+extern const unsigned char page_html[];
 extern const size_t page_length;
 /* Content-Security-Policy.  It allows only the page's own style and script, by
  * their hashes, and requests to the same server.

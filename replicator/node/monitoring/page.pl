@@ -1,14 +1,14 @@
 #!/usr/bin/perl
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# page.pl PAGE.html: prints the page as a list of bytes for the C compiler.
-# Also prints a Content-Security-Policy that allows only the page's own style
-# and script, identified by their hashes.  A line "/* include FILE */" is
-# replaced by that file from the folder of this script.
+# page.pl PAGE.html WHOLE.html: writes the page with its included files.  A line
+# "/* include FILE */" is replaced by that file from the folder of this script.
+# Prints C that embeds the result, and a Content-Security-Policy that allows
+# only the page's own style and script, identified by their hashes.
 use strict;
 use warnings;
 use Digest::SHA qw (sha256_base64);
-use File::Basename qw (dirname);
+use File::Basename qw (basename dirname);
 
 sub content_of
 {
@@ -18,7 +18,7 @@ sub content_of
   return <$in>;
 }
 
-my ($name) = @ARGV;
+my ($name, $whole) = @ARGV;
 my $page = content_of ($name);
 $page =~ s{^/\* include (\S+) \*/\n}{content_of (dirname ($0) . "/$1")}gme;
 
@@ -39,11 +39,10 @@ for my $bad (' style=', ' onclick=', ' src=', '<link', '@import', 'https:') {
   die "$name: has $bad\n" if index ($page, $bad) >= 0;
 }
 
-my @bytes = unpack 'C*', $page;
-while (my @line = splice @bytes, 0, 16) {
-  # Print the bytes as signed char.
-  print join (', ', map { $_ < 128 ? $_ : $_ - 256 } @line), ",\n";
-}
+open my $out, '>:raw', $whole or die "$whole: $!\n";
+print $out $page;
+close $out or die "$whole: $!\n";
+print '#embed "', basename ($whole), "\"\n";
 print "#define PAGE_POLICY \\\n",
   "  \"default-src 'none'; style-src $style; \" \\\n",
   "  \"script-src $script; \" \\\n",

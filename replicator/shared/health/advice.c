@@ -4,10 +4,11 @@
  */
 #include "advice.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "base/json-lists.h"
-#include "base/json-values.h"
+#include "base/textfile.h"
 
 #define SEPARATOR ".  "
 
@@ -97,52 +98,92 @@ static const struct {
                       NULL },
 };
 
-/* ABOUT is a JSON string, and so is the result. */
-static json_t *
-fill_in (const char *pattern, const json_t *about)
+void
+advice_add (struct advice **advice, enum advice_id id, const char *about)
 {
-  const char *mark = strchr (pattern, '$');
-
-  if (mark == NULL)
-    return json_string (pattern);
-  return json_sprintf ("%.*s%s%s", (int) (mark - pattern), pattern,
-                       json_string_value (about), mark + 1);
+  for (; *advice != NULL; advice = &(*advice)->next)
+    if ((*advice)->id == id && strcmp ((*advice)->about, about) == 0)
+      return;
+  if ((*advice = calloc (1, sizeof **advice + strlen (about) + 1)) == NULL)
+    return;
+  (*advice)->id = id;
+  textfile_make_printable (strcpy ((*advice)->about, about));
 }
 
-static json_t *
-describe_step (const struct advice_step *step)
-{
-  json_auto_t *about = text_json (step->about);
-  json_auto_t *text = fill_in (table[step->id].text, about);
-  json_t *result = json_pack ("{s:s, s:O, s:O}", "id", table[step->id].id,
-                              "about", about, "text", text);
-
-  if (table[step->id].command == NULL)
-    return result;
-  json_object_set_new (result, "command",
-                       fill_in (table[step->id].command, about));
-  json_object_set_new (result, "text",
-                       json_sprintf ("%s: %s", json_string_value (text),
-                                     text_at (result, "command")));
-  return result;
-}
-
-json_t *
+struct advice *
 advice_new (const struct advice_step *steps, size_t count)
 {
-  json_t *advice = json_array ();
+  struct advice *advice = NULL;
 
   for (size_t i = 0; i < count; i++)
-    json_array_append_new (advice, describe_step (&steps[i]));
+    advice_add (&advice, steps[i].id, steps[i].about);
   return advice;
+}
+
+void
+advice_extend (struct advice **advice, const struct advice *more)
+{
+  for (; more != NULL; more = more->next)
+    advice_add (advice, more->id, more->about);
+}
+
+void
+advice_free (struct advice **advice)
+{
+  for (struct advice *next; *advice != NULL; *advice = next) {
+    next = (*advice)->next;
+    free (*advice);
+  }
+}
+
+/* ---------------------------------------------------------------- sentences */
+
+const char *
+advice_name (enum advice_id id)
+{
+  return table[id].id;
+}
+
+/* Appends START, and then PATTERN with ABOUT in the place of its $. */
+static const char *
+fill_in (char text[ADVICE_TEXT], const char *start, const char *pattern,
+         const char *about)
+{
+  size_t end = strlen (text), mark = strcspn (pattern, "$");
+  bool has_mark = pattern[mark] != '\0';
+
+  snprintf (text + end, ADVICE_TEXT - end, "%s%.*s%s%s", start, (int) mark,
+            pattern, has_mark ? about : "", pattern + mark + has_mark);
+  return text;
+}
+
+const char *
+advice_command (const struct advice *step, char text[ADVICE_TEXT])
+{
+  const char *command = table[step->id].command;
+
+  text[0] = '\0';
+  return command != NULL ? fill_in (text, "", command, step->about) : NULL;
+}
+
+const char *
+advice_sentence (const struct advice *step, char text[ADVICE_TEXT])
+{
+  const char *command = table[step->id].command;
+
+  text[0] = '\0';
+  fill_in (text, "", table[step->id].text, step->about);
+  return command != NULL ? fill_in (text, ": ", command, step->about) : text;
 }
 
 /* Ends TEXT before its first sentence of ADVICE, and after MOST bytes. */
 static void
-cut (char *text, size_t most, const json_t *advice)
+cut (char *text, size_t most, const struct advice *advice)
 {
-  list_foreach (step, advice) {
-    char *found = strstr (text, text_at (step, "text"));
+  char sentence[ADVICE_TEXT];
+
+  for (const struct advice *step = advice; step != NULL; step = step->next) {
+    char *found = strstr (text, advice_sentence (step, sentence));
 
     if (found != NULL)
       *found = '\0';
@@ -162,22 +203,26 @@ append_sentence (char *text, size_t size, const char *sentence)
 }
 
 void
-advice_append (char *text, size_t size, const json_t *advice)
+advice_append (char *text, size_t size, const struct advice *advice)
 {
+  char sentence[ADVICE_TEXT];
   size_t all = 0, missing = 0;
 
-  list_foreach (step, advice) {
-    size_t length = strlen (SEPARATOR) + strlen (text_at (step, "text"));
+  for (const struct advice *step = advice; step != NULL; step = step->next) {
+    size_t length = strlen (SEPARATOR) +
+      strlen (advice_sentence (step, sentence));
 
     all += length;
-    missing += strstr (text, text_at (step, "text")) == NULL ? length : 0;
+    missing += strstr (text, sentence) == NULL ? length : 0;
   }
   if (strlen (text) + missing >= size && all < size)
     cut (text, size - 1 - all, advice);
-  list_foreach (step, advice)
-    if (strstr (text, text_at (step, "text")) == NULL)
-      append_sentence (text, size, text_at (step, "text"));
+  for (const struct advice *step = advice; step != NULL; step = step->next)
+    if (strstr (text, advice_sentence (step, sentence)) == NULL)
+      append_sentence (text, size, sentence);
 }
+
+/* ----------------------------------------------------- the reason of a node */
 
 /* Returns the length of the command that TEXT begins with, if that command
  * takes a volume next.  Otherwise returns 0.
@@ -196,36 +241,31 @@ measure_command (const char *text)
   return 0;
 }
 
-static json_t *
-name_volume (const char *reason, const char *volume)
+const char *
+advice_complete (const char *reason, const char *volume, const char *host,
+                 const char *peer, char text[ADVICE_TEXT])
 {
   static const char placeholder[] = " VOLUME";
+  size_t end = 0;
 
-  for (const char *at = reason; *at != '\0'; at++) {
-    const char *end = at + measure_command (at);
+  text[0] = '\0';
+  for (const char *at = reason; *at != '\0' && end + 1 < ADVICE_TEXT;) {
+    size_t length = measure_command (at);
 
-    if (end == at)
+    if (length == 0) {
+      text[end++] = *at++;
+      text[end] = '\0';
       continue;
-    bool has_placeholder = strncmp (end, placeholder, strlen (placeholder)) ==
-      0;
-    json_auto_t *rest = name_volume (
-      has_placeholder ? end + strlen (placeholder) : end, volume);
-
-    return json_sprintf ("%.*s %s%s", (int) (end - reason), reason, volume,
-                         rest != NULL ? json_string_value (rest) : "");
+    }
+    snprintf (text + end, ADVICE_TEXT - end, "%.*s %s", (int) length, at,
+              volume);
+    end = strlen (text);
+    at += length;
+    if (strncmp (at, placeholder, strlen (placeholder)) == 0)
+      at += strlen (placeholder);
   }
-  return json_string (reason);
-}
-
-json_t *
-advice_complete (const char *reason, const char *volume, const char *host,
-                 const char *peer)
-{
-  json_auto_t *named = name_volume (reason, volume);
-  const char *text = json_string_value (named);
-
-  if (text == NULL || peer == NULL || strstr (text, "duetctl ") == NULL)
-    return json_incref (named);
-  return json_sprintf ("%s (this node is on %s, and its peer on %s)", text,
-                       host, peer);
+  if (peer != NULL && strstr (text, "duetctl ") != NULL)
+    snprintf (text + end, ADVICE_TEXT - end,
+              " (this node is on %s, and its peer on %s)", host, peer);
+  return text;
 }

@@ -3,18 +3,11 @@
  * advice.h: what the administrator of a cluster can do about a problem or a
  * refusal.  The message is made from this data, so a test that follows the data
  * tests the message.
- *
- * Advice is an array of steps, with the least drastic one first.  Their keys:
- *
- *   id       a name from advice.c
- *   about    the hosts, the volume or the path; can be ""
- *   command  if the step has one; the user replaces words in capital letters
- *   text     the sentence, with the condition and the command
  */
 #ifndef DUET_ADVICE_H
 #define DUET_ADVICE_H
 
-#include <jansson.h>
+#include <stddef.h>
 
 enum advice_id {
   ADVICE_START_HOST,
@@ -57,23 +50,47 @@ struct advice_step {
   const char *about;
 };
 
+/* A list of steps, with the least drastic one first.  NULL is an empty one. */
+struct advice {
+  struct advice *next;
+  enum advice_id id;
+  char about[]; /* the hosts, the volume or the path; can be "" */
+};
+
+enum { ADVICE_TEXT = 1200 };
+
+#define CLEANUP_ADVICE __attribute__ ((cleanup (advice_free)))
+
 /* Returns new advice: ADVISE ({ ADVICE_START_HOST, name }, ...). */
 #define ADVISE(...)                                            \
   advice_new ((struct advice_step[]){ __VA_ARGS__ },           \
               sizeof ((struct advice_step[]){ __VA_ARGS__ }) / \
                 sizeof (struct advice_step))
-json_t *advice_new (const struct advice_step *steps, size_t count);
+struct advice *advice_new (const struct advice_step *steps, size_t count);
+/* These append the steps that *ADVICE does not have yet. */
+void advice_add (struct advice **advice, enum advice_id id, const char *about);
+void advice_extend (struct advice **advice, const struct advice *more);
+void advice_free (struct advice **advice);
 
+/* Returns the name that ID has in JSON. */
+const char *advice_name (enum advice_id id);
+/* Returns the command of STEP, or NULL if it has none.  The user replaces words
+ * in capital letters.
+ */
+const char *advice_command (const struct advice *step, char text[ADVICE_TEXT]);
+/* Returns the sentence of STEP, with its condition and its command. */
+const char *advice_sentence (const struct advice *step, char text[ADVICE_TEXT]);
 /* Appends each sentence of ADVICE that TEXT does not have yet.  If SIZE is too
  * small, the present text is cut, because half a command could do harm.
  */
-void advice_append (char *text, size_t size, const json_t *advice);
+void advice_append (char *text, size_t size, const struct advice *advice);
 
-/* Returns the REASON of a node as a new string, with the name of its VOLUME in
- * each command.  Other hosts show it too, so it also says where "here" and
- * "there" are: on HOST, and on PEER, which may be NULL.
+/* Returns the REASON of a node in TEXT, with the name of its VOLUME in each
+ * command.  Other hosts show it too, so it also says where "here" and "there"
+ * are: on HOST, and on PEER, which may be NULL.
  */
-json_t *advice_complete (const char *reason, const char *volume,
-                         const char *host, const char *peer);
+const char *advice_complete (const char *reason, const char *volume,
+                             const char *host, const char *peer,
+                             char text[ADVICE_TEXT]);
 
 #endif /* DUET_ADVICE_H */

@@ -14,25 +14,7 @@
 #include "net/paths.h"
 #include "net/probe.h"
 #include "net/time-limits.h"
-#include "problems.h"
-
-enum { AGE_MS = 120000 };
-
-json_t *
-cluster_view_load_file (const char *path)
-{
-  json_auto_t *view = json_load_file (path, 0, NULL);
-
-  return clock_ms () - number_at (view, "clock_ms") <= AGE_MS
-    ? json_incref (view)
-    : NULL;
-}
-
-json_t *
-cluster_view_load (void)
-{
-  return cluster_view_load_file (CLUSTER_VIEW_FILE);
-}
+#include "world-file.h"
 
 struct cluster_view
 cluster_view_of (const json_t *view)
@@ -183,12 +165,15 @@ has_answered (const struct batch *batch, size_t volume, int node)
   return false;
 }
 
+/* FINDINGS has the one that makes the volume of ENTRY unhealthy, or none. */
 static void
-set_problem (json_t *entry, const char *text)
+set_problem (json_t *entry, const struct findings *findings)
 {
+  if (findings->first == NULL)
+    return;
   json_object_set_new (entry, "healthy", json_false ());
-  json_object_set_new (entry, "problem", json_string (text));
-  problems_add (listed_volume (entry).problems, PROBLEM_DOWN, "", "%s", text);
+  json_object_set_new (entry, "problem", json_string (findings->first->text));
+  findings_add_to_entry (entry, findings);
 }
 
 /* If this host's node is stopped or has no link, only the report COPY can name
@@ -215,14 +200,17 @@ add_report (json_t *entry, const json_t *copy)
   json_auto_t *own = json_pack ("{s:s, s:b, s:b, s:O}", "state", "client",
                                 "serving", false, "ready", false, "problems",
                                 json_object_get (entry, "problems"));
+  CLEANUP_FINDINGS struct findings findings = findings_parse (
+    listed_volume (copy).problems);
 
   copy_keys (entry, copy);
   json_object_update (entry, own);
-  cluster_view_merge (json_object_get (own, "problems"),
-                      listed_volume (copy).problems, NULL);
+  findings_add_to_entry (entry, &findings);
   add_age (entry, copy);
-  if (copy == NULL)
-    set_problem (entry, "none of its hosts reports: see duetctl host");
+  if (copy == NULL) {
+    findings_note (&findings, FINDING_NO_REPORT);
+    set_problem (entry, &findings);
+  }
 }
 
 /* A report outlasts its host, so the present answers of the nodes overrule it.
@@ -234,7 +222,7 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
   const char *silent[CONF_NODES] = { NULL };
   const char *server = listed_volume (entry).served_by;
   bool is_server_silent = false;
-  char text[2 * CONF_HOST + 80];
+  CLEANUP_FINDINGS struct findings findings = { NULL };
   int count = 0;
 
   for (int i = 0; i < conf->node_count; i++) {
@@ -248,9 +236,11 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
     json_object_set_new (entry, "served_by", json_null ());
   if (count == 0 || !listed_volume (entry).is_elsewhere)
     return;
-  snprintf (text, sizeof text, "no node answers on %s%s%s: see duetctl host",
-            silent[0], count > 1 ? " or " : "", count > 1 ? silent[1] : "");
-  set_problem (entry, text);
+  if (count == 1)
+    findings_note (&findings, FINDING_NODE_SILENT, silent[0]);
+  else
+    findings_note (&findings, FINDING_NODES_SILENT, silent[0], silent[1]);
+  set_problem (entry, &findings);
 }
 
 /* Checks the volumes from FIRST on at the same time, so that a host without
@@ -280,10 +270,8 @@ check_batch (json_t *list, const struct volumes *volumes, size_t first,
 
 void
 cluster_view_complete (json_t *list, const struct volumes *volumes,
-                       const json_t *silent)
+                       const json_t *view, const json_t *silent)
 {
-  json_auto_t *view = cluster_view_load ();
-
   list_foreach (entry, list) {
     const json_t *copy = json_object_get (cluster_view_of (view).volumes,
                                           listed_volume (entry).name);
@@ -305,42 +293,17 @@ cluster_view_list (int stop, char error[CONF_ERROR])
   if (!volumes_read (&volumes, error))
     return NULL;
   json_t *list = volumes_json (&volumes, stop);
+  json_auto_t *view = world_file_load (WORLD_CLUSTER);
 
-  cluster_view_complete (list, &volumes, NULL);
+  cluster_view_complete (list, &volumes, view, NULL);
   volumes_free (&volumes);
   return list;
 }
 
-/* ---------------------------------------------------------------- problems */
-
 void
-cluster_view_add_problems (json_t *problems, const json_t *view)
+cluster_view_add_findings (struct findings *findings, const json_t *view)
 {
   if (view == NULL)
-    problems_add (problems, PROBLEM_ETCD, "cluster",
-                  "this host does not follow the cluster's record.  Check: "
-                  "systemctl status duet-cluster.timer duet-cluster");
-  cluster_view_merge (problems, cluster_view_of (view).problems, NULL);
-}
-
-void
-cluster_view_merge (json_t *problems, const json_t *more, const char *host)
-{
-  list_foreach (one, more) {
-    const char *subject = listed_problem (one).subject;
-    size_t count = json_array_size (problems);
-    /* Each host has its own file of a given path. */
-    json_auto_t *place = host != NULL && subject[0] == '/'
-      ? json_sprintf ("%s:%s", host, subject)
-      : NULL;
-
-    problems_advise (problems, listed_problem (one).kind,
-                     place != NULL ? json_string_value (place) : subject,
-                     problems_get_advice (one), "%s%s%s",
-                     host != NULL ? host : "", host != NULL ? " reports: " : "",
-                     listed_problem (one).text);
-    if (json_array_size (problems) > count)
-      json_object_set (json_array_get (problems, count), "from_view",
-                       json_object_get (one, "from_view"));
-  }
+    findings_note (findings, FINDING_NO_VIEW);
+  findings_merge (findings, cluster_view_of (view).problems, NULL);
 }

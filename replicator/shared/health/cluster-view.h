@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * cluster-view.h: what the other hosts of a cluster have last reported.
- * duetctl saves it in a file, with these keys:
+ * It is a part of the world's file, with these keys:
  *
- *   clock_ms         when it was saved
  *   volumes          by name: the state of the node that serves, and "seen_ms"
  *   nodes            by volume and host: the state of each node
  *   systems          by host: its "version", "clock_offset_s" and "load", the
@@ -14,20 +13,17 @@
  *   queue, hints     as in overview.h
  *   pools            by host and pool: the result of pool_measure, and the
  *                    "rebuild_margin_bytes" if that host is lost
- *   problems         of the cluster itself
- *   monitor          what "duetctl monitor" has found on the other hosts
+ *   problems         the findings about the cluster itself
+ *   monitor          those of "duetctl monitor" on the other hosts
  *   mails_elsewhere  another host sends the mails
  */
 #ifndef DUET_CLUSTER_VIEW_H
 #define DUET_CLUSTER_VIEW_H
 
-#include <jansson.h>
-
 #include "conf/volumes.h"
+#include "findings-json.h"
 
-#define CLUSTER_VIEW_FILE "/run/duet-cluster.json"
-
-/* These parts of a view, or of an overview.  Each is NULL if it is missing. */
+/* These parts of a view.  Each is NULL if it is missing. */
 struct cluster_view {
   json_t *volumes, *nodes, *systems, *hosts, *jobs, *pools, *spares;
   json_t *problems, *monitor;
@@ -35,17 +31,13 @@ struct cluster_view {
 };
 
 struct cluster_view cluster_view_of (const json_t *view);
-/* Returns NULL if the file is missing or outdated. */
-json_t *cluster_view_load (void);
-/* The same for another file that has "clock_ms". */
-json_t *cluster_view_load_file (const char *path);
 /* Fills in those entries of LIST, from volumes_json, that have no node here,
  * and names the serving node if this host's node cannot.  Adds the age of each
  * report, and tests whether the nodes still answer.  SILENT is NULL, or has the
  * names of hosts that are known not to answer.
  */
 void cluster_view_complete (json_t *list, const struct volumes *volumes,
-                            const json_t *silent);
+                            const json_t *view, const json_t *silent);
 /* Returns such a complete list of all volumes, or NULL with a message in ERROR.
  * STOP is for volumes_json.
  */
@@ -65,10 +57,7 @@ uint64_t cluster_view_stamp (json_t *view, const json_t *before,
                              const char *host, uint64_t stamp);
 /* Returns the "systems" entry of HOST for an overview, with "report_age_s". */
 json_t *cluster_view_describe_system (const json_t *view, const char *host);
-/* Adds the problems of VIEW.  It is a problem too if VIEW is NULL. */
-void cluster_view_add_problems (json_t *problems, const json_t *view);
-/* Adds the problems in MORE.  If HOST is not NULL, their texts name it. */
-void cluster_view_merge (json_t *problems, const json_t *more,
-                         const char *host);
+/* Adds the findings about the cluster.  It is one too if VIEW is NULL. */
+void cluster_view_add_findings (struct findings *findings, const json_t *view);
 
 #endif /* DUET_CLUSTER_VIEW_H */

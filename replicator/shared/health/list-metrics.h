@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * list-metrics.h: the metrics of all volumes and of a cluster.  Their names
- * must not change; docs/metrics.md lists them.
+ * list-metrics.h: the metrics of all volumes.  Their names must not change;
+ * docs/metrics.md lists them.
  */
 #ifndef DUET_LIST_METRICS_H
 #define DUET_LIST_METRICS_H
@@ -12,7 +12,5 @@
 
 /* LIST is from cluster_view_list. */
 void list_metrics_of_volumes (struct metrics *m, const json_t *list);
-/* OVERVIEW is as in overview.h.  This includes the metrics of its volumes. */
-void list_metrics_of_cluster (struct metrics *m, const json_t *overview);
 
 #endif /* DUET_LIST_METRICS_H */

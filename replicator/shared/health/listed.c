@@ -71,18 +71,6 @@ listed_mirror (const json_t *row)
                                  .is_at_risk = is_true (row, "warning") };
 }
 
-struct listed_problem
-listed_problem (const json_t *problem)
-{
-  return (struct listed_problem){
-    .kind = text_at (problem, "kind"),
-    .subject = text_at (problem, "subject"),
-    .text = text_at (problem, "text"),
-    .cause = json_object_get (problem, "cause"),
-    .is_from_view = is_true (problem, "from_view"),
-  };
-}
-
 json_t *
 listed_snapshots (const json_t *answer)
 {
@@ -111,10 +99,4 @@ bool
 listed_snapshot_is (const json_t *snapshot, const char *word)
 {
   return text_is (snapshot, "name", word) || text_is (snapshot, "id", word);
-}
-
-bool
-listed_problem_is (const json_t *problem, const char *kind)
-{
-  return text_is (problem, "kind", kind);
 }

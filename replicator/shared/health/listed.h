@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * listed.h: the items of the lists of volumes, snapshots, pools and problems,
+ * listed.h: the items of the lists of volumes, snapshots, pools and mirrors,
  * as typed facts.  Decisions read these fields, and not the keys.
  *
  * Each argument may be NULL.  The texts belong to the JSON value.  A missing
@@ -21,8 +21,8 @@ struct listed_volume {
   const char *name;
   const char *problem;   /* NULL, or why it lacks a healthy node or a copy */
   const char *served_by; /* may be NULL */
-  json_t *problems;
-  json_t *resync; /* NULL, or the progress of a running one */
+  json_t *problems;      /* see findings-json.h */
+  json_t *resync;        /* NULL, or the progress of a running one */
   uint64_t used_bytes;
   bool is_healthy, is_in_use;
   bool has_state;     /* its node has answered, or this host needs none */
@@ -54,19 +54,10 @@ struct listed_mirror {
   bool is_late, is_at_risk;
 };
 
-/* See problems.h. */
-struct listed_problem {
-  const char *kind, *subject, *text;
-  const json_t
-    *cause; /* NULL, or the kind and the subject of another problem */
-  bool is_from_view;
-};
-
 struct listed_volume listed_volume (const json_t *entry);
 struct listed_snapshot listed_snapshot (const json_t *snapshot);
 struct listed_pool listed_pool (const json_t *pool);
 struct listed_mirror listed_mirror (const json_t *row);
-struct listed_problem listed_problem (const json_t *problem);
 
 /* Returns the list in a node's ANSWER to the command "snapshots". */
 json_t *listed_snapshots (const json_t *answer);
@@ -78,6 +69,5 @@ json_t *listed_find_pool (const json_t *list, const char *name);
 
 /* Is WORD the name or the id of SNAPSHOT? */
 bool listed_snapshot_is (const json_t *snapshot, const char *word);
-bool listed_problem_is (const json_t *problem, const char *kind);
 
 #endif /* DUET_LISTED_H */

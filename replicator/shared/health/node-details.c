@@ -49,7 +49,6 @@ node_details_of (const json_t *status)
                                   "frames_received"),
     .unreadable_ranges = json_object_get (unreadable, "ranges"),
     .problems = json_object_get (status, "problems"),
-    .paths = json_object_get (peer, "paths"),
     .mirrors = json_object_get (status, "mirrors"),
     .nbd_uris = json_object_get (status, "nbd"),
     .clients = json_object_get (status, "active_clients"),
@@ -86,13 +85,6 @@ node_details_snapshots (const json_t *status)
     .single_names = text_at (all, "one_copy_names"),
     .awaits_peer = is_true (all, "awaits_peer"),
   };
-}
-
-struct node_path
-node_details_path (const json_t *path)
-{
-  return (struct node_path){ text_at (path, "address"),
-                             json_is_false (json_object_get (path, "up")) };
 }
 
 struct node_result

@@ -26,7 +26,7 @@ struct node_details {
   const char *resize_failure; /* may be NULL */
   uint64_t size_bytes, used_bytes, free_bytes, total_bytes, unreadable_bytes;
   uint64_t frames_received;
-  json_t *unreadable_ranges, *problems, *paths, *mirrors, *nbd_uris;
+  json_t *unreadable_ranges, *problems, *mirrors, *nbd_uris;
   json_t *clients; /* their names, without idle proxies */
 };
 
@@ -59,13 +59,5 @@ struct node_result {
 };
 
 struct node_result node_details_result (const json_t *answer);
-
-/* An item of node_details.paths. */
-struct node_path {
-  const char *address;
-  bool is_down; /* false while it is not tested */
-};
-
-struct node_path node_details_path (const json_t *path);
 
 #endif /* DUET_NODE_DETAILS_H */

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * verdict.h: judges a pair or a cluster as a whole.  These functions are pure.
- * PROBLEMS is a list as in problems.h, in which each problem has a subject.
+ * verdict.h: judges a pair or a cluster as a whole.  verdict_of is pure, and
+ * nothing else makes a problem.  "duetctl health", the list, the mails, the
+ * page and the metrics render its result.
  */
 #ifndef DUET_VERDICT_H
 #define DUET_VERDICT_H
 
-#include "health-view.h"
+#include "world.h"
 
 /* The values are the exit statuses of a plugin for Nagios. */
 enum severity {
@@ -19,37 +20,80 @@ enum severity {
 /* A report can be 45 seconds old, and its clock then seems to be late. */
 enum { VERDICT_SKEW_S = 120 };
 
+enum problem_source {
+  SOURCE_HERE,     /* this host has just seen it, or it is about the cluster */
+  SOURCE_REPORT,   /* another host has said so about its node */
+  SOURCE_MONITOR,  /* the monitor of another host has found it */
+  SOURCE_EXPECTED, /* the administrator has stopped the node here */
+};
+
+struct problem {
+  const struct finding *finding; /* it always has a subject */
+  enum problem_source source;
+  enum severity severity;
+  const struct problem *cause; /* NULL unless another problem explains it */
+  /* "maintenance", or the name of the job that explains it.  It is then no
+   * problem.  Otherwise this is NULL.
+   */
+  const char *excuse;
+  /* Only for a cause: the other subjects that it explains. */
+  const char **affects;
+  size_t affect_count;
+};
+
+struct verdict_state {
+  /* "healthy", an excuse, or the kind of the volume's worst problem. */
+  const char *name;
+  enum severity severity;
+};
+
+/* One pool on all hosts. */
+struct verdict_pool {
+  const char *name;
+  bool has_room, has_margin;
+  uint64_t room_bytes; /* what guests can still write */
+  uint64_t promised_bytes, snapshot_bytes;
+  int64_t margin_bytes; /* what the worst rebuild would leave, or lack */
+};
+
+struct verdict {
+  enum severity status; /* of the worst cause.  Unknown is the mildest. */
+  struct problem *problems;
+  size_t problem_count;
+  /* The problems without a cause and without an excuse, the worst first. */
+  struct problem **causes;
+  size_t cause_count;
+  struct verdict_state *states; /* one for each volume of the world */
+  struct verdict_pool *pools;
+  size_t pool_count;
+  /* Would the other hosts have room for the copies of each host? */
+  enum fact rebuild_fits[CONF_HOSTS];
+  char **notes; /* sentences about things that are no problems */
+  size_t note_count;
+  struct findings findings; /* of the problems */
+};
+
+#define verdict_foreach(one, verdict)                                       \
+  for (struct problem *one = (verdict)->problems;                           \
+       one != NULL && one < (verdict)->problems + (verdict)->problem_count; \
+       one++)
+
+/* The result has pointers to the texts of WORLD. */
+struct verdict verdict_of (const struct world *world);
+void verdict_free (struct verdict *verdict);
+
 const char *verdict_severity_name (enum severity severity);
-
-/* Adds the problems that only the whole view shows, and explains them all. */
-void verdict_judge (const struct health_view *view, json_t *problems);
-/* Gives each problem its "severity".  If another problem explains it, it also
- * gets a "cause", with the kind and the subject of that one.
+/* Returns the problem with this KIND and SUBJECT, also with an excuse, or NULL.
  */
-void verdict_explain (const struct health_view *view, json_t *problems);
-/* Removes the judged PROBLEMS that a maintenance or a job explains.  Returns a
- * new object that maps their subjects to "maintenance", "move" or "create".
+const struct problem *verdict_find (const struct verdict *verdict,
+                                    const char *kind, const char *subject);
+/* The same for a FINDING of the check of this host. */
+const struct problem *verdict_find_own (const struct verdict *verdict,
+                                        const struct world *world,
+                                        const struct finding *finding);
+/* Does a volume or a host show findings of KIND at once?  The verdict then
+ * ignores what a monitor has found.
  */
-json_t *verdict_excuse (const struct health_view *view, json_t *problems);
-/* Returns a new list of the judged PROBLEMS without a cause, the worst first.
- * Each one has the array "affects", with the other subjects that it explains.
- */
-json_t *verdict_list_causes (const json_t *problems);
-/* Returns a new object with the "state" and the "severity" of each volume.  The
- * state is "healthy", one of the EXCUSES, or the kind of its worst problem.
- */
-json_t *verdict_list_states (const struct health_view *view,
-                             const json_t *problems, const json_t *excuses);
-/* Returns the worst severity of the causes.  Unknown is the mildest. */
-enum severity verdict_status (const json_t *problems);
-
-/* Would the other hosts have room for the copies of HOST? */
-enum fact verdict_can_rebuild (const struct health_view *view, size_t host);
-/* Returns a new list with the "pools" of overview.h. */
-json_t *verdict_list_pools (const struct health_view *view);
-/* Adds a sentence for each pool in which a rebuild would not fit. */
-void verdict_note_shortages (const struct health_view *view, json_t *notes);
-/* Returns a new list of sentences about things that are no problems. */
-json_t *verdict_list_notes (const struct health_view *view);
+bool verdict_is_current (const char *kind);
 
 #endif /* DUET_VERDICT_H */

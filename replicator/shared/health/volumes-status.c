@@ -20,9 +20,9 @@
 #include "conf/nodes.h"
 #include "listed.h"
 #include "node-details.h"
+#include "node-findings.h"
 #include "node-state.h"
 #include "pool-state.h"
-#include "problems.h"
 #include "conf/volumes.h"
 
 enum { BUSY_MS = 20 }; /* pause before a busy node is asked again */
@@ -123,44 +123,41 @@ has_stray_unit (const struct volume *volume)
   return is_stray;
 }
 
-/* Returns the problems of a volume without the status of a node. */
-static json_t *
-problems_without_node (const struct query *query)
+/* Returns the findings of a volume without the status of a node. */
+static struct findings
+find_without_node (const struct query *query)
 {
   const struct volume *volume = query->volume;
-  json_t *problems = json_array ();
+  struct findings findings = { NULL };
   char text[CONF_ERROR], why[POOL_WHY];
 
   if (volume->conf == NULL)
-    problems_add (problems, PROBLEM_CONF, "", "%s", volume->error);
+    findings_note (&findings, FINDING_BAD_VOLUME, volume->error);
   else if (query->me == -1) {
     if (has_stray_unit (volume))
-      problems_add (problems, PROBLEM_CONF, "", "%s",
-                    nodes_explain_unlisted (volume->conf, text));
+      findings_note (&findings, FINDING_BAD_VOLUME,
+                     nodes_explain_unlisted (volume->conf, text));
   }
   else if (query->failed == 0 || is_busy (query))
-    problems_add (problems, PROBLEM_DOWN, "",
-                  "does not answer: systemctl status duet@%s", volume->name);
+    findings_note (&findings, FINDING_NODE_HANGS, volume->name);
   else if (pools_is_missing_for (volume->conf, why))
-    problems_add (problems, PROBLEM_DOWN, "", "does not run: %s", why);
+    findings_note (&findings, FINDING_NODE_WITHOUT_POOL, why);
   else if (query->failed == ENOENT || query->failed == ECONNREFUSED)
-    problems_add (problems, PROBLEM_DOWN, "",
-                  "does not run: systemctl status duet@%s", volume->name);
+    findings_note (&findings, FINDING_NODE_STOPPED, volume->name);
   else
-    problems_add (problems, PROBLEM_DOWN, "", "%s: %s", query->control,
-                  strerror (query->failed));
-  return problems;
+    findings_note (&findings, FINDING_BAD_SOCKET,
+                   query->control != NULL ? query->control : volume->name,
+                   strerror (query->failed));
+  return findings;
 }
 
 /* Returns why the volume lacks a healthy node or a second copy, or NULL. */
 static const char *
 main_problem (const struct volume *volume, const json_t *status,
-              const json_t *problems)
+              const struct findings *findings)
 {
   if (status == NULL)
-    return json_array_size (problems) > 0
-      ? listed_problem (json_array_get (problems, 0)).text
-      : NULL;
+    return findings->first != NULL ? findings->first->text : NULL;
   return !node_details_of (status).is_healthy ||
       (node_state_of (status).state == STATE_SOLO &&
        volume->conf->node_count == CONF_NODES)
@@ -204,12 +201,13 @@ complete_advice (const struct query *query, json_t *entry, const char *reason)
 {
   const struct volume_conf *conf = query->volume->conf;
   struct listed_volume volume = listed_volume (entry);
-  json_auto_t *text = advice_complete (
+  json_auto_t *text = text_json (advice_complete (
     reason, volume.name, conf->nodes[query->me].name,
-    conf->node_count == CONF_NODES ? conf->nodes[1 - query->me].name : NULL);
+    conf->node_count == CONF_NODES ? conf->nodes[1 - query->me].name : NULL,
+    (char[ADVICE_TEXT]){ "" }));
 
   list_foreach (problem, volume.problems)
-    if (strcmp (listed_problem (problem).text, reason) == 0)
+    if (text_is (problem, "text", reason))
       json_object_set (problem, "text", text);
   if (volume.problem != NULL && strcmp (volume.problem, reason) == 0)
     json_object_set (entry, "problem", text);
@@ -221,10 +219,11 @@ volume_json (const struct query *query, const json_t *status)
 {
   const struct volume *volume = query->volume;
   const char *state = NULL, *http = NULL;
-  json_t *problems = status != NULL ? problems_of_status (status)
-                                    : problems_without_node (query);
-  const char *problem = main_problem (volume, status, problems);
-  enum reason reason = problems_reason (status);
+  CLEANUP_FINDINGS struct findings findings = status != NULL
+    ? node_findings_of (status)
+    : find_without_node (query);
+  const char *problem = main_problem (volume, status, &findings);
+  enum reason reason = node_findings_reason (status);
   struct node_state node = node_state_of (status);
 
   if (volume->conf != NULL) {
@@ -245,11 +244,12 @@ volume_json (const struct query *query, const json_t *status)
     "written_alone", json_object_get (status, "written_alone"), "snapshots",
     json_object_get (status, "snapshots"), "resync",
     json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf),
-    "mirrors", json_object_get (status, "mirrors"), "problems", problems,
-    "peer_is_blank", reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
+    "mirrors", json_object_get (status, "mirrors"), "problems",
+    findings_json (&findings), "peer_is_blank",
+    reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
     json_object_get (status, "peer"), "compared",
     json_object_get (status, "compared"), "serving", node.is_serving, "ready",
-    node.is_ready, "available", problems_is_available (status));
+    node.is_ready, "available", node_findings_is_available (status));
 
   if (status != NULL)
     complete_advice (query, entry, node_details_of (status).reason);

@@ -83,7 +83,7 @@ cat > "$cluster/some.c" << 'END'
   "a text in " "a macro"
 complain (is (a, ',') ? LONG : "%s has %" PRIu64 " new " "copies", "a value");
 fail_with (f (1, 2), "a (failed), %d step");
-problems_add (list, KIND, "not the text", "a lasting problem");
+FINDING (NAME, 1, KIND, "not the $1 text", "a lasting problem")
 complain ("%s", passed_on);
 complain ("%s cannot be saved.", no_word_to_search_for);
 END

@@ -133,9 +133,9 @@ replace_dead_disk ()
   [ "$(grep -c "^warning: pool $pool on beta: " "$dir/says")" = 1 ] ||
     fail "$(cat "$dir/says")"
   succeeds beta monitor
-  jq -e '[.problems[].kind] == ["pool failed"]' \
-    "$(root_of beta)/run/duet-problems.json" ||
-    fail "$(cat "$(root_of beta)/run/duet-problems.json")"
+  jq -e '[.monitor.value.problems[].kind] == ["pool failed"]' \
+    "$(root_of beta)/run/duet-world.json" ||
+    fail "$(cat "$(root_of beta)/run/duet-world.json")"
 
   as_documented recovery beta 'duetctl pool replace default' "$places"
   said "Unmount $mount"

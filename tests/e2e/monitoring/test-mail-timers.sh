@@ -124,7 +124,7 @@ run_verify alpha
 expect_mail 'all problems are resolved'
 expect_metric 0
 # A result that is not from the last minutes is ignored.
-on_machine alpha sed -i 's/"clock_ms":/&99/' /run/duet-problems.json
+on_machine alpha sed -i 's/"monitor":{"clock_ms":/&99/' /run/duet-world.json
 expect_metric ''
 
 echo 'stopping the unit stops the comparison'

@@ -319,4 +319,5 @@ forget_all
 truncate -s 1M "$pool/a.img"
 wait_state a failed
 after 0
-after 5 'degraded (1), node down (1)'
+after 5 'node down (1)'
+has mail "it has failed ($(node_status a .reason)"

@@ -28,6 +28,7 @@ from browser import Browser
 program, build = sys.argv[1:]
 GIB = 1 << 30
 NAMES = ['alpha', 'beta', 'gamma', 'delta']
+world = {}
 URL = 'http://127.0.0.1:17099/'
 # The text of an element, if all of it is on the first screen.
 SEEN = '''(e => e.getBoundingClientRect ().bottom <= innerHeight
@@ -40,15 +41,21 @@ def save(path, text):
     os.rename(path + '.new', path)
 
 
-def report(problems=(), jobs=(), beta='up', gamma=None, **more):
-    now = {'clock_ms': int(time.monotonic() * 1000)}
+def store(part, value):
+    world[part] = {'clock_ms': int(time.monotonic() * 1000), 'value': value}
+    if value is None:
+        del world[part]
+    save('/run/duet-world.json', json.dumps(world))
+
+
+def report(problems=(), jobs=(), beta='up', gamma=None, part='cluster', **more):
     volume = {'healthy': True, 'problem': None, 'problems': [],
               'served_by': 'alpha', 'size_bytes': 64 * GIB,
               'used_bytes': 20 * GIB}
     load = {'read_bytes_per_second': 30 << 20,
             'write_bytes_per_second': 7 << 20}
-    save('/run/duet-cluster.json', json.dumps({
-        **now, **more, 'problems': problems, 'jobs': jobs,
+    store(part, {
+        **more, 'problems': problems, 'jobs': jobs,
         'volumes': {'vm%d' % n: volume for n in range(3)},
         'systems': {'alpha': {'load': {**load, 'volumes': {'vm1': load}}}},
         'hosts': [{'host': name, 'state': 'up', 'copies': 3 * (n < 2),
@@ -56,11 +63,11 @@ def report(problems=(), jobs=(), beta='up', gamma=None, **more):
                   for n, name in enumerate(NAMES)],
         'pools': {name: {'default': {'mounted': True, 'total_bytes': 900 * GIB,
                                      'free_bytes': (n + 1) * 200 * GIB}}
-                  for n, name in enumerate(NAMES)}}))
-    save('/run/duet-etcd.json', json.dumps({
-        **now, 'writable': True,
+                  for n, name in enumerate(NAMES)}})
+    store('etcd', {
+        'writable': True,
         'members': [{'host': name, 'state': beta if name == 'beta' else 'up'}
-                    for name in NAMES[:3]]}))
+                    for name in NAMES[:3]]})
 
 
 def shows(element, *texts):
@@ -128,6 +135,10 @@ with Browser(program) as page:
     report(gamma={'maintenance': {'host': 'gamma', 'until': 1800000000}})
     shows('verdict', 'note gamma is in maintenance')
     shows('hosts', 'in maintenance until 15 Jan 2027')
+    store('notices', {'a': {'kind': 'restart', 'volume': 'vm0', 'host': 'beta',
+                            'until_ms': 1 << 60}})
+    has('jobs', 'vm0: restart on beta')
+    store('notices', None)
     report(hints=['delta is nearly empty'])
     has('jobs', 'Hint: delta is nearly empty')
     report(queue={
@@ -144,9 +155,9 @@ with Browser(program) as page:
     has('volumes', '30 MiB/s')
     page.wait('document.querySelector ("#charts path.read")'
               '.getAttribute ("d").includes ("L")')
-    save('/run/duet-history.json', json.dumps([
+    store('history', [
         {'time_us': 1800000000000000, 'host': 'alpha', 'kind': 'takeover',
-         'volume': 'vm1', 'text': '<img src=x onerror=alert(1)>'}]))
+         'volume': 'vm1', 'text': '<img src=x onerror=alert(1)>'}])
     has('history', 'vm1 on alpha: <img src=x')
 
     # On a phone, only the list of 150 volumes scrolls sideways.
@@ -165,7 +176,7 @@ with Browser(program) as page:
 
     # Without reports, the page must not say that all is well.
     subprocess.check_call(['ip', 'addr', 'add', '192.0.2.2', 'dev', 'lo'])
-    os.remove('/run/duet-cluster.json')
+    store('cluster', None)
     shows('verdict', "does not follow the cluster's record")
 
     # A pair has no etcd and no moves.  Its page waits for the first check.
@@ -174,8 +185,7 @@ with Browser(program) as page:
     save(conf + '/pair.conf', 'node=alpha 192.0.2.1\nnode=delta 192.0.2.4\n'
          'insecure=yes\nhost-http=127.0.0.1:17099\n')
     shows('verdict', 'A part of the pair cannot be checked')
-    report()
-    os.rename('/run/duet-cluster.json', '/run/duet-pair.json')
+    report(part='pair')
     shows('verdict', 'Nothing needs attention', '2 of 2 hosts')
     page.wait('document.getElementById ("etcd").offsetParent === null')
     page.picture(build + '/page/pair.png')

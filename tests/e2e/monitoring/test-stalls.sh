@@ -109,7 +109,7 @@ wait_for 30 'is_listed "at the proxy, which has to write its state file"' ||
 health_says proxy 'a request has been waiting for [0-9]+ s'
 "${on_host[@]}" "$DUETCTL" monitor > "$dir/says" 2>&1
 grep -q "^Subject: .*requests stall" "$dir/mail" || fail "$(cat "$dir/says")"
-grep -q 'its state file' "$dir/run/duet-problems.json"
+grep -q 'its state file' "$dir/run/duet-world.json"
 echo 0 > "$dir/proxy.slow"
 wait_for 10 '[ "$(listed .healthy)" = true ]' || fail "$(listed .problems)"
 

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-problems.c: which statuses have which problems.  The statuses lack the
- * key "problems", which the node adds with the same rules.
+ * check-node-findings.c: which statuses have which findings.  The node adds
+ * the key "problems" with the same rules.
  */
 #include "base/json-values.h"
 #include "check-suite.h"
-#include "health/problems.h"
+#include "health/node-findings.h"
 #include "format/reasons.h"
-
-#define DEAD_PATH "'paths': [{'up': true}, {'address': 'x', 'up': false}]"
 
 static const struct {
   enum reason reason;
@@ -32,10 +30,8 @@ static const struct {
   { REASON_SYNC_BACKUP, "{'snapshots': {'lost': 1}}", PROBLEM_LOST },
   { REASON_SYNC_BACKUP, "{'snapshots': {'damaged': 1}}", PROBLEM_LOST },
   { REASON_SYNC_BACKUP, "{'snapshots': {'one_copy': 1}}", PROBLEM_ONE_COPY },
-  { REASON_SYNC_BACKUP, "{'peer': {'connected': true, " DEAD_PATH "}}",
-    PROBLEM_PATH },
-  { REASON_NO_PEER_YET, "{'healthy': false, 'peer': {" DEAD_PATH "}}",
-    PROBLEM_DEGRADED },
+  { REASON_SYNC_BACKUP, "{'problems': [{'kind': 'path down'}]}", PROBLEM_PATH },
+  { REASON_NO_PEER_YET, "{'healthy': false}", PROBLEM_DEGRADED },
   { REASON_SYNC_BACKUP, "{'arbiter': {'writable': false}}", NULL },
   { REASON_SYNC_BACKUP, "{'arbiter': {'reached': true, 'writable': false}}",
     PROBLEM_ETCD },
@@ -63,13 +59,14 @@ status_of (enum reason reason, const char *differences)
 START_TEST (a_status_has_its_problem_once)
 {
   json_auto_t *status = status_of (cases[_i].reason, cases[_i].status);
-  json_auto_t *problems = problems_of_status (status), *again = NULL;
+  json_auto_t *problems = node_findings_json (status), *again = NULL;
 
   ck_assert_uint_eq (json_array_size (problems), cases[_i].kind != NULL);
   if (cases[_i].kind != NULL)
-    ck_assert_ptr_nonnull (problems_find (problems, cases[_i].kind, NULL));
+    ck_assert_str_eq (text_at (json_array_get (problems, 0), "kind"),
+                      cases[_i].kind);
   json_object_set (status, "problems", problems);
-  again = problems_of_status (status);
+  again = node_findings_json (status);
   ck_assert (json_equal (problems, again));
 }
 END_TEST
@@ -91,7 +88,7 @@ END_TEST
 int
 main (void)
 {
-  Suite *suite = suite_create ("problems");
+  Suite *suite = suite_create ("node-findings");
   TCase *tests = tcase_create ("status");
 
   tcase_add_loop_test (tests, a_status_has_its_problem_once, 0,

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * alerts.h: an alert is a problem together with its history.  All times are
+ * those of clock_ms.
+ */
+#ifndef DUET_DUETCTL_ALERTS_H
+#define DUET_DUETCTL_ALERTS_H
+
+#include <glib.h>
+
+#include "health/verdict.h"
+
+/* The values are stored. */
+enum alert_phase { ALERT_NEW, ALERT_REPORTED, ALERT_GONE };
+
+struct alert {
+  char *kind, *subject, *text;
+  GStrv affects;
+  enum alert_phase phase;
+  int64_t since_ms; /* when the phase NEW began */
+  int64_t seen_ms;  /* the last run that found the problem */
+  int64_t mails;    /* how often the phase REPORTED has begun */
+  bool is_found;    /* this run has found the problem */
+  /* A mail, sent or not, has listed the problem as open, and no sent mail has
+   * listed it as resolved since.
+   */
+  bool is_listed;
+};
+
+/* A time is 0 if there was no such event. */
+struct alerts {
+  GPtrArray *list;
+  int64_t mail_ms;   /* the last attempt to send a mail */
+  int64_t judged_ms; /* the last verdict about all hosts */
+};
+
+#define CLEANUP_ALERTS __attribute__ ((cleanup (alerts_free)))
+
+#define alerts_foreach(one, alerts)                                       \
+  for (struct alert **one##_at = (struct alert **) (alerts)->list->pdata, \
+                    *one;                                                 \
+       one##_at != NULL &&                                                \
+       one##_at <                                                         \
+         (struct alert **) (alerts)->list->pdata + (alerts)->list->len && \
+       (one = *one##_at) != NULL;                                         \
+       one##_at++)
+
+/* ----------------------------------------------------------------- alerts.c */
+
+struct alerts alerts_new (void);
+void alerts_free (struct alerts *alerts);
+/* Returns the alert with this KIND and SUBJECT.  A new one is GONE. */
+struct alert *alerts_get (struct alerts *alerts, const char *kind,
+                          const char *subject);
+/* Returns the new findings of the alerts that the last update has found. */
+struct findings alerts_list_found (const struct alerts *alerts);
+/* VERDICT and WORLD are NULL if nothing is wrong. */
+void alerts_update (struct alerts *alerts, const struct verdict *verdict,
+                    const struct world *world, int64_t now_ms,
+                    int64_t delay_ms);
+bool alerts_need_mail (const struct alerts *alerts, int64_t now_ms,
+                       int64_t delay_ms);
+/* Does the next mail list ALERT as a problem, or as resolved? */
+bool alert_is_open (const struct alert *alert);
+bool alert_is_resolved (const struct alert *alert);
+/* Call this after each attempt to send a mail. */
+void alerts_record_mail (struct alerts *alerts, bool sent);
+
+/* ------------------------------------------------------------ alerts-file.c */
+
+/* Each run saves the alerts below /run, which works even if the disks are full.
+ * After each attempt to send a mail, they are also saved on disk, for the next
+ * boot.  alerts_save returns false after printing an error.
+ */
+struct alerts alerts_load (int64_t now_ms);
+bool alerts_save (const struct alerts *alerts, const char *folder);
+
+#endif /* DUET_DUETCTL_ALERTS_H */

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * host-check.c: checks this host.  health/node-findings.c judges each node.
+ * This file adds what no node can know: units, tasks, pools, and the monthly
+ * verify.
+ */
+#include <libgen.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "base/fileio.h"
+#include "base/free-space.h"
+#include "health/mirrors.h"
+#include "health/node-findings.h"
+#include "duetctl/host/pool-health.h"
+#include "duetctl/host/proxy-stalls.h"
+#include "duetctl/host/task.h"
+#include "duetctl/host/thin-status.h"
+#include "duetctl/record/record.h"
+#include "monitor.h"
+
+enum {
+  SYSTEMCTL_MS = 10000,
+  /* A pool counts as nearly full until it is this far below full=. */
+  FULL_MARGIN_PERCENT = 2,
+};
+
+struct search {
+  const struct settings *settings;
+  const struct findings *previous; /* of the previous run, or NULL */
+  struct findings *findings;
+  /* For each volume: did a command run on it before its node was asked? */
+  const json_t *was_locked;
+};
+
+/* ------------------------------------------------------ the monthly verify */
+
+/* Returns 0 if PATH does not exist. */
+static uint64_t
+modified_s (const char *path)
+{
+  struct stat file;
+
+  return stat (path, &file) == 0 ? (uint64_t) file.st_mtime : 0;
+}
+
+/* This empty file is touched if the monthly verify cannot compare VOLUME. */
+#define failure_path(volume) \
+  files_text (MONITOR_FOLDER "/%s.unverified", (volume)->name)
+
+uint64_t
+host_check_compared_s (const struct volume *volume, const json_t *status)
+{
+  uint64_t compared_s = node_details_comparison (status).time_s;
+
+  return compared_s != 0 ? compared_s : modified_s (volume->conf->path);
+}
+
+void
+host_check_record_verify (const struct volume *volume, bool failed)
+{
+  const char *path = failure_path (volume);
+
+  if (!failed)
+    fileio_remove (path);
+  else if (fileio_make_folder (MONITOR_FOLDER, 0700) == -1 ||
+           fileio_replace (path, "", 0600, FILEIO_OWN_GROUP) == -1)
+    complain ("%s: %s", path, strerror (errno));
+}
+
+static void
+check_verify (struct findings *findings, const struct volume *volume,
+              const json_t *entry)
+{
+  if (node_state_of (entry).is_in_charge &&
+      modified_s (failure_path (volume)) >
+        host_check_compared_s (volume, entry))
+    findings_note (findings, FINDING_UNVERIFIED, volume->name);
+}
+
+/* ------------------------------------------------------------------- pools */
+
+static void
+add_full (struct findings *findings, const char *subject,
+          const struct free_space *space)
+{
+  const char *used = FINDINGS_NUMBER (space->used_percent);
+  const char *left = SIZE_OF (space->free_bytes);
+
+  switch (space->fullest) {
+  case FREE_SPACE_FILE_SYSTEM:
+    findings_note (findings, FINDING_FILE_SYSTEM_FULL, subject, used, left);
+    break;
+  case FREE_SPACE_THIN_DATA:
+    findings_note (findings, FINDING_THIN_POOL_FULL, subject, used,
+                   space->thin_pool, left);
+    break;
+  case FREE_SPACE_THIN_METADATA:
+    findings_note (findings, FINDING_THIN_METADATA_FULL, subject, used,
+                   space->thin_pool);
+    break;
+  }
+}
+
+/* Checks the space for FILE, which may be a block device.  Frees FILE. */
+static void
+check_pool (struct search *search, char *file)
+{
+  unsigned limit = search->settings->full_percent;
+  struct free_space space;
+  const char *subject;
+  struct stat found;
+
+  if (file == NULL)
+    abort ();
+  subject = stat (file, &found) == 0 && S_ISBLK (found.st_mode)
+    ? file
+    : dirname (file);
+  if (search->previous != NULL &&
+      findings_find (search->previous, PROBLEM_FULL, subject) != NULL)
+    limit -= FULL_MARGIN_PERCENT;
+  if (stat (subject, &found) == -1)
+    findings_note (search->findings, FINDING_BAD_FOLDER, subject,
+                   strerror (errno));
+  else if (free_space_of_path (subject, &space) && space.used_percent >= limit)
+    add_full (search->findings, subject, &space);
+  free (file);
+}
+
+/* Returns false if POOL is down.  Other causes are problems of their own. */
+static bool
+check_mounted (struct search *search, const struct volume_conf *conf,
+               const char *pool)
+{
+  char folder[POOL_PATH], why[POOL_WHY];
+
+  if (!pools_is_missing (conf, pool, why))
+    return !pool_health_is_down (conf, pool, NULL);
+  findings_note (search->findings, FINDING_POOL_MISSING,
+                 pools_data_folder (conf, pool, folder), why);
+  return false;
+}
+
+/* ----------------------------------------------------------------- volumes */
+
+bool
+host_check_is_disabled (const struct volume *volume)
+{
+  const char *unit = NODE_UNIT (volume->name);
+  const char *words[] = { "systemctl", "is-enabled", unit, NULL };
+  CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
+  bool stopped = control != NULL && access (control, F_OK) == -1;
+
+  return stopped && run_limited (words, RUN_SILENT, SYSTEMCTL_MS) == 1;
+}
+
+/* Returns an object that maps the names of VOLUMES to task_is_locked. */
+static json_t *
+find_locked (const struct volumes *volumes)
+{
+  json_t *locked = json_object ();
+
+  for (size_t i = 0; i < volumes->count; i++)
+    json_object_set_new (locked, volumes->list[i].name,
+                         json_boolean (task_is_locked (volumes->list[i].name)));
+  return locked;
+}
+
+/* Does the administrator expect the FINDINGS of VOLUME?  The mail ignores
+ * running commands: it has its own delay, and must report one that hangs.
+ */
+static bool
+is_expected (const struct search *search, const struct volume *volume,
+             const struct findings *findings)
+{
+  bool is_down = findings_find (findings, PROBLEM_DOWN, NULL) != NULL;
+
+  if (!is_down && findings_find (findings, PROBLEM_DEGRADED, NULL) == NULL)
+    return false;
+  if (search->previous == NULL &&
+      (is_true (search->was_locked, volume->name) ||
+       task_is_locked (volume->name)))
+    return true;
+  return is_down && host_check_is_disabled (volume);
+}
+
+/* A running node needs these files only at its next start. */
+static void
+check_key_files (struct search *search, const struct volume_conf *conf)
+{
+  for (size_t i = 0; i < conf->count; i++) {
+    const struct conf_line *line = &conf->lines[i];
+
+    if (conf_is_key_file (line) && access (line->value, F_OK) == -1 &&
+        errno == ENOENT)
+      findings_note (search->findings, FINDING_KEY_FILE_MISSING, line->value,
+                     line->path, FINDINGS_NUMBER (line->line));
+  }
+}
+
+/* Returns the findings that count for the volume of ENTRY. */
+static struct findings
+judge_entry (const struct search *search, const struct volume *volume,
+             const json_t *entry, bool *is_wanted)
+{
+  CLEANUP_FINDINGS struct findings all = findings_parse (
+    listed_volume (entry).problems);
+  const struct finding *stall = findings_find (&all, PROBLEM_STALLED, NULL);
+  const char *why = listed_volume (entry).problem;
+  struct findings findings = { NULL };
+
+  if ((*is_wanted = is_expected (search, volume, &all))) {
+    /* The clients of this host may still use the other host's node. */
+    if (stall != NULL)
+      findings_add (&findings, stall, "");
+    return findings;
+  }
+  findings_add_all (&findings, &all, "");
+  /* A state that should be brief causes a mail if it lasts. */
+  if (search->previous != NULL && all.first == NULL && why != NULL)
+    findings_note (&findings, FINDING_DEGRADED, why);
+  check_verify (&findings, volume, entry);
+  return findings;
+}
+
+/* ENTRY is the volume's object in the result of volumes_json. */
+static void
+check_volume (struct search *search, const struct volume *volume, json_t *entry)
+{
+  bool is_wanted;
+  CLEANUP_FINDINGS struct findings own = judge_entry (search, volume, entry,
+                                                      &is_wanted);
+  char host[CONF_HOST];
+
+  json_object_set_new (entry, "problems", findings_json (&own));
+  findings_add_all (search->findings, &own, volume->name);
+  if (is_wanted || volume->conf == NULL ||
+      conf_this_node (volume->conf, host) == -1)
+    return;
+  check_key_files (search, volume->conf);
+  if (check_mounted (search, volume->conf, pools_of_volume (volume->conf))) {
+    check_pool (search, volume_file (volume->name, volume->conf));
+    check_pool (search, volume_snapshots (volume->name, volume->conf));
+  }
+}
+
+/* ---------------------------------------------------------------- the host */
+
+/* Finds the commands that are not complete on both hosts.  A running command
+ * can take hours, and causes no mail.  A cluster's timer continues TASK_PLACE,
+ * and reports if that fails.
+ */
+static void
+check_tasks (struct search *search)
+{
+  for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
+    json_auto_t *names = kind != TASK_PLACE ? task_list (kind) : NULL;
+
+    list_foreach (one, names) {
+      const char *name = json_string_value (one);
+
+      if (search->previous == NULL || !task_is_locked (name))
+        findings_note (search->findings, FINDING_TASK, name,
+                       task_describe (kind));
+    }
+  }
+}
+
+static void
+check_record (struct search *search)
+{
+  const struct record *record = record_stored ();
+
+  if (record_retires_this_host ())
+    findings_note (search->findings, FINDING_RETIRED, RECORD_RETIRED);
+  for (size_t i = 0; i < record->retired_count && !task_is_locked (PAIR_NAME);
+       i++)
+    if (!record_retires_this_host () &&
+        (record->retired[i].may_log_in ||
+         (record->key != 0 &&
+          record->retired[i].secrets[SECRET_LINK] == record->key) ||
+         (record->witness != 0 &&
+          record->retired[i].secrets[SECRET_WITNESS] == record->witness)))
+      findings_note (search->findings, FINDING_RETIRED_HAS_KEY,
+                     record->retired[i].name);
+}
+
+/* Finds the enabled nodes that have lost their configuration file. */
+static void
+check_units (struct search *search)
+{
+  json_auto_t *links = files_glob (NODES_UNIT_LINK ("*"));
+
+  list_foreach (link, links) {
+    char *name = files_text ("%s", strchr (json_string_value (link), '@') + 1);
+
+    *strrchr (name, '.') = '\0';
+    if (!is_volume (name) && !task_is_locked (name))
+      findings_note (search->findings, FINDING_UNIT_WITHOUT_FILE, name,
+                     conf_folder ());
+  }
+}
+
+void
+host_check (struct world_sources *sources, const struct settings *settings,
+            const struct volumes *volumes, const struct findings *previous)
+{
+  json_auto_t *mirrors = mirrors_list (), *locked = find_locked (volumes);
+  struct search search = { settings, previous, &sources->findings, locked };
+
+  sources->volumes = volumes_json (volumes, -1);
+  if (sources->volumes == NULL)
+    abort ();
+  proxy_stalls_add (sources->volumes);
+  thin_status_renew ();
+  if (settings->error[0] != '\0')
+    findings_note (search.findings, FINDING_BAD_SETTINGS, "monitor.rc",
+                   settings->error);
+  for (size_t i = 0; i < volumes->count; i++)
+    check_volume (&search, &volumes->list[i],
+                  json_array_get (sources->volumes, i));
+  check_tasks (&search);
+  check_record (&search);
+  open_logins_add (search.findings);
+  /* The units belong to the default folder. */
+  if (getenv ("DUET_CONF_DIR") == NULL) {
+    check_units (&search);
+    check_mounted (&search, NULL, POOL_DEFAULT);
+    pool_health_add_findings (search.findings, sources->pair);
+  }
+  node_findings_add_mirrors (search.findings, mirrors);
+}

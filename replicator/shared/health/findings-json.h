@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * findings-json.h: findings in a status, a list, a report or a file.  They are
+ * an array of objects with the keys "kind", "subject", "text" and perhaps
+ * "advice".  That is an array of steps, with the keys "id", "about", "text" and
+ * perhaps "command".
+ */
+#ifndef DUET_FINDINGS_JSON_H
+#define DUET_FINDINGS_JSON_H
+
+#include <jansson.h>
+
+#include "findings.h"
+
+json_t *findings_json (const struct findings *findings);
+json_t *findings_json_one (const struct finding *finding);
+/* Returns NULL if there is no ADVICE. */
+json_t *findings_json_advice (const struct advice *advice);
+
+/* These return new values.  LIST and STEPS may be NULL.  A step that only a
+ * later release knows is left out; the text has its sentence.
+ */
+struct findings findings_parse (const json_t *list);
+struct advice *findings_parse_advice (const json_t *steps);
+/* Adds the findings in LIST.  If HOST is not NULL, they name that host. */
+void findings_merge (struct findings *findings, const json_t *list,
+                     const char *host);
+/* Adds MORE to the "problems" of ENTRY, which is from volumes_json. */
+void findings_add_to_entry (json_t *entry, const struct findings *more);
+
+#endif /* DUET_FINDINGS_JSON_H */

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * overview-json.c: renders an overview for the page, and for "health --json".
+ */
+#include "overview.h"
+
+#include "base/json-lists.h"
+#include "cluster-view.h"
+
+/* ------------------------------------------------------------------ verdict */
+
+static json_t *
+describe_problem (const struct problem *problem)
+{
+  json_t *json = findings_json_one (problem->finding);
+
+  json_object_set_new (json, "severity",
+                       json_string (verdict_severity_name (problem->severity)));
+  if (problem->cause != NULL)
+    json_object_set_new (json, "cause",
+                         json_pack ("{s:s, s:s}", "kind",
+                                    problem->cause->finding->kind, "subject",
+                                    problem->cause->finding->subject));
+  return json;
+}
+
+static json_t *
+list_texts (const char *const *texts, size_t count)
+{
+  json_t *list = json_array ();
+
+  for (size_t i = 0; i < count; i++)
+    json_array_append_new (list, text_json (texts[i]));
+  return list;
+}
+
+static json_t *
+list_problems (const struct verdict *verdict)
+{
+  json_t *list = json_array ();
+
+  verdict_foreach (problem, verdict)
+    if (problem->excuse == NULL)
+      json_array_append_new (list, describe_problem (problem));
+  return list;
+}
+
+static json_t *
+list_causes (const struct verdict *verdict)
+{
+  json_t *list = json_array ();
+
+  for (size_t i = 0; i < verdict->cause_count; i++) {
+    const struct problem *cause = verdict->causes[i];
+    json_t *json = describe_problem (cause);
+
+    json_object_set_new (json, "affects",
+                         list_texts (cause->affects, cause->affect_count));
+    json_array_append_new (list, json);
+  }
+  return list;
+}
+
+static json_t *
+list_states (const struct overview *overview)
+{
+  json_t *states = json_object ();
+
+  for (size_t i = 0; i < overview->world.volume_count; i++) {
+    const struct verdict_state *state = &overview->verdict.states[i];
+
+    json_object_set_new (states, overview->world.volumes[i].name,
+                         json_pack ("{s:s, s:s}", "state", state->name,
+                                    "severity",
+                                    verdict_severity_name (state->severity)));
+  }
+  return states;
+}
+
+static json_t *
+list_pools (const struct verdict *verdict)
+{
+  json_t *list = json_array ();
+
+  for (size_t i = 0; i < verdict->pool_count; i++) {
+    const struct verdict_pool *pool = &verdict->pools[i];
+
+    json_array_append_new (
+      list,
+      json_pack (
+        "{s:s, s:o?, s:o, s:o, s:o?}", "pool", pool->name, "room_bytes",
+        pool->has_room ? number_json (pool->room_bytes) : NULL,
+        "promised_bytes", number_json (pool->promised_bytes), "snapshot_bytes",
+        number_json (pool->snapshot_bytes), "rebuild_margin_bytes",
+        pool->has_margin ? json_integer (pool->margin_bytes) : NULL));
+  }
+  return list;
+}
+
+/* -------------------------------------------------------------------- world */
+
+static json_t *
+describe_job (const struct world_job *job)
+{
+  json_t *json = json_pack ("{s:s, s:s, s:s, s:s, s:o, s:o}", "volume",
+                            job->volume, "kind", world_job_name (job->kind),
+                            "from", job->from, "to", job->to, "done_bytes",
+                            number_json (job->done_bytes), "total_bytes",
+                            number_json (job->total_bytes));
+
+  if (job->bytes_per_second != 0)
+    set_number (json, "bytes_per_second", job->bytes_per_second);
+  if (job->is_stuck)
+    json_object_set_new (json, "stuck", json_true ());
+  return json;
+}
+
+static json_t *
+list_jobs (const struct world *world)
+{
+  json_t *list = json_array ();
+
+  for (size_t i = 0; i < world->job_count; i++)
+    if (!world->jobs[i].has_ended)
+      json_array_append_new (list, describe_job (&world->jobs[i]));
+  return list;
+}
+
+/* The page also shows what decides nothing, as the host has reported it. */
+static json_t *
+describe_host (const struct overview *overview, size_t i)
+{
+  const struct world_host *host = &overview->world.hosts[i];
+  const json_t *view = overview->sources.view;
+  const json_t *saved = world_parse_find_host (view, host->name);
+  json_t *pools = host->pool_count > 0
+    ? json_object_get (cluster_view_of (view).pools, host->name)
+    : NULL;
+  enum fact fits = overview->verdict.rebuild_fits[i];
+  json_t *json = json_pack (
+    "{s:s, s:o, s:s, s:O?, s:o, s:o?, s:O*, s:O*, s:o*}", "host", host->name,
+    "addresses", list_split (overview->sources.pair->nodes[i].address), "state",
+    host->is_up == FACT_NO          ? "away"
+      : host->is_up == FACT_UNKNOWN ? "unknown"
+                                    : text_at (saved, "state"),
+    "copies", json_object_get (saved, "copies"), "pools",
+    pools != NULL ? json_incref (pools) : json_object (), "rebuild_fits",
+    fits != FACT_UNKNOWN ? json_boolean (fits == FACT_YES) : NULL,
+    "maintenance", json_object_get (saved, "maintenance"), "returning",
+    json_object_get (saved, "returning"), "this",
+    host->is_this ? json_true () : NULL);
+
+  json_object_update_new (json,
+                          cluster_view_describe_system (view, host->name));
+  return json;
+}
+
+/* ---------------------------------------------------------------- the whole */
+
+/* Returns the keys that both renderings have, with the causes at KEY. */
+static json_t *
+describe_common (const struct overview *overview, const char *key)
+{
+  const struct verdict *verdict = &overview->verdict;
+  const struct world *world = &overview->world;
+
+  return json_pack (
+    "{s:s, s:o, s:o, s:o, s:O?, s:o, s:o}", "status",
+    verdict_severity_name (verdict->status), key, list_causes (verdict),
+    "notes",
+    list_texts ((const char *const *) verdict->notes, verdict->note_count),
+    "jobs", list_jobs (world), "queue",
+    json_object_get (overview->sources.view, "queue"), "hints",
+    list_texts (world->hints, world->hint_count), "pools",
+    list_pools (verdict));
+}
+
+json_t *
+overview_json (const struct overview *overview)
+{
+  json_t *json = describe_common (overview, "causes"), *hosts = json_array ();
+
+  for (size_t i = 0; i < overview->world.host_count; i++)
+    json_array_append_new (hosts, describe_host (overview, i));
+  json_object_update_new (
+    json,
+    json_pack ("{s:o, s:b, s:o, s:o, s:o, s:O?, s:O?}", "host",
+               text_json (overview->world.here), "cluster",
+               overview->world.is_cluster, "problems",
+               list_problems (&overview->verdict), "states",
+               list_states (overview), "hosts", hosts, "etcd",
+               overview->sources.etcd, "volumes", overview->sources.volumes));
+  return json;
+}
+
+json_t *
+overview_json_summary (const struct overview *overview)
+{
+  const struct world *world = &overview->world;
+  json_t *json = describe_common (overview, "problems");
+  uint64_t free_bytes = 0, total_bytes = 0;
+
+  for (size_t i = 0; i < world->host_count; i++)
+    for (size_t j = 0; j < world->hosts[i].pool_count; j++) {
+      free_bytes += world->hosts[i].pools[j].free_bytes;
+      total_bytes += world->hosts[i].pools[j].total_bytes;
+    }
+  set_number (json, "hosts", world->host_count);
+  set_number (json, "volumes", world->volume_count);
+  set_number (json, "used_bytes", total_bytes - free_bytes);
+  set_number (json, "free_bytes", free_bytes);
+  return json;
+}

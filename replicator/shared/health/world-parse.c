@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * world-parse.c: see world-parse.h.
+ */
+#include "world-parse.h"
+
+#include "base/clock.h"
+#include "base/host-names.h"
+#include "base/json-lists.h"
+#include "cluster-view.h"
+#include "listed.h"
+#include "node-details.h"
+#include "node-state.h"
+
+static void *
+allocate (size_t count, size_t size)
+{
+  void *items = calloc (count + 1, size);
+
+  if (items == NULL)
+    abort ();
+  return items;
+}
+
+/* -------------------------------------------------------------------- hosts */
+
+/* The record has names in lower case, and without a domain. */
+json_t *
+world_parse_find_host (const json_t *view, const char *name)
+{
+  list_foreach (host, cluster_view_of (view).hosts)
+    if (names_is_host (text_at (host, "host"), name))
+      return host;
+  return NULL;
+}
+
+static struct world_pool
+parse_pool (const char *name, const json_t *pool)
+{
+  const json_t *margin = json_object_get (pool, "rebuild_margin_bytes");
+
+  return (struct world_pool){
+    .name = name,
+    .folder = text_at (pool, "folder"),
+    .state = string_at (pool, "state"),
+    .is_measured = json_is_integer (json_object_get (pool, "total_bytes")),
+    .free_bytes = listed_pool (pool).free_bytes,
+    .total_bytes = listed_pool (pool).total_bytes,
+    .has_margin = margin != NULL,
+    .margin_bytes = json_integer_value (margin),
+  };
+}
+
+static void
+parse_host (struct world_host *host, const struct world_sources *sources,
+            const struct conf_node *node)
+{
+  struct cluster_view view = cluster_view_of (sources->view);
+  const json_t *saved = world_parse_find_host (sources->view, node->name);
+  const char *name = saved != NULL ? text_at (saved, "host") : node->name;
+  json_auto_t *system = cluster_view_describe_system (sources->view, name);
+  const json_t *offset = json_object_get (system, "clock_offset_s");
+  bool is_silent = list_has_text (sources->silent, node->name);
+
+  *host = (struct world_host){
+    .name = name,
+    .version = string_at (json_object_get (view.systems, name), "version"),
+    .is_up = is_silent || text_is (saved, "state", "away")   ? FACT_NO
+      : saved == NULL || text_is (saved, "state", "unknown") ? FACT_UNKNOWN
+                                                             : FACT_YES,
+    .is_in_maintenance = has_key (saved, "maintenance"),
+    .is_silent = is_silent,
+    .is_returning = is_true (saved, "returning"),
+    .report_age_s = number_at (system, "report_age_s"),
+    .has_clock = json_is_integer (offset),
+    .clock_offset_s = json_integer_value (offset),
+  };
+  /* The last report of a host that is down says nothing about its disks. */
+  object_foreach (key, pool, json_object_get (view.pools, name))
+    if (host->is_up != FACT_NO && host->pool_count < WORLD_POOLS)
+      host->pools[host->pool_count++] = parse_pool (key, pool);
+}
+
+static void
+parse_hosts (struct world *world, const struct world_sources *sources)
+{
+  const struct volume_conf *pair = sources->pair;
+  int me = pair != NULL ? conf_this_node (pair, (char[CONF_HOST]){ "" }) : -1;
+
+  for (int i = 0; pair != NULL && i < pair->node_count; i++) {
+    parse_host (&world->hosts[world->host_count++], sources, &pair->nodes[i]);
+    world->hosts[i].is_this = i == me;
+  }
+}
+
+static void
+parse_etcd (struct world_etcd *etcd, const json_t *saved)
+{
+  if (saved != NULL)
+    etcd->is_writable = is_true (saved, "writable") ? FACT_YES : FACT_NO;
+  list_foreach (member, json_object_get (saved, "members"))
+    if (etcd->member_count < WORLD_MEMBERS)
+      etcd->members[etcd->member_count++] = (struct world_member){
+        text_at (member, "host"), text_is (member, "state", "up")
+      };
+}
+
+/* ------------------------------------------------------------------ volumes */
+
+/* NODE is an entry of the list of volumes, or the reported part of one. */
+static enum fact
+parse_availability (const json_t *node)
+{
+  if (has_key (node, "available"))
+    return is_true (node, "available") ? FACT_YES : FACT_NO;
+  /* The entry of a node that does not answer has only a state. */
+  struct node_state state = node_state_of (node);
+
+  if (node != NULL && (!state.answers || state.state == STATE_FAILED))
+    return FACT_NO;
+  return FACT_UNKNOWN;
+}
+
+static struct world_copy
+parse_copy (const struct world *world, size_t host, const json_t *node)
+{
+  struct listed_volume listed = listed_volume (node);
+  struct node_state state = node_state_of (node);
+  bool is_recent = world->hosts[host].is_this ||
+    world->hosts[host].report_age_s <= WORLD_AGE_S;
+
+  return (struct world_copy){
+    .host = host,
+    .is_available = is_recent ? parse_availability (node) : FACT_UNKNOWN,
+    .why_down = listed.is_down ? listed.problem : NULL,
+    .is_damaged = list_find (listed.problems, "kind", PROBLEM_UNREADABLE) !=
+        NULL ||
+      list_find (listed.problems, "kind", PROBLEM_LOST) != NULL,
+    .is_current = state.is_in_charge || state.state == STATE_BACKUP ||
+      state.state == STATE_CANDIDATE,
+    .is_alone = state.state == STATE_SOLO,
+  };
+}
+
+/* Each host of a pair has a copy.  Only one of two names may have a domain. */
+static bool
+has_copy (const json_t *entry, const char *host)
+{
+  list_foreach (one, json_object_get (entry, "placement"))
+    if (names_is_host (json_string_value (one), host))
+      return true;
+  return !has_key (entry, "placement") && !text_is (entry, "state", "client");
+}
+
+static void
+add_reported_space (struct world_volume *volume, const json_t *node)
+{
+  uint64_t bytes = number_at (node, "bytes");
+  uint64_t used_bytes = listed_volume (node).used_bytes;
+
+  if (bytes > volume->bytes)
+    volume->bytes = bytes;
+  if (bytes > used_bytes + volume->snapshot_bytes)
+    volume->snapshot_bytes = bytes - used_bytes;
+}
+
+/* NODES has the reports of the volume's hosts. */
+static void
+parse_volume (const struct world *world, struct world_volume *volume,
+              const json_t *entry, const json_t *nodes)
+{
+  struct listed_volume listed = listed_volume (entry);
+  struct node_state state = node_state_of (entry);
+
+  *volume = (struct world_volume){
+    .name = listed.name,
+    .pool = text_at (entry, "pool"),
+    .findings = findings_parse (listed.problems),
+    .why_ill = listed.problem,
+    .is_healthy = listed.is_healthy,
+    .is_elsewhere = listed.is_elsewhere,
+    .is_checked = listed.has_state,
+    .is_down = listed.is_down,
+    .is_connected = state.is_connected,
+    .is_in_sync = state.is_in_sync,
+    .has_failed = state.state == STATE_FAILED,
+    .bytes = listed.used_bytes,
+    .snapshot_bytes = node_details_snapshots (entry).disk_bytes,
+    .size_bytes = number_at (entry, "size_bytes"),
+  };
+  for (size_t i = 0; i < world->host_count; i++) {
+    const struct world_host *host = &world->hosts[i];
+    const json_t *node = json_object_get (nodes, host->name);
+
+    if (volume->copy_count == CONF_NODES || !has_copy (entry, host->name))
+      continue;
+    add_reported_space (volume, node);
+    volume->copies[volume->copy_count++] = parse_copy (
+      world, i, host->is_this ? entry : node);
+  }
+}
+
+/* --------------------------------------------------------------------- jobs */
+
+/* Returns NULL for a job that only a later release knows. */
+static struct world_job *
+add_job (struct world *world, const json_t *saved)
+{
+  for (enum job_kind kind = 0; kind < JOB_KINDS; kind++)
+    if (text_is (saved, "kind", world_job_name (kind))) {
+      world->jobs[world->job_count] = (struct world_job){
+        .kind = kind,
+        .volume = text_at (saved, "volume"),
+        .from = text_at (saved, "from"),
+        .to = text_at (saved, "to"),
+        .done_bytes = number_at (saved, "done_bytes"),
+        .total_bytes = number_at (saved, "total_bytes"),
+        .bytes_per_second = number_at (saved, "bytes_per_second"),
+        .is_stuck = is_true (saved, "stuck"),
+      };
+      return &world->jobs[world->job_count++];
+    }
+  return NULL;
+}
+
+/* A command that was killed has not ended its NOTICE, so that expires. */
+static void
+parse_notice (struct world *world, const json_t *notice, uint64_t began_ms)
+{
+  uint64_t now_ms = clock_ms (), ended_ms = number_at (notice, "ended_ms");
+  struct world_job *job = now_ms < number_at (notice, "until_ms")
+    ? add_job (world, notice)
+    : NULL;
+
+  if (job == NULL)
+    return;
+  for (size_t i = 0; i < world->host_count; i++)
+    if (names_is_host (world->hosts[i].name, text_at (notice, "host")))
+      job->from = job->to = world->hosts[i].name;
+  job->has_ended = ended_ms != 0 && ended_ms < began_ms;
+  job->ended_s = job->has_ended ? (now_ms - ended_ms) / 1000 : 0;
+}
+
+static void
+parse_jobs (struct world *world, const struct world_sources *sources)
+{
+  const json_t *jobs = cluster_view_of (sources->view).jobs;
+  const json_t *hints = json_object_get (sources->view, "hints");
+
+  world->jobs = allocate (json_array_size (jobs) +
+                            json_object_size (sources->notices),
+                          sizeof *world->jobs);
+  list_foreach (job, jobs)
+    add_job (world, job);
+  object_foreach (key, notice, sources->notices)
+    parse_notice (world, notice, sources->began_ms);
+  world->queue = string_at (json_object_get (sources->view, "queue"), "text");
+  world->hints = allocate (json_array_size (hints), sizeof *world->hints);
+  list_foreach (hint, hints)
+    if (json_is_string (hint))
+      world->hints[world->hint_count++] = json_string_value (hint);
+}
+
+/* ---------------------------------------------------------------- the whole */
+
+void
+world_parse (struct world *world, const struct world_sources *sources)
+{
+  struct cluster_view view = cluster_view_of (sources->view);
+
+  *world = (struct world){
+    .here = sources->here,
+    .is_cluster = conf_is_cluster (sources->pair),
+    .has_view = sources->view != NULL,
+    .knows_volumes = sources->volumes != NULL,
+    .volumes = allocate (json_array_size (sources->volumes),
+                         sizeof *world->volumes),
+    .of_cluster = findings_parse (view.problems),
+    .of_other_hosts = findings_parse (view.monitor),
+  };
+  findings_add_all (&world->of_this_host, &sources->findings, "");
+  parse_hosts (world, sources);
+  parse_etcd (&world->etcd, sources->etcd);
+  list_foreach (entry, sources->volumes)
+    parse_volume (world, &world->volumes[world->volume_count++], entry,
+                  json_object_get (view.nodes, listed_volume (entry).name));
+  parse_jobs (world, sources);
+}
+
+void
+world_parse_free (struct world *world)
+{
+  for (size_t i = 0; i < world->volume_count; i++)
+    findings_free (&world->volumes[i].findings);
+  findings_free (&world->of_cluster);
+  findings_free (&world->of_this_host);
+  findings_free (&world->of_other_hosts);
+  free (world->volumes);
+  free (world->jobs);
+  free (world->hints);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * world-parse.h: makes the world from the documents that a run has collected.
+ */
+#ifndef DUET_WORLD_PARSE_H
+#define DUET_WORLD_PARSE_H
+
+#include <jansson.h>
+
+#include "world.h"
+
+/* Each pointer may be NULL. */
+struct world_sources {
+  uint64_t began_ms; /* when the run began to ask (clock_ms) */
+  struct volume_conf *pair;
+  char here[CONF_HOST];
+  json_t *view, *etcd, *notices; /* see world-file.h */
+  json_t *answer;                /* of the other host of a pair */
+  json_t *silent;                /* from overview_find_silent */
+  json_t *volumes;               /* after cluster_view_complete */
+  struct findings findings;      /* of the check of this host */
+};
+
+/* The texts of WORLD belong to the SOURCES. */
+void world_parse (struct world *world, const struct world_sources *sources);
+void world_parse_free (struct world *world);
+/* Returns what VIEW has about the host NAME of pair.conf, or NULL. */
+json_t *world_parse_find_host (const json_t *view, const char *name);
+
+#endif /* DUET_WORLD_PARSE_H */

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * world.h: the facts about a pair or a cluster, as one host knows them.  The
+ * verdict is made from these alone.  A pair is the same world with two hosts,
+ * and a host without pair.conf has a world without hosts.
+ */
+#ifndef DUET_WORLD_H
+#define DUET_WORLD_H
+
+#include "conf/conf.h"
+#include "findings.h"
+
+enum {
+  WORLD_POOLS = 32,
+  WORLD_MEMBERS = 16,
+  WORLD_AGE_S = 60, /* an older report leaves the state of its nodes unknown */
+};
+
+enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
+
+struct world_pool {
+  const char *name, *folder;
+  const char *state; /* of its last check; NULL: unknown */
+  bool is_measured;
+  uint64_t free_bytes, total_bytes; /* 0 if they are unknown */
+  /* The room that a rebuild of this host's copies would leave, or lack. */
+  bool has_margin;
+  int64_t margin_bytes;
+};
+
+struct world_host {
+  const char *name;
+  const char *version; /* NULL: unknown */
+  enum fact is_up;
+  bool is_this, is_in_maintenance;
+  bool is_silent;        /* it has just failed to answer on each path */
+  bool is_returning;     /* some reports are older than the maintenance's end */
+  uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
+  bool has_clock;
+  int64_t clock_offset_s;               /* from the clock of this host */
+  struct world_pool pools[WORLD_POOLS]; /* none while it is down */
+  size_t pool_count;
+};
+
+struct world_copy {
+  size_t host; /* an index of the hosts */
+  /* Would a client be served, as far as the node of this copy knows? */
+  enum fact is_available;
+  const char *why_down; /* NULL, or why its node does not answer */
+  bool is_damaged;      /* it has unreadable blocks, or has lost snapshots */
+  bool is_current;      /* its node runs, and needs no resync */
+  bool is_alone;        /* its node serves without the peer */
+};
+
+struct world_volume {
+  const char *name, *pool;
+  /* Of the node here, or else of the report that knows most.  A node that the
+   * administrator has disabled has none.
+   */
+  struct findings findings;
+  const char *why_ill; /* NULL, or why it lacks a healthy node or a copy */
+  bool is_healthy;
+  bool is_elsewhere; /* this host of a cluster has no copy */
+  /* These are about the node here. */
+  bool is_checked; /* it has answered, or this host needs none */
+  bool is_down, is_connected, is_in_sync, has_failed;
+  uint64_t bytes; /* of one copy, with the snapshots */
+  uint64_t snapshot_bytes, size_bytes;
+  struct world_copy copies[CONF_NODES];
+  size_t copy_count;
+};
+
+enum job_kind {
+  JOB_RESYNC,
+  JOB_REBUILD,
+  JOB_MOVE,
+  JOB_CREATE,
+  JOB_RESTART,
+  JOB_DELETE,
+  JOB_KINDS
+};
+
+struct world_job {
+  enum job_kind kind;
+  const char *volume;
+  const char *from, *to; /* a restart has its host in both, a deletion none */
+  uint64_t done_bytes, total_bytes, bytes_per_second; /* 0: unknown */
+  bool is_stuck; /* it has not advanced for a minute */
+  /* It has ended before this host began to ask, so many seconds ago. */
+  bool has_ended;
+  uint64_t ended_s;
+};
+
+struct world_member {
+  const char *host;
+  bool is_up;
+};
+
+struct world_etcd {
+  enum fact is_writable;
+  struct world_member members[WORLD_MEMBERS];
+  size_t member_count;
+};
+
+struct world {
+  const char *here; /* the name of this host */
+  bool is_cluster;
+  bool has_view; /* the facts about the other hosts are recent */
+  struct world_host hosts[CONF_HOSTS];
+  size_t host_count;
+  struct world_etcd etcd;
+  bool knows_volumes; /* their folder can be read */
+  struct world_volume *volumes;
+  size_t volume_count;
+  struct world_job *jobs;
+  size_t job_count;
+  const char *queue; /* the state of a rebalance, or NULL */
+  const char **hints;
+  size_t hint_count;
+  /* What the timers of a cluster, the check of this host, and the monitors of
+   * the other hosts have found.
+   */
+  struct findings of_cluster, of_this_host, of_other_hosts;
+};
+
+/* Returns a word such as "move", which appears in JSON and in metrics. */
+static inline const char *
+world_job_name (enum job_kind kind)
+{
+  static const char *const names[JOB_KINDS] = {
+    [JOB_RESYNC] = "resync", [JOB_REBUILD] = "rebuild", [JOB_MOVE] = "move",
+    [JOB_CREATE] = "create", [JOB_RESTART] = "restart", [JOB_DELETE] = "delete",
+  };
+
+  return names[kind];
+}
+
+#endif /* DUET_WORLD_H */
