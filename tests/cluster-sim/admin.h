@@ -93,9 +93,28 @@ void lose_both_disks (struct node *node);
 void replace_working_disk (struct node *node);
 void break_released_disk (struct node *node);
 
+/* ---------------------------------------------------------- advice-drills.c */
+
+void follow_printed_advice (struct node *node);
+
+/* --------------------------------------------------------- verdict-drills.c */
+
+void calm_move (struct node *node);
+void calm_rebalance (struct node *node);
+void calm_maintenance (struct node *node);
+void calm_restarts (struct node *node);
+void calm_switchover_and_snapshot (struct node *node);
+void calm_deletion (struct node *node);
+void name_dead_host (struct node *node);
+void name_dead_disk (struct node *node);
+
 /* --------------------------------------------------------------- recovery.c */
 
 void recovery_end_faults (void);
+/* Returns the names of the lost hosts in the pair.conf of HOST, or NULL. */
+char *recovery_list_lost (const struct host *host);
+/* Deletes the files whose paths begin with START. */
+void recovery_delete_by_hand (struct host *host, const char *start);
 /* Follows "duetctl pool replace".  Returns true if the disk is exchanged. */
 bool recovery_replace_disk (struct host *host, int pool);
 /* Runs a command of ADVICE.  If that is refused, follows the refusal.  If that

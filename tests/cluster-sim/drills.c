@@ -898,6 +898,15 @@ static const struct {
   DRILL (replace_working_disk),
   DRILL (break_released_disk),
   DRILL (service_needed_host),
+  DRILL (calm_move),
+  DRILL (calm_rebalance),
+  DRILL (calm_maintenance),
+  DRILL (calm_restarts),
+  DRILL (calm_switchover_and_snapshot),
+  DRILL (calm_deletion),
+  DRILL (name_dead_host),
+  DRILL (name_dead_disk),
+  DRILL (follow_printed_advice),
 };
 
 const char *

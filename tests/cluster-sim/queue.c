@@ -298,6 +298,15 @@ expect_local_copy (const struct model_volume *volume)
   queue_stop_guests ();
 }
 
+void
+queue_follow_guest (struct node *node)
+{
+  const struct model_volume *volume = node->volume;
+
+  queue_plan (migrate_away (node));
+  expect_local_copy (volume);
+}
+
 /* The host of the command loses its power at any step of the move.  It returns
  * before a rebuild would give the volume other hosts.
  */

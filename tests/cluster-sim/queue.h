@@ -24,6 +24,8 @@ void queue_act (void);
 void queue_stop_guests (void);
 /* After the faults: the queue must end. */
 void queue_await_end (void);
+/* The guest of NODE migrates, and a rebalance gives its new host a copy. */
+void queue_follow_guest (struct node *node);
 
 /* Drills. */
 void rebalance_without_its_host (struct node *node);
