@@ -8,44 +8,48 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "waiting.h"
 
 /* A step that lasts, such as a resync, gets fewer lines. */
-enum { INTERVAL_S = 15, LONG_STEP_S = 120, LONG_INTERVAL_S = 60 };
+enum { INTERVAL_MS = 15000, LONG_STEP_MS = 120000, LONG_INTERVAL_MS = 60000 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
   bool has_thread, is_shown;
   char step[200];
-  unsigned step_s, silent_s;
+  uint64_t step_ms, silent_ms; /* since when */
 } state;
 
 /* Does not use stdio's streams, because the main thread may fork. */
 static void
-print_step_locked (void)
+print_step_locked (uint64_t now_ms)
 {
   char line[sizeof state.step + 64];
   int length = snprintf (line, sizeof line, "%s  still %s (%u s)\n",
                          isatty (STDERR_FILENO) != 0 ? "\r\033[K" : "",
-                         state.step, state.step_s);
+                         state.step,
+                         (unsigned) ((now_ms - state.step_ms) / 1000));
 
   if (write (STDERR_FILENO, line, (size_t) length) == -1)
     state.is_shown = false;
-  state.silent_s = 0;
+  state.silent_ms = now_ms;
 }
 
+/* A sleep can end early, so the times come from the clock. */
 static void *
-count_seconds (void *unused)
+watch_step (void *unused)
 {
   for (;;) {
     sleep (1);
     pthread_mutex_lock (&lock);
-    state.step_s++;
-    state.silent_s++;
-    if (state.is_shown &&
-        state.silent_s >=
-          (state.step_s > LONG_STEP_S ? LONG_INTERVAL_S : INTERVAL_S))
-      print_step_locked ();
+    uint64_t now_ms = clock_ms ();
+    uint64_t interval_ms = now_ms - state.step_ms > LONG_STEP_MS
+      ? LONG_INTERVAL_MS
+      : INTERVAL_MS;
+
+    if (state.is_shown && now_ms - state.silent_ms >= interval_ms)
+      print_step_locked (now_ms);
     pthread_mutex_unlock (&lock);
   }
   return unused;
@@ -61,7 +65,7 @@ start_thread (void)
 
   sigfillset (&all);
   pthread_sigmask (SIG_SETMASK, &all, &before);
-  error = pthread_create (&thread, NULL, count_seconds, NULL);
+  error = pthread_create (&thread, NULL, watch_step, NULL);
   pthread_sigmask (SIG_SETMASK, &before, NULL);
   if (error == 0)
     pthread_detach (thread);
@@ -75,7 +79,7 @@ waiting_show (bool on)
   if (on && !state.has_thread)
     state.has_thread = start_thread ();
   if (on && !state.is_shown)
-    state.silent_s = 0;
+    state.silent_ms = clock_ms ();
   state.is_shown = on;
   pthread_mutex_unlock (&lock);
 }
@@ -89,6 +93,6 @@ waiting_set_step (const char *format, ...)
   va_start (arguments, format);
   vsnprintf (state.step, sizeof state.step, format, arguments);
   va_end (arguments);
-  state.step_s = 0;
+  state.step_ms = clock_ms ();
   pthread_mutex_unlock (&lock);
 }
