@@ -31,16 +31,16 @@ clean_up (void)
  * COPIES, each letter is a fact: y, n or ?.  A copy with u has blocks that
  * cannot be read.  One with s serves alone, and one with r gets a resync.  A
  * host with M is in maintenance, and one with m is also down.  With B and b,
- * the maintenance has just ended.
+ * the maintenance has just ended.  One with K has just come back.
  */
 static void
 make_world (const char *hosts, const char *copies)
 {
   static const char *const names[] = { "alpha", "beta", "gamma" };
   static const enum fact facts[128] = {
-    ['y'] = FACT_YES, ['s'] = FACT_YES, ['r'] = FACT_YES,
-    ['M'] = FACT_YES, ['B'] = FACT_YES, ['b'] = FACT_NO,
-    ['n'] = FACT_NO,  ['u'] = FACT_NO,  ['m'] = FACT_NO,
+    ['y'] = FACT_YES, ['s'] = FACT_YES, ['r'] = FACT_YES, ['M'] = FACT_YES,
+    ['B'] = FACT_YES, ['b'] = FACT_NO,  ['n'] = FACT_NO,  ['u'] = FACT_NO,
+    ['m'] = FACT_NO,  ['K'] = FACT_YES,
   };
 
   world = (struct world){ .is_cluster = true,
@@ -56,6 +56,7 @@ make_world (const char *hosts, const char *copies)
       .is_this = i == ALPHA,
       .is_in_maintenance = hosts[i] == 'm' || hosts[i] == 'M',
       .is_returning = hosts[i] == 'b' || hosts[i] == 'B',
+      .is_back = hosts[i] == 'K',
       .has_clock = true,
       .pools = { { .name = "default",
                    .folder = "/var/lib/duet",
@@ -316,6 +317,20 @@ static const struct {
     "copies differ vm1;",
     SEVERITY_CRITICAL,
   },
+  /* A host that is back stays the cause of what is left, and of nothing else. */
+  { "yKy", "yyyy", { { NULL } }, "", SEVERITY_OK },
+  { "yKy",
+    "sysn",
+    { { PROBLEM_ETCD, "beta" },
+      { PROBLEM_DEGRADED, "vm1" },
+      { PROBLEM_DEGRADED, "vm2" } },
+    "degraded vm2;node down beta+vm1;",
+    SEVERITY_WARNING },
+  { "yKy",
+    "snyy",
+    { { PROBLEM_POOL, "pool default on beta" }, { PROBLEM_DEGRADED, "vm1" } },
+    "pool failed pool default on beta+vm1;",
+    SEVERITY_WARNING },
   /* R is a restart of vm1 on beta. */
   { "yyy",
     "snsnR",

@@ -153,7 +153,8 @@ note_verdict (struct alerts *alerts, const struct verdict *verdict,
     const struct alert *alert = find_alert (alerts, problem->finding->kind,
                                             problem->finding->subject);
 
-    if (alert != NULL && alert->is_listed && problem->source != SOURCE_EXPECTED)
+    if (alert != NULL && alert->is_listed &&
+        problem->source != SOURCE_EXPECTED && problem->source != SOURCE_RETURN)
       on_found (alerts, problem, now_ms);
   }
 }

@@ -70,6 +70,15 @@ check_answers (const struct world *world, struct findings *found)
     findings_note (found, FINDING_NOT_CHECKED, world->here);
 }
 
+/* Otherwise each finding from its absence would become a new problem. */
+static void
+check_returns (const struct world *world, struct findings *found)
+{
+  for (size_t i = 0; i < world->host_count; i++)
+    if (world->hosts[i].is_back)
+      findings_note (found, FINDING_HOST_BACK, world->hosts[i].name);
+}
+
 static bool
 has_clock (const struct world_host *host)
 {
@@ -294,4 +303,6 @@ verdict_collect (struct verdict *verdict, const struct world *world)
   check_clocks (world, &found);
   check_releases (world, &found);
   adopt (verdict, &found, "", SOURCE_HERE);
+  check_returns (world, &found);
+  adopt (verdict, &found, "", SOURCE_RETURN);
 }

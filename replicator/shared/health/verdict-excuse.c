@@ -97,13 +97,15 @@ lacks_only_restarted_copy (const struct world *world,
 
 /* ---------------------------------------------------------------- the whole */
 
-/* Is the cause anything but a stopped node, or the host in maintenance? */
+/* Is the cause anything but a stopped node, the host in maintenance, or a host
+ * that is back?
+ */
 static bool
 has_fault (const struct world *world, const struct problem *problem)
 {
   const struct problem *cause = problem->cause;
 
-  return cause != NULL &&
+  return cause != NULL && cause->source != SOURCE_RETURN &&
     (!HAS_KIND (cause, PROBLEM_DOWN) ||
      (!is_about (cause, problem->finding->subject) &&
       !is_in_maintenance (world, cause->finding->subject)));
@@ -152,9 +154,21 @@ find_excuse (const struct world *world, const struct problem *problem)
     : NULL;
 }
 
+static bool
+has_effect (const struct verdict *verdict, const struct problem *cause)
+{
+  verdict_foreach (problem, verdict)
+    if (problem->cause == cause && problem->excuse == NULL)
+      return true;
+  return false;
+}
+
 void
 verdict_excuse (struct verdict *verdict, const struct world *world)
 {
   verdict_foreach (problem, verdict)
     problem->excuse = find_excuse (world, problem);
+  verdict_foreach (problem, verdict)
+    if (problem->source == SOURCE_RETURN && !has_effect (verdict, problem))
+      problem->excuse = "return";
 }

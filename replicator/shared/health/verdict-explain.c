@@ -170,6 +170,10 @@ explain_lack (const struct verdict *verdict, const struct world *world,
   if (cause == NULL)
     cause = own != NULL ? own
                         : explain_rebuild (verdict, world, volume, is_down);
+  for (size_t i = 0; cause == NULL && i < volume->copy_count; i++)
+    if (world->hosts[volume->copies[i].host].is_back)
+      cause = find_problem (verdict, PROBLEM_DOWN,
+                            world->hosts[volume->copies[i].host].name);
   /* Without etcd, no report says anything about the nodes of other hosts. */
   if (cause == NULL && is_unknown (volume))
     cause = find_problem (verdict, PROBLEM_ETCD, "cluster");

@@ -25,6 +25,7 @@ enum problem_source {
   SOURCE_REPORT,   /* another host has said so about its node */
   SOURCE_MONITOR,  /* the monitor of another host has found it */
   SOURCE_EXPECTED, /* the administrator has stopped the node here */
+  SOURCE_RETURN,   /* a host is back; this counts only as a cause */
 };
 
 struct problem {
