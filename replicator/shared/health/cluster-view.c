@@ -94,11 +94,6 @@ cluster_view_stamp (json_t *view, const json_t *before, const char *host,
 
   set_number (system, "stamp", stamp);
   set_number (system, "seen_ms", seen_ms);
-  if (text_is (list_find (cluster_view_of (before).hosts, "host", host),
-               "state", "away"))
-    set_number (system, "back_ms", clock_ms ());
-  else
-    json_object_set (system, "back_ms", json_object_get (last, "back_ms"));
   return seen_ms;
 }
 
@@ -118,10 +113,6 @@ cluster_view_describe_system (const json_t *view, const char *host)
     json_object_get (cluster_view_of (view).systems, host));
 
   add_age (system, system);
-  if (has_key (system, "back_ms"))
-    set_number (system, "back_s",
-                (clock_ms () - number_at (system, "back_ms")) / 1000);
-  json_object_del (system, "back_ms");
   json_object_del (system, "stamp");
   json_object_del (system, "seen_ms");
   return system;

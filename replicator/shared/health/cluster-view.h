@@ -6,8 +6,7 @@
  *   volumes          by name: the state of the node that serves, and "seen_ms"
  *   nodes            by volume and host: the state of each node
  *   systems          by host: its "version", "clock_offset_s" and "load", the
- *                    "stamp" of its report, "seen_ms", when that was new, and
- *                    "back_ms", when it began to report again
+ *                    "stamp" of its report, and "seen_ms", when that was new
  *   hosts            as "duetctl host --json" prints them
  *   jobs             as in overview.h
  *   progress         since when each job has had its present progress
@@ -56,9 +55,7 @@ void cluster_view_add_system (json_t *view, const char *host,
  */
 uint64_t cluster_view_stamp (json_t *view, const json_t *before,
                              const char *host, uint64_t stamp);
-/* Returns the "systems" entry of HOST for an overview, with "report_age_s", and
- * with "back_s" if it was away.
- */
+/* Returns the "systems" entry of HOST for an overview, with "report_age_s". */
 json_t *cluster_view_describe_system (const json_t *view, const char *host);
 /* Adds the findings about the cluster.  It is one too if VIEW is NULL. */
 void cluster_view_add_findings (struct findings *findings, const json_t *view);

@@ -61,7 +61,10 @@ overview_judge (struct overview *overview)
                     ? sources->pair
                     : &(struct volume_conf){ .node_count = 0 },
                   sources->here);
-  sources->notices = world_file_load (WORLD_NOTICES);
+  json_auto_t *file = world_file_read ();
+
+  sources->absences = json_incref (world_file_part (file, WORLD_ABSENCES));
+  sources->notices = json_incref (world_file_part (file, WORLD_NOTICES));
   world_parse (&overview->world, sources);
   overview->verdict = verdict_of (&overview->world);
 }
@@ -76,6 +79,7 @@ overview_free (struct overview *overview)
   conf_free (sources->pair);
   json_decref (sources->view);
   json_decref (sources->etcd);
+  json_decref (sources->absences);
   json_decref (sources->notices);
   json_decref (sources->answer);
   json_decref (sources->silent);

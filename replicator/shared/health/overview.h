@@ -51,7 +51,9 @@ struct overview_page {
 
 /* Returns an overview without sources.  Call this before anything is asked. */
 struct overview overview_begin (void);
-/* Adds the notices to the sources, and makes the world and the verdict. */
+/* Adds the absences and the notices to the sources, and makes the world and the
+ * verdict.
+ */
 void overview_judge (struct overview *overview);
 /* For programs without root: asks the nodes, tests the hosts, takes the rest
  * from the world's file, and judges.  Takes up to some seconds, or less if STOP

@@ -21,6 +21,7 @@ static const struct {
   [WORLD_PAIR] = { "pair", 2 * MINUTE_MS },
   [WORLD_ANSWER] = { "answer", UINT64_MAX },
   [WORLD_HISTORY] = { "history", UINT64_MAX },
+  [WORLD_ABSENCES] = { "absences", UINT64_MAX },
   [WORLD_NOTICES] = { "notices", UINT64_MAX },
 };
 

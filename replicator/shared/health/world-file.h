@@ -22,6 +22,8 @@ enum world_part {
   WORLD_PAIR,    /* the view of a pair */
   WORLD_ANSWER,  /* the last answer of the other host of a pair */
   WORLD_HISTORY, /* the newest events of "duetctl history" */
+  /* By host: when "health", the list or the monitor last found it down. */
+  WORLD_ABSENCES,
   /* The commands of all hosts save this one; see duetctl/host/notice.h. */
   WORLD_NOTICES,
 };

@@ -71,8 +71,8 @@ parse_host (struct world_host *host, const struct world_sources *sources,
     .is_in_maintenance = has_key (saved, "maintenance"),
     .is_silent = is_silent,
     .is_returning = is_true (saved, "returning"),
-    .is_back = has_key (system, "back_s") &&
-      number_at (system, "back_s") < WORLD_BACK_S,
+    .is_back = has_key (sources->absences, name) &&
+      clock_ms () - number_at (sources->absences, name) < WORLD_BACK_S * 1000,
     .report_age_s = number_at (system, "report_age_s"),
     .has_clock = json_is_integer (offset),
     .clock_offset_s = json_integer_value (offset),

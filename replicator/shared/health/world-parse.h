@@ -14,11 +14,11 @@ struct world_sources {
   uint64_t began_ms; /* when the run began to ask (clock_ms) */
   struct volume_conf *pair;
   char here[CONF_HOST];
-  json_t *view, *etcd, *notices; /* see world-file.h */
-  json_t *answer;                /* of the other host of a pair */
-  json_t *silent;                /* from overview_find_silent */
-  json_t *volumes;               /* after cluster_view_complete */
-  struct findings findings;      /* of the check of this host */
+  json_t *view, *etcd, *absences, *notices; /* see world-file.h */
+  json_t *answer;                           /* of the other host of a pair */
+  json_t *silent;                           /* from overview_find_silent */
+  json_t *volumes;                          /* after cluster_view_complete */
+  struct findings findings;                 /* of the check of this host */
 };
 
 /* The texts of WORLD belong to the SOURCES. */

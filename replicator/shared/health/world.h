@@ -13,8 +13,9 @@
 enum {
   WORLD_POOLS = 32,
   WORLD_MEMBERS = 16,
-  WORLD_AGE_S = 60,  /* an older report leaves the state of its nodes unknown */
-  WORLD_BACK_S = 40, /* until all hosts have noticed that one is back */
+  WORLD_AGE_S = 60, /* an older report leaves the state of its nodes unknown */
+  /* The monitor runs each minute, and the reports lag half a minute more. */
+  WORLD_BACK_S = 90,
 };
 
 enum fact { FACT_UNKNOWN, FACT_NO, FACT_YES };
@@ -36,7 +37,7 @@ struct world_host {
   bool is_this, is_in_maintenance;
   bool is_silent;        /* it has just failed to answer on each path */
   bool is_returning;     /* some reports are older than the maintenance's end */
-  bool is_back;          /* it was away less than WORLD_BACK_S ago */
+  bool is_back;          /* it was down less than WORLD_BACK_S ago */
   uint64_t report_age_s; /* of its pools and copies; 0: it was just asked */
   bool has_clock;
   int64_t clock_offset_s;               /* from the clock of this host */

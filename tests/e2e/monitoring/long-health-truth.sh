@@ -85,6 +85,7 @@ said '^beta  *away '
 verdict_is 1 'node down beta+vm1+vm2' alpha gamma
 [ "$(mails_of alpha | sed 's/.*: //')" = 'node down (1)' ] ||
   fail "$(cat "$(root_of alpha)/root/mails")"
+succeeds gamma monitor
 
 echo 'It returns, and nothing from before that is reported afterwards'
 does alpha vm1 'write -P 1 0 4k'
