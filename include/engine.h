@@ -410,7 +410,7 @@ struct engine_status {
   uint64_t stalls; /* number of stalls since the start */
   /* Problems that do not stop the node. */
   char warnings[ENGINE_WARNINGS][ENGINE_REASON];
-  /* If set, the warning is a problem of this kind: see health/problems.h. */
+  /* If set, the warning is a problem of this kind: see base/problem-kinds.h. */
   const char *warning_kinds[ENGINE_WARNINGS];
   uint32_t warning_count;
   /* A file that was deleted or replaced, and is not saved yet; else NULL. */

@@ -23,7 +23,7 @@ expect_report (const struct host *broken, int pool)
 
   host_foreach (host) {
     json_auto_t *view = world_load_view (host);
-    CLEANUP_FINDINGS struct findings found = findings_parse (
+    CLEANUP_FINDINGS struct findings found = findings_json_parse (
       json_object_get (view, "problems"));
 
     require (findings_find (&found, PROBLEM_POOL, subject) != NULL &&

@@ -70,7 +70,7 @@ START_TEST (a_refusal_becomes_the_problem_of_another_host)
   findings_advise (&own, FINDING_NO_ETCD, taken, json_string_value (why));
   json_auto_t *report = findings_json (&own);
 
-  findings_merge (&other, report, "alpha");
+  findings_json_merge (&other, report, "alpha");
   json_auto_t *sent = findings_json_advice (given);
   json_auto_t *received = findings_json_advice (other.first->advice);
 

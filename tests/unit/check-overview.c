@@ -146,7 +146,7 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
     "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
     "'not verified', 'subject': 'vm', 'text': 'd'}]");
 
-  overview.sources.findings = findings_parse (monitor);
+  overview.sources.findings = findings_json_parse (monitor);
   world_parse (&overview.world, &overview.sources);
   overview.verdict = verdict_of (&overview.world);
   json_auto_t *json = overview_json (&overview);

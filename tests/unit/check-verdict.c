@@ -317,7 +317,7 @@ static const struct {
     "copies differ vm1;",
     SEVERITY_CRITICAL,
   },
-  /* A host that is back stays the cause of what is left, and of nothing else. */
+  /* A host that is back stays the cause only of what it has left. */
   { "yKy", "yyyy", { { NULL } }, "", SEVERITY_OK },
   { "yKy",
     "sysn",
@@ -391,7 +391,7 @@ START_TEST (a_stop_is_not_explained_by_an_old_report)
 }
 END_TEST
 
-/* This is gamma.  Each of the other two has reported the restart of its node. */
+/* This is gamma.  The other two have reported the restarts of their nodes. */
 START_TEST (a_report_from_before_the_end_of_a_restart_raises_nothing)
 {
   make_world ("yyy", "nnyy");
@@ -517,8 +517,8 @@ START_TEST (the_rebuilds_of_a_lost_host_are_one_problem_and_one_note)
   add_finding (PROBLEM_DEGRADED, "vm1");
   add_finding (PROBLEM_DEGRADED, "vm2");
   expect ("node down beta+vm1+vm2;");
-  expect_note (
-    "rebuilds: 1 running, 1 waiting; 10 GiB left, or about 2 min at the present rate");
+  expect_note ("rebuilds: 1 running, 1 waiting; 10 GiB left, or about 2 "
+               "min at the present rate");
 }
 END_TEST
 

@@ -195,7 +195,7 @@ lacks_monitor (const json_t *file)
 static json_t *
 list_own_findings (const struct cluster *cluster, const json_t *file)
 {
-  CLEANUP_FINDINGS struct findings findings = findings_parse (
+  CLEANUP_FINDINGS struct findings findings = findings_json_parse (
     typed_report (world_file_part (file, WORLD_TIMER)).problems);
 
   pool_health_add_findings (&findings, cluster->pair);
@@ -341,7 +341,7 @@ check_host (const struct cluster *cluster, const char *id,
     findings_note (findings, FINDING_HOST_AWAY, host.name);
   else if (host.is_leaving)
     findings_note (findings, FINDING_HOST_LEAVES, host.name);
-  findings_merge (findings, typed_report (report).problems, NULL);
+  findings_json_merge (findings, typed_report (report).problems, NULL);
 }
 
 static json_t *
@@ -458,8 +458,8 @@ report_publish (const struct cluster *cluster)
     if (typed_report (report).sends_mails)
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)
-      findings_merge (&of_others, typed_report (report).monitor,
-                      typed_host (host).name);
+      findings_json_merge (&of_others, typed_report (report).monitor,
+                           typed_host (host).name);
   }
   view_free (&borrowed);
   json_object_set_new (view, "monitor", findings_json (&of_others));

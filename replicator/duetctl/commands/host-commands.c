@@ -53,7 +53,7 @@ add_errors (const struct cluster *cluster, json_t *errors,
             struct findings *findings)
 {
   object_foreach (key, text, errors) {
-    CLEANUP_ADVICE struct advice *advice = findings_parse_advice (
+    CLEANUP_ADVICE struct advice *advice = findings_json_parse_advice (
       json_object_get (cluster->advice, key));
 
     findings_advise (findings, FINDING_NOT_FOLLOWED, advice,

@@ -52,7 +52,7 @@ check (const struct run *run, struct volumes *volumes)
 {
   struct world_sources *sources = &run->overview->sources;
   json_auto_t *file = world_file_read ();
-  CLEANUP_FINDINGS struct findings previous = findings_parse (
+  CLEANUP_FINDINGS struct findings previous = findings_json_parse (
     world_file_monitor (file).findings);
   char error[CONF_ERROR];
 
@@ -78,7 +78,7 @@ is_verdict_due (const struct run *run, const struct findings *found,
   enum { INTERVAL_MS = 3600 * 1000 };
   const struct world_sources *sources = &run->overview->sources;
   int64_t judged_ms = run->alerts->judged_ms;
-  CLEANUP_FINDINGS struct findings others = findings_parse (
+  CLEANUP_FINDINGS struct findings others = findings_json_parse (
     cluster_view_of (sources->view).monitor);
 
   return pair_view_is_outdated (sources->pair) || found->first != NULL ||

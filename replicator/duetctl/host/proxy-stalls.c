@@ -15,7 +15,7 @@
 static void
 add_stall (json_t *entry, const struct findings *stall)
 {
-  findings_add_to_entry (entry, stall);
+  findings_json_add_to_entry (entry, stall);
   json_object_set_new (entry, "healthy", json_false ());
   if (listed_volume (entry).problem == NULL)
     json_object_set_new (entry, "problem", json_string (PROBLEM_STALLED));

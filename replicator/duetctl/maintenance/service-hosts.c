@@ -85,7 +85,7 @@ reaches (const struct service *service, const char *from, const char *to)
   list_foreach (one, names)
     if (json_is_string (one) && names_is_host (json_string_value (one), name))
       return false;
-  CLEANUP_FINDINGS struct findings reported = findings_parse (
+  CLEANUP_FINDINGS struct findings reported = findings_json_parse (
     cluster_report_of (cluster, from).problems);
 
   return names != NULL || findings_find (&reported, PROBLEM_ETCD, name) == NULL;

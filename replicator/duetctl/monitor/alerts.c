@@ -82,7 +82,7 @@ alerts_list_found (const struct alerts *alerts)
   return found;
 }
 
-/* ------------------------------------------------------------- a new verdict */
+/* ------------------------------------------------------------ a new verdict */
 
 /* Can WORLD tell whether the problem of ALERT has ended?  A volume that has a
  * new problem may hide an older one.

@@ -203,7 +203,7 @@ static struct findings
 judge_entry (const struct search *search, const struct volume *volume,
              const json_t *entry, bool *is_wanted)
 {
-  CLEANUP_FINDINGS struct findings all = findings_parse (
+  CLEANUP_FINDINGS struct findings all = findings_json_parse (
     listed_volume (entry).problems);
   const struct finding *stall = findings_find (&all, PROBLEM_STALLED, NULL);
   const char *why = listed_volume (entry).problem;

@@ -72,7 +72,7 @@ build_view (const struct volume_conf *pair, const json_t *own,
               maintenance);
   if (peer == NULL)
     return view;
-  findings_merge (&of_peer, typed_report (other).problems, peer->name);
+  findings_json_merge (&of_peer, typed_report (other).problems, peer->name);
   if (other == NULL && has_login (pair) && !list_has_text (silent, peer->name))
     findings_note (&of_pair, FINDING_PEER_NOT_ASKED, peer->name);
   json_object_set_new (view, "problems", findings_json (&of_pair));

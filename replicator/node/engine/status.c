@@ -420,10 +420,10 @@ fill_paths (struct engine *engine, struct engine_status *status)
     path->state = paths.states[i];
     path->current = paths.current == (int) i;
     if (status->view.linked && path->state == PATHS_DOWN)
-      warn (
-        status, PROBLEM_PATH,
-        "the path to %s is down: check its cable, switch and firewall, and that the peer has this address",
-        engine->peer_addresses.items[i]);
+      warn (status, PROBLEM_PATH,
+            "the path to %s is down: check its cable, switch and firewall, "
+            "and that the peer has this address",
+            engine->peer_addresses.items[i]);
   }
 }
 

@@ -173,7 +173,7 @@ set_problem (json_t *entry, const struct findings *findings)
     return;
   json_object_set_new (entry, "healthy", json_false ());
   json_object_set_new (entry, "problem", json_string (findings->first->text));
-  findings_add_to_entry (entry, findings);
+  findings_json_add_to_entry (entry, findings);
 }
 
 /* If this host's node is stopped or has no link, only the report COPY can name
@@ -200,12 +200,12 @@ add_report (json_t *entry, const json_t *copy)
   json_auto_t *own = json_pack ("{s:s, s:b, s:b, s:O}", "state", "client",
                                 "serving", false, "ready", false, "problems",
                                 json_object_get (entry, "problems"));
-  CLEANUP_FINDINGS struct findings findings = findings_parse (
+  CLEANUP_FINDINGS struct findings findings = findings_json_parse (
     listed_volume (copy).problems);
 
   copy_keys (entry, copy);
   json_object_update (entry, own);
-  findings_add_to_entry (entry, &findings);
+  findings_json_add_to_entry (entry, &findings);
   add_age (entry, copy);
   if (copy == NULL) {
     findings_note (&findings, FINDING_NO_REPORT);
@@ -305,5 +305,5 @@ cluster_view_add_findings (struct findings *findings, const json_t *view)
 {
   if (view == NULL)
     findings_note (findings, FINDING_NO_VIEW);
-  findings_merge (findings, cluster_view_of (view).problems, NULL);
+  findings_json_merge (findings, cluster_view_of (view).problems, NULL);
 }

@@ -147,9 +147,9 @@ FINDING (FINDING_OLD_RELEASE, 1, PROBLEM_CONF, "$1",
 FINDING (FINDING_HOST_AWAY, 1, PROBLEM_DOWN, "$1", "this host does not report",
          { ADVICE_START_HOST, "$1" }, { ADVICE_CHECK_TIMER, "$1" },
          { ADVICE_REMOVE_LOST, "$1" }, { ADVICE_REPAIR, "" })
-FINDING (
-  FINDING_HOST_BACK, 1, PROBLEM_DOWN, "$1",
-  "this host has just returned, and the effects of its absence have not ended yet")
+FINDING (FINDING_HOST_BACK, 1, PROBLEM_DOWN, "$1",
+         "this host has just returned, and the effects of its absence have not "
+         "ended yet")
 FINDING (FINDING_HOST_IN_MAINTENANCE, 1, PROBLEM_DOWN, "$1",
          "this host is down for its maintenance")
 FINDING (FINDING_NO_MONITOR, 1, PROBLEM_UNKNOWN, "$1",

@@ -40,7 +40,7 @@ findings_json (const struct findings *findings)
 }
 
 struct advice *
-findings_parse_advice (const json_t *steps)
+findings_json_parse_advice (const json_t *steps)
 {
   struct advice *advice = NULL;
 
@@ -52,10 +52,11 @@ findings_parse_advice (const json_t *steps)
 }
 
 void
-findings_merge (struct findings *findings, const json_t *list, const char *host)
+findings_json_merge (struct findings *findings, const json_t *list,
+                     const char *host)
 {
   list_foreach (one, list) {
-    CLEANUP_ADVICE struct advice *advice = findings_parse_advice (
+    CLEANUP_ADVICE struct advice *advice = findings_json_parse_advice (
       json_object_get (one, "advice"));
     const struct finding finding = { .kind = text_at (one, "kind"),
                                      .subject = text_at (one, "subject"),
@@ -73,18 +74,18 @@ findings_merge (struct findings *findings, const json_t *list, const char *host)
 }
 
 struct findings
-findings_parse (const json_t *list)
+findings_json_parse (const json_t *list)
 {
   struct findings findings = { NULL };
 
-  findings_merge (&findings, list, NULL);
+  findings_json_merge (&findings, list, NULL);
   return findings;
 }
 
 void
-findings_add_to_entry (json_t *entry, const struct findings *more)
+findings_json_add_to_entry (json_t *entry, const struct findings *more)
 {
-  CLEANUP_FINDINGS struct findings all = findings_parse (
+  CLEANUP_FINDINGS struct findings all = findings_json_parse (
     json_object_get (entry, "problems"));
 
   findings_add_all (&all, more, "");

@@ -20,12 +20,12 @@ json_t *findings_json_advice (const struct advice *advice);
 /* These return new values.  LIST and STEPS may be NULL.  A step that only a
  * later release knows is left out; the text has its sentence.
  */
-struct findings findings_parse (const json_t *list);
-struct advice *findings_parse_advice (const json_t *steps);
+struct findings findings_json_parse (const json_t *list);
+struct advice *findings_json_parse_advice (const json_t *steps);
 /* Adds the findings in LIST.  If HOST is not NULL, they name that host. */
-void findings_merge (struct findings *findings, const json_t *list,
-                     const char *host);
+void findings_json_merge (struct findings *findings, const json_t *list,
+                          const char *host);
 /* Adds MORE to the "problems" of ENTRY, which is from volumes_json. */
-void findings_add_to_entry (json_t *entry, const struct findings *more);
+void findings_json_add_to_entry (json_t *entry, const struct findings *more);
 
 #endif /* DUET_FINDINGS_JSON_H */

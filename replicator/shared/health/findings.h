@@ -60,13 +60,14 @@ const char *findings_format_number (uint64_t number, char text[24]);
  */
 #define findings_note(findings, id, ...) \
   findings_advise (findings, id, NULL, ##__VA_ARGS__)
-#define findings_advise(findings, id, advice, ...)                     \
-  ((void) sizeof (char[sizeof (const char *[]){ "", ##__VA_ARGS__ } == \
-                           (id##_WORDS + 1) * sizeof (char *)          \
-                         ? 1                                           \
-                         : -1]),                                       \
-   findings_add_row (findings, id, advice,                             \
-                     (const char *const[]){ "", ##__VA_ARGS__ }))
+#define findings_advise(findings, id, advice, ...) \
+  findings_add_row (findings, id, advice,          \
+                    FINDINGS_EXACTLY (id##_WORDS, "", ##__VA_ARGS__))
+#define FINDINGS_EXACTLY(count, ...)                                      \
+  _Generic(&(findings_words){ __VA_ARGS__ }, findings_word (*)[count + 1] \
+           : (findings_words){ __VA_ARGS__ })
+typedef const char *findings_word;
+typedef findings_word findings_words[];
 const struct finding *findings_add_row (struct findings *findings,
                                         enum finding_id id,
                                         const struct advice *advice,

@@ -177,7 +177,7 @@ node_findings_of (const json_t *status)
 {
   struct node_details node = node_details_of (status);
   /* The engine has some findings that no other key shows. */
-  struct findings findings = findings_parse (node.problems);
+  struct findings findings = findings_json_parse (node.problems);
 
   check_return (&findings, status);
   check_copies (&findings, status);

@@ -122,7 +122,7 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
   sources->view = json_incref (
     world_file_part (file, overview_view_part (sources->pair)));
   sources->etcd = json_incref (world_file_part (file, WORLD_ETCD));
-  sources->findings = findings_parse (world_file_monitor (file).findings);
+  sources->findings = findings_json_parse (world_file_monitor (file).findings);
   cluster_view_complete (sources->volumes, &volumes, sources->view,
                          sources->silent);
   volumes_free (&volumes);

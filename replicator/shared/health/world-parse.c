@@ -177,7 +177,7 @@ parse_volume (const struct world *world, struct world_volume *volume,
   *volume = (struct world_volume){
     .name = listed.name,
     .pool = text_at (entry, "pool"),
-    .findings = findings_parse (listed.problems),
+    .findings = findings_json_parse (listed.problems),
     .why_ill = listed.problem,
     .is_healthy = listed.is_healthy,
     .is_elsewhere = listed.is_elsewhere,
@@ -277,8 +277,8 @@ world_parse (struct world *world, const struct world_sources *sources)
     .knows_volumes = sources->volumes != NULL,
     .volumes = allocate (json_array_size (sources->volumes),
                          sizeof *world->volumes),
-    .of_cluster = findings_parse (view.problems),
-    .of_other_hosts = findings_parse (view.monitor),
+    .of_cluster = findings_json_parse (view.problems),
+    .of_other_hosts = findings_json_parse (view.monitor),
   };
   findings_add_all (&world->of_this_host, &sources->findings, "");
   parse_hosts (world, sources);

@@ -94,8 +94,9 @@ for name in vm1 vm2; do
   succeeds alpha wait insync $name --timeout=60
 done
 since_us=$(($(now_ms) * 1000))
+# The monitor of beta begins two minutes after its boot.
 for _ in 1 2 3 4 5 6; do
-  for name in alpha beta gamma; do
+  for name in alpha gamma; do
     succeeds $name monitor
   done
   sleep 5
