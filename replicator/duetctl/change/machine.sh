@@ -157,7 +157,7 @@ leave_cluster ()
     rm -rf "/etc/systemd/system/$unit" "$file"
   done
   systemctl stop duet-status.service 2> /dev/null || true
-  rm -f /run/duet-{cluster,report,etcd,members}.json
+  rm -f /run/duet-{world,report,members}.json
 }
 
 # Only proxies are left of these volumes.

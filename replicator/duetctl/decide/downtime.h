@@ -6,7 +6,8 @@
 #ifndef DUET_DUETCTL_DOWNTIME_H
 #define DUET_DUETCTL_DOWNTIME_H
 
-#include "health/node-state.h"
+#include <stddef.h>
+#include <stdint.h>
 
 enum {
   DOWNTIME_DEFAULT_S = 2 * 3600,

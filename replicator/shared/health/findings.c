@@ -64,16 +64,6 @@ findings_format_number (uint64_t number, char text[24])
 
 /* ---------------------------------------------------------------- searching */
 
-size_t
-findings_count (const struct findings *findings)
-{
-  size_t count = 0;
-
-  findings_foreach (one, findings)
-    count++;
-  return count;
-}
-
 const struct finding *
 findings_find (const struct findings *findings, const char *kind,
                const char *subject)

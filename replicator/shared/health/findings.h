@@ -86,7 +86,6 @@ const struct finding *findings_add_of_host (struct findings *findings,
                                             const char *host, bool is_other);
 void findings_free (struct findings *findings);
 
-size_t findings_count (const struct findings *findings);
 /* Returns the first one of KIND, or NULL.  A SUBJECT of NULL matches all. */
 const struct finding *findings_find (const struct findings *findings,
                                      const char *kind, const char *subject);

@@ -24,7 +24,7 @@ watch_page ()
   on_machine "$1" systemctl start duet-monitor
   ask="curl -s --fail-with-body -u $(page_login "$1") $page/healthz"
   wait_for 30 "on_machine $1 $ask || ! sleep 1" || fail "$1 has no page"
-  on_machine "$1" systemd-run -q --unit=watch-page sh -c "while sleep 0.05; do
+  on_machine "$1" systemd-run -q --unit=watch-page sh -c "while sleep 0.1; do
     said=\$($ask) || echo \"page: \$said\" >> /root/alarms; done"
 }
 
