@@ -56,7 +56,7 @@ struct engine_client {
 
 struct engine_config {
   struct engine_names names;
-  /* The fields from "file" to "cache" are those of struct store_config. */
+  /* The fields from "file" to "checksums" are those of struct store_config. */
   const char *file;
   const char *meta;
   uint64_t size;
@@ -64,6 +64,7 @@ struct engine_config {
   bool existing;
   bool moved;
   enum store_cache cache;
+  enum store_checksums_mode checksums;
   enum snapshot_when_full when_full;
   /* "listen" and "peer" are the addresses of struct link_config. */
   const char *listen;

@@ -132,7 +132,8 @@ enum {
   /* not finished, or 0 */                                                     \
   X (WIRE_SNAPSHOTS, "snapshots", true)                                        \
   /* primary: request for data that it cannot read */                          \
-  /* backup: the data, or length = 0 if it cannot read it either */            \
+  /* backup: the data, or length = 0 if it cannot read it either.  If the */   \
+  /* request has seq = 1, bad data is sent too: seq = enum block_state */      \
   X (WIRE_READ_REQUEST, "read-request", false)                                 \
   X (WIRE_READ_REPLY, "read-reply", true)                                      \
   /* clients=one; source: this client may write: struct gen_holder; */         \

@@ -18,12 +18,18 @@ local_copy_new (struct read_files *files)
   *copy = (struct local_copy){
     .page = read_page_map (files->page),
     .fd = files->data,
+    .sums_fd = files->sums,
     .is_direct = (fcntl (files->data, F_GETFL) & O_DIRECT) != 0,
     /* Only files in memory can have seals. */
     .is_in_memory = fcntl (files->data, F_GET_SEALS) != -1,
     .refs = 1,
   };
-  files->data = -1;
+  files->data = files->sums = -1;
+  if (copy->page != NULL && copy->page->checksums.is_used &&
+      copy->sums_fd == -1) {
+    read_page_free (copy->page);
+    copy->page = NULL;
+  }
   return copy;
 }
 
@@ -31,6 +37,8 @@ void
 local_copy_free (struct local_copy *copy)
 {
   close (copy->fd);
+  if (copy->sums_fd != -1)
+    close (copy->sums_fd);
   read_page_free (copy->page);
   free (copy);
 }

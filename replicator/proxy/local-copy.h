@@ -12,6 +12,8 @@
 struct local_copy {
   struct read_page *page; /* NULL: the copy cannot be read */
   int fd;
+  int sums_fd;            /* the file of the checksums; -1: the node has none */
+  bool sums_may_wait;     /* that file does not support RWF_NOWAIT */
   bool is_direct;         /* FD has O_DIRECT */
   bool is_in_memory;      /* the file is on tmpfs */
   atomic_bool has_failed; /* the kernel has reported a failed writeback */
@@ -21,7 +23,7 @@ struct local_copy {
 };
 SLIST_HEAD (local_copy_list, local_copy);
 
-/* Takes the data file from FILES, and has one reference.  Returns NULL if FILES
+/* Takes the data and its checksums from FILES, and has one reference.  Returns NULL if FILES
  * has no data file, or if there is no memory.
  */
 struct local_copy *local_copy_new (struct read_files *files);

@@ -8,6 +8,7 @@
  * io_uring_enter.
  */
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/fileio.h"
@@ -25,10 +26,66 @@ add (struct disk_reads *list, struct disk_read *read)
   list->reads[list->count++] = read;
 }
 
+/* If the page is not cached, the node does the read, and so loads it. */
+static bool
+read_sums (void *opaque, void *buffer, uint64_t offset, uint64_t length)
+{
+  struct local_copy *copy = opaque;
+  const struct iovec vector = { buffer, length };
+  ssize_t count = preadv2 (copy->sums_fd, &vector, 1, (off_t) offset,
+                           copy->sums_may_wait ? 0 : RWF_NOWAIT);
+
+  if (count == -1) {
+    copy->sums_may_wait |= errno == EOPNOTSUPP;
+    return false;
+  }
+  memset ((uint8_t *) buffer + count, 0, length - (size_t) count);
+  return true;
+}
+
+/* Replaces RUN, which begins as zeros, with the next one of READ. */
+static bool
+next_run (const struct disk_read *read, struct checksum_run *run)
+{
+  const uint64_t end = (read->offset + read->buffer.iov_len) / CHECKSUM_BLOCK;
+
+  *run = checksum_run_of (run->count == 0 ? read->offset / CHECKSUM_BLOCK
+                                          : run->first + run->count,
+                          end);
+  return read->copy->sums_fd != -1 && run->count > 0;
+}
+
+static bool
+get_checksums (struct disk_read *read)
+{
+  struct checksum_chunk *chunk = read->chunks;
+
+  for (struct checksum_run run = { 0 }; next_run (read, &run);)
+    if (!checksum_peek (&read->copy->page->checksums, read_sums, read->copy,
+                        run, chunk++))
+      return false;
+  return true;
+}
+
+static bool
+passes_checksums (const struct disk_read *read)
+{
+  const struct checksum_chunk *chunk = read->chunks;
+  const uint8_t *data = read->buffer.iov_base;
+
+  for (struct checksum_run run = { 0 }; next_run (read, &run);)
+    if (checksum_failures (
+          chunk++, run, data + (run.first * CHECKSUM_BLOCK - read->offset)) !=
+        0)
+      return false;
+  return true;
+}
+
 static void
 end_read (struct disk_reads *ended, struct disk_read *read, ssize_t result)
 {
-  read->is_good = result == (ssize_t) read->buffer.iov_len;
+  read->is_good = result == (ssize_t) read->buffer.iov_len &&
+    passes_checksums (read);
   add (ended, read);
 }
 
@@ -188,7 +245,9 @@ local_disk_run (struct local_disk *disk, const struct disk_reads *queued,
 
   uncached.count = 0;
   for (uint32_t i = 0; i < queued->count; i++)
-    if (!read_cached (queued->reads[i], ended))
+    if (!get_checksums (queued->reads[i]))
+      end_read (ended, queued->reads[i], -1);
+    else if (!read_cached (queued->reads[i], ended))
       add (&uncached, queued->reads[i]);
   if (uncached.count > 0 || local_disk_has_results (disk))
     error = use_ring (disk, &uncached, &started, ended);

@@ -18,7 +18,11 @@ struct disk_read {
   struct local_copy *copy;
   struct iovec buffer;
   uint64_t offset;
-  bool is_good; /* the result: the buffer has all the data */
+  /* If the copy has checksums, the range has whole blocks, and this has room
+   * for each chunk that it touches.
+   */
+  struct checksum_chunk *chunks;
+  bool is_good; /* the result: the buffer has all the data, and it is right */
 };
 
 struct disk_reads {

@@ -7,7 +7,7 @@
  *                                            |
  *                                            '--> in any doubt: to the node
  *
- * A read that fails or takes too long is sent to the node.  So the node meets
+ * A read that fails, has a wrong checksum or takes too long is sent to the node.  So the node meets
  * the same fault, and repairs the block or fails over.  The kernel may fill a
  * buffer much later, so each read has its own buffer, and can outlive its
  * request.
@@ -41,6 +41,7 @@ struct local_read {
   struct chunk *chunk;
   uint64_t period; /* of the permit */
   uint64_t began_us;
+  struct checksum_chunk chunks[];
 };
 
 struct local_reads {
@@ -165,22 +166,30 @@ local_reads_begin (struct proxy *proxy, struct sending *sending,
   struct local_copy *copy = proxy->session.copy;
   struct local_read *read;
   struct read_view seen;
-  uint64_t period;
+  uint64_t period, offset = call->offset, end = offset + call->length;
+  size_t chunks = 0;
 
   if (!can_read (proxy, call))
     return false;
+  /* A checksum covers a whole block. */
+  if (copy->sums_fd != -1) {
+    offset -= offset % CHECKSUM_BLOCK;
+    end += -end % CHECKSUM_BLOCK;
+    chunks = (end - 1) / CHECKSUM_CHUNK_SPAN - offset / CHECKSUM_CHUNK_SPAN + 1;
+  }
   seen = view_of (proxy);
-  period = read_permit_begin (&copy->page->permit, &seen,
-                              call->offset + call->length);
-  if (period == 0 || (read = malloc (sizeof *read)) == NULL)
+  period = read_permit_begin (&copy->page->permit, &seen, end);
+  if (period == 0 ||
+      (read = malloc (sizeof *read + chunks * sizeof read->chunks[0])) == NULL)
     return false;
   *read = (struct local_read){ .sending = sending,
                                .disk.copy = copy,
-                               .disk.buffer.iov_len = call->length,
-                               .disk.offset = call->offset,
+                               .disk.buffer.iov_len = end - offset,
+                               .disk.offset = offset,
+                               .disk.chunks = read->chunks,
                                .period = period,
                                .began_us = proxy->now_us };
-  read->disk.buffer.iov_base = buffer_slice (&proxy->pool, call->length,
+  read->disk.buffer.iov_base = buffer_slice (&proxy->pool, end - offset,
                                              &read->chunk);
   if (read->disk.buffer.iov_base == NULL) {
     free (read);
@@ -206,17 +215,18 @@ send_to_node (struct proxy *proxy, struct sending *sending)
 static void
 answer (struct proxy *proxy, const struct local_read *read)
 {
-  const struct iovec *buffer = &read->disk.buffer;
   struct sending *sending = read->sending;
+  uint8_t *data = (uint8_t *) read->disk.buffer.iov_base +
+    (sending->call.offset - read->disk.offset);
 
-  latency_add_request (&read->disk.copy->page->reads, buffer->iov_len,
+  latency_add_request (&read->disk.copy->page->reads, sending->call.length,
                        proxy->now_us - read->began_us);
   sending->chunk = NULL;
   if (sending->call.in != NULL)
-    memcpy (sending->call.in, buffer->iov_base, buffer->iov_len);
+    memcpy (sending->call.in, data, sending->call.length);
   else {
     sending->chunk = buffer_chunk_ref (read->chunk);
-    sending->data = buffer->iov_base;
+    sending->data = data;
   }
   sending->answered (sending, 0);
 }

@@ -97,6 +97,25 @@ read_blocks (struct engine *engine, struct blocks *blocks, uint64_t wanted)
   return 0;
 }
 
+/* Block I differs from the peer's.  Returns true if the peer's was right, and
+ * is now in BLOCKS.  A verify cannot choose: it expects no difference.
+ */
+static bool
+takes_peers_block (struct engine *engine, struct blocks *blocks, uint64_t i)
+{
+  struct core_view view;
+
+  if (!store_trusts_hints (engine->store))
+    return false;
+  pthread_mutex_lock (&engine->lock);
+  core_view (engine->core, &view);
+  pthread_mutex_unlock (&engine->lock);
+  return view.resyncing &&
+    engine_restore_hinted (engine, blocks->offset + i * BITMAPS_BLOCK,
+                           (uint32_t) block_length (blocks, i),
+                           blocks->data + i * BITMAPS_BLOCK);
+}
+
 /* After a crash, the copies differ only by writes, which the lists of changes
  * have.  But a difference that a verify finds has another cause.
  */
@@ -145,6 +164,10 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
       hash_of (&blocks, i, hash);
       if (memcmp (hash, chunk->hashes + i * WIRE_HASH, WIRE_HASH) == 0)
         continue;
+      if (takes_peers_block (engine, &blocks, i)) {
+        event.zeros &= ~(UINT64_C (1) << i);
+        continue;
+      }
     }
     event.blocks |= UINT64_C (1) << i;
     if ((blocks.holes >> i & 1) == 0 &&

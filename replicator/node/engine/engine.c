@@ -52,6 +52,7 @@ allocate (struct engine *engine)
   engine->etcd_jobs = jobs_new (1, engine);
   engine->snapshot_jobs = jobs_new (3, engine);
   engine->queue.jobs = jobs_new (1, engine);
+  engine->fill.jobs = jobs_new (1, engine);
   engine->missing.jobs = jobs_new (1, engine);
   engine->calls.io_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
   engine->calls.waiting_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
@@ -63,7 +64,7 @@ allocate (struct engine *engine)
     engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
     engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
     engine->snapshot_jobs != NULL && engine->grow_jobs != NULL &&
-    engine->missing.jobs != NULL;
+    engine->missing.jobs != NULL && engine->fill.jobs != NULL;
 }
 
 static bool
@@ -105,6 +106,8 @@ open_parts (struct engine *engine, char *error, size_t error_size)
     .existing = config->existing,
     .moved = config->moved,
     .cache = config->cache,
+    .checksums = config->checksums,
+    .checksum_cache = &engine->page->checksums,
     .before_distrust = note_change,
   };
   struct link_config link_config = {
@@ -193,6 +196,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_mutexattr_destroy (&lock_attr);
   thread_init_timed_cond (&engine->timer_wake);
   thread_init_timed_cond (&engine->missing.ended);
+  thread_init_timed_cond (&engine->fill.wake);
   pthread_cond_init (&engine->slot_free, NULL);
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.lock, NULL);
@@ -285,6 +289,10 @@ engine_start (struct engine *engine, char *error, size_t error_size)
   if (store_cached_why (engine->store) != NULL)
     engine_log (engine, "cache=none has no effect on %s: %s",
                 engine->config.file, store_cached_why (engine->store));
+  if (engine->config.checksums != STORE_CHECKSUMS_NO &&
+      store_checksums (engine->store).off_why != NULL)
+    engine_log (engine, "this node keeps no checksums: %s",
+                store_checksums (engine->store).off_why);
   log_partial_block (engine);
   pthread_mutex_lock (&engine->lock);
   engine_started_locked (engine);
@@ -316,6 +324,7 @@ engine_end_requests (struct engine *engine)
     engine_step_locked (engine, &stop);
   engine->stopping = true;
   pthread_cond_broadcast (&engine->slot_free);
+  pthread_cond_signal (&engine->fill.wake);
   pthread_cond_broadcast (&engine->snapshots.transfer.wake);
   engine_unlock_and_send (engine);
 }
@@ -347,6 +356,7 @@ engine_stop (struct engine *engine)
   jobs_stop (engine->etcd_jobs);
   jobs_stop (engine->chunk_jobs);
   jobs_stop (engine->grow_jobs);
+  jobs_stop (engine->fill.jobs);
   atomic_store (&engine->snapshots.ending, true);
   jobs_stop (engine->jobs);
   jobs_stop (engine->snapshot_jobs);
@@ -375,6 +385,7 @@ engine_free (struct engine *engine)
   jobs_free (engine->jobs);
   jobs_free (engine->chunk_jobs);
   jobs_free (engine->grow_jobs);
+  jobs_free (engine->fill.jobs);
   jobs_free (engine->log_jobs);
   jobs_free (engine->etcd_jobs);
   jobs_free (engine->snapshot_jobs);
@@ -404,6 +415,7 @@ engine_free (struct engine *engine)
   pthread_cond_destroy (&engine->slot_free);
   pthread_cond_destroy (&engine->timer_wake);
   pthread_cond_destroy (&engine->missing.ended);
+  pthread_cond_destroy (&engine->fill.wake);
   pthread_mutex_destroy (&engine->lock);
   free (engine);
 }

@@ -36,6 +36,7 @@
  *   chunk.c             reads and compares the chunks of a resync
  *   queue-file.c        shares the resync queue with the host's other nodes
  *   repair.c            fetches unreadable blocks from the peer
+ *   fill.c              computes missing checksums in the background
  *   missed-file.c       keeps what the peer has missed across a restart
  *   map-memory.c        returns the memory of cleared maps to the system
  *   core-clock.c        the core's clock
@@ -342,7 +343,18 @@ struct engine_repair {
   bool answered;
   /* Bytes in the reply; 0 if the peer cannot read the block either. */
   uint32_t length;
+  enum block_state state;
   uint8_t content[STORE_BLOCK];
+};
+
+/* The state of fill.c. */
+struct engine_fill {
+  struct jobs *jobs;
+  _Atomic uint64_t read_bytes;
+  /* LOCK guards the following fields. */
+  pthread_cond_t wake;
+  bool is_running;
+  bool is_queued; /* it has so much to do that it uses the resync queue */
 };
 
 /* Samples of a resync's progress, newest last, to compute its speed. */
@@ -371,7 +383,7 @@ struct engine_queue {
   enum queue_work work;
   uint64_t requests, told_answer_ms;
   uint32_t position;
-  bool waits;
+  bool waits, yields;
   uint64_t
     answered_ms; /* when the disk last answered another node (clock_ms) */
 };
@@ -536,6 +548,7 @@ struct engine {
   struct stalls stalls;
   struct engine_work work;
   struct engine_queue queue;
+  struct engine_fill fill;
   struct engine_command command;
   struct engine_events events;
   struct engine_snapshots snapshots;
@@ -655,6 +668,8 @@ bool engine_describe_missing_locked (const struct engine *engine,
  * time at which the timer must call again.  LOCK is held.
  */
 uint64_t engine_poll_queue_locked (struct engine *engine);
+/* Returns a number that changes with each read or write of a client. */
+uint64_t engine_count_requests_locked (struct engine *engine);
 /* Wakes the timer if the disk has answered a slow call.  LOCK is held. */
 void engine_note_answer_locked (struct engine *engine);
 
@@ -999,13 +1014,18 @@ void engine_read_chunk (struct engine *engine,
 int engine_answer_hash (struct engine *engine, uint32_t link,
                         const struct wire_frame *request);
 
+/* fill.c */
+/* Starts to compute missing checksums, if that is due. */
+void engine_poll_fill_locked (struct engine *engine);
+
 /* repair.c */
 enum engine_repair_result {
-  REPAIR_DONE,    /* all blocks can be read */
-  REPAIR_NO_PEER, /* a block is unreadable, and the peer is not in sync */
-  REPAIR_LOST,    /* a block is unreadable on both nodes */
-  REPAIR_AGAIN,   /* the link was lost: restart the request */
-  REPAIR_FAILED,  /* the disk has failed */
+  REPAIR_DONE,     /* all blocks can be read */
+  REPAIR_ACCEPTED, /* only for the log: the caller gets REPAIR_DONE */
+  REPAIR_NO_PEER,  /* a block is unreadable, and the peer is not in sync */
+  REPAIR_LOST,     /* a block is unreadable on both nodes */
+  REPAIR_AGAIN,    /* the link was lost: restart the request */
+  REPAIR_FAILED,   /* the disk has failed */
 };
 /* Fetches the unreadable blocks of the range from the peer, and rewrites them.
  * If FOR_WRITE is true, repairs only blocks that the write covers partially.
@@ -1013,6 +1033,17 @@ enum engine_repair_result {
  */
 enum engine_repair_result engine_repair (struct engine *engine, uint64_t offset,
                                          uint64_t length, bool for_write);
+/* Like engine_repair.  If no copy of a block is good, makes its best bytes
+ * valid.
+ */
+enum engine_repair_result engine_accept (struct engine *engine, uint64_t offset,
+                                         uint64_t length);
+/* In a reconcile, the block at OFFSET differs from the peer's.  Takes the
+ * peer's if that is what this node had recorded before its crash, copies it
+ * to DATA, and returns true.  The caller holds the range lock.
+ */
+bool engine_restore_hinted (struct engine *engine, uint64_t offset,
+                            uint32_t length, uint8_t *data);
 /* If the first or last block of the range is unreadable and only partly
  * covered, marks it as invalid.  The backup calls this after a failed write;
  * the primary still has the data.  Returns true if the write may be retried.

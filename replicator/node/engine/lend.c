@@ -60,5 +60,6 @@ engine_lend_copy (struct engine_conn *conn)
   conn->lent_file = store_file_number (engine->store);
   pthread_mutex_unlock (&engine->lock);
   return (struct read_files){ fcntl (engine->page_fd, F_DUPFD_CLOEXEC, 0),
-                              store_open_for_reader (engine->store) };
+                              store_open_for_reader (engine->store),
+                              store_open_sums_for_reader (engine->store) };
 }

@@ -96,6 +96,7 @@ run_update (void *opaque, void *job)
   pthread_mutex_lock (&engine->lock);
   queue->position = queue->state.position;
   queue->waits = queue->state.budget.waits;
+  queue->yields = queue->state.budget.yields;
   if (queue->state.disk_answers)
     queue->answered_ms = clock_ms ();
   queue->due_ms = engine_now_ms () + next_ms;
@@ -108,11 +109,21 @@ run_update (void *opaque, void *job)
 }
 
 static enum queue_work
-work_of (const struct core_view *view)
+work_of (const struct engine *engine, const struct core_view *view)
 {
   if (view->resyncing)
     return view->peer_state == STATE_SYNCING ? WORK_RESYNC : WORK_RECONCILE;
-  return view->verify.active ? WORK_VERIFY : WORK_NONE;
+  return view->verify.active || engine->fill.is_queued ? WORK_VERIFY
+                                                       : WORK_NONE;
+}
+
+static uint64_t
+left_bytes_of (const struct engine *engine, const struct core_view *view)
+{
+  if (work_of (engine, view) != WORK_VERIFY)
+    return view->dirty_bytes;
+  return view->verify.active ? view->record.size - view->verify.checked_bytes
+                             : store_checksums (engine->store).uncovered_bytes;
 }
 
 static bool
@@ -124,11 +135,11 @@ is_in_use_locked (const struct engine *engine)
   return false;
 }
 
-/* Returns a number that changes with each read or write of a client.  The first
- * byte of a read does not count, because a proxy's heartbeat reads one byte.
+/* The first byte of a read does not count, because a proxy's heartbeat reads
+ * one byte.
  */
-static uint64_t
-count_requests_locked (struct engine *engine)
+uint64_t
+engine_count_requests_locked (struct engine *engine)
 {
   return atomic_load (&engine_totals (engine, ENGINE_READ)->bytes) -
     atomic_load (&engine_totals (engine, ENGINE_READ)->count) +
@@ -150,12 +161,13 @@ has_news (const struct engine *engine, const struct core_view *view,
 
 /* A node without news and a working set stays silent. */
 static bool
-is_update_due (const struct engine_queue *queue, const struct core_view *view,
+is_update_due (const struct engine *engine, const struct core_view *view,
                bool is_active)
 {
+  const struct engine_queue *queue = &engine->queue;
   uint64_t now_ms = engine_now_ms ();
 
-  if (work_of (view) != queue->work)
+  if (work_of (engine, view) != queue->work)
     return true;
   if (is_active)
     return now_ms >= queue->due_ms;
@@ -200,24 +212,22 @@ engine_poll_queue_locked (struct engine *engine)
   if (queue->updating)
     return next_poll_ms (queue);
   core_view (engine->core, &view);
-  requests = count_requests_locked (engine);
+  requests = engine_count_requests_locked (engine);
   bool is_active = has_news (engine, &view, requests);
 
   if (is_active)
     queue->active_until_ms = engine_now_ms () + QUEUE_EXPIRES_MS;
-  if (!is_update_due (queue, &view, is_active))
+  if (!is_update_due (engine, &view, is_active))
     return next_poll_ms (queue);
-  queue->work = work_of (&view);
+  queue->work = work_of (engine, &view);
   queue->told_answer_ms = store_disk_answered_ms (engine->store);
   input = job_new (sizeof *input);
   *input = (struct queue_input){
     .work = queue->work,
     .in_use = queue->work != WORK_NONE && is_in_use_locked (engine),
     .had_request = requests != queue->requests,
-    .left_bytes = queue->work == WORK_VERIFY
-      ? view.record.size - view.verify.checked_bytes
-      : view.dirty_bytes,
-    .work_bytes = core_resync_work (engine->core),
+    .left_bytes = left_bytes_of (engine, &view),
+    .work_bytes = core_resync_work (engine->core) + engine->fill.read_bytes,
     .disk = store_disk_number (engine->store),
     .marked_bytes = view.marked_bytes,
     .answered_ms = queue->told_answer_ms,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * repair.c: if this node's disk cannot read a block, the block is read
- * from the peer and written again, so that the disk uses another sector.
+ * repair.c: if this node's disk cannot read a block, or if the block fails its
+ * checksum, it is read from the peer and written again.  The disk then uses
+ * another sector.  format/block-choice.c decides which content is right.
  *
  * The caller is a request or a chunk of a resync that holds the range lock, so
  * no other write is in progress in its byte range.  If the request is not
@@ -16,10 +17,9 @@
 #include "internal.h"
 
 enum answer {
-  ANSWER_CONTENT,
-  ANSWER_NONE,    /* the peer cannot read the block either */
+  ANSWER_GIVEN,
   ANSWER_LOST,    /* the link was lost */
-  ANSWER_NO_PEER, /* the peer is not in sync, or its duet is too old */
+  ANSWER_NO_PEER, /* the peer is not in sync */
 };
 
 void
@@ -34,13 +34,15 @@ engine_log_range (struct engine *engine, uint64_t offset, uint64_t length,
 
 static enum answer
 ask_peer (struct engine *engine, uint64_t offset, uint32_t length,
-          uint8_t content[STORE_BLOCK])
+          struct block_copy *peer)
 {
   struct engine_repair *repair = &engine->repair;
-  struct core_action action = { .frame = { .type = WIRE_READ_REQUEST,
-                                           .offset = offset } };
+  struct core_action action = {
+    .frame = { .type = WIRE_READ_REQUEST, .seq = BLOCK_GOOD, .offset = offset }
+  };
   enum answer answer = ANSWER_NO_PEER;
 
+  *peer = (struct block_copy){ .state = BLOCK_UNREADABLE };
   pthread_mutex_lock (&engine->lock);
   repair->link = action.link = core_repair_link (engine->core);
   if (repair->link != 0) {
@@ -57,11 +59,11 @@ ask_peer (struct engine *engine, uint64_t offset, uint32_t length,
     pthread_mutex_lock (&engine->lock);
     while (!repair->answered && repair->link != 0)
       pthread_cond_wait (&engine->applied, &engine->lock);
-    answer = !repair->answered  ? ANSWER_LOST
-      : repair->length == asked ? ANSWER_CONTENT
-                                : ANSWER_NONE;
-    memcpy (content, repair->content, asked);
-    memset (content + asked, 0, length - asked);
+    answer = repair->answered ? ANSWER_GIVEN : ANSWER_LOST;
+    if (repair->answered && repair->length == asked) {
+      peer->state = repair->state;
+      memcpy (peer->data, repair->content, asked);
+    }
     repair->link = 0;
   }
   pthread_mutex_unlock (&engine->lock);
@@ -79,6 +81,8 @@ engine_on_read_reply_locked (struct engine *engine,
       frame->length > STORE_BLOCK)
     return;
   repair->length = frame->length;
+  repair->state = frame->seq <= BLOCK_LOST ? (enum block_state) frame->seq
+                                           : BLOCK_UNREADABLE;
   if (frame->length > 0)
     memcpy (repair->content, payload, frame->length);
   repair->answered = true;
@@ -92,28 +96,43 @@ engine_end_repair_locked (struct engine *engine)
   pthread_cond_broadcast (&engine->applied);
 }
 
+enum purpose { FOR_READ, FOR_WRITE, FOR_ACCEPT };
+
+static enum engine_repair_result
+result_of (int r, enum engine_repair_result success)
+{
+  return r == 0 ? success : REPAIR_FAILED;
+}
+
 /* Repair one block that cannot be read.  repair->lock is held. */
 static enum engine_repair_result
 repair_block (struct engine *engine, uint64_t offset, uint32_t length,
-              bool is_partial, bool for_write)
+              bool is_partial, enum purpose purpose)
 {
-  uint8_t content[STORE_BLOCK];
+  struct store *store = engine->store;
+  struct block_copy own, peer;
 
-  if (is_partial && !store_blocks_are_whole (engine->store))
+  if (is_partial && !store_blocks_are_whole (store))
     return REPAIR_FAILED;
-  switch (ask_peer (engine, offset, length, content)) {
-  case ANSWER_CONTENT:
-    return store_rewrite (engine->store, content, offset, length) == 0
-      ? REPAIR_DONE
-      : REPAIR_FAILED;
-  case ANSWER_NONE:
-    if (for_write && store_invalidate (engine->store, offset, length) == -1)
-      return REPAIR_FAILED;
-    return REPAIR_LOST;
-  case ANSWER_LOST: return REPAIR_AGAIN;
-  case ANSWER_NO_PEER:
-  default: return REPAIR_NO_PEER;
-  }
+  enum answer answer = ask_peer (engine, offset, length, &peer);
+
+  if (answer == ANSWER_LOST)
+    return REPAIR_AGAIN;
+  store_inspect (store, offset, &own);
+  const uint8_t *content = block_choose (&own, &peer);
+
+  if (content != NULL)
+    return result_of (store_rewrite (store, content, offset, length),
+                      REPAIR_DONE);
+  if (purpose == FOR_ACCEPT)
+    return result_of (
+      store_accept (store, block_choose_accepted (&own, &peer), offset, length),
+      REPAIR_ACCEPTED);
+  if (answer == ANSWER_NO_PEER)
+    return REPAIR_NO_PEER;
+  return result_of (
+    purpose == FOR_WRITE ? store_invalidate (store, offset, length) : 0,
+    REPAIR_LOST);
 }
 
 /* Adjacent blocks with the same result, for one line in the log. */
@@ -129,6 +148,8 @@ log_run (struct engine *engine, const struct run *run)
     [REPAIR_DONE] =
       "could not be read here: they were read from the peer's copy and "
       "written again",
+    [REPAIR_ACCEPTED] =
+      "had no good copy: they were accepted as they are, and may be wrong",
     [REPAIR_NO_PEER] =
       "cannot be read here, and no other copy is in sync: reading them is an "
       "error until they are written again",
@@ -153,10 +174,11 @@ add_to_run (struct engine *engine, struct run *run,
   run->length += length;
 }
 
-enum engine_repair_result
-engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
-               bool for_write)
+static enum engine_repair_result
+repair_range (struct engine *engine, uint64_t offset, uint64_t length,
+              enum purpose purpose)
 {
+  const bool for_write = purpose == FOR_WRITE;
   uint64_t size, end = offset + length;
   uint64_t at = offset - offset % STORE_BLOCK, part, bad;
   enum engine_repair_result result = REPAIR_DONE, one;
@@ -176,13 +198,13 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
     if (store_read_blocks (engine->store, block, at, part, &bad) == 0) {
       if (bad == 0)
         continue;
-      one = repair_block (engine, at, (uint32_t) part, is_partial, for_write);
+      one = repair_block (engine, at, (uint32_t) part, is_partial, purpose);
     }
     add_to_run (engine, &run, one, at, part);
     /* No copy has the block, but it is now marked invalid, so the write can
      * proceed.
      */
-    if (for_write && one == REPAIR_LOST)
+    if ((for_write && one == REPAIR_LOST) || one == REPAIR_ACCEPTED)
       one = REPAIR_DONE;
     if (one > result)
       result = one;
@@ -190,6 +212,40 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
   log_run (engine, &run);
   pthread_mutex_unlock (&engine->repair.lock);
   return result;
+}
+
+enum engine_repair_result
+engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
+               bool for_write)
+{
+  return repair_range (engine, offset, length,
+                       for_write ? FOR_WRITE : FOR_READ);
+}
+
+enum engine_repair_result
+engine_accept (struct engine *engine, uint64_t offset, uint64_t length)
+{
+  return repair_range (engine, offset, length, FOR_ACCEPT);
+}
+
+bool
+engine_restore_hinted (struct engine *engine, uint64_t offset, uint32_t length,
+                       uint8_t *data)
+{
+  struct block_copy own, peer;
+  bool is_restored = false;
+
+  pthread_mutex_lock (&engine->repair.lock);
+  store_inspect (engine->store, offset, &own);
+  if (block_contradicts_hint (&own) &&
+      ask_peer (engine, offset, length, &peer) == ANSWER_GIVEN &&
+      block_peer_fits_hint (&own, &peer))
+    is_restored = store_write (engine->store, peer.data, offset, length) == 0 &&
+      store_sync (engine->store) == 0;
+  pthread_mutex_unlock (&engine->repair.lock);
+  if (is_restored)
+    memcpy (data, peer.data, length);
+  return is_restored;
 }
 
 /* repair->lock is held. */
@@ -239,17 +295,24 @@ engine_answer_read (struct engine *engine, uint32_t link,
                     const struct wire_frame *request)
 {
   struct core_action action = { .link = link, .frame = *request };
-  uint8_t content[STORE_BLOCK];
+  struct block_copy own = { .state = BLOCK_GOOD };
   struct out_frame *frame;
   uint64_t bad;
 
-  if (store_read_blocks (engine->store, content, request->offset,
+  if (store_read_blocks (engine->store, own.data, request->offset,
                          request->length, &bad) == -1)
     return errno;
+  /* Release 0.8 would take any bytes for good ones. */
+  if (bad != 0 && request->seq == BLOCK_GOOD &&
+      request->offset % STORE_BLOCK == 0)
+    store_inspect (engine->store, request->offset, &own);
+  else if (bad != 0)
+    own.state = BLOCK_UNREADABLE;
   action.frame.type = WIRE_READ_REPLY;
-  action.frame.length = bad == 0 ? request->length : 0;
+  action.frame.seq = own.state;
+  action.frame.length = own.state != BLOCK_UNREADABLE ? request->length : 0;
   frame = engine_new_frame (engine, &action, action.frame.length);
-  memcpy (frame + 1, content, action.frame.length);
+  memcpy (frame + 1, own.data, action.frame.length);
   pthread_mutex_lock (&engine->lock);
   link_queue (engine->link, &frame->link);
   engine->deferred.flush = true;

@@ -132,6 +132,7 @@ carry_out_locally (struct engine *engine, const struct engine_request *request,
   switch (engine_repair (engine, event->request.offset, event->request.length,
                          !is_read)) {
   case REPAIR_DONE:
+  case REPAIR_ACCEPTED:
     done->error = access_store (engine, request) == -1 ? errno : 0;
     break;
   case REPAIR_LOST: done->lost = is_read; break;

@@ -223,6 +223,7 @@ run_poll (void *opaque, void *job)
   engine_poll_missing (engine);
   store_poll (engine->store, engine_now_ms ());
   store_save_unreadable (engine->store);
+  store_poll_checksums (engine->store, engine_now_ms ());
   engine_poll_snapshots (engine, true);
   store_fill_reserve (engine->store, space);
   engine_poll_return (engine);
@@ -230,6 +231,7 @@ run_poll (void *opaque, void *job)
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;
+  engine_poll_fill_locked (engine);
   /* An idle pair without snapshots needs no thread for them. */
   if (engine->snapshots.local.count + engine->snapshots.peer.count > 0 ||
       engine->snapshots.fetch.error != 0 || !in_sync_locked (engine))

@@ -257,6 +257,18 @@ detector_check (const struct store *store, uint64_t size, char *text,
 }
 
 bool
+detector_may_be_put_back (const struct store *store)
+{
+  const struct fingerprint *saved = metafile_fingerprint (store->meta);
+  const struct file_times found = times_of (store->fd, 0);
+  uint8_t boot[16];
+
+  read_boot_id (boot);
+  return memcmp (boot, saved->boot, sizeof boot) == 0 ||
+    (!store->is_device && !mtime_is_own_write (saved, &found));
+}
+
+bool
 detector_is_same_file (int fd, const struct metafile *meta)
 {
   const struct fingerprint *saved = metafile_fingerprint (meta);
@@ -350,7 +362,8 @@ read_unknown (struct change_detector *detector)
 }
 
 struct change_detector *
-detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta)
+detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta,
+              uint32_t checksums_id)
 {
   struct change_detector *detector = calloc (1, sizeof *detector);
 
@@ -363,6 +376,7 @@ detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta)
   pthread_mutex_init (&detector->lock, NULL);
   pthread_mutex_init (&detector->times_lock, NULL);
   read_boot_id (detector->now.boot);
+  detector->now.checksums_id = checksums_id;
   note_times (detector, 0);
   if (choose_blocks (detector, size) == -1) {
     detector_free (detector);

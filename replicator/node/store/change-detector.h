@@ -29,6 +29,11 @@ enum detector_result {
 enum detector_result detector_check (const struct store *store, uint64_t size,
                                      char *text, size_t text_size);
 
+/* Is the machine still in the boot of the last run, or was the data file
+ * written after the present boot?
+ */
+bool detector_may_be_put_back (const struct store *store);
+
 /* Is FD the file that the node's previous run used, and not a copy of it? */
 bool detector_is_same_file (int fd, const struct metafile *meta);
 
@@ -37,7 +42,8 @@ bool detector_is_same_file (int fd, const struct metafile *meta);
  * refuse to start.  Returns NULL with errno set if it fails.
  */
 struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
-                                      struct metafile *meta);
+                                      struct metafile *meta,
+                                      uint32_t checksums_id);
 /* Call this before any write to the data or metadata.  From then on, the
  * detector maintains the hashes of superblocks, labels and partition tables,
  * and the saved mtime is only a lower bound.  Returns 0, or -1 with errno set.

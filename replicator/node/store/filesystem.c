@@ -6,10 +6,12 @@
  */
 #include "filesystem.h"
 
+#include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/vfs.h>
 
 enum { ZFS_MAGIC = 0x2fc12fc1 }; /* not in linux/magic.h */
@@ -67,6 +69,19 @@ filesystem_is_zfs (int fd)
   struct statfs fs;
 
   return fstatfs (fd, &fs) == 0 && fs.f_type == ZFS_MAGIC;
+}
+
+/* btrfs has none for a file that it overwrites in place. */
+bool
+filesystem_has_checksums (int fd)
+{
+  struct statfs fs;
+  int flags = 0;
+
+  return fstatfs (fd, &fs) == 0 &&
+    (fs.f_type == ZFS_MAGIC ||
+     ((uint32_t) fs.f_type == BTRFS_SUPER_MAGIC &&
+      ioctl (fd, FS_IOC_GETFLAGS, &flags) == 0 && (flags & FS_NOCOW_FL) == 0));
 }
 
 bool

@@ -22,6 +22,9 @@ bool filesystem_is_nfs (int fd);
 
 bool filesystem_is_zfs (int fd);
 
+/* Does the file system check the content of the file in each read? */
+bool filesystem_has_checksums (int fd);
+
 /* Can the file share its blocks with a reflink copy or a snapshot? */
 bool filesystem_shares_blocks (int fd);
 

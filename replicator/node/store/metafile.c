@@ -662,6 +662,27 @@ metafile_grow (struct metafile *meta, uint64_t size, uint32_t first)
   return r;
 }
 
+int
+metafile_read_marks (struct metafile *meta, uint32_t map_pages,
+                     uint8_t page[META_PAGE], uint64_t offset)
+{
+  return fileio_read (meta->fd, page, META_PAGE,
+                      page_offset (map_pages) + offset);
+}
+
+int
+metafile_write_marks (struct metafile *meta, uint32_t map_pages,
+                      const uint8_t page[META_PAGE], uint64_t offset)
+{
+  pthread_mutex_lock (&meta->lock);
+  int r = failed (meta);
+  if (r == 0)
+    r = reserve_write (meta->fd, page, META_PAGE,
+                       page_offset (map_pages) + offset);
+  pthread_mutex_unlock (&meta->lock);
+  return r;
+}
+
 bool
 metafile_is_missing (const struct metafile *meta)
 {

@@ -117,6 +117,14 @@ int metafile_save_record (struct metafile *meta,
 int metafile_save_pages (struct metafile *meta, uint32_t first, uint32_t count,
                          const uint8_t *bits, struct meta_count counts);
 
+/* Read and write a page of the marks of the checksums, which follow the
+ * MAP_PAGES of the region map.  OFFSET counts from there.
+ */
+int metafile_read_marks (struct metafile *meta, uint32_t map_pages,
+                         uint8_t page[META_PAGE], uint64_t offset);
+int metafile_write_marks (struct metafile *meta, uint32_t map_pages,
+                          const uint8_t page[META_PAGE], uint64_t offset);
+
 /* Returns false after a failed fdatasync: then each save fails. */
 bool metafile_is_writable (struct metafile *meta);
 /* Returns true if the file system was rolled back while the file was open.

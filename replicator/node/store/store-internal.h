@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "allocation.h"
+#include "checksums/checksums.h"
 #include "commit-fdatasync.h"
 #include "data-run.h"
 #include "device-progress.h"
@@ -71,6 +72,21 @@ struct disk_identity {
   uint64_t search_ms, recent_ms; /* when to search again */
 };
 
+/* The files of the checksums, see store-checksums.c. */
+struct store_sums {
+  int fd; /* -1: none */
+  char *path;
+  bool is_in_memory;
+  bool trusts_hints;
+  const char *off_why;
+  char error[STORE_WHY];
+  atomic_bool has_peer; /* it is a member, by the newest superblock */
+  uint64_t settle_ms;   /* only store_poll_checksums uses this */
+  pthread_mutex_t lock; /* guards the last saved region map: */
+  uint8_t *dirty;
+  uint64_t dirty_bytes;
+};
+
 struct store {
   /* These do not change after store_open. */
   int fd;
@@ -108,6 +124,8 @@ struct store {
   char changed_why[STORE_WHY];
   bool is_distrusted;
   struct unreadable unreadable;
+  struct checksums *checksums; /* NULL: off */
+  struct store_sums sums;
 
   /* See store-rescue.c.  The gate guards "rescue", and is taken before the
    * locks of the detector and the metadata.
@@ -142,6 +160,32 @@ int store_keep_old (struct store *store, uint64_t offset, uint64_t length,
  */
 int store_overwrite (struct store *store, const void *buffer, uint64_t offset,
                      uint64_t length);
+
+/* Like store_read, but errno is CHECKSUMS_MISMATCH after a mismatch. */
+int store_read_checked (struct store *store, void *buffer, uint64_t offset,
+                        uint64_t length);
+/* Reads the file as it is.  Unless MAY_WAIT is true, only from the page cache.
+ */
+int store_read_data (struct store *store, void *buffer, uint64_t offset,
+                     uint64_t length, bool may_wait);
+
+/* From store-checksums.c: */
+/* Opens the checksums of the last run, if they are valid.  Writes nothing. */
+void sums_load (struct store *store, const struct store_config *config,
+                uint64_t size);
+/* Does a block that the last run has written recently fail its checksum? */
+bool sums_prove_change (struct store *store, uint64_t size);
+/* Creates the checksums if necessary.  If that fails, they stay off. */
+void sums_start (struct store *store, const struct store_config *config,
+                 const struct gen_record *record);
+void sums_close (struct store *store);
+/* Call these around a save of the region map.  The first one returns true if
+ * it has written the marks for the new dirty bits.  The second one preserves
+ * errno.
+ */
+bool sums_begin_map_save (struct store *store, uint32_t first, uint32_t count,
+                          const uint8_t *bits);
+void sums_end_map_save (struct store *store, bool is_durable);
 
 /* From store-space.c: */
 enum store_margin store_choose_margin (const struct store *store);

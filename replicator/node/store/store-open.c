@@ -318,6 +318,11 @@ check_identity (struct store *store, const struct store_config *config,
     return refuse_data (store, found, text, message);
   if (record->data != DATA_BLANK)
     change = detector_check (store, record->size, why, sizeof why);
+  if (change == DETECTED_POSSIBLE_CHANGE &&
+      sums_prove_change (store, record->size)) {
+    change = DETECTED_CHANGE;
+    snprintf (why, sizeof why, "a recent write fails its checksum");
+  }
   if (change != DETECTED_NOTHING || found == IDENTITY_EDITED)
     snprintf (store->changed_why, sizeof store->changed_why,
               "another program %s %s while this node was stopped (%s)",
@@ -350,8 +355,10 @@ load_volume (struct store *store, const struct store_config *config,
   *record = *metafile_record (store->meta);
   if (check_known (store, config, record, message) == -1 ||
       store_lock_data (store, message) == -1 ||
-      store_load_map (store, message) == -1 ||
-      check_identity (store, config, record, message) == -1 ||
+      store_load_map (store, message) == -1)
+    return -1;
+  sums_load (store, config, record->size);
+  if (check_identity (store, config, record, message) == -1 ||
       cut_back (store, record, message) == -1)
     return -1;
 
@@ -406,8 +413,10 @@ store_undo (struct store *store)
 {
   int saved = errno, r = 0;
 
-  if (store->meta_created)
+  if (store->meta_created) {
+    unlink (store->sums.path);
     unlink (store->meta_path);
+  }
   if (store->created)
     unlink (store->path);
   else if (store->meta_created && !store->is_device &&
@@ -520,8 +529,10 @@ open_volume (struct store *store, const struct store_config *config,
   if (config->cache == STORE_CACHE_NONE)
     open_uncached (store);
   store_fill_reserve (store, store_space (store));
-  store->detector = detector_new (store->fd, store->is_device, store->size,
-                                  store->meta);
+  sums_start (store, config, record);
+  store->detector = detector_new (
+    store->fd, store->is_device, store->size, store->meta,
+    store->checksums != NULL ? checksums_id (store->checksums) : 0);
   return store->detector != NULL
     ? 0
     : store_refuse (message, errno, "%s: cannot write the metadata: %m",
@@ -555,7 +566,8 @@ store_open (const struct store_config *config, struct gen_record *record,
     store_refuse (&message, ENOMEM, "out of memory");
     return NULL;
   }
-  store->fd = -1;
+  store->fd = store->sums.fd = -1;
+  pthread_mutex_init (&store->sums.lock, NULL);
   init_gate (store);
   pthread_mutex_init (&store->known.lock, NULL);
   pthread_mutex_init (&store->sampler.saving, NULL);
@@ -567,7 +579,9 @@ store_open (const struct store_config *config, struct gen_record *record,
                 config->meta != NULL ? config->meta : config->file,
                 config->meta != NULL ? "" : ".duet") == -1)
     store->meta_path = NULL;
-  if (store->path == NULL || store->meta_path == NULL ||
+  else if (asprintf (&store->sums.path, "%s.sums", store->meta_path) == -1)
+    store->sums.path = NULL;
+  if (store->path == NULL || store->sums.path == NULL ||
       store->data_run == NULL)
     store_refuse (&message, ENOMEM, "out of memory");
   else

@@ -185,6 +185,8 @@ bool
 store_resume (struct store *store)
 {
   sampler_writes_lost (store);
+  if (store->checksums != NULL)
+    checksums_doubt_recent (store->checksums);
   return is_roomy (store_space (store)) && probe_fits (store) &&
     commit_start_over (store->commit) == 0;
 }

@@ -8,7 +8,7 @@
  * the opening.
  *
  * The data file has each byte of the volume at the same offset, and nothing
- * else.  Reads and writes of any offset and length use the page cache.  The
+ * else.  Its checksums are checked in each read.  Reads and writes of any offset and length use the page cache.  The
  * core's range locks prevent conflicts.  uncached.c adds what cache=none needs.
  *
  * After a failed writeback, the file may show old data or holes in place of
@@ -58,6 +58,9 @@ store_close (struct store *store)
 {
   if (store == NULL)
     return;
+  if (store->detector != NULL && store->checksums != NULL)
+    checksums_stop (store->checksums);
+  sums_close (store);
   if (store->detector != NULL && commit_error (store->commit) == 0)
     detector_stop (store->detector, store->size);
   detector_free (store->detector);
@@ -228,14 +231,10 @@ note_foreign_data (struct store *store, const uint8_t *buffer, uint64_t offset,
   }
 }
 
-int
-store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
+static int
+read_from_disk (struct store *store, void *buffer, uint64_t offset,
+                uint64_t length)
 {
-  check_range (store, offset, length);
-  if (unreadable_is_invalid (store, offset, length)) {
-    errno = EIO;
-    return -1;
-  }
   uint64_t began_ms = clock_ms ();
 
   if (fileio_read_only_this (store->fd, buffer, length, offset) == -1)
@@ -245,20 +244,17 @@ store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
   if (may_be_old (store))
     return -1;
   uncached_note_use (store->uncached, length, false);
-  unreadable_was_read (store, offset, length);
   note_foreign_data (store, buffer, offset, length);
   return 0;
 }
 
-bool
-store_read_cached (struct store *store, void *buffer, uint64_t offset,
-                   uint64_t length)
+static bool
+read_from_cache (struct store *store, void *buffer, uint64_t offset,
+                 uint64_t length)
 {
   const struct iovec iov = { buffer, length };
 
-  check_range (store, offset, length);
-  if (atomic_load_explicit (&store->no_nowait, memory_order_relaxed) ||
-      unreadable_is_invalid (store, offset, length))
+  if (atomic_load_explicit (&store->no_nowait, memory_order_relaxed))
     return false;
   /* tmpfs refuses RWF_NOWAIT, but has no disk to wait for. */
   ssize_t r = preadv2 (store->fd, &iov, 1, (off_t) offset,
@@ -269,6 +265,61 @@ store_read_cached (struct store *store, void *buffer, uint64_t offset,
   if (r > 0)
     uncached_note_use (store->uncached, (uint64_t) r, false);
   return r >= 0 && (uint64_t) r == length && !may_be_old (store);
+}
+
+int
+store_read_data (struct store *store, void *buffer, uint64_t offset,
+                 uint64_t length, bool may_wait)
+{
+  if (may_wait)
+    return read_from_disk (store, buffer, offset, length);
+  return read_from_cache (store, buffer, offset, length) ? 0 : -1;
+}
+
+static int
+read_valid (struct store *store, void *buffer, uint64_t offset, uint64_t length,
+            bool may_wait)
+{
+  check_range (store, offset, length);
+  if (unreadable_is_invalid (store, offset, length)) {
+    errno = EIO;
+    return -1;
+  }
+  return store->checksums != NULL && length > 0
+    ? checksums_read (store->checksums, buffer, offset, length, may_wait)
+    : store_read_data (store, buffer, offset, length, may_wait);
+}
+
+int
+store_read_checked (struct store *store, void *buffer, uint64_t offset,
+                    uint64_t length)
+{
+  if (read_valid (store, buffer, offset, length, true) == -1)
+    return -1;
+  unreadable_was_read (store, offset, length);
+  return 0;
+}
+
+/* Callers and clients see a mismatch as an error of the disk. */
+static int
+without_mismatch (int result)
+{
+  if (result == -1 && errno == CHECKSUMS_MISMATCH)
+    errno = EIO;
+  return result;
+}
+
+int
+store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
+{
+  return without_mismatch (store_read_checked (store, buffer, offset, length));
+}
+
+bool
+store_read_cached (struct store *store, void *buffer, uint64_t offset,
+                   uint64_t length)
+{
+  return read_valid (store, buffer, offset, length, false) == 0;
 }
 
 const char *
@@ -332,27 +383,64 @@ write_pieces (struct store *store, const uint8_t *from, uint64_t offset,
   return 0;
 }
 
+/* A write of "data", or of zeros. */
+struct change {
+  struct checksums_change of;
+  struct store *store;
+  bool punch, fast; /* as for store_zero */
+};
+
+static int
+change_data (struct change *change)
+{
+  struct store *store = change->store;
+  int r;
+
+  change->of.opaque = change;
+  if (detector_begin_writes (store->detector) == -1)
+    return -1;
+  identity_note_write (store, change->of.offset, change->of.length);
+  sampler_before_write (store, change->of.offset, change->of.length);
+  do
+    r = store->checksums != NULL
+      ? checksums_change (store->checksums, &change->of)
+      : change->of.apply (change);
+  while (r == -1 && make_room (store));
+  return without_mismatch (r);
+}
+
+static int
+apply_write (void *opaque)
+{
+  const struct change *change = opaque;
+  struct store *store = change->store;
+  const uint8_t *buffer = change->of.data;
+  const uint64_t offset = change->of.offset, length = change->of.length;
+
+  store_begin_change (store);
+  bool followed = detector_before_write (store->detector, buffer, offset,
+                                         length);
+  int r = write_pieces (store, buffer, offset, length);
+
+  commit_note_write (store->commit);
+  note_data (store, offset, length);
+  if (followed)
+    detector_after_write (store->detector);
+  store_end_change (store, r, buffer, offset, length);
+  return r;
+}
+
 int
 store_overwrite (struct store *store, const void *buffer, uint64_t offset,
                  uint64_t length)
 {
-  bool followed;
-  int r;
+  struct change change = { .of = { .data = buffer,
+                                   .offset = offset,
+                                   .length = length,
+                                   .apply = apply_write },
+                           .store = store };
+  int r = change_data (&change);
 
-  if (detector_begin_writes (store->detector) == -1)
-    return -1;
-  identity_note_write (store, offset, length);
-  sampler_before_write (store, offset, length);
-  do {
-    store_begin_change (store);
-    followed = detector_before_write (store->detector, buffer, offset, length);
-    r = write_pieces (store, buffer, offset, length);
-    commit_note_write (store->commit);
-    note_data (store, offset, length);
-    if (followed)
-      detector_after_write (store->detector);
-    store_end_change (store, r, buffer, offset, length);
-  } while (r == -1 && make_room (store));
   if (r == 0)
     sampler_after_write (store, buffer, offset, length);
   sync_progress_note_write (store->progress, offset);
@@ -396,6 +484,8 @@ store_blocks_are_whole (const struct store *store)
   struct statfs fs;
   int bytes = 0;
 
+  if (store->checksums != NULL)
+    return true;
   if (store->is_device)
     return ioctl (store->fd, BLKBSZGET, &bytes) == 0 && bytes == STORE_BLOCK;
   return !store->is_nfs && fstatfs (store->fd, &fs) == 0 &&
@@ -620,39 +710,56 @@ zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   return r;
 }
 
+static int
+apply_zero (void *opaque)
+{
+  const struct change *change = opaque;
+  struct store *store = change->store;
+  const uint64_t offset = change->of.offset, length = change->of.length;
+
+  store_begin_change (store);
+  bool followed = detector_before_write (store->detector, NULL, offset, length);
+
+  if (store->allocation != NULL)
+    allocation_remove (store->allocation, offset, length);
+  int r = zero (store, offset, length, change->punch, change->fast);
+
+  data_run_forget (store->data_run);
+  commit_note_write (store->commit);
+  if (r == -1)
+    note_data (store, offset, length);
+  if (followed)
+    detector_after_write (store->detector);
+  store_end_change (store, r, NULL, offset, length);
+  return r;
+}
+
 int
 store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
             bool fast)
 {
-  bool followed;
-  int r;
-
   check_range (store, offset, length);
   if (length == 0)
     return 0;
   /* Zeros without a hole would take space, but a hole reads the same. */
   if (!punch && store->margin == MARGIN_SYSTEM)
     punch = store_check_margin (store, length) == -1;
-  if (detector_begin_writes (store->detector) == -1 ||
-      store_keep_old (store, offset, length, true) == -1)
-    return -1;
-  identity_note_write (store, offset, length);
-  sampler_before_write (store, offset, length);
-  do {
-    store_begin_change (store);
-    followed = detector_before_write (store->detector, NULL, offset, length);
-    if (store->allocation != NULL)
-      allocation_remove (store->allocation, offset, length);
-    r = zero (store, offset, length, punch, fast);
-    data_run_forget (store->data_run);
-    commit_note_write (store->commit);
-    if (r == -1)
-      note_data (store, offset, length);
-    if (followed)
-      detector_after_write (store->detector);
-    store_end_change (store, r, NULL, offset, length);
-  } while (r == -1 && make_room (store));
-  return r == 0 ? unreadable_was_written (store, offset, length) : -1;
+  struct change change = {
+    .of = { .offset = offset,
+            .length = length,
+            .leaves_holes = !store->is_device &&
+              store_zero_is_fast (store, punch),
+            .apply = apply_zero },
+    .store = store,
+    .punch = punch,
+    .fast = fast,
+  };
+
+  return detector_begin_writes (store->detector) == 0 &&
+      store_keep_old (store, offset, length, true) == 0 &&
+      change_data (&change) == 0
+    ? unreadable_was_written (store, offset, length)
+    : -1;
 }
 
 /* --- shared blocks ----------------------------------------------------- */
@@ -709,6 +816,37 @@ grow_device (struct store *store, uint64_t size, uint64_t *device_bytes)
   return 0;
 }
 
+/* Lets the metadata and the checksums cover SIZE bytes, with a region map of
+ * PAGES.  The new pages of the map replace the marks, which move behind them.
+ */
+static int
+resize_metadata (struct store *store, uint64_t size, uint32_t pages)
+{
+  struct checksums *checksums = store->checksums;
+
+  if (checksums != NULL)
+    checksums_begin_save (checksums);
+  int r = metafile_grow (store->meta, size, store->pages);
+
+  if (r == 0 && store->pages < pages)
+    store->pages = pages;
+  if (checksums == NULL)
+    return r;
+  int saved = errno;
+
+  if (checksums_resize (checksums, r == 0 ? size : store->size,
+                        !store->is_device) == -1) {
+    saved = errno;
+    r = -1;
+  }
+  /* Without valid marks, the next start computes the checksums again. */
+  checksums_end_save (checksums,
+                      checksums_write_marks (checksums) == 0 &&
+                        metafile_sync (store->meta) == 0);
+  errno = saved;
+  return r;
+}
+
 int
 store_grow (struct store *store, uint64_t size, uint64_t *device_bytes)
 {
@@ -723,18 +861,18 @@ store_grow (struct store *store, uint64_t size, uint64_t *device_bytes)
   }
   /* The smaller size counts, so that store_is_whole does not report an error.
    */
-  if (size < store->size)
+  if (size < store->size) {
     store->size = size;
+    resize_metadata (store, size, pages);
+  }
   store_begin_change (store);
   r = store->is_device ? grow_device (store, size, device_bytes)
                        : ftruncate (store->fd, (off_t) size);
   store_end_change (store, r, NULL, 0, 0);
   if (r == -1 || store_sync (store) == -1 ||
-      metafile_grow (store->meta, size, store->pages) == -1)
+      resize_metadata (store, size, pages) == -1)
     return -1;
   store->size = size;
-  if (store->pages < pages)
-    store->pages = pages;
   return 0;
 }
 
@@ -863,6 +1001,7 @@ store_save_record (struct store *store, const struct gen_record *record)
   if (detector_begin_writes (store->detector) == -1)
     return -1;
   detector_note_times (store->detector);
+  store->sums.has_peer = record->both;
   return metafile_save_record (store->meta, record);
 }
 
@@ -874,12 +1013,16 @@ store_save_pages (struct store *store, uint32_t first, uint32_t count,
   if (detector_begin_writes (store->detector) == -1 ||
       identity_before_map_write (store, first, count, bits) == -1)
     return -1;
-  if (first > 0)
-    return metafile_save_pages (store->meta, first, count, bits, counts);
-  detector_note_times (store->detector);
-  sampler_begin_save (store);
-  int r = metafile_save_pages (store->meta, 0, count, bits, counts);
+  bool has_marks = sums_begin_map_save (store, first, count, bits);
 
-  sampler_end_save (store, r == 0);
+  if (first == 0) {
+    detector_note_times (store->detector);
+    sampler_begin_save (store);
+  }
+  int r = metafile_save_pages (store->meta, first, count, bits, counts);
+
+  if (first == 0)
+    sampler_end_save (store, r == 0);
+  sums_end_map_save (store, has_marks && r == 0);
   return r;
 }

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "commit-fdatasync.h"
+#include "format/block-choice.h"
 #include "format/generation.h"
 #include "format/meta.h"
 #include "base/latency.h"
@@ -30,6 +31,11 @@ enum {
 };
 
 enum store_cache { STORE_CACHE_DEFAULT, STORE_CACHE_NONE };
+enum store_checksums_mode {
+  STORE_CHECKSUMS_AUTO, /* unless the file system has its own */
+  STORE_CHECKSUMS_YES,
+  STORE_CHECKSUMS_NO,
+};
 
 struct store_config {
   const char *file; /* data: a regular file or block device */
@@ -39,6 +45,9 @@ struct store_config {
   bool existing;        /* a new volume uses the present content of the file */
   bool moved; /* the disk is accepted although it was not recognized */
   enum store_cache cache;
+  enum store_checksums_mode checksums;
+  /* The memory for the checksums, until store_close.  NULL turns them off. */
+  struct checksum_cache *checksum_cache;
   /* Called if the data may have changed since the last run, before the metadata
    * accepts that data.  May be NULL.
    */
@@ -142,7 +151,9 @@ int store_share (struct store *store, uint64_t offset, uint64_t length, int fd,
                  uint64_t at);
 uint64_t store_share_unit (const struct store *store);
 
-/* Returns -1 with errno if the range is unreadable, or store_check fails. */
+/* Returns -1 with errno if the range is unreadable, or store_check fails.  Here
+ * and below, a block that fails its checksum counts as unreadable.
+ */
 int store_read (struct store *store, void *buffer, uint64_t offset,
                 uint64_t length);
 /* Like store_read, but only from the page cache.  Returns false if the data is
@@ -176,6 +187,8 @@ void store_report_to (struct store *store, struct read_permit *permit);
  * fileio_take_writeback_error.  Returns -1 if the file cannot be used so.
  */
 int store_open_for_reader (struct store *store);
+/* The same for the file of the checksums.  Returns -1 if they are off. */
+int store_open_sums_for_reader (struct store *store);
 
 /* Can a single bad sector be the reason of this error? */
 bool store_is_medium_error (int error);
@@ -191,16 +204,49 @@ int store_read_blocks (struct store *store, void *buffer, uint64_t offset,
  */
 int store_rewrite (struct store *store, const void *content, uint64_t offset,
                    uint64_t length);
+/* Describes the block at OFFSET, even if it is unreadable. */
+void store_inspect (struct store *store, uint64_t offset,
+                    struct block_copy *copy);
 /* May store_rewrite write a whole block while other threads write to a part of
- * it?  True if the file system writes only whole blocks: then the others get an
- * error until the block was rewritten.
+ * it?  True if the others get an error until the block was rewritten.  That is
+ * so with checksums, and if the file system writes only whole blocks.
  */
 bool store_blocks_are_whole (const struct store *store);
 /* Records that no copy has the content of this range.  Reading it returns an
  * error until it is written, also after a restart.  This is durable when the
- * call returns 0.
+ * call returns 0, unless the superblock's list is full.  The checksums then
+ * record it, and a crash can lose that like any checksum.
  */
 int store_invalidate (struct store *store, uint64_t offset, uint64_t length);
+
+/* Like store_rewrite, for the best bytes of a block that no copy has. */
+int store_accept (struct store *store, const void *content, uint64_t offset,
+                  uint64_t length);
+
+struct store_checksums {
+  const char *off_why; /* NULL if they are on */
+  /* Data that waits for its checksums; an upper bound. */
+  uint64_t uncovered_bytes;
+  /* Blocks that have failed their checksum and were written again. */
+  uint64_t repaired_blocks;
+};
+struct store_checksums store_checksums (struct store *store);
+/* Sets *CRC to the CRC32C of a range of whole blocks, without reading them.
+ * Returns false if a checksum is unknown.
+ */
+bool store_checksum_of (struct store *store, uint64_t offset, uint64_t length,
+                        uint32_t *crc);
+/* Do the checksums from before the last crash tell an older data file from
+ * newer writes?  After a power cut, they can be older than flushed data.
+ */
+bool store_trusts_hints (const struct store *store);
+/* Writes the checksums to their file.  One thread calls this each second. */
+void store_poll_checksums (struct store *store, uint64_t now_ms);
+/* Computes the missing checksums for a few MiB.  Returns the bytes that it has
+ * read, or -1.  One thread calls this while the first function returns true.
+ */
+bool store_may_fill_checksums (const struct store *store);
+int64_t store_fill_checksums (struct store *store);
 
 /* Saves the list of unreadable blocks, so that the status shows it after a
  * restart.  Call this now and then.

@@ -13,6 +13,8 @@
  *
  * If the data file is too short, or the disk has errors everywhere, the whole
  * disk counts as failed.  Repairing single blocks would only hide such a fault.
+ * Blocks that fail their checksum never count for that: the checksums remember
+ * them, so they are listed only while there is room.
  */
 #include "unreadable.h"
 
@@ -23,11 +25,13 @@
 #include "base/clock.h"
 #include "format/zeros.h"
 #include "base/fileio.h"
+#include "change-detector.h"
 #include "store-internal.h"
 #include "store.h"
 
 enum {
   RANGES_MAX = META_UNREADABLE / 2, /* a write may split a range in two */
+  MISMATCH_RANGES_MAX = RANGES_MAX / 2,
   HOUR_MS = 3600 * 1000,
 };
 
@@ -109,6 +113,20 @@ replace (struct meta_unreadable *list, uint64_t offset, uint64_t length,
   if (fits)
     *list = next;
   return fits;
+}
+
+/* Removes a range from LIST.  If there is no room to split a range that was
+ * only seen, all of that goes: its next read finds the errors again.
+ */
+static bool
+remove_range (struct meta_unreadable *list, uint64_t offset, uint64_t length)
+{
+  if (replace (list, offset, length, (struct meta_range){ 0 }))
+    return true;
+  const struct meta_range split = list->ranges[find (list, offset)];
+
+  return !split.invalid &&
+    replace (list, split.offset, split.length, (struct meta_range){ 0 });
 }
 
 /* Returns true if a range in LIST overlaps the given range.  If INVALID is
@@ -243,9 +261,7 @@ unreadable_was_written (struct store *store, uint64_t offset, uint64_t length)
 
     /* The new content must be durable before the range counts as valid. */
     r = invalid ? store_sync (store) : 0;
-    if (r == 0 &&
-        !replace (&unreadable->list, offset, length,
-                  (struct meta_range){ 0 })) {
+    if (r == 0 && !remove_range (&unreadable->list, offset, length)) {
       errno = EIO;
       r = -1;
     }
@@ -303,6 +319,20 @@ note_locked (struct unreadable *unreadable, uint64_t offset, uint64_t length)
   return true;
 }
 
+/* The lock is held. */
+static void
+note_mismatch_locked (struct unreadable *unreadable, uint64_t offset,
+                      uint64_t length)
+{
+  struct meta_unreadable *list = &unreadable->list;
+
+  if (list->count < MISMATCH_RANGES_MAX &&
+      !overlaps (list, offset, length, false) &&
+      replace (list, offset, length,
+               (struct meta_range){ .offset = offset, .length = length }))
+    note_list_changed (unreadable);
+}
+
 /* Reads the range block by block, to find those that cannot be read. */
 static int
 find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
@@ -314,15 +344,21 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
 
   for (at = 0; at < length && below_limit; at += part) {
     part = length - at < STORE_BLOCK ? length - at : STORE_BLOCK;
-    if (store_read (store, buffer + at, offset + at, part) == 0)
+    if (store_read_checked (store, buffer + at, offset + at, part) == 0)
       continue;
-    if (!store_is_medium_error (errno) || store_check (store) == -1)
+    bool is_mismatch = errno == CHECKSUMS_MISMATCH;
+
+    if ((!is_mismatch && !store_is_medium_error (errno)) ||
+        store_check (store) == -1)
       return -1;
     *bad |= UINT64_C (1) << at / STORE_BLOCK;
     if (unreadable_is_invalid (store, offset + at, part))
       continue; /* the block is marked invalid; this is not a disk error */
     pthread_mutex_lock (&unreadable->lock);
-    below_limit = note_locked (unreadable, offset + at, part);
+    if (is_mismatch)
+      note_mismatch_locked (unreadable, offset + at, part);
+    else
+      below_limit = note_locked (unreadable, offset + at, part);
     pthread_mutex_unlock (&unreadable->lock);
   }
   errno = EIO;
@@ -366,6 +402,39 @@ store_rewrite (struct store *store, const void *content, uint64_t offset,
     : -1;
 }
 
+int
+store_accept (struct store *store, const void *content, uint64_t offset,
+              uint64_t length)
+{
+  /* Unlike a repair, this changes the volume. */
+  if (store_keep_old (store, offset, length, false) == -1 ||
+      (store->checksums != NULL &&
+       checksums_forget (store->checksums, offset, length, true) == -1))
+    return -1;
+  return store_rewrite (store, content, offset, length);
+}
+
+void
+store_inspect (struct store *store, uint64_t offset, struct block_copy *copy)
+{
+  uint64_t left = store->size - offset;
+  uint64_t length = left < STORE_BLOCK ? left : STORE_BLOCK;
+
+  *copy = (struct block_copy){ .state = BLOCK_UNREADABLE };
+  if (store->checksums != NULL)
+    checksums_inspect (store->checksums, offset, copy);
+  else if (store_read_data (store, copy->data, offset, length, true) == 0)
+    copy->state = BLOCK_GOOD;
+  if (copy->state != BLOCK_UNREADABLE &&
+      unreadable_is_invalid (store, offset, length)) {
+    copy->state = BLOCK_LOST;
+    copy->has_sum = copy->is_hint = false;
+  }
+  if (copy->state == BLOCK_LOST &&
+      memcmp (copy->data, filling, sizeof filling) == 0)
+    copy->state = BLOCK_UNREADABLE;
+}
+
 /* Does the range have readable data that may help a manual recovery, even if it
  * is old?  Then it is not overwritten.
  */
@@ -395,18 +464,26 @@ store_invalidate (struct store *store, uint64_t offset, uint64_t length)
   /* Durably mark the range as invalid before overwriting it. */
   pthread_mutex_lock (&unreadable->lock);
   errno = EIO;
-  if (unreadable->list.count < RANGES_MAX &&
-      replace (&unreadable->list, offset, length, range)) {
+  bool is_listed = unreadable->list.count < RANGES_MAX &&
+    replace (&unreadable->list, offset, length, range);
+
+  if (is_listed) {
     note_list_changed (unreadable);
     r = save_locked (store);
   }
   pthread_mutex_unlock (&unreadable->lock);
+  if (!is_listed && store->checksums != NULL)
+    r = 0;
   for (at = 0; at < length && r == 0; at += part) {
     part = length - at < STORE_BLOCK ? length - at : STORE_BLOCK;
     if (!is_worth_keeping (store, offset + at, part))
       r = store_overwrite (store, block, offset + at, part);
   }
-  return r;
+  if (r == -1 || store->checksums == NULL)
+    return r;
+  return detector_begin_writes (store->detector) == 0
+    ? checksums_forget (store->checksums, offset, length, !is_listed)
+    : -1;
 }
 
 void

@@ -16,7 +16,7 @@
  *      80  u32  born_ns
  *      84  u32  changed_ns
  *      88  u32  counted      the node's write counter (meta.c)
- *      92  u32  0
+ *      92  u32  checksums    their id; 0: this run keeps none
  *      96  count blocks of 32 bytes: u64 offset, a multiple of 4096;
  *          3 u64 hashes (XXH3), newest first, 0: none
  *          zeros
@@ -45,6 +45,7 @@ enum {
   AT_BORN_NS = 80,
   AT_CHANGED_NS = 84,
   AT_COUNTED = 88,
+  AT_CHECKSUMS = 92,
   AT_BLOCKS = 96,
   BLOCK = 8 + 8 * FINGERPRINT_HASHES,
   AT_SAMPLES = AT_BLOCKS + FINGERPRINT_BLOCKS * BLOCK,
@@ -76,6 +77,7 @@ fingerprint_encode (const struct fingerprint *fingerprint,
   put_u32 (slot + AT_FLAGS, fingerprint->stopped ? FLAG_STOPPED : 0);
   put_u32 (slot + AT_COUNT, fingerprint->count);
   put_u32 (slot + AT_COUNTED, fingerprint->counted);
+  put_u32 (slot + AT_CHECKSUMS, fingerprint->checksums_id);
   put_u64 (slot + AT_INODE, file->inode);
   put_u64 (slot + AT_BORN_S, file->born_s);
   put_u64 (slot + AT_CHANGED_S, file->changed_s);
@@ -115,6 +117,7 @@ decode (const uint8_t *slot, struct fingerprint *fingerprint)
   fingerprint->stopped = (get_u32 (slot + AT_FLAGS) & FLAG_STOPPED) != 0;
   fingerprint->count = get_u32 (slot + AT_COUNT);
   fingerprint->counted = get_u32 (slot + AT_COUNTED);
+  fingerprint->checksums_id = get_u32 (slot + AT_CHECKSUMS);
   file->inode = get_u64 (slot + AT_INODE);
   file->born_s = get_u64 (slot + AT_BORN_S);
   file->changed_s = get_u64 (slot + AT_CHANGED_S);

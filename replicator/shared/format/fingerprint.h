@@ -49,12 +49,13 @@ struct signature_block {
 };
 
 struct fingerprint {
-  uint64_t number;    /* counts saves of the fingerprint; 0: none exists */
-  uint64_t sequence;  /* superblock sequence number at this save */
-  uint32_t counted;   /* the node's write counter at this save */
-  uint64_t written_s; /* time of this save, in seconds since 1970 */
-  uint8_t boot[16];   /* the kernel's boot id */
-  bool stopped;       /* clean shutdown: no write has followed "file" */
+  uint64_t number;       /* counts saves of the fingerprint; 0: none exists */
+  uint64_t sequence;     /* superblock sequence number at this save */
+  uint32_t counted;      /* the node's write counter at this save */
+  uint64_t written_s;    /* time of this save, in seconds since 1970 */
+  uint8_t boot[16];      /* the kernel's boot id */
+  bool stopped;          /* clean shutdown: no write has followed "file" */
+  uint32_t checksums_id; /* of those that this run keeps; 0: none */
   struct file_times file;
   uint32_t count;
   struct signature_block blocks[FINGERPRINT_BLOCKS];

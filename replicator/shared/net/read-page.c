@@ -106,13 +106,15 @@ ssize_t
 read_page_send (int socket, const void *bytes, size_t length,
                 struct read_files files)
 {
-  union control control = { .header = { .cmsg_len = CMSG_LEN (sizeof files),
+  const size_t used = sizeof files - (files.sums == -1 ? sizeof (int) : 0);
+  union control control = { .header = { .cmsg_len = CMSG_LEN (used),
                                         .cmsg_level = SOL_SOCKET,
                                         .cmsg_type = SCM_RIGHTS } };
   struct iovec vector = { (void *) bytes, length };
-  const struct msghdr message = message_of (&vector, &control);
+  struct msghdr message = message_of (&vector, &control);
   ssize_t count = -1;
 
+  message.msg_controllen = CMSG_SPACE (used);
   memcpy (control.bytes + CMSG_LEN (0), &files, sizeof files);
   if (files.page != -1 && files.data != -1)
     count = sendmsg (socket, &message, MSG_NOSIGNAL);
@@ -126,10 +128,13 @@ read_page_receive (int socket, void *bytes, size_t size,
   union control control;
   struct iovec vector = { bytes, size };
   struct msghdr message = message_of (&vector, &control);
+
+  /* The padding must not let in a further descriptor. */
+  message.msg_controllen = CMSG_LEN (sizeof *files);
   ssize_t count = recvmsg (socket, &message, MSG_CMSG_CLOEXEC);
   const struct cmsghdr *header = count > 0 ? CMSG_FIRSTHDR (&message) : NULL;
 
-  /* At the limit of descriptors, only the first one may arrive. */
+  /* At the limit of descriptors, only the first ones may arrive. */
   if (header != NULL && header->cmsg_level == SOL_SOCKET &&
       header->cmsg_type == SCM_RIGHTS) {
     read_page_close_files (files);
@@ -143,4 +148,5 @@ read_page_close_files (struct read_files *files)
 {
   close_file (&files->page);
   close_file (&files->data);
+  close_file (&files->sums);
 }

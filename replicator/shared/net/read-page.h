@@ -10,6 +10,7 @@
 #include <sys/types.h>
 
 #include "base/latency.h"
+#include "format/checksum-page.h"
 #include "format/read-permit.h"
 
 /* A change of this struct or of its meaning needs a new READ_PAGE_VERSION. */
@@ -22,6 +23,7 @@ struct read_page {
    */
   pthread_mutex_t alive;
   struct latency_totals reads; /* the node's statistics; both sides add */
+  struct checksum_cache checksums;
 };
 
 #define READ_PAGE_VERSION (UINT64_C (1) << 32 | sizeof (struct read_page))
@@ -38,10 +40,10 @@ void read_page_free (struct read_page *page);
 bool read_page_is_alive (struct read_page *page);
 
 struct read_files {
-  int page, data; /* -1: none */
+  int page, data, sums; /* -1: none */
 };
 
-#define READ_FILES_NONE ((struct read_files){ -1, -1 })
+#define READ_FILES_NONE ((struct read_files){ -1, -1, -1 })
 
 /* Like send and recv on a unix socket.  FILES travel with the bytes if that is
  * possible.  The kernel closes them if the receiver uses a plain recv.

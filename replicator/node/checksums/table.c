@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * table.c: the pages of checksums, in the cache and in their file.
+ *
+ * A page that cannot be read, written or synced loses its checksums.  A failed
+ * sync is not repeated: the pages are computed and written again.
+ */
+#include "internal.h"
+
+static struct checksum_label
+label_of (const struct checksums *checksums, enum checksum_kind kind,
+          uint32_t number)
+{
+  return (struct checksum_label){ .kind = kind,
+                                  .id = checksums->id,
+                                  .number = number };
+}
+
+/* ------------------------------------------------------------ the header */
+
+bool
+table_read_header (struct checksums *checksums)
+{
+  uint8_t bytes[CHECKSUM_PAGE];
+
+  checksums->header = label_of (checksums, CHECKSUM_HEADER, 0);
+  return checksums->io->read (checksums->opaque, FILE_SUMS, bytes, 0,
+                              sizeof bytes, true) == 0 &&
+    checksum_get_label (bytes, &checksums->header);
+}
+
+/* Records the present saves of the marks, and adds SYNCS.  Returns the new
+ * number of syncs in *TOTAL, if that is not NULL.
+ */
+static int
+update_header (struct checksums *checksums, uint64_t syncs, uint64_t *total)
+{
+  struct checksum_label label = label_of (checksums, CHECKSUM_HEADER, 0);
+  int r = 0;
+
+  pthread_mutex_lock (&checksums->header_lock);
+  label.saves = checksums->durable_saves;
+  label.syncs = checksums->header.syncs + syncs;
+  if (syncs > 0 || label.saves != checksums->header.saves) {
+    uint8_t bytes[CHECKSUM_PAGE] = { 0 };
+
+    checksum_put_label (bytes, &label);
+    r = checksums->io->write_page (checksums->opaque, FILE_SUMS, bytes, 0);
+  }
+  if (r == 0)
+    checksums->header = label;
+  pthread_mutex_unlock (&checksums->header_lock);
+  if (total != NULL)
+    *total = label.syncs;
+  return r;
+}
+
+void
+table_find_pages (struct checksums *checksums)
+{
+  for (uint64_t page = 0; page < checksums->pages; page++) {
+    uint64_t at = checksums->io->next_data (checksums->opaque, FILE_SUMS,
+                                            checksum_page_offset (page));
+
+    page = at / CHECKSUM_PAGE - 1;
+    if (page < checksums->pages)
+      page_set (checksums, PAGE_PRESENT, (uint32_t) page);
+  }
+}
+
+/* ------------------------------------------------------------- the slots */
+
+static uint32_t
+page_in (const struct checksums *checksums, uint32_t slot)
+{
+  return checksums->cache->tags[slot].page - 1;
+}
+
+static void
+doubt_stored (struct checksums *checksums, uint32_t page)
+{
+  pthread_mutex_lock (&checksums->lock);
+  pages_set (checksums, PAGE_DOUBTFUL, page, true);
+  pages_set (checksums, PAGE_TO_FILL, page, true);
+  pthread_mutex_unlock (&checksums->lock);
+}
+
+/* Writes the page in SLOT, whose lock is held, if it has changed. */
+static int
+write_slot (struct checksums *checksums, uint32_t slot)
+{
+  const uint32_t page = page_in (checksums, slot);
+  struct checksum_label label = label_of (checksums, CHECKSUM_SUMS, page);
+  uint8_t bytes[CHECKSUM_PAGE];
+
+  if (!checksums->slots[slot].is_dirty)
+    return 0;
+  label.saves = checksums->durable_saves;
+  checksum_cache_encode (checksums->cache, page, bytes);
+  checksum_put_label (bytes, &label);
+  int r = update_header (checksums, 0, NULL) == 0
+    ? checksums->io->write_page (checksums->opaque, FILE_SUMS, bytes,
+                                 checksum_page_offset (page))
+    : -1;
+
+  page_set (checksums, PAGE_UNSYNCED, page);
+  if (r == 0)
+    checksums->slots[slot].is_dirty = false;
+  else
+    checksums->has_failed = true;
+  return r;
+}
+
+static bool
+read_page (struct checksums *checksums, uint32_t page,
+           uint8_t bytes[CHECKSUM_PAGE])
+{
+  struct checksum_label label = label_of (checksums, CHECKSUM_SUMS, page);
+
+  return checksums->io->read (checksums->opaque, FILE_SUMS, bytes,
+                              checksum_page_offset (page), CHECKSUM_PAGE,
+                              true) == 0 &&
+    checksum_get_label (bytes, &label) &&
+    label.saves <= checksums->durable_saves;
+}
+
+/* Brings PAGE into its slot, whose lock is held. */
+static void
+load (struct checksums *checksums, uint32_t page)
+{
+  const uint32_t slot = page % CHECKSUM_SLOTS;
+  uint8_t bytes[CHECKSUM_PAGE];
+
+  if (page_in (checksums, slot) == page)
+    return;
+  if (write_slot (checksums, slot) == -1)
+    doubt_stored (checksums, page_in (checksums, slot));
+  pthread_mutex_lock (&checksums->lock);
+  bool is_present = pages_test (checksums, PAGE_PRESENT, page);
+  bool is_doubtful = pages_test (checksums, PAGE_DOUBTFUL, page);
+
+  pages_set (checksums, PAGE_PRESENT, page, true);
+  pages_set (checksums, PAGE_DOUBTFUL, page, false);
+  pthread_mutex_unlock (&checksums->lock);
+  bool is_valid = is_present && read_page (checksums, page, bytes);
+
+  checksum_cache_load (checksums->cache, page, is_valid ? bytes : NULL);
+  if (is_doubtful)
+    checksum_cache_doubt (checksums->cache, page);
+  if (is_present && !is_valid)
+    page_set (checksums, PAGE_TO_FILL, page);
+  checksums->slots[slot].is_dirty = is_doubtful || !is_valid;
+}
+
+void
+table_get (struct checksums *checksums, struct checksum_run run,
+           struct checksum_chunk *chunk)
+{
+  const uint32_t page = page_of_block (run.first);
+  struct slot *slot = &checksums->slots[page % CHECKSUM_SLOTS];
+
+  pthread_mutex_lock (&checksums->lock);
+  bool is_present = pages_test (checksums, PAGE_PRESENT, page);
+
+  pthread_mutex_unlock (&checksums->lock);
+  if (!is_present) {
+    *chunk = (struct checksum_chunk){ 0 };
+    return;
+  }
+  pthread_mutex_lock (&slot->lock);
+  load (checksums, page);
+  checksum_cache_get (checksums->cache, run, chunk);
+  pthread_mutex_unlock (&slot->lock);
+}
+
+void
+table_put (struct checksums *checksums, struct checksum_run run,
+           const struct checksum_chunk *chunk)
+{
+  const uint32_t page = page_of_block (run.first);
+  struct slot *slot = &checksums->slots[page % CHECKSUM_SLOTS];
+
+  pthread_mutex_lock (&slot->lock);
+  load (checksums, page);
+  checksum_cache_put (checksums->cache, run, chunk);
+  atomic_store_explicit (&slot->is_dirty, true, memory_order_release);
+  pthread_mutex_unlock (&slot->lock);
+}
+
+void
+table_doubt (struct checksums *checksums, uint32_t page)
+{
+  struct slot *slot = &checksums->slots[page % CHECKSUM_SLOTS];
+
+  pthread_mutex_lock (&slot->lock);
+  if (page_in (checksums, page % CHECKSUM_SLOTS) == page) {
+    checksum_cache_doubt (checksums->cache, page);
+    slot->is_dirty = true;
+    page_set (checksums, PAGE_TO_FILL, page);
+  }
+  else
+    doubt_stored (checksums, page);
+  pthread_mutex_unlock (&slot->lock);
+}
+
+/* ---------------------------------------------------------- to the disk */
+
+int
+table_write_out (struct checksums *checksums)
+{
+  int r = 0;
+
+  for (uint32_t i = 0; i < CHECKSUM_SLOTS && r == 0; i++)
+    if (checksums->slots[i].is_dirty) {
+      pthread_mutex_lock (&checksums->slots[i].lock);
+      r = write_slot (checksums, i);
+      pthread_mutex_unlock (&checksums->slots[i].lock);
+    }
+  return r;
+}
+
+void
+checksums_write_out (struct checksums *checksums)
+{
+  table_write_out (checksums);
+}
+
+/* Moves PAGE_UNSYNCED to PAGE_SYNCING.  Returns false if no page has it. */
+static bool
+take_unsynced (struct checksums *checksums)
+{
+  uint32_t page = 0, count = 0;
+
+  pthread_mutex_lock (&checksums->lock);
+  for (; (page = pages_next (checksums, PAGE_UNSYNCED, page)) != NO_PAGE;
+       count++) {
+    pages_set (checksums, PAGE_UNSYNCED, page, false);
+    pages_set (checksums, PAGE_SYNCING, page, true);
+  }
+  pthread_mutex_unlock (&checksums->lock);
+  return count > 0;
+}
+
+static void
+end_sync (struct checksums *checksums, bool has_failed)
+{
+  uint32_t page = 0;
+
+  /* The error may also stand for a page that was written meanwhile. */
+  if (has_failed)
+    take_unsynced (checksums);
+  while ((page = page_next (checksums, PAGE_SYNCING, page)) != NO_PAGE) {
+    if (has_failed)
+      table_doubt (checksums, page);
+    pthread_mutex_lock (&checksums->lock);
+    pages_set (checksums, PAGE_SYNCING, page, false);
+    pthread_mutex_unlock (&checksums->lock);
+  }
+  checksums->has_failed = has_failed;
+}
+
+int
+table_sync (struct checksums *checksums)
+{
+  uint64_t syncs;
+  int r = 0;
+
+  pthread_mutex_lock (&checksums->syncing);
+  if (take_unsynced (checksums) || checksums->has_failed ||
+      checksums->durable_syncs == 0) {
+    r = update_header (checksums, 1, &syncs) == 0
+      ? checksums->io->sync (checksums->opaque, FILE_SUMS)
+      : -1;
+    int saved = errno;
+
+    if (r == 0)
+      checksums->durable_syncs = syncs;
+    end_sync (checksums, r == -1);
+    errno = saved;
+  }
+  pthread_mutex_unlock (&checksums->syncing);
+  return r;
+}
