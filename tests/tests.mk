@@ -39,7 +39,7 @@ $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: \
   CPPFLAGS_ALL += -Itests $(CFLAGS_DUETCTL)
 
 # Optimizing a unit test takes longer than running it, except for large models.
-MODELS := %/check-decide.c %/check-speed.c \
+MODELS := %/check-checksum-sim.c %/check-decide.c %/check-speed.c \
   %/check-snapshot.c %/check-snapshot-receive.c
 $(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 
@@ -235,7 +235,7 @@ VERDICT := $(wildcard $(patsubst %,replicator/shared/health/%.c,verdict* \
 
 .PHONY: tidy-built
 tidy-built: $(call obj,$(PURE) $(VERDICT) $(DUETCTL_SRC))
-	@SOURCES='$(SOURCES)' MUTABLE='$(PURE) $(CLUSTER_MUTABLE)' \
+	@SOURCES='$(SOURCES)' MUTABLE='$(MUTABLE) $(CLUSTER_MUTABLE)' \
 	  PURE='$(call obj,$(PURE) replicator/duetctl/mirror/life.c)' \
 	  VERDICT='$(call obj,$(VERDICT))' \
 	  DUETCTL='$(call obj,$(DUETCTL_SRC))' tests/tidy.sh

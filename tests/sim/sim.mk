@@ -45,12 +45,13 @@ sim-built: $(BUILD)/sim
 
 # Planted bugs that the simulator must catch; MUTANTS: only these.
 MUTANTS ?=
+MUTABLE := $(PURE) $(wildcard replicator/node/checksums/*.c)
 # A mutated source is compiled in another folder, but needs the same headers.
 own_folders = $(addprefix -I,$(sort $(dir $(PURE) $(CLUSTER_MUTABLE))))
 mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   EXPLORE_OBJECTS='$(call checkobj,$(EXPLORE_SRC)) $(EXPLORE_WRAP)' \
   STORY_OBJECTS='$(call checkobj,$(STORY_SRC) $(WORLD_SRC))' \
-  SOURCES='$(PURE)' CLUSTER_OBJECTS='$(CLUSTER_SIM_OBJ)' \
+  SOURCES='$(MUTABLE)' CLUSTER_OBJECTS='$(CLUSTER_SIM_OBJ)' \
   CLUSTER_SOURCES='$(CLUSTER_MUTABLE) $(filter replicator/duetctl/%,$(PURE))' \
   CLUSTER_LIBS='$(CLUSTER_SIM_LIBS)' \
   LIBS='$(BUILD)/libduet-check.a $(LIBS_DUETCTL) $(LIBS_CORE) $(LIBS_CHECK)' \

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "format/zeros.h"
-#include "internal.h"
+#include "checksums/internal.h"
 
 /* Reads COUNT blocks, and pads the end of the volume with zeros. */
 static int

@@ -6,7 +6,12 @@
  */
 #include <stdlib.h>
 
-#include "internal.h"
+#include "checksums/internal.h"
+
+/* A backup may have counters that a power cut has taken.  A start skips them,
+ * so that they never stand for other content.
+ */
+enum { COUNTER_GAP = 1 << 24 };
 
 static struct checksums *
 allocate (const struct checksums_config *config)
@@ -74,8 +79,10 @@ load_stored (struct checksums *checksums)
   if (!table_read_header (checksums) || !marks_load (checksums, &marks) ||
       !checksum_labels_fit (&checksums->header, &marks))
     return false;
-  checksums->durable_saves = checksums->saves = marks.saves;
+  checksums->durable_saves = marks.saves;
   checksums->durable_syncs = marks.syncs;
+  checksums->saves = marks.saves + COUNTER_GAP;
+  checksums->syncs = checksums->header.syncs + COUNTER_GAP;
   table_find_pages (checksums);
   checksums_doubt_recent (checksums);
   return true;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "internal.h"
+#include "checksums/internal.h"
 
 struct filling {
   struct checksums *checksums;

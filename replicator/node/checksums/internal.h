@@ -73,6 +73,7 @@ struct checksums {
   uint64_t saves;
 
   pthread_mutex_t syncing;
+  uint64_t syncs;
 
   struct slot {
     pthread_mutex_t lock;

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "format/little-endian.h"
-#include "internal.h"
+#include "checksums/internal.h"
 
 enum {
   /* After so many saves of their own, changes also mark their neighbours.  The

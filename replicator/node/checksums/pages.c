@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "internal.h"
+#include "checksums/internal.h"
 
 /* If the volume shrinks, its further pages were never written. */
 int

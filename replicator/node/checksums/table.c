@@ -5,7 +5,7 @@
  * A page that cannot be read, written or synced loses its checksums.  A failed
  * sync is not repeated: the pages are computed and written again.
  */
-#include "internal.h"
+#include "checksums/internal.h"
 
 static struct checksum_label
 label_of (const struct checksums *checksums, enum checksum_kind kind,
@@ -29,18 +29,16 @@ table_read_header (struct checksums *checksums)
     checksum_get_label (bytes, &checksums->header);
 }
 
-/* Records the present saves of the marks, and adds SYNCS.  Returns the new
- * number of syncs in *TOTAL, if that is not NULL.
- */
+/* Records the present saves of the marks, and SYNCS unless that is 0. */
 static int
-update_header (struct checksums *checksums, uint64_t syncs, uint64_t *total)
+update_header (struct checksums *checksums, uint64_t syncs)
 {
   struct checksum_label label = label_of (checksums, CHECKSUM_HEADER, 0);
   int r = 0;
 
   pthread_mutex_lock (&checksums->header_lock);
   label.saves = checksums->durable_saves;
-  label.syncs = checksums->header.syncs + syncs;
+  label.syncs = syncs > 0 ? syncs : checksums->header.syncs;
   if (syncs > 0 || label.saves != checksums->header.saves) {
     uint8_t bytes[CHECKSUM_PAGE] = { 0 };
 
@@ -50,8 +48,6 @@ update_header (struct checksums *checksums, uint64_t syncs, uint64_t *total)
   if (r == 0)
     checksums->header = label;
   pthread_mutex_unlock (&checksums->header_lock);
-  if (total != NULL)
-    *total = label.syncs;
   return r;
 }
 
@@ -98,7 +94,7 @@ write_slot (struct checksums *checksums, uint32_t slot)
   label.saves = checksums->durable_saves;
   checksum_cache_encode (checksums->cache, page, bytes);
   checksum_put_label (bytes, &label);
-  int r = update_header (checksums, 0, NULL) == 0
+  int r = update_header (checksums, 0) == 0
     ? checksums->io->write_page (checksums->opaque, FILE_SUMS, bytes,
                                  checksum_page_offset (page))
     : -1;
@@ -262,19 +258,18 @@ end_sync (struct checksums *checksums, bool has_failed)
 int
 table_sync (struct checksums *checksums)
 {
-  uint64_t syncs;
   int r = 0;
 
   pthread_mutex_lock (&checksums->syncing);
   if (take_unsynced (checksums) || checksums->has_failed ||
       checksums->durable_syncs == 0) {
-    r = update_header (checksums, 1, &syncs) == 0
+    r = update_header (checksums, ++checksums->syncs) == 0
       ? checksums->io->sync (checksums->opaque, FILE_SUMS)
       : -1;
     int saved = errno;
 
     if (r == 0)
-      checksums->durable_syncs = syncs;
+      checksums->durable_syncs = checksums->syncs;
     end_sync (checksums, r == -1);
     errno = saved;
   }
