@@ -219,6 +219,7 @@ struct engine_call {
   bool punch, fast, fua;
   int error; /* the result: 0 or an errno */
   uint64_t began_us;
+  uint32_t *sums;
 };
 
 /* Call this once, before engine_submit.  DONE gets lists of finished calls.  It

@@ -239,6 +239,10 @@ struct wire_frame {
   struct gen_id gen;
   uint64_t arg;
   uint32_t payload_crc;
+  /* Not on the wire: the CRC32C of each block of the payload, or NULL.  They
+   * give payload_crc, and the store need not compute them again.
+   */
+  const uint32_t *block_sums;
 };
 
 /* The payload of HELLO and ADOPT. */
@@ -342,6 +346,8 @@ wire_is_ack (uint8_t type)
 const char *wire_reason_text (enum wire_reason reason);
 
 uint32_t wire_crc32c (const void *data, size_t length);
+
+uint32_t wire_payload_crc (const struct wire_frame *frame, const void *payload);
 
 /* Encodes FRAME.  The caller has set payload_crc. */
 void wire_encode (const struct wire_frame *frame, uint8_t header[WIRE_HEADER]);

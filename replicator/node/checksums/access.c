@@ -326,6 +326,8 @@ compute (const struct update *update, struct checksum_run run,
       chunk->sums[i] = edge->sum;
       chunk->known ^= (uint64_t) edge->is_lost << i;
     }
+    else if (change->sums != NULL)
+      chunk->sums[i] = change->sums[block - update->claim.first];
     else if (data != NULL)
       chunk->sums[i] = checksum_of (data +
                                     (block * CHECKSUM_BLOCK - change->offset));

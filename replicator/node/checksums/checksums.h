@@ -97,7 +97,8 @@ int checksums_read (struct checksums *checksums, void *buffer, uint64_t offset,
                     uint64_t length, bool may_wait);
 
 struct checksums_change {
-  const void *data; /* NULL: zeros */
+  const void *data;     /* NULL: zeros */
+  const uint32_t *sums; /* of the blocks of "data", if all are whole; or NULL */
   uint64_t offset, length;
   bool leaves_holes; /* the zeros will take no space, so they need no page */
   int (*apply) (void *opaque); /* changes the data */
@@ -125,6 +126,11 @@ bool checksums_of_block (struct checksums *checksums, uint64_t offset,
  */
 bool checksums_of_range (struct checksums *checksums, uint64_t offset,
                          uint64_t length, uint32_t *crc);
+/* Returns the first offset from OFFSET on whose block should not be zeros, or
+ * END.
+ */
+uint64_t checksums_next_data (struct checksums *checksums, uint64_t offset,
+                              uint64_t end);
 /* Counts the blocks that have failed their checksum and were written again. */
 uint64_t checksums_repaired (const struct checksums *checksums);
 

@@ -28,6 +28,7 @@ enum page_bit {
   PAGE_ACTIVE,   /* it has changed since checksums_settle */
   PAGE_IDLE,     /* the running checksums_settle may clear its mark */
   PAGE_PRESENT,  /* it may be in the cache or in the file */
+  PAGE_HAS_DATA, /* it may have a checksum other than that of zeros */
   PAGE_DOUBTFUL, /* the file has only hints for it */
   PAGE_UNSYNCED, /* it was written to the file after the last sync began */
   PAGE_SYNCING,  /* the running sync makes it durable */
@@ -78,6 +79,7 @@ struct checksums {
   struct slot {
     pthread_mutex_t lock;
     atomic_bool is_dirty;
+    bool is_empty; /* its page may lack PAGE_HAS_DATA */
   } slots[CHECKSUM_SLOTS];
 
   pthread_mutex_t header_lock;
@@ -124,6 +126,9 @@ void pages_set (struct checksums *checksums, enum page_bit bit, uint32_t page,
 /* Returns the first page from FROM on that has BIT, or NO_PAGE. */
 uint32_t pages_next (const struct checksums *checksums, enum page_bit bit,
                      uint32_t from);
+/* The same, but it may give up at END. */
+uint32_t pages_next_before (const struct checksums *checksums,
+                            enum page_bit bit, uint32_t from, uint32_t end);
 /* Sets PAGE_ACTIVE for the marked pages of CLAIM. */
 void pages_note_activity (struct checksums *checksums,
                           const struct claim *claim);

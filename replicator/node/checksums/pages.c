@@ -66,15 +66,23 @@ pages_set (struct checksums *checksums, enum page_bit bit, uint32_t page,
 }
 
 uint32_t
-pages_next (const struct checksums *checksums, enum page_bit bit, uint32_t from)
+pages_next_before (const struct checksums *checksums, enum page_bit bit,
+                   uint32_t from, uint32_t end)
 {
-  for (uint64_t page = from; page < checksums->pages; page = (page | 63) + 1) {
+  for (uint64_t page = from; page < checksums->pages && page < end;
+       page = (page | 63) + 1) {
     uint64_t rest = *word_of (checksums, bit, (uint32_t) page) >> page % 64;
 
     if (rest != 0)
       return (uint32_t) page + (uint32_t) __builtin_ctzll (rest);
   }
   return NO_PAGE;
+}
+
+uint32_t
+pages_next (const struct checksums *checksums, enum page_bit bit, uint32_t from)
+{
+  return pages_next_before (checksums, bit, from, NO_PAGE);
 }
 
 uint32_t

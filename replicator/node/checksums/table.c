@@ -5,6 +5,8 @@
  * A page that cannot be read, written or synced loses its checksums.  A failed
  * sync is not repeated: the pages are computed and written again.
  */
+#include <sys/param.h>
+
 #include "checksums/internal.h"
 
 static struct checksum_label
@@ -59,8 +61,10 @@ table_find_pages (struct checksums *checksums)
                                             checksum_page_offset (page));
 
     page = at / CHECKSUM_PAGE - 1;
-    if (page < checksums->pages)
-      page_set (checksums, PAGE_PRESENT, (uint32_t) page);
+    if (page >= checksums->pages)
+      break;
+    page_set (checksums, PAGE_PRESENT, (uint32_t) page);
+    page_set (checksums, PAGE_HAS_DATA, (uint32_t) page);
   }
 }
 
@@ -135,6 +139,8 @@ load (struct checksums *checksums, uint32_t page)
   bool is_present = pages_test (checksums, PAGE_PRESENT, page);
   bool is_doubtful = pages_test (checksums, PAGE_DOUBTFUL, page);
 
+  checksums->slots[slot].is_empty = !pages_test (checksums, PAGE_HAS_DATA,
+                                                 page);
   pages_set (checksums, PAGE_PRESENT, page, true);
   pages_set (checksums, PAGE_DOUBTFUL, page, false);
   pthread_mutex_unlock (&checksums->lock);
@@ -179,8 +185,61 @@ table_put (struct checksums *checksums, struct checksum_run run,
   pthread_mutex_lock (&slot->lock);
   load (checksums, page);
   checksum_cache_put (checksums->cache, run, chunk);
+  if (slot->is_empty)
+    page_set (checksums, PAGE_HAS_DATA, page);
+  slot->is_empty = false;
   atomic_store_explicit (&slot->is_dirty, true, memory_order_release);
   pthread_mutex_unlock (&slot->lock);
+}
+
+/* Returns the first block from FIRST up to END that has a known checksum other
+ * than that of zeros, or END.  All are in one page.
+ */
+static uint64_t
+find_data (struct checksums *checksums, uint64_t first, uint64_t end)
+{
+  const uint32_t page = page_of_block (first);
+  struct slot *slot = &checksums->slots[page % CHECKSUM_SLOTS];
+
+  pthread_mutex_lock (&slot->lock);
+  load (checksums, page);
+  uint64_t found = checksum_cache_find_data (checksums->cache, first, end);
+
+  if (found - first == CHECKSUM_PAGE_BLOCKS) {
+    slot->is_empty = true;
+    pthread_mutex_lock (&checksums->lock);
+    pages_set (checksums, PAGE_HAS_DATA, page, false);
+    pthread_mutex_unlock (&checksums->lock);
+  }
+  pthread_mutex_unlock (&slot->lock);
+  return found;
+}
+
+/* A page that was trimmed is read only once. */
+uint64_t
+checksums_next_data (struct checksums *checksums, uint64_t offset, uint64_t end)
+{
+  const uint64_t end_block = units_for (end, CHECKSUM_BLOCK);
+
+  for (uint64_t block = offset / CHECKSUM_BLOCK;
+       offset < end && block < end_block;) {
+    pthread_mutex_lock (&checksums->lock);
+    const uint32_t page = pages_next_before (checksums, PAGE_HAS_DATA,
+                                             page_of_block (block),
+                                             page_of_block (end_block) + 1);
+
+    pthread_mutex_unlock (&checksums->lock);
+    const uint64_t first = MAX (block, first_block_of (page));
+
+    if (first >= end_block)
+      break;
+    const uint64_t last = MIN (first_block_of (page + 1), end_block);
+
+    block = find_data (checksums, first, last);
+    if (block < last)
+      return MAX (block * CHECKSUM_BLOCK, offset);
+  }
+  return end;
 }
 
 void

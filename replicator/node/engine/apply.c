@@ -21,14 +21,20 @@ enqueue (struct frame_queue *queue, const struct wire_frame *frame,
          const uint8_t *payload)
 {
   uint8_t *copy = NULL;
+  size_t sums_bytes = frame->block_sums != NULL
+    ? frame->payload_length / CHECKSUM_BLOCK * sizeof (uint32_t)
+    : 0;
 
+  queue->frames[queue->count] = *frame;
   if (frame->payload_length > 0) {
-    copy = malloc (frame->payload_length);
+    copy = malloc (frame->payload_length + sums_bytes);
     if (copy == NULL)
       abort ();
     memcpy (copy, payload, frame->payload_length);
   }
-  queue->frames[queue->count] = *frame;
+  if (sums_bytes > 0)
+    queue->frames[queue->count].block_sums = memcpy (
+      copy + frame->payload_length, frame->block_sums, sums_bytes);
   queue->payloads[queue->count++] = copy;
   queue->bytes += frame->payload_length;
 }
@@ -54,7 +60,8 @@ access_store (struct engine *engine, const struct wire_frame *frame,
               const uint8_t *payload)
 {
   if (frame->type == WIRE_WRITE)
-    return store_write (engine->store, payload, frame->offset, frame->length);
+    return store_write_summed (engine->store, payload, frame->block_sums,
+                               frame->offset, frame->length);
   if ((frame->flags & WIRE_UNREADABLE) == 0)
     return store_zero (engine->store, frame->offset, frame->length,
                        (frame->flags & WIRE_PUNCH) != 0, false);

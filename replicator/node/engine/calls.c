@@ -16,6 +16,7 @@
  * A trim or zero request can take minutes, so those have the zeroing_jobs.
  */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "internal.h"
@@ -245,10 +246,13 @@ begin_locked (struct engine *engine, struct engine_call *call)
 
   if (call->kind == ENGINE_READ && call->conn->is_proxy)
     engine->reader = call->conn;
-  if (engine->free_request_count == 0 || engine->stopping)
+  if (engine->free_request_count == 0 || engine->stopping) {
+    free (call->sums);
     add_waiting (engine, call);
+  }
   else
-    engine_begin_request_locked (call->conn, &event, call->buffer, call);
+    engine_begin_request_locked (call->conn, &event, call->buffer, call->sums,
+                                 call);
 }
 
 static bool
@@ -264,6 +268,10 @@ engine_submit (struct engine *engine, struct engine_call *list)
   uint64_t now_us = clock_us ();
   struct engine_call *call;
 
+  for (call = list; call != NULL; call = call->next)
+    call->sums = call->kind == ENGINE_WRITE
+      ? engine_sum_write (call->buffer, call->offset, call->length)
+      : NULL;
   pthread_mutex_lock (&engine->lock);
   while ((call = list) != NULL) {
     list = call->next;

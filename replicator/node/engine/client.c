@@ -10,6 +10,7 @@
  * Data is never copied: it is written and sent from the caller's buffer.
  */
 #include <errno.h>
+#include <stdlib.h>
 
 #include "internal.h"
 #include "base/clock.h"
@@ -146,15 +147,20 @@ run_request (struct engine_conn *conn, struct core_event *event, void *buffer)
     errno = EROFS;
     return event->request.kind == REQ_FLUSH ? 0 : -1;
   }
+  uint32_t *sums = event->request.kind == REQ_WRITE
+    ? engine_sum_write (buffer, event->request.offset, event->request.length)
+    : NULL;
+
   pthread_mutex_lock (&engine->lock);
   while (engine->free_request_count == 0 && !engine->stopping)
     pthread_cond_wait (&engine->slot_free, &engine->lock);
   if (engine->stopping) {
     pthread_mutex_unlock (&engine->lock);
+    free (sums);
     errno = ESHUTDOWN;
     return -1;
   }
-  slot = engine_begin_request_locked (conn, event, buffer, NULL);
+  slot = engine_begin_request_locked (conn, event, buffer, sums, NULL);
   request = &engine->requests[slot];
   serve_locked (engine, request, slot, conn->slot);
   error = request->error;

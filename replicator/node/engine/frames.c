@@ -153,9 +153,13 @@ request_frame (struct engine *engine, const struct core_action *action)
   else
     frame = engine_new_frame (engine, action, 0);
   frame->request = action->slot;
-  if (action->frame.type == WIRE_WRITE)
-    frame->link.payload = (const uint8_t *) request->buffer +
-      (action->frame.offset - request->event.request.offset);
+  if (action->frame.type == WIRE_WRITE) {
+    uint64_t at = action->frame.offset - request->event.request.offset;
+
+    frame->link.payload = (const uint8_t *) request->buffer + at;
+    if (request->sums != NULL)
+      frame->link.frame.block_sums = request->sums + at / CHECKSUM_BLOCK;
+  }
   atomic_fetch_add (&request->frames_out, 1);
   return frame;
 }

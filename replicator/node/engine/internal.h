@@ -197,6 +197,7 @@ struct engine_request {
   uint64_t epoch;           /* of the generation in which the request began */
   struct core_event event;  /* the original EV_REQUEST */
   void *buffer;             /* data of a read or write */
+  uint32_t *sums;           /* from engine_sum_write */
   struct engine_call *call; /* NULL: a worker waits for the request */
   uint64_t local_us;        /* when its local I/O began */
   atomic_uint frames_out;   /* frames that refer to buffer */
@@ -683,12 +684,17 @@ void engine_log_once_locked (struct engine *engine, const char *format, ...)
 void engine_log_state_locked (struct engine *engine);
 
 /* request.c */
+/* Returns the checksums of a write, for the link and the store.  Returns NULL
+ * if it has a part of a block.  The request frees them.
+ */
+uint32_t *engine_sum_write (const void *buffer, uint64_t offset,
+                            uint64_t length);
 /* Takes a free slot, reports EVENT to the core, and returns the slot.  CALL is
  * NULL if this thread will wait for the request.  LOCK is held.
  */
 uint32_t engine_begin_request_locked (struct engine_conn *conn,
                                       struct core_event *event, void *buffer,
-                                      struct engine_call *call);
+                                      uint32_t *sums, struct engine_call *call);
 void engine_end_request_locked (struct engine *engine, uint32_t slot);
 
 /* A request that uses the disk without a slot, such as a read of a snapshot.

@@ -4,13 +4,26 @@
  * (client.c) or not (calls.c): its slot, its local I/O, and its statistics.
  */
 #include <errno.h>
+#include <stdlib.h>
 
 #include "internal.h"
 #include "base/clock.h"
 
+uint32_t *
+engine_sum_write (const void *buffer, uint64_t offset, uint64_t length)
+{
+  const uint64_t count = checksum_count (offset, length);
+  uint32_t *sums = count > 0 ? malloc (count * sizeof *sums) : NULL;
+
+  if (sums != NULL)
+    checksum_each (buffer, count, sums);
+  return sums;
+}
+
 uint32_t
 engine_begin_request_locked (struct engine_conn *conn, struct core_event *event,
-                             void *buffer, struct engine_call *call)
+                             void *buffer, uint32_t *sums,
+                             struct engine_call *call)
 {
   struct engine *engine = conn->engine;
   uint32_t slot = engine->free_requests[--engine->free_request_count];
@@ -21,6 +34,7 @@ engine_begin_request_locked (struct engine_conn *conn, struct core_event *event,
   event->slot = slot;
   request->event = *event;
   request->buffer = buffer;
+  request->sums = sums;
   request->call = call;
   request->began_ms = clock_ms ();
   request->epoch = engine->events.gen.epoch;
@@ -48,6 +62,7 @@ engine_end_request_locked (struct engine *engine, uint32_t slot)
 
   if (!may_be_slow_locked (engine, request))
     stalls_add (&engine->stalls, request->began_ms, clock_ms ());
+  free (request->sums);
   request->began_ms = 0;
   pthread_cond_signal (&engine->slot_free);
   engine->free_requests[engine->free_request_count++] = slot;
@@ -103,7 +118,8 @@ access_store (struct engine *engine, const struct engine_request *request)
   case REQ_READ:
     return store_read (engine->store, request->buffer, offset, length);
   case REQ_WRITE:
-    return store_write (engine->store, request->buffer, offset, length);
+    return store_write_summed (engine->store, request->buffer, request->sums,
+                               offset, length);
   case REQ_TRIM:
   case REQ_ZERO:
     return store_zero (engine->store, offset, length,

@@ -27,6 +27,7 @@
 
 #include "receiver.h"
 #include "base/thread.h"
+#include "format/checksum-page.h"
 
 enum { PAUSE_MS = 5 };
 
@@ -143,6 +144,7 @@ pass_on (struct receiver *receiver, bool worker, const char **why)
   const struct link_callbacks *callbacks = receiver->callbacks;
   enum wire_reason reason = WIRE_OK;
   struct wire_frame frame, following;
+  uint32_t sums[WIRE_PAYLOAD_MAX / CHECKSUM_BLOCK];
   enum next next = NEXT_RECEIVE;
   enum arrival arrival = look (receiver, &frame, &reason);
 
@@ -151,6 +153,11 @@ pass_on (struct receiver *receiver, bool worker, const char **why)
 
     if (worker && !is_for_workers (&frame))
       return NEXT_THREAD;
+    if (frame.type == WIRE_WRITE &&
+        checksum_count (frame.offset, frame.length) > 0) {
+      checksum_each (payload, frame.length / CHECKSUM_BLOCK, sums);
+      frame.block_sums = sums;
+    }
     reason = wire_check_payload (&frame, payload);
     if (reason != WIRE_OK)
       break;

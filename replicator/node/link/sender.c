@@ -189,8 +189,7 @@ add_frame (struct batch *batch, struct link_frame *frame)
   uint8_t *header = batch->headers[batch->frames_count];
   uint32_t length = frame->frame.payload_length;
 
-  frame->frame.payload_crc = length > 0 ? wire_crc32c (frame->payload, length)
-                                        : 0;
+  frame->frame.payload_crc = wire_payload_crc (&frame->frame, frame->payload);
   wire_encode (&frame->frame, header);
   add_bytes (batch, header, WIRE_HEADER);
   if (length > 0)

@@ -49,6 +49,7 @@
 
 enum {
   PIECE = 64 * 1024,
+  CACHE_UNIT = 2 << 20, /* the kernel drops only whole folios */
   /* Zeros written between two checks of "grow_stop". */
   GROW_PIECE = 256 * 1024 * 1024,
 };
@@ -294,7 +295,16 @@ int
 store_read_checked (struct store *store, void *buffer, uint64_t offset,
                     uint64_t length)
 {
-  if (read_valid (store, buffer, offset, length, true) == -1)
+  int r = read_valid (store, buffer, offset, length, true);
+
+  /* After a fault of the cable or the memory, the disk may have good data. */
+  if (r == -1 && errno == CHECKSUMS_MISMATCH) {
+    uint64_t first = offset - offset % CACHE_UNIT, end = offset + length;
+
+    fileio_drop_cache (store->fd, first, end + -end % CACHE_UNIT - first);
+    r = read_valid (store, buffer, offset, length, true);
+  }
+  if (r == -1)
     return -1;
   unreadable_was_read (store, offset, length);
   return 0;
@@ -430,11 +440,12 @@ apply_write (void *opaque)
   return r;
 }
 
-int
-store_overwrite (struct store *store, const void *buffer, uint64_t offset,
-                 uint64_t length)
+static int
+overwrite (struct store *store, const void *buffer, const uint32_t *sums,
+           uint64_t offset, uint64_t length)
 {
   struct change change = { .of = { .data = buffer,
+                                   .sums = sums,
                                    .offset = offset,
                                    .length = length,
                                    .apply = apply_write },
@@ -445,6 +456,13 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
     sampler_after_write (store, buffer, offset, length);
   sync_progress_note_write (store->progress, offset);
   return r;
+}
+
+int
+store_overwrite (struct store *store, const void *buffer, uint64_t offset,
+                 uint64_t length)
+{
+  return overwrite (store, buffer, NULL, offset, length);
 }
 
 /* Only a write into a hole has to respect the margin.  An overwrite must
@@ -469,10 +487,17 @@ int
 store_write (struct store *store, const void *buffer, uint64_t offset,
              uint64_t length)
 {
+  return store_write_summed (store, buffer, NULL, offset, length);
+}
+
+int
+store_write_summed (struct store *store, const void *buffer,
+                    const uint32_t *sums, uint64_t offset, uint64_t length)
+{
   check_range (store, offset, length);
   if (!has_room (store, offset, length) ||
       store_keep_old (store, offset, length, false) == -1 ||
-      store_overwrite (store, buffer, offset, length) == -1)
+      overwrite (store, buffer, sums, offset, length) == -1)
     return -1;
   uncached_note_use (store->uncached, length, true);
   return unreadable_was_written (store, offset, length);
@@ -907,6 +932,30 @@ seek_unchecked (const struct store *store, uint64_t offset, uint64_t end,
   return 0;
 }
 
+/* A block whose checksum is not that of zeros is no hole, even if the file
+ * system has lost its extent.
+ */
+static int
+seek_summed (const struct store *store, uint64_t offset, uint64_t end,
+             int whence, uint64_t *found)
+{
+  for (; offset < end; offset = *found - *found % STORE_BLOCK + STORE_BLOCK) {
+    if (seek_unchecked (store, offset, end, whence, found) == -1)
+      return -1;
+    if (store->checksums == NULL)
+      return 0;
+    if (whence == SEEK_DATA) {
+      *found = checksums_next_data (store->checksums, offset, *found);
+      return 0;
+    }
+    if (*found == end ||
+        checksums_next_data (store->checksums, *found, *found + 1) > *found)
+      return 0;
+  }
+  *found = end;
+  return 0;
+}
+
 /* Sets FOUND to the next DATA (or HOLE) at or after OFFSET, at most END.  After
  * a failed writeback, there are no holes.  So the caller reads the range, and
  * gets the error there.
@@ -915,7 +964,7 @@ static int
 seek (const struct store *store, uint64_t offset, uint64_t end, int whence,
       uint64_t *found)
 {
-  if (seek_unchecked (store, offset, end, whence, found) == -1)
+  if (seek_summed (store, offset, end, whence, found) == -1)
     return -1;
   bool has_hole = whence == SEEK_DATA ? *found > offset : *found < end;
 

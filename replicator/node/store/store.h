@@ -164,6 +164,12 @@ bool store_read_cached (struct store *store, void *buffer, uint64_t offset,
 int store_write (struct store *store, const void *buffer, uint64_t offset,
                  uint64_t length);
 
+/* Like store_write.  SUMS is NULL, or has the checksum of each block of a range
+ * of whole blocks.
+ */
+int store_write_summed (struct store *store, const void *buffer,
+                        const uint32_t *sums, uint64_t offset, uint64_t length);
+
 static inline bool
 store_is_partial (uint64_t offset, uint64_t length)
 {

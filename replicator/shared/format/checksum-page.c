@@ -66,6 +66,29 @@ checksum_append (uint32_t before, uint32_t sum)
 }
 
 uint64_t
+checksum_count (uint64_t offset, uint64_t length)
+{
+  return (offset | length) % CHECKSUM_BLOCK == 0 ? length / CHECKSUM_BLOCK : 0;
+}
+
+void
+checksum_each (const uint8_t *blocks, uint64_t count, uint32_t *sums)
+{
+  for (uint64_t i = 0; i < count; i++)
+    sums[i] = checksum_of (blocks + i * CHECKSUM_BLOCK);
+}
+
+uint32_t
+checksum_join (const uint32_t *sums, uint64_t count)
+{
+  uint32_t crc = 0;
+
+  for (uint64_t i = 0; i < count; i++)
+    crc = checksum_append (crc, sums[i]);
+  return crc;
+}
+
+uint64_t
 checksum_failures (const struct checksum_chunk *chunk, struct checksum_run run,
                    const uint8_t *data)
 {
@@ -192,6 +215,20 @@ checksum_cache_put (struct checksum_cache *cache, struct checksum_run run,
     STORE (&slot->sums[run.first % CHECKSUM_PAGE_BLOCKS + i],
            chunk->sums[run.first % CHECKSUM_CHUNK_BLOCKS + i]);
   STORE (known, (LOAD (known) & ~mask) | (chunk->known & mask));
+}
+
+uint64_t
+checksum_cache_find_data (const struct checksum_cache *cache, uint64_t first,
+                          uint64_t end)
+{
+  const struct checksum_slot
+    *slot = &cache->slots[first / CHECKSUM_PAGE_BLOCKS % CHECKSUM_SLOTS];
+
+  for (uint64_t i = first % CHECKSUM_PAGE_BLOCKS; first < end; first++, i++)
+    if ((LOAD (&slot->known[i / 64]) >> i % 64 & 1) != 0 &&
+        LOAD (&slot->sums[i]) != CHECKSUM_OF_ZEROS)
+      break;
+  return first;
 }
 
 /* A lost block may have been written since, so it becomes unknown too. */

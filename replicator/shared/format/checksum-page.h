@@ -53,6 +53,12 @@ uint64_t checksum_run_mask (struct checksum_run run);
 /* BLOCK has CHECKSUM_BLOCK bytes.  A shorter last block is padded with zeros.
  */
 uint32_t checksum_of (const void *block);
+/* Returns the number of blocks in a range, or 0 if it has a part of one. */
+uint64_t checksum_count (uint64_t offset, uint64_t length);
+/* Sets SUMS to the checksums of COUNT blocks. */
+void checksum_each (const uint8_t *blocks, uint64_t count, uint32_t *sums);
+/* Returns the CRC32C of all the blocks with these COUNT checksums. */
+uint32_t checksum_join (const uint32_t *sums, uint64_t count);
 /* Returns the CRC32C of some bytes with the CRC32C BEFORE, followed by a block
  * with the checksum SUM.  The CRC32C of no bytes is 0.
  */
@@ -107,7 +113,7 @@ struct checksum_cache {
   } slots[CHECKSUM_SLOTS];
 };
 
-/* The caller of the next four functions excludes other writers of the slot. */
+/* The caller of the next five functions excludes other writers of the slot. */
 
 /* Fills the slot of PAGE from BYTES, or with unknown checksums if it is NULL.
  */
@@ -119,6 +125,11 @@ void checksum_cache_encode (const struct checksum_cache *cache, uint32_t page,
 /* Copies the entries of RUN from CHUNK. */
 void checksum_cache_put (struct checksum_cache *cache, struct checksum_run run,
                          const struct checksum_chunk *chunk);
+/* Returns the first block from FIRST up to END, in one page, that has a known
+ * checksum other than that of zeros.  Returns END if there is none.
+ */
+uint64_t checksum_cache_find_data (const struct checksum_cache *cache,
+                                   uint64_t first, uint64_t end);
 /* Turns all checksums of PAGE into hints. */
 void checksum_cache_doubt (struct checksum_cache *cache, uint32_t page);
 

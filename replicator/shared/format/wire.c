@@ -30,6 +30,7 @@
 #include <isa-l/crc.h>
 
 #include "bitmaps-sizes.h"
+#include "checksum-page.h"
 #include "little-endian.h"
 #include "wire.h"
 #include "zeros.h"
@@ -213,14 +214,22 @@ wire_decode (const uint8_t header[WIRE_HEADER], struct wire_frame *frame)
   return WIRE_OK;
 }
 
+uint32_t
+wire_payload_crc (const struct wire_frame *frame, const void *payload)
+{
+  return frame->block_sums != NULL
+    ? checksum_join (frame->block_sums, frame->payload_length / CHECKSUM_BLOCK)
+    : wire_crc32c (payload, frame->payload_length);
+}
+
 enum wire_reason
 wire_check_payload (const struct wire_frame *frame, const void *payload)
 {
   if (frame->payload_length == 0)
     return WIRE_OK;
-  if (wire_crc32c (payload, frame->payload_length) != frame->payload_crc)
-    return WIRE_BAD_PAYLOAD_CRC;
-  return WIRE_OK;
+  return wire_payload_crc (frame, payload) == frame->payload_crc
+    ? WIRE_OK
+    : WIRE_BAD_PAYLOAD_CRC;
 }
 
 /* ------------------------------------------------------------- hello */
