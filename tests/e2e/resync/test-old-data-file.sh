@@ -68,6 +68,8 @@ round primary 1 0 true
 round primary 1 1 'cp -a "$old" "$image"'
 round primary 1 1 'mv "$old" "$image"'
 round primary 4 1 'dd if="$old" of="$image" bs=1M conv=notrunc status=none'
+# Too few samples differ, so only the checksums show which copy is right.
+round primary 1 0 'dd if="$old" of="$image" bs=1M conv=notrunc status=none'
 round backup 1 1 'cp -a "$old" "$image"'
 # With its old metadata, the node is found out by the write counters.
 round primary 1 0 'cp -a "$old" "$image"; cp -a "$old.duet" "$image.duet"'
