@@ -57,7 +57,7 @@ on_machine alpha sh -ec "head -c 32M /dev/urandom > /root/data
   truncate -s 64M /root/data
   qemu-img convert -n -f raw -O raw /root/data nbd:unix:$socket
   sync"
-succeeds alpha restart vm --peer-via=ssh
+succeeds alpha restart vm
 reads_right
 expect_no_repair
 
