@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * check-snapshot-damage.c: one bad sector in the data or in any file of the
- * snapshots costs at most one piece, and never causes wrong data.
+ * snapshots costs at most one piece, and never causes wrong data.  The same
+ * holds for wrong bytes in old content.
  */
 #include <glob.h>
 #include <limits.h>
@@ -292,6 +293,122 @@ START_TEST (any_bad_sector_costs_at_most_one_piece)
 }
 END_TEST
 
+/* ------------------------------------------------------------ wrong bytes */
+
+/* Changes a byte in the file of snapshot ID.  One piece has the journal. */
+static void
+flip (uint64_t id, off_t offset)
+{
+  char path[PATH_MAX];
+  uint8_t byte;
+
+  snprintf (path, sizeof path, "%s/%016llx.old", snapshots_folder,
+            (unsigned long long) id);
+  int fd = open (path, O_RDWR);
+
+  ck_assert_int_eq (pread (fd, &byte, 1, offset), 1);
+  byte ^= 0x10;
+  ck_assert_int_eq (pwrite (fd, &byte, 1, offset), 1);
+  close (fd);
+}
+
+#define flip_piece(id, piece) flip (id, (1 + (piece)) * PIECE + 3 * BLOCK)
+
+START_TEST (a_read_of_any_part_finds_a_wrong_byte)
+{
+  uint8_t byte;
+
+  build ();
+  ck_assert_int_eq (snapshots_read (snapshots, 2, &byte, 1, PIECE + 7), 0);
+  ck_assert_uint_eq (byte, 1);
+  flip_piece (2, 1);
+  ck_assert_int_eq (snapshots_read (snapshots, 2, &byte, 1, PIECE + 7), -1);
+  ck_assert_int_eq (errno, EIO);
+  ck_assert_uint_eq (snapshots_count_damaged (snapshots), 2);
+  assert_damage (1, 1 << 1);
+  assert_damage (2, 1 << 1);
+  assert_damage (3, 0);
+  ck_assert_uint_eq (snapshots_wrong_pieces (snapshots), 1);
+  destroy ();
+}
+END_TEST
+
+START_TEST (zeros_stay_zeros)
+{
+  build ();
+  flip_piece (1, 2);
+  assert_damage (1, 0);
+  destroy ();
+}
+END_TEST
+
+START_TEST (a_merge_keeps_a_wrong_piece_damaged)
+{
+  build ();
+  flip_piece (2, 1);
+  delete_middle ();
+  close_all ();
+  open_all ();
+  ck_assert_uint_eq (snapshots_count_damaged (snapshots), 1);
+  assert_damage (1, 1 << 1);
+  destroy ();
+}
+END_TEST
+
+/* If the batch were cut off, the snapshot would show newer data. */
+START_TEST (a_wrong_piece_in_the_newest_batch_is_no_torn_write)
+{
+  build ();
+  close_all ();
+  flip_piece (2, 1);
+  flip_piece (3, 0);
+  open_all ();
+  assert_damage (2, 1 << 1);
+  assert_damage (3, 1 << 0);
+  destroy ();
+}
+END_TEST
+
+START_TEST (a_torn_write_is_no_damage)
+{
+  const struct snapshot_write write = { PIECE, 2 * PIECE, false };
+
+  build ();
+  ck_assert_int_eq (snapshots_before_writes (snapshots, &write, 1), 0);
+  close_all ();
+  flip_piece (3, 1);
+  open_all ();
+  ck_assert_uint_eq (snapshots_count_damaged (snapshots), 0);
+  fill (0, SIZE, 9);
+  assert_damage (3, 0);
+  destroy ();
+}
+END_TEST
+
+START_TEST (a_wrong_record_is_repaired_or_loses_the_snapshot)
+{
+  uint8_t byte;
+
+  build ();
+  fill (PIECE, PIECE, 9);
+  fill (2 * PIECE, PIECE, 9);
+  close_all ();
+  flip (3, 8);
+  open_all ();
+  assert_damage (3, 0);
+  close_all ();
+  flip (3, 8);
+  must_open (SIZE);
+  const struct snapshots_config with_peer = { file, record.node,
+                                              SNAPSHOT_FULL_KEEP, false };
+
+  snapshots = snapshots_open (store, &with_peer, why, sizeof why);
+  ck_assert_ptr_nonnull (strstr (why, "are lost"));
+  ck_assert_int_eq (snapshots_read (snapshots, 3, &byte, 1, 0), -1);
+  destroy ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -303,6 +420,12 @@ main (void)
   tcase_add_test (tests, a_damaged_piece_is_no_hole);
   tcase_add_test (tests, the_peer_gets_all_but_the_damaged_piece);
   tcase_add_loop_test (tests, any_bad_sector_costs_at_most_one_piece, 0, 2);
+  tcase_add_test (tests, a_read_of_any_part_finds_a_wrong_byte);
+  tcase_add_test (tests, zeros_stay_zeros);
+  tcase_add_test (tests, a_merge_keeps_a_wrong_piece_damaged);
+  tcase_add_test (tests, a_wrong_piece_in_the_newest_batch_is_no_torn_write);
+  tcase_add_test (tests, a_torn_write_is_no_damage);
+  tcase_add_test (tests, a_wrong_record_is_repaired_or_loses_the_snapshot);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

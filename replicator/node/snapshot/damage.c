@@ -18,6 +18,23 @@ damage_is_local (const struct snapshots *snapshots, int error)
   return is_local;
 }
 
+void
+damage_note_wrong (struct snapshots *snapshots, struct snapshot *snapshot,
+                   uint64_t piece)
+{
+  int error = errno;
+
+  if (piece != NO_PIECE && piece_file_mark_damaged (snapshot->file, piece))
+    snapshots->wrong_pieces++;
+  errno = error;
+}
+
+uint64_t
+snapshots_wrong_pieces (const struct snapshots *snapshots)
+{
+  return snapshots->wrong_pieces;
+}
+
 uint64_t
 damage_count_pieces (const struct snapshot *snapshot)
 {

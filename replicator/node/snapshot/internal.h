@@ -148,9 +148,10 @@ struct snapshots {
   _Atomic uint64_t freed_ms; /* when it last freed space; 0: nothing is left */
   atomic_bool gave_way;      /* see snapshots_give_way */
 
-  atomic_bool any;           /* see snapshots_any */
-  _Atomic uint64_t progress; /* see snapshots_progress */
-  _Atomic uint64_t sync_us;  /* the fastest fdatasync so far; 0: none */
+  _Atomic uint64_t wrong_pieces; /* see snapshots_wrong_pieces */
+  atomic_bool any;               /* see snapshots_any */
+  _Atomic uint64_t progress;     /* see snapshots_progress */
+  _Atomic uint64_t sync_us;      /* the fastest fdatasync so far; 0: none */
 };
 
 static inline uint64_t
@@ -348,6 +349,11 @@ int read_piece (struct snapshots *snapshots, uint64_t id, enum read_rule rule,
 /* damage.c */
 /* A piece could not be read because of ERROR.  Is only that piece affected? */
 bool damage_is_local (const struct snapshots *snapshots, int error);
+/* PIECE is in use in the file of SNAPSHOT, and has failed its checksum.  Does
+ * nothing for NO_PIECE.  Preserves errno.
+ */
+void damage_note_wrong (struct snapshots *snapshots, struct snapshot *snapshot,
+                        uint64_t piece);
 /* Counts the pieces that the file of SNAPSHOT records as damaged. */
 uint64_t damage_count_pieces (const struct snapshot *snapshot);
 

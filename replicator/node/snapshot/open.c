@@ -37,11 +37,11 @@ is_never_needed (struct snapshots *snapshots, uint64_t id)
 }
 
 /* Opens the file of entry I.  GROUP has the pieces of the older entries of the
- * same group.
+ * same group.  See struct piece_file_opening for KEEPS_WRONG.
  */
 static int
 open_file (struct snapshots *snapshots, const struct chain *chain, uint32_t i,
-           const struct piece_set *group)
+           const struct piece_set *group, bool keeps_wrong)
 {
   struct snapshot *snapshot = chain->entries[i].snapshot;
   char *path = folder_path (snapshots, snapshot->label.id, FOLDER_OLD);
@@ -56,6 +56,7 @@ open_file (struct snapshots *snapshots, const struct chain *chain, uint32_t i,
     /* These are the files to which pieces may have been added last. */
     .sync = i + 1 == chain->count || !chain_is_head (chain, i + 1) ||
       snapshot->is_inexact,
+    .keeps_wrong = keeps_wrong,
     .twin = twin,
   };
 
@@ -85,6 +86,50 @@ lose_up_to (struct snapshots *snapshots, struct chain *chain, uint32_t i,
   chain_lose (chain, i + 1, error);
 }
 
+/* Where the pieces of entry I came from: the newer files, or the volume. */
+struct source {
+  struct store *store;
+  const struct chain *chain;
+  uint32_t i;
+};
+
+static int
+read_source (void *opaque, void *buffer, uint64_t length, uint64_t offset)
+{
+  const struct source *source = opaque;
+  uint64_t wrong;
+
+  for (uint32_t i = source->i + 1; i < source->chain->count; i++) {
+    const struct snapshot *newer = source->chain->entries[i].snapshot;
+
+    if (piece_set_has (&newer->pieces, offset / SNAPSHOT_PIECE))
+      return piece_file_read (newer->file, buffer, length, offset, &wrong);
+  }
+  return store_read (source->store, buffer, offset, length);
+}
+
+/* Opens the file of entry I again without the batch that a crash has torn. */
+static int
+cut_torn_batch (struct snapshots *snapshots, const struct chain *chain,
+                uint32_t i)
+{
+  struct snapshot *snapshot = chain->entries[i].snapshot;
+  struct piece_set group = { 0 };
+
+  if (!piece_file_is_torn (snapshot->file, read_source,
+                           &(struct source){ snapshots->store, chain, i }))
+    return 0;
+  for (uint32_t j = i; j > 0 && !chain_is_head (chain, j); j--)
+    piece_set_add_set (&group, &chain->entries[j - 1].snapshot->pieces, 0,
+                       NO_PIECE);
+  piece_file_close (snapshot->file);
+  piece_set_clear (&snapshot->pieces);
+  int r = open_file (snapshots, chain, i, &group, false);
+
+  piece_set_clear (&group);
+  return r;
+}
+
 static void
 open_files (struct snapshots *snapshots, char *why, size_t why_size)
 {
@@ -98,10 +143,13 @@ open_files (struct snapshots *snapshots, char *why, size_t why_size)
       piece_set_add_set (&group, &draft->entries[i - 1].snapshot->pieces, 0,
                          NO_PIECE);
     if (draft->entries[i].error == 0 &&
-        open_file (snapshots, draft, i, &group) == -1)
+        open_file (snapshots, draft, i, &group, true) == -1)
       lose_up_to (snapshots, draft, i, why, why_size);
   }
   piece_set_clear (&group);
+  for (uint32_t i = draft->count; i-- > 0 && draft->entries[i].error == 0;)
+    if (cut_torn_batch (snapshots, draft, i) == -1)
+      lose_up_to (snapshots, draft, i, why, why_size);
   if (why[0] != '\0')
     index_save (snapshots);
   index_publish_locked (snapshots);

@@ -24,10 +24,15 @@
  * look valid after a later crash.  The same is done after a batch has failed
  * for lack of room, so nothing relies on a failed fdatasync.
  *
- * Pieces whose blocks are shared with the volume are not read, so their records
- * have the content_crc 0.  Such a batch must not stay the newest one, because
- * it would fail the check.  When it is durable, its last record is written as a
- * batch of its own, with the right content_crc.  That record is the "seal".
+ * Each read checks the content_crc of the pieces that it touches.  The value 0
+ * means "unknown".  A mismatch is not recorded in the file, because the next
+ * read finds it again.  Pieces without content are not read from the disk.
+ *
+ * Pieces whose blocks are shared with the volume are not read, so their
+ * content_crc may be unknown.  Such a batch must not stay the newest one,
+ * because it would fail the check.  When it is durable, its last record is
+ * written as a batch of its own, with the right content_crc.  That record is
+ * the "seal".
  *
  * Releases before 0.8 would take a record of kind 3 for the end of the journal,
  * and serve wrong data.  So a file with such a record is one byte longer, which
@@ -43,12 +48,14 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "format/little-endian.h"
 #include "format/zeros.h"
 #include "base/fileio.h"
+#include "piece-crcs.h"
 #include "snapshot.h"
 #include "store/allocation.h"
 #include "store/store.h"
@@ -59,6 +66,7 @@ enum {
   RECORD = 32,
   BATCH_MAX = 16384, /* most records of a batch in any release */
   PAGE = 4096,
+  CRC_UNKNOWN = 0,
 };
 
 enum kind { KIND_CONTENT, KIND_ZEROS, KIND_NOTHING, KIND_DAMAGED };
@@ -81,13 +89,15 @@ struct piece_file {
   char *twin; /* or NULL */
 
   atomic_bool has_damage;
-  pthread_mutex_t lock; /* guards "damaged" */
+  pthread_mutex_t lock; /* guards the next two fields */
   struct piece_set damaged;
+  struct piece_crcs crcs; /* of each piece of KIND_CONTENT */
 
   /* Only the thread that adds pieces uses the following fields. */
   uint64_t count; /* durable records */
   uint32_t batch; /* number of the newest batch */
   bool lacks_content;
+  bool has_damage_record;
   int error;
   bool has_leftovers; /* records of a failed batch may follow the last one */
   struct record *records; /* the current batch */
@@ -192,15 +202,30 @@ end_batch (struct piece_file *file)
   file->needs_seal = false;
 }
 
+bool
+piece_file_mark_damaged (struct piece_file *file, uint64_t piece)
+{
+  pthread_mutex_lock (&file->lock);
+  bool is_new = !piece_set_has (&file->damaged, piece);
+
+  piece_set_add (&file->damaged, piece);
+  pthread_mutex_unlock (&file->lock);
+  file->has_damage = true;
+  return is_new;
+}
+
 static void
 accept_record (struct piece_file *file, const struct record *record,
                struct piece_set *pieces)
 {
   if (record->kind == KIND_DAMAGED) {
+    piece_file_mark_damaged (file, record->piece);
+    file->has_damage_record = true;
+  }
+  if (record->kind == KIND_CONTENT) {
     pthread_mutex_lock (&file->lock);
-    piece_set_add (&file->damaged, record->piece);
+    piece_crcs_add (&file->crcs, record->piece, record->content_crc);
     pthread_mutex_unlock (&file->lock);
-    file->has_damage = true;
   }
   if (record->kind == KIND_CONTENT || record->kind == KIND_DAMAGED)
     allocation_add (file->content, record->piece * SNAPSHOT_PIECE,
@@ -218,6 +243,14 @@ read_journal (const struct piece_file *file, uint8_t *buffer, uint64_t length,
     : twin_repair (file->fd, file->twin, at, length)
     ? fileio_read_only_this (file->fd, buffer, length, at)
     : -1;
+}
+
+static int
+read_unchecked (const struct piece_file *file, void *buffer, uint64_t length,
+                uint64_t offset)
+{
+  return fileio_read_only_this (file->fd, buffer, length,
+                                file->content_at + offset);
 }
 
 static int
@@ -288,6 +321,7 @@ piece_file_close (struct piece_file *file)
     close (file->fd);
   allocation_free (file->content);
   piece_set_clear (&file->damaged);
+  piece_crcs_clear (&file->crcs);
   pthread_mutex_destroy (&file->lock);
   free (file->twin);
   free (file->records);
@@ -317,21 +351,22 @@ piece_file_new (const char *path, const char *twin, uint64_t id, uint64_t size)
  * stay in the file.  Otherwise the snapshot would show newer data in its place.
  */
 static bool
-is_torn (struct piece_file *file, const struct record *record, uint8_t *buffer)
+is_wrong (struct piece_file *file, const struct record *record, uint8_t *buffer)
 {
   uint64_t length = piece_bytes (file, record->piece);
 
-  return piece_file_read (file, buffer, length,
-                          record->piece * SNAPSHOT_PIECE) == 0 &&
+  return read_unchecked (file, buffer, length,
+                         record->piece * SNAPSHOT_PIECE) == 0 &&
     wire_crc32c (buffer, length) != record->content_crc;
 }
 
 /* Adds the batch that was read to PIECES, up to the first piece that is there
- * already or whose content is wrong.  BUFFER has room for a piece; if it is
- * NULL, no content is checked.  Returns true if the whole batch was valid.
+ * already or whose content is wrong.  If OPENING is NULL, no content is
+ * checked.  BUFFER has room for a piece.  Returns true if the whole batch was
+ * valid.
  */
 static bool
-accept_batch (struct piece_file *file, const struct piece_set *unused,
+accept_batch (struct piece_file *file, const struct piece_file_opening *opening,
               uint8_t *buffer, struct piece_set *pieces)
 {
   uint32_t count = file->batched;
@@ -342,13 +377,94 @@ accept_batch (struct piece_file *file, const struct piece_set *unused,
 
     if (piece_set_has (pieces, record->piece))
       return false;
-    if (buffer != NULL && record->kind == KIND_CONTENT &&
-        (unused == NULL || !piece_set_has (unused, record->piece)) &&
-        is_torn (file, record, buffer))
+    bool is_checked = opening != NULL && opening->content &&
+      record->kind == KIND_CONTENT &&
+      (opening->unused == NULL ||
+       !piece_set_has (opening->unused, record->piece));
+    bool is_bad = is_checked && is_wrong (file, record, buffer);
+
+    if (is_bad && !opening->keeps_wrong)
       return false;
     accept_record (file, record, pieces);
+    if (is_bad)
+      piece_file_mark_damaged (file, record->piece);
+    /* These records stay for piece_file_is_torn. */
+    if (is_bad || (is_checked && file->batched > 0))
+      file->records[file->batched++] = *record;
   }
   return true;
+}
+
+/* A source is overwritten only after its batch is durable.  So the batch may be
+ * cut off only if each source still has the content of its record.
+ */
+bool
+piece_file_is_torn (struct piece_file *file,
+                    int (*read_source) (void *opaque, void *buffer,
+                                        uint64_t length, uint64_t offset),
+                    void *opaque)
+{
+  uint8_t buffer[SNAPSHOT_PIECE];
+  bool is_torn = file->batched > 0;
+
+  for (uint32_t i = 0; i < file->batched && is_torn; i++) {
+    const struct record *record = &file->records[i];
+    uint64_t length = piece_bytes (file, record->piece);
+
+    is_torn = record->content_crc == CRC_UNKNOWN ||
+      (read_source (opaque, buffer, length, record->piece * SNAPSHOT_PIECE) ==
+         0 &&
+       wire_crc32c (buffer, length) == record->content_crc);
+  }
+  end_batch (file);
+  return is_torn;
+}
+
+/* The record BYTES at AT is invalid.  Fails with EIO if later batches follow,
+ * because a crash cannot cause that.  A crash during clear_leftovers can leave
+ * zeros and a seal, which has the second next number.
+ */
+static int
+check_journal_end (const struct piece_file *file, const uint8_t *bytes,
+                   uint64_t at)
+{
+  uint64_t newest = (uint64_t) file->batch + 1 + is_zeros (bytes, RECORD);
+  uint64_t end = at + BATCH_MAX * RECORD;
+  uint8_t page[PAGE];
+  struct record record;
+
+  for (at -= at % PAGE; at < end && at < file->content_at; at += PAGE) {
+    if (read_journal (file, page, PAGE, at) == -1)
+      return -1;
+    if (is_zeros (page, PAGE))
+      continue;
+    for (size_t i = 0; i < PAGE; i += RECORD)
+      if (decode (file, page + i, &record) && record.batch > newest) {
+        errno = EIO;
+        return -1;
+      }
+  }
+  return 0;
+}
+
+/* Decodes BYTES, the record at AT, or else its twin.  Returns 1, or 0 at the
+ * end of the journal, or -1 with errno set.
+ */
+static int
+load_record (const struct piece_file *file, const uint8_t *bytes, uint64_t at,
+             struct record *record)
+{
+  uint8_t second[RECORD];
+
+  if (decode (file, bytes, record))
+    return 1;
+  if (!twin_read (file->twin, second, RECORD, at) ||
+      !decode (file, second, record))
+    return check_journal_end (file, bytes, at);
+  return fileio_write (file->fd, second, RECORD, at) == 0 &&
+      fileio_sync (file->fd) == 0
+    ? 1
+    : -1;
 }
 
 /* Reads the journal.  BUFFER has room for a piece. */
@@ -362,8 +478,11 @@ load (struct piece_file *file, const struct piece_file_opening *opening,
     if (at % SNAPSHOT_PIECE == 0 &&
         read_journal (file, buffer, SNAPSHOT_PIECE, at) == -1)
       return -1;
-    if (!decode (file, buffer + at % SNAPSHOT_PIECE, &record) ||
-        record.batch < file->batch ||
+    int r = load_record (file, buffer + at % SNAPSHOT_PIECE, at, &record);
+
+    if (r == -1)
+      return -1;
+    if (r == 0 || record.batch < file->batch ||
         (record.batch > file->batch &&
          !accept_batch (file, NULL, NULL, pieces)) ||
         file->batched == BATCH_MAX)
@@ -372,11 +491,11 @@ load (struct piece_file *file, const struct piece_file_opening *opening,
     if (add_record (file, &record) == -1)
       return -1;
   }
-  accept_batch (file, opening->unused, opening->content ? buffer : NULL,
-                pieces);
-  end_batch (file);
+  accept_batch (file, opening, buffer, pieces);
+  if (file->batched == 0)
+    end_batch (file);
   /* After a crash, the record may be on the disk without the new length. */
-  if ((file->has_damage && lengthen_for_damage (file) == -1) ||
+  if ((file->has_damage_record && lengthen_for_damage (file) == -1) ||
       clear_leftovers (file, opening->sync) == -1)
     return -1;
   twin_renew (file->fd, file->twin, file->count * RECORD);
@@ -457,7 +576,7 @@ is_clear (struct piece_file *file, uint64_t offset, uint64_t length)
   off_t at = (off_t) (file->content_at + offset), data;
 
   if (file->seek_is_slow)
-    return piece_file_read (file, buffer, length, offset) == 0 &&
+    return read_unchecked (file, buffer, length, offset) == 0 &&
       is_zeros (buffer, length);
   data = lseek (file->fd, at, SEEK_DATA);
   return data == -1 ? errno == ENXIO : data >= at + (off_t) length;
@@ -582,8 +701,8 @@ seal (struct piece_file *file)
   uint64_t length = piece_bytes (file, last->piece);
   uint8_t buffer[SNAPSHOT_PIECE];
 
-  if (last->kind == KIND_CONTENT) {
-    if (piece_file_read (file, buffer, length, last->piece * SNAPSHOT_PIECE) ==
+  if (last->kind == KIND_CONTENT && last->content_crc == CRC_UNKNOWN) {
+    if (read_unchecked (file, buffer, length, last->piece * SNAPSHOT_PIECE) ==
         0)
       last->content_crc = wire_crc32c (buffer, length);
     else if (store_is_medium_error (errno) && lengthen_for_damage (file) == 0)
@@ -650,17 +769,76 @@ piece_file_next_damaged (struct piece_file *file, uint64_t piece)
   return piece;
 }
 
+/* Reads all of PIECE.  Returns 1 if it is right, 0 if it is wrong, or -1.  The
+ * second attempt bypasses the cache, because a transfer may have been wrong.
+ */
+static int
+read_checked (const struct piece_file *file, uint64_t piece, uint32_t crc,
+              uint8_t *buffer)
+{
+  uint64_t offset = piece * SNAPSHOT_PIECE, length = piece_bytes (file, piece);
+
+  for (int attempt = 0; attempt < 2; attempt++) {
+    if (read_unchecked (file, buffer, length, offset) == -1)
+      return -1;
+    if (wire_crc32c (buffer, length) == crc)
+      return 1;
+    fileio_drop_cache (file->fd, file->content_at + offset, length);
+  }
+  return 0;
+}
+
+/* Reads a range within one piece.  Returns the same as read_checked. */
+static int
+read_part (struct piece_file *file, uint8_t *to, uint64_t length,
+           uint64_t offset)
+{
+  uint64_t piece = offset / SNAPSHOT_PIECE;
+  uint8_t whole[SNAPSHOT_PIECE];
+  uint32_t crc;
+
+  pthread_mutex_lock (&file->lock);
+  bool has_content = piece_crcs_get (&file->crcs, piece, &crc);
+
+  pthread_mutex_unlock (&file->lock);
+  if (!has_content) {
+    memset (to, 0, length);
+    return 1;
+  }
+  if (crc == CRC_UNKNOWN)
+    return read_unchecked (file, to, length, offset) == 0 ? 1 : -1;
+  if (offset % SNAPSHOT_PIECE == 0 && length == piece_bytes (file, piece))
+    return read_checked (file, piece, crc, to);
+  int r = read_checked (file, piece, crc, whole);
+
+  if (r == 1)
+    memcpy (to, whole + offset % SNAPSHOT_PIECE, length);
+  return r;
+}
+
 int
 piece_file_read (struct piece_file *file, void *buffer, uint64_t length,
-                 uint64_t offset)
+                 uint64_t offset, uint64_t *wrong)
 {
+  *wrong = NO_PIECE;
   if (piece_file_next_damaged (file, offset / SNAPSHOT_PIECE) <
       (offset + length + SNAPSHOT_PIECE - 1) / SNAPSHOT_PIECE) {
     errno = PIECE_FILE_DAMAGED;
     return -1;
   }
-  return fileio_read_only_this (file->fd, buffer, length,
-                                file->content_at + offset);
+  for (uint64_t done = 0, part; done < length; done += part) {
+    part = MIN (length - done,
+                SNAPSHOT_PIECE - (offset + done) % SNAPSHOT_PIECE);
+    int r = read_part (file, (uint8_t *) buffer + done, part, offset + done);
+
+    if (r == 0) {
+      *wrong = (offset + done) / SNAPSHOT_PIECE;
+      errno = PIECE_FILE_DAMAGED;
+    }
+    if (r != 1)
+      return -1;
+  }
+  return 0;
 }
 
 uint64_t

@@ -19,7 +19,7 @@ enum { PIECE_FILE_BATCH = 4096 }; /* most pieces that a new batch may have */
 /* A piece of zeros, for piece_file_put. */
 extern const uint8_t piece_file_zeros[];
 
-/* The errno of a read that touches a piece which is recorded as damaged. */
+/* The errno of a read that touches a damaged piece. */
 #define PIECE_FILE_DAMAGED ENOTRECOVERABLE
 
 /* Creates the file for a volume of SIZE bytes.  The caller syncs the folder.
@@ -40,6 +40,10 @@ struct piece_file_opening {
   const struct piece_set *unused;
   /* A killed process may have left a complete batch that is not durable. */
   bool sync;
+  /* Pieces of the newest batch with wrong content are kept as damaged.  The
+   * caller then asks piece_file_is_torn.  Otherwise the batch ends before them.
+   */
+  bool keeps_wrong;
   const char *twin; /* as for piece_file_new */
 };
 /* Opens an existing file, and adds its pieces to the empty set PIECES. */
@@ -47,6 +51,14 @@ struct piece_file *piece_file_open (const char *path,
                                     const struct piece_file_opening *opening,
                                     struct piece_set *pieces);
 void piece_file_close (struct piece_file *file);
+/* Has a crash interrupted the newest batch?  If so, the file must be opened
+ * again without keeps_wrong.  READ_SOURCE reads what the snapshot would show
+ * without this file.  Call this once, before adding pieces.
+ */
+bool piece_file_is_torn (struct piece_file *file,
+                         int (*read_source) (void *opaque, void *buffer,
+                                             uint64_t length, uint64_t offset),
+                         void *opaque);
 
 /* Return the file's descriptor, and the offset of its content area. */
 int piece_file_descriptor (const struct piece_file *file);
@@ -83,10 +95,16 @@ void piece_file_publish (struct piece_file *file, struct piece_set *pieces);
 void piece_file_abort (struct piece_file *file);
 
 /* Reads the old content of a range of the volume.  The file must contain every
- * piece that the range touches.
+ * piece that the range touches.  If a piece fails its checksum, *WRONG is that
+ * piece, and errno is PIECE_FILE_DAMAGED.  Otherwise *WRONG is NO_PIECE.
  */
 int piece_file_read (struct piece_file *file, void *buffer, uint64_t length,
-                     uint64_t offset);
+                     uint64_t offset, uint64_t *wrong);
+/* Treats PIECE as damaged until the file is closed.  Freed content fails its
+ * checksum too, so the caller checks first that the piece is still in use.
+ * Returns false if the damage was known.
+ */
+bool piece_file_mark_damaged (struct piece_file *file, uint64_t piece);
 /* Returns the first damaged piece from PIECE on, or NO_PIECE. */
 uint64_t piece_file_next_damaged (struct piece_file *file, uint64_t piece);
 /* Returns the first offset at or after OFFSET that may have data, or END.  This

@@ -9,7 +9,8 @@
  * No lock is held during a read.  Meanwhile, a client may overwrite the piece
  * in the volume, or reclaim.c may move it to an older file.  Both first add the
  * piece to a file that is searched earlier.  So the search is repeated after
- * the read: if it finds the same source, the data is right.
+ * the read: if it finds the same source, the data is right.  Otherwise an
+ * error means nothing either, because freed content fails its checksum.
  */
 #include <assert.h>
 #include <errno.h>
@@ -122,18 +123,12 @@ confirm (struct snapshots *snapshots, struct run *run, int r)
   return result_of (error);
 }
 
-/* Reads RUN from the volume.  After an error, lets the store record the bad
- * blocks, so that the status shows them.
+/* Lets the store record the bad blocks of RUN, so that the status shows them.
  */
-static int
-read_volume (struct store *store, const struct run *run, uint8_t *buffer)
+static void
+note_bad_blocks (struct store *store, const struct run *run)
 {
-  uint64_t bad;
-
-  if (store_read (store, buffer, run->offset, run->length) == 0)
-    return 0;
-  int error = errno;
-  uint64_t end = run->offset + run->length;
+  uint64_t end = run->offset + run->length, bad;
   uint8_t piece[SNAPSHOT_PIECE];
 
   for (uint64_t at = run->offset - run->offset % STORE_BLOCK; at < end;
@@ -142,6 +137,34 @@ read_volume (struct store *store, const struct run *run, uint8_t *buffer)
                            least (SNAPSHOT_PIECE, store_size (store) - at),
                            &bad) == -1)
       break;
+}
+
+/* Reads RUN, and shortens it to the part that was read, which may be nothing.
+ */
+static int
+read_run (struct snapshots *snapshots, struct run *run, uint8_t *to)
+{
+  if (find_source (snapshots, run) == -1)
+    return -1;
+  struct snapshot *source = run->source != NULL ? chain_hold (run->source)
+                                                : NULL;
+  uint64_t length = run->length, wrong = NO_PIECE;
+  int r = source != NULL
+    ? piece_file_read (source->file, to, length, run->offset, &wrong)
+    : store_read (snapshots->store, to, run->offset, length);
+  int error = r == 0 ? 0 : errno;
+
+  if (confirm (snapshots, run, 0) == -1)
+    error = errno;
+  else if (error != 0 && run->length < length) {
+    run->length = 0;
+    error = 0;
+  }
+  else if (source != NULL)
+    damage_note_wrong (snapshots, source, wrong);
+  else if (error != 0)
+    note_bad_blocks (snapshots->store, run);
+  chain_put (source);
   return result_of (error);
 }
 
@@ -151,13 +174,7 @@ read_range (struct snapshots *snapshots, struct run run, uint8_t *to)
   for (uint64_t end = run.offset + run.length; run.offset < end;
        to += run.length, run.offset += run.length) {
     run.length = end - run.offset;
-    if (find_source (snapshots, &run) == -1)
-      return -1;
-    int r = run.source != NULL
-      ? piece_file_read (run.source->file, to, run.length, run.offset)
-      : read_volume (snapshots->store, &run, to);
-
-    if (confirm (snapshots, &run, r) == -1)
+    if (read_run (snapshots, &run, to) == -1)
       return -1;
   }
   return 0;

@@ -114,10 +114,12 @@ fill_batch (const struct step *step, uint64_t most, uint8_t *buffer,
     uint64_t end = least (offset + SNAPSHOT_PIECE, step->target->size);
     bool has_data = step->content &&
       piece_file_next_data (from, offset, end) < end;
+    uint64_t wrong;
 
     most -= has_data;
     if (has_data &&
-        piece_file_read (from, buffer, end - offset, offset) == -1) {
+        piece_file_read (from, buffer, end - offset, offset, &wrong) == -1) {
+      damage_note_wrong (step->snapshots, step->snapshot, wrong);
       if (!damage_is_local (step->snapshots, errno) ||
           piece_file_put_damaged (to, *next) == -1)
         return -1;

@@ -221,6 +221,9 @@ uint32_t snapshots_damage (struct snapshots *snapshots, uint64_t id,
                            struct snapshot_range *list, uint32_t most);
 /* Counts the kept snapshots that have permanently lost a piece. */
 uint32_t snapshots_count_damaged (struct snapshots *snapshots);
+/* Counts the pieces that have failed their checksum in a read since the start.
+ */
+uint64_t snapshots_wrong_pieces (const struct snapshots *snapshots);
 
 /* Calls CHANGED for each part of RANGE that was written in INTERVAL, in
  * ascending order, and stops if CHANGED returns -1.  The parts are aligned to

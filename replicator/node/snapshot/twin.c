@@ -121,3 +121,16 @@ twin_repair (int fd, const char *twin, uint64_t offset, uint64_t length)
   errno = saved;
   return has_repaired;
 }
+
+bool
+twin_read (const char *twin, void *buffer, uint64_t length, uint64_t offset)
+{
+  int fd = twin != NULL ? open (twin, O_RDONLY | O_CLOEXEC | O_NOCTTY) : -1;
+
+  if (fd == -1)
+    return false;
+  bool is_read = pread (fd, buffer, length, (off_t) offset) == (ssize_t) length;
+
+  close (fd);
+  return is_read;
+}

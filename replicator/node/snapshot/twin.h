@@ -24,6 +24,9 @@ void twin_update (int fd, const char *twin, uint64_t offset, uint64_t length);
  * it has replaced one.  Preserves errno.
  */
 bool twin_repair (int fd, const char *twin, uint64_t offset, uint64_t length);
+/* Reads a range of TWIN.  Returns false if that is not possible. */
+bool twin_read (const char *twin, void *buffer, uint64_t length,
+                uint64_t offset);
 /* Deletes TWIN durably. */
 void twin_remove (const char *twin);
 
