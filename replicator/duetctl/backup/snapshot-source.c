@@ -2,6 +2,8 @@
 /*
  * snapshot-source.c: chooses the node from which a snapshot is read.
  */
+#include <errno.h>
+
 #include "base/clock.h"
 #include "exportname.h"
 #include "snapshot-source.h"
@@ -10,6 +12,7 @@ enum {
   RETRY_MS = 500,     /* pause between searches for a node with the snapshot */
   TIMEOUT_MS = 30000, /* time limit for finding a node */
   READ_TRIES = 3,     /* attempts to read one piece, for each node */
+  BLOCK = 4096,
 };
 
 void
@@ -107,9 +110,17 @@ bool
 snapshot_source_read (struct snapshot_source *source, void *buffer,
                       uint64_t length, uint64_t offset)
 {
-  unsigned tries = READ_TRIES * source->nodes->from_count;
+  unsigned nodes = source->nodes->from_count;
+  unsigned tries = READ_TRIES * nodes, disk_errors = 0;
+  uint64_t half = (offset + length / 2 + BLOCK - 1) / BLOCK * BLOCK - offset;
 
   while (nbd_pread (source->nbd, buffer, length, offset, 0) == -1) {
+    /* Each node may have lost another block of the range. */
+    if (nbd_get_errno () == EIO && ++disk_errors >= nodes && nodes > 1 &&
+        half > 0 && half < length)
+      return snapshot_source_read (source, buffer, half, offset) &&
+        snapshot_source_read (source, (char *) buffer + half, length - half,
+                              offset + half);
     complain ("%s", nbd_get_error ());
     if (--tries == 0)
       return fail_with (false,

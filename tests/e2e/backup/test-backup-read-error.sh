@@ -25,3 +25,19 @@ grep -q 'no node can read the snapshot at offset 0' "$dir/says" ||
   fail "$(tail "$dir/says")"
 "${backup[@]}" --from="$good" 2> "$dir/says" || fail "$(tail "$dir/says")"
 qemu-img compare -f qcow2 -F raw "$dir/day.qcow2" "$good"
+
+# spoiled OFFSET: a command for serve that fails reads of this byte.
+spoiled ()
+{
+  echo "if [ \$4 -le $1 ] && [ \$((\$4 + \$3)) -gt $1 ]; then
+          echo EIO >&2; exit 1
+        fi; head -c \$3 /dev/zero | tr '\\0' x"
+}
+
+echo 'each node has lost one of two adjacent blocks'
+serve left "$(spoiled 8192)"
+serve right "$(spoiled 12288)"
+"$DUETCTL" backup day "$dir/both.qcow2" \
+  --from="nbd+unix:///?socket=$dir/"{left,right}.sock 2> "$dir/says" ||
+  fail "$(tail "$dir/says")"
+qemu-img compare -f qcow2 -F raw "$dir/both.qcow2" "$good"
