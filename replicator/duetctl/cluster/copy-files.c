@@ -14,7 +14,7 @@
 #include "spares.h"
 
 /* The metadata is last, because it shows whose files these are. */
-static const char *const endings[] = { ".snapshots", "", ".duet" };
+static const char *const endings[] = { ".snapshots", "", SUMS_ENDING, ".duet" };
 
 enum { ENDINGS = sizeof endings / sizeof endings[0] };
 
@@ -37,7 +37,8 @@ bool
 copy_files_rename_new (const char *from, const char *to)
 {
   for (size_t i = 0; i < ENDINGS; i++)
-    if (files_exists (files_text ("%s%s", from, endings[i])) &&
+    if (strcmp (endings[i], SUMS_ENDING) != 0 &&
+        files_exists (files_text ("%s%s", from, endings[i])) &&
         files_exists (files_text ("%s%s", to, endings[i])))
       return fail_advising (false, ADVISE ({ ADVICE_MOVE_FILES, to }),
                             "%s cannot be renamed, because %s exists.", from,
@@ -118,7 +119,8 @@ copy_files_read (const char *file, struct copy_contents *contents)
 json_t *
 copy_files_measure (const char *file)
 {
-  json_auto_t *paths = files_glob (files_text ("%s{,.snapshots/*}", file));
+  json_auto_t *paths = files_glob (
+    files_text ("%s{," SUMS_ENDING ",.snapshots/*}", file));
   struct stat data = { .st_size = 0 }, one;
   uint64_t bytes = 0;
 

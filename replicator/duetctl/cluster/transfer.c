@@ -23,6 +23,7 @@
 #include "format/zeros.h"
 #include "move.h"
 #include "net/time-limits.h"
+#include "version.h"
 
 #define SNAPSHOTS ".snapshots/"
 #define DURABLE   "duet-files-are-durable\n"
@@ -47,6 +48,7 @@ struct transfer {
   uint64_t rate, bytes, began_ms, shown_ms, guarded_ms;
   bool (*may_continue) (void *opaque);
   void *opaque;
+  bool sends_sums;
   bool is_stopped, is_unreadable, is_full;
 };
 
@@ -87,6 +89,11 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   transfer->answers = fdopen (ends[0], "r");
   transfer->file = volume_file (name, conf);
   transfer->sent = json_object ();
+  /* Release 0.8 would leave the file behind when it renames the copy. */
+  transfer->sends_sums =
+    version_number (
+      cluster_report_of (cluster, view_host (cluster, change->to)).version) >=
+    version_number ("0.9.0");
   transfer->began_ms = transfer->shown_ms = clock_ms ();
   if (conf_find (conf, "resync-rate") != NULL)
     values_rate (conf_value (conf, "resync-rate"), &transfer->rate);
@@ -311,6 +318,18 @@ send_existing (struct transfer *transfer, const char *ending,
                   : fail_to_read (transfer);
 }
 
+/* With its checksums, the new node finds the damage that a move has copied. */
+static bool
+send_sums (struct transfer *transfer)
+{
+  if (!transfer->sends_sums)
+    return true;
+  CLEANUP_CLOSE int fd = open_to_send (transfer, SUMS_ENDING);
+
+  return fd != -1 ? send_file (transfer, SUMS_ENDING, fd, NULL)
+                  : errno == ENOENT || fail_to_read (transfer);
+}
+
 /* Returns the time of the last change, or 0 if FILE may change again after
  * BEGAN with the same time.  Some file systems store only the seconds.
  */
@@ -407,7 +426,8 @@ transfer_round (struct transfer *transfer, const json_t *ranges, bool is_last)
   act_as_node (true);
   good = send_snapshots (transfer, nanoseconds (began), is_last) &&
     send_existing (transfer, "", ranges) &&
-    (!is_last || send_existing (transfer, ".duet", NULL)) &&
+    (!is_last ||
+     (send_sums (transfer) && send_existing (transfer, ".duet", NULL))) &&
     await_durable (transfer);
   if (!good && !transfer->is_stopped)
     report_error (transfer, errno);

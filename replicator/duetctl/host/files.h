@@ -54,4 +54,10 @@ bool files_remove (const char *path);
  */
 FILE *files_lock (const char *path, int operation);
 
+/* The checksums of a copy are in its data file's path with this ending.  The
+ * file may be missing.  Without its metadata it has no value, so a rename may
+ * replace it.
+ */
+#define SUMS_ENDING ".duet.sums"
+
 #endif /* DUET_DUETCTL_FILES_H */

@@ -92,6 +92,7 @@ typed_report (const json_t *report)
     .problems = json_object_get (report, "problems"),
     .sends_mails = has_key (report, "monitor") && !is_true (report, "no_mails"),
     .monitor = json_object_get (report, "monitor"),
+    .version = text_at (report, "version"),
     .is_too_old = report != NULL && !has_key (report, "version"),
     .has_full_system_disk = is_true (report, "system_disk_full"),
     .is_shutting_down = shutdown != NULL,

@@ -48,14 +48,15 @@ struct typed_next {
 /* What a host tells the others. */
 struct typed_report {
   const char *host;
-  uint64_t stamp;    /* the revision of etcd that has stored it; 0: unknown */
-  uint64_t time_s;   /* by the clock of that host; 0: unknown */
-  uint64_t revision; /* of the record that it has followed */
-  uint64_t checked;  /* the revision before its timer found the "problems" */
-  json_t *guests;    /* by volume; NULL: its release has no queue of moves */
-  json_t *pools;     /* by name, for listed_pool */
-  json_t *copies;    /* by volume, for typed_copy */
-  json_t *volumes;   /* in a pair instead: for listed_volume */
+  const char *version; /* "": unknown */
+  uint64_t stamp;      /* the revision of etcd that has stored it; 0: unknown */
+  uint64_t time_s;     /* by the clock of that host; 0: unknown */
+  uint64_t revision;   /* of the record that it has followed */
+  uint64_t checked;    /* the revision before its timer found the "problems" */
+  json_t *guests;      /* by volume; NULL: its release has no queue of moves */
+  json_t *pools;       /* by name, for listed_pool */
+  json_t *copies;      /* by volume, for typed_copy */
+  json_t *volumes;     /* in a pair instead: for listed_volume */
   json_t *spares, *arrived, *other_data, *problems, *monitor;
   bool sends_mails;
   bool has_full_system_disk;

@@ -129,7 +129,8 @@ delete_copy (const struct volume_conf *conf, const char *file)
 
   if (beside != NULL && !delete_snapshots (files_text ("%s.snapshots", beside)))
     return false;
-  return delete_file (file, "") && delete_file (file, ".duet") &&
+  return delete_file (file, "") && delete_file (file, SUMS_ENDING) &&
+    delete_file (meta, ".sums") && delete_file (file, ".duet") &&
     delete_file (meta, "");
 }
 

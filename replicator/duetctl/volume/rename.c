@@ -24,6 +24,13 @@
 
 enum { CONNECT_MS = 10000 };
 
+/* May a file with the ending END get the path TO? */
+static bool
+is_free (const char *to, const char *end)
+{
+  return strcmp (end, ".img" SUMS_ENDING) == 0 || access (to, F_OK) == -1;
+}
+
 /* Renames one of the volume's files in FOLDER from request->name to
  * request->new_name.  END is the suffix of both names, for example ".conf".
  * Returns false after printing an error.
@@ -36,7 +43,7 @@ move (const char *folder, const char *end, const struct volume_request *request)
 
   /* On a disk that has failed, a file may exist although access fails. */
   if ((access (from, F_OK) == -1 && errno == ENOENT) ||
-      (access (to, F_OK) == -1 && fileio_rename (from, to) == 0))
+      (is_free (to, end) && fileio_rename (from, to) == 0))
     return true;
   return fail_with (false, "cannot rename %s to %s: %s", from, to,
                     access (to, F_OK) == 0 ? "the file already exists"
@@ -53,7 +60,7 @@ check_target (const char *folder, const char *end,
   const char *from = files_text ("%s/%s%s", folder, request->name, end);
   const char *to = files_text ("%s/%s%s", folder, request->new_name, end);
 
-  if (access (from, F_OK) == -1 || access (to, F_OK) == -1)
+  if (access (from, F_OK) == -1 || is_free (to, end))
     return true;
   return fail_with (
     false, "%s already exists: remove it, or choose another name.", to);
@@ -78,6 +85,7 @@ for_each_file (const struct volume_request *request,
       !left_files_has (conf)) {
     if (conf_find (conf, "meta") == NULL)
       ok = action (pool, ".img.duet", request) &&
+        action (pool, ".img" SUMS_ENDING, request) &&
         action (pool, ".img.snapshots", request);
     ok = ok && action (pool, ".img", request);
   }

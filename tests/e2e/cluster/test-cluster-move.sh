@@ -61,6 +61,10 @@ end_move 'are in sync'
 ! grep -q 'again\|cannot' "$dir/move" ||
   fail "the files were not the source: $(cat "$dir/move")
 $(on_machine beta duetctl history data)"
+[ "$(on_machine gamma sh -c 'cd /var/lib/duet; echo *.sums')" = \
+  data.img.duet.sums ] || fail "$(on_machine gamma ls /var/lib/duet)"
+! on_machine beta test -e /var/lib/duet/data.img.duet.sums ||
+  fail 'the checksums of the old copy keep their name'
 succeeds beta history data --json
 jq -e 'all(.events[]; .kind != "failure")' "$dir/says" > /dev/null ||
   fail "a move is listed as a failure: $(cat "$dir/says")"
