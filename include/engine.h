@@ -453,6 +453,8 @@ struct engine_status {
   uint64_t resync_bytes_per_second;   /* average of the last five seconds */
   uint64_t verify_bytes_per_second;   /* average since the verify began */
   struct store_unreadable unreadable; /* ranges that this node cannot read */
+  struct store_checksums checksums;
+  uint64_t wrong_pieces; /* see snapshots_wrong_pieces */
   struct engine_names names;
   /* The resync's place in the host's queue, from 1; 0: it is not queued. */
   uint32_t resync_position;

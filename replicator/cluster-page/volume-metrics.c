@@ -75,6 +75,19 @@ put_space (struct metrics *m, const json_t *list)
 }
 
 static void
+put_checksums (struct metrics *m, const json_t *list)
+{
+  metrics_family (
+    m, METRICS_COUNTER, "duet_volume_checksum_errors_total",
+    "How often the disk of this host's copy has returned wrong bytes.");
+  list_foreach (entry, list)
+    if (node_details_checksums (entry).is_known)
+      metrics_number (m, node_details_checksums (entry).errors, "name",
+                      listed_volume (entry).name, "pool",
+                      text_at (entry, "pool"), NULL);
+}
+
+static void
 put_mirrors (struct metrics *m, const json_t *list)
 {
   metrics_family (m, METRICS_GAUGE, "duet_volume_mirror_age_seconds",
@@ -92,5 +105,6 @@ volume_metrics_write (struct metrics *m, const json_t *list)
 {
   put_requests (m, list);
   put_space (m, list);
+  put_checksums (m, list);
   put_mirrors (m, list);
 }

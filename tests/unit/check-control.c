@@ -102,6 +102,8 @@ START_TEST (status_has_the_keys_and_values)
     .bytes = 4096,
     .rewritten_blocks = 3,
   };
+  fake.checksums = (struct store_checksums){ NULL, 8192, 2 };
+  fake.wrong_pieces = 1;
   fake.view.record.compared = (struct gen_compared){ 1700000000, 1700000001,
                                                      8192, 2 };
   strcpy (fake.clients[fake.client_count++], "192.0.2.7");
@@ -174,6 +176,9 @@ START_TEST (status_has_the_keys_and_values)
     "  \"total_bytes\": 40},"
     " \"unreadable\": {\"bytes\": 4096, \"ranges\": [[8192, 4096]],"
     "  \"rewritten_blocks\": 3},"
+    " \"checksums\": {\"on\": true, \"reason\": null,"
+    "  \"uncovered_bytes\": 8192, \"repaired_blocks\": 2,"
+    "  \"wrong_pieces\": 1},"
     " \"clients\": [\"192.0.2.7\"], \"exclusive\": true,"
     " \"holder\": {\"host\": \"alpha\", \"since\": 1700000002,"
     "  \"turn\": 3, \"fenced\": null},"

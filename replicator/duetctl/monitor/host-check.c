@@ -141,6 +141,50 @@ check_mounted (struct search *search, const struct volume_conf *conf,
   return false;
 }
 
+/* Names the disk of VOLUME: its pool, or else the place of its own file. */
+static const char *
+name_disk (const struct volume *volume)
+{
+  const struct volume_conf *conf = volume->conf;
+  char host[CONF_HOST];
+  int me = conf_this_node (conf, host);
+
+  if (conf_find (conf, "file") == NULL)
+    return files_text ("pool %s on %s", pools_of_volume (conf),
+                       me != -1 ? conf->nodes[me].name : host);
+  char *file = files_text ("%s", conf_value (conf, "file"));
+
+  return strncmp (file, "/dev/", 5) == 0 ? file : dirname (file);
+}
+
+/* Adds up the checksum errors of each disk.  LIST is from volumes_json. */
+static void
+check_checksums (struct findings *findings, const struct volumes *volumes,
+                 const json_t *list)
+{
+  json_auto_t *disks = json_object ();
+
+  list_foreach (entry, list) {
+    const struct volume *volume = &volumes->list[entry_i];
+    uint64_t errors = node_details_checksums (entry).errors;
+
+    if (errors > 0 && volume->conf != NULL)
+      set_number (child_at (disks, name_disk (volume), json_object ()),
+                  volume->name, errors);
+  }
+  object_foreach (disk, counts, disks) {
+    CLEANUP_FREE char *names = NULL;
+    uint64_t errors = 0;
+
+    object_foreach (name, count, counts) {
+      errors += number_at (counts, name);
+      format_append (&names, "%s%s", names != NULL ? ", " : "", name);
+    }
+    findings_note (findings, FINDING_WRONG_DATA, disk, FINDINGS_NUMBER (errors),
+                   names);
+  }
+}
+
 /* ----------------------------------------------------------------- volumes */
 
 bool
@@ -319,6 +363,7 @@ host_check (struct world_sources *sources, const struct settings *settings,
   for (size_t i = 0; i < volumes->count; i++)
     check_volume (&search, &volumes->list[i],
                   json_array_get (sources->volumes, i));
+  check_checksums (search.findings, volumes, sources->volumes);
   check_tasks (&search);
   check_record (&search);
   open_logins_add (search.findings);

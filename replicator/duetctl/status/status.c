@@ -193,6 +193,26 @@ show_resync (FILE *out, const json_t *status)
 }
 
 static void
+show_checksums (FILE *out, const json_t *status)
+{
+  struct node_checksums checksums = node_details_checksums (status);
+
+  if (!checksums.is_known)
+    return;
+  fprintf (out, "checksums   ");
+  if (checksums.why_off != NULL)
+    fprintf (out, "off: %s", checksums.why_off);
+  else if (checksums.uncovered_bytes > 0)
+    fprintf (out, "on, up to %s are not covered yet",
+             SIZE_OF (checksums.uncovered_bytes));
+  else
+    fprintf (out, "on, all data is covered");
+  if (checksums.errors > 0)
+    fprintf (out, "; errors since the start: %" PRIu64, checksums.errors);
+  fprintf (out, "\n");
+}
+
+static void
 show_unreadable (FILE *out, const json_t *unreadable)
 {
   list_foreach (range, json_object_get (unreadable, "ranges"))
@@ -341,6 +361,7 @@ status_show (FILE *out, const json_t *status)
   show_resync (out, status);
   show_resize (out, status);
   show_compared (out, status);
+  show_checksums (out, status);
   show_unreadable (out, json_object_get (status, "unreadable"));
   show_space (out, status);
   show_version (out, status);

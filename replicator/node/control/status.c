@@ -192,6 +192,18 @@ unreadable_json (const struct engine_status *status)
 }
 
 static json_t *
+checksums_json (const struct engine_status *status)
+{
+  const struct store_checksums *checksums = &status->checksums;
+
+  return json_pack ("{s:b, s:s?, s:o, s:o, s:o}", "on",
+                    checksums->off_why == NULL, "reason", checksums->off_why,
+                    "uncovered_bytes", number_json (checksums->uncovered_bytes),
+                    "repaired_blocks", number_json (checksums->repaired_blocks),
+                    "wrong_pieces", number_json (status->wrong_pieces));
+}
+
+static json_t *
 space_json (const struct engine_status *status)
 {
   if (status->disk_bytes == 0)
@@ -446,6 +458,7 @@ status_json (const struct engine_status *status)
                          : json_null ());
   json_object_set_new (json, "direct_connections",
                        number_json (status->direct_connections));
+  json_object_set_new (json, "checksums", checksums_json (status));
   json_object_set_new (json, "ready", json_boolean (status->view.ready));
   json_object_set_new (json, "reason_id",
                        json_pack ("s?", reason_name (status->view.reason)));

@@ -368,16 +368,20 @@ static void
 warn_of_unreadable (struct engine_status *status)
 {
   const struct store_unreadable *unreadable = &status->unreadable;
+  const char *volume = status->names.volume;
   char size[VALUES_TEXT];
 
   if (unreadable->bytes > 0)
     warn (
       status, PROBLEM_UNREADABLE,
       "%s of this copy cannot be read, the first %llu bytes at %llu: duetctl "
-      "verify repairs what the other copy has; restore the rest from a backup",
+      "verify repairs what the other copy has; restore the rest from a backup, "
+      "or run duetctl verify %s --accept, which keeps the damaged bytes and "
+      "gives up the right content",
       values_human_size (unreadable->bytes, true, size),
       (unsigned long long) unreadable->list.ranges[0].length,
-      (unsigned long long) unreadable->list.ranges[0].offset);
+      (unsigned long long) unreadable->list.ranges[0].offset,
+      volume != NULL ? volume : "VOLUME");
 }
 
 static void
@@ -535,6 +539,8 @@ engine_status (struct engine *engine, struct engine_status *status)
   name_clients_locked (engine, status);
   pthread_mutex_unlock (&engine->lock);
   store_unreadable (engine->store, &status->unreadable);
+  status->checksums = store_checksums (engine->store);
+  status->wrong_pieces = snapshots_wrong_pieces (engine->snapshots.store);
   fill_resize (status);
   status->names = engine->config.names;
   fill_warnings (engine, status);

@@ -176,6 +176,15 @@ put_copies (struct metrics *m, const struct engine_status *status)
   metrics_counter (m, "duet_unreadable_rewritten_total",
                    "Blocks that could not be read and were rewritten.",
                    status->unreadable.rewritten_blocks);
+  metrics_gauge (m, "duet_checksums_on", "1 if this copy has checksums.",
+                 status->checksums.off_why == NULL);
+  metrics_gauge (m, "duet_checksums_uncovered_bytes",
+                 "Data that waits for its checksums, at most.",
+                 status->checksums.uncovered_bytes);
+  metrics_counter (
+    m, "duet_checksum_errors_total",
+    "Repaired blocks and pieces of snapshots that failed their checksum.",
+    status->checksums.repaired_blocks + status->wrong_pieces);
   if (view->record.compared.whole_s != 0)
     metrics_gauge (m, "duet_compared_timestamp_seconds",
                    "When both copies were last compared as a whole.",

@@ -36,5 +36,6 @@
 #define PROBLEM_UNKNOWN    "unknown"
 #define PROBLEM_UNREADABLE "unreadable"
 #define PROBLEM_UNVERIFIED "not verified"
+#define PROBLEM_WRONG_DATA "wrong data"
 
 #endif /* DUET_PROBLEM_KINDS_H */

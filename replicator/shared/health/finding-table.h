@@ -93,6 +93,10 @@ FINDING (FINDING_POOL_MISSING, 2, PROBLEM_UNREADABLE, "$1", "$2")
 FINDING (FINDING_POOL_FAILED, 3, PROBLEM_POOL, "pool $1 on $2",
          "$3.  Check the mount, and journalctl -k",
          { ADVICE_REPLACE_DISK, "$1" })
+FINDING (FINDING_WRONG_DATA, 3, PROBLEM_WRONG_DATA, "$1",
+         "its disk has returned wrong bytes (checksum errors: $2, in $3).  "
+         "Check the disk, its cable and the memory: see \"Checksum errors\" in "
+         "docs/daily.md")
 FINDING (FINDING_POOL_HALF_REPLACED, 2, PROBLEM_UNFINISHED, "pool $1 on $2",
          "the replacement of its disk is not complete",
          { ADVICE_CONTINUE_REPLACEMENT, "$1" })

@@ -72,6 +72,20 @@ node_details_comparison (const json_t *status)
   };
 }
 
+struct node_checksums
+node_details_checksums (const json_t *status)
+{
+  const json_t *all = json_object_get (status, "checksums");
+
+  return (struct node_checksums){
+    .is_known = json_is_object (all),
+    .why_off = string_at (all, "reason"),
+    .uncovered_bytes = number_at (all, "uncovered_bytes"),
+    .errors = number_at (all, "repaired_blocks") +
+      number_at (all, "wrong_pieces"),
+  };
+}
+
 struct node_snapshots
 node_details_snapshots (const json_t *status)
 {

@@ -30,6 +30,13 @@ struct node_details {
   json_t *clients; /* their names, without idle proxies */
 };
 
+struct node_checksums {
+  bool is_known;       /* the node has answered, and is newer than 0.8 */
+  const char *why_off; /* may be NULL */
+  uint64_t uncovered_bytes;
+  uint64_t errors; /* how often its disk has returned wrong bytes */
+};
+
 /* The comparison of the copies. */
 struct node_comparison {
   /* The last one since the start of the node. */
@@ -50,6 +57,7 @@ struct node_snapshots {
 /* STATUS is as for node_state_of. */
 struct node_details node_details_of (const json_t *status);
 struct node_comparison node_details_comparison (const json_t *status);
+struct node_checksums node_details_checksums (const json_t *status);
 struct node_snapshots node_details_snapshots (const json_t *status);
 
 /* What the ANSWER of a node to any command says about its success. */

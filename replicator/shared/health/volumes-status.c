@@ -253,6 +253,8 @@ volume_json (const struct query *query, const json_t *status)
 
   if (status != NULL)
     complete_advice (query, entry, node_details_of (status).reason);
+  json_object_set_new (entry, "checksums",
+                       json_pack ("O?", json_object_get (status, "checksums")));
   add_total (entry, "read_bytes", status, "read");
   add_total (entry, "write_bytes", status, "write");
   return with_placement (entry, volume->conf, status);
