@@ -43,12 +43,16 @@ def check_nothing_destroyed(scene: Scene) -> None:
                                if blocks & missing))
 
 
-def complaints(machine: Machine) -> List[str]:
-    """Returns the lines of "duetctl list" that a healthy cluster lacks."""
+def complaints(scene: Scene, machine: Machine) -> List[str]:
+    """Returns the lines of "duetctl list" that a healthy cluster lacks.  It may
+    warn of the disks that the test has damaged."""
     command = machine.start("duetctl list")
-    failure = [] if command.succeeds() else ["the list fails"]
-    return failure + [line for line in command.output().splitlines()
-                      if line and not line.endswith(("PROBLEM", " -"))]
+    succeeds = command.succeeds()
+    lines = [line for line in command.output().splitlines()
+             if line and not line.endswith(("PROBLEM", " -"))]
+    return [line for line in lines or ["the list fails"] * (not succeeds)
+            if "wrong bytes" not in line
+            or not any(" on %s" % one in line for one in scene.damaged)]
 
 
 def file_problem(scene: Scene) -> str:
@@ -70,7 +74,7 @@ def health_problem(scene: Scene) -> str:
     if problem := file_problem(scene):
         return problem
     for machine in scene.machines:
-        if lines := complaints(machine):
+        if lines := complaints(scene, machine):
             return "%s lists: %s" % (machine, " | ".join(lines))
     return ""
 
@@ -86,7 +90,7 @@ def kept_volumes(scene: Scene) -> List[Volume]:
     """Returns the volumes of which duet reports a kept copy, with a cause."""
     allowed = [one for one in scene.volumes
                if one.may_keep_snapshots or one.may_keep_blocks]
-    lines = complaints(scene.machines[0]) if allowed else []
+    lines = complaints(scene, scene.machines[0]) if allowed else []
     return [one for one in allowed
             if any(KEPT.search(line) and re.search(r"\b%s\b" % one, line)
                    for line in lines)
@@ -117,7 +121,7 @@ def give_up(scene: Scene, volume: Volume) -> None:
     """The administrator deletes the volume with all its copies."""
     at = scene.any_host()
     scene.log("duet keeps a copy of %s: %s"
-              % (volume, " | ".join(complaints(at))))
+              % (volume, " | ".join(complaints(scene, at))))
     scene.count("kept copy")
     if not volume.may_keep_blocks:
         volume.check_content(at)

@@ -20,21 +20,27 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path += [HERE + "/../proxmox", HERE + "/../hosts"]
 
 import checks                                                   # noqa: E402
+import damage                                                   # noqa: E402
 import rounds                                                   # noqa: E402
 from machines import NAMES                                      # noqa: E402
 from rules import Broken                                        # noqa: E402
 from scene import Scene                                         # noqa: E402
 
+BY_NAME = {one.__name__: one for one in rounds.ROUNDS + damage.ROUNDS}
+
 
 def parse_arguments() -> argparse.Namespace:
-    names = sorted({one.__name__ for one in rounds.ROUNDS})
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("packages", help="folder with the output of `make deb`")
     parser.add_argument("--seconds", type=int, default=600,
                         help="begin no round after this time")
     parser.add_argument("--seed", type=int, default=random.randrange(10 ** 6))
-    parser.add_argument("--plan", nargs="+", choices=names, metavar="ROUND",
+    parser.add_argument("--plan", nargs="+", choices=sorted(BY_NAME),
+                        metavar="ROUND",
                         help="play only these, in this order, of: %(choices)s")
+    parser.add_argument("--damage", choices=["yes", "no"],
+                        help="play the rounds of damage.py, with or without "
+                        "wrong bytes")
     parser.add_argument("--etcd", metavar="PROGRAM",
                         help="the hosts of --etcd-on get this version of etcd")
     parser.add_argument("--etcd-on", nargs="+", choices=NAMES, default=NAMES,
@@ -49,11 +55,12 @@ def play(scene: Scene, arguments: argparse.Namespace) -> None:
     for name in "red", "blue":
         scene.create(name)
     for name in arguments.plan or []:
-        rounds.play(scene, getattr(rounds, name))
+        rounds.play(scene, BY_NAME[name])
     end = time.monotonic() + (0 if arguments.plan else arguments.seconds)
     deck: List[rounds.Round] = []
+    chosen = damage.ROUNDS if arguments.damage else rounds.ROUNDS
     while time.monotonic() < end:
-        deck = deck or scene.random.sample(rounds.ROUNDS, len(rounds.ROUNDS))
+        deck = deck or scene.random.sample(chosen, len(chosen))
         rounds.play(scene, deck.pop())
 
 
@@ -62,6 +69,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print("seed %d" % arguments.seed, flush=True)
     scene = Scene(arguments.seed)
+    scene.flips_bits = arguments.damage != "no"
     try:
         for machine in scene.machines:
             if arguments.etcd and machine.name in arguments.etcd_on:

@@ -4,7 +4,7 @@ import datetime
 import json
 import random
 import time
-from typing import Any, Callable, Dict, Iterable, List
+from typing import Any, Callable, Dict, Iterable, List, Set
 
 import host
 import rules
@@ -26,6 +26,9 @@ class Scene:
         self.volumes: List[Volume] = []
         self.history: List[str] = []
         self.counts: Dict[str, int] = {}    # for the summary
+        self.flips_bits = False
+        # The hosts whose disks have returned wrong bytes.
+        self.damaged: Set[Machine] = set()
 
     def set_up(self, packages: str, *settings: str) -> None:
         for one in self.machines:
