@@ -659,9 +659,13 @@ piece_file_share (struct piece_file *file, struct store *store, uint64_t first,
                    file->content_at + offset) == -1)
     return 0;
   file->needs_seal = true;
-  for (; record.piece < end; record.piece++)
+  for (; record.piece < end; record.piece++) {
+    if (!store_checksum_of (store, record.piece * SNAPSHOT_PIECE,
+                            SNAPSHOT_PIECE, &record.content_crc))
+      record.content_crc = CRC_UNKNOWN;
     if (add_record (file, &record) == -1)
       return -1;
+  }
   return 1;
 }
 

@@ -143,3 +143,11 @@ for number in range(int(first), int(last) + 1):
 END
     fail "the snapshots $2$3 to $2$4 were not created"
 }
+
+# change_byte FILE OFFSET: changes a byte, but not the time of the file.
+change_byte ()
+{
+  touch -r "$1" "$dir/time"
+  printf '!' | dd of="$1" bs=1 seek="$2" conv=notrunc,fsync status=none
+  touch -r "$dir/time" "$1"
+}

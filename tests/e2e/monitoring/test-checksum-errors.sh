@@ -10,14 +10,6 @@
 require_command curl
 SIZE=8M
 
-# damage FILE OFFSET: changes a byte, but not the time of the file.
-damage ()
-{
-  touch -r "$1" "$dir/time"
-  printf '!' | dd of="$1" bs=1 seek="$2" conv=notrunc,fsync status=none
-  touch -r "$dir/time" "$1"
-}
-
 # shows NAME TEXT: the line about the checksums in the status.
 shows ()
 {
@@ -47,12 +39,12 @@ list
 ! grep 'wrong bytes' "$dir/says" || fail 'a warning without an error'
 
 echo 'a block of the data'
-damage "$dir/a.img" $((3 << 20))
+change_byte "$dir/a.img" $((3 << 20))
 contains "$(node_uri a)" 0 bbaa
 shows a 'on, all data is covered; errors since the start: 1$'
 
 echo 'old content'
-damage "$dir/a.img.snapshots/$(snapshots_of a .id).old" $((1 << 20))
+change_byte "$dir/a.img.snapshots/$(snapshots_of a .id).old" $((1 << 20))
 ! nbdsh "$(node_uri a)/snapshot/old" 'h.pread (2 << 20, 0)' 2> /dev/null ||
   fail 'wrong data is served'
 wait_grep 'the snapshot "old" was fetched' "$dir/a.log" ||

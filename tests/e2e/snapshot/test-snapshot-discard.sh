@@ -66,3 +66,16 @@ mount -o loop "$dir/xfs" "$dir/a"
 start_node a file="$dir/a/img"
 snapshot_contains a monday 0 "$(repeat 32 a)"
 cmp "$dir/a/img" "$dir/b/img"
+
+# A wrong block is shared without a read, and keeps its checksum.
+start_node b file="$dir/b/img"
+wait_insync
+fill "$proxy_uri" c 0 4
+snapshot a create tuesday
+change_byte "$dir/a/img" $((1 << 20))
+nbdsh "$proxy_uri" 'h.zero(4 << 20, 0)'
+! nbdsh "$(node_uri a)/snapshot/tuesday" 'h.pread(4096, 1 << 20)' \
+  2> /dev/null || fail 'wrong data is served'
+wait_grep 'the snapshot "tuesday" was fetched' "$dir/a.log" ||
+  fail 'the snapshot is not repaired'
+snapshot_contains a tuesday 0 cccc
