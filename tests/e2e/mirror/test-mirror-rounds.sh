@@ -44,6 +44,16 @@ newest_has data 'read -P 2 0 32M'
 succeeds alpha mirror verify offsite
 [ "$(snapshot_states alpha data)" = released ] || fail 'old snapshots remain'
 
+# Each disk of the pair changes another block before a round reads it.
+io alpha data 'write -P 4 1G 8k'
+for place in alpha:0 beta:4096; do
+  on_machine "${place%:*}" dd if=/dev/zero of=/var/lib/duet/data.img bs=1 \
+    count=8 seek=$(((1 << 30) + ${place#*:})) conv=notrunc,fsync status=none
+done
+succeeds alpha mirror sync offsite
+newest_has data 'read -P 4 1G 8k'
+succeeds alpha verify data
+
 # The copy serves only states, and the key only rounds.
 copy=$(states data copy | tail -n 1)
 ! on_machine gamma qemu-io -f raw -c 'read 0 512' \
