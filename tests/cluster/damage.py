@@ -129,8 +129,6 @@ def damage_during_move(scene: Scene, volume: Volume) -> None:
     mib = scene.random.randrange(volume.mib()) if damaged is keeper else -1
     scene.start_guest(volume, scene.any_host(), mib * PER_MIB)
     damage_data(scene, volume, damaged, mib)
-    if damaged is source and scene.flips_bits:
-        scene.damaged.add(target)       # the move copies the files as they are
     rounds.must_move(scene, volume, source, target)
     volume.may_keep_snapshots = True
     repair(scene, volume)

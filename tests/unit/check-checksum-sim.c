@@ -178,8 +178,8 @@ repair (unsigned n, unsigned block)
   const struct block_copy own = inspect (n, block);
   const struct block_copy peer = inspect (1 - n, block);
 
-  if (own.state == BLOCK_GOOD)
-    return true;
+  if (own.state == BLOCK_GOOD || nodes[0].is_dead || nodes[1].is_dead)
+    return own.state == BLOCK_GOOD;
   const uint8_t *content = block_choose (&own, &peer);
 
   if (content == NULL) {
@@ -602,6 +602,19 @@ lose_solo_write (unsigned n, unsigned block)
   blocks[block].is_unsure |= run.is_shaky[1 - n];
 }
 
+static bool
+is_in_place (unsigned n, const struct faulty_file *file,
+             const struct faulty_page *page)
+{
+  struct checksum_label label = { CHECKSUM_MARKS, nodes[n].files.id,
+                                  (uint32_t) page->number, 0, 0 };
+
+  if (file == &nodes[n].files.of[FILE_SUMS])
+    label.kind = label.number == 0 ? CHECKSUM_HEADER : CHECKSUM_SUMS;
+  label.number -= label.kind == CHECKSUM_SUMS;
+  return checksum_get_label (page->cache, &label);
+}
+
 static void
 damage_checksums (unsigned n)
 {
@@ -622,6 +635,8 @@ damage_checksums (unsigned n)
     memcpy (page->cache, other->cache, FAULTY_PAGE);
   page->is_hole = false;
   faulty_keep (page);
+  /* A second misplaced write can bring an old page back to its place. */
+  run.has_lied[n] |= is_in_place (n, file, page);
 }
 
 /* Another program changes a block of both copies in the same way. */

@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "copy-check.h"
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "format/zeros.h"
@@ -140,21 +141,29 @@ copy_files_scan (const char *file, uint64_t *offset, uint64_t until_ms)
 {
   enum { BLOCK = 4096, PIECE = 1 << 20 };
   static alignas (BLOCK) uint8_t buffer[PIECE];
+  CLEANUP_CLOSE int sums_fd = open_file (files_text ("%s" SUMS_ENDING, file));
   CLEANUP_CLOSE int fd = open_file (file);
+  g_autoptr (GArray) suspects = copy_check_suspects ();
 
   if (fd == -1)
     return fail_with (false, "%s cannot be read: %s.", file, strerror (errno));
   fcntl (fd, F_SETFL, O_DIRECT);
   while (*offset != INT64_MAX && clock_ms () < until_ms) {
     off_t at = lseek (fd, (off_t) *offset, SEEK_DATA);
+    ssize_t length;
 
-    if (at == -1 && errno == ENXIO)
+    if (at == -1 && errno == ENXIO) {
       *offset = INT64_MAX;
-    else if (at == -1 || pread (fd, buffer, PIECE, at / BLOCK * BLOCK) == -1)
+      break;
+    }
+    if (at == -1 ||
+        (length = pread (fd, buffer, PIECE, at / BLOCK * BLOCK)) == -1)
       return fail_with (false, "%s cannot be read: %s.", file,
                         strerror (errno));
-    else
-      *offset = (uint64_t) at / BLOCK * BLOCK + PIECE;
+    *offset = (uint64_t) at / BLOCK * BLOCK;
+    copy_check (sums_fd, buffer, *offset, (uint64_t) length, suspects);
+    *offset += PIECE;
   }
-  return true;
+  return !copy_check_confirms (sums_fd, fd, suspects) ||
+    fail_with (false, "%s has blocks that fail their checksums.", file);
 }

@@ -4,8 +4,8 @@
  *
  * At the end of a move, the keeper has the only current copy, and resyncs the
  * new one.  A bad sector that nobody has noticed would then be lost on both.
- * So the keeper first reads its data.  If that fails, a verify repairs the
- * sector from the leaving copy.
+ * So the keeper first reads and checks its data.  If that fails, a verify
+ * repairs the sector from the leaving copy.
  */
 #include "base/clock.h"
 #include "move.h"

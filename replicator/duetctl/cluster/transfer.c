@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "base/free-space.h"
+#include "copy-check.h"
 #include "format/zeros.h"
 #include "move.h"
 #include "net/time-limits.h"
@@ -34,6 +35,7 @@ enum {
   PIECE = 1 << 20,
   SYNC_BYTES = 32 << 20, /* limits the receiver's dirty pages */
   FULL_PERCENT = 95,
+  SUSPECTS_MAX = 1 << 16,
   PROGRESS_MS = 5000,
   GUARD_MS = 1000,
   END_MS = 5000, /* for the receiver to close its files */
@@ -49,6 +51,8 @@ struct transfer {
   bool (*may_continue) (void *opaque);
   void *opaque;
   bool sends_sums;
+  int sums_fd;      /* open while data is sent; otherwise -1 */
+  GArray *suspects; /* the next round sends them again */
   bool is_stopped, is_unreadable, is_full;
 };
 
@@ -89,6 +93,8 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   transfer->answers = fdopen (ends[0], "r");
   transfer->file = volume_file (name, conf);
   transfer->sent = json_object ();
+  transfer->sums_fd = -1;
+  transfer->suspects = copy_check_suspects ();
   /* Release 0.8 would leave the file behind when it renames the copy. */
   transfer->sends_sums =
     version_number (
@@ -133,6 +139,7 @@ transfer_close (struct transfer *transfer)
   if (transfer->ssh > 0 && kill (transfer->ssh, SIGTERM) == 0)
     waitpid (transfer->ssh, NULL, 0);
   json_decref (transfer->sent);
+  g_array_unref (transfer->suspects);
   free (transfer->file);
   free (transfer);
 }
@@ -254,6 +261,9 @@ send_range (struct transfer *transfer, int fd, off_t at, off_t end)
       return false;
     if ((length = read_piece (fd, at, end, &is_data)) == -1)
       return fail_to_read (transfer);
+    if (is_data)
+      copy_check (transfer->sums_fd, buffer, (uint64_t) at, (uint64_t) length,
+                  transfer->suspects);
     if (!send_message (transfer,
                        json_pack ("{s:I, s:I, s:b}", "offset", (json_int_t) at,
                                   "length", (json_int_t) length, "zeros",
@@ -318,7 +328,34 @@ send_existing (struct transfer *transfer, const char *ending,
                   : fail_to_read (transfer);
 }
 
-/* With its checksums, the new node finds the damage that a move has copied. */
+/* Sends RANGES of the data, or all of it, and the suspects of the round before.
+ * In the last round, the node has stopped, so a suspect is damaged.
+ */
+static bool
+send_data (struct transfer *transfer, const json_t *ranges, bool is_last)
+{
+  CLEANUP_CLOSE int sums_fd = open_to_send (transfer, SUMS_ENDING);
+  json_auto_t *all = json_deep_copy (ranges);
+  GArray *suspects = transfer->suspects;
+
+  for (guint i = 0; i < suspects->len && all != NULL; i++)
+    json_array_append_new (
+      all,
+      json_pack (
+        "[I, i]",
+        (json_int_t) g_array_index (suspects, struct suspect, i).offset,
+        BLOCK));
+  g_array_set_size (suspects, 0);
+  transfer->sums_fd = sums_fd;
+  bool is_sent = send_existing (transfer, "", all);
+
+  transfer->sums_fd = -1;
+  if (!is_sent || suspects->len <= (is_last ? 0 : SUSPECTS_MAX))
+    return is_sent;
+  errno = EBADMSG;
+  return fail_to_read (transfer);
+}
+
 static bool
 send_sums (struct transfer *transfer)
 {
@@ -409,7 +446,8 @@ report_error (struct transfer *transfer, int error)
             has_ended ? "the other host has ended the connection"
               : error == EAGAIN
               ? "the other host does not answer.  Check its disk"
-              : strerror (error));
+              : error == EBADMSG ? "some of its blocks fail their checksums"
+                                 : strerror (error));
 }
 
 bool
@@ -425,7 +463,7 @@ transfer_round (struct transfer *transfer, const json_t *ranges, bool is_last)
     run_sleep_ms (TICK_MS);
   act_as_node (true);
   good = send_snapshots (transfer, nanoseconds (began), is_last) &&
-    send_existing (transfer, "", ranges) &&
+    send_data (transfer, ranges, is_last) &&
     (!is_last ||
      (send_sums (transfer) && send_existing (transfer, ".duet", NULL))) &&
     await_durable (transfer);

@@ -262,17 +262,13 @@ checksum_cache_get (const struct checksum_cache *cache, struct checksum_run run,
   return LOAD (&tag->version) == version;
 }
 
-/* A page is written to the file before it leaves the cache. */
 bool
-checksum_peek (const struct checksum_cache *cache, checksum_reader *read,
-               void *opaque, struct checksum_run run,
-               struct checksum_chunk *chunk)
+checksum_read_chunk (checksum_reader *read, void *opaque,
+                     struct checksum_run run, struct checksum_chunk *chunk)
 {
   const uint64_t first = run.first % CHECKSUM_CHUNK_BLOCKS;
   uint8_t bytes[CHECKSUM_CHUNK_BYTES];
 
-  if (checksum_cache_get (cache, run, chunk))
-    return true;
   if (!read (opaque, bytes,
              checksum_page_offset (page_of (run)) +
                chunk_of (run) * CHECKSUM_CHUNK_BYTES,
@@ -282,4 +278,14 @@ checksum_peek (const struct checksum_cache *cache, checksum_reader *read,
   for (uint64_t i = first; i < first + run.count; i++)
     chunk->sums[i] = get_u32 (bytes + 8 + 4 * i);
   return true;
+}
+
+/* A page is written to the file before it leaves the cache. */
+bool
+checksum_peek (const struct checksum_cache *cache, checksum_reader *read,
+               void *opaque, struct checksum_run run,
+               struct checksum_chunk *chunk)
+{
+  return checksum_cache_get (cache, run, chunk) ||
+    checksum_read_chunk (read, opaque, run, chunk);
 }

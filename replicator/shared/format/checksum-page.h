@@ -142,10 +142,13 @@ bool checksum_cache_get (const struct checksum_cache *cache,
 /* Reads from the file of checksums.  Bytes beyond its end are zeros. */
 typedef bool checksum_reader (void *opaque, void *buffer, uint64_t offset,
                               uint64_t length);
-/* Like checksum_cache_get, but calls READ if the cache lacks the page.  It does
- * not check that page, which may be damaged or outdated.  So a failure proves
- * nothing, and must be confirmed by the node.
+/* Reads the entries of RUN.  This does not check their page, which may be
+ * damaged or outdated.  So only the node can confirm a failure.
  */
+bool checksum_read_chunk (checksum_reader *read, void *opaque,
+                          struct checksum_run run,
+                          struct checksum_chunk *chunk);
+/* The same, but from the cache if that has the page. */
 bool checksum_peek (const struct checksum_cache *cache, checksum_reader *read,
                     void *opaque, struct checksum_run run,
                     struct checksum_chunk *chunk);

@@ -94,6 +94,27 @@ succeeds beta switchover data --to=this
 does beta data 'read -P 2 0 16M'
 grep -qx resync-rate=4M "$(conf_of beta data)" || fail 'beta has lost its line'
 
+# spoil HOST OFFSET: the disk returns a wrong byte.
+spoil ()
+{
+  printf x | dd of="$(root_of "$1")/var/lib/duet/data.img" bs=1 seek="$2" \
+    conv=notrunc,fsync status=none
+}
+
+echo 'Wrong bytes on the copy that leaves, and then on the one that stays'
+does beta data 'write -P 2 0 16M'
+spoil beta 5M
+succeeds beta move data --from=beta --to=gamma
+said 'cannot be the source, because its files cannot be read'
+does alpha data 'write -P 2 0 16M'
+spoil alpha 6M
+succeeds gamma move data --from=gamma --to=beta
+said 'has not read all its data, so the copies are compared and repaired'
+cmp "$(root_of alpha)/var/lib/duet/data.img" \
+  "$(root_of beta)/var/lib/duet/data.img" || fail 'a move has spread damage'
+succeeds beta switchover data --to=this
+does beta data 'read -P 2 0 16M'
+
 echo 'The leaving node restarts, and misses a write'
 begin_move data beta gamma
 on_machine beta systemctl stop duet@data
