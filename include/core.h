@@ -65,7 +65,7 @@ enum {
    * (10 MB/s).
    */
   CORE_ZERO_RATE = 10 * 1024,
-  /* Maximum number of differing ranges that a verify lists. */
+  /* Maximum number of ranges in each list of a verify. */
   CORE_DIFFERENCES = 64,
   /* Timeout for the peer's acknowledgements and for this node's disk, in
    * multiples of dead_ms.
@@ -302,11 +302,12 @@ enum core_event_type {
   EV_MAP_DURABLE,
   /* ACT_SYNC_STORE is finished.  Fields: version, error. */
   EV_STORE_SYNCED,
-  /* ACT_CHUNK is finished.  Fields: slot (chunk index), error, and four masks
+  /* ACT_CHUNK is finished.  Fields: slot (chunk index), error, and six masks
    * with one bit per block.  "blocks" were read and differ from the peer's;
    * "zeros" are those of them that are all zeros.  This node cannot read the
    * blocks in "unreadable", and the peer cannot read those in
-   * "peer_unreadable".
+   * "peer_unreadable".  Those in "repaired" were fetched from the peer, and
+   * those in "accepted" were made valid as they are.
    */
   EV_CHUNK_DONE,
   /* The frames of a chunk left the send queue, so the chunk's buffer may be
@@ -400,7 +401,7 @@ enum core_admin {
   ADMIN_SWITCH,  /* switch over: another node becomes primary */
   ADMIN_FORCE,   /* this node serves alone, even if the peer has newer data */
   ADMIN_DISCARD, /* discard this copy after the two have diverged */
-  ADMIN_VERIFY,  /* begin to compare both copies */
+  ADMIN_VERIFY,  /* begin to check and compare the copies */
   ADMIN_VERIFY_STOP,
   ADMIN_PAUSE,  /* end the link until ADMIN_RESUME */
   ADMIN_RESUME, /* connect again */
@@ -423,6 +424,8 @@ struct core_command {
   /* FORCE: proceed even if the peer's copy is better, or may be. */
   bool any_copy;
   bool repair;   /* VERIFY: make the copies equal */
+  bool accept;   /* VERIFY: make blocks without a good copy valid as they are */
+  bool one_copy; /* VERIFY: a node that serves alone may check its own copy */
   uint64_t rate; /* VERIFY: bytes per second; 0: no limit */
   /* RESIZE, ROLLBACK: the new size in bytes.  With ROLLBACK, 0 keeps the size.
    */
@@ -528,6 +531,7 @@ struct core_event {
   uint64_t blocks;
   uint64_t zeros;
   uint64_t unreadable, peer_unreadable;
+  uint64_t repaired, accepted;
   uint64_t bytes;
   /* LOCAL_DONE of a failed read: the data is unreadable on every copy, but the
    * disk as a whole still works.
@@ -630,8 +634,9 @@ enum core_action_type {
   ACT_SYNC_STORE,
   /* Read the given blocks of a chunk.  If "compare" is set, find the blocks
    * that differ from the hashes in the last HASH_REPLY with arg = slot.
+   * If "accept" is set, make the blocks valid that have no good copy.
    * EV_CHUNK_DONE follows.
-   * Fields: slot (chunk index), offset, length, blocks, compare.
+   * Fields: slot (chunk index), offset, length, blocks, compare, accept.
    */
   ACT_CHUNK,
   /* Try once to connect to the peer.  The field "version" holds the timeout in
@@ -703,7 +708,7 @@ struct core_action {
   uint32_t link;
   int error;
   uint32_t first, last;
-  bool compare;
+  bool compare, accept;
   bool durable;
   uint64_t seq;
   uint64_t version;
@@ -894,9 +899,10 @@ bool core_reads_bypass (const struct core *core);
  */
 struct read_terms core_read_terms (const struct core *core, uint32_t slot);
 
-/* The comparison in progress, or the last one. */
+/* The verify in progress, or the last one. */
 struct core_verify {
-  bool active, repair;
+  bool active, repair, accept;
+  bool one_copy;       /* only this node's copy is read */
   enum reason ended;   /* why it was aborted; NONE if it completed */
   uint64_t started_ms; /* 0: no comparison since the node started */
   uint64_t checked_bytes;
@@ -906,6 +912,12 @@ struct core_verify {
   struct core_difference {
     uint64_t offset, length;
   } list[CORE_DIFFERENCES];
+  /* Blocks that were bad on one node, and were copied from the other. */
+  uint64_t repaired_blocks;
+  /* Blocks without a good copy: made valid as they are, or still unreadable. */
+  uint64_t accepted_blocks, lost_blocks;
+  uint32_t lost_count; /* like "count" */
+  struct core_difference lost[CORE_DIFFERENCES];
 };
 
 /* The resize in progress, or the last one that was requested on this node. */

@@ -40,6 +40,7 @@ enum option_id {
   OPTION_FULL,
   OPTION_YES,
   OPTION_REPAIR,
+  OPTION_ACCEPT,
   OPTION_STOP,
   OPTION_WAIT,
   OPTION_RATE,
@@ -236,6 +237,8 @@ int run_promote (const struct command_line *line);
 int run_discard (const struct command_line *line);
 int run_resync (const struct command_line *line);
 int run_verify (const struct command_line *line);
+/* Does NODE, a status, serve alone?  Then a verify reads only its copy. */
+bool verify_has_one_copy (const json_t *node);
 int run_verify_repair (const struct command_line *line);
 /* Before a full resync overwrites a copy that is in sync: repairs the primary's
  * bad sectors from it, and keeps its different blocks in a snapshot.

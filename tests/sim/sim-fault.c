@@ -483,6 +483,7 @@ strike_verify (struct sim *sim, const struct fault *fault)
 {
   struct core_command wanted = { .kind = ADMIN_VERIFY,
                                  .repair = fault->nth % 2 == 0,
+                                 .one_copy = true,
                                  .rate = fault->nth % 3 == 0 ? 1 << 20 : 0 };
 
   if (fault->nth % 8 == 7)

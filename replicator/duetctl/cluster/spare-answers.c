@@ -58,7 +58,8 @@ spare_answers_describe_keeper (const char *name)
 }
 
 /* A node restarts for each new peer.  So the last comparison since its start
- * was one of the present copies.  After a repair, another one is needed.
+ * was one of the present copies.  After a repair, another one is needed.  A
+ * verify of one copy is no comparison.
  */
 static const char *
 comparison_of (const json_t *status)
@@ -69,7 +70,8 @@ comparison_of (const json_t *status)
     return NULL;
   if (last.is_active)
     return "running";
-  if (!last.exists || last.is_cancelled)
+  if (!last.exists || last.is_cancelled ||
+      is_true (json_object_get (status, "verify"), "one_copy"))
     return "none";
   if (last.different_blocks == 0)
     return "equal";

@@ -273,39 +273,68 @@ run_discard_all (const struct command_line *line)
 
 enum { RECENT_S = 14 * 24 * 3600 };
 
+static bool
+is_recent (uint64_t time_s)
+{
+  uint64_t now_s = (uint64_t) time (NULL);
+
+  return time_s <= now_s && now_s - time_s < RECENT_S;
+}
+
 /* Returns why this host need not compare the volume of NODE, or NULL. */
 static const char *
 verify_skip_reason (const struct target *target, const json_t *node)
 {
-  uint64_t compared_s = host_check_compared_s (target->volume, node);
-  uint64_t now_s = (uint64_t) time (NULL);
-
   if (node_state_of (node).peer_is_in_charge ||
       node_state_of (node).state == STATE_BACKUP)
     return "this node is not primary";
-  if (is_given (target->line, OPTION_SCHEDULED) && compared_s <= now_s &&
-      now_s - compared_s < RECENT_S)
+  if (is_given (target->line, OPTION_SCHEDULED) &&
+      is_recent (host_check_compared_s (target->volume, node)))
     return "it was compared or created in the last 14 days";
   return NULL;
 }
 
 static int
-compare_copies (const struct target *target)
+verify_target (const struct target *target, const char *doing)
 {
   struct command_line line = *target->line;
-  int status;
 
-  printf ("%s: comparing\n", target->volume->name);
+  printf ("%s: %s\n", target->volume->name, doing);
   fflush (stdout);
   line.socket = target->socket;
-  status = run_verify (&line);
-  if (!is_given (&line, OPTION_SCHEDULED))
+  int status = run_verify (&line);
+
+  /* duetctl monitor finds differences and bad blocks in the node's status. */
+  return is_given (&line, OPTION_SCHEDULED) &&
+      (status == EXIT_DIFFERENT || run_was_interrupted ())
+    ? EXIT_OK
+    : status;
+}
+
+/* A volume with two nodes also needs a comparison, so the monthly verify fails
+ * and is repeated.  But it reads the only copy just once.
+ */
+static int
+check_one_copy (const struct target *target)
+{
+  const struct volume *volume = target->volume;
+  bool is_scheduled = is_given (target->line, OPTION_SCHEDULED);
+  int status;
+
+  if (is_scheduled && is_recent (host_check_one_copy_s (volume)))
+    status = skip (target, "its only copy was checked in the last 14 days");
+  else {
+    status = verify_target (target, "checking the only copy");
+    if (is_scheduled && status == EXIT_OK && !run_was_interrupted ())
+      host_check_record_one_copy (volume);
+  }
+  if (status != EXIT_OK || volume->conf->node_count == 1 ||
+      run_was_interrupted ())
     return status;
-  /* duetctl monitor finds differences in the node's status. */
-  if (status == EXIT_DIFFERENT || run_was_interrupted ())
-    status = EXIT_OK;
-  host_check_record_verify (target->volume, status != EXIT_OK);
-  return status;
+  return fail_with (
+    EXIT_REFUSED,
+    "%s: the copies were not compared, because they are not in sync.  See: duetctl status %s",
+    volume->name, volume->name);
 }
 
 static int
@@ -319,18 +348,21 @@ verify_one (const struct target *target)
     return skip (target, "the command was interrupted");
   if (target->socket == NULL)
     return skip (target, "this host has no node of it");
-  if (target->volume->conf->node_count == 1)
-    return skip (target, "it has only one node");
   if (host_check_is_disabled (target->volume))
     return skip (target, "its node is disabled");
   node = ask_for_status (target->socket, &status);
   if (node == NULL)
     return status;
   why = verify_skip_reason (target, node);
-  if (why == NULL)
-    return compare_copies (target);
-  host_check_record_verify (target->volume, false);
-  return skip (target, why);
+  if (why != NULL)
+    status = skip (target, why);
+  else if (verify_has_one_copy (node))
+    status = check_one_copy (target);
+  else
+    status = verify_target (target, "comparing");
+  if (why != NULL || is_given (target->line, OPTION_SCHEDULED))
+    host_check_record_verify (target->volume, status != EXIT_OK);
+  return status;
 }
 
 int

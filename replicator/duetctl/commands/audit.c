@@ -58,7 +58,7 @@ changes_something (const struct command_line *line)
   if (line->command->run == run_verify ||
       line->command->run == run_verify_all ||
       line->command->run == run_verify_hosts)
-    return false;
+    return is_given (line, OPTION_ACCEPT);
   return !is_routine (line) &&
     !is_among (line,
                WORDS ("health", "status", "list", "clients", "events", "top",

@@ -29,6 +29,18 @@ show_progress (const struct tally *tally, const char *name, size_t number,
   printf (")\n");
 }
 
+/* A verify also succeeds with one copy, which is no comparison. */
+static bool
+has_two_copies (const char *name)
+{
+  json_auto_t *status = run_for_json (
+    WORDS (files_text ("/proc/%d/exe", getpid ()), "status", name, "--json"));
+  enum core_state state = node_state_of (status).state;
+
+  return node_state_of (status).is_connected &&
+    (state == STATE_PRIMARY || state == STATE_BACKUP);
+}
+
 static int
 compare (const struct command_line *line, const char *name)
 {
@@ -96,6 +108,8 @@ run_verify_hosts (const struct command_line *line)
       show_progress (&tally, name, volume_i + 1, json_array_size (volumes));
     int status = compare (line, name);
 
+    if (status == EXIT_OK && !has_two_copies (name))
+      status = EXIT_REFUSED;
     json_array_append_new (status == EXIT_OK            ? equal
                              : status == EXIT_DIFFERENT ? different
                                                         : failed,

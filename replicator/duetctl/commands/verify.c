@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * verify.c: starts a comparison of both copies, and shows its progress and
- * result.  The node continues even if this command is interrupted.
+ * verify.c: starts a verify, and shows its progress and result.  The node
+ * continues even if this command is interrupted.
  *
- * No block has a checksum, so only the user can know which of two different
- * blocks is right.  A repair sends those of the primary.  It follows a
- * snapshot, in which each node keeps its own old content.
+ * If two blocks differ and neither fails a checksum, only the user can know
+ * which is right.  --repair sends those of the primary.  It follows a snapshot,
+ * in which each node keeps its own old content.
  */
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/compare.h"
+#include "version.h"
 
 #define BEFORE_REPAIR "before-repair."
 
@@ -33,23 +34,65 @@ show_comparison (const json_t *verify, bool active)
     printf (", other volumes go first");
   else if (speed > 0 && total > checked)
     printf (", %s left", format_clock ((total - checked) / speed, rest));
-  printf (", %" PRIu64 " differ", number_at (verify, "different_blocks"));
+  if (!is_true (verify, "one_copy"))
+    printf (", %" PRIu64 " differ", number_at (verify, "different_blocks"));
   fflush (stdout);
+}
+
+static void
+show_ranges (const json_t *verify, const char *key, const char *what)
+{
+  const json_t *list = json_object_get (verify, key);
+
+  list_foreach (range, list)
+    printf ("%s: %" PRIu64 " bytes at %" PRIu64 "\n", what,
+            list_number_at (range, 1), list_number_at (range, 0));
+}
+
+static void
+show_bad_blocks (const json_t *verify)
+{
+  uint64_t repaired = number_at (verify, "repaired_blocks");
+  uint64_t accepted = number_at (verify, "accepted_blocks");
+  uint64_t lost = number_at (verify, "lost_blocks");
+
+  if (repaired > 0)
+    printf ("%" PRIu64 " damaged %s repaired from the other copy\n", repaired,
+            repaired == 1 ? "block was" : "blocks were");
+  if (accepted > 0)
+    printf ("%" PRIu64 " damaged %s; check the guest's files\n", accepted,
+            accepted == 1 ? "block was accepted as it is"
+                          : "blocks were accepted as they are");
+  if (lost == 0)
+    return;
+  fflush (stdout);
+  complain (
+    "%" PRIu64 " %s no good copy, and reads there fail.  %s", lost,
+    lost == 1 ? "block has" : "blocks have",
+    is_true (verify, "accept")
+      ? "No disk returns the bytes.  Restore the data from a backup, or overwrite it."
+      : is_true (verify, "one_copy")
+      ? "If the volume has a second node, start it and verify again.  Otherwise restore the data from a backup, or keep the damaged bytes with: duetctl verify --accept"
+      : "Restore the data from a backup, or keep the damaged bytes with: duetctl verify --accept");
 }
 
 static void
 show_result (const json_t *verify)
 {
-  const json_t *list = json_object_get (verify, "differences");
   uint64_t blocks = number_at (verify, "different_blocks");
   const char *ended = string_at (verify, "ended");
+  bool one_copy = is_true (verify, "one_copy");
 
-  list_foreach (range, list)
-    printf ("differs: %" PRIu64 " bytes at %" PRIu64 "\n",
-            list_number_at (range, 1), list_number_at (range, 0));
-  printf ("%s compared: ", SIZE_AT (verify, "checked_bytes"));
-  if (blocks == 0)
-    printf ("both copies are the same\n");
+  show_ranges (verify, "differences", "differs");
+  show_ranges (verify, "lost", "no good copy");
+  printf ("%s %s: ", SIZE_AT (verify, "checked_bytes"),
+          one_copy ? "checked" : "compared");
+  if (one_copy)
+    printf ("this is the only current copy, so nothing was compared\n");
+  else if (blocks == 0)
+    printf (number_at (verify, "lost_blocks") == 0
+              ? "both copies are the same\n"
+              : "the readable blocks are the same\n");
   else if (is_true (verify, "repair"))
     printf ("%" PRIu64 " %s sent again\n", blocks,
             blocks == 1 ? "block differed and was"
@@ -57,8 +100,57 @@ show_result (const json_t *verify)
   else
     printf ("%" PRIu64 " %s; --repair --from=HOST copies those of HOST\n",
             blocks, blocks == 1 ? "block differs" : "blocks differ");
+  show_bad_blocks (verify);
   if (ended != NULL)
-    complain ("the comparison was not completed: %s.", ended);
+    complain ("the %s was not completed: %s.",
+              one_copy ? "check" : "comparison", ended);
+}
+
+static bool
+is_older_release (const json_t *node)
+{
+  return version_number (text_at (node, "version")) < version_number ("0.9.0");
+}
+
+bool
+verify_has_one_copy (const json_t *node)
+{
+  struct node_state state = node_state_of (node);
+
+  return state.is_in_charge && state.state != STATE_PRIMARY &&
+    !state.is_resyncing;
+}
+
+/* Asks the node on PATH to begin.  Returns the exit status. */
+static int
+begin (const struct command_line *line, const char *path)
+{
+  int status;
+  json_auto_t *node = ask_for_status (path, &status);
+  bool accept = is_given (line, OPTION_ACCEPT);
+  bool repair = is_given (line, OPTION_REPAIR);
+
+  if (node == NULL)
+    return status;
+  json_t *request = json_pack ("{s:s, s:b, s:I}", "command", "verify", "repair",
+                               repair, "rate", (json_int_t) line->rate);
+
+  /* A node of 0.8 refuses these keys, so they are sent only if needed. */
+  if (accept)
+    json_object_set_new (request, "accept", json_true ());
+  if (!repair && verify_has_one_copy (node))
+    json_object_set_new (request, "one_copy", json_true ());
+  bool is_new = json_object_size (request) > 3;
+
+  if (is_new && is_older_release (node)) {
+    json_decref (request);
+    return fail_with (
+      EXIT_REFUSED,
+      "the node runs an older release, which cannot %s.  Run duetctl upgrade%s.",
+      accept ? "accept damaged blocks" : "verify one copy",
+      accept ? "" : ", or wait until both nodes are in sync");
+  }
+  return ask_to (path, request);
 }
 
 /* Compares at the primary on PATH.  Sets *RESULT to the node's report, if
@@ -69,12 +161,9 @@ compare (const struct command_line *line, const char *path, json_t **result)
 {
   int status;
   bool active = true, json = is_given (line, OPTION_JSON);
-  json_t *request = json_pack ("{s:s, s:b, s:I}", "command", "verify", "repair",
-                               is_given (line, OPTION_REPAIR), "rate",
-                               (json_int_t) line->rate);
-  json_auto_t *answer = ask_and_check (path, request, &status);
+  json_auto_t *answer = NULL;
 
-  if (answer == NULL)
+  if ((status = begin (line, path)) != EXIT_OK)
     return status;
   if (!is_given (line, OPTION_ALL))
     progress_watch_interrupt ();
@@ -105,7 +194,8 @@ compare (const struct command_line *line, const char *path, json_t **result)
   *result = json_incref (json_object_get (answer, "verify"));
   if (node_details_comparison (answer).is_cancelled)
     return EXIT_REFUSED;
-  return node_details_comparison (answer).different_blocks == 0
+  return node_details_comparison (answer).different_blocks == 0 &&
+      number_at (*result, "lost_blocks") == 0
     ? EXIT_OK
     : EXIT_DIFFERENT;
 }

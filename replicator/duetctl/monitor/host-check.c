@@ -56,16 +56,37 @@ host_check_compared_s (const struct volume *volume, const json_t *status)
   return compared_s != 0 ? compared_s : modified_s (volume->conf->path);
 }
 
+static void
+touch (const char *path)
+{
+  if (fileio_make_folder (MONITOR_FOLDER, 0700) == -1 ||
+      fileio_replace (path, "", 0600, FILEIO_OWN_GROUP) == -1)
+    complain ("%s: %s", path, strerror (errno));
+}
+
 void
 host_check_record_verify (const struct volume *volume, bool failed)
 {
-  const char *path = failure_path (volume);
+  if (failed)
+    touch (failure_path (volume));
+  else
+    fileio_remove (failure_path (volume));
+}
 
-  if (!failed)
-    fileio_remove (path);
-  else if (fileio_make_folder (MONITOR_FOLDER, 0700) == -1 ||
-           fileio_replace (path, "", 0600, FILEIO_OWN_GROUP) == -1)
-    complain ("%s: %s", path, strerror (errno));
+/* This empty file is touched if the monthly verify has read the only copy. */
+#define one_copy_path(volume) \
+  files_text (MONITOR_FOLDER "/%s.checked", (volume)->name)
+
+uint64_t
+host_check_one_copy_s (const struct volume *volume)
+{
+  return modified_s (one_copy_path (volume));
+}
+
+void
+host_check_record_one_copy (const struct volume *volume)
+{
+  touch (one_copy_path (volume));
 }
 
 static void

@@ -52,6 +52,9 @@ uint64_t host_check_compared_s (const struct volume *volume,
                                 const json_t *status);
 /* Records whether the monthly verify has FAILED to compare VOLUME. */
 void host_check_record_verify (const struct volume *volume, bool failed);
+/* When the monthly verify has last read the only copy of VOLUME; 0: never. */
+uint64_t host_check_one_copy_s (const struct volume *volume);
+void host_check_record_one_copy (const struct volume *volume);
 /* Adds the logins of a mirror's source, and those of retired hosts. */
 void open_logins_add (struct findings *findings);
 

@@ -26,6 +26,29 @@ commands_refusal (const char *reason)
                     reason_name (reason_of_text (reason)));
 }
 
+/* Returns STATUS as JSON, with what the last verify has done about bad blocks.
+ */
+static json_t *
+status_answer (const struct engine_status *status)
+{
+  const struct core_verify *verify = &status->view.verify;
+  json_t *answer = status_json (status), *lost = json_array ();
+
+  for (uint32_t i = 0; i < verify->lost_count; i++)
+    json_array_append_new (lost,
+                           json_pack ("[o, o]",
+                                      number_json (verify->lost[i].offset),
+                                      number_json (verify->lost[i].length)));
+  json_object_update_new (
+    json_object_get (answer, "verify"),
+    json_pack ("{s:b, s:b, s:o, s:o, s:o, s:o}", "accept", (int) verify->accept,
+               "one_copy", (int) verify->one_copy, "repaired_blocks",
+               number_json (verify->repaired_blocks), "accepted_blocks",
+               number_json (verify->accepted_blocks), "lost_blocks",
+               number_json (verify->lost_blocks), "lost", lost));
+  return answer;
+}
+
 static json_t *
 on_status (struct engine *engine, json_t *request)
 {
@@ -36,7 +59,7 @@ on_status (struct engine *engine, json_t *request)
     return commands_refusal ("status takes no arguments");
   engine_test_peer (engine);
   engine_status (engine, &status);
-  return status_json (&status);
+  return status_answer (&status);
 }
 
 static json_t *
@@ -65,7 +88,7 @@ on_switchover (struct engine *engine, json_t *request)
 
   struct engine_status status;
   engine_status (engine, &status);
-  return json_pack ("{s:o, s:I}", "status", status_json (&status), "took_us",
+  return json_pack ("{s:o, s:I}", "status", status_answer (&status), "took_us",
                     (json_int_t) (clock_us () - began_us));
 }
 
@@ -120,7 +143,7 @@ carry_out (struct engine *engine, const struct core_command *wanted)
   if (engine_admin (engine, wanted, reason, sizeof reason) == -1)
     return commands_refusal (reason);
   engine_status (engine, &status);
-  return json_pack ("{s:o}", "status", status_json (&status));
+  return json_pack ("{s:o}", "status", status_answer (&status));
 }
 
 static json_t *
@@ -146,7 +169,7 @@ on_promote (struct engine *engine, json_t *request)
                                       number_json (doubt.ranges[i].offset),
                                       number_json (doubt.ranges[i].length)));
   engine_status (engine, &status);
-  return json_pack ("{s:o, s:o}", "status", status_json (&status), "in_doubt",
+  return json_pack ("{s:o, s:o}", "status", status_answer (&status), "in_doubt",
                     ranges);
 }
 
@@ -155,17 +178,20 @@ on_verify (struct engine *engine, json_t *request)
 {
   struct core_command wanted = { .kind = ADMIN_VERIFY };
   const char *command;
-  int repair = 0, stop = 0;
+  int repair = 0, accept = 0, one_copy = 0, stop = 0;
   json_int_t rate = 0;
 
-  if (json_unpack (request, "{s:s, s?b, s?b, s?I !}", "command", &command,
-                   "repair", &repair, "stop", &stop, "rate", &rate) == -1 ||
+  if (json_unpack (request, "{s:s, s?b, s?b, s?b, s?b, s?I !}", "command",
+                   &command, "repair", &repair, "accept", &accept, "one_copy",
+                   &one_copy, "stop", &stop, "rate", &rate) == -1 ||
       rate < 0)
-    return commands_refusal ("verify takes \"repair\" and \"stop\", true or "
-                             "false, and \"rate\", bytes per second");
+    return commands_refusal (
+      "verify takes \"repair\", \"accept\", \"one_copy\" and \"stop\", true or false, and \"rate\", bytes per second");
   if (stop)
     wanted.kind = ADMIN_VERIFY_STOP;
   wanted.repair = repair != 0;
+  wanted.accept = accept != 0;
+  wanted.one_copy = one_copy != 0;
   wanted.rate = (uint64_t) rate;
   return carry_out (engine, &wanted);
 }

@@ -25,8 +25,10 @@ struct blocks {
   uint8_t *data;
   uint64_t offset, length; /* bytes */
   bool repairs;            /* an unreadable block is fetched from the peer */
-  uint64_t holes;          /* these are zeros, and are not in "data" */
-  uint64_t bad;            /* these cannot be read */
+  bool accepts;            /* a block without a good copy is made valid */
+  uint64_t repaired, accepted;
+  uint64_t holes; /* these are zeros, and are not in "data" */
+  uint64_t bad;   /* these cannot be read */
   uint8_t hole_hash[WIRE_HASH];
 };
 
@@ -62,11 +64,14 @@ read_run (struct engine *engine, struct blocks *blocks, uint64_t first,
   engine->work.read_bytes += length;
   if (store_read_blocks (engine->store, data, offset, length, &bad) == -1)
     return -1;
-  if (bad != 0 && blocks->repairs &&
-      (engine_repair (engine, offset, length, false) == REPAIR_FAILED ||
-       store_read_blocks (engine->store, data, offset, length, &bad) == -1)) {
-    errno = EIO;
-    return -1;
+  if (bad != 0 && blocks->repairs) {
+    blocks->repaired |= bad << first;
+    if (engine_repair (engine, offset, length, false) == REPAIR_FAILED ||
+        store_read_blocks (engine->store, data, offset, length, &bad) == -1) {
+      errno = EIO;
+      return -1;
+    }
+    blocks->repaired &= ~(bad << first);
   }
   blocks->bad |= bad << first;
   return 0;
@@ -141,12 +146,15 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
   struct blocks blocks = { .data = chunk->data,
                            .offset = action->offset,
                            .length = action->length,
-                           .repairs = true };
+                           .repairs = true,
+                           .accepts = action->accept };
   uint64_t i;
 
   if (read_blocks (engine, &blocks, action->blocks) == -1)
     event.error = errno;
   event.unreadable = blocks.bad;
+  event.repaired = blocks.repaired;
+  event.accepted = blocks.accepted;
   /* The core may also send an equal block, and the buffer lacks the holes. */
   event.zeros = blocks.holes;
   for (i = 0; event.error == 0 && i * BITMAPS_BLOCK < action->length; i++) {

@@ -959,8 +959,9 @@ ADVICE (DISCARD_PEER_FAILED,
 
 ADVICE (VERIFY_RUNS, "a comparison is running already", "see the status")
 
-REASON (VERIFY_NOT_IN_SYNC,
-        "the copies can be compared only while both nodes are in sync")
+ADVICE (VERIFY_NOT_IN_SYNC,
+        "the copies can be compared only while both nodes are in sync",
+        "wait for that, or check one copy on a node that serves alone")
 
 ADVICE (NOT_PRIMARY, "this node is not primary",
         "run the command on the other node")
@@ -1118,6 +1119,10 @@ REASON (VERIFY_LINK_LOST, "the link was lost")
 REASON (VERIFY_NOT_PRIMARY, "this node is no longer primary")
 REASON (VERIFY_STOPPED, "duetctl verify --stop was used")
 REASON (VERIFY_FAILED, "this node's copy has failed")
+ADVICE (VERIFY_NOT_ALONE, "this node no longer serves alone",
+        "run the command again when the copies are in sync")
+ADVICE (VERIFY_READ_ERROR, "the disk of the only copy has too many errors",
+        "see the kernel's log, and copy the volume to another disk")
 
 /* --- Failed resize */
 

@@ -250,7 +250,7 @@ busy_refusal (const struct core *core)
 {
   if (core->resync.phase != SYNC_OFF)
     return REASON_RESIZE_RECONCILING;
-  if (core->verify.view.active)
+  if (core->verify.view.active && !core->verify.view.one_copy)
     return REASON_RESIZE_VERIFY;
   if (role_is_changing (core) || core->pause.resign_asked || core->stopping)
     return REASON_RESIZE_CHANGE_RUNS;

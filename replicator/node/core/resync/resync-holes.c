@@ -19,7 +19,8 @@
  *
  * A verify uses the same frames, and may ignore clients' writes.  A block that
  * is written during the search gets the same content on both nodes.  Any other
- * block of a chunk that both nodes report as a hole is zero on both.
+ * block of a chunk that both nodes report as a hole is zero on both.  A verify
+ * of one copy uses only this node's holes.
  *
  * Release 0.8 asks and answers with a bit for each region in a page of the
  * region map.  After such an answer, the source repeats its search that way.
@@ -111,7 +112,7 @@ void
 resync_holes_reset (struct core *core)
 {
   own (core)->phase = HOLES_OFF;
-  own (core)->asked = own (core)->by_regions = false;
+  own (core)->asked = own (core)->by_regions = own (core)->for_verify = false;
 }
 
 /* Looks for this node's holes in the chunks from FIRST to END.  With a peer of
@@ -257,9 +258,12 @@ void
 resync_holes_on_found (struct core *core, const struct core_event *event)
 {
   struct holes *holes = own (core);
+  const bool is_local = holes->for_verify && core->verify.view.active &&
+    core->verify.view.one_copy;
   struct wire_frame *reply;
 
-  if (event->version != holes->ticket || core->phase != LINK_DECIDED ||
+  if (event->version != holes->ticket ||
+      (core->phase != LINK_DECIDED && !is_local) ||
       (!holes->asked && holes->phase != HOLES_HERE))
     return;
   memcpy (holes->bits, event->payload, sizeof holes->bits);
@@ -273,6 +277,8 @@ resync_holes_on_found (struct core *core, const struct core_event *event)
     reply->seq = holes->next_data;
     reply->payload_length = BITMAPS_PAGE_BYTES;
   }
+  else if (is_local)
+    holes->phase = HOLES_OFF;
   else {
     holes->phase = HOLES_THERE;
     send_range (core, WIRE_HOLES_REQUEST);

@@ -272,12 +272,14 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
 
 /* Handles a read error in a chunk.  If the peer has all acknowledged writes,
  * this node marks its own copy as failed, and the peer takes over.  If this
- * node has the only complete copy, the resync restarts.
+ * node has the only complete copy, the resync restarts, or the verify ends.
  */
 static void
-chunk_failed (struct core *core, int error)
+chunk_failed (struct core *core, uint32_t slot, int error)
 {
-  if (core->peering.relation == REL_SYNC)
+  if (core->chunks[slot].verify && !core->chunks[slot].compare)
+    verify_on_read_error (core, slot);
+  else if (core->peering.relation == REL_SYNC)
     disk_failure_begin (core, error, REASON_DATA_ERROR);
   else
     link_drop_now (core, REASON_RESYNC_UNREADABLE);
@@ -300,8 +302,7 @@ resync_source_on_chunk_done (struct core *core, const struct core_event *event)
     chunk_enter (core, event->slot, CHUNK_FREE);
   else if (chunk->verify) {
     chunk_enter (core, event->slot, CHUNK_FREE);
-    verify_compared (core, event->slot, blocks & ~event->unreadable,
-                     event->peer_unreadable);
+    verify_on_chunk (core, event);
   }
   else {
     blocks |= chunk_take_deferred (core, event->slot);
@@ -311,7 +312,7 @@ resync_source_on_chunk_done (struct core *core, const struct core_event *event)
   }
   client_requests_unlock (core, CORE_REQUESTS_MAX + event->slot);
   if (error != 0 && !chunk->stale)
-    chunk_failed (core, error);
+    chunk_failed (core, event->slot, error);
 }
 
 /* Counts the chunks in the hash exchange, and those that count against the

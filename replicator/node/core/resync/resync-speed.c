@@ -109,7 +109,7 @@ resync_speed_on_budget (struct core *core, const struct core_budget *granted)
 {
   struct speed *speed = own (core);
 
-  if (!role_is_source (core))
+  if (!role_is_source (core) && !core->verify.view.active)
     return;
   if (granted->rate != 0)
     speed->budget.window = window_for (core, granted->rate);

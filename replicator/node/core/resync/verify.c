@@ -8,10 +8,15 @@
  * Chunks that are holes on both nodes are skipped.  The search for them covers
  * one range at a time (resync-holes.c).
  *
- * A difference means that a disk has changed data, or that another program
- * wrote to a data file.  The node reports it.  With repair, the primary's block
- * is sent by a resync, and clients that access the block wait until it is
- * durable at the peer.
+ * A block that is unreadable or fails its checksum on one node is copied from
+ * the other.  If it is bad on both, it is reported as lost, or accepted.
+ *
+ * If two blocks differ and neither is bad, the node reports that.  With repair,
+ * the primary's block is sent by a resync, and clients that access the block
+ * wait until it is durable at the peer.
+ *
+ * A node that serves alone only reads its own copy.  That is no comparison, so
+ * the recorded result of the last one stays.
  *
  * A chunk waits for the command's rate, and for the host's budget.
  *
@@ -23,7 +28,9 @@
 #include "core/internal.h"
 #include "core/state/action.h"
 #include "core/state/chunk.h"
+#include "core/state/etcd-key.h"
 #include "core/state/peering.h"
+#include "core/state/reboot.h"
 #include "core/state/record.h"
 #include "core/state/resync-progress.h"
 #include "core/structures/bitmaps.h"
@@ -73,18 +80,41 @@ end (struct core *core, enum reason why)
   own (core)->view.active = false;
   own (core)->view.ended = why;
   own (core)->slot = NO_SLOT;
-  keep_result (core);
+  if (core->verify.view.one_copy)
+    resync_holes_reset (core);
+  else
+    keep_result (core);
 }
 
-/* Starts comparing the two copies, and returns NONE.  If the comparison cannot
- * start, returns the reason.
+static bool
+is_in_sync (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC;
+}
+
+/* Does this node serve alone, without a resync in progress? */
+static bool
+has_one_copy (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return !record->both && record->data == DATA_CURRENT && !record->outdated &&
+    !record->possibly_outdated && !reboot_awaits_peer (core) &&
+    !etcd_key_is_ahead (core) &&
+    (core->peering.relation == REL_NONE ||
+     core->peering.relation == REL_DIVERGED);
+}
+
+/* Starts a verify, and returns NONE.  If it cannot start, returns the reason.
  */
 enum reason
 verify_begin (struct core *core, const struct core_command *command)
 {
+  bool one_copy = command->one_copy && !command->repair && has_one_copy (core);
+
   if (core->verify.view.active)
     return REASON_VERIFY_RUNS;
-  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC)
+  if (!one_copy && !is_in_sync (core))
     return REASON_VERIFY_NOT_IN_SYNC;
   if (!core_is_primary (core))
     return REASON_NOT_PRIMARY;
@@ -93,6 +123,8 @@ verify_begin (struct core *core, const struct core_command *command)
   *own (core) = (struct verify){
     .view = { .active = true,
               .repair = command->repair,
+              .accept = command->accept,
+              .one_copy = one_copy,
               .started_ms = core->now_ms },
     .slot = NO_SLOT,
     .rate = command->rate,
@@ -165,6 +197,34 @@ start_next (struct core *core)
     chunk_locked (core, slot);
 }
 
+/* Returns why the verify cannot continue, or NONE. */
+static enum reason
+obstacle (const struct core *core)
+{
+  if (!core->verify.view.one_copy && !is_in_sync (core))
+    return REASON_VERIFY_LINK_LOST;
+  if (core->verify.view.one_copy && !has_one_copy (core))
+    return core->disk.failed ? REASON_VERIFY_FAILED : REASON_VERIFY_NOT_ALONE;
+  return core_is_primary (core) ? REASON_NONE : REASON_VERIFY_NOT_PRIMARY;
+}
+
+/* A handshake that fails cancels the chunk or the search in progress, but does
+ * not end a verify of one copy.
+ */
+static void
+repeat_cancelled (struct core *core)
+{
+  struct verify *verify = own (core);
+
+  if (verify->slot != NO_SLOT &&
+      core->chunks[verify->slot].state == CHUNK_FREE) {
+    verify->next--;
+    verify->slot = NO_SLOT;
+  }
+  if (!core->holes.for_verify)
+    verify->has_searched = false;
+}
+
 void
 verify_advance (struct core *core)
 {
@@ -172,14 +232,12 @@ verify_advance (struct core *core)
 
   if (!verify->view.active)
     return;
-  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC) {
-    end (core, REASON_VERIFY_LINK_LOST);
+  if (obstacle (core) != REASON_NONE) {
+    end (core, obstacle (core));
     return;
   }
-  if (!core_is_primary (core)) {
-    end (core, REASON_VERIFY_NOT_PRIMARY);
-    return;
-  }
+  if (verify->view.one_copy)
+    repeat_cancelled (core);
   if (verify_runs (core) || core->resync.phase != SYNC_OFF)
     return;
   skip_holes (core);
@@ -196,20 +254,17 @@ verify_advance (struct core *core)
     start_next (core);
 }
 
+/* Appends a range to LIST, which has *COUNT entries, if there is room. */
 static void
-add_difference (struct core *core, uint64_t offset, uint64_t length)
+add_range (struct core_difference list[CORE_DIFFERENCES], uint32_t *count,
+           uint64_t offset, uint64_t length)
 {
-  struct core_verify *view = &own (core)->view;
-  struct core_difference *last = NULL;
+  struct core_difference *last = *count > 0 ? &list[*count - 1] : NULL;
 
-  if (view->count > 0)
-    last = &view->list[view->count - 1];
   if (last != NULL && last->offset + last->length == offset)
     last->length += length;
-  else if (view->count < CORE_DIFFERENCES)
-    view->list[view->count++] = (struct core_difference){ offset, length };
-  view->different_bytes += length;
-  view->different_blocks++;
+  else if (*count < CORE_DIFFERENCES)
+    list[(*count)++] = (struct core_difference){ offset, length };
 }
 
 /* Starts a resync that sends the differing blocks.  The peer remains the backup
@@ -224,39 +279,61 @@ repair (struct core *core)
   resync_speed_begin (core);
 }
 
-/* Records that BLOCKS of the chunk differ.  The range is still locked.  If this
- * copy has failed meanwhile, the comparison does not count.  Blocks that the
- * peer cannot read do not count as different: they are sent in any case,
- * because a write makes them readable.
+/* Records the result of a chunk.  The range is still locked.  If this copy has
+ * failed meanwhile, the result does not count.  Blocks that the peer cannot
+ * read do not count as different: they are sent in any case, because a write
+ * makes them readable.
  */
 void
-verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
-                 uint64_t peer_unreadable)
+verify_on_chunk (struct core *core, const struct core_event *event)
 {
-  struct verify *verify = own (core);
-  const struct chunk *chunk = &core->chunks[slot];
-  unsigned i;
+  struct core_verify *view = &own (core)->view;
+  const struct chunk *chunk = &core->chunks[event->slot];
+  const uint64_t unequal = chunk->compare ? event->blocks & ~event->unreadable
+                                          : 0;
+  const uint64_t different = unequal & ~event->peer_unreadable;
+  const uint64_t to_send = view->repair ? unequal : unequal & ~different;
+  const uint64_t repaired = (event->repaired | (unequal & ~different)) &
+    ~event->accepted;
 
-  assert (verify->slot == slot);
-  verify->slot = NO_SLOT;
+  if (core->verify.slot != event->slot) {
+    assert (!chunk->compare); /* the verify of one copy has ended */
+    return;
+  }
+  own (core)->slot = NO_SLOT;
   if (core->disk.failed)
     return;
-  verify->view.checked_bytes += chunk->length;
+  view->checked_bytes += chunk->length;
   resync_speed_chunk_verified (core);
-  for (i = 0; i < 64; i++) {
-    uint64_t offset = chunk->offset + i * (uint64_t) BITMAPS_BLOCK;
+  for (uint64_t i = 0; i * BITMAPS_BLOCK < chunk->length; i++) {
+    uint64_t offset = chunk->offset + i * BITMAPS_BLOCK;
     uint64_t left = chunk->offset + chunk->length - offset;
     uint64_t length = left < BITMAPS_BLOCK ? left : BITMAPS_BLOCK;
 
-    if ((blocks >> i & 1) == 0)
-      continue;
-    if ((peer_unreadable >> i & 1) == 0)
-      add_difference (core, offset, length);
-    if (verify->view.repair || (peer_unreadable >> i & 1) != 0)
+    view->repaired_blocks += repaired >> i & 1;
+    view->accepted_blocks += event->accepted >> i & 1;
+    if ((event->unreadable >> i & 1) != 0) {
+      add_range (view->lost, &view->lost_count, offset, length);
+      view->lost_blocks++;
+    }
+    if ((different >> i & 1) != 0) {
+      add_range (view->list, &view->count, offset, length);
+      view->different_bytes += length;
+      view->different_blocks++;
+    }
+    if ((to_send >> i & 1) != 0)
       bitmaps_dirty (core->bitmaps, offset, length);
   }
-  if ((blocks & (verify->view.repair ? UINT64_MAX : peer_unreadable)) != 0)
+  if (to_send != 0)
     repair (core);
+}
+
+/* The only copy keeps serving, although its disk cannot read a whole chunk. */
+void
+verify_on_read_error (struct core *core, uint32_t slot)
+{
+  if (core->verify.slot == slot)
+    end (core, REASON_VERIFY_READ_ERROR);
 }
 
 uint64_t

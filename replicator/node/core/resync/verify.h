@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * verify.h: online comparison of both copies (duetctl verify).
+ * verify.h: online check and comparison of the copies (duetctl verify).
  */
 #ifndef DUET_CORE_VERIFY_H
 #define DUET_CORE_VERIFY_H
@@ -24,8 +24,8 @@ enum reason verify_begin (struct core *core,
 enum reason verify_stop (struct core *core);
 bool verify_runs (const struct core *core);
 void verify_advance (struct core *core);
-void verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
-                      uint64_t peer_unreadable);
+void verify_on_chunk (struct core *core, const struct core_event *event);
+void verify_on_read_error (struct core *core, uint32_t slot);
 uint64_t verify_deadline (const struct core *core);
 
 #endif /* DUET_CORE_VERIFY_H */

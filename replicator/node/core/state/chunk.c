@@ -10,6 +10,7 @@
 #include "action.h"
 #include "chunk.h"
 #include "link.h"
+#include "role.h"
 
 static struct chunk *
 own (struct core *core, uint32_t slot)
@@ -30,7 +31,8 @@ chunk_begin (struct core *core, uint32_t slot, uint64_t number, bool verify)
     .number = number,
     .offset = offset,
     .length = left < BITMAPS_CHUNK ? left : BITMAPS_CHUNK,
-    .compare = verify || bitmaps_chunk_to_compare (core->bitmaps, number),
+    .compare = verify ? !core->verify.view.one_copy
+                      : bitmaps_chunk_to_compare (core->bitmaps, number),
     .verify = verify,
   };
 }
@@ -182,14 +184,15 @@ chunk_read (struct core *core, uint32_t slot, uint64_t blocks)
   action->offset = chunk->offset;
   action->length = chunk->length;
   action->compare = chunk->compare;
+  action->accept = chunk->verify && core->verify.view.accept;
   action->blocks = chunk->compare ? UINT64_MAX : blocks;
 }
 
 /* Called when the chunk in SLOT has acquired its range lock. The lock blocks
  * writes to the chunk until its frames are queued for sending.
  *
- * If the chunk has nothing left to send, frees it and returns false.  The
- * caller then releases the lock.
+ * If the chunk has nothing left to send, or cannot be read now, frees it and
+ * returns false.  The caller then releases the lock.
  */
 bool
 chunk_locked (struct core *core, uint32_t slot)
@@ -198,6 +201,15 @@ chunk_locked (struct core *core, uint32_t slot)
   uint64_t blocks = bitmaps_chunk_blocks (core->bitmaps, chunk->number);
 
   assert (chunk->state == CHUNK_LOCKING);
+  if (chunk->verify && !chunk->compare) {
+    /* A handshake may have begun, or the verify may have ended, meanwhile. */
+    if (core->verify.slot != slot || !role_is_serving (core)) {
+      chunk_enter (core, slot, CHUNK_FREE);
+      return false;
+    }
+    chunk_read (core, slot, UINT64_MAX);
+    return true;
+  }
   if (chunk->verify) {
     assert (core->resync.phase == SYNC_OFF);
     chunk_ask_hashes (core, slot);

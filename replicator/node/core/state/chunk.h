@@ -24,7 +24,7 @@ enum {
  *
  * A chunk of a verify keeps its range locked while it is hashed:
  *
- *   FREE -> LOCKING -> HASHING -> READING -> FREE
+ *   FREE -> LOCKING -> [HASHING ->] READING -> FREE
  */
 enum chunk_state {
   CHUNK_FREE,
