@@ -201,10 +201,9 @@ admin_check_verify (struct sim *sim, const struct node *node)
 {
   struct core_view view;
 
-  if (sim->spoilt)
-    return;
   core_view (node->core, &view);
-  if (view.verify.different_blocks > 0)
+  if ((view.verify.one_copy || !sim->spoilt) &&
+      view.verify.different_blocks > 0)
     sim_fail (sim, "%c finds a difference at %llu, and nobody made one",
               'A' + node->index,
               (unsigned long long) view.verify.list[0].offset);

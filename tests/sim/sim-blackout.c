@@ -11,6 +11,8 @@
  *   - The same holds for the other copy, once it has acknowledged a write.
  *   - If no client has sent a write, the good copy wins without a command.
  *   - If the copies have diverged, discarding either one repairs the pair.
+ *   - If both data files were changed, the same holds for each of them.
+ *   - If both were only moved or touched, the copies do not diverge.
  *   - If the good node has missed a switchover that etcd has approved, the pair
  *     may also keep both copies, or wait for "duetctl witness recover".
  */
@@ -102,6 +104,30 @@ restore_data_file (struct sim *sim, struct node *node)
     sim->blackout.differs |= sim->differing[i] > 0;
 }
 
+/* Another program moves, touches or changes both data files.  If it changes
+ * only one, that is the bad node's.
+ */
+static void
+handle_both_files (struct sim *sim)
+{
+  struct blackout *blackout = &sim->blackout;
+  uint64_t changed = sim_below (sim, SIM_NODES + 1);
+  struct node *nodes[] = { bad_node (sim), good_node (sim) };
+
+  sim_trace (sim, "both data files are copied, and %d are changed",
+             (int) changed);
+  for (uint32_t i = 0; i < SIM_NODES; i++)
+    if (i < changed)
+      restore_change (sim, nodes[i]->index, i, true);
+    else
+      restore_distrust (sim, nodes[i]->index,
+                        sim_chance (sim, 2) ? GEN_EVIDENCE_WEAK
+                                            : GEN_EVIDENCE_OTHER_DISK);
+  blackout->differs = changed > 0;
+  blackout->may_diverge |= changed > 0;
+  blackout->both_changed = changed == SIM_NODES;
+}
+
 static void
 mishap (struct sim *sim, const struct sim_event *event)
 {
@@ -186,13 +212,17 @@ cut_power (struct sim *sim, const struct sim_event *event)
   node_crash (sim, good, true);
   if (!blackout->changes_late) {
     node_crash (sim, bad, true);
-    if (restores && sim_chance (sim, 3))
+    bool has_both = sim_chance (sim, 4);
+
+    if (has_both)
+      handle_both_files (sim);
+    else if (restores && sim_chance (sim, 3))
       restore_data_file (sim, bad);
     else if (restores)
       restore_machine (sim, bad);
     else
       change_data (sim, bad);
-    if (blackout->differs && sim_chance (sim, 4))
+    if (!has_both && blackout->differs && sim_chance (sim, 4))
       weaken (sim, &good->disk.record);
     node_start (sim, bad);
   }
@@ -273,7 +303,7 @@ blackout_check_target (struct sim *sim, const struct node *node)
   sim->etcd.served[node->index] = 0;
   if (node->given_up || sim->hosts.overruled)
     return;
-  if (is_good && blackout->differs)
+  if ((is_good && blackout->differs) || blackout->both_changed)
     sim_fail (sim, "%c is overwritten with an old or changed copy",
               'A' + node->index);
   if (!is_good && blackout->is_written)

@@ -189,7 +189,8 @@ evidence_check (struct sim *sim, struct node *node)
                 'A' + node->index);
     if (is_certain && gen_is_intact (&disk->record))
       disk->record.has_data = false;
-    restore_distrust (sim, node->index, is_certain);
+    restore_distrust (sim, node->index,
+                      is_certain ? GEN_EVIDENCE_CONTENT : GEN_EVIDENCE_WEAK);
   }
   const struct sim_fingerprint last = evidence->saved;
 

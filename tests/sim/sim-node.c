@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "sim.h"
+#include "version.h"
 
 struct sim_event
 node_event (const struct node *node, sim_handler *run)
@@ -596,7 +597,7 @@ node_start (struct sim *sim, struct node *node)
     .cache_id = 1 + (uint64_t) node->disk.boots,
     .rollback = node->disk.rollback,
     .limit = node->disk.limit,
-    .version = WIRE_OLDEST_VERSION,
+    .version = version_number (DUET_VERSION),
     /* In some runs, one node or both have groups. */
     .group = { sim->options.seed % 7 > 3u + (unsigned) node->index ? 4 : 0, 2 },
     .burst_writes = (uint32_t) (sim->options.seed % 11),

@@ -158,7 +158,7 @@ restore_put_data (struct sim *sim, int node, enum put_back way)
 
 /* As distrust in store/store-open.c. */
 void
-restore_distrust (struct sim *sim, int node, bool certain)
+restore_distrust (struct sim *sim, int node, enum gen_evidence evidence)
 {
   struct disk *disk = &sim->nodes[node].disk;
 
@@ -166,7 +166,7 @@ restore_distrust (struct sim *sim, int node, bool certain)
     disk->map[i / 8] |= (uint8_t) (1u << i % 8);
   disk->count.own = 0;
   disk->forgot_count = true;
-  gen_distrust (&disk->record, certain);
+  gen_distrust (&disk->record, evidence);
 }
 
 /* Another program zeroes CELL, and the store notices it at the next start.
@@ -182,7 +182,8 @@ restore_change (struct sim *sim, int node, uint32_t cell, bool certain)
   disk->cache[cell] = disk->durable[cell] = TAG_ZERO;
   check_cell (sim, cell);
   disk->evidence.is_tampered = true;
-  restore_distrust (sim, node, certain);
+  restore_distrust (sim, node,
+                    certain ? GEN_EVIDENCE_CONTENT : GEN_EVIDENCE_WEAK);
 }
 
 /* The original of a clone that has missed only switchovers adopts them before

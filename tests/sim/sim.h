@@ -186,6 +186,7 @@ struct blackout {
   bool differs;      /* the good copy has data that the other one has lost */
   bool is_written;   /* the other copy has acknowledged a write alone */
   bool may_diverge;  /* the nodes must assume that it was written */
+  bool both_changed; /* neither copy may be overwritten without a command */
   bool may_wait;     /* only etcd may know the newest generation */
 };
 
@@ -893,7 +894,7 @@ void fault_mend_late (struct sim *sim);
 void restore_take (struct sim *sim, int node);
 void restore_put (struct sim *sim, int node);
 void restore_put_data (struct sim *sim, int node, enum put_back way);
-void restore_distrust (struct sim *sim, int node, bool certain);
+void restore_distrust (struct sim *sim, int node, enum gen_evidence evidence);
 bool restore_fits (const struct sim *sim, int node);
 void restore_change (struct sim *sim, int node, uint32_t cell, bool certain);
 void restore_note (struct sim *sim);

@@ -207,7 +207,7 @@ START_TEST (a_changed_primary_is_outdated)
   struct gen_record record = member (ME);
 
   if (_i == 1)
-    gen_distrust (&record, false);
+    gen_distrust (&record, GEN_EVIDENCE_WEAK);
   w.now = 1000000;
   boot (&record, TAKEOVER_PROXY);
   connect_counting (peer_hello (), 9, 0);

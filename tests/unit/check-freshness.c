@@ -23,8 +23,8 @@ decide (const struct gen_record *a, uint32_t counter,
     [FRESHNESS_KEEP_PEERS] = FRESHNESS_KEEP_MINE,
     [FRESHNESS_KEEP_BOTH] = FRESHNESS_KEEP_BOTH,
   };
-  const struct freshness_copy of_a = { a, counter, 1 };
-  const struct freshness_copy of_b = { b, 1, REMEMBERED };
+  const struct freshness_copy of_a = { a, counter, 1, false };
+  const struct freshness_copy of_b = { b, 1, REMEMBERED, false };
   enum freshness result = freshness_decide (&of_a, &of_b);
 
   ck_assert_int_eq (freshness_decide (&of_b, &of_a), mirrored[result]);
@@ -125,11 +125,11 @@ START_TEST (a_changed_copy_loses_whatever_its_counter)
 {
   struct gen_record a = member (NODE_A), b = member (NODE_B);
 
-  gen_distrust (&a, false);
+  gen_distrust (&a, GEN_EVIDENCE_WEAK);
   ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_KEEP_PEERS);
   advance (&a, GEN_SOLO, 0, 0);
   ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_KEEP_BOTH);
-  gen_distrust (&b, false);
+  gen_distrust (&b, GEN_EVIDENCE_WEAK);
   ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_BY_HISTORY);
 }
 END_TEST
@@ -138,8 +138,29 @@ START_TEST (a_changed_copy_is_not_given_up_for_a_restored_one)
 {
   struct gen_record a = member (NODE_A), b = member (NODE_B);
 
-  gen_distrust (&b, false);
+  gen_distrust (&b, GEN_EVIDENCE_WEAK);
   ck_assert_int_eq (decide (&a, LOWER, &b), FRESHNESS_KEEP_BOTH);
+}
+END_TEST
+
+START_TEST (two_changed_copies_are_kept_if_the_content_proves_a_change)
+{
+  struct gen_record a = member (NODE_A), b = member (NODE_B);
+  const struct freshness_copy of_a = { &a, 0, 0, false };
+  const struct freshness_copy of_old_b = { &b, 0, 0, true };
+
+  gen_distrust (&a, GEN_EVIDENCE_OTHER_DISK);
+  gen_distrust (&b, GEN_EVIDENCE_OTHER_DISK);
+  ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_BY_HISTORY);
+  gen_distrust (&a, GEN_EVIDENCE_CONTENT);
+  ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_KEEP_BOTH);
+  ck_assert_int_eq (freshness_decide (&of_a, &of_old_b), FRESHNESS_BY_HISTORY);
+  a.possibly_outdated = true; /* so B is the source */
+  ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_BY_HISTORY);
+  gen_distrust (&b, GEN_EVIDENCE_CONTENT);
+  ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_KEEP_BOTH);
+  gen_distrust (&b, GEN_EVIDENCE_WEAK); /* a later start keeps the proof */
+  ck_assert_int_eq (decide (&a, REMEMBERED, &b), FRESHNESS_KEEP_BOTH);
 }
 END_TEST
 
@@ -158,6 +179,8 @@ main (void)
                   a_forgotten_generation_of_a_resigned_peer_shows_a_restore);
   tcase_add_test (tcase, a_changed_copy_loses_whatever_its_counter);
   tcase_add_test (tcase, a_changed_copy_is_not_given_up_for_a_restored_one);
+  tcase_add_test (tcase,
+                  two_changed_copies_are_kept_if_the_content_proves_a_change);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

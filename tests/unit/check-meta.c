@@ -87,6 +87,7 @@ assert_same (const struct gen_record *a, const struct gen_record *b)
   ck_assert_uint_eq (a->doubt.unwritten, b->doubt.unwritten);
   ck_assert_int_eq (a->doubt.written, b->doubt.written);
   ck_assert_int_eq (a->doubt.changed, b->doubt.changed);
+  ck_assert_int_eq (a->doubt.proven, b->doubt.proven);
   ck_assert_int_eq (a->doubt.given_up, b->doubt.given_up);
   ck_assert_int_eq (a->discarded.same_data, b->discarded.same_data);
   ck_assert_int_eq (a->discarded.overruled, b->discarded.overruled);
@@ -157,6 +158,7 @@ START_TEST (what_is_written_is_read)
         .unwritten = flags & 8 ? record.history_count : 0,
         .written = flags & 16,
         .changed = flags & 32,
+        .proven = (flags & 33) == 33,
         .given_up = record.outdated && (flags & 64) != 0,
       };
       record.discarded.same_data = (flags & 4) != 0;

@@ -15,6 +15,9 @@
  * A doubtful copy replaces a complete one only after a command.  If no client
  * has written to the doubtful copy, it is given up.  Otherwise both are kept.
  *
+ * If both copies may have been changed, as after moving both data files, only
+ * one whose content proves the change is doubtful.
+ *
  * Pure: values in, results out.
  */
 #include "freshness.h"
@@ -126,15 +129,25 @@ judge (const struct freshness_copy *copy, const struct freshness_copy *other)
     : FRESHNESS_KEEP_BOTH;
 }
 
+/* Is the change of COPY proven, and do both nodes take that into account? */
+static bool
+is_proven (const struct freshness_copy *copy,
+           const struct freshness_copy *other)
+{
+  return copy->record->doubt.proven && !copy->ignores_proof &&
+    !other->ignores_proof;
+}
+
 enum freshness
 freshness_decide (const struct freshness_copy *me,
                   const struct freshness_copy *peer)
 {
   enum freshness mine = judge (me, peer), theirs = judge (peer, me);
 
-  /* Both machines' files were copied, for example, so neither is better. */
-  if (me->record->doubt.changed && peer->record->doubt.changed)
-    return FRESHNESS_BY_HISTORY;
+  if (me->record->doubt.changed && peer->record->doubt.changed) {
+    mine = is_proven (me, peer) ? mine : FRESHNESS_BY_HISTORY;
+    theirs = is_proven (peer, me) ? theirs : FRESHNESS_BY_HISTORY;
+  }
   if (mine == FRESHNESS_KEEP_BOTH || theirs == FRESHNESS_KEEP_BOTH)
     return FRESHNESS_KEEP_BOTH;
   return theirs == FRESHNESS_KEEP_PEERS ? FRESHNESS_KEEP_MINE : mine;

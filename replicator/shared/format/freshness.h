@@ -12,6 +12,7 @@ struct freshness_copy {
   const struct gen_record *record;
   uint32_t counter;    /* its write counter; META_UNKNOWN: not reported */
   uint32_t remembered; /* the peer's counter, as this node has stored it */
+  bool ignores_proof;  /* the node is of 0.8, which lacks gen_doubt.proven */
 };
 
 enum freshness {

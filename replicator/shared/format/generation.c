@@ -148,10 +148,12 @@ gen_adopt (struct gen_record *record, const struct gen_record *other)
 }
 
 void
-gen_distrust (struct gen_record *record, bool certain)
+gen_distrust (struct gen_record *record, enum gen_evidence evidence)
 {
   record->doubt.changed = record->peer != 0 && record->history_count > 0;
-  if (!certain)
+  record->doubt.proven |= record->doubt.changed &&
+    evidence == GEN_EVIDENCE_CONTENT;
+  if (evidence == GEN_EVIDENCE_WEAK)
     return;
   record->cached |= record->data != DATA_BLANK;
   record->cache_id = 0;

@@ -111,7 +111,7 @@ struct gen_discarded {
 
 /* What decides the fate of a copy that was restored or changed (freshness.c).
  * A node is unchecked from its start until its peer has accepted its write
- * counter.  That check also resets the first three fields.
+ * counter.  That check also resets the first four fields.
  */
 struct gen_doubt {
   /* Counts the newest generations, if the node has created them while it was
@@ -120,6 +120,7 @@ struct gen_doubt {
   uint32_t unwritten;
   bool written; /* a client has written while the node was solo and unchecked */
   bool changed; /* another program may have changed the data */
+  bool proven;  /* with "changed": the content of the data shows the change */
   /* The copy is outdated, and the peer's copy replaces it even if that one has
    * an older generation or a lower write counter.
    */
@@ -289,10 +290,17 @@ void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
  */
 void gen_adopt (struct gen_record *record, const struct gen_record *other);
 
-/* Records that another program may have changed the data.  If the change is
- * CERTAIN, the copy is not served while the peer may have a complete one.
+/* Why a node suspects that another program has changed its data. */
+enum gen_evidence {
+  GEN_EVIDENCE_WEAK,       /* such as the file's times */
+  GEN_EVIDENCE_CONTENT,    /* blocks lack what the node has stored in them */
+  GEN_EVIDENCE_OTHER_DISK, /* which may have an exact copy of the data */
+};
+
+/* Records that another program may have changed the data.  Unless the EVIDENCE
+ * is weak, the copy is not served while the peer may have a complete one.
  */
-void gen_distrust (struct gen_record *record, bool certain);
+void gen_distrust (struct gen_record *record, enum gen_evidence evidence);
 
 /* Are both copies up to date in a generation of this kind?  Do not pass
  * GEN_CREATE: a new volume may start with one such copy or with two.

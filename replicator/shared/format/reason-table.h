@@ -268,6 +268,11 @@ ADVICE (DIVERGED_RESTORED_HERE,
         "this copy was restored from a backup or changed by another program, "
         "and each copy may have writes that the other one lacks",
         "discard one copy with duetctl discard on its node")
+ADVICE (DIVERGED_CHANGED_BOTH,
+        "the data of both copies was put back or changed by another program, "
+        "and duet cannot tell which is newer",
+        "inspect both, and discard the worse one with duetctl discard on its "
+        "node")
 ADVICE (DIVERGED_RESTORED_THERE,
         "the peer's copy was restored from a backup or changed by another "
         "program, and each copy may have writes that the other one lacks",

@@ -360,11 +360,13 @@ wire_decode_hello (const uint8_t *payload, size_t length,
   return WIRE_OK;
 }
 
+enum { WIRE_PROVEN = 32 }; /* one more bit of enum wire_doubt */
+
 uint32_t
 wire_encode_doubt (const struct gen_doubt *doubt)
 {
   return (doubt->written ? WIRE_WRITTEN : 0u) |
-    (doubt->changed ? WIRE_CHANGED : 0u) |
+    (doubt->changed ? WIRE_CHANGED : 0u) | (doubt->proven ? WIRE_PROVEN : 0u) |
     (doubt->given_up ? WIRE_GIVEN_UP : 0u) | doubt->unwritten * WIRE_UNWRITTEN;
 }
 
@@ -377,6 +379,7 @@ wire_decode_doubt (uint32_t bits, const struct gen_record *record)
     .unwritten = unwritten <= record->history_count ? unwritten : 0,
     .written = (bits & WIRE_WRITTEN) != 0,
     .changed = (bits & WIRE_CHANGED) != 0,
+    .proven = (bits & WIRE_PROVEN) != 0 && (bits & WIRE_CHANGED) != 0,
     .given_up = (bits & WIRE_GIVEN_UP) != 0 && record->outdated,
   };
 }

@@ -137,6 +137,8 @@ restored_reason (const struct core *core)
   struct freshness_copy me = write_counter_describe (core, true);
   struct freshness_copy peer = write_counter_describe (core, false);
 
+  if (me.record->doubt.proven && peer.record->doubt.proven)
+    return REASON_DIVERGED_CHANGED_BOTH;
   return freshness_is_doubtful (&me, &peer) ? REASON_DIVERGED_RESTORED_HERE
                                             : REASON_DIVERGED_RESTORED_THERE;
 }

@@ -502,7 +502,7 @@ become_primary (struct core *core, enum gen_kind kind)
       (record->both || record->current_boot != GEN_ANY_BOOT))
     record->current_boot = core->config.cache_id;
   if (kind == GEN_FORCE)
-    record->doubt.changed = false;
+    record->doubt.changed = record->doubt.proven = false;
   if (record->both)
     record->overrules = false;
   else

@@ -437,6 +437,9 @@ write_counter_on_hello (struct core *core, const struct wire_frame *frame)
   own (core)->hello_seals = (frame->arg & WIRE_SEALS) != 0;
 }
 
+/* Release 0.9, as version_number returns it. */
+#define PROOF_VERSION (UINT64_C (9) << 51)
+
 /* Returns what the hello says of this node's copy (MINE), or of the peer's. */
 struct freshness_copy
 write_counter_describe (const struct core *core, bool mine)
@@ -447,6 +450,8 @@ write_counter_describe (const struct core *core, bool mine)
     .record = mine ? &core->record : &core->peer.hello.record,
     .counter = mine ? counters->hello_sent : counters->hello_received,
     .remembered = mine ? counters->count.peer : counters->hello_remembered,
+    .ignores_proof = (mine ? core->config.version : core->peering.version) <
+      PROOF_VERSION,
   };
 }
 
