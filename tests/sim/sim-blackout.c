@@ -113,6 +113,7 @@ handle_both_files (struct sim *sim)
   struct blackout *blackout = &sim->blackout;
   uint64_t changed = sim_below (sim, SIM_NODES + 1);
   struct node *nodes[] = { bad_node (sim), good_node (sim) };
+  const struct gen_record *good = &nodes[1]->disk.record;
 
   sim_trace (sim, "both data files are copied, and %d are changed",
              (int) changed);
@@ -124,7 +125,9 @@ handle_both_files (struct sim *sim)
                         sim_chance (sim, 2) ? GEN_EVIDENCE_WEAK
                                             : GEN_EVIDENCE_OTHER_DISK);
   blackout->differs = changed > 0;
-  blackout->may_diverge |= changed > 0;
+  /* After an interrupted switchover, one node may keep its doubt for longer. */
+  blackout->may_diverge |= changed > 0 || good->attempt.kind != GEN_NONE ||
+    !gen_id_equal (gen_current (good), gen_current (&nodes[0]->disk.record));
   blackout->both_changed = changed == SIM_NODES;
 }
 

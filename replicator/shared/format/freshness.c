@@ -105,6 +105,8 @@ is_open (const struct gen_record *copy, const struct gen_record *other,
   case GEN_DIVERGED: return true;
   /* A restore is found when the nodes reconcile (write-counter.c). */
   case GEN_SYNC: return copy->doubt.changed;
+  case GEN_ADOPT_MINE:
+  case GEN_ADOPT_PEER: return copy->doubt.changed && other->doubt.changed;
   /* OTHER has resigned for a pause, in a generation that COPY has forgotten. */
   case GEN_REFUSE_STALE: return other->outdated && other->both;
   default: return false;
