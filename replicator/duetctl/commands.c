@@ -206,7 +206,7 @@ const struct duetctl_command duetctl_commands[] = {
   { "mirror return", "NAME", "send the promoted volumes back to their site",
     GROUP_NONE, SCOPE_VOLUMES, "to from yes peer-via second",
     run_mirror_return },
-  { "verify", "[VOLUME]", "check, repair and compare the copies in use",
+  { "verify", "[VOLUME]", "check, repair and compare both copies",
     GROUP_VOLUMES, SCOPE_PRIMARY, "rate json", run_verify },
   { "verify", "--repair [VOLUME]",
     "the same, and copy what differs from one host", GROUP_NONE, SCOPE_NODE,
