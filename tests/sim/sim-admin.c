@@ -195,6 +195,30 @@ admin_done (struct sim *sim, struct node *node,
     check_granted (sim, node);
 }
 
+static void
+ask_for_one_copy (struct sim *sim, const struct sim_event *event)
+{
+  struct node *node = &sim->nodes[event->node];
+  const struct core_command wanted = { .kind = ADMIN_VERIFY,
+                                       .one_copy = true,
+                                       .rate = sim->now_us % 2 << 22 };
+
+  if (!core_record (node->core)->both)
+    admin_ask (sim, node, &wanted);
+}
+
+/* Called when NODE has saved its record.  In one run of seven, a node that
+ * serves alone verifies its copy.
+ */
+void
+admin_note_record (struct sim *sim, struct node *node)
+{
+  if (sim->options.script == NULL && sim->options.seed % 7 == 3 &&
+      sim->phase < PHASE_HEAL && !core_record (node->core)->both)
+    sim_after (sim, sim_below (sim, 5 * SIM_MS),
+               node_event (node, ask_for_one_copy));
+}
+
 /* Copies that nobody has spoilt are the same wherever no write runs. */
 void
 admin_check_verify (struct sim *sim, const struct node *node)

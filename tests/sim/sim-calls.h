@@ -166,6 +166,7 @@ void admin_done (struct sim *sim, struct node *node,
 void admin_choose_copy (struct sim *sim);
 void admin_resolve (struct sim *sim);
 void admin_resume (struct sim *sim);
+void admin_note_record (struct sim *sim, struct node *node);
 void admin_check_verify (struct sim *sim, const struct node *node);
 
 /* sim-resize.c */

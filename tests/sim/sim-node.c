@@ -128,6 +128,8 @@ node_step (struct sim *sim, struct node *node, struct core_event *event)
     core_check (node->core);
   if (event->type == EV_CHUNK_DONE)
     admin_check_verify (sim, node);
+  if (event->type == EV_SB_DURABLE)
+    admin_note_record (sim, node);
   flush_note_step (node);
   resize_check_step (sim, node);
   schedule_tick (sim, node, actions->more);
