@@ -246,13 +246,14 @@ cut_back (struct store *store, struct gen_record *record,
 
 /* Marks the whole volume for comparison with the peer's copy, because the data
  * may have changed anywhere.  This node forgets its counts, so that those of
- * the peer are used.  CHANGED: the data has certainly changed.  Then the copy
+ * the peer are used.  Unless the EVIDENCE is weak, the copy
  * may also lack acknowledged writes, and is not served while the peer may have
  * a complete copy.
  */
 static int
-distrust (struct store *store, struct gen_record *record, bool changed,
-          bool keep_samples, const struct store_message *message)
+distrust (struct store *store, struct gen_record *record,
+          enum gen_evidence evidence, bool keep_samples,
+          const struct store_message *message)
 {
   uint64_t regions = (record->size - 1) / record->region_size + 1;
 
@@ -260,7 +261,7 @@ distrust (struct store *store, struct gen_record *record, bool changed,
   if (regions % 8 != 0)
     store->map[regions / 8] = (uint8_t) ((1U << regions % 8) - 1);
   identity_adopt (store, keep_samples);
-  gen_distrust (record, changed);
+  gen_distrust (record, evidence);
   metafile_forget_count (store->meta);
   if (metafile_save_pages (store->meta, 0, store->pages, store->map,
                            metafile_count (store->meta)) == -1 ||
@@ -342,9 +343,14 @@ check_identity (struct store *store, const struct store_config *config,
   store->is_distrusted = true;
   if (config->before_distrust != NULL)
     config->before_distrust (config);
-  return distrust (
-    store, record, found != IDENTITY_MATCHES || change == DETECTED_CHANGE,
-    found == IDENTITY_MATCHES || found == IDENTITY_OTHER_DISK, message);
+  bool samples_match = found == IDENTITY_MATCHES ||
+    found == IDENTITY_OTHER_DISK;
+  enum gen_evidence evidence = !samples_match || change == DETECTED_CHANGE
+    ? GEN_EVIDENCE_CONTENT
+    : found == IDENTITY_OTHER_DISK ? GEN_EVIDENCE_OTHER_DISK
+                                   : GEN_EVIDENCE_WEAK;
+
+  return distrust (store, record, evidence, samples_match, message);
 }
 
 /* Opens an existing volume. */
