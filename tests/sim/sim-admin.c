@@ -201,6 +201,7 @@ ask_for_one_copy (struct sim *sim, const struct sim_event *event)
   struct node *node = &sim->nodes[event->node];
   const struct core_command wanted = { .kind = ADMIN_VERIFY,
                                        .one_copy = true,
+                                       .accept = sim->now_us % 3 == 0,
                                        .rate = sim->now_us % 2 << 22 };
 
   if (!core_record (node->core)->both)

@@ -356,6 +356,8 @@ chunk_done (struct sim *sim, struct node *node, uint32_t number, int error)
     compare_chunk (chunk, cell_offset (chunk->first), &done.blocks, &done.zeros,
                    &done.peer_unreadable);
   done.unreadable = chunk->unreadable;
+  /* No block has a checksum here, so accepting one changes no data. */
+  done.accepted = chunk->accept && error == 0 ? 1 & ~chunk->unreadable : 0;
   chunk->done = true;
   node_step (sim, node, &done);
 }
@@ -429,6 +431,7 @@ act_chunk (struct sim *sim, struct node *node, const struct core_action *action)
   chunk->blocks = action->blocks;
   chunk->unreadable = 0;
   chunk->compare = action->compare;
+  chunk->accept = action->accept;
   chunk->tags = sim_alloc (sim, chunk->count * sizeof *chunk->tags);
   if (chunk->compare && chunk->hashes == NULL)
     sim_fail (sim, "a chunk is compared without hashes");

@@ -272,6 +272,7 @@ struct chunk_buffer {
   uint32_t *tags;
   uint32_t *hashes; /* of the last HASH_REPLY */
   uint64_t hashes_offset;
+  bool accept;
 };
 
 /* Who waits for an fdatasync. */

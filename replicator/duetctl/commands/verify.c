@@ -67,13 +67,12 @@ show_bad_blocks (const json_t *verify)
     return;
   fflush (stdout);
   complain (
-    "%" PRIu64 " %s no good copy, and reads there fail.  %s", lost,
-    lost == 1 ? "block has" : "blocks have",
-    is_true (verify, "accept")
-      ? "No disk returns the bytes.  Restore the data from a backup, or overwrite it."
-      : is_true (verify, "one_copy")
-      ? "If the volume has a second node, start it and verify again.  Otherwise restore the data from a backup, or keep the damaged bytes with: duetctl verify --accept"
-      : "Restore the data from a backup, or keep the damaged bytes with: duetctl verify --accept");
+    "%" PRIu64
+    " %s no good copy, and reads there fail.  %s the data from a backup, or keep the damaged bytes with: duetctl verify --accept",
+    lost, lost == 1 ? "block has" : "blocks have",
+    is_true (verify, "one_copy")
+      ? "If the volume has a second node, start it and verify again.  Otherwise restore"
+      : "Restore");
 }
 
 static void

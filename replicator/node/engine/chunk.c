@@ -64,14 +64,19 @@ read_run (struct engine *engine, struct blocks *blocks, uint64_t first,
   engine->work.read_bytes += length;
   if (store_read_blocks (engine->store, data, offset, length, &bad) == -1)
     return -1;
-  if (bad != 0 && blocks->repairs) {
-    blocks->repaired |= bad << first;
-    if (engine_repair (engine, offset, length, false) == REPAIR_FAILED ||
+  /* The repair comes first, so that repaired blocks do not count as accepted. */
+  for (int pass = 0; bad != 0 && pass < blocks->repairs + blocks->accepts;
+       pass++) {
+    uint64_t before = bad;
+
+    if ((pass == 0 ? engine_repair (engine, offset, length, false)
+                   : engine_accept (engine, offset, length)) == REPAIR_FAILED ||
         store_read_blocks (engine->store, data, offset, length, &bad) == -1) {
       errno = EIO;
       return -1;
     }
-    blocks->repaired &= ~(bad << first);
+    *(pass == 0 ? &blocks->repaired : &blocks->accepted) |= (before & ~bad)
+      << first;
   }
   blocks->bad |= bad << first;
   return 0;

@@ -74,7 +74,8 @@ has_changes a "day$day" 0+8
 has_changes a 'day0 day1' 1+1
 grep -q 'list of changes is void' "$dir/a.log" || fail 'nothing is logged'
 kill_node a
-start_node a
+# With checksums, a verify would undo the changes that are planted below.
+start_node a checksums=no
 serve_alone
 # Node b fetches the snapshot, and has no write of its own to list.
 start_node b

@@ -230,7 +230,9 @@ after 0 "$over"
 has mail 'node down: three'
 
 echo 'copies that differ, and copies that have diverged'
-printf x | dd of="$dir/b.img" conv=notrunc status=none
+# A region that was never written has no checksums that could decide.
+printf x | dd of="$dir/b.img" bs=1 seek=$(($(stat -c %s "$dir/b.img") - 1)) \
+  conv=notrunc status=none
 ctl a verify || [ $? = 5 ]
 after 5 'copies differ (1)'
 has mail '4 KiB differ'

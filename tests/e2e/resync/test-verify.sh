@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl verify compares both copies under a verifying load: it finds a
+# Without checksums, duetctl verify compares both copies under load: it finds a
 # planted difference and nothing else, --repair needs the right copy,
 # and --rate and --stop do what they say.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -16,7 +16,7 @@ compare ()
   [ "$status" = "$1" ] || fail "status $status: $(cat "$dir/says")"
 }
 
-start_nodes
+start_nodes checksums=no
 start_proxy
 start_paced_writer area=16777216
 wait_primary

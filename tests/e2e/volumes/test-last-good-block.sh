@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The only good content of a block survives a repair in the wrong direction,
-# a full resync, and the replacement of the disk that has it.
+# Without checksums, the only good content of a block survives a repair in the
+# wrong direction, a full resync, and the replacement of the disk that has it.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/cluster-functions.sh
 
@@ -23,7 +23,7 @@ snapshots ()
   on_machine alpha duetctl snapshot list vm --json | jq -r '.snapshots[].name'
 }
 
-start_hosts peer-via=ssh clients=one dead=4s
+start_hosts peer-via=ssh clients=one dead=4s checksums=no
 for name in alpha beta; do
   cp "$BUILD/tests/preload-eio.so" "$(root_of $name)/usr/lib/"
   on_machine $name sh -ec 'cd /etc/systemd/system

@@ -298,6 +298,8 @@ resync_source_on_chunk_done (struct core *core, const struct core_event *event)
   blocks = (chunk->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
   valid = blocks == 64 ? UINT64_MAX : (UINT64_C (1) << blocks) - 1;
   blocks = event->blocks & valid;
+  if (chunk->verify && !chunk->compare)
+    verify_mark_accepted (core, event);
   if (chunk->stale || error != 0)
     chunk_enter (core, event->slot, CHUNK_FREE);
   else if (chunk->verify) {

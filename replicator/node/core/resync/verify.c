@@ -328,6 +328,19 @@ verify_on_chunk (struct core *core, const struct core_event *event)
     repair (core);
 }
 
+/* The peer has missed the blocks that this node has accepted alone, like a
+ * client's write.  That also holds if the chunk's result is ignored.
+ */
+void
+verify_mark_accepted (struct core *core, const struct core_event *event)
+{
+  const struct chunk *chunk = &core->chunks[event->slot];
+
+  for (uint64_t i = 0; i * BITMAPS_BLOCK < chunk->length; i++)
+    if ((event->accepted >> i & 1) != 0)
+      bitmaps_dirty (core->bitmaps, chunk->offset + i * BITMAPS_BLOCK, 1);
+}
+
 /* The only copy keeps serving, although its disk cannot read a whole chunk. */
 void
 verify_on_read_error (struct core *core, uint32_t slot)

@@ -25,6 +25,7 @@ enum reason verify_stop (struct core *core);
 bool verify_runs (const struct core *core);
 void verify_advance (struct core *core);
 void verify_on_chunk (struct core *core, const struct core_event *event);
+void verify_mark_accepted (struct core *core, const struct core_event *event);
 void verify_on_read_error (struct core *core, uint32_t slot);
 uint64_t verify_deadline (const struct core *core);
 
