@@ -66,7 +66,8 @@ done
 cat "$dir/pair.conf" > "$(root_of beta)/etc/duet/pair.conf"
 sed -i /^beat=1h/d "$(root_of beta)/etc/duet/plain.conf"
 succeeds beta snapshot delete monday plain
-echo wrong | dd of="$(root_of gamma)/var/lib/duet/differs.img" \
+# A region that was never written has no checksums that could decide.
+echo wrong | dd of="$(root_of gamma)/var/lib/duet/differs.img" bs=1M seek=7 \
   conv=notrunc,fsync status=none
 succeeds beta create vm-2-disk-0.base-1-disk-0 8M
 succeeds beta rename shared former

@@ -112,8 +112,9 @@ refused_at 1 '' alpha snapshot create before vm1
 
 echo 'Copies that differ'
 does alpha vm-100-disk-0 'write -P 1 0 4M'
+# A region that was never written has no checksums that could decide.
 printf x | dd of="$(root_of beta)/var/lib/duet/vm-100-disk-0.img" bs=1 \
-  seek=3000000 conv=notrunc status=none
+  seek=7000000 conv=notrunc status=none
 refused_at 5 'The copies differ: vm-100-disk-0' gamma verify --hosts
 said '^2 of 3 volumes'
 refused_at 5 '' gamma verify --repair --from=alpha vm-100-disk-0

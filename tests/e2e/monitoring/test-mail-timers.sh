@@ -110,11 +110,16 @@ refused_at 5 'sent again' alpha verify --repair --from=alpha one
 expect_mail 'all problems are resolved'
 
 echo 'a volume that cannot be compared'
+drop_in duet-verify.service '[Unit]' StartLimitBurst=20
 duetctl_at alpha create four 4M --peer-via=ssh
 duetctl_at alpha switchover --all --to=this
 on_machine alpha touch -d '15 days ago' /etc/duet/four.conf
 duetctl_at alpha pause four
 run_verify alpha
+# Its only copy is read, but not again when the service is repeated.
+run_verify alpha
+[ "$(log_of alpha duet-verify | grep -c '^four: checking the only')" = 1 ] ||
+  fail "$(log_of alpha duet-verify)"
 duetctl_at alpha resume four
 duetctl_at alpha wait insync four --timeout=60
 expect_mail 'not verified (1)'
