@@ -333,7 +333,8 @@ check_one_copy (const struct target *target)
     return status;
   return fail_with (
     EXIT_REFUSED,
-    "%s: the copies were not compared, because they are not in sync.  See: duetctl status %s",
+    "%s: the copies were not compared, because they are not in sync.  "
+    "See: duetctl status %s",
     volume->name, volume->name);
 }
 

@@ -66,13 +66,14 @@ show_bad_blocks (const json_t *verify)
   if (lost == 0)
     return;
   fflush (stdout);
-  complain (
-    "%" PRIu64
-    " %s no good copy, and reads there fail.  %s the data from a backup, or keep the damaged bytes with: duetctl verify --accept",
-    lost, lost == 1 ? "block has" : "blocks have",
-    is_true (verify, "one_copy")
-      ? "If the volume has a second node, start it and verify again.  Otherwise restore"
-      : "Restore");
+  complain ("%" PRIu64
+            " %s no good copy, and reads there fail.  %s the data from a "
+            "backup, or keep the damaged bytes with: duetctl verify --accept",
+            lost, lost == 1 ? "block has" : "blocks have",
+            is_true (verify, "one_copy")
+              ? "If the volume has a second node, start it and verify again.  "
+                "Otherwise restore"
+              : "Restore");
 }
 
 static void
@@ -145,7 +146,8 @@ begin (const struct command_line *line, const char *path)
     json_decref (request);
     return fail_with (
       EXIT_REFUSED,
-      "the node runs an older release, which cannot %s.  Run duetctl upgrade%s.",
+      "the node runs an older release, which cannot %s.  Run duetctl "
+      "upgrade%s.",
       accept ? "accept damaged blocks" : "verify one copy",
       accept ? "" : ", or wait until both nodes are in sync");
   }

@@ -186,7 +186,8 @@ on_verify (struct engine *engine, json_t *request)
                    &one_copy, "stop", &stop, "rate", &rate) == -1 ||
       rate < 0)
     return commands_refusal (
-      "verify takes \"repair\", \"accept\", \"one_copy\" and \"stop\", true or false, and \"rate\", bytes per second");
+      "verify takes \"repair\", \"accept\", \"one_copy\" and \"stop\", "
+      "true or false, and \"rate\", bytes per second");
   if (stop)
     wanted.kind = ADMIN_VERIFY_STOP;
   wanted.repair = repair != 0;

@@ -64,7 +64,7 @@ read_run (struct engine *engine, struct blocks *blocks, uint64_t first,
   engine->work.read_bytes += length;
   if (store_read_blocks (engine->store, data, offset, length, &bad) == -1)
     return -1;
-  /* The repair comes first, so that repaired blocks do not count as accepted. */
+  /* Repair first, so that repaired blocks do not count as accepted. */
   for (int pass = 0; bad != 0 && pass < blocks->repairs + blocks->accepts;
        pass++) {
     uint64_t before = bad;

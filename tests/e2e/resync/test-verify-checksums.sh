@@ -70,8 +70,10 @@ reads a 300 x
 reads a 301 g
 identical
 verify_gives 0 '.repaired_blocks == 0 and .accepted_blocks == 0'
-wait_for 10 '[ "$(node_status a .healthy)$(node_status b .healthy)" = truetrue ]' ||
-  fail "$(node_status a) $(node_status b)"
+for name in a b; do
+  wait_for 10 '[ "$(node_status $name .healthy)" = true ]' ||
+    fail "$(node_status $name)"
+done
 
 echo 'one copy'
 ctl a pause || fail "$(cat "$dir/says")"
