@@ -289,7 +289,7 @@ bench-docs: deps-bench
 	@$(MAKE) bench-docs-built
 
 ## make bench-compare  speed relative to another build
-##   WITH=../old/build ROUNDS=20 PARTS="jobs lines processor"
+##   WITH=../old/build ROUNDS=20 PARTS="jobs lines processor scattered"
 bench-compare: deps-bench
 	@$(MAKE) bench-compare-built
 

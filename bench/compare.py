@@ -12,6 +12,7 @@ speed of a server depends on where its files and threads were placed.
 PARTS=jobs compares reads and writes.  PARTS=lines compares resyncs over links
 with latency, and needs root.  PARTS=processor compares the requests per second
 of processor time, for both nodes and the proxy together (see processor.py).
+PARTS=scattered compares requests all over a large volume (see scattered.py).
 """
 
 import contextlib
@@ -25,6 +26,7 @@ import tempfile
 import lines
 import processor
 import proxies
+import scattered
 from jobs import job_list
 from run import SCALES, Bench
 from servers import Failure, Tools, kill_all
@@ -129,8 +131,14 @@ def measure_processor(bench: Bench, builds: Builds, number: int) -> Ratios:
     return ratios
 
 
+def measure_scattered(bench: Bench, builds: Builds, _: int) -> Ratios:
+    rates = {name: scattered.measure(bench, build) for name, build in builds}
+    return {(job, PROXY): ratio(rate, rates['other'][job])
+            for job, rate in rates['this'].items()}
+
+
 PARTS = {'jobs': measure_jobs, 'lines': measure_lines,
-         'processor': measure_processor}
+         'processor': measure_processor, 'scattered': measure_scattered}
 
 
 def measure_part(bench: Bench, part: str, other: str,

@@ -389,7 +389,7 @@ class Pair:
         return wait_for(f'{self.name} has a primary', self.primary)
 
     def remove_files(self, node):
-        for suffix in ('img', 'img.duet'):
+        for suffix in ('img', 'img.duet', 'img.duet.sums'):
             if os.path.exists(self.path(node, suffix)):
                 os.unlink(self.path(node, suffix))
 

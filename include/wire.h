@@ -294,6 +294,7 @@ enum wire_doubt {
   WIRE_WRITTEN = 4,
   WIRE_CHANGED = 8,
   WIRE_GIVEN_UP = 16,
+  WIRE_PROVEN = 32,
   WIRE_UNWRITTEN = 256, /* the unit of a count of 8 bits */
 };
 

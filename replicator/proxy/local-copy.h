@@ -23,8 +23,8 @@ struct local_copy {
 };
 SLIST_HEAD (local_copy_list, local_copy);
 
-/* Takes the data and its checksums from FILES, and has one reference.  Returns NULL if FILES
- * has no data file, or if there is no memory.
+/* Takes the data and its checksums from FILES, and has one reference.
+ * Returns NULL if FILES has no data file, or if there is no memory.
  */
 struct local_copy *local_copy_new (struct read_files *files);
 /* This may wait for the disk. */

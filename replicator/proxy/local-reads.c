@@ -7,10 +7,10 @@
  *                                            |
  *                                            '--> in any doubt: to the node
  *
- * A read that fails, has a wrong checksum or takes too long is sent to the node.  So the node meets
- * the same fault, and repairs the block or fails over.  The kernel may fill a
- * buffer much later, so each read has its own buffer, and can outlive its
- * request.
+ * A read that fails, has a wrong checksum or takes too long is sent to the
+ * node.  So the node meets the same fault, and repairs the block or fails over.
+ * The kernel may fill a buffer much later, so each read has its own buffer, and
+ * can outlive its request.
  */
 #include <errno.h>
 #include <stdlib.h>

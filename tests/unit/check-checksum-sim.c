@@ -180,7 +180,7 @@ repair (unsigned n, unsigned block)
 
   if (own.state == BLOCK_GOOD || nodes[0].is_dead || nodes[1].is_dead)
     return own.state == BLOCK_GOOD;
-  const uint8_t *content = block_choose (&own, &peer);
+  const uint8_t *content = block_choice_right (&own, &peer);
 
   if (content == NULL) {
     EXPECT (blocks[block].is_unsure || !has_good_copy (block) || run.may_differ,
@@ -385,7 +385,7 @@ reconcile (void)
     }
     const struct block_copy own = inspect (0, block), peer = inspect (1, block);
 
-    if (block_peer_fits_hint (&own, &peer))
+    if (block_choice_fits_hint (&own, &peer))
       rewrite (0, block, peer.data);
     else if (peer.state != BLOCK_GOOD ||
              memcmp (own.data, peer.data, BLOCK) != 0)

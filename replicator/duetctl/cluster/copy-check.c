@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "duetctl/run/run.h"
-#include "format/checksum-page.h"
+#include "format/checksum.h"
 
 enum { LAG_MS = 5000, POLL_MS = 100 };
 

@@ -70,8 +70,7 @@ comparison_of (const json_t *status)
     return NULL;
   if (last.is_active)
     return "running";
-  if (!last.exists || last.is_cancelled ||
-      is_true (json_object_get (status, "verify"), "one_copy"))
+  if (!last.exists || last.is_cancelled || last.is_of_one_copy)
     return "none";
   if (last.different_blocks == 0)
     return "equal";

@@ -154,11 +154,24 @@ read_whole (struct checksums *checksums, uint8_t *data, uint64_t first,
   return 0;
 }
 
+static int
+read_part (struct checksums *checksums, uint8_t *to, uint64_t offset,
+           uint64_t length, bool may_wait)
+{
+  const uint64_t first = offset / CHECKSUM_BLOCK;
+  uint8_t block[CHECKSUM_BLOCK] = { 0 };
+
+  if (read_whole (checksums, block, first, first + 1, may_wait) == -1)
+    return -1;
+  memcpy (to, block + offset % CHECKSUM_BLOCK, length);
+  return 0;
+}
+
 int
 checksums_read (struct checksums *checksums, void *buffer, uint64_t offset,
                 uint64_t length, bool may_wait)
 {
-  uint8_t block[CHECKSUM_BLOCK], *to = buffer;
+  uint8_t *to = buffer;
 
   for (uint64_t part; length > 0; to += part, offset += part, length -= part) {
     const uint64_t first = offset / CHECKSUM_BLOCK;
@@ -169,11 +182,9 @@ checksums_read (struct checksums *checksums, void *buffer, uint64_t offset,
     part = count * CHECKSUM_BLOCK - skip;
     if (part > length)
       part = length;
-    if (read_whole (checksums, is_whole ? to : block, first, first + count,
-                    may_wait) == -1)
+    if ((is_whole ? read_whole (checksums, to, first, first + count, may_wait)
+                  : read_part (checksums, to, offset, part, may_wait)) == -1)
       return -1;
-    if (!is_whole)
-      memcpy (to, block + skip, part);
   }
   return 0;
 }

@@ -19,7 +19,7 @@
 #include <errno.h>
 
 #include "format/block-choice.h"
-#include "format/checksum-page.h"
+#include "format/checksum.h"
 
 struct checksums;
 

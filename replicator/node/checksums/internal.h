@@ -136,6 +136,8 @@ void pages_note_activity (struct checksums *checksums,
 uint32_t page_next (struct checksums *checksums, enum page_bit bit,
                     uint32_t from);
 void page_set (struct checksums *checksums, enum page_bit bit, uint32_t page);
+
+/* claim.c */
 /* Waits until no other claim has one of the blocks. */
 void claim_begin (struct checksums *checksums, struct claim *claim);
 /* Preserves errno. */

@@ -26,29 +26,6 @@ commands_refusal (const char *reason)
                     reason_name (reason_of_text (reason)));
 }
 
-/* Returns STATUS as JSON, with what the last verify has done about bad blocks.
- */
-static json_t *
-status_answer (const struct engine_status *status)
-{
-  const struct core_verify *verify = &status->view.verify;
-  json_t *answer = status_json (status), *lost = json_array ();
-
-  for (uint32_t i = 0; i < verify->lost_count; i++)
-    json_array_append_new (lost,
-                           json_pack ("[o, o]",
-                                      number_json (verify->lost[i].offset),
-                                      number_json (verify->lost[i].length)));
-  json_object_update_new (
-    json_object_get (answer, "verify"),
-    json_pack ("{s:b, s:b, s:o, s:o, s:o, s:o}", "accept", (int) verify->accept,
-               "one_copy", (int) verify->one_copy, "repaired_blocks",
-               number_json (verify->repaired_blocks), "accepted_blocks",
-               number_json (verify->accepted_blocks), "lost_blocks",
-               number_json (verify->lost_blocks), "lost", lost));
-  return answer;
-}
-
 static json_t *
 on_status (struct engine *engine, json_t *request)
 {
@@ -59,7 +36,7 @@ on_status (struct engine *engine, json_t *request)
     return commands_refusal ("status takes no arguments");
   engine_test_peer (engine);
   engine_status (engine, &status);
-  return status_answer (&status);
+  return status_json (&status);
 }
 
 static json_t *
@@ -88,7 +65,7 @@ on_switchover (struct engine *engine, json_t *request)
 
   struct engine_status status;
   engine_status (engine, &status);
-  return json_pack ("{s:o, s:I}", "status", status_answer (&status), "took_us",
+  return json_pack ("{s:o, s:I}", "status", status_json (&status), "took_us",
                     (json_int_t) (clock_us () - began_us));
 }
 
@@ -143,7 +120,7 @@ carry_out (struct engine *engine, const struct core_command *wanted)
   if (engine_admin (engine, wanted, reason, sizeof reason) == -1)
     return commands_refusal (reason);
   engine_status (engine, &status);
-  return json_pack ("{s:o}", "status", status_answer (&status));
+  return json_pack ("{s:o}", "status", status_json (&status));
 }
 
 static json_t *
@@ -169,7 +146,7 @@ on_promote (struct engine *engine, json_t *request)
                                       number_json (doubt.ranges[i].offset),
                                       number_json (doubt.ranges[i].length)));
   engine_status (engine, &status);
-  return json_pack ("{s:o, s:o}", "status", status_answer (&status), "in_doubt",
+  return json_pack ("{s:o, s:o}", "status", status_json (&status), "in_doubt",
                     ranges);
 }
 

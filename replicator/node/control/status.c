@@ -125,16 +125,15 @@ diverged_json (const struct engine_status *status)
 }
 
 static json_t *
-differences_json (const struct core_verify *verify)
+differences_json (const struct core_difference *ranges, uint32_t count)
 {
   json_t *list = json_array ();
   uint32_t i;
 
-  for (i = 0; i < verify->count; i++)
+  for (i = 0; i < count; i++)
     json_array_append_new (list,
-                           json_pack ("[o, o]",
-                                      number_json (verify->list[i].offset),
-                                      number_json (verify->list[i].length)));
+                           json_pack ("[o, o]", number_json (ranges[i].offset),
+                                      number_json (ranges[i].length)));
   return list;
 }
 
@@ -146,16 +145,22 @@ verify_json (const struct engine_status *status)
 
   if (verify->started_ms == 0)
     return json_null ();
-  return json_pack ("{s:b, s:b, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o}",
-                    "active", (int) verify->active, "waiting",
-                    (int) status->verify_waits, "repair", (int) verify->repair,
-                    "ended", reason_text (verify->ended), "checked_bytes",
-                    number_json (verify->checked_bytes), "total_bytes",
-                    number_json (status->view.record.size), "bytes_per_second",
-                    number_json (status->verify_bytes_per_second),
-                    "different_blocks", number_json (verify->different_blocks),
-                    "different_bytes", number_json (verify->different_bytes),
-                    "differences", differences_json (verify));
+  return json_pack (
+    "{s:b, s:b, s:b, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, "
+    "s:b, s:b, s:o, s:o, s:o, s:o}",
+    "active", (int) verify->active, "waiting", (int) status->verify_waits,
+    "repair", (int) verify->repair, "ended", reason_text (verify->ended),
+    "checked_bytes", number_json (verify->checked_bytes), "total_bytes",
+    number_json (status->view.record.size), "bytes_per_second",
+    number_json (status->verify_bytes_per_second), "different_blocks",
+    number_json (verify->different_blocks), "different_bytes",
+    number_json (verify->different_bytes), "differences",
+    differences_json (verify->list, verify->count), "accept",
+    (int) verify->accept, "one_copy", (int) verify->one_copy, "repaired_blocks",
+    number_json (verify->repaired_blocks), "accepted_blocks",
+    number_json (verify->accepted_blocks), "lost_blocks",
+    number_json (verify->lost_blocks), "lost",
+    differences_json (verify->lost, verify->lost_count));
 }
 
 /* Returns when the whole volume was compared for the last time, and which

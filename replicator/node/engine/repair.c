@@ -119,14 +119,14 @@ repair_block (struct engine *engine, uint64_t offset, uint32_t length,
   if (answer == ANSWER_LOST)
     return REPAIR_AGAIN;
   store_inspect (store, offset, &own);
-  const uint8_t *content = block_choose (&own, &peer);
+  const uint8_t *content = block_choice_right (&own, &peer);
 
   if (content != NULL)
     return result_of (store_rewrite (store, content, offset, length),
                       REPAIR_DONE);
   if (purpose == FOR_ACCEPT)
     return result_of (
-      store_accept (store, block_choose_accepted (&own, &peer), offset, length),
+      store_accept (store, block_choice_accepted (&own, &peer), offset, length),
       REPAIR_ACCEPTED);
   if (answer == ANSWER_NO_PEER)
     return REPAIR_NO_PEER;
@@ -237,9 +237,9 @@ engine_restore_hinted (struct engine *engine, uint64_t offset, uint32_t length,
 
   pthread_mutex_lock (&engine->repair.lock);
   store_inspect (engine->store, offset, &own);
-  if (block_contradicts_hint (&own) &&
+  if (block_choice_contradicts_hint (&own) &&
       ask_peer (engine, offset, length, &peer) == ANSWER_GIVEN &&
-      block_peer_fits_hint (&own, &peer))
+      block_choice_fits_hint (&own, &peer))
     is_restored = store_write (engine->store, peer.data, offset, length) == 0 &&
       store_sync (engine->store) == 0;
   pthread_mutex_unlock (&engine->repair.lock);

@@ -81,9 +81,10 @@ struct link_callbacks {
   /* A frame has arrived, and its checksums are right.  The receiver's thread
    * calls this, or a worker in link_receive_acks, one at a time.  Nothing more
    * is received until the call returns, so the peer may have to wait.  PAYLOAD
-   * and block_sums are valid until then.  LAST is true if no other complete frame has arrived:
-   * then it is time for an fdatasync.  Return 0, or -1 to end the connection,
-   * or LINK_PAUSE to let workers receive their acknowledgements themselves.
+   * and block_sums are valid until then.  LAST is true if no other complete
+   * frame has arrived: then it is time for an fdatasync.  Return 0, or -1 to
+   * end the connection, or LINK_PAUSE to let workers receive their
+   * acknowledgements themselves.
    */
   int (*frame) (void *opaque, uint32_t link, const struct wire_frame *frame,
                 const uint8_t *payload, bool last);

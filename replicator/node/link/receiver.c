@@ -27,7 +27,7 @@
 
 #include "receiver.h"
 #include "base/thread.h"
-#include "format/checksum-page.h"
+#include "format/checksum.h"
 
 enum { PAUSE_MS = 5 };
 

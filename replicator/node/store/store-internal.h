@@ -72,7 +72,7 @@ struct disk_identity {
   uint64_t search_ms, recent_ms; /* when to search again */
 };
 
-/* The files of the checksums, see store-checksums.c. */
+/* The files of the checksums, see sums.c. */
 struct store_sums {
   int fd; /* -1: none */
   char *path;
@@ -169,7 +169,7 @@ int store_read_checked (struct store *store, void *buffer, uint64_t offset,
 int store_read_data (struct store *store, void *buffer, uint64_t offset,
                      uint64_t length, bool may_wait);
 
-/* From store-checksums.c: */
+/* From sums.c: */
 /* Opens the checksums of the last run, if they are valid.  Writes nothing. */
 void sums_load (struct store *store, const struct store_config *config,
                 uint64_t size);

@@ -246,9 +246,9 @@ cut_back (struct store *store, struct gen_record *record,
 
 /* Marks the whole volume for comparison with the peer's copy, because the data
  * may have changed anywhere.  This node forgets its counts, so that those of
- * the peer are used.  Unless the EVIDENCE is weak, the copy
- * may also lack acknowledged writes, and is not served while the peer may have
- * a complete copy.
+ * the peer are used.  Unless the EVIDENCE is weak, the copy may also lack
+ * acknowledged writes, and is not served while the peer may have a complete
+ * copy.
  */
 static int
 distrust (struct store *store, struct gen_record *record,

@@ -8,8 +8,9 @@
  * the opening.
  *
  * The data file has each byte of the volume at the same offset, and nothing
- * else.  Its checksums are checked in each read.  Reads and writes of any offset and length use the page cache.  The
+ * else.  Reads and writes of any offset and length use the page cache.  The
  * core's range locks prevent conflicts.  uncached.c adds what cache=none needs.
+ * Each read and each search for holes also consults the checksums.
  *
  * After a failed writeback, the file may show old data or holes in place of
  * acknowledged data.  So each answer about the data passes commit_check: reads

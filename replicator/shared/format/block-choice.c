@@ -14,7 +14,7 @@ has_content_of (const struct block_copy *peer, const struct block_copy *own)
 }
 
 const uint8_t *
-block_choose (const struct block_copy *own, const struct block_copy *peer)
+block_choice_right (const struct block_copy *own, const struct block_copy *peer)
 {
   if (peer->state == BLOCK_GOOD)
     return peer->data;
@@ -31,7 +31,7 @@ block_choose (const struct block_copy *own, const struct block_copy *peer)
 }
 
 const uint8_t *
-block_choose_accepted (const struct block_copy *own,
+block_choice_accepted (const struct block_copy *own,
                        const struct block_copy *peer)
 {
   static const uint8_t zeros[CHECKSUM_BLOCK];
@@ -44,16 +44,16 @@ block_choose_accepted (const struct block_copy *own,
 }
 
 bool
-block_contradicts_hint (const struct block_copy *own)
+block_choice_contradicts_hint (const struct block_copy *own)
 {
   return own->state == BLOCK_GOOD && own->is_hint &&
     checksum_of (own->data) != own->sum;
 }
 
 bool
-block_peer_fits_hint (const struct block_copy *own,
-                      const struct block_copy *peer)
+block_choice_fits_hint (const struct block_copy *own,
+                        const struct block_copy *peer)
 {
-  return block_contradicts_hint (own) && peer->state == BLOCK_GOOD &&
+  return block_choice_contradicts_hint (own) && peer->state == BLOCK_GOOD &&
     has_content_of (peer, own);
 }

@@ -6,7 +6,7 @@
 #ifndef DUET_BLOCK_CHOICE_H
 #define DUET_BLOCK_CHOICE_H
 
-#include "checksum-page.h"
+#include "checksum.h"
 
 /* The link uses these numbers, see WIRE_READ_REPLY. */
 enum block_state {
@@ -29,18 +29,18 @@ struct block_copy {
 /* Returns the content for OWN, which is not good, or NULL if no copy is right.
  * PEER is a current copy, or unreadable if there is none.
  */
-const uint8_t *block_choose (const struct block_copy *own,
-                             const struct block_copy *peer);
-/* Returns the best bytes of a block for which block_choose has found none. */
-const uint8_t *block_choose_accepted (const struct block_copy *own,
+const uint8_t *block_choice_right (const struct block_copy *own,
+                                   const struct block_copy *peer);
+/* Returns the best bytes of a block for which block_choice_right has found none. */
+const uint8_t *block_choice_accepted (const struct block_copy *own,
                                       const struct block_copy *peer);
 /* Is OWN readable, but not what its node has last recorded? */
-bool block_contradicts_hint (const struct block_copy *own);
+bool block_choice_contradicts_hint (const struct block_copy *own);
 /* After a crash, two members differ in a block, and either content is allowed.
  * Does PEER have the content that this node has last recorded, while OWN is
  * something else, such as an older file's?
  */
-bool block_peer_fits_hint (const struct block_copy *own,
-                           const struct block_copy *peer);
+bool block_choice_fits_hint (const struct block_copy *own,
+                             const struct block_copy *peer);
 
 #endif /* DUET_BLOCK_CHOICE_H */

@@ -30,7 +30,7 @@
 #include <isa-l/crc.h>
 
 #include "bitmaps-sizes.h"
-#include "checksum-page.h"
+#include "checksum.h"
 #include "little-endian.h"
 #include "wire.h"
 #include "zeros.h"
@@ -359,8 +359,6 @@ wire_decode_hello (const uint8_t *payload, size_t length,
   }
   return WIRE_OK;
 }
-
-enum { WIRE_PROVEN = 32 }; /* one more bit of enum wire_doubt */
 
 uint32_t
 wire_encode_doubt (const struct gen_doubt *doubt)

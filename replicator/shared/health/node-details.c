@@ -64,6 +64,7 @@ node_details_comparison (const json_t *status)
   return (struct node_comparison){
     .exists = json_is_object (verify),
     .is_active = is_true (verify, "active"),
+    .is_of_one_copy = is_true (verify, "one_copy"),
     .is_cancelled = string_at (verify, "ended") != NULL,
     .different_blocks = number_at (verify, "different_blocks"),
     .left_blocks = number_at (compared, "different_blocks"),

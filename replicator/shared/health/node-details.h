@@ -40,7 +40,7 @@ struct node_checksums {
 /* The comparison of the copies. */
 struct node_comparison {
   /* The last one since the start of the node. */
-  bool exists, is_active, is_cancelled;
+  bool exists, is_active, is_cancelled, is_of_one_copy;
   uint64_t different_blocks;
   /* What the last complete one has left. */
   uint64_t left_blocks, left_bytes;

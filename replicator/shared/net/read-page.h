@@ -10,7 +10,7 @@
 #include <sys/types.h>
 
 #include "base/latency.h"
-#include "format/checksum-page.h"
+#include "format/checksum.h"
 #include "format/read-permit.h"
 
 /* A change of this struct or of its meaning needs a new READ_PAGE_VERSION. */

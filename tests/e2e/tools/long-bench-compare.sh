@@ -26,6 +26,10 @@ WITH=$BUILD ROUNDS=6 PARTS=processor bench/compare.py > "$dir/table"
 [ "$(grep -c 'x (.* to .*|.*x (.* to ' "$dir/table")" = 2 ] ||
   fail "the table of processor times is incomplete: $(cat "$dir/table")"
 
+WITH=$BUILD ROUNDS=6 PARTS=scattered bench/compare.py > "$dir/table"
+[ "$(grep -c 'x (.* to ' "$dir/table")" = 4 ] ||
+  fail "the table of scattered requests is incomplete: $(cat "$dir/table")"
+
 if PYTHONPATH=bench /usr/bin/python3 -c \
      'import sys, lines; sys.exit(lines.missing())'; then
   WITH=$BUILD ROUNDS=6 PARTS=lines bench/compare.py > "$dir/table"

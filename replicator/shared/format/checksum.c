@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * checksum-page.c: computes, encodes and looks up the checksums of blocks.
+ * checksum.c: computes, encodes and looks up the checksums of blocks.
  */
-#include "checksum-page.h"
+#include "checksum.h"
 
 #include <assert.h>
 #include <string.h>

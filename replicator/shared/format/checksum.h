@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * checksum-page.h: the checksums of a copy's blocks, on disk and in the memory
+ * checksum.h: the checksums of a copy's blocks, on disk and in the memory
  * that a node shares with its local proxy.  docs/disk-format.md has the layout.
  *
  * A chunk has the checksums of 64 blocks, and a page has 15 chunks.  Page 0 of
  * the file of checksums is its header.  The marks in the metadata have one bit
  * for each page.  All three kinds of pages end with the same label.
  */
-#ifndef DUET_CHECKSUM_PAGE_H
-#define DUET_CHECKSUM_PAGE_H
+#ifndef DUET_CHECKSUM_H
+#define DUET_CHECKSUM_H
 
 #include <stdatomic.h>
 #include <stdint.h>
@@ -153,4 +153,4 @@ bool checksum_peek (const struct checksum_cache *cache, checksum_reader *read,
                     void *opaque, struct checksum_run run,
                     struct checksum_chunk *chunk);
 
-#endif /* DUET_CHECKSUM_PAGE_H */
+#endif /* DUET_CHECKSUM_H */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * store-checksums.c: gives the checksums (checksums/checksums.h) their files.
+ * sums.c: gives the checksums (checksums/checksums.h) their files.
  *
  * The marks follow the region map in the metadata, so both share an fdatasync.
  * The pages have a file of their own, META.sums.  That file is sparse, and a
