@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Requests of 4 KiB at depth 1, all over a volume of 256 GiB.
+"""Requests of 4 KiB at depth 1, all over a volume of 256 GiB (BENCH=quick: 64).
 
 Each job visits each region once, so its checksums never stay in the node's
-memory.  The nodes have the settings of the setup.  Before the first reads, they
-restart, and all their files leave the page cache.
+memory.  The nodes have the settings of the setup.  Before the first reads, all
+their files leave the page cache.
 """
 
 import glob
@@ -49,7 +49,7 @@ def drop_cache(path: str) -> None:
 
 def measure(bench: Any, build: str) -> dict[str, float]:
     """Returns the requests per second of each job."""
-    regions = 256 if bench.mode == 'smoke' else 65536
+    regions = {'smoke': 256, 'quick': 16384}.get(bench.mode, 65536)
     folder = bench.tools.folder
     pair = Tools(build, folder).pair('scattered', regions * REGION,
                                      SETTINGS).start()
@@ -57,13 +57,8 @@ def measure(bench: Any, build: str) -> dict[str, float]:
     write = ('-w', '--pattern=7', '--flush-interval=256')
     rates = {'first writes': visit_regions(uri, regions, *write),
              'overwrites': visit_regions(uri, regions, *write)}
-    for node in 'ba':
-        pair.nodes[node].process.terminate()
-        pair.nodes[node].process.wait()
     for path in glob.glob(os.path.join(folder, 'scattered-?.img*')):
         drop_cache(path)
-    pair.start()
-    visit_regions(uri, 1)
     for job in 'first reads', 'later reads':
         before = disk_reads(folder)
         rates[job] = visit_regions(uri, regions)

@@ -13,7 +13,6 @@ struct local_copy {
   struct read_page *page; /* NULL: the copy cannot be read */
   int fd;
   int sums_fd;            /* the file of the checksums; -1: the node has none */
-  bool sums_may_wait;     /* that file does not support RWF_NOWAIT */
   bool is_direct;         /* FD has O_DIRECT */
   bool is_in_memory;      /* the file is on tmpfs */
   atomic_bool has_failed; /* the kernel has reported a failed writeback */

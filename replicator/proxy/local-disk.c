@@ -8,6 +8,7 @@
  * io_uring_enter.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -26,21 +27,33 @@ add (struct disk_reads *list, struct disk_read *read)
   list->reads[list->count++] = read;
 }
 
-/* If the page is not cached, the node does the read, and so loads it. */
 static bool
-read_sums (void *opaque, void *buffer, uint64_t offset, uint64_t length)
+read_sums (const struct local_copy *copy, void *buffer, uint64_t offset,
+           uint64_t length, int flags)
 {
-  struct local_copy *copy = opaque;
   const struct iovec vector = { buffer, length };
-  ssize_t count = preadv2 (copy->sums_fd, &vector, 1, (off_t) offset,
-                           copy->sums_may_wait ? 0 : RWF_NOWAIT);
+  ssize_t count = preadv2 (copy->sums_fd, &vector, 1, (off_t) offset, flags);
 
-  if (count == -1) {
-    copy->sums_may_wait |= errno == EOPNOTSUPP;
-    return false;
-  }
-  memset ((uint8_t *) buffer + count, 0, length - (size_t) count);
-  return true;
+  if (count != -1)
+    memset ((uint8_t *) buffer + count, 0, length - (size_t) count);
+  return count != -1;
+}
+
+/* If the page is not cached, the disk reads it together with the data. */
+static bool
+read_cached_sums (void *copy, void *buffer, uint64_t offset, uint64_t length)
+{
+  if (read_sums (copy, buffer, offset, length, RWF_NOWAIT))
+    return true;
+  posix_fadvise (((struct local_copy *) copy)->sums_fd, (off_t) offset,
+                 (off_t) length, POSIX_FADV_WILLNEED);
+  return false;
+}
+
+static bool
+await_sums (void *copy, void *buffer, uint64_t offset, uint64_t length)
+{
+  return read_sums (copy, buffer, offset, length, 0);
 }
 
 /* Replaces RUN, which begins as zeros, with the next one of READ. */
@@ -56,13 +69,13 @@ next_run (const struct disk_read *read, struct checksum_run *run)
 }
 
 static bool
-get_checksums (struct disk_read *read)
+get_checksums (struct disk_read *read, checksum_reader *reader)
 {
   struct checksum_chunk *chunk = read->chunks;
 
   for (struct checksum_run run = { 0 }; next_run (read, &run);)
-    if (!checksum_peek (&read->copy->page->checksums, read_sums, read->copy,
-                        run, chunk++))
+    if (!checksum_peek (&read->copy->page->checksums, reader, read->copy, run,
+                        chunk++))
       return false;
   return true;
 }
@@ -85,6 +98,7 @@ static void
 end_read (struct disk_reads *ended, struct disk_read *read, ssize_t result)
 {
   read->is_good = result == (ssize_t) read->buffer.iov_len &&
+    (read->has_chunks || get_checksums (read, await_sums)) &&
     passes_checksums (read);
   add (ended, read);
 }
@@ -244,11 +258,13 @@ local_disk_run (struct local_disk *disk, const struct disk_reads *queued,
   int error = 0;
 
   uncached.count = 0;
-  for (uint32_t i = 0; i < queued->count; i++)
-    if (!get_checksums (queued->reads[i]))
-      end_read (ended, queued->reads[i], -1);
-    else if (!read_cached (queued->reads[i], ended))
-      add (&uncached, queued->reads[i]);
+  for (uint32_t i = 0; i < queued->count; i++) {
+    struct disk_read *read = queued->reads[i];
+
+    read->has_chunks = get_checksums (read, read_cached_sums);
+    if (!read_cached (read, ended))
+      add (&uncached, read);
+  }
   if (uncached.count > 0 || local_disk_has_results (disk))
     error = use_ring (disk, &uncached, &started, ended);
   while (started < uncached.count)

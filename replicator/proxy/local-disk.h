@@ -22,6 +22,7 @@ struct disk_read {
    * for each chunk that it touches.
    */
   struct checksum_chunk *chunks;
+  bool has_chunks; /* they were in memory when the read began */
   bool is_good; /* the result: the buffer has all the data, and it is right */
 };
 
