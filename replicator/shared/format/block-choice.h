@@ -31,7 +31,7 @@ struct block_copy {
  */
 const uint8_t *block_choice_right (const struct block_copy *own,
                                    const struct block_copy *peer);
-/* Returns the best bytes of a block for which block_choice_right has found none. */
+/* Returns the best bytes of a block of which no copy is right. */
 const uint8_t *block_choice_accepted (const struct block_copy *own,
                                       const struct block_copy *peer);
 /* Is OWN readable, but not what its node has last recorded? */

@@ -142,11 +142,11 @@ rm "$dir"/b.img*
 client 'put(b"z", 0)'
 read -r -a many <<< "$(seq -s ' ' 1001 2 3999)"
 damage a "${many[@]}"
-client 'assert all(fails(block) == (block % 2 == 1) for block in range(1000, 4000))'
+client 'assert all(fails(i) == (i % 2 == 1) for i in range(1000, 4000))'
 start_node b
 wait_insync
 ctl a switchover || fail "$(< "$dir/says")"
-client 'assert all(fails(block) == (block % 2 == 1) for block in range(1000, 4000))
+client 'assert all(fails(i) == (i % 2 == 1) for i in range(1000, 4000))
 put(os.urandom(12 << 20), 1000 * 4096)
 check()'
 wait_insync
