@@ -37,7 +37,7 @@ def visit_regions(uri: str, regions: int, *options: str) -> float:
         capture_output=True, text=True, check=False)
     seconds = re.search(r'completed in ([0-9.]+) seconds', done.stdout)
     if seconds is None:
-        raise Failure(f'qemu-img bench has failed: {done.stderr}')
+        raise Failure(f'the measurement has failed: {done.stderr}')
     return regions / max(float(seconds[1]), 0.001)
 
 

@@ -150,8 +150,8 @@ void checksums_end_save (struct checksums *checksums, bool is_durable);
 
 /* Writes the changed pages to their file, without a sync. */
 void checksums_write_out (struct checksums *checksums);
-/* Makes the pages durable, and clears the marks of those that have not changed
- * since the last call.
+/* Makes the pages durable that have not changed since the last call, and clears
+ * their marks.
  */
 void checksums_settle (struct checksums *checksums);
 

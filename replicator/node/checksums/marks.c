@@ -299,7 +299,9 @@ settle_idle (struct checksums *checksums, uint64_t changes)
 {
   bool has_idle = page_next (checksums, PAGE_IDLE, 0) != NO_PAGE;
 
-  if (table_write_out (checksums) == -1 || table_sync (checksums) == -1 ||
+  /* While all marks stay, a sync would only cost a flush. */
+  if (table_write_out (checksums) == -1 ||
+      ((has_idle || checksums->has_failed) && table_sync (checksums) == -1) ||
       !has_idle ||
       checksums->io->sync_changes (checksums->opaque, changes) == -1)
     return false;
