@@ -97,6 +97,11 @@ read_option (struct command_line *line, enum option_id option,
   }
 }
 
+/* getopt_long returns a character for a short option or an error.  For a long
+ * option, it returns LONG_OPTION plus the id.
+ */
+enum { LONG_OPTION = 256 };
+
 /* Creates the list of options for getopt_long. */
 static void
 list_options (struct option names[2 * OPTIONS])
@@ -109,7 +114,7 @@ list_options (struct option names[2 * OPTIONS])
       .has_arg = option->value[0] == '=' ? required_argument
         : option->value[0] == '['        ? optional_argument
                                          : no_argument,
-      .val = (int) option->id,
+      .val = LONG_OPTION + (int) option->id,
     };
   }
 }
@@ -122,12 +127,13 @@ command_line_read_options (struct command_line *line, int count, char **words)
 
   list_options (names);
   while ((option = getopt_long (count, words, "s:hV", names, NULL)) != -1) {
+    if (option == '?')
+      return false;
     option = option == 's' ? OPTION_SOCKET
       : option == 'h'      ? OPTION_HELP
       : option == 'V'      ? OPTION_VERSION
-                           : option;
-    if (option == '?' ||
-        !read_option (line, (enum option_id) option,
+                           : option - LONG_OPTION;
+    if (!read_option (line, (enum option_id) option,
                       optarg != NULL ? optarg : ""))
       return false;
   }
