@@ -75,7 +75,7 @@ LOCAL='' start_node a
 mkdir "$dir/folder"
 expect "$dir/a.ctl" -s "$dir/a."
 expect "$dir/folder" --socket = "$dir/fo"
-expect "$dir/a.img.duet $dir/a.img.duet.sums" dump-meta "$dir/a.img."
+expect "$dir/a.img.duet" dump-meta "$dir/a.img."
 
 # A shell and a terminal of its own.
 mkfifo "$dir/keys"
