@@ -754,7 +754,7 @@ take_step (void)
 }
 
 static void
-run_seed (uint64_t seed)
+begin_run (uint64_t seed)
 {
   run = (struct run){ .seed = seed,
                       .random = seed,
@@ -770,6 +770,12 @@ run_seed (uint64_t seed)
     nodes[n].keeps_marks = false;
     start (n);
   }
+}
+
+static void
+run_seed (uint64_t seed)
+{
+  begin_run (seed);
   for (; run.step < STEPS; run.step++)
     take_step ();
   step_verify (0);
@@ -797,6 +803,35 @@ START_TEST (no_wrong_data_and_no_false_alarm)
 }
 END_TEST
 
+/* A power cut keeps a new page of checksums, but not the header that shows its
+ * age.  Then the data and the marks are restored.  Few random runs get here.
+ */
+START_TEST (a_page_that_was_too_new_stays_invalid)
+{
+  struct node *node = &nodes[0];
+  struct faulty_file *sums = &node->files.of[FILE_SUMS];
+  const uint8_t data[BLOCK] = { 1 };
+
+  begin_run (0);
+  node_copy_files (&node->backup, &node->files);
+  rewrite (0, 0, data);
+  checksums_write_out (node->checksums);
+  checksums_free (node->checksums);
+  faulty_lose (faulty_page (sums, 0));
+  faulty_keep (faulty_page (sums, 1));
+  faulty_copy (&node->files.of[FILE_DATA], &node->backup.of[FILE_DATA]);
+  faulty_copy (&node->files.of[FILE_MARKS], &node->backup.of[FILE_MARKS]);
+  start (0);
+  check_node (0, 0, false);
+  rewrite (0, BLOCKS - 2, data); /* this saves the marks */
+  checksums_free (node->checksums);
+  start (0);
+  check_node (0, 0, false);
+  checksums_free (nodes[0].checksums);
+  checksums_free (nodes[1].checksums);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -805,6 +840,7 @@ main (void)
 
   tcase_set_timeout (tcase, 0);
   tcase_add_test (tcase, no_wrong_data_and_no_false_alarm);
+  tcase_add_test (tcase, a_page_that_was_too_new_stays_invalid);
   suite_add_tcase (suite, tcase);
   return run_suite (suite);
 }

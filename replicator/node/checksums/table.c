@@ -149,8 +149,13 @@ load (struct checksums *checksums, uint32_t page)
   checksum_cache_load (checksums->cache, page, is_valid ? bytes : NULL);
   if (is_doubtful)
     checksum_cache_doubt (checksums->cache, page);
-  if (is_present && !is_valid)
+  if (is_present && !is_valid) {
     page_set (checksums, PAGE_TO_FILL, page);
+    /* A page that is too new would fit later saves.  So they must mark it until
+     * it is durably replaced.
+     */
+    page_set (checksums, PAGE_WANTED, page);
+  }
   checksums->slots[slot].is_dirty = is_doubtful || !is_valid;
 }
 
