@@ -193,6 +193,12 @@ struct proxy_user {
  */
 void proxy_count_user (struct proxy *proxy, struct proxy_user *user);
 
+/* Links a connection to its program again after a live upgrade.  Otherwise, a
+ * clean end before its next request would count as a dropped connection.  Loop
+ * thread only.
+ */
+void proxy_resume_user (struct proxy *proxy, struct proxy_user *user);
+
 /* Removes a connection that has ended and has no request in progress.  CLOSED
  * is true if the client has sent NBD_CMD_DISC.  Loop thread only.
  */

@@ -49,6 +49,13 @@ proxy_count_user (struct proxy *proxy, struct proxy_user *user)
 }
 
 void
+proxy_resume_user (struct proxy *proxy, struct proxy_user *user)
+{
+  if (turns_knows (&proxy->turns, user->id))
+    user_enter (proxy, user);
+}
+
+void
 proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
 {
   if (user->counted && --proxy->users == 0) {

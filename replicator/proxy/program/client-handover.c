@@ -273,6 +273,8 @@ load_client (struct clients *clients, struct handover *handover)
     client->user.id = program_id_of_device ((uint32_t) (known >> 1));
   if (client->knows_export)
     proxy_count_user (clients->proxy, &client->user);
+  if (client->conn.nbd.phase == NBD_SERVING && !ends)
+    proxy_resume_user (clients->proxy, &client->user);
   client->native_fua = handover_get (handover) != 0;
   client->conn.export.size_bytes = handover_get (handover);
   client->conn.export.flags = (uint16_t) handover_get (handover);

@@ -67,6 +67,17 @@ begins next 'put(1, "next")'
 end_program there
 ends_with next ok
 
+# A writer that closes the volume after a reload has ended, although its process
+# lives on.  It counts as new when it opens the volume again.
+"$BUILD/duetproxy" --reload="${pid[beta]}" || fail 'the reload failed'
+does next 'h.shutdown()'
+start_program between "$alpha"
+does between 'put(1, "between")'
+end_program between
+does next "connect('$beta')"
+does next 'get(1)' between
+does next 'put(1, "next")'
+
 # The administrator's command replaces a running writer, also on its own host.
 [[ $(send_claim "$beta" take) == *state=done* ]] || fail 'take is refused'
 start_program last "$beta"
