@@ -275,6 +275,7 @@ try_nodes ()
   [ "$state" != healthy ] || expect_status 0
   expect_status "${first_status[resize]:=$result}"
   works_if_healthy verify data || true
+  works_if_healthy verify --accept data || true
   run verify --repair --from=alpha data
   [ "$state" != healthy ] || expect_status 0
   acts_on_own_copies verify --all
