@@ -48,6 +48,11 @@ succeeds alpha snapshot create monday --volumes=snapped,plain
 does alpha snapped 'write -P 2 0 1M'
 succeeds alpha create base-1-disk-0 8M --to=beta,gamma
 succeeds beta create shared 8M --to=beta,gamma
+# After a create, alpha's proxy counts as a client for a second.  After a power
+# cut in that second, it would count until a timeout.
+for name in beta gamma; do
+  await $name base-1-disk-0 '.active_clients == []'
+done
 on_machine alpha systemctl disable -q --now duet-cluster.timer
 sync_disks alpha
 on_machine beta systemctl stop duet-cluster.timer duet-cluster.service
