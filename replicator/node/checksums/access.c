@@ -10,9 +10,8 @@
 #include "format/zeros.h"
 #include "checksums/internal.h"
 
-/* Reads COUNT blocks, and pads the end of the volume with zeros. */
-static int
-read_blocks (struct checksums *checksums, uint8_t *data, uint64_t first,
+int
+access_read (struct checksums *checksums, uint8_t *data, uint64_t first,
              uint64_t count, bool may_wait)
 {
   const uint64_t offset = first * CHECKSUM_BLOCK, size = checksums->size;
@@ -91,7 +90,7 @@ read_again (struct checksums *checksums, struct checksum_run run, uint8_t *data)
   struct checksum_chunk chunk;
 
   claim_begin (checksums, &claim);
-  int r = read_blocks (checksums, data, run.first, run.count, true);
+  int r = access_read (checksums, data, run.first, run.count, true);
 
   if (r == 0 && judge (checksums, run, data, &chunk) != 0) {
     errno = CHECKSUMS_MISMATCH;
@@ -137,7 +136,7 @@ read_whole (struct checksums *checksums, uint8_t *data, uint64_t first,
   struct peeking peeking = { checksums, may_wait };
   struct checksum_chunk chunk;
 
-  if (read_blocks (checksums, data, first, end - first, may_wait) == -1)
+  if (access_read (checksums, data, first, end - first, may_wait) == -1)
     return -1;
   for (struct checksum_run run; first < end;
        first += run.count, data += (size_t) run.count * CHECKSUM_BLOCK) {
@@ -197,7 +196,7 @@ inspect (struct checksums *checksums, uint64_t block, struct block_copy *copy)
   const uint64_t i = block % CHECKSUM_CHUNK_BLOCKS;
   struct checksum_chunk chunk;
 
-  if (read_blocks (checksums, copy->data, block, 1, true) == -1) {
+  if (access_read (checksums, copy->data, block, 1, true) == -1) {
     int saved = errno;
 
     copy->state = BLOCK_UNREADABLE;

@@ -4,13 +4,12 @@
  * crash.  It never replaces a known checksum, and reads no hole.
  */
 #include <stdlib.h>
-#include <string.h>
 
 #include "checksums/internal.h"
 
 struct filling {
   struct checksums *checksums;
-  uint64_t size, read_bytes;
+  uint64_t read_bytes;
   struct checksum_run run; /* a chunk, from its first block on */
   struct checksum_chunk chunk;
   uint8_t *data; /* CHECKSUM_CHUNK_SPAN bytes */
@@ -43,17 +42,10 @@ set_sum (struct filling *filling, uint32_t i, uint32_t sum)
 static bool
 compute (struct filling *filling, uint32_t first, uint32_t count)
 {
-  const struct checksums *checksums = filling->checksums;
-  uint64_t offset = (filling->run.first + first) * CHECKSUM_BLOCK;
-  uint64_t whole = (uint64_t) count * CHECKSUM_BLOCK;
-  uint64_t length = whole < filling->size - offset ? whole
-                                                   : filling->size - offset;
-
-  filling->read_bytes += length;
-  if (checksums->io->read (checksums->opaque, FILE_DATA, filling->data, offset,
-                           length, true) == -1)
+  filling->read_bytes += (uint64_t) count * CHECKSUM_BLOCK;
+  if (access_read (filling->checksums, filling->data,
+                   filling->run.first + first, count, true) == -1)
     return false;
-  memset (filling->data + length, 0, whole - length);
   for (uint32_t i = 0; i < count; i++)
     set_sum (filling, first + i,
              checksum_of (filling->data + (size_t) i * CHECKSUM_BLOCK));
@@ -81,11 +73,12 @@ fill_chunk (struct filling *filling)
   const struct checksum_run run = filling->run;
   const uint64_t offset = run.first * CHECKSUM_BLOCK;
   struct claim claim = { .first = run.first, .end = run.first + run.count };
-  uint64_t unknown = 0, holes, left;
+  uint64_t unknown = 0, holes;
 
   claim_begin (checksums, &claim);
-  filling->size = checksums->size;
-  left = filling->size > offset ? filling->size - offset : 0;
+  const uint64_t size = checksums->size;
+  const uint64_t left = size > offset ? size - offset : 0;
+
   table_get (checksums, run, &filling->chunk);
   for (uint32_t i = 0; i < run.count && i < units_for (left, CHECKSUM_BLOCK);
        i++)

@@ -137,6 +137,11 @@ uint32_t page_next (struct checksums *checksums, enum page_bit bit,
                     uint32_t from);
 void page_set (struct checksums *checksums, enum page_bit bit, uint32_t page);
 
+/* access.c */
+/* Reads blocks without a check.  Zeros fill a last block that is short. */
+int access_read (struct checksums *checksums, uint8_t *data, uint64_t first,
+                 uint64_t count, bool may_wait);
+
 /* claim.c */
 /* Waits until no other claim has one of the blocks. */
 void claim_begin (struct checksums *checksums, struct claim *claim);
