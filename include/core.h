@@ -182,6 +182,7 @@ struct core_config {
   uint64_t evict_ms;
   enum core_durability durability;
   enum core_clients clients;
+  bool write_back; /* needs DURABILITY_FLUSH and CLIENTS_ONE */
   enum core_primary primary;
   /* Only with PRIMARY_HOLDER: the delay of the switchover, at least 1, and the
    * host name that a proxy on this machine reports, padded with zeros.
@@ -486,7 +487,7 @@ struct core_open {
   bool fence;
   /* The client gives up its exclusive right to write, if it has it. */
   bool release;
-  bool defers, writing, vouches; /* as in struct export_ask */
+  bool defers, writing, vouches, backlog; /* as in struct export_ask */
   /* Without a proxy: the client's process, if it uses a unix socket; else 0. */
   uint64_t process;
 };
@@ -590,11 +591,13 @@ enum core_action_type {
    * is that session's number; otherwise it is 0.
    * Fields: slot (connection index), error, reason, version, seq (the client's
    * fencing token, or 0), frame.gen (the generation to report to an accepted
-   * client; a newer one may not be durable yet), first (enum export_rival).
+   * client; a newer one may not be durable yet), first (enum export_rival),
+   * granted (its proxy may answer writes early).
    */
   ACT_OPEN_DONE,
   /* End a client's connection if possible.  All its requests will fail with
-   * ESHUTDOWN.  Fields: slot (connection index).
+   * ESHUTDOWN.  Fields: slot (connection index), granted (it has a grant and no
+   * request, so its proxy should be told at once).
    */
   ACT_CONN_ENDED,
   /* Queue a frame for sending.  Fields: link, frame.  The payloads are:
@@ -709,7 +712,7 @@ struct core_action {
   int error;
   uint32_t first, last;
   bool compare, accept;
-  bool durable;
+  bool durable, granted;
   uint64_t seq;
   uint64_t version;
   uint64_t offset;

@@ -151,6 +151,10 @@ void engine_note_client_mtu (struct engine *engine, const char *address,
  */
 uint64_t engine_conn_size (const struct engine_conn *conn);
 bool engine_conn_writable (const struct engine_conn *conn);
+/* May CONN's proxy answer writes early?  Then it relies on the order in which
+ * engine_submit gets its writes and flushes.
+ */
+bool engine_conn_is_granted (const struct engine_conn *conn);
 /* Returns true if CONN has opened "snapshot/NEW/OLD", an export whose extents
  * show the changes between two snapshots.
  */

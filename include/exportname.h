@@ -9,12 +9,12 @@
  *
  *   duet/1:<client>:<session>:<epoch>.<id>[:unreachable][:idle]
  *          :turn=<turn>[:take|:fence|:release][:host=<host>]
- *          [:defers][:writing][:vouches]
+ *          [:defers][:writing][:vouches][:backlog]
  *   duet/1 state=<word> generation=<epoch>.<id> node=<node> size=<bytes>
  *          primary=<address or -> [durability=flush boot=<boot>]
  *          [flushed=<boot>] [parallel]
  *          knows-idle [knows-writer] [volume=<volume>] [newest=<session>]
- *          [rival=away|rival=running]
+ *          [rival=away|rival=running] [write-back=offered|write-back=granted]
  *          turn=<turn> [held=<turn> [holder=<host>] since=<s since 1970>]
  *          [fenced] [discarded=unwritten|discarded=lost] [pending]
  *          [why=<reason>]
@@ -42,8 +42,8 @@
  * the export name, or 0 to request a new one.  The description contains the
  * turn that the node assigned.  With clients=any, the turn is 0.
  *
- * A proxy sends "defers", "writing" and "vouches" only to a node that has
- * "knows-writer", or whose description it has not seen yet.
+ * A proxy sends "defers", "writing", "vouches" and "backlog" only to a node that
+ * has "knows-writer", or whose description it has not seen yet.
  *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without
@@ -98,6 +98,16 @@ enum export_rival {
   EXPORT_RIVAL_RUNS, /* it is connected, and its host answers */
 };
 
+/* May the proxy answer writes before the node has them? */
+enum export_write_back {
+  EXPORT_WRITE_THROUGH,      /* no: the node has write-back=no */
+  EXPORT_WRITE_BACK_OFFERED, /* not in this session */
+  /* Yes.  On the local socket, a flush also covers the writes that were sent
+   * before it, if they succeed.
+   */
+  EXPORT_WRITE_BACK_GRANTED,
+};
+
 /* A second writer waits this long for a running one, and is then refused. */
 enum { EXPORT_RIVAL_WAIT_MS = 5000 };
 
@@ -116,6 +126,7 @@ struct export_ask {
   bool defers;
   bool writing; /* a program writes through the proxy, or may reconnect */
   bool vouches; /* a node has served the proxy since its machine has booted */
+  bool backlog; /* the proxy has answered writes that no node has answered */
 };
 
 enum exportname_kind {
@@ -145,10 +156,11 @@ struct export_description {
    * time on the node.
    */
   bool parallel;
-  /* A proxy may send "defers", "writing" and "vouches". */
+  /* A proxy may send "defers", "writing", "vouches" and "backlog". */
   bool knows_writer;
   enum export_rival rival; /* only for a proxy that has sent "defers" */
-  uint64_t volume;         /* 0: unknown */
+  enum export_write_back write_back;
+  uint64_t volume; /* 0: unknown */
   /* The highest session number that the node has seen from this client.  0
    * unless the client was refused for sending a lower number.
    */

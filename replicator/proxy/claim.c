@@ -36,6 +36,22 @@ finish (struct proxy *proxy, const char *error)
   claim->done (claim, error);
 }
 
+/* The volume is released only when the writes of its last program are safe. */
+static void
+begin (struct proxy *proxy)
+{
+  struct proxy_claim *claim = proxy->claim;
+
+  if (claim->claim == EXPORT_CLAIM_RELEASE && proxy->turns.owes)
+    return;
+  claim->is_begun = true;
+  if (claim->defers)
+    turns_try (&proxy->turns);
+  else
+    turns_claim (&proxy->turns, claim->claim);
+  proxy_kick (proxy->kick);
+}
+
 void
 proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
 {
@@ -69,11 +85,8 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
   proxy->claim = claim;
   claim->began_ms = proxy->now_us / 1000;
   claim->end_ms = claim->began_ms + CLAIM_MS;
-  claim->reached = false;
-  if (claim->defers)
-    turns_try (&proxy->turns);
-  else
-    turns_claim (&proxy->turns, claim->claim);
+  claim->reached = claim->is_begun = false;
+  begin (proxy);
 }
 
 void
@@ -98,7 +111,11 @@ explain (const struct proxy *proxy, char *why, size_t size)
 {
   size_t length = 0;
 
-  snprintf (why, size, "no node has answered");
+  snprintf (
+    why, size, "%s",
+    proxy->claim->is_begun
+      ? "no node has answered"
+      : "the writes of its last program are not stored yet: see duetctl health");
   if (proxy->claim->reached)
     length = (size_t) snprintf (why, size,
                                 "the result is unknown, because only one node "
@@ -139,7 +156,11 @@ claim_step (struct proxy *proxy)
 
   if (proxy->claim == NULL)
     return;
-  bool is_answered = proxy->live && proxy->session.version == turns->version;
+  if (!proxy->claim->is_begun)
+    begin (proxy);
+
+  bool is_answered = proxy->claim->is_begun && proxy->live &&
+    proxy->session.version == turns->version;
 
   if (is_answered && turns->rival != EXPORT_RIVAL_NONE)
     await_rival (proxy);

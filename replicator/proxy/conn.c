@@ -33,13 +33,6 @@ static_assert (sizeof ((struct sending *) 0)->header == NBD_REQUEST_BYTES,
 static_assert ((int) PROXY_SENDINGS_MAX <= (int) INDEX_MASK,
                "all indices fit a cookie");
 
-static const enum nbd_command commands[] = {
-  [UPSTREAM_PREAD] = NBD_CMD_READ,           [UPSTREAM_PWRITE] = NBD_CMD_WRITE,
-  [UPSTREAM_FLUSH] = NBD_CMD_FLUSH,          [UPSTREAM_TRIM] = NBD_CMD_TRIM,
-  [UPSTREAM_ZERO] = NBD_CMD_WRITE_ZEROES,    [UPSTREAM_CACHE] = NBD_CMD_CACHE,
-  [UPSTREAM_EXTENTS] = NBD_CMD_BLOCK_STATUS,
-};
-
 static void on_ready (struct proxy_source *source, uint32_t events);
 
 /* ------------------------------------------------------------ life cycle */
@@ -481,7 +474,7 @@ conn_send (struct conn *conn, struct sending *sending, uint64_t cookie)
     conn->large_ms = conn->used_ms;
   nbd_client_request (sending->header,
                       &(struct nbd_request_header){
-                        .command = commands[call->kind],
+                        .command = upstream_command (call->kind),
                         .flags = call->flags,
                         .cookie = cookie,
                         .offset = call->offset,

@@ -173,7 +173,8 @@ is_heartbeat_due (const struct proxy *proxy)
 {
   if (!proxy->live || !is_duet (proxy))
     return false;
-  if (proxy->turns.writing && proxy->now_us >= proxy->sign_us + HEARTBEAT_US)
+  if (turns_is_writing (&proxy->turns) &&
+      proxy->now_us >= proxy->sign_us + HEARTBEAT_US)
     return true;
   return proxy->users > 0 && inflight_count (proxy->table) == 0 &&
     proxy->now_us >= proxy->quiet_us + HEARTBEAT_US;

@@ -14,6 +14,7 @@
  *   export-info.c      clients that wait for the size of the volume
  *   status.c           the status of the proxy
  *   unflushed.c        copies of unflushed writes
+ *   write-back.c       answers writes early
  *   users.c            which programs may use the volume
  *   writers.c          which of them may write
  *   claim.c            commands that take the volume or release it
@@ -42,10 +43,12 @@
 #include "local-copy.h"
 #include "private-fd.h"
 #include "proxy.h"
+#include "proxy/core/backlog.h"
 #include "proxy/core/unflushed.h"
 #include "proxy/core/last-served.h"
 #include "proxy/core/inflight.h"
 #include "proxystate.h"
+#include "ring-file.h"
 #include "upstream.h"
 
 /* Each write of the state file reserves this many session numbers in advance.
@@ -76,6 +79,10 @@ enum {
   PROXY_SENDINGS_MAX = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX +
     PROXY_SNAPSHOT_MAX,
   PROXY_COOKIE_BITS = 16,
+  UNFLUSHED_WRITES = 32768,
+  UNFLUSHED_BYTES = 64 << 20,
+  /* A ring also needs room for gaps. */
+  UNFLUSHED_RING_BYTES = UNFLUSHED_BYTES + (8 << 20),
 };
 
 TAILQ_HEAD (sending_list, sending);
@@ -181,6 +188,20 @@ struct resend {
   uint64_t number;
 };
 
+struct write_back {
+  struct backlog backlog;
+  struct ring_file file;
+  bool has_logged_no_ring;
+  /* The writes of the predecessor in the ring that have no request yet. */
+  uint64_t recovered, recovered_end;
+  /* The newest request, if it waits for further writes to be merged. */
+  struct proxy_request *tail;
+  uint64_t end;      /* offset of the end of the last early write */
+  bool refusals_due; /* a write has failed, so waiting requests may have to */
+  char loss[EXPORTNAME_WHY_MAX]; /* describes the last loss of writes, or "" */
+  uint64_t loss_ms;
+};
+
 struct proxy {
   struct proxy_config config;   /* does not change */
   struct private_fd state_lock; /* only the main thread uses it */
@@ -223,8 +244,8 @@ struct proxy {
   struct proxy_request *requests[PROXY_REQUESTS_MAX];
   /* Requests in flight, by the low bits of their cookie. */
   struct sending *sendings[PROXY_SENDINGS_MAX];
-  /* The requests in the stages REQUEST_HELD, _QUEUED and _UNSAVED. */
-  struct request_list held, queued, unsaved;
+  /* The requests in the stages REQUEST_HELD, _QUEUED, _UNSAVED and _UNSURE. */
+  struct request_list held, queued, unsaved, unsure;
   uint32_t waiting; /* requests that cannot be sent yet */
   bool may_send;    /* check again whether waiting requests can be sent */
 
@@ -317,6 +338,7 @@ struct proxy {
    */
   uint64_t next_flush_ms, flush_every_ms, flush_began_ms;
   uint64_t retry_flush_ms; /* earliest retry after a failed flush */
+  struct write_back write_back;
 
   bool problem_logged; /* a problem was logged since the last session began */
   struct log_line log[PROXY_LOG_LINES]; /* queue for the writer thread */
@@ -495,6 +517,19 @@ request_of (struct sending *sending)
                                    offsetof (struct proxy_request, sending));
 }
 
+/* The steps of proxy_begin, for a promised request. */
+void request_prepare (struct proxy *proxy, struct proxy_request *request);
+void request_enter (struct proxy *proxy, struct proxy_request *request);
+/* Lengthens the newest request, which has not been sent. */
+void request_grow (struct proxy *proxy, struct proxy_request *request,
+                   uint32_t bytes);
+/* Gives up all promised requests.  No session may be live. */
+void requests_end_promised (struct proxy *proxy);
+/* Fails the waiting requests for which write_back_refusal has an error. */
+void requests_refuse (struct proxy *proxy);
+/* Ends or repeats the flushes whose promised writes have an answer now. */
+void requests_cover (struct proxy *proxy);
+
 /* Sends all requests that may be sent. */
 void requests_send (struct proxy *proxy);
 /* requests_lost requeues the requests of a lost session.  requests_fence fails
@@ -540,6 +575,20 @@ void unflushed_end (struct proxy *proxy);
  * unflushed writes.  Returns false if there is no room yet.
  */
 bool unflushed_enter (struct proxy *proxy, struct proxy_request *request);
+/* Like unflushed_enter, but the copy must be in the write ring.  The request
+ * then refers to that data.
+ */
+bool unflushed_promise (struct proxy *proxy, struct proxy_request *request);
+/* Appends the data of CALL to the copy of the promised REQUEST.  Returns false
+ * if there is no room.
+ */
+bool unflushed_append (struct proxy *proxy, struct proxy_request *request,
+                       const struct upstream_call *call);
+/* Makes REQUEST the write NUMBER of the ring.  Returns false if there is no
+ * memory.
+ */
+bool unflushed_recover (struct proxy *proxy, struct proxy_request *request,
+                        uint64_t number);
 /* Frees the copy of a finished request, unless the copy now belongs to the ring
  * of unflushed writes.
  */
@@ -558,6 +607,35 @@ void unflushed_step (struct proxy *proxy);
 
 /* Drops the copies of all unflushed writes, so they will never be resent. */
 void unflushed_forget (struct proxy *proxy);
+
+/* ---------------------------------------------------- write-back.c */
+
+/* Takes over the ring of the predecessor, after the state was read.  Returns
+ * false with a message in ERROR if it fails.
+ */
+bool write_back_init (struct proxy *proxy, char *error, size_t error_size);
+void write_back_adopted_locked (struct proxy *proxy);
+void write_back_step (struct proxy *proxy);
+/* Gives up the backlog, and reports that with the cause WHY. */
+void write_back_fenced (struct proxy *proxy, const char *why);
+
+/* Call this for each request that is about to enter the table.  Returns true if
+ * a promised request has taken its place, so that it can be answered.
+ */
+bool write_back_answers (struct proxy *proxy,
+                         const struct proxy_request *request);
+bool write_back_may_send (const struct proxy *proxy,
+                          const struct proxy_request *request);
+/* See backlog_attempted. */
+void write_back_attempted (struct proxy *proxy, int *last_error, int error);
+/* Returns the error for REQUEST while an answered write fails, or 0. */
+int write_back_refusal (const struct proxy *proxy,
+                        const struct proxy_request *request);
+/* Must the copy of a new write be in the ring? */
+bool write_back_uses_ring (const struct proxy *proxy);
+/* Describes writes that fail or were lost.  Otherwise, TEXT becomes "". */
+void write_back_describe_problem (const struct proxy *proxy,
+                                  char text[EXPORTNAME_WHY_MAX]);
 
 /* --------------------------------------------------------- users.c */
 
@@ -593,6 +671,8 @@ void users_describe_holder (const struct proxy *proxy,
  */
 void users_step (struct proxy *proxy);
 
+/* Has the proxy neither a client, nor the writes of one? */
+bool users_are_gone (const struct proxy *proxy);
 /* Does the proxy have clients, although the node still counts it as idle? */
 bool users_are_unreported (const struct proxy *proxy);
 

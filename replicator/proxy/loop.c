@@ -225,9 +225,11 @@ end_round (struct proxy *proxy)
   if (route_is_draining (&proxy->route) && !session_is_writing (proxy))
     proxy_event_locked (proxy, ROUTE_TICK, 0);
   do {
+    write_back_step (proxy);
     users_step (proxy);
     claim_step (proxy);
     requests_saved (proxy);
+    requests_cover (proxy);
     export_info_step (proxy);
     unflushed_step (proxy);
     requests_enter (proxy);
@@ -319,6 +321,7 @@ tick (struct proxy *proxy)
   if (proxy->now_us / 1000 >= proxy->trim_ms) {
     proxy->trim_ms = proxy->now_us / 1000 + TRIM_MS;
     buffer_pool_trim (&proxy->pool);
+    ring_file_trim (&proxy->write_back.file);
   }
   proxy->tick_ms = 0;
 }

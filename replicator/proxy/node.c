@@ -157,11 +157,12 @@ prepare_session (struct node *node, const struct node_task *task,
   ask.shown = proxy->last_served.generation;
   session->version = turns_ask (&proxy->turns, &ask);
   memcpy (ask.host, proxy->host, sizeof ask.host);
-  ask.idle = proxy->users == 0;
+  backlog_ask (&proxy->write_back.backlog, &ask);
+  ask.idle = users_are_gone (proxy);
   proxy->asked_idle = ask.idle && ask.claim == EXPORT_CLAIM_WRITES;
   proxy_unlock (proxy);
   if (node->predates_writer)
-    ask.defers = ask.writing = ask.vouches = false;
+    ask.defers = ask.writing = ask.vouches = ask.backlog = false;
   session->predates_writer = node->predates_writer;
   session->number = ask.session;
   session->node = node->index;

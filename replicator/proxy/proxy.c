@@ -409,13 +409,15 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   TAILQ_INIT (&proxy->held);
   TAILQ_INIT (&proxy->queued);
   TAILQ_INIT (&proxy->unsaved);
+  TAILQ_INIT (&proxy->unsure);
   STAILQ_INIT (&proxy->writing);
   STAILQ_INIT (&proxy->closed);
   TAILQ_INIT (&proxy->snapshots);
   init_nodes (proxy);
   init_host (proxy);
   export_info_init (proxy);
-  if (init_state (proxy, error, error_size)) {
+  if (init_state (proxy, error, error_size) &&
+      write_back_init (proxy, error, error_size)) {
     if (init_files (proxy) == 0)
       return proxy;
     snprintf (error, error_size, "cannot make event descriptors: %m");
@@ -617,6 +619,7 @@ proxy_free (struct proxy *proxy)
   close_file (proxy->epoll);
   inflight_free (proxy->table);
   unflushed_end (proxy);
+  ring_file_close (&proxy->write_back.file);
   buffer_pool_empty (&proxy->pool);
   free (proxy);
 }

@@ -76,6 +76,11 @@ void proxy_flush_soon (struct proxy *proxy);
  */
 bool proxy_is_flushed (const struct proxy *proxy);
 
+/* Returns how many writes have an early answer, and are not stored yet.  Loop
+ * thread only.
+ */
+uint32_t proxy_backlog (const struct proxy *proxy);
+
 /* Does the node know that the last writer has ended, if it has?  Otherwise, the
  * next one on another host would wait for this proxy's return.  Loop thread
  * only.
@@ -169,7 +174,8 @@ struct proxy_claim {
   void (*done) (struct proxy_claim *claim, const char *error);
   /* Set by the proxy: */
   uint64_t began_ms, end_ms;
-  bool reached; /* a node has begun to carry out the command */
+  bool is_begun; /* the next handshake has the command */
+  bool reached;  /* a node has begun to carry out the command */
 };
 
 /* These begin and cancel a command to take or release the volume.  DONE may be
@@ -233,6 +239,8 @@ enum request_stage {
    * gets the answer.
    */
   REQUEST_UNSAVED,
+  /* The node answered this flush, but not yet all writes that it must cover. */
+  REQUEST_UNSURE,
 };
 
 /* A request of any length, which survives failovers.  The caller sets the
@@ -259,7 +267,7 @@ struct proxy_request {
   /* Only the proxy uses the following fields. */
   struct proxy *proxy;
   enum request_stage stage;
-  TAILQ_ENTRY (proxy_request) queue; /* for HELD, QUEUED and UNSAVED */
+  TAILQ_ENTRY (proxy_request) queue; /* for HELD, QUEUED, UNSAVED and UNSURE */
   uint32_t slot;                     /* index in proxy->table */
   uint32_t length_done;
   struct sending sending;
@@ -273,6 +281,9 @@ struct proxy_request {
   bool again;   /* the request was sent before */
   bool dropped; /* no client waits for the answer */
   bool fenced;  /* refused, because its client is fenced */
+  /* For write-back.c: */
+  bool is_promised; /* it stands for a write that was answered early */
+  int store_error;  /* of its last attempt */
   /* For unflushed.c: */
   /* A copy of the write, until it is answered; or NULL. */
   struct unflushed_data *copy;

@@ -11,6 +11,9 @@
  * If another program on this host writes, a write is first HELD, outside the
  * table.  So it delays no request of that program.
  *
+ * A flush is UNSURE after its answer, until the writes that were answered early
+ * have theirs too (write-back.c).
+ *
  * A read or write that is too long for the node is sent in parts.  It locks its
  * range until all are answered.  After a failover, only the part that was in
  * flight is sent again.
@@ -35,6 +38,13 @@ static const enum inflight_kind kinds[] = {
 };
 
 static void on_answer (struct sending *sending, int error);
+
+/* Does a client wait for the answer, unless it has disconnected? */
+static bool
+is_clients (const struct proxy_request *request)
+{
+  return !request->internal && !request->is_promised;
+}
 
 /* ------------------------------------------------------------------- end */
 
@@ -87,7 +97,7 @@ note_pause (struct proxy *proxy, const struct proxy_request *request)
   uint64_t pause_ms = (proxy->now_us - request->began_us) / 1000;
   char text[80];
 
-  if (request->role_changes == proxy->role_changes ||
+  if (request->role_changes == proxy->role_changes || request->is_promised ||
       request->role_changes == 0 || proxy->noted_changes == proxy->role_changes)
     return;
   proxy->noted_changes = proxy->role_changes;
@@ -125,6 +135,8 @@ end (struct proxy_request *request, int error)
     TAILQ_REMOVE (&proxy->queued, request, queue);
   if (request->stage == REQUEST_UNSAVED)
     TAILQ_REMOVE (&proxy->unsaved, request, queue);
+  if (request->stage == REQUEST_UNSURE)
+    TAILQ_REMOVE (&proxy->unsure, request, queue);
   proxy->waiting -= request->stage == REQUEST_WAITS;
   if (request->slot != NO_SLOT)
     leave_table (proxy, request);
@@ -134,9 +146,11 @@ end (struct proxy_request *request, int error)
     request->chunk = NULL;
   }
   request->stage = REQUEST_NEW;
-  if (!request->internal) {
+  if (is_clients (request)) {
     if (error == 0 && upstream_flushes (&request->call))
       error = take_flush_error (proxy);
+    if (error == 0 && request->call.kind == UPSTREAM_FLUSH)
+      request->user->program->flushed = true;
     count (proxy, request, error);
   }
   request->done (request, error);
@@ -219,7 +233,7 @@ static bool
 may_send (struct proxy *proxy, const struct proxy_request *request)
 {
   return proxy->live && unflushed_all_sent (proxy->unflushed) &&
-    user_may_send (proxy, request) &&
+    user_may_send (proxy, request) && write_back_may_send (proxy, request) &&
     inflight_may_send (proxy->table, request->slot);
 }
 
@@ -271,7 +285,8 @@ requests_send (struct proxy *proxy)
     return;
   while (proxy->waiting > 0 && inflight_next (proxy->table, &slot)) {
     request = proxy->requests[slot];
-    if (request->stage != REQUEST_WAITS || !user_may_send (proxy, request))
+    if (request->stage != REQUEST_WAITS || !user_may_send (proxy, request) ||
+        !write_back_may_send (proxy, request))
       continue;
     conn = session_pick_conn (proxy);
     if (conn == NULL)
@@ -333,6 +348,36 @@ has_read_data (const struct proxy_request *request)
     (call->offset != 0 || call->length > SECTOR_MAX);
 }
 
+/* Continues REQUEST, whose last part has succeeded. */
+static void
+end_when_covered (struct proxy *proxy, struct proxy_request *request)
+{
+  switch (inflight_cover (proxy->table, request->slot)) {
+  case INFLIGHT_COVERED: end_when_saved (proxy, request); break;
+  case INFLIGHT_UNSURE:
+    request->stage = REQUEST_UNSURE;
+    TAILQ_INSERT_TAIL (&proxy->unsure, request, queue);
+    break;
+  case INFLIGHT_MISSED:
+    set_first_part (proxy, request);
+    send_or_wait (proxy, request);
+  }
+}
+
+void
+requests_cover (struct proxy *proxy)
+{
+  struct request_list unsure = TAILQ_HEAD_INITIALIZER (unsure);
+  struct proxy_request *request;
+
+  TAILQ_CONCAT (&unsure, &proxy->unsure, queue);
+  while ((request = TAILQ_FIRST (&unsure)) != NULL) {
+    TAILQ_REMOVE (&unsure, request, queue);
+    request->stage = REQUEST_NEW;
+    end_when_covered (proxy, request);
+  }
+}
+
 static void
 on_answer (struct sending *sending, int error)
 {
@@ -354,18 +399,24 @@ on_answer (struct sending *sending, int error)
     request->data = sending->data;
     sending->chunk = NULL;
   }
-  if (error == 0) {
-    if (kinds[request->call.kind] == INFLIGHT_WRITE)
-      users_wrote (proxy, request->user);
-    if (has_read_data (request))
-      user_record_io (request->user);
-    unflushed_answer (proxy, request);
-    if (set_next_part (proxy, request)) {
+  if (request->is_promised)
+    write_back_attempted (proxy, &request->store_error, error);
+  if (error != 0) {
+    if (request->is_promised)
       send_or_wait (proxy, request);
-      return;
-    }
+    else
+      end_when_saved (proxy, request);
+    return;
   }
-  end_when_saved (proxy, request);
+  if (kinds[request->call.kind] == INFLIGHT_WRITE)
+    users_wrote (proxy, request->user);
+  if (has_read_data (request))
+    user_record_io (request->user);
+  unflushed_answer (proxy, request);
+  if (set_next_part (proxy, request))
+    send_or_wait (proxy, request);
+  else
+    end_when_covered (proxy, request);
 }
 
 /* ------------------------------------------------------------------ begin */
@@ -377,17 +428,32 @@ static bool
 enter (struct proxy *proxy, struct proxy_request *request)
 {
   const struct upstream_call *call = &request->call;
+  const enum inflight_kind kind = call->kind == UPSTREAM_FLUSH &&
+      is_clients (request)
+    ? INFLIGHT_COMMIT
+    : kinds[call->kind];
 
   if (!unflushed_enter (proxy, request) ||
-      !inflight_begin (proxy->table, kinds[call->kind], call->offset,
-                       call->length, &request->slot))
+      !inflight_begin (proxy->table, kind, call->offset, call->length,
+                       &request->slot))
     return false;
+  if (request->is_promised)
+    inflight_promise (proxy->table, request->slot, proxy->now_us / 1000);
   proxy->requests[request->slot] = request;
   if (inflight_count (proxy->table) == 1)
     proxy->quiet_us = proxy->now_us;
   set_first_part (proxy, request);
   send_or_wait (proxy, request);
   return true;
+}
+
+void
+request_grow (struct proxy *proxy, struct proxy_request *request,
+              uint32_t bytes)
+{
+  request->call.length += bytes;
+  inflight_grow (proxy->table, request->slot, bytes);
+  set_first_part (proxy, request);
 }
 
 void
@@ -425,11 +491,11 @@ is_needless_flush (const struct proxy *proxy,
 {
   return request->call.kind == UPSTREAM_FLUSH && !request->internal &&
     proxy->live && (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 &&
-    !proxy->needs_flush && unflushed_count (proxy->unflushed) == 0;
+    !proxy->needs_flush && proxy_is_flushed (proxy);
 }
 
-static void
-enter_or_queue (struct proxy *proxy, struct proxy_request *request)
+void
+request_enter (struct proxy *proxy, struct proxy_request *request)
 {
   if ((request->internal || TAILQ_EMPTY (&proxy->queued)) &&
       enter (proxy, request))
@@ -439,6 +505,18 @@ enter_or_queue (struct proxy *proxy, struct proxy_request *request)
     TAILQ_INSERT_HEAD (&proxy->queued, request, queue);
   else
     TAILQ_INSERT_TAIL (&proxy->queued, request, queue);
+}
+
+/* Answers REQUEST at once if write-back decides so, or else lets it enter. */
+static void
+admit (struct proxy *proxy, struct proxy_request *request)
+{
+  int error = write_back_refusal (proxy, request);
+
+  if (error != 0 || write_back_answers (proxy, request))
+    end (request, error);
+  else
+    request_enter (proxy, request);
 }
 
 static bool
@@ -471,9 +549,9 @@ hold (struct proxy *proxy, struct proxy_request *request)
 }
 
 void
-proxy_begin (struct proxy *proxy, struct proxy_request *request)
+request_prepare (struct proxy *proxy, struct proxy_request *request)
 {
-  uint64_t give_up_ms = proxy->config.give_up_ms;
+  uint64_t give_up_ms = request->is_promised ? 0 : proxy->config.give_up_ms;
 
   assert (request->stage == REQUEST_NEW);
   request->proxy = proxy;
@@ -488,6 +566,12 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
   request->copy = NULL;
   request->again = request->dropped = request->may_enter = false;
   request->chunk = NULL;
+}
+
+void
+proxy_begin (struct proxy *proxy, struct proxy_request *request)
+{
+  request_prepare (proxy, request);
   request->fenced = !user_enter (proxy, request->user);
   if (request->fenced) {
     request->done (request, EIO);
@@ -506,7 +590,7 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
     return;
   }
   if (!is_client_write (request) || !hold (proxy, request))
-    enter_or_queue (proxy, request);
+    admit (proxy, request);
 }
 
 /* ------------------------------------------------ events for all requests */
@@ -589,7 +673,7 @@ static bool
 is_unsent (const struct proxy_request *request)
 {
   return request->stage == REQUEST_HELD || request->stage == REQUEST_QUEUED ||
-    request->stage == REQUEST_WAITS;
+    request->stage == REQUEST_WAITS || request->stage == REQUEST_UNSURE;
 }
 
 static bool
@@ -614,7 +698,7 @@ judge_write (struct proxy_request *request)
   else if (verdict == TURNS_WRITE && request->stage == REQUEST_HELD) {
     TAILQ_REMOVE (&proxy->held, request, queue);
     request->stage = REQUEST_NEW;
-    enter_or_queue (proxy, request);
+    admit (proxy, request);
   }
 }
 
@@ -645,6 +729,35 @@ requests_fence (struct proxy *proxy)
 }
 
 static void
+end_if_promised (struct proxy_request *request)
+{
+  if (request->is_promised)
+    end (request, EIO);
+}
+
+void
+requests_end_promised (struct proxy *proxy)
+{
+  assert (!proxy->live);
+  for_all (proxy, end_if_promised);
+}
+
+static void
+end_if_refused (struct proxy_request *request)
+{
+  int error = write_back_refusal (request->proxy, request);
+
+  if (error != 0 && is_unsent (request))
+    end (request, error);
+}
+
+void
+requests_refuse (struct proxy *proxy)
+{
+  for_all (proxy, end_if_refused);
+}
+
+static void
 end_if_late (struct proxy_request *request)
 {
   struct proxy *proxy = request->proxy;
@@ -665,6 +778,7 @@ end_if_late (struct proxy_request *request)
 void
 requests_tick (struct proxy *proxy)
 {
+  proxy->may_send |= proxy->write_back.backlog.failed > 0;
   if (has_unsent (proxy) || proxy->config.give_up_ms > 0)
     for_all (proxy, end_if_late);
 }

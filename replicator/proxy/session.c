@@ -88,6 +88,7 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
   proxy->join_failures = 0;
   proxy->join_ms = 0;
   unflushed_adopted_locked (proxy);
+  write_back_adopted_locked (proxy);
   session_add_conn_locked (proxy, conn);
 }
 

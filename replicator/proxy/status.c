@@ -75,6 +75,9 @@ proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
   uint64_t now_ms = clock_ms ();
   char what[STALLS_TEXT];
 
+  write_back_describe_problem (proxy, text);
+  if (text[0] != '\0')
+    return;
   if (reader != NULL &&
       stalls_describe (&(struct stalls){ .slow_ms = proxy->stalls.slow_ms },
                        TAILQ_FIRST (&reader->requests)->began_us / 1000, now_ms,
@@ -157,6 +160,9 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
         : 0;
   status->reconnects = proxy->sessions > 0 ? proxy->sessions - 1 : 0;
   status->replays = proxy->replays;
+  status->write_back = proxy->live && proxy->write_back.file.ring != NULL &&
+    proxy->write_back.backlog.mode == EXPORT_WRITE_BACK_GRANTED;
+  status->backlog_bytes = proxy->write_back.backlog.bytes;
   status->inflight = inflight_count (proxy->table);
   if (status->inflight > 0)
     status->pause_us = clock_us () - proxy->quiet_us;
@@ -237,7 +243,7 @@ proxy_status_json (const struct proxy_status *status)
 {
   return json_pack (
     "{s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:o, s:o}, s:o, s:o, s:o,"
-    " s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+    " s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o}",
     "healthy", (int) status->healthy, "live", (int) status->live, "nodes",
     nodes_json (status), "state_problem",
     text_or_null_json (status->state_error != 0 ? strerror (status->state_error)
@@ -255,5 +261,6 @@ proxy_status_json (const struct proxy_status *status)
     "pause_us", number_json (status->pause_us), "longest_pause_us",
     number_json (status->longest_pause_us), "stall_problem",
     text_or_null_json (status->stall_problem), "requests",
-    requests_json (status));
+    requests_json (status), "write_back", (int) status->write_back,
+    "backlog_bytes", number_json (status->backlog_bytes));
 }

@@ -35,6 +35,8 @@ struct proxy_status {
   uint32_t fenced_count;
   uint64_t reconnects, replays;
   uint32_t inflight;
+  bool write_back; /* the live session lets the proxy answer writes early */
+  uint64_t backlog_bytes;
   uint64_t pause_us, longest_pause_us;
   uint64_t stalls; /* number of stalls since the start (base/stalls.h) */
   char stall_problem[EXPORTNAME_WHY_MAX]; /* see proxy_stall_problem */
@@ -47,8 +49,8 @@ struct proxy_status {
 
 void proxy_status (struct proxy *proxy, struct proxy_status *status);
 
-/* If requests wait too long, or did so because of a wrong MTU, writes what
- * happened and what to do to TEXT.  Otherwise, TEXT becomes "".  Call this in
+/* If requests wait too long, or did so because of a wrong MTU, or if answered
+ * writes fail or were lost, writes what happened and what to do to TEXT.  Otherwise, TEXT becomes "".  Call this in
  * the loop, or with the mutex.
  */
 void proxy_stall_problem (const struct proxy *proxy,

@@ -12,10 +12,14 @@
  * process that acknowledged the write must also complete a flush before the
  * client gets its answer.  A write with FUA is a flush, and needs no copy.
  *
+ * With write-back=yes, the copies are in the write ring (core/write-ring.h), so
+ * that they survive the proxy too.
+ *
  * The writes are sent again on the first connection of the live session, while
  * all other requests wait.  The proxy also sends a flush by itself when the
  * list of unflushed writes is half full, or after some seconds.
  */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,8 +27,6 @@
 #include "internal.h"
 
 enum {
-  UNFLUSHED_WRITES = 32768,
-  UNFLUSHED_BYTES = 64 << 20,
   /* Overhead that is added to the size of each write. */
   UNFLUSHED_COST = 64,
   UNFLUSHED_FLUSH_MS = 5000, /* the longest time between two flushes */
@@ -39,6 +41,9 @@ enum {
 struct unflushed_data {
   struct upstream_call call;
   struct chunk *chunk; /* has the data, or NULL: "bytes" has it */
+  bool is_in_ring;     /* the ring has it instead */
+  uint64_t number;     /* in the ring */
+  int store_error;     /* of the last attempt to send it again */
   uint8_t bytes[];
 };
 
@@ -62,16 +67,36 @@ unflushed_init (struct proxy *proxy)
   return proxy->unflushed != NULL;
 }
 
-static uint64_t
-cost (const struct unflushed_data *data)
+static uint32_t
+bytes_of (const struct upstream_call *call)
 {
-  return UNFLUSHED_COST +
-    (data->call.kind == UPSTREAM_PWRITE ? data->call.length : 0);
+  return call->kind == UPSTREAM_PWRITE ? call->length : 0;
+}
+
+static uint64_t
+cost (const struct upstream_call *call)
+{
+  return UNFLUSHED_COST + (uint64_t) bytes_of (call);
 }
 
 static void
-free_copy (struct unflushed_data *data)
+mark (struct proxy *proxy, const struct unflushed_data *data,
+      enum ring_state state)
 {
+  if (data->is_in_ring)
+    write_ring_mark (proxy->write_back.file.ring, data->number, state);
+}
+
+/* At the proxy's end, the ring keeps its answered writes for the next process. */
+static void
+free_copy (struct proxy *proxy, struct unflushed_data *data)
+{
+  if (!proxy->stopping ||
+      (data->is_in_ring &&
+       write_ring_get (proxy->write_back.file.ring, data->number)->state ==
+         RING_BEGUN))
+    mark (proxy, data, RING_FREE);
+  backlog_attempted (&proxy->write_back.backlog, &data->store_error, 0, 0);
   buffer_chunk_unref (data->chunk);
   free (data);
 }
@@ -83,7 +108,7 @@ drop (struct proxy *proxy, uint64_t number)
   struct unflushed_write write;
 
   while (unflushed_flushed (proxy->unflushed, number, &write))
-    free_copy (write.data);
+    free_copy (proxy, write.data);
 }
 
 void
@@ -93,7 +118,7 @@ unflushed_forget (struct proxy *proxy)
 
   unflushed_lost (proxy->unflushed);
   while (unflushed_give_up (proxy->unflushed, &write))
-    free_copy (write.data);
+    free_copy (proxy, write.data);
   proxy->flush_error = 0;
 }
 
@@ -118,8 +143,9 @@ copy (const struct upstream_call *call, struct chunk *chunk)
 
   if (data == NULL)
     return NULL;
-  data->call = *call;
-  data->chunk = keeps ? buffer_chunk_ref (chunk) : NULL;
+  *data = (struct unflushed_data){ .call = *call,
+                                   .chunk = keeps ? buffer_chunk_ref (chunk)
+                                                  : NULL };
   data->call.flags &= ~(uint32_t) NBD_CMD_FLAG_FAST_ZERO;
   if (payload) {
     memcpy (data->bytes, call->out, call->length);
@@ -128,21 +154,113 @@ copy (const struct upstream_call *call, struct chunk *chunk)
   return data;
 }
 
+static struct unflushed_data *
+refer_to_ring (const struct write_ring *ring, uint64_t number)
+{
+  const struct ring_write *write = write_ring_get (ring, number);
+  struct unflushed_data *data = malloc (sizeof *data);
+
+  if (data != NULL)
+    *data = (struct unflushed_data){
+      .call = { .kind = write->command == NBD_CMD_WRITE ? UPSTREAM_PWRITE
+                  : write->command == NBD_CMD_TRIM      ? UPSTREAM_TRIM
+                                                        : UPSTREAM_ZERO,
+                .flags = write->flags,
+                .offset = write->offset,
+                .length = write->length,
+                .out = write_ring_data (ring, number) },
+      .is_in_ring = true,
+      .number = number,
+    };
+  return data;
+}
+
+static struct unflushed_data *
+copy_to_ring (struct ring_file *file, const struct upstream_call *call)
+{
+  const struct ring_write write = {
+    .offset = call->offset,
+    .length = call->length,
+    .at = write_ring_room (file->ring, bytes_of (call)),
+    .command = upstream_command (call->kind),
+    .flags = (uint16_t) (call->flags & NBD_CMD_FLAG_NO_HOLE),
+  };
+
+  if (!ring_file_allocate (file, write.at, bytes_of (call)))
+    return NULL;
+
+  const uint64_t number = write_ring_add (file->ring, &write, call->out);
+  struct unflushed_data *data = refer_to_ring (file->ring, number);
+
+  if (data == NULL)
+    write_ring_mark (file->ring, number, RING_FREE);
+  return data;
+}
+
+static bool
+needs_copy (const struct proxy *proxy, const struct upstream_call *call)
+{
+  return proxy->needs_flush && upstream_is_write (call->kind) &&
+    !upstream_flushes (call) &&
+    bytes_of (call) <= proxy->info.payload_max_bytes;
+}
+
 bool
 unflushed_enter (struct proxy *proxy, struct proxy_request *request)
 {
   const struct upstream_call *call = &request->call;
 
-  if (request->may_enter)
-    return true;
-  if (request->copy == NULL && proxy->needs_flush &&
-      upstream_is_write (call->kind) && !upstream_flushes (call) &&
-      (call->kind != UPSTREAM_PWRITE ||
-       call->length <= proxy->info.payload_max_bytes))
-    request->copy = copy (call, request->payload);
-  request->may_enter = request->copy == NULL ||
-    unflushed_reserve (proxy->unflushed, cost (request->copy));
-  return request->may_enter;
+  if (request->may_enter ||
+      (request->copy == NULL && !needs_copy (proxy, call)))
+    return request->may_enter = true;
+  if (!unflushed_reserve (proxy->unflushed, cost (call)))
+    return false;
+  if (request->copy == NULL)
+    request->copy = write_back_uses_ring (proxy)
+      ? copy_to_ring (&proxy->write_back.file, call)
+      : copy (call, request->payload);
+  if (request->copy == NULL)
+    unflushed_release (proxy->unflushed, cost (call));
+  return request->may_enter = true;
+}
+
+bool
+unflushed_promise (struct proxy *proxy, struct proxy_request *request)
+{
+  if (!unflushed_enter (proxy, request) || request->copy == NULL)
+    return false;
+  assert (request->copy->is_in_ring);
+  mark (proxy, request->copy, RING_PROMISED);
+  request->call = request->copy->call;
+  return true;
+}
+
+bool
+unflushed_append (struct proxy *proxy, struct proxy_request *request,
+                  const struct upstream_call *call)
+{
+  struct ring_file *file = &proxy->write_back.file;
+  struct unflushed_data *data = request->copy;
+  const uint32_t at = write_ring_room_after (file->ring, data->number,
+                                             call->length);
+
+  if (data->call.length + call->length > proxy->info.payload_max_bytes ||
+      !ring_file_allocate (file, at, call->length) ||
+      !unflushed_reserve_more (proxy->unflushed, call->length))
+    return false;
+  write_ring_append (file->ring, data->number, call->out, call->length);
+  data->call.length += call->length;
+  return true;
+}
+
+bool
+unflushed_recover (struct proxy *proxy, struct proxy_request *request,
+                   uint64_t number)
+{
+  request->copy = refer_to_ring (proxy->write_back.file.ring, number);
+  if (request->copy != NULL)
+    request->call = request->copy->call;
+  return request->copy != NULL;
 }
 
 void
@@ -151,8 +269,8 @@ unflushed_discard (struct proxy *proxy, struct proxy_request *request)
   if (request->copy == NULL)
     return;
   if (request->may_enter)
-    unflushed_release (proxy->unflushed, cost (request->copy));
-  free_copy (request->copy);
+    unflushed_release (proxy->unflushed, cost (&request->copy->call));
+  free_copy (proxy, request->copy);
   request->copy = NULL;
 }
 
@@ -162,6 +280,20 @@ void
 unflushed_sending (struct proxy *proxy, struct proxy_request *request)
 {
   request->flush_up_to = unflushed_newest (proxy->unflushed);
+}
+
+/* The flushes that were sent right behind the promised write REQUEST cover its
+ * NUMBER, too.  They can only drop writes without a gap.
+ */
+static void
+extend_flushes (struct proxy *proxy, const struct proxy_request *request,
+                uint64_t number)
+{
+  uint32_t slot = request->slot;
+
+  while (inflight_next_covering (proxy->table, &slot))
+    if (proxy->requests[slot]->flush_up_to == number - 1)
+      proxy->requests[slot]->flush_up_to = number;
 }
 
 void
@@ -176,20 +308,27 @@ unflushed_answer (struct proxy *proxy, struct proxy_request *request)
     request->boot = node->boot;
   request->begun = true;
   request->torn |= request->boot != node->boot;
-  if (upstream_flushes (&request->sending.call)) {
+  /* With durability=write, the writes that were sent again are durable. */
+  if (upstream_flushes (&request->sending.call) ||
+      (!node->cached && upstream_is_write (kind))) {
     if (unflushed_count (proxy->unflushed) > 0)
       drop (proxy, request->flush_up_to);
     return;
   }
   if (!upstream_is_write (kind) || !request->last || request->torn)
     return;
-  request->has_no_copy = node->cached && request->copy == NULL;
-  if (!node->cached || request->copy == NULL)
+  request->has_no_copy = request->copy == NULL;
+  if (request->copy == NULL)
     return;
   write = (struct unflushed_write){ .offset = request->copy->call.offset,
                                     .length = request->copy->call.length,
                                     .data = request->copy };
-  unflushed_add (proxy->unflushed, &write, cost (request->copy));
+  const uint64_t number = unflushed_add (proxy->unflushed, &write,
+                                         cost (&request->copy->call));
+
+  mark (proxy, request->copy, RING_STORED);
+  if (request->is_promised)
+    extend_flushes (proxy, request, number);
   request->copy = NULL;
   if (unflushed_count (proxy->unflushed) == 1)
     proxy->next_flush_ms = proxy->now_us / 1000 + proxy->flush_every_ms;
@@ -233,7 +372,11 @@ on_resent (struct sending *sending, int error)
   struct proxy *proxy = resend->proxy;
 
   request_record_generation (proxy);
-  if (error != 0 && proxy->flush_error == 0) {
+  const bool repeats = error != 0 && resend->data->is_in_ring;
+
+  if (resend->data->is_in_ring)
+    write_back_attempted (proxy, &resend->data->store_error, error);
+  else if (error != 0 && proxy->flush_error == 0) {
     /* After ENOSPC, QEMU would repeat the flush and hide the lost write. */
     proxy->flush_error = EIO;
     proxy_log_locked (
@@ -242,12 +385,25 @@ on_resent (struct sending *sending, int error)
       strerror (error));
   }
   resend->data = NULL;
-  unflushed_answered (proxy->unflushed, resend->number);
+  if (repeats)
+    unflushed_failed (proxy->unflushed, resend->number);
+  else
+    unflushed_answered (proxy->unflushed, resend->number);
   proxy->resends_inflight--;
   proxy->resend_ms = proxy->resends_inflight > 0 ? proxy->now_us / 1000
                                                  : UINT64_MAX;
   if (unflushed_all_sent (proxy->unflushed))
     proxy->may_send = true;
+}
+
+static bool
+may_send_again (const struct proxy *proxy, uint64_t number)
+{
+  const struct unflushed_data *data = unflushed_write (proxy->unflushed, number)
+                                        .data;
+
+  return backlog_may_repeat (&proxy->write_back.backlog, data->store_error,
+                             proxy->now_us / 1000);
 }
 
 static void
@@ -293,7 +449,8 @@ unflushed_step (struct proxy *proxy)
   while (proxy->live && proxy->conn_count > 0 &&
          !route_is_draining (&proxy->route) &&
          proxy->resends_inflight < PROXY_RESEND_MAX &&
-         unflushed_next (proxy->unflushed, &number))
+         unflushed_next (proxy->unflushed, &number) &&
+         may_send_again (proxy, number))
     send_again (proxy, number);
   if (unflushed_count (proxy->unflushed) > 0 && !proxy->stopping &&
       proxy->unflushed_flush.stage == REQUEST_NEW &&
@@ -314,5 +471,5 @@ proxy_flush_soon (struct proxy *proxy)
 bool
 proxy_is_flushed (const struct proxy *proxy)
 {
-  return unflushed_count (proxy->unflushed) == 0;
+  return unflushed_count (proxy->unflushed) == 0 && proxy_backlog (proxy) == 0;
 }

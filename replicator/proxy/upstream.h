@@ -153,6 +153,22 @@ upstream_is_write (enum upstream_kind kind)
     kind == UPSTREAM_ZERO;
 }
 
+static inline enum nbd_command
+upstream_command (enum upstream_kind kind)
+{
+  static const enum nbd_command commands[] = {
+    [UPSTREAM_PREAD] = NBD_CMD_READ,
+    [UPSTREAM_PWRITE] = NBD_CMD_WRITE,
+    [UPSTREAM_FLUSH] = NBD_CMD_FLUSH,
+    [UPSTREAM_TRIM] = NBD_CMD_TRIM,
+    [UPSTREAM_ZERO] = NBD_CMD_WRITE_ZEROES,
+    [UPSTREAM_CACHE] = NBD_CMD_CACHE,
+    [UPSTREAM_EXTENTS] = NBD_CMD_BLOCK_STATUS,
+  };
+
+  return commands[kind];
+}
+
 struct upstream_call {
   enum upstream_kind kind;
   uint32_t flags; /* NBD_CMD_FLAG_* */

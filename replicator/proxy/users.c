@@ -134,13 +134,20 @@ users_wrote (struct proxy *proxy, struct proxy_user *user)
 
 /* ------------------------------------------------------------------ idle */
 
+bool
+users_are_gone (const struct proxy *proxy)
+{
+  return proxy->users == 0 && !proxy->turns.owes;
+}
+
 /* A live session is not replaced until the proxy has had no clients for
  * IDLE_MS.  Otherwise, every short-lived client would cause a new session.
  */
 static bool
 is_idle (const struct proxy *proxy)
 {
-  return proxy->users == 0 && proxy->now_us / 1000 >= proxy->idle_ms + IDLE_MS;
+  return users_are_gone (proxy) &&
+    proxy->now_us / 1000 >= proxy->idle_ms + IDLE_MS;
 }
 
 /* Is the idle flag in the handshake of the live session outdated?  The result
@@ -216,6 +223,7 @@ fence (struct proxy *proxy, const char *why)
 {
   if (proxy->live)
     proxy_event_locked (proxy, ROUTE_LOST_SHUTDOWN, 0);
+  write_back_fenced (proxy, why);
   unflushed_forget (proxy);
   proxy->fence_pending = true;
   log_fenced (proxy, why);
@@ -281,8 +289,8 @@ users_refused_locked (struct proxy *proxy, const struct session *session,
 }
 
 /* Replaces the session, because a value changed that only a handshake can carry
- * to the node.  These values are the fencing token, the idle flag, and the
- * request to take or release the volume.
+ * to the node.  These values are the fencing token, the idle flag, the backlog,
+ * and the request to take or release the volume.
  */
 static void
 renew (struct proxy *proxy)
@@ -298,7 +306,10 @@ users_step (struct proxy *proxy)
     proxy->writers_due = false;
     requests_judge_writes (proxy);
   }
-  if (proxy->live && proxy->session.version != proxy->turns.version)
+  if (proxy->live &&
+      (proxy->session.version != proxy->turns.version ||
+       backlog_needs_session (&proxy->write_back.backlog,
+                              proxy->now_us / 1000)))
     renew (proxy);
   if (is_idle_flag_stale (proxy)) {
     proxy->updating_idle = true;

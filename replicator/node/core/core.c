@@ -63,6 +63,7 @@
 #include "core/state/conns.h"
 #include "core/state/disk.h"
 #include "core/state/drain.h"
+#include "core/state/grant.h"
 #include "core/state/heartbeat.h"
 #include "core/state/holder.h"
 #include "core/state/lease.h"
@@ -217,6 +218,7 @@ apply_rules (struct core *core)
     overruled_advance,
     writer_advance,
     client_accept_advance,
+    grant_advance,
     advance_requests,
     peer_bits_advance,
     active_regions_advance,
@@ -386,6 +388,7 @@ core_deadline (const struct core *core)
     resync_speed_deadline,  active_regions_deadline, flush_deadline,
     snapshot_deadline,      alone_deadline,          follow_deadline,
     drain_deadline,         clean_stop_deadline,     client_requests_deadline,
+    grant_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

@@ -37,6 +37,7 @@
 #include "core/state/drain.h"
 #include "core/state/etcd-key.h"
 #include "core/state/generation-change.h"
+#include "core/state/grant.h"
 #include "core/state/heartbeat.h"
 #include "core/state/holder.h"
 #include "core/state/writer.h"
@@ -99,6 +100,7 @@ struct core {
   OWNED struct lease lease;           /* lease.c */
   OWNED struct holder holder;         /* holder.c */
   OWNED struct writer writer;         /* writer.c */
+  OWNED struct grant grant;           /* grant.c */
   struct wire_hello hello;            /* scratch for HELLO and ADOPT */
 
   /* Data frames. */

@@ -44,6 +44,7 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
   open->release = ask->claim == EXPORT_CLAIM_RELEASE;
   open->defers = ask->defers;
   open->writing = ask->writing;
+  open->backlog = ask->backlog;
   if (!open->proxied && engine->config.core.clients == CLIENTS_ONE) {
     open->client = id_of_host (client, who->is_local);
     open->process = who->process;

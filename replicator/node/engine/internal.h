@@ -223,6 +223,7 @@ struct engine_conn {
   int socket; /* as in struct engine_client */
   bool is_proxy;
   enum export_rival rival; /* at the time when the client was accepted */
+  bool is_granted;         /* the proxy may answer writes early */
   /* The proxy has a descriptor of the data file with this store_file_number. */
   bool is_lent;
   uint64_t lent_file;
@@ -775,6 +776,7 @@ struct engine_open_result {
   struct gen_id gen; /* epoch 0 unless the client was accepted */
   bool fenced;
   enum export_rival rival;
+  bool is_granted;
   enum gen_fate fate;
   bool pending;
 };

@@ -103,6 +103,12 @@ engine_conn_size (const struct engine_conn *conn)
   return conn->snapshot != 0 ? conn->size : engine_size (conn->engine);
 }
 
+bool
+engine_conn_is_granted (const struct engine_conn *conn)
+{
+  return conn->is_granted;
+}
+
 /* Writes a snapshot's export description to TEXT, and returns its length. */
 static int
 describe_label (const struct snapshot_label *label, char *text)
@@ -139,11 +145,13 @@ engine_conn_describe (const struct engine_conn *conn, char *text)
   int length;
 
   if (conn->snapshot == 0) {
-    engine_describe_to (conn->engine,
-                        &(struct engine_open_result){ .turn = conn->turn,
-                                                      .gen = conn->gen,
-                                                      .rival = conn->rival },
-                        text);
+    engine_describe_to (
+      conn->engine,
+      &(struct engine_open_result){ .turn = conn->turn,
+                                    .gen = conn->gen,
+                                    .rival = conn->rival,
+                                    .is_granted = conn->is_granted },
+      text);
     return;
   }
   length = describe_label (&conn->label, text);

@@ -608,6 +608,9 @@ engine_describe_to (struct engine *engine,
   description.volume = view.record.volume;
   description.parallel = engine->config.parallel;
   description.knows_writer = true;
+  if (engine->config.core.write_back)
+    description.write_back = result->is_granted ? EXPORT_WRITE_BACK_GRANTED
+                                                : EXPORT_WRITE_BACK_OFFERED;
   description.held = view.record.holder.turn;
   description.since = view.record.holder.since_s;
   snprintf (description.holder, sizeof description.holder, "%s",

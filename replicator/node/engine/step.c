@@ -70,6 +70,7 @@ open_done_locked (struct engine *engine, const struct core_action *action)
   conn->turn = action->seq;
   conn->gen = action->frame.gen;
   conn->rival = (enum export_rival) action->first;
+  conn->is_granted = action->granted;
   atomic_store (&conn->open, action->error == 0);
   sem_post (&conn->wake);
 }
@@ -104,8 +105,10 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
     atomic_store (&engine->conns[action->slot].open, false);
     engine->conns[action->slot].ended_ms = engine_now_ms ();
     /* The client's next request gets ESHUTDOWN; nbdkit lets a plugin hang up
-     * only from within a request.
+     * only from within a request.  A recall should not wait for that.
      */
+    if (action->granted && engine->conns[action->slot].socket != -1)
+      shutdown (engine->conns[action->slot].socket, SHUT_RDWR);
     break;
   case ACT_SEND: engine_queue_locked (engine, action); break;
   case ACT_APPLY:

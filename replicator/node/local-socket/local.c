@@ -197,7 +197,8 @@ serve_clients (struct loop *loop)
 }
 
 /* Returns the client of CALL if that is the only client, and has sent nothing
- * but this write or flush.  Otherwise returns NULL.
+ * but this write or flush.  Otherwise returns NULL.  With a grant, a flush may
+ * follow a write at once, and the other thread could submit it first.
  */
 static struct local_client *
 find_lone_writer (const struct loop *loop, const struct engine_call *call)
@@ -208,7 +209,8 @@ find_lone_writer (const struct loop *loop, const struct engine_call *call)
   for (uint32_t i = 0; i + 1 < loop->count; i++)
     if (local->clients[i].stage != LOCAL_FREE)
       return NULL;
-  return (call->kind == ENGINE_WRITE || call->kind == ENGINE_FLUSH) &&
+  return (call->kind == ENGINE_WRITE ? !engine_conn_is_granted (call->conn)
+                                     : call->kind == ENGINE_FLUSH) &&
       client->stage == LOCAL_READING && client->conn.tasks == 1 &&
       buffer_input_count (&client->conn.input) == 0 &&
       loop->now_ms >= loop->accept_ms

@@ -34,12 +34,16 @@ struct slot {
   enum inflight_kind kind;
   uint64_t tag; /* changes each time the request is sent */
   uint64_t sent_ms;
+  bool is_promised;
+  uint64_t promised_ms;
+  bool covers; /* a COMMIT that was sent after all older promised writes */
 };
 
 struct inflight {
   uint32_t capacity;
   uint32_t count;
-  uint32_t replays;
+  uint32_t replays, promised, commits;
+  bool is_ordered;
   uint32_t oldest;
   uint32_t youngest;
   uint32_t free;
@@ -102,7 +106,9 @@ inflight_begin (struct inflight *table, enum inflight_kind kind,
   table->free = new->after;
   new->kind = kind;
   new->offset = offset;
-  new->length = kind == INFLIGHT_FLUSH ? 0 : length;
+  new->length = kind == INFLIGHT_FLUSH || kind == INFLIGHT_COMMIT ? 0 : length;
+  new->is_promised = false;
+  table->commits += kind == INFLIGHT_COMMIT;
   new->before = table->youngest;
   new->after = NONE;
   if (table->youngest != NONE)
@@ -117,6 +123,91 @@ inflight_begin (struct inflight *table, enum inflight_kind kind,
   return true;
 }
 
+void
+inflight_promise (struct inflight *table, uint32_t slot, uint64_t now_ms)
+{
+  assert (slot == table->youngest && table->slots[slot].kind == INFLIGHT_WRITE);
+  table->slots[slot].is_promised = true;
+  table->slots[slot].promised_ms = now_ms;
+  table->promised++;
+}
+
+/* No other request waits for the newest one, so the order stays the same. */
+void
+inflight_grow (struct inflight *table, uint32_t slot, uint64_t bytes)
+{
+  struct slot *grown = &table->slots[slot];
+
+  assert (slot == table->youngest && grown->state == NEW);
+  grown->length += bytes;
+  ranges_leave (table->ranges, slot);
+  ranges_enter (table->ranges, slot, grown->offset, grown->length, true);
+}
+
+uint64_t
+inflight_promised_ms (const struct inflight *table)
+{
+  uint32_t slot = table->oldest;
+
+  if (table->promised == 0)
+    return UINT64_MAX;
+  while (!table->slots[slot].is_promised)
+    slot = table->slots[slot].after;
+  return table->slots[slot].promised_ms;
+}
+
+void
+inflight_set_ordered (struct inflight *table, bool is_ordered)
+{
+  table->is_ordered = is_ordered;
+}
+
+/* Is a promised write older than SLOT?  With SKIPS_SENT, those in flight do not
+ * count.
+ */
+static bool
+follows_promise (const struct inflight *table, uint32_t slot, bool skips_sent)
+{
+  if (table->promised == 0)
+    return false;
+  while ((slot = table->slots[slot].before) != NONE)
+    if (table->slots[slot].is_promised &&
+        !(skips_sent && table->slots[slot].state == SENT))
+      return true;
+  return false;
+}
+
+/* Would the request miss a write that it must cover, if it were sent now? */
+static bool
+is_early (const struct inflight *table, uint32_t slot)
+{
+  return table->slots[slot].kind == INFLIGHT_COMMIT &&
+    follows_promise (table, slot, table->is_ordered);
+}
+
+enum inflight_cover
+inflight_cover (const struct inflight *table, uint32_t slot)
+{
+  if (table->slots[slot].kind != INFLIGHT_COMMIT)
+    return INFLIGHT_COVERED;
+  if (!table->slots[slot].covers)
+    return INFLIGHT_MISSED;
+  return follows_promise (table, slot, false) ? INFLIGHT_UNSURE
+                                              : INFLIGHT_COVERED;
+}
+
+bool
+inflight_next_covering (const struct inflight *table, uint32_t *slot)
+{
+  while (table->commits > 0 && (*slot = table->slots[*slot].after) != NONE) {
+    const struct slot *next = &table->slots[*slot];
+
+    if (next->kind == INFLIGHT_COMMIT && next->state == SENT && next->covers)
+      return true;
+  }
+  return false;
+}
+
 bool
 inflight_may_send (const struct inflight *table, uint32_t slot)
 {
@@ -124,13 +215,18 @@ inflight_may_send (const struct inflight *table, uint32_t slot)
   assert (table->slots[slot].state != FREE);
   return table->slots[slot].state == REPLAY ||
     (table->slots[slot].state == NEW && table->replays == 0 &&
-     ranges_held (table->ranges, slot));
+     ranges_held (table->ranges, slot) && !is_early (table, slot));
 }
 
 uint64_t
 inflight_sent (struct inflight *table, uint32_t slot, uint64_t now_ms)
 {
   assert (inflight_may_send (table, slot));
+  table->slots[slot].covers = !is_early (table, slot);
+  if (table->slots[slot].is_promised && table->commits > 0)
+    for (uint32_t later = slot; later != NONE;
+         later = table->slots[later].after)
+      table->slots[later].covers = false;
   set_state (table, slot, SENT);
   table->slots[slot].tag = ++table->sendings << SLOT_BITS | slot;
   table->slots[slot].sent_ms = now_ms;
@@ -182,6 +278,8 @@ inflight_end (struct inflight *table, uint32_t slot)
   assert (slot < table->capacity);
   assert (old->state != FREE);
   set_state (table, slot, FREE);
+  table->promised -= old->is_promised;
+  table->commits -= old->kind == INFLIGHT_COMMIT;
   ranges_leave (table->ranges, slot);
   /* Discard the list of newly granted range locks.  It is not needed, because
    * inflight_may_send checks each lock with ranges_held.

@@ -9,6 +9,10 @@
  * again could replace a newer one.  When a session is lost, its in-flight
  * requests are resent ahead of all others.
  *
+ * A promised write is one whose client has its answer already (backlog.h).  A
+ * client's flush must cover all older ones.  It waits until they have ended,
+ * or in an ordered session only until they are sent.
+ *
  * Each time a request is sent, it gets a new tag.  So an answer from an earlier
  * session is recognized.
  *
@@ -23,9 +27,17 @@
 enum { INFLIGHT_MAX = 4096 }; /* largest capacity */
 
 enum inflight_kind {
-  INFLIGHT_READ,  /* reads, extents, cache */
-  INFLIGHT_WRITE, /* writes, trims, zeroes */
-  INFLIGHT_FLUSH, /* never conflicts with another request's range lock */
+  INFLIGHT_READ,   /* reads, extents, cache */
+  INFLIGHT_WRITE,  /* writes, trims, zeroes */
+  INFLIGHT_FLUSH,  /* never conflicts with another request's range lock */
+  INFLIGHT_COMMIT, /* a flush that also covers the promised writes */
+};
+
+/* What a node's answer to an INFLIGHT_COMMIT means. */
+enum inflight_cover {
+  INFLIGHT_COVERED, /* all older promised writes are durable */
+  INFLIGHT_UNSURE,  /* one of them has not ended yet: ask again later */
+  INFLIGHT_MISSED,  /* one of them was sent later: send the flush again */
 };
 
 struct inflight;
@@ -39,6 +51,23 @@ void inflight_free (struct inflight *table);
 /* Adds a request.  Returns false if the table is full. */
 bool inflight_begin (struct inflight *table, enum inflight_kind kind,
                      uint64_t offset, uint64_t length, uint32_t *slot);
+
+/* Marks the write as promised, directly after inflight_begin. */
+void inflight_promise (struct inflight *table, uint32_t slot, uint64_t now_ms);
+/* Lengthens the newest request, which has not been sent. */
+void inflight_grow (struct inflight *table, uint32_t slot, uint64_t bytes);
+/* Returns when the oldest promised write was promised, or UINT64_MAX. */
+uint64_t inflight_promised_ms (const struct inflight *table);
+/* Records whether a flush in the live session covers all writes that were sent
+ * before it and succeed, even if they are not answered yet.
+ */
+void inflight_set_ordered (struct inflight *table, bool is_ordered);
+enum inflight_cover inflight_cover (const struct inflight *table,
+                                    uint32_t slot);
+/* Sets *SLOT to the next newer flush that is in flight, and covers all older
+ * promised writes if they succeed.  Returns false at the end.
+ */
+bool inflight_next_covering (const struct inflight *table, uint32_t *slot);
 
 /* May the request be sent now?  A request of a lost session may always be sent
  * again.  Any other request needs its range lock, and waits until all requests

@@ -88,7 +88,7 @@ turns_rebooted (struct turns *turns)
 }
 
 /* Returns true if the current turn (the fencing token) is still in use: an
- * unfenced client process is connected or may reconnect.
+ * unfenced client process is connected or may reconnect, or has left writes.
  */
 static bool
 is_used (const struct turns *turns)
@@ -96,7 +96,7 @@ is_used (const struct turns *turns)
   for (uint32_t i = 0; i < TURNS_PROGRAMS; i++)
     if (program_is_known (&turns->programs[i]) && !turns->programs[i].fenced)
       return true;
-  return false;
+  return turns->owes;
 }
 
 static void
@@ -113,14 +113,14 @@ want_turn (struct turns *turns)
 static void
 set_role (struct turns *turns, struct program *program, enum program_role role)
 {
-  bool was_writing = turns->writing;
+  bool was_writing = turns_is_writing (turns);
 
   if (program->role == role)
     return;
   program->role = role;
   program->refusal_ms = 0;
   turns->writing = turns_writer (turns) != NULL;
-  turns->version += turns->writing != was_writing;
+  turns->version += turns_is_writing (turns) != was_writing;
   turns->change++;
 }
 
@@ -332,6 +332,21 @@ turns_wrote (struct turns *turns, struct program *program)
   program->refusal_ms = 0;
 }
 
+bool
+turns_may_promise (const struct turns *turns, const struct program *program)
+{
+  return turns->exclusive && turns->has_written && program->wrote &&
+    program->flushed && turns_may_write (turns, program);
+}
+
+void
+turns_owe (struct turns *turns, bool owes)
+{
+  turns->version += !turns->writing && owes != turns->owes;
+  turns->has_written |= owes;
+  turns->owes = owes;
+}
+
 /* --------------------------------------------------------------- sessions */
 
 void
@@ -366,7 +381,7 @@ turns_ask (const struct turns *turns, struct export_ask *ask)
   ask->defers = !turns->has_written &&
     (turns->claim == EXPORT_CLAIM_WRITES ? turns->incoming_ms == 0
                                          : turns->is_trying);
-  ask->writing = turns->writing;
+  ask->writing = turns_is_writing (turns);
   ask->vouches = turns->vouches;
   return turns->version;
 }
@@ -415,6 +430,7 @@ turns_fence_all (struct turns *turns)
       set_role (turns, &turns->programs[i], PROGRAM_READER);
     }
   turns->change++;
+  turns_owe (turns, false);
   want_turn (turns);
 }
 

@@ -77,6 +77,7 @@ struct program {
   bool began;    /* the program has read data or sent a write */
   enum program_role role;
   bool wrote;          /* a write of it has succeeded */
+  bool flushed;        /* so has a flush of it */
   uint64_t absent_ms;  /* when a writer without connections becomes absent */
   uint64_t refusal_ms; /* when its waiting writes are refused; 0: none waits */
   /* Sequence number of the update that added this program to struct turns.
@@ -100,6 +101,10 @@ struct turns {
   bool vouches;     /* a node has answered since this machine has booted */
   bool has_written; /* a write has succeeded in this turn */
   bool writing;     /* a program has the role PROGRAM_WRITER */
+  /* The turn has unflushed writes in write-ring.h.  It lasts and counts as
+   * writing until they are flushed, even if all programs end.
+   */
+  bool owes;
   /* What the node of the live session has reported, and when. */
   enum export_rival rival;
   uint64_t rival_ms;
@@ -193,6 +198,21 @@ enum turns_verdict turns_write (struct turns *turns, struct program *program,
 bool turns_may_write (const struct turns *turns, const struct program *program);
 /* Records that a write of PROGRAM has succeeded. */
 void turns_wrote (struct turns *turns, struct program *program);
+/* May a write of PROGRAM be answered early?  A program that never flushes may
+ * rely on the answer alone.
+ */
+bool turns_may_promise (const struct turns *turns,
+                        const struct program *program);
+/* Sets turns->owes. */
+void turns_owe (struct turns *turns, bool owes);
+
+/* Must the node keep the volume for this proxy? */
+static inline bool
+turns_is_writing (const struct turns *turns)
+{
+  return turns->writing || turns->owes;
+}
+
 /* Returns the program that writes through this proxy, or NULL. */
 const struct program *turns_writer (const struct turns *turns);
 /* Announces that the next writer on this host continues a running one. */

@@ -8,7 +8,7 @@
  *   SENT   the write was sent again, and is in flight
  *
  *   add --> SAFE --new boot id--> AGAIN --sent--> SENT --answered--> SAFE
- *                                   ^--session lost--'
+ *                                   ^--lost or failed-'
  *
  * Writes are sent again in order.  A write that overlaps another one waits for
  * the answer to that one.  So each byte ends up with its newest data.
@@ -91,6 +91,15 @@ unflushed_reserve (struct unflushed *unflushed, uint64_t bytes)
        unflushed->bytes > unflushed->bytes_max - bytes))
     return false;
   unflushed->reserved++;
+  unflushed->bytes += bytes;
+  return true;
+}
+
+bool
+unflushed_reserve_more (struct unflushed *unflushed, uint64_t bytes)
+{
+  if (unflushed->bytes + bytes > unflushed->bytes_max)
+    return false;
   unflushed->bytes += bytes;
   return true;
 }
@@ -213,7 +222,7 @@ unflushed_sent (struct unflushed *unflushed, uint64_t number)
   assert (unflushed->again > 0);
   entry_at (unflushed, number)->state = SENT;
   unflushed->again--;
-  if (unflushed->sent++ == 0)
+  if (unflushed->sent++ == 0 || number < unflushed->sent_first)
     unflushed->sent_first = number;
   do
     unflushed->next++;
@@ -232,6 +241,17 @@ unflushed_answered (struct unflushed *unflushed, uint64_t number)
   while (unflushed->sent > 0 &&
          entry_at (unflushed, unflushed->sent_first)->state != SENT)
     unflushed->sent_first++;
+}
+
+/* No newer write that overlaps this one has been sent yet. */
+void
+unflushed_failed (struct unflushed *unflushed, uint64_t number)
+{
+  unflushed_answered (unflushed, number);
+  entry_at (unflushed, number)->state = AGAIN;
+  unflushed->again++;
+  if (number < unflushed->next)
+    unflushed->next = number;
 }
 
 /* -------------------------------------------------------------- flushes */

@@ -41,6 +41,10 @@ void unflushed_free (struct unflushed *unflushed);
  * other writes, there is room for one of any size.
  */
 bool unflushed_reserve (struct unflushed *unflushed, uint64_t bytes);
+/* Reserves BYTES more for a write that has grown.  Returns false if they do not
+ * fit.
+ */
+bool unflushed_reserve_more (struct unflushed *unflushed, uint64_t bytes);
 /* Releases the room of a write that has failed. */
 void unflushed_release (struct unflushed *unflushed, uint64_t bytes);
 /* Adds a write that was answered, and whose room was reserved.  Returns its
@@ -77,6 +81,8 @@ struct unflushed_write unflushed_write (const struct unflushed *unflushed,
                                         uint64_t number);
 void unflushed_sent (struct unflushed *unflushed, uint64_t number);
 void unflushed_answered (struct unflushed *unflushed, uint64_t number);
+/* Call this instead of unflushed_answered to send the write once more. */
+void unflushed_failed (struct unflushed *unflushed, uint64_t number);
 
 /* Returns the number of the newest write; 0: none.  A flush that is sent now
  * covers all writes up to this one.  unflushed_all_sent must be true.

@@ -35,6 +35,8 @@
 enum {
   MESSAGE = 1024,
   DRAIN_MS = 300, /* time to finish requests at shutdown */
+  /* Further time for writes that were answered early; below TimeoutStopSec=. */
+  BACKLOG_WAIT_MS = 60000,
   EXIT_USAGE = 2,
   EXIT_IDLE = 79, /* duetproxy@.service does not restart the proxy */
 };
@@ -76,6 +78,7 @@ static struct tls_context *keys;
 static char without_http[MESSAGE];
 static char exposure[EXPOSURE_TEXT]; /* a warning for the log, or "" */
 static bool ending;                  /* shutting down; used only by the loop */
+static _Atomic uint32_t backlog;     /* proxy_backlog after the last round */
 static sem_t ended; /* posted when all clients have disconnected */
 /* The loop sends SIGIO to the main thread when it changes this. */
 static atomic_bool disk_hangs;
@@ -278,7 +281,9 @@ on_round (void *opaque)
   }
   clients_flush (&clients);
   listen_step (&listeners);
-  if (ending && clients.count == 0 && proxy_has_reported_writer (proxy)) {
+  backlog = proxy_backlog (proxy);
+  if (ending && clients.count == 0 && backlog == 0 &&
+      proxy_has_reported_writer (proxy)) {
     ending = false;
     sem_post (&ended);
   }
@@ -392,6 +397,23 @@ wait_ended (void)
   return true;
 }
 
+static bool
+wait_drained (void)
+{
+  for (int waited_ms = 0; waited_ms < BACKLOG_WAIT_MS; waited_ms += DRAIN_MS) {
+    bool had_backlog = backlog > 0;
+
+    if (wait_ended ())
+      return true;
+    if (!had_backlog && backlog == 0)
+      return false;
+  }
+  notice_error ("%u answered writes are not stored yet: start the proxy again "
+                "before this host is rebooted",
+                (unsigned) backlog);
+  return false;
+}
+
 static void
 finish (int status)
 {
@@ -400,7 +422,7 @@ finish (int status)
   if (http != NULL)
     http_stop (http);
   proxy_post (proxy, &task);
-  if (!wait_ended ()) {
+  if (!wait_drained ()) {
     proxy_end_requests (proxy);
     wait_ended ();
   }

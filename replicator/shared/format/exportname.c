@@ -82,7 +82,8 @@ put_turn (char *at, const struct export_ask *ask)
   }
   at = put_text (at, ask->defers ? ":defers" : "");
   at = put_text (at, ask->writing ? ":writing" : "");
-  return put_text (at, ask->vouches ? ":vouches" : "");
+  at = put_text (at, ask->vouches ? ":vouches" : "");
+  return put_text (at, ask->backlog ? ":backlog" : "");
 }
 
 void
@@ -176,6 +177,11 @@ exportname_describe (const struct export_description *description, char *text)
     at = put_text (at,
                    description->rival == EXPORT_RIVAL_RUNS ? " rival=running"
                                                            : " rival=away");
+  if (description->write_back != EXPORT_WRITE_THROUGH)
+    at = put_text (at,
+                   description->write_back == EXPORT_WRITE_BACK_GRANTED
+                     ? " write-back=granted"
+                     : " write-back=offered");
   at = put_holder (at, description);
   if (description->fate != GEN_VALID)
     at = put_text (at,
@@ -323,6 +329,7 @@ get_turn (const char **at, struct export_ask *ask)
   ask->defers = get_text (at, ":defers");
   ask->writing = get_text (at, ":writing");
   ask->vouches = get_text (at, ":vouches");
+  ask->backlog = get_text (at, ":backlog");
   return true;
 }
 
@@ -384,6 +391,10 @@ get_holder (const char **at, struct export_description *description, bool *good)
     description->rival = EXPORT_RIVAL_AWAY;
   else if (get_flag (at, "rival=running"))
     description->rival = EXPORT_RIVAL_RUNS;
+  else if (get_flag (at, "write-back=offered"))
+    description->write_back = EXPORT_WRITE_BACK_OFFERED;
+  else if (get_flag (at, "write-back=granted"))
+    description->write_back = EXPORT_WRITE_BACK_GRANTED;
   else
     return false;
   return true;

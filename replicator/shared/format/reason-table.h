@@ -809,6 +809,14 @@ ADVICE (FENCED,
 ADVICE (SECOND_WRITER, "another program is writing to the volume",
         "end that program, and open the volume again")
 
+/* With `write-back=yes`, other clients, snapshots and resizes wait for the
+ * proxy of the writing program. If that host is switched off, they continue
+ * after some seconds. If only its proxy has ended, they wait for up to a minute.
+ */
+ADVICE (BACKLOG,
+        "the holder's proxy may have answered writes that are not stored yet",
+        "run duetctl health on the holder's host, and try again")
+
 /* If the other host still runs, the copies can diverge. **Lost** in that case:
  * the writes of one host.
  */

@@ -49,6 +49,7 @@
 #include "core/state/conns.h"
 #include "core/state/disk.h"
 #include "core/state/etcd-key.h"
+#include "core/state/grant.h"
 #include "core/state/holder.h"
 #include "core/state/reboot.h"
 #include "core/state/reconnect.h"
@@ -407,6 +408,9 @@ open_unless_rollback (struct core *core, struct conn *conn)
   if (reason == REASON_NONE || !core_may_serve (core))
     answer = open_try (core, conn);
   if (reason == REASON_NONE && answer.verdict == OPEN_YES &&
+      grant_delays (core, &conn->open))
+    return ANSWER (OPEN_WAIT, REASON_BACKLOG);
+  if (reason == REASON_NONE && answer.verdict == OPEN_YES &&
       !admit (core, conn))
     return ANSWER (OPEN_WAIT, REASON_HOLDER_SAVING);
   return reason != REASON_NONE && answer.verdict == OPEN_YES
@@ -417,8 +421,9 @@ open_unless_rollback (struct core *core, struct conn *conn)
 static void
 accept_conn (struct core *core, uint32_t slot)
 {
-  const struct conn *conn = &core->conns.list[slot];
+  struct conn *conn = conns_get (core, slot);
 
+  conn->is_granted = grant_on_accept (core, &conn->open);
   holder_note_accepted (core, conn);
   conns_accept (core, slot,
                 conn->rival != EXPORT_RIVAL_NONE ? conn->rival

@@ -18,6 +18,7 @@
 #include "core/state/conns.h"
 #include "core/state/disk.h"
 #include "core/state/drain.h"
+#include "core/state/grant.h"
 #include "core/state/holder.h"
 #include "core/state/link.h"
 #include "core/state/peering.h"
@@ -331,6 +332,30 @@ start_local (struct core *core, uint32_t slot)
     (r->changes.length > 0 && !core_uses_flush (core));
 }
 
+/* With a grant, a flush also covers the earlier writes of its connection that
+ * are not answered yet.  So it follows their frames and their local I/O, but
+ * does not wait for the peer's acknowledgement.
+ */
+static bool
+follows_writes (const struct core *core, const struct request *flush)
+{
+  const struct conn *conn = &core->conns.list[flush->conn];
+
+  if (flush->kind != REQ_FLUSH || !conn->is_granted || conn->writes == 0)
+    return false;
+  for (unsigned state = R_HELD; state < R_STATES; state++)
+    for (uint32_t slot = core->requests.lists[state].head; slot != NO_SLOT;
+         slot = core->requests.list[slot].next) {
+      const struct request *r = &core->requests.list[slot];
+
+      if (r->kind == REQ_WRITE && r->conn == flush->conn &&
+          r->number < flush->number &&
+          (state != R_RUNNING || r->local_busy || r->redo))
+        return true;
+    }
+  return false;
+}
+
 /* Carries out a READY request, unless it has to wait. */
 static void
 carry_out (struct core *core, uint32_t slot, bool hold_writes)
@@ -344,6 +369,8 @@ carry_out (struct core *core, uint32_t slot, bool hold_writes)
     return;
   }
   r->peer_needed = false;
+  if (follows_writes (core, r))
+    return;
   if (is_write (r) && (hold_writes || !replicate (core, slot)))
     return;
   if (r->flushes)
@@ -383,6 +410,7 @@ client_requests_on_request (struct core *core, const struct core_event *event)
     .flushes = core_uses_flush (core) &&
       (event->request.kind == REQ_FLUSH || event->request.fua),
     .conn = event->request.conn,
+    .number = ++own (core)->arrivals,
     .offset = event->request.offset,
     .length = event->request.length,
     .holes = event->request.holes,
@@ -658,6 +686,7 @@ client_requests_acquire (struct core *core, struct conn *conn)
     return false;
   holder_take (core, &next);
   writer_on_holder (core, &conn->open);
+  grant_on_holder (core, &conn->open);
   return false;
 }
 
@@ -761,7 +790,8 @@ defer (struct core *core, uint32_t slot)
   const struct conn *conn = &core->conns.list[index];
 
   if (conn->state == CONN_OPEN && !conn->is_refused &&
-      writer_rival (core, conn) == EXPORT_RIVAL_NONE)
+      writer_rival (core, conn) == EXPORT_RIVAL_NONE &&
+      !grant_delays (core, &conn->open))
     return false;
   if (!conn->open.proxied) {
     move_to (core, slot, R_DEFERRED);

@@ -61,6 +61,7 @@ struct request {
    */
   uint64_t local_ms;
   uint32_t conn;
+  uint64_t number; /* in the order of arrival */
   uint64_t offset;
   uint64_t length;
   struct core_hole_edges holes;
@@ -84,6 +85,7 @@ struct requests {
   struct request list[CORE_REQUESTS_MAX];
   struct request_list lists[R_STATES];
   uint32_t used, writes;
+  uint64_t arrivals;
   uint32_t local;    /* requests whose local I/O is in progress */
   uint64_t local_ms; /* none of those I/Os began before this time */
   bool were_served;  /* core_may_serve at the end of the last core_step */

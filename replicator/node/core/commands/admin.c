@@ -24,6 +24,7 @@
 #include "core/state/conns.h"
 #include "core/state/disk.h"
 #include "core/state/etcd-key.h"
+#include "core/state/grant.h"
 #include "core/state/link.h"
 #include "core/state/overruled.h"
 #include "core/state/peering.h"
@@ -739,6 +740,15 @@ admin_on_command (struct core *core, const struct core_event *event)
   };
 }
 
+static void
+advance_resize (struct core *core)
+{
+  if (!role_is_serving (core) || !grant_is_pending (core))
+    admin_reply_result (core, resize_begin (core, &core->admin.command));
+  else if (core->now_ms >= core->admin.deadline_ms)
+    admin_reply_result (core, REASON_BACKLOG);
+}
+
 void
 admin_advance (struct core *core)
 {
@@ -761,9 +771,7 @@ admin_advance (struct core *core)
   case ADMIN_PAUSE: advance_pause (core); break;
   case ADMIN_RESUME: admin_reply_result (core, resume (core)); break;
   case ADMIN_RESYNC: advance_resync (core); break;
-  case ADMIN_RESIZE:
-    admin_reply_result (core, resize_begin (core, &core->admin.command));
-    break;
+  case ADMIN_RESIZE: advance_resize (core); break;
   case ADMIN_SNAPSHOT: advance_snapshot (core); break;
   case ADMIN_SAVE:
     record_save_again (core);

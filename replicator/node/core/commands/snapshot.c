@@ -50,6 +50,7 @@
 #include "core/state/action.h"
 #include "core/state/admin-reply.h"
 #include "core/state/disk.h"
+#include "core/state/grant.h"
 #include "core/state/link.h"
 #include "core/state/overruled.h"
 #include "core/state/peering.h"
@@ -342,6 +343,8 @@ create_wait_reason (const struct core *core)
     return REASON_NOT_SERVING;
   if (core->peering.relation == REL_SYNC && core->resync.phase != SYNC_OFF)
     return REASON_RECONCILING;
+  if (grant_is_pending (core))
+    return REASON_BACKLOG;
   return role_wait_reason (core);
 }
 
@@ -372,7 +375,8 @@ static uint64_t
 give_up_at (const struct core *core)
 {
   return core->snapshot.phase == SNAPSHOT_WAITING && !is_linked (core) &&
-      record_is_saved (core) && disk_is_synced (core)
+      record_is_saved (core) && disk_is_synced (core) &&
+      wait_reason (core) != REASON_BACKLOG
     ? core->snapshot.began_ms + core->config.dead_ms + CORE_RETRY_MS / 2
     : core->snapshot.deadline_ms;
 }

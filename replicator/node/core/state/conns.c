@@ -59,6 +59,7 @@ conns_accept (struct core *core, uint32_t slot, enum export_rival rival)
 
   action->frame.gen = gen_current (&core->record);
   action->first = rival;
+  action->granted = conn->is_granted;
   if (conn->open.proxied)
     action->seq = conn->turn;
   conn->state = CONN_OPEN;
@@ -94,8 +95,11 @@ conns_end (struct core *core, uint32_t slot)
 
   if (conn->state != CONN_OPEN)
     return;
+  struct core_action *action = action_emit (core, ACT_CONN_ENDED);
+
   conn->state = CONN_ENDED;
-  action_emit (core, ACT_CONN_ENDED)->slot = slot;
+  action->slot = slot;
+  action->granted = conn->is_granted && conn->requests == 0;
 }
 
 void

@@ -36,6 +36,7 @@ struct conn {
    */
   uint64_t known;
   enum export_rival rival; /* has kept the client from taking the volume */
+  bool is_granted;         /* its proxy may answer writes early (grant.c) */
   /* With clients=one, for a client without a proxy (writer.c): */
   bool wrote;          /* its process or address is the holder's writer */
   bool is_refused;     /* its writes fail, because another writer was running */

@@ -99,7 +99,9 @@ writer_on_write (struct core *core, struct conn *conn)
 void
 writer_on_request (struct core *core, const struct conn *conn)
 {
-  if (is_writing_session (core, conn))
+  /* The recall of a grant ends a session whose proxy is running. */
+  if (is_writing_session (core, conn) ||
+      (conn->is_granted && is_holders (core, &conn->open)))
     hear (core);
 }
 
@@ -160,6 +162,30 @@ is_rival_connected (const struct core *core, const struct conn *conn)
   return false;
 }
 
+static bool
+has_fallen_silent (const struct core *core)
+{
+  const struct writer *writer = &core->writer;
+
+  return writer->is_known && !writer->is_paused &&
+    core->now_ms >= writer->until_ms;
+}
+
+/* May the holder's proxy still send writes?  A slow disk is no silence. */
+bool
+writer_may_run (const struct core *core)
+{
+  const struct conn *conn = core->conns.list;
+
+  if (!has_fallen_silent (core))
+    return true;
+  for (; conn < core->conns.list + CORE_CONNS_MAX; conn++)
+    if (conn->requests > 0 && conn->open.writing &&
+        is_holders (core, &conn->open))
+      return true;
+  return false;
+}
+
 /* Returns what keeps the client of CONN from writing. */
 enum export_rival
 writer_rival (const struct core *core, const struct conn *conn)
@@ -176,9 +202,7 @@ writer_rival (const struct core *core, const struct conn *conn)
     return EXPORT_RIVAL_NONE;
   if (is_rival_connected (core, conn))
     return EXPORT_RIVAL_RUNS;
-  if (is_holder ||
-      (writer->is_known && !writer->is_paused &&
-       core->now_ms >= writer->until_ms))
+  if (is_holder || has_fallen_silent (core))
     return EXPORT_RIVAL_NONE;
   return writer->heard_ms != 0 && core->now_ms < writer->heard_ms + ANSWER_MS
     ? EXPORT_RIVAL_RUNS
