@@ -18,8 +18,10 @@ def connect(uri, source=None):
     else:
         h.connect_socket(socket.create_connection(
             ("127.0.0.1", int(uri)), source_address=(source, 0)).detach())
+def write(block, text, flags=0):
+    h.pwrite(text.encode().ljust(4096), block * 4096, flags)
 def put(block, text):
-    h.pwrite(text.encode().ljust(4096), block * 4096)
+    write(block, text)
     h.flush()
 def get(block):
     return h.pread(4096, block * 4096).decode().strip("\0 ") or "zeros"
