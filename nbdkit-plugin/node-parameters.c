@@ -151,9 +151,6 @@ complete (struct node_options *options, char error[OPTION_ERROR])
   wrong = check_required (config);
   if (wrong == NULL)
     wrong = check_etcd_options (config);
-  if (wrong == NULL && config->core.write_back &&
-      config->core.clients != CLIENTS_ONE)
-    wrong = "write-back=yes needs clients=one";
   if (wrong != NULL) {
     snprintf (error, OPTION_ERROR, "%s", wrong);
     return -1;

@@ -285,6 +285,7 @@ int run_rebalance_pause (const struct command_line *line);
 int run_rebalance_cancel (const struct command_line *line);
 int run_teardown (const struct command_line *line);
 int run_apply (const struct command_line *line);
+int run_set (const struct command_line *line);
 /* The same, but new addresses of a cluster are applied as by "host add". */
 int run_apply_to_hosts (const struct command_line *line);
 int run_finish (const struct command_line *line);

@@ -4,7 +4,7 @@
  *
  *   load.c         reads pair.conf and the keys
  *   execute.c      the order of its work
- *   edit.c         a new text for pair.conf, also for setup, witness and pool
+ *   edit.c         a new text for pair.conf or VOLUME.conf
  *   survey.c       how one host differs from pair.conf
  *   plan.c         shows these differences, or refuses them
  *   converge.c     the order of the steps for one volume
@@ -44,6 +44,10 @@ struct apply {
   /* The volumes whose only copy the user has confirmed, as keys. */
   json_t *confirmed;
   const char *key_name; /* name of the new keys; NULL: the keys stay */
+  /* For "duetctl set": the only volume of the command, and the line that its
+   * VOLUME.conf gets.  Otherwise NULL.
+   */
+  const char *volume, *setting;
   /* The stored text of pair.conf, if the command replaces it; else NULL. */
   json_t *old_pair;
   bool changes_witness; /* unused witnesses are removed at the end */
@@ -88,7 +92,8 @@ struct apply_task {
   const char *pair; /* the next pair.conf */
   json_t *old_pair; /* as in struct apply, like the next three */
   json_t *confirmed;
-  const char *key_name; /* may be NULL */
+  const char *key_name; /* may be NULL, like the next two */
+  const char *volume, *setting;
   bool changes_witness;
   const char *witness; /* the id of the instance that is being installed */
 };
@@ -130,6 +135,11 @@ int apply_finish_witness (const char *name);
  */
 char *edit_pair (const struct volume_conf *pair, const char *text,
                  const char *const lines[CONF_LINES_MAX]);
+/* Returns the TEXT of CONF with the line SETTING in place of those with its
+ * key.  "KEY=" only removes them.  The caller frees the result.
+ */
+char *edit_setting (const struct volume_conf *conf, const char *text,
+                    const char *setting);
 /* Parses TEXT as pair.conf.  Returns NULL after printing an error. */
 struct volume_conf *edit_parse (const char *text);
 
@@ -149,7 +159,8 @@ struct volume_conf *edit_parse (const char *text);
  *
  *   text         the VOLUME.conf that it should have
  *   hosts        in a cluster, the names of its hosts
- *   converts     the file has another text now
+ *   converts     the file has another text now, because it is complete
+ *   edits        the same, because of the "setting" in REQUEST
  *   own          its settings that differ from pair.conf
  *   has_copy     the metadata exists, and belongs to a volume
  *   id           the id of that volume
@@ -209,6 +220,8 @@ enum converge_result {
   CONVERGE_FAILED,   /* a step has failed, and may fail for other volumes too */
 };
 
+/* Can two nodes not connect if they differ in this KEY=VALUE? */
+bool converge_needs_both (const char *setting);
 /* Locks the volume NAME, makes it match pair.conf on both hosts, and waits for
  * two copies.  Prints an error unless the result is CONVERGE_DONE.
  */

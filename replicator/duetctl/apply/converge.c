@@ -201,8 +201,7 @@ wait_in_sync (const struct work *work)
 /* --------------------------------------------------------------- restarts */
 
 bool
-converge_stops_both (const struct apply *apply,
-                     const struct apply_volume *volume)
+converge_needs_both (const char *setting)
 {
   static const char *const keys[] = {
     "listen=", "peer=",       "nbd-listen=", "nbd-port=", "tls-",
@@ -210,12 +209,23 @@ converge_stops_both (const struct apply *apply,
     "grace=",  "durability=", "clients=",
   };
 
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+    if (strncmp (setting, keys[i], strlen (keys[i])) == 0)
+      return true;
+  return false;
+}
+
+bool
+converge_stops_both (const struct apply *apply,
+                     const struct apply_volume *volume)
+{
   for (int node = 0; node < CONF_NODES; node++) {
     if (surveyed_volume (volume->entries[node]).has_old_keys &&
         apply->key_name == NULL)
       return true;
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-      if (survey_changes (volume->entries[node], keys[i]))
+    object_foreach (setting, is_new,
+                    surveyed_volume (volume->entries[node]).node)
+      if (converge_needs_both (setting))
         return true;
   }
   return false;
@@ -341,13 +351,14 @@ restart_in_turn (const struct work *work)
 
 /* ------------------------------------------------------------- the volume */
 
-/* Converts a complete VOLUME.conf, and copies a missing one. */
+/* Converts or edits a VOLUME.conf, and copies a missing one. */
 static bool
 store_conf (const struct work *work, int node)
 {
   const json_t *volume = work->volume.entries[node];
 
-  if (volume != NULL && !surveyed_volume (volume).converts)
+  if (volume != NULL && !surveyed_volume (volume).converts &&
+      !surveyed_volume (volume).edits)
     return true;
   if (volume == NULL)
     volume = work->volume.entries[peer_of (node)];

@@ -107,7 +107,9 @@ carry_out (struct apply *apply)
   if (done && apply->changes_witness)
     done = leave_previous_etcd (apply, names);
   json_auto_t *present = plan_volumes (apply);
-  if (done)
+  if (done && apply->volume != NULL)
+    printf ("%s has the new setting.\n", apply->volume);
+  else if (done)
     printf (conf_is_cluster (apply->pair)
               ? "All hosts match %s.  Volumes: %zu.\n"
               : "Both hosts match %s.  Volumes in sync: %zu.\n",
@@ -164,10 +166,11 @@ static bool
 write_task (const struct apply *apply)
 {
   json_auto_t *task = json_pack (
-    "{s:s, s:O, s:O, s:s*, s:O*, s:b}", "peer_via", apply->peer_via, "pair",
-    json_object_get (apply->files, apply->pair->path), "confirmed",
+    "{s:s, s:O, s:O, s:s*, s:O*, s:b, s:s*, s:s*}", "peer_via", apply->peer_via,
+    "pair", json_object_get (apply->files, apply->pair->path), "confirmed",
     apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
-    "changes_witness", apply->changes_witness);
+    "changes_witness", apply->changes_witness, "volume", apply->volume,
+    "setting", apply->setting);
 
   return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 }

@@ -74,6 +74,8 @@ apply_parse_task (const json_t *task)
     .old_pair = json_object_get (task, "old_pair"),
     .confirmed = json_object_get (task, "confirmed"),
     .key_name = string_at (task, "key_name"),
+    .volume = string_at (task, "volume"),
+    .setting = string_at (task, "setting"),
     .changes_witness = is_true (task, "changes_witness"),
     .witness = text_at (task, "witness"),
   };

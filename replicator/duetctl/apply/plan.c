@@ -129,9 +129,35 @@ check_host (const struct apply *apply, const struct apply_host *host)
   return check_task (apply, host);
 }
 
+/* "duetctl set" must not do any other work of "duetctl apply". */
+static bool
+check_setting (const struct apply *apply)
+{
+  bool is_found = false;
+
+  apply_foreach (host, apply) {
+    const json_t *entry = survey_volume (host->survey, apply->volume);
+    const char *why = json_object_size (surveyed_host (host->survey).files) > 0
+      ? "pair.conf or a key differs there: run duetctl apply first"
+      : surveyed_volume (entry).converts
+      ? "it does not inherit from pair.conf: run duetctl apply first"
+      : surveyed_volume (entry).skipped;
+
+    if (why != NULL)
+      return fail_with (false, "%s on %s: %s.", apply->volume, host->node->name,
+                        why);
+    is_found |= entry != NULL;
+  }
+  return is_found ||
+    fail_with (false, "there is no volume %s.  See: duetctl list",
+               apply->volume);
+}
+
 bool
 plan_check (const struct apply *apply)
 {
+  if (apply->volume != NULL && !check_setting (apply))
+    return false;
   apply_foreach (host, apply) {
     object_foreach (name, entry, volumes_of (host)) {
       struct apply_volume volume = survey_find_nodes (apply, name);
@@ -192,6 +218,7 @@ static bool
 show_steps (const char *host, const char *name, const json_t *volume)
 {
   bool converts = surveyed_volume (volume).converts;
+  bool edits = surveyed_volume (volume).edits;
   bool starts = !surveyed_volume (volume).runs;
   bool restarts = survey_needs_restart (volume);
   bool reloads = json_object_size (surveyed_volume (volume).proxy) > 0;
@@ -199,6 +226,8 @@ show_steps (const char *host, const char *name, const json_t *volume)
   if (converts)
     printf ("%s: on %s, remove the shared settings from %s.conf\n", name, host,
             name);
+  if (edits)
+    printf ("%s: on %s, change %s.conf\n", name, host, name);
   if (starts)
     printf ("%s: on %s, %sstart the node\n", name, host,
             volume == NULL ? "add the volume and " : "");
@@ -211,7 +240,7 @@ show_steps (const char *host, const char *name, const json_t *volume)
   }
   if (reloads)
     printf ("%s: on %s, reload the proxy\n", name, host);
-  return converts || starts || restarts || reloads;
+  return converts || edits || starts || restarts || reloads;
 }
 
 static void

@@ -238,9 +238,10 @@ step_survey (struct apply *apply, const char *volume)
   /* Before the change begins, pair.conf still names the lost etcd. */
   bool etcd_moves = apply->has_new_addresses ||
     (apply->has_lost_etcd && !apply->change->has_begun);
-  json_auto_t *request = json_pack ("{s:s, s:O, s:s*, s:b}", "step", "survey",
-                                    "files", apply->files, "volume", volume,
-                                    "etcd_moves", etcd_moves);
+  json_auto_t *request = json_pack (
+    "{s:s, s:O, s:s*, s:s*, s:b}", "step", "survey", "files", apply->files,
+    "volume", volume != NULL ? volume : apply->volume, "setting",
+    apply->setting, "etcd_moves", etcd_moves);
 
   for (size_t i = 0; i < apply->host_count; i++) {
     struct apply_host *host = &apply->hosts[i];

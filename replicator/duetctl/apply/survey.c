@@ -21,6 +21,7 @@ struct wanted {
   struct volume_conf *pair;
   const char *pair_text;
   json_t *changed_files; /* their paths, as keys */
+  const char *setting;   /* for the surveyed volume, or NULL */
   bool etcd_moves;       /* the command tests the next etcd itself */
 };
 
@@ -293,9 +294,10 @@ describe_converted (const struct wanted *wanted, const char *name,
                     const struct volume_conf *now, const char *text)
 {
   char error[CONF_ERROR];
-  CLEANUP_FREE char *new = now->pair != NULL
-    ? strdup (text)
-    : inherit_convert (now, text, wanted->pair);
+  CLEANUP_FREE char *new = now->pair == NULL
+    ? inherit_convert (now, text, wanted->pair)
+    : wanted->setting != NULL ? edit_setting (now, text, wanted->setting)
+                              : strdup (text);
   CLEANUP_CONF struct volume_conf *conf = NULL;
   json_t *entry;
 
@@ -317,6 +319,8 @@ describe_converted (const struct wanted *wanted, const char *name,
     json_object_set_new (entry, "refused", survey_etcd_problem (conf));
   json_object_set_new (entry, "text", json_string (new));
   json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
+  if (now->pair != NULL && strcmp (new, text) != 0)
+    json_object_set_new (entry, "edits", json_true ());
   return entry;
 }
 
@@ -532,7 +536,7 @@ survey_host (const json_t *request)
   CLEANUP_FREE char *path = conf_path (PAIR_NAME);
   const char *text = format_get_text (files, path);
   CLEANUP_CONF struct volume_conf *pair = edit_parse (text);
-  struct wanted wanted = { pair, text, changed,
+  struct wanted wanted = { pair, text, changed, string_at (request, "setting"),
                            is_true (request, "etcd_moves") };
   const struct conf_node *node = pair != NULL ? check_host (&wanted) : NULL;
 

@@ -28,6 +28,7 @@ surveyed_volume (const json_t *volume)
     .id_text = text_at (volume, "id"),
     .id = id_at (volume, "id"),
     .is_examined = has_key (volume, "has_copy"),
+    .edits = is_true (volume, "edits"),
     .converts = is_true (volume, "converts"),
     .has_copy = is_true (volume, "has_copy"),
     .runs = is_true (volume, "runs"),

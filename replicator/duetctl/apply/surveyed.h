@@ -20,7 +20,7 @@ struct surveyed_volume {
   const char *text, *id_text;    /* "" if they are missing */
   uint64_t id;
   bool is_examined; /* it is neither skipped nor refused */
-  bool converts, has_copy, runs, has_old_keys;
+  bool converts, edits, has_copy, runs, has_old_keys;
   json_t *hosts, *own, *node, *proxy, *status;
 };
 

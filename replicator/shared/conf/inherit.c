@@ -94,8 +94,8 @@ inherit_is_for_hosts (const char *key)
   return is_listed (key, keys);
 }
 
-static bool
-is_inherited (const char *key)
+bool
+inherit_is_inherited (const char *key)
 {
   return !inherit_is_for_new_volumes (key) && !is_for_one_volume (key) &&
     !inherit_is_for_hosts (key);
@@ -207,7 +207,7 @@ inherit_lines (struct volume_conf *conf)
     const struct conf_line *line = &pair->lines[i];
     const struct conf_line *first = conf_find (conf, line->key);
 
-    if (!is_inherited (line->key) ||
+    if (!inherit_is_inherited (line->key) ||
         (is_single && inherit_is_for_arbiter (line)) ||
         (first != NULL && first->path == conf->path))
       continue;
@@ -274,7 +274,7 @@ is_replaced (const struct volume_conf *conf, const struct volume_conf *pair,
   static const char *const shared[] = { "node", "tls-", "nbd-tls-", "arbiter",
                                         "etcd" };
 
-  if (!is_inherited (key) || conf_find (pair, key) == NULL)
+  if (!inherit_is_inherited (key) || conf_find (pair, key) == NULL)
     return false;
   for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
     if (begins_with (key, shared[i]))

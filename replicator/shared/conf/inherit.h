@@ -35,6 +35,8 @@ bool inherit_is_for_arbiter (const struct conf_line *line);
 bool inherit_is_for_new_volumes (const char *key);
 /* No node reads such a KEY, so no volume inherits it, and none restarts. */
 bool inherit_is_for_hosts (const char *key);
+/* Does a volume take KEY from pair.conf, unless its own file has it? */
+bool inherit_is_inherited (const char *key);
 /* Returns the first line of CONF's own file that cannot work there, or NULL.
  * *PLACE then says where it belongs.  Nodes start with such a line, because
  * earlier releases have accepted it.

@@ -187,6 +187,9 @@ static bool
 has_needed (const struct option_table *table, const void *target,
             const char *needed)
 {
+  if (needed == NULL)
+    return true;
+
   char name[NAME_SIZE], why[OPTION_ERROR];
   const char *value = strchr (needed, '=');
   const struct conf_option *option;
@@ -207,13 +210,17 @@ options_complete (const struct option_table *table, void *target,
   for (size_t i = 0; i < table->count; i++) {
     const struct conf_option *option = &table->options[i];
     bool given = is_set (option, target);
+    const char *missing = !has_needed (table, target, option->needs)
+      ? option->needs
+      : !has_needed (table, target, option->also_needs) ? option->also_needs
+                                                        : NULL;
 
-    if (option->needs != NULL && !has_needed (table, target, option->needs)) {
+    if (missing != NULL) {
       if (!given)
         continue;
       snprintf (error, OPTION_ERROR, "%s=%s needs %s%s", option->name,
-                option->type == TYPE_YES_NO ? "yes" : "", option->needs,
-                strchr (option->needs, '=') == NULL ? "=" : "");
+                option->type == TYPE_YES_NO ? "yes" : "", missing,
+                strchr (missing, '=') == NULL ? "=" : "");
       return -1;
     }
     if (!given && option->initial != NULL && option->type != TYPE_WORD &&

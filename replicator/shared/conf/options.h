@@ -49,8 +49,8 @@ struct conf_option {
   /* Value to show in error messages if the option has no default. */
   const char *example;
   const char *placeholder; /* value in --help; NULL: depends on the type */
-  /* Another option that this one requires: "http" or "arbiter=etcd". */
-  const char *needs;
+  /* Other options that this one requires, such as "http" or "arbiter=etcd". */
+  const char *needs, *also_needs;
   const char *help; /* one line, without the default */
 };
 

@@ -93,6 +93,7 @@ add_parameters (struct command *command, const struct volume_conf *conf,
 
   if (values == NULL)
     abort ();
+  options_begin (table, values);
   for (size_t i = 0; i < conf->count; i++) {
     const struct conf_line *line = &conf->lines[i];
 

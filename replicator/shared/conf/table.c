@@ -120,7 +120,7 @@ static const struct conf_option node_options[] = {
     .max = HOUR_MS, .initial = "5s", .needs = "durability=flush",
     .help = "Longest time until a write is durable" },
   { "write-back", TYPE_YES_NO, NODE (config.core.write_back),
-    .needs = "durability=flush",
+    .needs = "durability=flush", .also_needs = "clients=one",
     .help = "The proxy answers writes from its memory" },
   { "arbiter", TYPE_WORD, NODE (config.core.arbiter),
     .words = { [ARBITER_CLIENT] = "client", [ARBITER_ETCD] = "etcd" },
