@@ -3,7 +3,8 @@
 
 Both have two copies, one in each namespace, in files on the same disk.  The
 client and Ceph's monitor run on a.  Ceph has its defaults, but neither
-authentication nor a manager.  duet has the settings of the setup, with TLS.
+authentication nor a manager.  duet has the settings of the setup, with TLS,
+and with write-back=yes if the client has cache=writeback.
 """
 
 import contextlib
@@ -145,26 +146,22 @@ def measure(bench: Any, link: lines.Namespaces, is_delayed: bool,
     """Adds the columns for LINK to RESULTS."""
     data = bench.scale.area // 4 if is_delayed else 2 * bench.scale.area
     hosts.write_key(bench.tools)
-    volume = hosts.Volume(link, bench.tools, 'duet', data * disk.SPARSE,
-                          'flush')
-    volume.parameters.append('cache=none')
-    with (volume.start().guest('a') as uri,
-          contextlib.closing(Ceph(link, bench.tools, volume.size)) as ceph):
-        bench.meter.load(uri, rw='write', count=1, area=data)
-        volume.await_primary('a')
-        targets = {'ceph': ceph.target(), 'duet': disk.nbd_target(
-            uri.partition('socket=')[2],
-            [volume.path(node, 'img') for node in 'ab'],
-            [*volume.nodes.values(), *volume.proxy_servers])}
-        for target in targets.values():
+    with (disk.duet_target(bench, link, data) as duet,
+          disk.duet_target(bench, link, data, write_back=True) as duet_cached,
+          contextlib.closing(
+              Ceph(link, bench.tools, data * disk.SPARSE)) as ceph):
+        targets = {'ceph': ceph.target(), 'duet': duet}
+        for target in *targets.values(), duet_cached:
             with link.inside('a'):
                 disk.qemu_seconds(disk.FILL, target, data, 0)
             disk.empty_caches(target.files)
         for index, (column, (has_delay, cache)) in enumerate(COLUMNS.items()):
             if has_delay != is_delayed:
                 continue
-            cached = {name: target._replace(cache=cache)
-                      for name, target in targets.items()}
+            cached = {
+                'ceph': targets['ceph']._replace(cache=cache),
+                'duet': (duet_cached if cache == 'writeback'
+                         else duet)._replace(cache=cache)}
             for key in DELAYED_JOBS if is_delayed else JOBS:
                 bench.say(f'ceph: {column}: {disk.JOBS[key].label}')
                 results['jobs'][key][column] = measure_job(

@@ -7,6 +7,7 @@ with io_uring and O_DIRECT, as on Proxmox VE.  qemu-storage-daemon serves
 another such file, and so shows the cost of NBD without a second copy.
 """
 
+import contextlib
 import json
 import os
 import re
@@ -15,10 +16,11 @@ import socket
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 import hosts
+import lines
 from measure import ratios
 from servers import Failure, Server, Tools
 
@@ -26,7 +28,8 @@ KIB, MIB = 1 << 10, 1 << 20
 SPARSE = 128  # the volume is this many times as large as its data
 # A prime number of blocks, so that a scattered job uses no block twice.
 STEP = 100_003 * 4 * KIB
-SERVERS = {'daemon': 'qemu-storage-daemon', 'duet': 'duet'}
+SERVERS = {'daemon': 'qemu-storage-daemon', 'duet': 'duet',
+           'write-back': 'duet with write-back'}
 HEAD = ['job', 'local disk, requests/s', *SERVERS.values(),
         'processor time of a request, µs']
 Results = dict[str, Any]
@@ -40,6 +43,7 @@ class Job(NamedTuple):
     share: float    # the job's bytes, as a part of the data
     flush_after: int = 0  # so many writes
     area: str = 'data'    # or new, or volume
+    in_sequence: bool = False
 
 
 JOBS = {
@@ -47,14 +51,19 @@ JOBS = {
     'read-16': Job('4 KiB reads, depth 16', 'read', 4 * KIB, 16, 1 / 8),
     'read-1m': Job('1 MiB reads, depth 4', 'read', MIB, 4, 1),
     'mixed': Job('4 KiB, 70 % reads, depth 16', 'mixed', 4 * KIB, 16, 1 / 16),
-    'write-1': Job('4 KiB writes, depth 1', 'write', 4 * KIB, 1, 1 / 64),
+    'write-1': Job('4 KiB writes, depth 1, a flush after each 256', 'write',
+                   4 * KIB, 1, 1 / 32, 256),
+    'sequence': Job('the same in sequence', 'write', 4 * KIB, 1, 1 / 32, 256,
+                    in_sequence=True),
+    'commit-8': Job('4 KiB writes, depth 1, a flush after each 8', 'write',
+                    4 * KIB, 1, 1 / 128, 8),
     'write-16': Job('4 KiB writes, depth 16, a flush after each 256', 'write',
                     4 * KIB, 16, 1 / 16, 256),
     'commit': Job('a 4 KiB write and a flush', 'write', 4 * KIB, 1, 1 / 256, 1),
     'new': Job('1 MiB writes to new space, depth 4, a flush after each 16',
                'write', MIB, 4, 1 / 4, 16, 'new'),
-    'scattered': Job('4 KiB writes all over the volume, depth 1', 'write',
-                     4 * KIB, 1, 1 / 128, area='volume'),
+    'scattered': Job('4 KiB writes all over the volume, depth 1, a flush after '
+                     'each 256', 'write', 4 * KIB, 1, 1 / 128, 256, 'volume'),
 }
 FILL = Job('the data', 'write', MIB, 4, 1, 16)
 
@@ -71,6 +80,22 @@ def nbd_target(path: str, files: list[str], servers: list[Server]) -> Target:
     return Target({'driver': 'nbd', 'server.type': 'unix', 'server.path': path},
                   ['ioengine=nbd', f'uri=nbd+unix:///?socket={path}'], files,
                   [server.process.pid for server in servers])
+
+
+@contextlib.contextmanager
+def duet_target(bench: Any, link: lines.Namespaces, data: int,
+                write_back: bool = False) -> Iterator[Target]:
+    """Starts a volume with the settings of the setup, and a guest on a."""
+    volume = hosts.Volume(link, bench.tools, 'cached' if write_back else 'duet',
+                          data * SPARSE, 'flush')
+    volume.parameters += ['cache=none', *['write-back=yes'] * write_back]
+    with volume.start().guest('a') as uri:
+        # The first write makes the guest's host the primary.
+        bench.meter.load(uri, rw='write', count=1, area=data)
+        volume.await_primary('a')
+        yield nbd_target(uri.partition('socket=')[2],
+                         [volume.path(node, 'img') for node in 'ab'],
+                         [*volume.nodes.values(), *volume.proxy_servers])
 
 
 def local_target(tools: Tools, size: int) -> Target:
@@ -111,7 +136,7 @@ def qemu_seconds(job: Job, target: Target, data: int, turn: int) -> float:
     words = ['qemu-img', 'bench', '-f', 'raw', '-t', target.cache,
              '-s', str(job.size), '-d', str(job.depth),
              '-c', str(amount // job.size)]
-    if job.size < MIB:
+    if job.size < MIB and not job.in_sequence:
         length = data * (SPARSE if job.area == 'volume' else 1)
         words += ['-S', str(STEP),
                   '-o', str(turn * (amount // job.size) * STEP % length)]
@@ -166,7 +191,8 @@ def measure_once(job: Job, target: Target, data: int, turn: int) -> Results:
     return {'per_second': count / seconds, 'cpu_us': used_ns / count / 1e3}
 
 
-def measure(bench: Any, targets: dict[str, Target], data: int) -> Results:
+def measure(bench: Any, targets: dict[str, Target], data: int,
+            keys: Iterable[str] = JOBS) -> Results:
     """"jobs" is {job: {target: [figures of each round]}}."""
     names = list(targets)
     for target in targets.values():
@@ -176,7 +202,8 @@ def measure(bench: Any, targets: dict[str, Target], data: int) -> Results:
         'cached_bytes': max(map(cached_bytes, targets['duet'].files))}
     for target in targets.values():
         empty_caches(target.files)
-    for key, job in JOBS.items():
+    for key in keys:
+        job = JOBS[key]
         bench.say(f'disk: {job.label}')
         rounds: Results = {name: [] for name in names}
         results['jobs'][key] = rounds
@@ -198,20 +225,12 @@ def run(bench: Any) -> Results:
     data, tools = 8 * bench.scale.area, bench.tools
     cable = hosts.Cable(bench, is_limited=False)
     hosts.write_key(tools)
-    volume = hosts.Volume(cable, tools, 'disk', data * SPARSE, 'flush')
-    volume.parameters.append('cache=none')
-    with volume.start().guest('a') as uri:
-        # The first write makes the guest's host the primary.
-        bench.meter.load(uri, rw='write', count=1, area=data)
-        volume.await_primary('a')
+    with (duet_target(bench, cable, data) as duet,
+          duet_target(bench, cable, data, write_back=True) as cached):
         results = measure(bench, {
-            'local': local_target(tools, volume.size),
-            'daemon': daemon_target(tools, volume.size),
-            'duet': nbd_target(
-                uri.partition('socket=')[2],
-                [volume.path(node, 'img') for node in 'ab'],
-                [*volume.nodes.values(), *volume.proxy_servers]),
-        }, data)
+            'local': local_target(tools, data * SPARSE),
+            'daemon': daemon_target(tools, data * SPARSE),
+            'duet': duet, 'write-back': cached}, data)
     cable.close()
     bench.stop_all()
     return results
@@ -221,10 +240,11 @@ def figures(results: Results, job: str, name: str, field: str) -> list[float]:
     return [one[field] for one in results['jobs'][job][name]]
 
 
-def relative(results: Results, job: str, name: str) -> float:
-    """Returns the median rate of a server, relative to the local disk."""
+def relative(results: Results, job: str, name: str,
+             base: str = 'local') -> float:
+    """Returns the median rate of the target NAME, relative to BASE."""
     return float(ratios(figures(results, job, name, 'per_second'),
-                        figures(results, job, 'local', 'per_second'))['median'])
+                        figures(results, job, base, 'per_second'))['median'])
 
 
 def rows(results: Results) -> Iterator[list[str]]:
@@ -236,7 +256,7 @@ def rows(results: Results) -> Iterator[list[str]]:
     for key, job in JOBS.items():
         yield [job.label, median(key, 'local', 'per_second'),
                *(f'{relative(results, key, name):.2f}' for name in SERVERS),
-               ' and '.join(median(key, name, 'cpu_us') for name in SERVERS)]
+               ', '.join(median(key, name, 'cpu_us') for name in SERVERS)]
 
 
 def page_cache(results: Results) -> str:

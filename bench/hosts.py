@@ -125,7 +125,11 @@ class Volume(Pair):  # type: ignore[misc]
         client.connect_uri(uri)
         yield uri
         client.shutdown()
-        self.proxy_servers.pop().kill()
+        proxy = self.proxy_servers.pop()
+        # A killed proxy would leave its write ring in /dev/shm.
+        proxy.process.terminate()
+        proxy.process.wait()
+        proxy.kill()
 
     def use_on_a(self, bench: Any) -> 'Volume':
         """Starts both nodes, fills the volume, and makes a the primary."""

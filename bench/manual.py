@@ -33,6 +33,7 @@ import hosts
 import limits
 import power
 import snapshot_scale
+import write_back
 
 # The contents of results.json: the machine, and an entry for each part.
 Results = dict[str, Any]
@@ -41,7 +42,8 @@ TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('disk', 'limits', 'hosts', 'jobs', 'pauses', 'figures', 'growth',
          'idle', 'snapshots', 'snapshot_scale', 'mirror', 'drbd', 'commits',
-         'slow', 'cluster', 'harddisk', 'ceph', 'power', 'features')
+         'slow', 'cluster', 'harddisk', 'ceph', 'power', 'features',
+         'write_back')
 SSD_MS = '2'  # the flush time of a consumer SSD
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -49,7 +51,8 @@ BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
 WIDTH = 90
 MIB = 1 << 20
 # The jobs of disk.py that the README shows.
-README_JOBS = ('read-1', 'read-1m', 'write-1', 'scattered', 'commit')
+README_JOBS = ('read-1', 'read-1m', 'write-1', 'sequence', 'scattered',
+               'commit')
 
 # For each job of jobs.py that the page shows: its row, and its unit.
 JOBS = {
@@ -262,6 +265,11 @@ def versus_drbd(results: Results) -> str:
     return table(*drbd.table(results['drbd']))
 
 
+def gains_of_write_back(results: Results) -> str:
+    return (table(write_back.HEAD, write_back.rows(results['write_back']))
+            + '\n' + paragraph(write_back.summary(results['write_back'])))
+
+
 def versus_ceph(results: Results) -> str:
     return (table(ceph.HEAD, ceph.rows(results['ceph'])) + '\n'
             + paragraph(ceph.summary(results['ceph'])))
@@ -283,7 +291,7 @@ def summary_of_power_cuts(results: Results) -> str:
 
 def summary_of_disk(results: Results) -> str:
     """The README shows only this part, which has the settings of the setup."""
-    servers = ('duet', 'daemon')
+    servers = ('duet', 'write-back', 'daemon')
     return table(['job', *(disk.SERVERS[name] for name in servers)], (
         [disk.JOBS[job].label,
          *(f'{disk.relative(results["disk"], job, name):.2f}'
@@ -299,7 +307,7 @@ BLOCKS: dict[str, Callable[[Results], str]] = {
     'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'mirror': rounds_of_mirror, 'idle': idle,
     'cluster': four_hosts, 'hard disk': hard_disk, 'ceph': versus_ceph,
-    'features': costs_of_features,
+    'features': costs_of_features, 'write-back': gains_of_write_back,
     'power cuts': power_cuts, 'summary of power cuts': summary_of_power_cuts}
 
 

@@ -23,6 +23,7 @@ import reach
 import snapshot_scale
 import snapshots
 import volumes
+import write_back
 from jobs import DEPTHS, LABELS, job_list
 from measure import ratios
 
@@ -223,6 +224,14 @@ def disk_lines(results: dict) -> list[str]:
     return [*section('A guest on a real disk, with empty caches', disk.HEAD,
                      disk.rows(results['disk'])),
             '', disk.page_cache(results['disk'])]
+
+
+def write_back_lines(results: dict) -> list[str]:
+    if why := results['write_back'].get('skipped'):
+        return ['', f'Write-back: skipped: {why}']
+    return [*section('Write-back', write_back.HEAD,
+                     write_back.rows(results['write_back'])),
+            '', write_back.summary(results['write_back'])]
 
 
 def ceph_lines(results: dict) -> list[str]:
@@ -475,6 +484,7 @@ LINES = {'disk': disk_lines, 'limits': limits_lines, 'hosts': hosts_lines,
          'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
          'volumes': volumes_lines, 'cluster': cluster_lines,
          'harddisk': harddisk_lines, 'ceph': ceph_lines,
+         'write_back': write_back_lines,
          'power': power_lines, 'features': features_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}

@@ -8,7 +8,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 the folder of the data files, which must be on the disk that is meant;
 PARTS="disk limits hosts commits jobs pauses slow figures growth counts
 proxies processor lines idle snapshots snapshot_scale mirror volumes cluster
-power harddisk features ceph drbd" chooses.
+power harddisk features write_back ceph drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -50,6 +50,7 @@ import slow
 import snapshot_scale
 import snapshots
 import volumes
+import write_back
 from measure import Meter
 from servers import Failure, Tools, kill_all, wait_for
 
@@ -110,7 +111,7 @@ PARTS = {'disk': disk, 'limits': limits, 'hosts': hosts, 'commits': commits,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
          'mirror': mirror, 'volumes': volumes, 'cluster': cluster,
          'power': power, 'harddisk': harddisk, 'features': features,
-         'ceph': ceph, 'drbd': drbd}
+         'write_back': write_back, 'ceph': ceph, 'drbd': drbd}
 
 
 class Bench:

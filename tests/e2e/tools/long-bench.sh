@@ -38,10 +38,12 @@ wrong=$(jq -r '
     lines: (.lines | .skipped or (.lines | length == 1 and
       all (.[]; .p99_ms > 0 and .round_trip_ms > 10 and .write_p50_ms > 10 and
         all (.bytes_per_second[][]; . > 0)))),
-    disk: (.disk | .skipped or (([.jobs[][][]] | length == 27 and
+    disk: (.disk | .skipped or (([.jobs[][][]] | length == 44 and
       all (.per_second > 0)) and all (.jobs[].duet[]; .cpu_us > 0))),
     ceph: (.ceph | .skipped or (.memory_bytes.ceph * .memory_bytes.duet > 0 and
-      ([.jobs[][][][].per_second] | length == 40 and all (. > 0)))),
+      ([.jobs[][][][].per_second] | length == 48 and all (. > 0)))),
+    write_back: (.write_back | .skipped or
+      ([(.near, .delayed).jobs[][][].per_second] | length == 16 and all (. > 0))),
     power: (.power | .skipped or (.cuts | length == 3 and
       all (.backup_ms * .primary_ms > 0))),
     limits: (.limits | .skipped or
