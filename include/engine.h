@@ -451,6 +451,8 @@ struct engine_status {
   size_t path_count;
   enum core_arbiter arbiter;
   enum core_durability durability;
+  bool write_back;
+  bool is_granted; /* the holder's proxy may answer writes early now */
   char arbiter_reason[ETCD_REASON_MAX]; /* why etcd does not answer, or "" */
   bool arbiter_writable;                /* etcd would accept a write */
   struct engine_stats requests[ENGINE_KINDS];

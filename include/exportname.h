@@ -215,6 +215,8 @@ void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 #define EXPORTNAME_EXIT     "duet/exit"
 /* Asks a proxy whether requests wait too long.  If so, why= has the problem. */
 #define EXPORTNAME_STALLS   "duet/stalls"
+/* The same for writes with an early answer that fail, or were lost. */
+#define EXPORTNAME_UNSTORED "duet/unstored"
 /* Asks a proxy for its totals.  why= has numbers with commas between them: the
  * count, the bytes and the microseconds of reads, of writes and of flushes, and
  * the microseconds since an answer was due.

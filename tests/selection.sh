@@ -24,7 +24,7 @@ affected='
   replicator/duetctl/volume/*    volumes/* */test-cluster-volumes*
   replicator/duetctl/witness/*   etcd/* cluster/*
   replicator/node/*              local/* */test-hosts.*
-  replicator/proxy/*             local/* proxy/* */test-hosts.*
+  replicator/proxy/*             local/* proxy/* write-back/* */test-hosts.*
   replicator/shared/format/*     local/* */test-hosts.*
   replicator/shared/health/*     monitoring/* */test-health* */*-cluster-vol*
   replicator/proxmox/*           proxmox/* */test-cluster-proxmox*

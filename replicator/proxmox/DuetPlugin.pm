@@ -339,20 +339,30 @@ sub disk($scfg, $volname) {
 
 sub volume($scfg, $volname) { return disk($scfg, $volname)->{volume} }
 
-# Returns the guests that use DISK.  The number in its name is only its owner,
-# which counts if no guest has the disk yet.
-sub users_of($disk) {
+# Returns the lines for DISK in the configuration of each guest that has any.  A
+# pending change comes last.
+sub drives_of($disk) {
     my $storages = PVE::Storage::config()->{ids};
     my $ids = join('|', map { quotemeta } grep {
         $storages->{$_}->{type} eq type()
             && pool_of($storages->{$_}) eq $disk->{pool}
     } keys %$storages);
     my $line = qr/^(?!unused)\w+:\h*(?:(?:.*,)?(?:file|volume)=)?
-        (?:$ids):\Q$disk->{volname}\E(?:,|\h*$)/mx;
-    my @users = map { m!/(\d+)\.conf$! } grep {
-        any { (!/\A\[/ || /\A\[(pve:)?pending\]/i) && /$line/ }
-            split(/^(?=\[)/m, content_of($_) // '');
-    } glob('/etc/pve/nodes/*/{qemu-server,lxc}/*.conf');
+        (?:$ids):\Q$disk->{volname}\E(?:,.*|\h*$)/mx;
+    my %drives;
+    for my $path (glob('/etc/pve/nodes/*/{qemu-server,lxc}/*.conf')) {
+        my ($vmid) = $path =~ m!/(\d+)\.conf$! or next;
+        push @{ $drives{$vmid} }, $_ for map { /$line/g }
+            grep { !/\A\[/ || /\A\[(pve:)?pending\]/i }
+            split(/^(?=\[)/m, content_of($path) // '');
+    }
+    return \%drives;
+}
+
+# Returns the guests that use DISK.  The number in its name is only its owner,
+# which counts if no guest has the disk yet.
+sub users_of($disk) {
+    my @users = sort keys %{ drives_of($disk) };
     return @users ? @users : $disk->{vmid};
 }
 
@@ -575,6 +585,25 @@ sub clone_image($class, $scfg, $storeid, $base, $vmid, $snap = undef, @) {
 
 sub activate_storage($class, $storeid, $scfg, @) { return !!pool_hosts($scfg) }
 
+# A virtual machine's disk with cache=writeback gets write-back=yes, and any
+# other one follows pair.conf.  The change restarts the nodes in turn.
+sub follow_cache_mode($disk, $status) {
+    my @drives = grep { !/^(rootfs|mp\d+):/ }
+        map { $_->[-1] } values %{ drives_of($disk) } or return;
+    my $wants = all { /[,\h]cache=(writeback|unsafe)\b/ } @drives;
+    my $is_for_all = (content_of('/etc/duet/pair.conf') // '')
+        =~ /^\h*write-back\h*=\h*["']?yes/mi;
+    return if $is_for_all || !$wants == !$status->{write_back};
+    eval {
+        die "its copies are not in sync\n"
+            if ($status->{state} // '') !~ /^(primary|backup)$/;
+        duetctl('set', $disk->{volume}, 'write-back=' . ($wants ? 'yes' : ''),
+            '--yes', peer_via());
+        1;
+    } or warn "$disk->{volume}: write-back stays as it is until the next "
+        . "start: $@";
+}
+
 # A guest holds its disks from its start, so that only its host can continue if
 # the link breaks.  After a live migration, it holds them from its first write.
 # Any other activation leaves the holder alone.
@@ -596,6 +625,7 @@ sub activate_volume($class, $storeid, $scfg, $volname, $snap = undef, @) {
         cluster_state($disk), via_if_online());
     eval { undo_create_base($disk); 1 } or warn $@
         if $status->{snapshots}->{count};
+    follow_cache_mode($disk, $status);
     return 1;
 }
 

@@ -120,6 +120,8 @@ answer_health (const struct proxy_status *status, struct http_answer *answer)
                " requests wait, for %" PRIu64 " ms",
                strerror (status->state_error), status->inflight,
                status->pause_us / 1000);
+  else if (status->unstored_problem[0] != '\0')
+    http_line (answer, number, "%s", status->unstored_problem);
   else if (status->stall_problem[0] != '\0')
     http_line (answer, number, "%s", status->stall_problem);
   else if (status->live)

@@ -633,9 +633,6 @@ int write_back_refusal (const struct proxy *proxy,
                         const struct proxy_request *request);
 /* Must the copy of a new write be in the ring? */
 bool write_back_uses_ring (const struct proxy *proxy);
-/* Describes writes that fail or were lost.  Otherwise, TEXT becomes "". */
-void write_back_describe_problem (const struct proxy *proxy,
-                                  char text[EXPORTNAME_WHY_MAX]);
 
 /* --------------------------------------------------------- users.c */
 

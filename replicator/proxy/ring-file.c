@@ -15,6 +15,7 @@
 
 #include <xxhash.h>
 
+#include "conf/proxy-config.h"
 #include "ring-file.h"
 
 enum { STEP = 1 << 20 }; /* memory is allocated in such steps */
@@ -88,7 +89,8 @@ int
 ring_file_recover (struct ring_file *file, const char *state_path,
                    uint64_t client)
 {
-  snprintf (file->path, sizeof file->path, "/dev/shm/duetproxy-%016" PRIx64,
+  snprintf (file->path, sizeof file->path, PROXY_RING "%.200s-%016" PRIx64,
+            basename (state_path),
             XXH3_64bits_withSeed (state_path, strlen (state_path), client));
   if (is_strangers (file->path))
     return 0;

@@ -9,7 +9,7 @@
 #include "proxy/core/write-ring.h"
 
 struct ring_file {
-  char path[48];
+  char path[256];
   struct write_ring *ring; /* NULL: the file is not open */
   int fd;
   size_t size;

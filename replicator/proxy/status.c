@@ -75,9 +75,6 @@ proxy_stall_problem (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX])
   uint64_t now_ms = clock_ms ();
   char what[STALLS_TEXT];
 
-  write_back_describe_problem (proxy, text);
-  if (text[0] != '\0')
-    return;
   if (reader != NULL &&
       stalls_describe (&(struct stalls){ .slow_ms = proxy->stalls.slow_ms },
                        TAILQ_FIRST (&reader->requests)->began_us / 1000, now_ms,
@@ -171,9 +168,10 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
     : status->pause_us;
   status->stalls = proxy->stalls.count;
   proxy_stall_problem (proxy, status->stall_problem);
+  proxy_unstored_problem (proxy, status->unstored_problem);
   proxy_unlock (proxy);
   status->healthy = status->live && status->stall_problem[0] == '\0' &&
-    status->state_error == 0 &&
+    status->unstored_problem[0] == '\0' && status->state_error == 0 &&
     status->pause_us < proxy->config.timeout_ms * 1000;
   fill_requests (proxy, status);
 }
@@ -243,7 +241,7 @@ proxy_status_json (const struct proxy_status *status)
 {
   return json_pack (
     "{s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:o, s:o}, s:o, s:o, s:o,"
-    " s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o}",
+    " s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o}",
     "healthy", (int) status->healthy, "live", (int) status->live, "nodes",
     nodes_json (status), "state_problem",
     text_or_null_json (status->state_error != 0 ? strerror (status->state_error)
@@ -262,5 +260,6 @@ proxy_status_json (const struct proxy_status *status)
     number_json (status->longest_pause_us), "stall_problem",
     text_or_null_json (status->stall_problem), "requests",
     requests_json (status), "write_back", (int) status->write_back,
-    "backlog_bytes", number_json (status->backlog_bytes));
+    "backlog_bytes", number_json (status->backlog_bytes), "unstored_problem",
+    text_or_null_json (status->unstored_problem));
 }

@@ -39,8 +39,9 @@ struct proxy_status {
   uint64_t backlog_bytes;
   uint64_t pause_us, longest_pause_us;
   uint64_t stalls; /* number of stalls since the start (base/stalls.h) */
-  char stall_problem[EXPORTNAME_WHY_MAX]; /* see proxy_stall_problem */
-  bool healthy;                           /* see docs/metrics.md */
+  char stall_problem[EXPORTNAME_WHY_MAX];    /* see proxy_stall_problem */
+  char unstored_problem[EXPORTNAME_WHY_MAX]; /* see proxy_unstored_problem */
+  bool healthy;                              /* see docs/metrics.md */
   struct {
     struct latency_counts latency;
     uint64_t bytes, errors;
@@ -49,12 +50,16 @@ struct proxy_status {
 
 void proxy_status (struct proxy *proxy, struct proxy_status *status);
 
-/* If requests wait too long, or did so because of a wrong MTU, or if answered
- * writes fail or were lost, writes what happened and what to do to TEXT.  Otherwise, TEXT becomes "".  Call this in
+/* If requests wait too long, or did so because of a wrong MTU, writes what
+ * happened and what to do to TEXT.  Otherwise, TEXT becomes "".  Call this in
  * the loop, or with the mutex.
  */
 void proxy_stall_problem (const struct proxy *proxy,
                           char text[EXPORTNAME_WHY_MAX]);
+
+/* The same for writes with an early answer that fail, or were lost. */
+void proxy_unstored_problem (const struct proxy *proxy,
+                             char text[EXPORTNAME_WHY_MAX]);
 
 /* Writes the answer to EXPORTNAME_LOAD.  Call this in the loop. */
 void proxy_describe_load (const struct proxy *proxy,

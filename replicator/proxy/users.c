@@ -73,6 +73,16 @@ proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
   users_save_if_due (proxy);
 }
 
+/* A node lets an idle session in while another host has a backlog.  So such a
+ * session must not carry a program's request.
+ */
+static bool
+hides_user (const struct proxy *proxy)
+{
+  return proxy->session.ask.idle && proxy->turns.exclusive &&
+    turns_user (&proxy->turns) != NULL;
+}
+
 bool
 user_may_send (const struct proxy *proxy, const struct proxy_request *request)
 {
@@ -81,7 +91,7 @@ user_may_send (const struct proxy *proxy, const struct proxy_request *request)
   if (proxy->session.version != proxy->turns.version)
     return false;
   return user == NULL ||
-    (turns_may_send (&proxy->turns, user->program) &&
+    (!hides_user (proxy) && turns_may_send (&proxy->turns, user->program) &&
      (!upstream_is_write (request->call.kind) ||
       turns_may_write (&proxy->turns, user->program)));
 }
@@ -311,7 +321,7 @@ users_step (struct proxy *proxy)
        backlog_needs_session (&proxy->write_back.backlog,
                               proxy->now_us / 1000)))
     renew (proxy);
-  if (is_idle_flag_stale (proxy)) {
+  if (is_idle_flag_stale (proxy) || (proxy->live && hides_user (proxy))) {
     proxy->updating_idle = true;
     renew (proxy);
   }

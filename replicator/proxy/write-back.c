@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/journal.h"
 #include "internal.h"
+#include "status.h"
 
 enum {
   MERGED_MAX = 128 << 10,
@@ -381,8 +382,8 @@ write_back_step (struct proxy *proxy)
 }
 
 void
-write_back_describe_problem (const struct proxy *proxy,
-                             char text[EXPORTNAME_WHY_MAX])
+proxy_unstored_problem (const struct proxy *proxy,
+                        char text[EXPORTNAME_WHY_MAX])
 {
   const struct write_back *state = &proxy->write_back;
 

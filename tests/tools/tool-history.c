@@ -9,7 +9,8 @@
  * run keeps connections= times depth= requests in flight until SIGTERM, or
  * for seconds=, or until count= are answered; then it waits for the rest.
  * With rate=, it sends bursts that add up to so many requests a second.
- * They overlap on purpose.  Each process has a client= of its own, and
+ * With flushes=, one request in so many is followed by a flush, which is not
+ * in the history.  They overlap on purpose.  Each process has a client= of its own, and
  * FILE, whose lines linear-text.c describes, is its own too.  A process
  * may be killed at any moment: what was not answered stays so in FILE.
  *
@@ -63,7 +64,7 @@ struct slot {
 
 static struct {
   uint64_t client, connections, depth, seconds, count, seed, islands;
-  uint64_t reads, zeros, patience, rate;
+  uint64_t reads, zeros, patience, rate, flushes;
 } option = {
   .client = 1,
   .connections = 2,
@@ -276,6 +277,15 @@ on_done (void *opaque, int *error)
   return 1;
 }
 
+static int
+on_flushed (void *opaque, int *error)
+{
+  (void) opaque;
+  if (*error != 0 && !told_to_stop)
+    die ("a flush failed: %s", strerror (*error));
+  return 1;
+}
+
 static void
 choose_cells (struct slot *slot)
 {
@@ -335,6 +345,11 @@ begin (unsigned which)
   begun++;
   if (send_slot (handles[which / option.depth], slot, &kind) == -1)
     die ("cannot send a %s: %s", kind, nbd_get_error ());
+  if (option.flushes > 0 && number % option.flushes == 0 &&
+      nbd_aio_flush (handles[0],
+                     (nbd_completion_callback){ .callback = on_flushed },
+                     0) == -1)
+    die ("cannot send a flush: %s", nbd_get_error ());
 }
 
 static void
@@ -473,6 +488,7 @@ set_option (const char *text)
     { "seconds", &option.seconds, 1, 86400 },
     { "count", &option.count, 1, LINEAR_NUMBER_MAX },
     { "rate", &option.rate, 0, UINT32_MAX },
+    { "flushes", &option.flushes, 0, UINT32_MAX },
     { "seed", &option.seed, 0, UINT64_MAX },
     { "islands", &option.islands, 1, ISLANDS_MAX },
     { "reads", &option.reads, 0, 100 },

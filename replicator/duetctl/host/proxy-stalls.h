@@ -7,9 +7,9 @@
 
 #include <jansson.h>
 
-/* LIST comes from volumes_json.  If the proxy of a volume reports a stall, or
- * does not answer, the volume gets that problem and is not healthy.  Only
- * proxies with clients are asked, so no proxy is started.
+/* LIST comes from volumes_json.  If the proxy of a volume reports a stall or
+ * writes that are not stored, or does not answer, the volume gets that problem and is not healthy.  Only
+ * proxies with clients or a write ring are asked.
  */
 void proxy_stalls_add (json_t *list);
 

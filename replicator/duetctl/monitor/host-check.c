@@ -271,6 +271,7 @@ judge_entry (const struct search *search, const struct volume *volume,
   CLEANUP_FINDINGS struct findings all = findings_json_parse (
     listed_volume (entry).problems);
   const struct finding *stall = findings_find (&all, PROBLEM_STALLED, NULL);
+  const struct finding *unstored = findings_find (&all, PROBLEM_UNSTORED, NULL);
   const char *why = listed_volume (entry).problem;
   struct findings findings = { NULL };
 
@@ -278,6 +279,8 @@ judge_entry (const struct search *search, const struct volume *volume,
     /* The clients of this host may still use the other host's node. */
     if (stall != NULL)
       findings_add (&findings, stall, "");
+    if (unstored != NULL)
+      findings_add (&findings, unstored, "");
     return findings;
   }
   findings_add_all (&findings, &all, "");

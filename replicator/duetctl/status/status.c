@@ -355,6 +355,11 @@ status_show (FILE *out, const json_t *status)
   show_dirty (out, status);
   if (text_is (status, "durability", "flush"))
     fprintf (out, "unflushed   %s\n", SIZE_AT (status, "unflushed_bytes"));
+  if (is_true (status, "write_back"))
+    fprintf (out, "write-back  %s\n",
+             is_true (status, "write_back_active")
+               ? "active"
+               : "set; not in use at this node");
   show_clients (out, json_object_get (status, "clients"));
   show_snapshots (out, json_object_get (status, "snapshots"));
   show_mirrors (out, json_object_get (status, "mirrors"));

@@ -406,7 +406,7 @@ values_json (const struct engine_status *status)
     " s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:s?, s:s, s:o, s:o, s:o,"
     " s:o, s:s?, s:s?, s:o, s:o, s:o, s:o, s:o,"
     " s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b, s:b,"
-    " s:o, s:o}",
+    " s:o, s:o, s:b, s:b}",
     "version", duet_version, "replaced", (int) version_is_replaced (), "volume",
     id_or_null_json (record->volume), "node", id_json (record->node), "state",
     core_state_name (view->state), "reason", text_json (status->reason),
@@ -439,7 +439,8 @@ values_json (const struct engine_status *status)
     (int) gen_written_alone (record), "overrules", (int) record->overrules,
     "unconfirmed", (int) gen_is_unconfirmed (record), "snapshots",
     snapshots_json (status), "mirrors",
-    mirrors_of_volume (record->volume, status->names.volume));
+    mirrors_of_volume (record->volume, status->names.volume), "write_back",
+    (int) status->write_back, "write_back_active", (int) status->is_granted);
 }
 
 json_t *

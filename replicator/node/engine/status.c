@@ -489,6 +489,7 @@ name_clients_locked (const struct engine *engine, struct engine_status *status)
      */
     status->idle_connections += conn->idle || is_stale (conn);
     status->direct_connections += atomic_load (&conn->open) && !conn->is_proxy;
+    status->is_granted |= atomic_load (&conn->open) && conn->is_granted;
     if (!atomic_load (&conn->open) || conn->client[0] == '\0')
       continue;
     while (known < status->client_count &&
@@ -549,6 +550,7 @@ engine_status (struct engine *engine, struct engine_status *status)
     status->unreadable.bytes == 0 && !status->stalled;
   status->arbiter = engine->config.core.arbiter;
   status->durability = engine->config.core.durability;
+  status->write_back = engine->config.core.write_back;
   snprintf (status->peer_address, sizeof status->peer_address, "%.255s",
             engine->peer_addresses.items[0]);
   fill_stats (engine, status);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* client-claim.c: handles "duetctl take", "release" and "detach --proxy", and
- * the questions about stalls and the load.  duetctl sends them as NBD_OPT_INFO
+ * the questions about problems and the load.  duetctl sends them as NBD_OPT_INFO
  * with a special export name, and the proxy returns the result as the
  * description of that export.
  */
@@ -23,6 +23,14 @@ static const struct {
   { EXPORTNAME_FENCE, EXPORT_CLAIM_FENCE, false },
   { EXPORTNAME_RELEASE, EXPORT_CLAIM_RELEASE, false },
   { EXPORTNAME_INCOMING, EXPORT_CLAIM_WRITES, false },
+};
+
+static const struct {
+  const char *name;
+  void (*describe) (const struct proxy *proxy, char text[EXPORTNAME_WHY_MAX]);
+} problems[] = {
+  { EXPORTNAME_STALLS, proxy_stall_problem },
+  { EXPORTNAME_UNSTORED, proxy_unstored_problem },
 };
 
 static void
@@ -97,11 +105,13 @@ client_take_claim (struct client *client, const struct nbd_message *message)
 {
   const uint8_t *bytes = buffer_input_bytes (&client->conn.input);
 
-  if (nbd_server_informs (&client->conn.nbd, message, bytes,
-                          EXPORTNAME_STALLS)) {
+  for (size_t i = 0; i < sizeof problems / sizeof problems[0]; i++) {
     char problem[EXPORTNAME_WHY_MAX];
 
-    proxy_stall_problem (client->clients->proxy, problem);
+    if (!nbd_server_informs (&client->conn.nbd, message, bytes,
+                             problems[i].name))
+      continue;
+    problems[i].describe (client->clients->proxy, problem);
     client->claim_bytes = message->size;
     answer (client, problem[0] != '\0' ? problem : NULL);
     return true;

@@ -35,6 +35,7 @@
 #define PROBLEM_UNFINISHED "not finished"
 #define PROBLEM_UNKNOWN    "unknown"
 #define PROBLEM_UNREADABLE "unreadable"
+#define PROBLEM_UNSTORED   "writes not stored"
 #define PROBLEM_UNVERIFIED "not verified"
 #define PROBLEM_WRONG_DATA "wrong data"
 

@@ -9,6 +9,11 @@
 
 enum { PROXY_NODES_MAX = 16, PROXY_CONNECTIONS_MAX = 16 };
 
+/* With write-back=yes, a proxy has a file whose path is this, the name of its
+ * state file, a hyphen and 16 hexadecimal digits.
+ */
+#define PROXY_RING "/dev/shm/duetproxy-"
+
 /* Why a proxy with snapshots-only=yes refuses a client. */
 #define PROXY_SNAPSHOTS_ONLY \
   "this proxy serves only snapshots: open the export snapshot/NAME"

@@ -64,6 +64,7 @@ FINDING (FINDING_NODES_SILENT, 2, PROBLEM_DOWN, "",
 FINDING (FINDING_STOPPED, 1, PROBLEM_STOPPED, "",
          "no node serves it ($1).  See \"No node serves\" in docs/recovery.md")
 FINDING (FINDING_PROXY_STALLS, 1, PROBLEM_STALLED, "", "$1")
+FINDING (FINDING_PROXY_UNSTORED, 1, PROBLEM_UNSTORED, "", "$1")
 FINDING (FINDING_PROXY_HANGS, 1, PROBLEM_STALLED, "",
          "the proxy has clients, but does not answer: systemctl status "
          "duetproxy@$1")

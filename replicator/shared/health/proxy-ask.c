@@ -6,6 +6,7 @@
  */
 #include "proxy-ask.h"
 
+#include <glob.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/json-lists.h"
+#include "conf/proxy-config.h"
 #include "conf/volumes.h"
 #include "listed.h"
 #include "nbd/nbd-handshake.h"
@@ -135,10 +137,10 @@ proxy_ask_to_exit (const char *volume)
     description.why[0] == '\0';
 }
 
-json_t *
-proxy_ask_all (const json_t *list, const char *export)
+/* Asks the proxies whose sockets are keys of USED. */
+static json_t *
+ask_some (const json_t *list, const json_t *used, const char *export)
 {
-  json_auto_t *used = proxy_ask_used_sockets ();
   int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
   json_t *answers = json_object ();
   uint64_t until_ms;
@@ -162,6 +164,32 @@ proxy_ask_all (const json_t *list, const char *export)
     }
   free (fds);
   return answers;
+}
+
+json_t *
+proxy_ask_all (const json_t *list, const char *export)
+{
+  json_auto_t *used = proxy_ask_used_sockets ();
+
+  return ask_some (list, used, export);
+}
+
+json_t *
+proxy_ask_unstored (const json_t *list)
+{
+  json_auto_t *sockets = json_object ();
+
+  list_foreach (entry, list) {
+    const char *volume = listed_volume (entry).name;
+    char path[PATH_SIZE];
+    glob_t found;
+
+    snprintf (path, sizeof path, PROXY_RING "%s.state-*", volume);
+    if (glob (path, 0, NULL, &found) == 0)
+      json_object_set_new (sockets, socket_of (volume, path), json_true ());
+    globfree (&found);
+  }
+  return ask_some (list, sockets, EXPORTNAME_UNSTORED);
 }
 
 /* Parses the answer to EXPORTNAME_LOAD. */

@@ -15,6 +15,10 @@
  * proxy that does not know EXPORT describes the volume, and gives "".
  */
 json_t *proxy_ask_all (const json_t *list, const char *export);
+/* The same for EXPORTNAME_UNSTORED.  It asks each proxy that has a write ring,
+ * because the writes of a client that has ended count too.
+ */
+json_t *proxy_ask_unstored (const json_t *list);
 /* Likewise returns the load of each proxy: "waiting_us", and the "totals".
  * These are "read", "write" and "flush", and each of them with "_bytes" and
  * with "_us".  A proxy that does not answer has none of them.

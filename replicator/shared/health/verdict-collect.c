@@ -18,7 +18,7 @@ severity_of (const struct problem *problem)
     return SEVERITY_WARNING;
   if (HAS_KIND (problem, PROBLEM_STOPPED, PROBLEM_STALLED, PROBLEM_CLIENTS,
                 PROBLEM_DIVERGED, PROBLEM_DIFFERENT, PROBLEM_UNREADABLE,
-                PROBLEM_FILES))
+                PROBLEM_FILES, PROBLEM_UNSTORED))
     return SEVERITY_CRITICAL;
   return HAS_KIND (problem, PROBLEM_UNKNOWN) ? SEVERITY_UNKNOWN
                                              : SEVERITY_WARNING;

@@ -20,7 +20,7 @@ start_write_back_proxy give-up=60s
 start_program guest "$proxy_uri"
 await_grant guest
 
-problem () { proxy_status .stall_problem; }
+problem () { proxy_status .unstored_problem; }
 
 fill_disk a
 fill_disk b
@@ -58,7 +58,7 @@ does next 'put(9, "next")'
 kill_nbdkit proxy CONT
 does guest 'h.flush()' EIO
 does guest 'get(9)' EIO
-[[ $(send_claim "$proxy_uri" stalls) == *refused*lost_up_to_4096_bytes* ]] ||
+[[ $(send_claim "$proxy_uri" unstored) == *refused*lost_up_to_4096_bytes* ]] ||
   fail "$(problem)"
 does next 'get(9)' next
 end_program next

@@ -94,7 +94,6 @@ h.shutdown()'
 start_program guest "$proxy_uri"
 writes_early guest 1 released
 kill_program guest
-wait_for 20 '[[ $(send_claim "$proxy_uri" stalls) == *state=done* ]]'
 send_claim "$proxy_uri" release > "$dir/result" &
 tracked+=("$!")
 sleep 0.5
@@ -102,5 +101,5 @@ kill_node "$first" CONT
 wait $!
 grep -q state=done "$dir/result" || fail "$(cat "$dir/result")"
 [ "$(read_block "$other")" = released ]
-[ "$(proxy_status .stall_problem)" = null ]
+[ "$(proxy_status .unstored_problem)" = null ]
 identical
