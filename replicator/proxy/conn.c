@@ -5,6 +5,12 @@
  * upstream.c has opened the connection.  All waiting requests are sent with one
  * system call, and all answers that have arrived are received with one.  If a
  * node breaks the protocol, the connection is closed.
+ *
+ * If the data of a write is in the connection's arena, only its position is
+ * sent.  The node reads that memory until it answers, so the request keeps a
+ * reference to the chunk.  After the connection has ended, the node may go on
+ * reading for any time.  So each connection has an arena of its own, which is
+ * retired with it.
  */
 #include <assert.h>
 #include <errno.h>
@@ -28,7 +34,8 @@ enum {
   INDEX_MASK = (1 << PROXY_COOKIE_BITS) - 1,
 };
 
-static_assert (sizeof ((struct sending *) 0)->header == NBD_REQUEST_BYTES,
+static_assert (sizeof ((struct sending *) 0)->header ==
+                 NBD_REQUEST_BYTES + NBD_POSITION_BYTES,
                "a request's head fits exactly");
 static_assert ((int) PROXY_SENDINGS_MAX <= (int) INDEX_MASK,
                "all indices fit a cookie");
@@ -53,6 +60,10 @@ conn_new (struct proxy *proxy, struct opening *opening, uint64_t number)
   conn->keys = opening->keys;
   opening->channel = CHANNEL_NONE;
   opening->keys = NULL;
+  if (opening->handshake.has_arena) {
+    conn->arena = opening->arena;
+    opening->arena = NULL;
+  }
   socketfile_widen (conn->channel.fd);
   keepalive_start (conn->channel.fd, PROXY_PROBE_S, PROXY_PROBE_S,
                    PROXY_PROBES);
@@ -73,6 +84,8 @@ conn_watch (struct conn *conn)
 {
   conn->events = EPOLLIN | EPOLLRDHUP;
   conn->used_ms = clock_ms ();
+  if (conn->arena != NULL)
+    conn->proxy->pool.arena = conn->arena;
   return proxy_watch (conn->proxy, conn->channel.fd, conn->events,
                       &conn->source, false);
 }
@@ -114,6 +127,10 @@ conn_close (struct conn *conn)
   channel_close (&conn->channel);
   tls_files_free (conn->keys);
   conn->keys = NULL;
+  if (conn->proxy->pool.arena == conn->arena)
+    conn->proxy->pool.arena = NULL;
+  arena_retire (conn->arena);
+  conn->arena = NULL;
   forget_sendings (conn);
   conn->unwritten = NULL;
   conn->load = 0;
@@ -173,7 +190,7 @@ finish (struct conn *conn, struct sending *sending)
   conn->bytes -= payload_bytes (sending);
   conn->proxy->sendings[sending->cookie & INDEX_MASK] = NULL;
   sending->conn = NULL;
-  if (error != 0) {
+  if (error != 0 || sending->call.kind == UPSTREAM_PWRITE) {
     buffer_chunk_unref (sending->chunk);
     sending->chunk = NULL;
   }
@@ -367,6 +384,21 @@ want_flush (struct conn *conn)
   STAILQ_INSERT_TAIL (&conn->proxy->writing, conn, writing);
 }
 
+static size_t
+head_bytes (const struct sending *sending)
+{
+  return NBD_REQUEST_BYTES + (sending->chunk != NULL ? NBD_POSITION_BYTES : 0);
+}
+
+/* Returns how many bytes of data follow the head on the socket. */
+static size_t
+body_bytes (const struct sending *sending)
+{
+  return sending->call.kind == UPSTREAM_PWRITE && sending->chunk == NULL
+    ? sending->call.length
+    : 0;
+}
+
 /* Collects the bytes that were not sent yet, as far as they fit into VECTORS.
  */
 static int
@@ -378,14 +410,15 @@ gather (const struct conn *conn, struct iovec *vectors)
 
   for (sending = conn->unwritten; sending != NULL && count < VECTORS - 1;
        sending = TAILQ_NEXT (sending, next)) {
-    if (skip < NBD_REQUEST_BYTES) {
+    length = head_bytes (sending);
+    if (skip < length) {
       vectors[count].iov_base = (uint8_t *) sending->header + skip;
-      vectors[count++].iov_len = NBD_REQUEST_BYTES - skip;
+      vectors[count++].iov_len = length - skip;
       skip = 0;
     }
     else
-      skip -= NBD_REQUEST_BYTES;
-    length = sending->call.kind == UPSTREAM_PWRITE ? sending->call.length : 0;
+      skip -= length;
+    length = body_bytes (sending);
     if (length > skip) {
       vectors[count].iov_base = (uint8_t *) sending->call.out + skip;
       vectors[count++].iov_len = length - skip;
@@ -403,8 +436,7 @@ advance (struct conn *conn, size_t count)
 
   conn->written += count;
   while ((sending = conn->unwritten) != NULL) {
-    whole = NBD_REQUEST_BYTES +
-      (sending->call.kind == UPSTREAM_PWRITE ? sending->call.length : 0);
+    whole = head_bytes (sending) + body_bytes (sending);
     if (conn->written < whole)
       return;
     conn->written -= whole;
@@ -449,6 +481,25 @@ write_requests (struct conn *conn)
   set_events (conn, EPOLLIN | EPOLLRDHUP);
 }
 
+/* If the data of the write SENDING is in the arena, holds its chunk, puts its
+ * position into the head, and returns the flag for that.  Otherwise returns 0.
+ */
+static uint32_t
+refer_to_arena (const struct conn *conn, struct sending *sending)
+{
+  struct chunk *chunk;
+  uint64_t position;
+
+  if (conn->arena == NULL || sending->call.kind != UPSTREAM_PWRITE)
+    return 0;
+  chunk = arena_find (conn->arena, sending->call.out, &position);
+  if (chunk == NULL)
+    return 0;
+  sending->chunk = buffer_chunk_ref (chunk);
+  nbd_put (sending->header + NBD_REQUEST_BYTES, position, NBD_POSITION_BYTES);
+  return NBD_CMD_FLAG_DUET_ARENA;
+}
+
 void
 conn_send (struct conn *conn, struct sending *sending, uint64_t cookie)
 {
@@ -475,7 +526,7 @@ conn_send (struct conn *conn, struct sending *sending, uint64_t cookie)
   nbd_client_request (sending->header,
                       &(struct nbd_request_header){
                         .command = upstream_command (call->kind),
-                        .flags = call->flags,
+                        .flags = call->flags | refer_to_arena (conn, sending),
                         .cookie = cookie,
                         .offset = call->offset,
                         .length = call->length,

@@ -97,6 +97,7 @@ struct conn {
   struct proxy_snapshot *snapshot;
   struct channel channel;   /* CHANNEL_NONE after conn_close */
   struct tls_context *keys; /* TLS credentials; NULL: no TLS */
+  struct arena *arena;      /* shared with a local node, or NULL */
   uint64_t session;
   struct sending_list sendings; /* requests in flight */
   uint32_t load;                /* length of "sendings" */

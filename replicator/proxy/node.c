@@ -435,6 +435,8 @@ open_export (struct node *node, const struct node_task *task,
 
   exportname_format (&session->ask, name);
   opening->channel.files = session->is_local ? &files : NULL;
+  if (session->is_local)
+    upstream_offer_arena (opening);
   upstream_go (opening, name);
   wait_stage (node, opening, UPSTREAM_READY, task->result_deadline_ms);
   opening->channel.files = NULL;

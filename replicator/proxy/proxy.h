@@ -219,9 +219,11 @@ struct sending {
   struct conn *conn;          /* NULL unless in flight */
   struct upstream_call call;
   uint64_t cookie;
-  uint8_t header[28];
+  uint8_t header[36];
   bool written; /* the whole request was sent */
-  /* The data of a read, if call.in is NULL: CALL.length bytes at DATA. */
+  /* The data of a read, if call.in is NULL: CALL.length bytes at DATA.  A write
+   * has a chunk only while the node may read it in the connection's arena.
+   */
   struct chunk *chunk;
   const uint8_t *data;
   uint32_t got; /* bytes of data received so far */

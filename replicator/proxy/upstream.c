@@ -11,9 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "nbd/nbd-client.h"
+#include "net/descriptors.h"
 #include "tls-files.h"
 #include "upstream.h"
 
@@ -270,6 +272,23 @@ upstream_start (struct opening *opening, const struct uri *uri,
 }
 
 void
+upstream_offer_arena (struct opening *opening)
+{
+  uint8_t bytes[NBD_HANDSHAKE_SENT_MAX];
+  int fd;
+
+  opening->arena = arena_new (&fd);
+  if (opening->arena == NULL)
+    return;
+  /* If the connection has ended, upstream_go reports that. */
+  descriptors_send (
+    opening->channel.fd, bytes,
+    nbd_handshake_option (&opening->handshake, NBD_OPT_DUET_ARENA, bytes), &fd,
+    1);
+  close (fd);
+}
+
+void
 upstream_go (struct opening *opening, const char *name)
 {
   uint8_t bytes[NBD_HANDSHAKE_SENT_MAX];
@@ -441,6 +460,8 @@ upstream_drop (struct opening *opening)
   uint8_t bytes[NBD_HANDSHAKE_SENT_MAX];
 
   dial_end (&opening->dial);
+  arena_retire (opening->arena);
+  opening->arena = NULL;
   if (opening->channel.fd == -1)
     return;
   if (opening->stage == UPSTREAM_READY &&

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "exportname.h"
 #include "net/channel.h"
 #include "net/dial.h"
@@ -67,6 +68,7 @@ struct opening {
   struct dial dial;
   struct channel channel;   /* owned by this struct until conn_new */
   struct tls_context *keys; /* owned like "channel" */
+  struct arena *arena;      /* owned like "channel"; may be NULL */
   struct nbd_handshake handshake;
   uint32_t received_bytes; /* total since the connection was opened */
   size_t count;            /* bytes that were not parsed yet */
@@ -82,6 +84,11 @@ struct opening {
 void upstream_start (struct opening *opening, const struct uri *uri,
                      const struct resolver_result *addresses, int max_segment,
                      uint64_t until_ms);
+
+/* Offers a local node shared memory for large writes.  Call this right before
+ * upstream_go.  If the node accepts, opening->handshake.has_arena is set.
+ */
+void upstream_offer_arena (struct opening *opening);
 
 /* Opens the export NAME.  Call this only in the stage NEGOTIATING. */
 void upstream_go (struct opening *opening, const char *name);

@@ -7,11 +7,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/notice.h"
 #include "base/process.h"
 #include "exportname.h"
 #include "local-internal.h"
+#include "net/descriptors.h"
 
 enum {
   SILENT_S = 5,
@@ -23,6 +25,7 @@ enum {
 struct handshake {
   struct local_client *client;
   bool was_refused;
+  int fd; /* the last descriptor that the client has sent, or -1 */
   char refusal[MESSAGE];
   char description[EXPORTNAME_DESCRIPTION_MAX];
   uint8_t received[2 * NBD_OPTION_MAX], answer[NBD_ANSWER_MAX];
@@ -54,8 +57,9 @@ receive_message (struct handshake *handshake, struct nbd_message *message)
 
   while ((parsed = nbd_server_parse (&client->conn.nbd, handshake->received,
                                      count, message)) == NBD_PART) {
-    ssize_t got = recv (client->conn.channel.fd, handshake->received + count,
-                        message->size - count, 0);
+    ssize_t got = descriptors_receive (
+      client->conn.channel.fd, handshake->received + count,
+      message->size - count, &handshake->fd, 1);
 
     if (got <= 0)
       return false;
@@ -108,6 +112,10 @@ prepare_answer (struct handshake *handshake, struct nbd_query *query)
            option == NBD_OPT_EXPORT_NAME)
     client->conn.export
       .refusal = "local-socket= is only for a proxy: use the node's NBD port";
+  else if (option == NBD_OPT_DUET_ARENA) {
+    arena_view_unmap (&client->arena);
+    client->conn.nbd.has_arena = arena_view_map (&client->arena, handshake->fd);
+  }
   else if (option == NBD_OPT_LIST) {
     /* This thread may have refused another client before. */
     (handshake->was_refused ? engine_describe_list : engine_describe) (
@@ -154,6 +162,7 @@ local_handshake (struct local_client *client)
     return false;
   handshake->client = client;
   handshake->was_refused = false;
+  handshake->fd = -1;
   client->conn.export = (struct nbd_export){
     .flags = NBD_FLAG_HAS_FLAGS | NBD_FLAG_SEND_FLUSH | NBD_FLAG_SEND_FUA |
       NBD_FLAG_SEND_TRIM | NBD_FLAG_SEND_WRITE_ZEROES | NBD_FLAG_SEND_DF |
@@ -170,6 +179,8 @@ local_handshake (struct local_client *client)
   is_open = negotiate (handshake) &&
     fcntl (client->conn.channel.fd, F_SETFL, O_NONBLOCK) == 0;
   client->conn.export.refusal = client->conn.export.description = NULL;
+  if (handshake->fd != -1)
+    close (handshake->fd);
   free (handshake);
   return is_open;
 }

@@ -13,6 +13,7 @@
 #include <poll.h>
 #include <pthread.h>
 
+#include "base/arena.h"
 #include "local.h"
 #include "net/nbd-conn.h"
 #include "net/socketfile.h"
@@ -30,9 +31,10 @@ enum local_stage {
 struct local_client {
   struct local *local;
   enum local_stage stage;
-  /* The handshake's job owns the next two fields while it runs. */
+  /* The handshake's job owns the next three fields while it runs. */
   struct nbd_conn conn;       /* only the loop opens and closes its socket */
   struct engine_conn *opened; /* NULL: the volume was not opened */
+  struct arena_view arena;    /* the proxy's memory for large writes */
   bool is_hung_up;            /* the engine knows that the client is gone */
   bool is_stalled; /* the next request waits until earlier ones are answered */
   bool is_full;    /* the loop waits for room in the socket */

@@ -92,6 +92,7 @@ end_client (struct local_client *client)
     return;
   tell_engine (client, engine_close);
   buffer_input_free (&client->conn.input);
+  arena_view_unmap (&client->arena);
   close (client->conn.channel.fd);
   client->stage = LOCAL_FREE;
 }

@@ -2,8 +2,9 @@
 /*
  * requests.c: turns requests into calls of the engine, and sends the answers.
  *
- * The data of a write stays where it was received.  The thread that finishes a
- * call sends its answer, so that the loop need not wake up.
+ * The data of a write stays where it was received, or in the proxy's arena.
+ * The answer lets the proxy reuse that memory.  The thread that finishes a call
+ * sends its answer, so that the loop need not wake up.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -154,6 +155,11 @@ prepare_call (struct local_client *client, struct local_task *task)
     .fua = (message->flags & NBD_CMD_FLAG_FUA) &&
       (kind == ENGINE_WRITE || kind == ENGINE_TRIM || kind == ENGINE_ZERO),
   };
+  if (message->is_in_arena) {
+    task->call.buffer = (void *) arena_view_at (
+      &client->arena, message->position, message->length);
+    return task->call.buffer != NULL ? 0 : EINVAL;
+  }
   if (kind == ENGINE_WRITE) {
     task->nbd.chunk = buffer_chunk_ref (client->conn.input.chunk);
     task->call.buffer = task->nbd.chunk->bytes + client->conn.input.begin +

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arena.h"
 #include "buffer.h"
 
 /* If a receive buffer's chunk has less free space than this,
@@ -31,11 +32,30 @@ buffer_chunk_new (struct pool *pool, size_t size)
     chunk = malloc (sizeof *chunk + size);
     if (chunk == NULL)
       return NULL;
-    chunk->size = size;
+    *chunk = (struct chunk){ .size = size, .bytes = (uint8_t *) (chunk + 1) };
   }
   chunk->pool = pool;
   chunk->refs = 1;
   return chunk;
+}
+
+/* Returns NULL if the arena has no room. */
+static struct chunk *
+new_in_arena (struct pool *pool, size_t size)
+{
+  struct chunk *chunk = malloc (sizeof *chunk);
+
+  if (chunk == NULL)
+    return NULL;
+  *chunk = (struct chunk){ .pool = pool,
+                           .refs = 1,
+                           .size = size,
+                           .bytes = arena_allocate (pool->arena, size, chunk),
+                           .arena = pool->arena };
+  if (chunk->bytes != NULL)
+    return chunk;
+  free (chunk);
+  return NULL;
 }
 
 struct chunk *
@@ -55,6 +75,11 @@ buffer_chunk_unref (struct chunk *chunk)
   assert (chunk->refs > 0);
   if (--chunk->refs > 0)
     return;
+  if (chunk->arena != NULL) {
+    arena_release (chunk->arena, chunk->bytes, chunk->size);
+    free (chunk);
+    return;
+  }
   pool = chunk->pool;
   if (chunk->size < BUFFER_CHUNK ||
       pool->bytes + chunk->size > BUFFER_SPARE_BYTES) {
@@ -128,6 +153,8 @@ buffer_pool_trim (struct pool *pool)
       pool->freed = true;
       free (chunk);
     }
+  if (pool->arena != NULL)
+    arena_trim (pool->arena);
   if (pool->needs_trim && !pool->freed)
     malloc_trim (0);
   pool->needs_trim = pool->freed;
@@ -138,23 +165,29 @@ int
 buffer_input_reserve (struct input *input, size_t need)
 {
   size_t count = input->end - input->begin;
-  struct chunk *chunk = input->chunk, *next;
+  struct chunk *chunk = input->chunk, *next = NULL;
 
   if (chunk != NULL) {
-    if (chunk->refs == 1 && count == 0)
+    /* The reader of a retired arena may still use a chunk without references. */
+    if (chunk->refs == 1 && count == 0 && chunk->arena == NULL)
       input->begin = input->end = 0;
     if (need <= chunk->size - input->begin && chunk->size > input->end &&
         (count >= ROOM_MIN || chunk->size - input->end >= ROOM_MIN))
       return 0;
   }
-  next = buffer_chunk_new (input->pool,
-                           need > BUFFER_CHUNK ? need : BUFFER_CHUNK);
+  if (need > BUFFER_CHUNK && input->uses_arena && input->pool->arena != NULL)
+    next = new_in_arena (input->pool, need);
+  if (next == NULL)
+    next = buffer_chunk_new (input->pool,
+                             need > BUFFER_CHUNK ? need : BUFFER_CHUNK);
   if (next == NULL)
     return -1;
   if (count > 0)
     memcpy (next->bytes, chunk->bytes + input->begin, count);
   buffer_chunk_unref (chunk);
-  *input = (struct input){ input->pool, next, 0, count };
+  input->chunk = next;
+  input->begin = 0;
+  input->end = count;
   return 0;
 }
 

@@ -8,6 +8,9 @@
  *
  * Free chunks are kept in a pool for reuse.  Only one thread at a time may use
  * a pool.
+ *
+ * If the pool has an arena, a request that needs a chunk of its own is received
+ * into that shared memory.
  */
 #ifndef DUET_BUFFER_H
 #define DUET_BUFFER_H
@@ -23,14 +26,17 @@ enum {
   BUFFER_ALIGN = 4096,           /* of a slice; enough for direct I/O */
 };
 
+struct arena;
+
 /* Free chunks of at least BUFFER_CHUNK bytes.  Initialize it with zeros. */
 struct pool {
   struct chunk *spare;
   size_t bytes;
   struct chunk *sliced; /* short slices share this chunk */
   size_t sliced_bytes;
-  bool freed;      /* chunks were freed since buffer_pool_trim */
-  bool needs_trim; /* malloc may still have the memory of freed chunks */
+  struct arena *arena; /* may be NULL; the pool does not own it */
+  bool freed;          /* chunks were freed since buffer_pool_trim */
+  bool needs_trim;     /* malloc may still have the memory of freed chunks */
 };
 
 struct chunk {
@@ -38,7 +44,8 @@ struct chunk {
   struct chunk *next; /* the next free chunk */
   uint32_t refs;
   size_t size;
-  uint8_t bytes[];
+  uint8_t *bytes;
+  struct arena *arena; /* has the bytes, or NULL: they follow this struct */
 };
 
 /* Creates a chunk of SIZE bytes with one reference.  Returns NULL if there is
@@ -65,6 +72,7 @@ struct input {
   struct pool *pool;
   struct chunk *chunk;
   size_t begin, end;
+  bool uses_arena;
 };
 
 static inline const uint8_t *

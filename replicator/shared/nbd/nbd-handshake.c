@@ -179,6 +179,7 @@ nbd_handshake_parse (struct nbd_handshake *handshake, const uint8_t *bytes,
   }
   switch (type) {
   case NBD_REP_ACK:
+    handshake->has_arena |= option == NBD_OPT_DUET_ARENA;
     if (option != handshake->option)
       return NBD_HANDSHAKE_NEXT;
     /* The server must send NBD_INFO_EXPORT before it acknowledges GO. */

@@ -39,6 +39,7 @@ struct nbd_handshake {
   uint64_t size_bytes;
   uint16_t flags; /* NBD_FLAG_* of the transmission */
   bool has_extents;
+  bool has_arena; /* the server has accepted NBD_OPT_DUET_ARENA */
   uint32_t block_min, block_max; /* block size limits; 0: not reported */
   char description[EXPORTNAME_DESCRIPTION_MAX]; /* truncated to fit */
   /* Receives the exports that the server lists; may be NULL. */

@@ -29,6 +29,7 @@ enum nbd_option_code {
   NBD_OPT_STRUCTURED_REPLY = 8,
   NBD_OPT_LIST_META_CONTEXT = 9,
   NBD_OPT_SET_META_CONTEXT = 10,
+  NBD_OPT_DUET_ARENA = 0x64756574, /* "duet"; see docs/protocol.md */
 };
 
 #define NBD_REP_ACK          UINT32_C (1)
@@ -87,6 +88,8 @@ enum {
   NBD_CMD_FLAG_DF = 1 << 2,
   NBD_CMD_FLAG_REQ_ONE = 1 << 3,
   NBD_CMD_FLAG_FAST_ZERO = 1 << 4,
+  /* After NBD_OPT_DUET_ARENA: a position follows in place of a write's data. */
+  NBD_CMD_FLAG_DUET_ARENA = 1 << 15,
 };
 
 enum { NBD_REPLY_FLAG_DONE = 1 };
@@ -103,6 +106,7 @@ enum {
 enum {
   NBD_GREETING_BYTES = 18, /* size of the server's greeting */
   NBD_REQUEST_BYTES = 28,  /* size of a request, without the data of a write */
+  NBD_POSITION_BYTES = 8,  /* see NBD_CMD_FLAG_DUET_ARENA */
   NBD_SIMPLE_BYTES = 16,
   NBD_CHUNK_BYTES = 20, /* size of the header of a structured reply */
   NBD_NAME_MAX = 4096,

@@ -40,7 +40,8 @@ parse_option (const uint8_t *bytes, size_t count, struct nbd_message *message)
 }
 
 static enum nbd_parsed
-parse_request (const uint8_t *bytes, size_t count, struct nbd_message *message)
+parse_request (const struct nbd_server *server, const uint8_t *bytes,
+               size_t count, struct nbd_message *message)
 {
   message->header = message->size = NBD_REQUEST_BYTES;
   if (count >= 4 && nbd_get (bytes, 4) != NBD_REQUEST_MAGIC)
@@ -56,8 +57,16 @@ parse_request (const uint8_t *bytes, size_t count, struct nbd_message *message)
     return NBD_WHOLE;
   if (message->length > NBD_PAYLOAD_MAX)
     return NBD_BROKEN;
-  message->size += message->length;
-  return count < message->size ? NBD_PART : NBD_WHOLE;
+  message->is_in_arena = server->has_arena &&
+    (message->flags & NBD_CMD_FLAG_DUET_ARENA) != 0;
+  message->size += message->is_in_arena ? NBD_POSITION_BYTES : message->length;
+  if (count < message->size)
+    return NBD_PART;
+  if (message->is_in_arena) {
+    message->flags ^= NBD_CMD_FLAG_DUET_ARENA;
+    message->position = nbd_get (bytes + NBD_REQUEST_BYTES, NBD_POSITION_BYTES);
+  }
+  return NBD_WHOLE;
 }
 
 enum nbd_parsed
@@ -80,7 +89,7 @@ nbd_server_parse (const struct nbd_server *server, const uint8_t *bytes,
   case NBD_OPTIONS: return parse_option (bytes, count, message);
   case NBD_SERVING: break;
   }
-  return parse_request (bytes, count, message);
+  return parse_request (server, bytes, count, message);
 }
 
 /* --------------------------------------------------------------- options */
@@ -406,6 +415,9 @@ answer_option (struct nbd_server *server, const struct nbd_query *query,
       server->extents = false;
     good = server->structured &&
       put_contexts (server, answer, data, length, export);
+    break;
+  case NBD_OPT_DUET_ARENA:
+    put_reply (answer, server->has_arena ? NBD_REP_ACK : NBD_REP_ERR_UNSUP, 0);
     break;
   default: put_reply (answer, NBD_REP_ERR_UNSUP, 0); return NBD_GO_ON;
   }

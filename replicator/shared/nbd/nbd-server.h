@@ -46,6 +46,7 @@ struct nbd_server {
   enum nbd_phase phase;
   enum nbd_tls tls; /* the TLS policy; constant */
   bool secure;      /* the caller sets this after NBD_START_TLS */
+  bool has_arena;   /* the caller has mapped that of NBD_OPT_DUET_ARENA */
   bool no_zeroes;
   bool structured;
   bool extents; /* the client has selected base:allocation */
@@ -61,6 +62,8 @@ struct nbd_message {
   uint32_t option;     /* enum nbd_option_code, or an unknown number */
   uint64_t cookie, offset;
   uint32_t length;
+  bool is_in_arena; /* the data of this write is there, at "position" */
+  uint64_t position;
 };
 
 enum nbd_parsed {

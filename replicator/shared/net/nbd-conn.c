@@ -13,15 +13,17 @@ enum {
   BYTES_MAX = 64 << 20, /* their payload; a single request may exceed it */
   VECTORS = 128,
   COPIED_MAX = 32 << 10, /* see unshare_answers */
+  PROBE_BYTES = 8 << 10, /* see nbd_conn_receive */
 };
 
 void
 nbd_conn_init (struct nbd_conn *conn, int fd, struct pool *pool,
                void (*free_task) (struct nbd_task *task))
 {
-  *conn = (struct nbd_conn){
-    .channel.fd = fd, .input.pool = pool, .need = 1, .free_task = free_task
-  };
+  *conn = (struct nbd_conn){ .channel.fd = fd,
+                             .input = { .pool = pool, .uses_arena = true },
+                             .need = 1,
+                             .free_task = free_task };
   STAILQ_INIT (&conn->answers);
 }
 
@@ -33,13 +35,20 @@ nbd_conn_receive (struct nbd_conn *conn)
   struct input *input = &conn->input;
   const char *why;
   ssize_t count;
+  size_t room;
 
   if (buffer_input_reserve (input, conn->need) == -1) {
     errno = ENOMEM;
     return -1;
   }
+  room = buffer_input_space (input);
+  /* Another large write is likely.  All that arrives with its header must be
+   * copied to its own chunk.
+   */
+  if (conn->was_large && conn->need <= NBD_REQUEST_BYTES && room > PROBE_BYTES)
+    room = PROBE_BYTES;
   count = channel_receive (&conn->channel, input->chunk->bytes + input->end,
-                           buffer_input_space (input), &why);
+                           room, &why);
   if (count > 0)
     input->end += (size_t) count;
   return count;
@@ -50,6 +59,12 @@ nbd_conn_parse (struct nbd_conn *conn, struct nbd_message *message)
 {
   enum nbd_parsed parsed;
 
+  /* A finished chunk must not stay in use while the client is idle. */
+  if (conn->input.chunk != NULL &&
+      conn->input.begin == conn->input.chunk->size) {
+    buffer_input_free (&conn->input);
+    conn->need = NBD_REQUEST_BYTES;
+  }
   if (conn->input.chunk == NULL)
     return NBD_PART;
   parsed = nbd_server_parse (&conn->nbd, buffer_input_bytes (&conn->input),
@@ -78,6 +93,7 @@ nbd_conn_begin (struct nbd_conn *conn, struct nbd_task *task,
                 const struct nbd_message *message)
 {
   *task = (struct nbd_task){ .message = *message, .head = task->room };
+  conn->was_large = message->size > BUFFER_CHUNK;
   conn->tasks++;
   conn->bytes += payload_bytes (message);
 }

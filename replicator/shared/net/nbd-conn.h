@@ -34,6 +34,7 @@ struct nbd_conn {
   struct nbd_export export;
   struct input input;
   size_t need;    /* size of the next message, as far as it is known */
+  bool was_large; /* the last request had a chunk of its own */
   uint32_t tasks; /* requests whose answer is not sent yet */
   uint64_t bytes; /* their payload */
   STAILQ_HEAD (, nbd_task) answers;

@@ -3,12 +3,11 @@
  * read-page.c: creates the page of a node, and passes it to the local proxy.
  */
 #include <linux/futex.h>
-#include <string.h>
 #include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "read-page.h"
 
 static struct read_page *
@@ -88,58 +87,25 @@ read_page_is_alive (struct read_page *page)
 
 /* ------------------------------------------------------------- descriptors */
 
-union control {
-  struct cmsghdr header;
-  char bytes[CMSG_SPACE (sizeof (struct read_files))];
-};
-
-static struct msghdr
-message_of (struct iovec *vector, union control *control)
-{
-  return (struct msghdr){ .msg_iov = vector,
-                          .msg_iovlen = 1,
-                          .msg_control = control,
-                          .msg_controllen = sizeof *control };
-}
-
 ssize_t
 read_page_send (int socket, const void *bytes, size_t length,
                 struct read_files files)
 {
-  const size_t used = sizeof files - (files.sums == -1 ? sizeof (int) : 0);
-  union control control = { .header = { .cmsg_len = CMSG_LEN (used),
-                                        .cmsg_level = SOL_SOCKET,
-                                        .cmsg_type = SCM_RIGHTS } };
-  struct iovec vector = { (void *) bytes, length };
-  struct msghdr message = message_of (&vector, &control);
-  ssize_t count = -1;
+  const int fds[] = { files.page, files.data, files.sums };
+  size_t count = files.sums != -1 ? 3 : 2;
 
-  message.msg_controllen = CMSG_SPACE (used);
-  memcpy (control.bytes + CMSG_LEN (0), &files, sizeof files);
-  if (files.page != -1 && files.data != -1)
-    count = sendmsg (socket, &message, MSG_NOSIGNAL);
-  return count != -1 ? count : send (socket, bytes, length, MSG_NOSIGNAL);
+  return descriptors_send (socket, bytes, length, fds,
+                           files.page != -1 && files.data != -1 ? count : 0);
 }
 
 ssize_t
 read_page_receive (int socket, void *bytes, size_t size,
                    struct read_files *files)
 {
-  union control control;
-  struct iovec vector = { bytes, size };
-  struct msghdr message = message_of (&vector, &control);
+  int fds[] = { files->page, files->data, files->sums };
+  ssize_t count = descriptors_receive (socket, bytes, size, fds, 3);
 
-  /* The padding must not let in a further descriptor. */
-  message.msg_controllen = CMSG_LEN (sizeof *files);
-  ssize_t count = recvmsg (socket, &message, MSG_CMSG_CLOEXEC);
-  const struct cmsghdr *header = count > 0 ? CMSG_FIRSTHDR (&message) : NULL;
-
-  /* At the limit of descriptors, only the first ones may arrive. */
-  if (header != NULL && header->cmsg_level == SOL_SOCKET &&
-      header->cmsg_type == SCM_RIGHTS) {
-    read_page_close_files (files);
-    memcpy (files, CMSG_DATA (header), header->cmsg_len - CMSG_LEN (0));
-  }
+  *files = (struct read_files){ fds[0], fds[1], fds[2] };
   return count;
 }
 

@@ -45,9 +45,7 @@ struct read_files {
 
 #define READ_FILES_NONE ((struct read_files){ -1, -1, -1 })
 
-/* Like send and recv on a unix socket.  FILES travel with the bytes if that is
- * possible.  The kernel closes them if the receiver uses a plain recv.
- */
+/* Like descriptors_send and descriptors_receive, for FILES. */
 ssize_t read_page_send (int socket, const void *bytes, size_t length,
                         struct read_files files);
 ssize_t read_page_receive (int socket, void *bytes, size_t size,
