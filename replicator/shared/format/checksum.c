@@ -74,8 +74,18 @@ checksum_count (uint64_t offset, uint64_t length)
 void
 checksum_each (const uint8_t *blocks, uint64_t count, uint32_t *sums)
 {
-  for (uint64_t i = 0; i < count; i++)
-    sums[i] = checksum_of (blocks + i * CHECKSUM_BLOCK);
+  enum { CACHE_LINE = 64 };
+
+  for (uint64_t i = 0; i < count; i++) {
+    const uint8_t *block = blocks + i * CHECKSUM_BLOCK;
+
+    /* The CRC library reads a block in three short runs, which the processor
+     * does not prefetch.
+     */
+    for (size_t at = 0; i + 1 < count && at < CHECKSUM_BLOCK; at += CACHE_LINE)
+      __builtin_prefetch (block + CHECKSUM_BLOCK + at);
+    sums[i] = checksum_of (block);
+  }
 }
 
 uint32_t
