@@ -55,7 +55,8 @@ try_client (const uint8_t *bytes, size_t size, unsigned how)
     .block_max = 32 << 20,
     .refusal = how & 16 ? "there is none" : NULL,
   };
-  struct nbd_server server = { .tls = (how >> 2 & 3) % 3 };
+  struct nbd_server server = { .tls = (how >> 2 & 3) % 3,
+                               .has_arena = how & 128 };
   static uint8_t answer[NBD_ANSWER_MAX];
   struct nbd_message message, again;
   enum nbd_next next = NBD_GO_ON;

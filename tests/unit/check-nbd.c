@@ -518,6 +518,30 @@ START_TEST (invalid_replies_are_rejected)
   ck_assert_int_eq (nbd_handshake_greeting (bytes, 16), NBD_HANDSHAKE_OLD);
 }
 
+START_TEST (a_position_replaces_the_data_only_with_an_arena)
+{
+  uint8_t bytes[NBD_REQUEST_BYTES + NBD_POSITION_BYTES];
+  struct nbd_message message;
+  size_t at = 0;
+
+  server.has_arena = _i;
+  send_option (NBD_OPT_DUET_ARENA, NULL, 0);
+  ck_assert_uint_eq (next_reply (&at), _i ? NBD_REP_ACK : NBD_REP_ERR_UNSUP);
+  server.phase = NBD_SERVING;
+  nbd_client_request (
+    bytes,
+    &(struct nbd_request_header){ .command = NBD_CMD_WRITE,
+                                  .flags = NBD_CMD_FLAG_DUET_ARENA,
+                                  .length = 4 });
+  nbd_put (bytes + NBD_REQUEST_BYTES, 4711, NBD_POSITION_BYTES);
+  ck_assert_int_eq (nbd_server_parse (&server, bytes, sizeof bytes, &message),
+                    NBD_WHOLE);
+  ck_assert_uint_eq (message.size - message.header, _i ? 8 : 4);
+  ck_assert_uint_eq (message.position, _i ? 4711 : 0);
+  ck_assert_int_eq (nbd_server_check (&server, &message, &export),
+                    _i ? 0 : EINVAL);
+}
+
 int
 main (void)
 {
@@ -540,6 +564,8 @@ main (void)
   tcase_add_test (cases, requests_and_replies_follow_the_protocol);
   tcase_add_test (cases, handshake_of_both_sides);
   tcase_add_test (cases, invalid_replies_are_rejected);
+  tcase_add_loop_test (cases, a_position_replaces_the_data_only_with_an_arena,
+                       0, 2);
   suite_add_tcase (suite, cases);
   return run_suite (suite);
 }

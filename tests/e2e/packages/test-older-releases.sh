@@ -10,6 +10,15 @@
 
 LOCAL=yes DURABILITY=flush CACHE=none
 
+# 0.8 has no shared memory for large writes.
+write_large ()
+{
+  nbdsh "$proxy_uri" "
+data = os.urandom(1 << 20)
+h.pwrite(data, 16 << 20)
+assert h.pread(1 << 20, 16 << 20) == data"
+}
+
 upgrade_node ()
 {
   stop_node "$1"
@@ -61,11 +70,13 @@ for program in "$older/duetproxy" "$BUILD/duetproxy"; do
   wait_insync
   start_writer connections=2 depth=2 max=16384 area=8388608
   ctl a snapshot create before || fail "$(cat "$dir/says")"
+  write_large
   upgrade_node b
   kill_each
   ask_each
   ctl b snapshot create between || fail "$(cat "$dir/says")"
   upgrade_node a
+  write_large
   for name in a b; do
     ctl "$name" snapshot list
     [ "$(grep -Ec 'both nodes  kept .*(before|between)$' "$dir/says")" = 2 ] ||
