@@ -46,7 +46,7 @@ teardown (void)
   close (fd);
 }
 
-/* Receives a write whose bytes are all FILL.  Only the input holds its chunk. */
+/* Receives a write that is full of FILL.  Only the input holds its chunk. */
 static struct chunk *
 receive (uint8_t fill)
 {

@@ -168,7 +168,7 @@ buffer_input_reserve (struct input *input, size_t need)
   struct chunk *chunk = input->chunk, *next = NULL;
 
   if (chunk != NULL) {
-    /* The reader of a retired arena may still use a chunk without references. */
+    /* A node may still read a chunk of a retired arena. */
     if (chunk->refs == 1 && count == 0 && chunk->arena == NULL)
       input->begin = input->end = 0;
     if (need <= chunk->size - input->begin && chunk->size > input->end &&
