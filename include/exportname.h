@@ -42,8 +42,8 @@
  * the export name, or 0 to request a new one.  The description contains the
  * turn that the node assigned.  With clients=any, the turn is 0.
  *
- * A proxy sends "defers", "writing", "vouches" and "backlog" only to a node that
- * has "knows-writer", or whose description it has not seen yet.
+ * A proxy sends "defers", "writing", "vouches" and "backlog" only to a node
+ * that has "knows-writer", or whose description it has not seen yet.
  *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without

@@ -115,7 +115,7 @@ explain (const struct proxy *proxy, char *why, size_t size)
     why, size, "%s",
     proxy->claim->is_begun
       ? "no node has answered"
-      : "the writes of its last program are not stored yet: see duetctl health");
+      : "its last program's writes are not stored yet: see duetctl health");
   if (proxy->claim->reached)
     length = (size_t) snprintf (why, size,
                                 "the result is unknown, because only one node "

@@ -87,7 +87,8 @@ mark (struct proxy *proxy, const struct unflushed_data *data,
     write_ring_mark (proxy->write_back.file.ring, data->number, state);
 }
 
-/* At the proxy's end, the ring keeps its answered writes for the next process. */
+/* At the proxy's end, the ring keeps its answered writes for the next process.
+ */
 static void
 free_copy (struct proxy *proxy, struct unflushed_data *data)
 {

@@ -10,9 +10,9 @@
  * for seconds=, or until count= are answered; then it waits for the rest.
  * With rate=, it sends bursts that add up to so many requests a second.
  * With flushes=, one request in so many is followed by a flush, which is not
- * in the history.  They overlap on purpose.  Each process has a client= of its own, and
- * FILE, whose lines linear-text.c describes, is its own too.  A process
- * may be killed at any moment: what was not answered stays so in FILE.
+ * in the history.  They overlap on purpose.  Each process has a client= of its
+ * own, and FILE, whose lines linear-text.c describes, is its own too.  A
+ * process may be killed at any moment: what was not answered stays so in FILE.
  *
  * The volume, zeros before, has islands= of 24 cells each, around the ends
  * of regions; a cell is 16 to 2015 bytes at odd places.  A request is for

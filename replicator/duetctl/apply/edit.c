@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * edit.c: makes and checks a new text for pair.conf or VOLUME.conf.  The user's comments, and
- * the order and spelling of the unchanged lines, stay as they are.
+ * edit.c: makes and checks a new text for pair.conf or VOLUME.conf.  The user's
+ * comments, and the order and spelling of the unchanged lines, stay as they
+ * are.
  */
 #include "apply.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * apply.c: the commands "duetctl apply" and "duetctl set", and their continuation by duet-finish.
+ * apply.c: the commands "duetctl apply" and "duetctl set", and their
+ * continuation by duet-finish.
  */
 #include "conf/inherit.h"
 #include "duetctl/apply/apply.h"

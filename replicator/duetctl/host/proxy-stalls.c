@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * proxy-stalls.c: asks the proxies of this host whether requests wait too long, or writes are not stored.
- * A node cannot see a request that waits in a proxy, or on the way to the other
- * host.
+ * proxy-stalls.c: asks the proxies of this host whether requests wait too long,
+ * or writes are not stored.  A node cannot see a request that waits in a proxy,
+ * or on the way to the other host.
  */
 #include "proxy-stalls.h"
 

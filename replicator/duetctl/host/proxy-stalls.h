@@ -8,8 +8,8 @@
 #include <jansson.h>
 
 /* LIST comes from volumes_json.  If the proxy of a volume reports a stall or
- * writes that are not stored, or does not answer, the volume gets that problem and is not healthy.  Only
- * proxies with clients or a write ring are asked.
+ * writes that are not stored, or does not answer, the volume gets that problem
+ * and is not healthy.  Only proxies with clients or a write ring are asked.
  */
 void proxy_stalls_add (json_t *list);
 

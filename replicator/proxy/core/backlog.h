@@ -64,7 +64,8 @@ bool backlog_needs_session (const struct backlog *backlog, uint64_t now_ms);
  */
 bool backlog_may_answer (struct backlog *backlog, uint64_t bytes,
                          uint64_t oldest_ms, uint64_t now_ms);
-/* Records an early answer.  WRITES is 0 if it was merged into the last write. */
+/* Records an early answer.  WRITES is 0 if it was merged into the last write.
+ */
 void backlog_add (struct backlog *backlog, uint32_t writes, uint64_t bytes);
 /* Removes a write that was stored, or lost, TOOK_MS after its early answer. */
 void backlog_remove (struct backlog *backlog, uint64_t bytes, uint64_t took_ms);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* client-claim.c: handles "duetctl take", "release" and "detach --proxy", and
- * the questions about problems and the load.  duetctl sends them as NBD_OPT_INFO
- * with a special export name, and the proxy returns the result as the
- * description of that export.
+ * the questions about problems and the load.  duetctl sends them as
+ * NBD_OPT_INFO with a special export name, and the proxy returns the result as
+ * the description of that export.
  */
 #include <stdio.h>
 #include <string.h>

@@ -811,7 +811,8 @@ ADVICE (SECOND_WRITER, "another program is writing to the volume",
 
 /* With `write-back=yes`, other clients, snapshots and resizes wait for the
  * proxy of the writing program. If that host is switched off, they continue
- * after some seconds. If only its proxy has ended, they wait for up to a minute.
+ * after some seconds. If only its proxy has ended, they wait for up to a
+ * minute.
  */
 ADVICE (BACKLOG,
         "the holder's proxy may have answered writes that are not stored yet",

@@ -24,8 +24,9 @@ start () { start_lossy_node "$1" write-back=yes; }
 
 start_proxy_on ()
 {
-  start_proxy_to "proxy-$1" "$(proxied_uri "$1")" "$(node_uri "$(peer_of "$1")")" \
-    -- state="$dir/$1.state" timeout=$silence_ms "$(http_of "$1")"
+  start_proxy_to "proxy-$1" "$(proxied_uri "$1")" \
+    "$(node_uri "$(peer_of "$1")")" -- \
+    state="$dir/$1.state" timeout=$silence_ms "$(http_of "$1")"
 }
 
 # Waits until the guest's writes get early answers again.
@@ -52,7 +53,7 @@ boot_on ()
 {
   root_disk=(-blockdev "driver=nbd,node-name=root,server.type=unix,\
 server.path=$dir/proxy-$1.sock,reconnect-delay=60,discard=unmap"
-             -device virtio-blk-pci,drive=root)
+             -device 'virtio-blk-pci,drive=root')
   boot_guest -monitor "unix:$dir/monitor.$1,server=on,wait=off" "${@:2}"
 }
 
@@ -149,7 +150,7 @@ echo "proxies that found unflushed writes: $(cat "$dir"/proxy-?.log |
 wait_insync 60
 await_grant
 in_guest 'sqlite3 /work/last "CREATE TABLE t (n INTEGER PRIMARY KEY)"'
-commit='sqlite3 /work/last "PRAGMA synchronous=EXTRA; INSERT INTO t VALUES ($n)"'
+commit='sqlite3 /work/last "PRAGMA synchronous=3; INSERT INTO t VALUES ($n)"'
 start_in_guest last \
   "n=1; while $commit; do echo \$n >> /run/committed; n=\$((n + 1)); done"
 in_guest 'wait_until 60 "grep -x 20 /run/committed"'

@@ -43,7 +43,8 @@ wrong=$(jq -r '
     ceph: (.ceph | .skipped or (.memory_bytes.ceph * .memory_bytes.duet > 0 and
       ([.jobs[][][][].per_second] | length == 48 and all (. > 0)))),
     write_back: (.write_back | .skipped or
-      ([(.near, .delayed).jobs[][][].per_second] | length == 16 and all (. > 0))),
+      ([(.near, .delayed).jobs[][][].per_second] |
+        length == 16 and all (. > 0))),
     power: (.power | .skipped or (.cuts | length == 3 and
       all (.backup_ms * .primary_ms > 0))),
     limits: (.limits | .skipped or

@@ -15,7 +15,8 @@ succeeds alpha create other 8M --to=alpha,beta
 start_guest ()
 {
   on_machine "$1" systemd-run --quiet --collect --unit=guest qemu-nbd -t -e 4 \
-    -k /run/guest --image-opts "driver=raw,file.driver=nbd,file.server.type=unix,\
+    -k /run/guest --image-opts "driver=raw,file.driver=nbd,\
+file.server.type=unix,\
 file.server.path=/run/duetproxy/vm.sock,file.reconnect-delay=60"
   wait_for 20 "[ -S $(root_of "$1")/run/guest ]"
 }
@@ -162,8 +163,8 @@ on_machine gamma systemctl kill -s STOP duetproxy@vm
 signal_nodes KILL
 wait_for 60 'duetctl_at alpha take vm' || fail "$(cat "$dir/says")"
 on_machine gamma systemctl kill -s CONT duetproxy@vm
-wait_for 30 'duetctl_at gamma health; grep "writes not stored.*has lost" "$dir/says"' ||
-  fail "$(cat "$dir/says")"
+wait_for 30 'duetctl_at gamma health
+  grep "writes not stored.*has lost" "$dir/says"' || fail "$(cat "$dir/says")"
 on_machine gamma systemctl restart duetproxy@vm
 
 echo 'The setting follows a move and a rebuild'

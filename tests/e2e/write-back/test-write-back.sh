@@ -11,7 +11,8 @@ for wrong in durability=write clients=any; do
     durability=flush $wrong --run true 2> "$dir/says" &&
     fail "write-back=yes starts with $wrong"
 done
-grep -q 'write-back=yes needs clients=one' "$dir/says" || fail "$(cat "$dir/says")"
+grep -q 'write-back=yes needs clients=one' "$dir/says" ||
+  fail "$(cat "$dir/says")"
 
 start_nodes write-back=yes
 start_write_back_proxy
