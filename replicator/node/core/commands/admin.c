@@ -24,7 +24,6 @@
 #include "core/state/conns.h"
 #include "core/state/disk.h"
 #include "core/state/etcd-key.h"
-#include "core/state/grant.h"
 #include "core/state/link.h"
 #include "core/state/overruled.h"
 #include "core/state/peering.h"
@@ -743,10 +742,10 @@ admin_on_command (struct core *core, const struct core_event *event)
 static void
 advance_resize (struct core *core)
 {
-  if (!role_is_serving (core) || !grant_is_pending (core))
-    admin_reply_result (core, resize_begin (core, &core->admin.command));
-  else if (core->now_ms >= core->admin.deadline_ms)
-    admin_reply_result (core, REASON_BACKLOG);
+  enum reason why = resize_begin (core, &core->admin.command);
+
+  if (why != REASON_BACKLOG || core->now_ms >= core->admin.deadline_ms)
+    admin_reply_result (core, why);
 }
 
 void

@@ -42,6 +42,7 @@
 #include "core/state/action.h"
 #include "core/state/alone.h"
 #include "core/state/etcd-key.h"
+#include "core/state/grant.h"
 #include "core/state/link.h"
 #include "core/state/peering.h"
 #include "core/state/reconnect.h"
@@ -318,6 +319,8 @@ resize_begin (struct core *core, const struct core_command *command)
   why = rollback_reason (core);
   if (why == REASON_NONE)
     why = grows_alone (core) ? alone_refusal (core) : pair_refusal (core);
+  if (why == REASON_NONE && grant_is_pending (core))
+    why = REASON_BACKLOG;
   if (why != REASON_NONE)
     return why;
   own (core)->view = (struct core_resize){
