@@ -497,6 +497,14 @@ holder_note_accepted (struct core *core, const struct conn *conn)
     own (core)->used_turn = conn->turn;
 }
 
+static bool
+holds (const struct gen_holder *holder, const struct conn *conn)
+{
+  return is_held (holder) && conn->open.client == holder->client &&
+    (conn->open.proxied ? conn->turn == holder->turn
+                        : conn->turn <= holder->turn);
+}
+
 static void
 assign_turn (struct core *core, struct conn *conn)
 {
@@ -506,9 +514,11 @@ assign_turn (struct core *core, struct conn *conn)
   conn->has_turn = true;
   conn->turn = reported_turn (core, &conn->open);
   /* A client that takes the volume needs a fencing token above those of all
-   * attached clients.
+   * attached clients.  A holder with a backlog keeps its token: if it missed
+   * the answer with a new one, it would be fenced and lose these writes.
    */
-  if (conn->turn != 0 && !conn->open.take)
+  if (conn->turn != 0 &&
+      (!conn->open.take || (conn->open.backlog && holds (&next, conn))))
     return;
   bool may_retry = conn->state == CONN_OPENING && conn->open.proxied &&
     conn->open.rollback == 0;
@@ -537,14 +547,6 @@ assign_turn (struct core *core, struct conn *conn)
     };
   else
     holder_note_accepted (core, conn);
-}
-
-static bool
-holds (const struct gen_holder *holder, const struct conn *conn)
-{
-  return is_held (holder) && conn->open.client == holder->client &&
-    (conn->open.proxied ? conn->turn == holder->turn
-                        : conn->turn <= holder->turn);
 }
 
 /* Returns true if CONN may write now.  Otherwise sets *NEXT to the record that
