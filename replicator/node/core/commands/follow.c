@@ -27,6 +27,7 @@
 #include "core/state/link.h"
 #include "core/state/peering.h"
 #include "core/state/role.h"
+#include "core/state/writer.h"
 #include "follow.h"
 #include "resize.h"
 #include "snapshot.h"
@@ -90,6 +91,18 @@ follow_coincides (const struct core *core, uint64_t began_ms)
 
 /* ---------------------------------------------------------------- primary */
 
+/* With write-back=yes, a client may wait at a new primary until the holder has
+ * been silent (grant.c).  Each switchover would begin that wait again.
+ */
+static uint64_t
+first_backoff_ms (const struct core *core)
+{
+  uint64_t usual_ms = delays_ms (core, BACKOFF_MIN_DELAYS);
+  uint64_t wait_ms = core->config.write_back ? 2 * writer_silence_ms (core) : 0;
+
+  return usual_ms > wait_ms ? usual_ms : wait_ms;
+}
+
 /* If the previous back-off has ended only recently, this one is twice as long.
  */
 static void
@@ -98,7 +111,7 @@ back_off (struct core *core)
   struct follow *follow = own (core);
 
   if (core->now_ms >= follow->backoff_end_ms + follow->backoff_ms)
-    follow->backoff_ms = delays_ms (core, BACKOFF_MIN_DELAYS);
+    follow->backoff_ms = first_backoff_ms (core);
   else if (follow->backoff_ms < delays_ms (core, BACKOFF_MAX_DELAYS))
     follow->backoff_ms *= 2;
   follow->backoff_end_ms = core->now_ms + follow->backoff_ms;

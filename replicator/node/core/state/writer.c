@@ -38,10 +38,17 @@ own (struct core *core)
   return (struct writer *) &core->writer;
 }
 
+/* Returns how long a silent holder keeps the volume. */
+uint64_t
+writer_silence_ms (const struct core *core)
+{
+  return core->config.dead_ms + SILENT_MS;
+}
+
 static uint64_t
 silence_ends_ms (const struct core *core)
 {
-  return core->now_ms + core->config.dead_ms + SILENT_MS;
+  return core->now_ms + writer_silence_ms (core);
 }
 
 static void

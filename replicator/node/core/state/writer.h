@@ -27,6 +27,7 @@ void writer_on_disconnect (struct core *core, const struct conn *conn);
 void writer_note_pause (struct core *core);
 void writer_advance (struct core *core);
 
+uint64_t writer_silence_ms (const struct core *core);
 bool writer_may_run (const struct core *core);
 enum export_rival writer_rival (const struct core *core,
                                 const struct conn *conn);
