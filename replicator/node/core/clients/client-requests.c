@@ -332,9 +332,9 @@ start_local (struct core *core, uint32_t slot)
     (r->changes.length > 0 && !core_uses_flush (core));
 }
 
-/* With a grant, a flush also covers the earlier writes of its connection that
- * are not answered yet.  So it follows their frames and their local I/O, but
- * does not wait for the peer's acknowledgement.
+/* With a grant, a flush also covers the earlier writes, trims and zeroes of its
+ * connection that are not answered yet.  So it follows their frames and their
+ * local I/O, but does not wait for the peer's acknowledgement.
  */
 static bool
 follows_writes (const struct core *core, const struct request *flush)
@@ -348,8 +348,7 @@ follows_writes (const struct core *core, const struct request *flush)
          slot = core->requests.list[slot].next) {
       const struct request *r = &core->requests.list[slot];
 
-      if (r->kind == REQ_WRITE && r->conn == flush->conn &&
-          r->number < flush->number &&
+      if (is_write (r) && r->conn == flush->conn && r->number < flush->number &&
           (state != R_RUNNING || r->local_busy || r->redo))
         return true;
     }
