@@ -40,6 +40,9 @@ void plain_message (struct sim *sim, struct nbd *nbd, struct message *message);
 void plain_refused (struct sim *sim, struct nbd *nbd);
 
 void proxy_record_generation (struct sim *sim, struct client *client);
+/* Returns true if the answer LATE was passed on at once. */
+bool proxy_end_when_saved (struct sim *sim, struct client *client,
+                           struct late *late);
 void proxy_reopen (struct sim *sim, struct client *client);
 void proxy_forget (struct client *client);
 
@@ -100,6 +103,7 @@ void writers_check_open (struct sim *sim, struct node *node,
 void hosts_give_up (struct sim *sim, struct client *client);
 bool hosts_may_write (const struct client *client);
 void hosts_served (struct sim *sim, struct client *client);
+void hosts_release_if_due (struct client *client);
 void hosts_begin (struct sim *sim);
 /* The machine runs at CLIENT, whatever it does elsewhere. */
 void hosts_run (struct sim *sim, struct client *client);
@@ -137,6 +141,8 @@ void load_answered (struct sim *sim, struct client *client, uint32_t op,
 void load_sent (struct sim *sim, uint32_t op); /* before it is */
 /* The client gives up all its requests: they have no answer. */
 void load_dropped (struct sim *sim, struct client *client);
+/* Returns the number of requests in flight that have no early answer. */
+uint32_t load_waiting (const struct client *client);
 bool load_idle (const struct sim *sim);
 
 /* sim-sectors.c */

@@ -728,6 +728,8 @@ check_action (struct sim *sim, struct node *node,
   follow_check_action (sim, node, action);
   if (sim->model->hosts)
     writers_check_holder (sim, node);
+  if (sim->model->write_back)
+    early_check_action (sim, node, action);
   switch (action->type) {
   case ACT_COMPLETE:
     check_answer (sim, node, &node->slots[action->slot], action->error);

@@ -105,6 +105,8 @@ ask (struct sim *sim, struct client *client, const struct route_step *step)
   open.unreachable = step->unreachable;
   if (sim->model->hosts)
     hosts_ask (client, &open);
+  if (sim->model->write_back)
+    write_back_ask (client, &open);
   client->asking = nbd_connect (sim, client, (int) step->node, &open);
   event.run = not_greeted;
   sim_after (sim, (step->handshake_deadline_ms - now_ms) * SIM_MS, event);
@@ -123,6 +125,7 @@ abandon (struct sim *sim, struct client *client)
     nbd_hang_up (sim, client->nbd[i]);
   client->nbd_count = client->writes = 0;
   inflight_lost (client->table);
+  write_back_abandoned (client);
   if (client->keeper.unflushed != NULL)
     unflushed_lost (client->keeper.unflushed);
   client->keeper.again_count = 0;
@@ -162,16 +165,24 @@ flap (struct sim *sim, const struct sim_event *event)
                client_event (client, turn_away));
 }
 
+static struct op *
+op_of (struct sim *sim, struct unflushed_write write)
+{
+  return &sim->ops[(uintptr_t) write.data];
+}
+
 /* As unflushed_adopted_locked of the proxy. */
 static void
-begin_unflushed (struct sim *sim, struct unflushed *unflushed,
-                 const struct nbd *nbd)
+begin_unflushed (struct sim *sim, struct client *client, const struct nbd *nbd)
 {
+  struct unflushed *unflushed = client->keeper.unflushed;
   uint64_t flushed = unflushed_switched (unflushed, nbd->flushed);
   struct unflushed_write write;
 
-  while (unflushed_flushed (unflushed, flushed, &write))
+  while (unflushed_flushed (unflushed, flushed, &write)) {
     sim_trace (sim, "the switchover has flushed a write of the proxy");
+    write_back_free (sim, client, op_of (sim, write));
+  }
   unflushed_session (unflushed, nbd->boot);
   if (!unflushed_all_sent (unflushed))
     flush_note_again (sim);
@@ -193,7 +204,9 @@ adopt (struct sim *sim, struct client *client)
     hosts_adopted (sim, client, nbd);
   client->keeper.boot = nbd->boot;
   if (client->keeper.unflushed != NULL)
-    begin_unflushed (sim, client->keeper.unflushed, nbd);
+    begin_unflushed (sim, client, nbd);
+  if (sim->model->write_back)
+    write_back_adopted (sim, client, nbd);
   client->nbd[0] = nbd;
   client->nbd_count = 1;
   client->accepted = NULL;
@@ -241,6 +254,8 @@ send_again (struct sim *sim, struct client *client)
     op = (uint32_t) (uintptr_t) unflushed_write (client->keeper.unflushed,
                                                  number)
            .data;
+    if (!write_back_may_send (sim, client, &sim->ops[op]))
+      break;
     client->keeper.again[client->keeper.again_count].op = op;
     client->keeper.again[client->keeper.again_count++].number = number;
     unflushed_sent (client->keeper.unflushed, number);
@@ -252,6 +267,12 @@ send_again (struct sim *sim, struct client *client)
     send_request (sim, client, client->nbd[number % client->nbd_count], op);
   }
   return unflushed_all_sent (client->keeper.unflushed);
+}
+
+static bool
+is_promised (const struct client *client, uint32_t slot)
+{
+  return client->write_back.proxy.slots[slot].is_promised;
 }
 
 static void
@@ -266,10 +287,13 @@ proxy_pump (struct sim *sim, struct client *client)
   if (client->keeper.unflushed != NULL && !send_again (sim, client))
     return;
   while (inflight_next (client->table, &slot)) {
-    if (client->answered[slot] ||
-        (sim->model->hosts && op_writes (&sim->ops[client->ops[slot]]) &&
+    const struct op *op = &sim->ops[client->ops[slot]];
+
+    if (client->answered[slot] || !write_back_may_send (sim, client, op) ||
+        (sim->model->hosts && op_writes (op) && !is_promised (client, slot) &&
          !hosts_may_write (client)))
       continue;
+    client->write_back.proxy.slots[slot].is_sent = true;
     client->tags[slot] = inflight_sent (client->table, slot,
                                         sim->now_us / SIM_MS);
     load_sent (sim, client->ops[slot]);
@@ -296,7 +320,7 @@ proxy_begin (struct sim *sim, struct client *client, uint32_t slot)
   if (op->kind == OP_READ)
     kind = INFLIGHT_READ;
   else if (op->kind == OP_FLUSH)
-    kind = INFLIGHT_FLUSH;
+    kind = op->aside ? INFLIGHT_FLUSH : INFLIGHT_COMMIT;
   if (!inflight_begin (client->table, kind, offset,
                        cell_offset (op->first + op->count) - offset, &taken))
     assert (false);
@@ -305,6 +329,8 @@ proxy_begin (struct sim *sim, struct client *client, uint32_t slot)
     client->ops[slot] = NO_OP;
   }
   client->answered[taken] = false;
+  if (sim->model->write_back)
+    write_back_begin (sim, client, taken);
   if (sim->model->hosts)
     hosts_step (sim, client);
   proxy_pump (sim, client);
@@ -359,6 +385,8 @@ schedule (struct sim *sim, struct client *client)
 void
 proxy_resume (struct sim *sim, struct client *client)
 {
+  if (sim->model->write_back)
+    write_back_step (sim, client);
   proxy_pump (sim, client);
   schedule (sim, client);
 }
@@ -400,12 +428,20 @@ pass_on (struct sim *sim, struct client *client, const struct late *late)
       break;
   assert (slot < SIM_OUTSTANDING);
   inflight_end (client->table, slot);
+  if (sim->model->write_back)
+    write_back_ended (sim, client, slot, late->error);
   if (late->error == 0 &&
       (!sim->model->hosts || hosts_binds (sim, &sim->ops[late->op])))
     check_accepted (sim, late->node, late->gen);
   if (late->error == 0 && op_writes (&sim->ops[late->op]))
     check_write_accepted (sim, late->gen);
-  load_answered (sim, client, late->op, late->error, late->tags);
+  if (sim->ops[late->op].answered == 0 || !sim->model->write_back) {
+    load_answered (sim, client, late->op, late->error, late->tags);
+    return;
+  }
+  /* The proxy's last process has passed on an answer to this write already. */
+  client->ops[slot] = NO_OP;
+  client->op_count--;
 }
 
 /* Write the memory to the state file. */
@@ -468,13 +504,19 @@ answered_again (struct sim *sim, struct client *client,
   if (message->error != 0 && !sim->store_fault)
     sim_fail (sim, "client %d: op %u, sent again, has error %d", client->index,
               message->op + 1, message->error);
+  if (sim->model->write_back)
+    write_back_attempted (sim, client, &sim->ops[message->op], message->error);
   /* The proxy fails the next flush: nothing is promised any more. */
-  if (message->error != 0) {
+  else if (message->error != 0) {
     sim->flush.broken = true;
     sim->ops[message->op].refused = true;
   }
   proxy_record_generation (sim, client);
-  unflushed_answered (client->keeper.unflushed, client->keeper.again[i].number);
+  if (sim->model->write_back && message->error != 0)
+    unflushed_failed (client->keeper.unflushed, client->keeper.again[i].number);
+  else
+    unflushed_answered (client->keeper.unflushed,
+                        client->keeper.again[i].number);
   client->keeper.again[i] = client->keeper.again[--client->keeper.again_count];
   client->keeper.again_ms = sim->now_us / SIM_MS;
   proxy_resume (sim, client);
@@ -483,7 +525,7 @@ answered_again (struct sim *sim, struct client *client,
 
 /* Keep what may still be lost, until a flush. */
 static void
-keep (struct client *client, const struct op *op, uint32_t slot,
+keep (struct sim *sim, struct client *client, struct op *op, uint32_t slot,
       const struct message *message)
 {
   struct unflushed_write write = { .data = (void *) (uintptr_t) message->op };
@@ -494,22 +536,27 @@ keep (struct client *client, const struct op *op, uint32_t slot,
     while (message->error == 0 &&
            unflushed_flushed (client->keeper.unflushed,
                               client->keeper.mark[slot], &write))
-      continue;
+      write_back_free (sim, client, op_of (sim, write));
     return;
   }
   if (op->kind == OP_READ)
     return;
   if (message->error != 0) {
     unflushed_release (client->keeper.unflushed, op->count);
+    write_back_free (sim, client, op);
     return;
   }
   write.offset = cell_offset (op->first);
   write.length = cell_offset (op->first + op->count) - write.offset;
-  unflushed_add (client->keeper.unflushed, &write, op->count);
+
+  uint64_t number = unflushed_add (client->keeper.unflushed, &write, op->count);
+
+  if (sim->model->write_back)
+    write_back_stored (sim, client, slot, number);
 }
 
 void
-proxy_give_up (struct client *client)
+proxy_give_up (struct sim *sim, struct client *client)
 {
   struct unflushed_write write;
 
@@ -518,14 +565,32 @@ proxy_give_up (struct client *client)
   unflushed_lost (client->keeper.unflushed);
   client->keeper.again_count = 0;
   while (unflushed_give_up (client->keeper.unflushed, &write))
-    continue;
+    write_back_free (sim, client, op_of (sim, write));
 }
 
 bool
 proxy_has_room (struct client *client, uint32_t count)
 {
   return client->keeper.unflushed == NULL ||
-    unflushed_reserve (client->keeper.unflushed, count);
+    (write_back_has_room (client, count) &&
+     unflushed_reserve (client->keeper.unflushed, count));
+}
+
+bool
+proxy_end_when_saved (struct sim *sim, struct client *client, struct late *late)
+{
+  if (last_served_is_durable (&client->last_served, late->change)) {
+    pass_on (sim, client, late);
+    return true;
+  }
+  if (client->late != NULL)
+    client->late_tail->next = late;
+  else
+    client->late = late;
+  client->late_tail = late;
+  if (!client->saving)
+    save (sim, client);
+  return false;
 }
 
 static void
@@ -543,11 +608,19 @@ answered (struct sim *sim, struct client *client, struct nbd *nbd,
     sim_fail (sim, "client %d: op %u is answered twice", client->index,
               message->op + 1);
   assert (found == slot);
+  client->write_back.proxy.slots[slot].is_sent = false;
+  if (is_promised (client, slot))
+    write_back_attempted (sim, client, &sim->ops[message->op], message->error);
+  if (is_promised (client, slot) && message->error != 0) {
+    proxy_record_generation (sim, client);
+    proxy_resume (sim, client);
+    return;
+  }
   client->answered[slot] = true;
-  if (sim->model->hosts && message->error == 0)
+  if (sim->model->hosts && message->error == 0 && !is_promised (client, slot))
     writers_answered (client, &sim->ops[message->op]);
   if (client->keeper.unflushed != NULL)
-    keep (client, &sim->ops[message->op], slot, message);
+    keep (sim, client, &sim->ops[message->op], slot, message);
   late->op = message->op;
   late->node = nbd->node;
   late->gen = message->gen;
@@ -557,18 +630,14 @@ answered (struct sim *sim, struct client *client, struct nbd *nbd,
   resize_counts (client);
   if (sim->model->hosts)
     hosts_served (sim, client);
-  if (last_served_is_durable (&client->last_served, late->change)) {
-    pass_on (sim, client, late);
+  if (late->error == 0 &&
+      inflight_cover (client->table, slot) != INFLIGHT_COVERED) {
+    client->write_back.proxy.slots[slot].unsure = late;
+    proxy_record_generation (sim, client);
     proxy_resume (sim, client);
-    return;
   }
-  if (client->late != NULL)
-    client->late_tail->next = late;
-  else
-    client->late = late;
-  client->late_tail = late;
-  if (!client->saving)
-    save (sim, client);
+  else if (proxy_end_when_saved (sim, client, late) || sim->model->write_back)
+    proxy_resume (sim, client);
 }
 
 /* A further connection of the live session came to something. */

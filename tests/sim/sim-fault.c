@@ -390,14 +390,23 @@ strike_disk (struct sim *sim, const struct fault *fault)
   repair_after (sim, fault->length_us, repair_disk, (uint32_t) fault->node, 0);
 }
 
+/* The ways in which only writes fail. */
+enum { DISKS_FULL = 5, DISKS_BAD = 7 };
+
 /* The disk of the node EVENT->a fails in the way EVENT->b. */
 static void
 break_disk (struct sim *sim, const struct sim_event *event)
 {
   enum { WRITE = 1, SYNC = 2, META = 4, FULL = 8 };
   static const unsigned ways[] = {
-    SYNC, SYNC | FULL,  SYNC | META,         SYNC | FULL | META,
-    META, WRITE | FULL, WRITE | SYNC | META, WRITE,
+    SYNC,
+    SYNC | FULL,
+    SYNC | META,
+    SYNC | FULL | META,
+    META,
+    [DISKS_FULL] = WRITE | FULL,
+    WRITE | SYNC | META,
+    [DISKS_BAD] = WRITE,
   };
   unsigned way = ways[event->b % (sizeof ways / sizeof ways[0])];
   struct disk *disk = &sim->nodes[event->a].disk;
@@ -791,6 +800,30 @@ may_strike (struct sim *sim, const struct fault *fault)
   if (sim->model->partition && !(sim->model->store && is_store (fault->kind)))
     return true;
   return sim->repairs == 0 && check_converged (sim, &why);
+}
+
+/* Kills the process of NODE for a moment, outside the plan of faults. */
+void
+fault_kill (struct sim *sim, int node)
+{
+  struct fault fault = { .kind = FAULT_CRASH,
+                         .node = node,
+                         .length_us = sim_below (sim, 100 * SIM_MS) };
+
+  if (may_strike (sim, &fault))
+    strike_node (sim, &fault, node, FAULT_CRASH);
+}
+
+/* Lets the writes of both disks fail, outside the plan of faults. */
+void
+fault_refuse_writes (struct sim *sim)
+{
+  struct fault fault = { .kind = FAULT_DISKS };
+
+  fault.node = (int) sim_below (sim, SIM_NODES);
+  fault.length_us = sim_below (sim, 1000 * SIM_MS);
+  fault.dice = sim_chance (sim, 2) ? DISKS_FULL : DISKS_BAD;
+  strike (sim, &fault);
 }
 
 static void

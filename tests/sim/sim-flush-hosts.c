@@ -12,6 +12,9 @@
  *
  * An unflushed write is also lost if the only disk refuses it when it is sent
  * again.  The proxy then fails the next flush.
+ *
+ * With write-back=yes, sim-write-back-check.c adds the writes that were
+ * answered early, and those that the proxy's ring has kept over a restart.
  */
 #include "sim.h"
 
@@ -60,6 +63,8 @@ must_see (const struct sim *sim, const struct op *read, const struct op *write,
 {
   const struct flush_run *run = &sim->flush;
 
+  if (early_must_see (read, write))
+    return true;
   if (!succeeded (write) || write->answered > read->invoked)
     return false;
   if (write->refused)
@@ -76,13 +81,14 @@ static bool
 precedes (const struct op *old, const struct op *new)
 {
   return (succeeded (old) && old->answered < new->invoked) ||
-    (old->over != 0 && old->over < new->invoked);
+    (old->over != 0 && old->over < new->invoked) || early_precedes (old, new);
 }
 
 static bool
 covers (const struct op *op, uint32_t cell)
 {
-  return op->invoked != 0 && cell - op->first < op->count;
+  return (op->invoked != 0 || op->early.promised != 0) &&
+    cell - op->first < op->count;
 }
 
 /* The successful writes that overlap a read, and that it must see. */

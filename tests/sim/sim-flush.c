@@ -119,6 +119,17 @@ check_written (struct sim *sim, const struct node *node,
                 'A' + node->index, slot->op + 1, 'A' + n, op->first + i);
 }
 
+/* Must the disk of node N have what NODE answers for the request of SLOT? */
+bool
+flush_counts_on (const struct sim *sim, const struct node *node,
+                 const struct slot *slot, int n)
+{
+  /* After a failed sync, the node's next read will tell. */
+  if (n == node->index)
+    return !node->disk.sync_failed;
+  return core_record (node->core)->both && flush_peer_same (sim, node, slot);
+}
+
 /* NODE answers a write or a flush without an error. */
 void
 flush_check_answer (struct sim *sim, const struct node *node,
@@ -128,11 +139,7 @@ flush_check_answer (struct sim *sim, const struct node *node,
   int n;
 
   for (n = 0; n < SIM_NODES; n++) {
-    /* Its next read will tell. */
-    if (n == node->index && node->disk.sync_failed)
-      continue;
-    if (n != node->index &&
-        (!core_record (node->core)->both || !flush_peer_same (sim, node, slot)))
+    if (!flush_counts_on (sim, node, slot, n))
       continue;
     if (op_flushes (op))
       check_flushed (sim, node, slot, n);

@@ -53,6 +53,8 @@ bool flush_mode (const struct sim *sim);
 void flush_begins (struct sim *sim, const struct node *node, struct slot *slot);
 bool flush_peer_same (const struct sim *sim, const struct node *node,
                       const struct slot *slot);
+bool flush_counts_on (const struct sim *sim, const struct node *node,
+                      const struct slot *slot, int n);
 bool flush_peer_lost (const struct sim *sim, const struct node *node);
 void flush_check_answer (struct sim *sim, const struct node *node,
                          const struct slot *slot);
@@ -72,7 +74,7 @@ void flush_check_history (struct sim *sim);
 void flush_check_hosts (struct sim *sim);
 
 /* sim-client.c: gives up the unflushed writes of a turn that has ended. */
-void proxy_give_up (struct client *client);
+void proxy_give_up (struct sim *sim, struct client *client);
 /* sim-client.c: is there room for a write of so many cells? */
 bool proxy_has_room (struct client *client, uint32_t count);
 /* sim-check-sync.c */

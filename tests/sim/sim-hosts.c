@@ -105,12 +105,9 @@ hosts_step (struct sim *sim, struct client *client)
 
 /* --- the virtual machine ------------------------------------------------ */
 
-/* The session ends too, so that no answer to these requests arrives. */
 static void
-drop_requests (struct sim *sim, struct client *client)
+forget_requests (struct sim *sim, struct client *client)
 {
-  if (client->op_count == 0)
-    return;
   for (int i = 0; i < SIM_OUTSTANDING && flush_mode (sim); i++)
     if (client->ops[i] != NO_OP && op_writes (&sim->ops[client->ops[i]]) &&
         !client->answered[i])
@@ -118,6 +115,18 @@ drop_requests (struct sim *sim, struct client *client)
                          sim->ops[client->ops[i]].count);
   load_dropped (sim, client);
   proxy_forget (client);
+}
+
+/* The session ends too, so that no answer to these requests arrives. */
+static void
+drop_requests (struct sim *sim, struct client *client)
+{
+  if (load_waiting (client) == 0)
+    return;
+  if (sim->model->write_back)
+    write_back_drop_requests (sim, client);
+  else
+    forget_requests (sim, client);
   if (client->live)
     proxy_reopen (sim, client);
 }
@@ -199,12 +208,20 @@ hosts_proxy_probes (const struct sim *sim, const struct client *client)
     last_served_differs (&client->last_served, client->served);
 }
 
+/* Called when the programs of CLIENT were fenced. */
+static void
+give_up_writes (struct sim *sim, struct client *client)
+{
+  write_back_fenced (sim, client);
+  proxy_give_up (sim, client);
+}
+
 /* The copy that served this host was discarded, and the other one differs. */
 void
 hosts_lost (struct sim *sim, struct client *client)
 {
   turns_fence_all (&client->host.turns);
-  proxy_give_up (client);
+  give_up_writes (sim, client);
   if (client->host.program != NULL && client->host.program->fenced)
     machine_leave (sim, client);
   hosts_step (sim, client);
@@ -271,8 +288,10 @@ hosts_adopted (struct sim *sim, struct client *client, struct nbd *nbd)
   struct host *host = host_of (client);
 
   host->version = host->asked;
-  if (turns_has_ended (&host->turns))
-    proxy_give_up (client);
+  if (turns_has_ended (&host->turns)) {
+    early_check_turn_end (sim, client);
+    proxy_give_up (sim, client);
+  }
   if (turns_accepted (&host->turns, host->version, nbd->turn, nbd->rival,
                       sim->now_us / SIM_MS))
     proxy_record_generation (sim, client);
@@ -288,7 +307,7 @@ hosts_refused (struct sim *sim, struct client *client, const struct nbd *nbd)
 
   if (!nbd->fenced || !turns_fenced (&host->turns, host->asked))
     return;
-  proxy_give_up (client);
+  give_up_writes (sim, client);
   fence (sim, client);
   hosts_step (sim, client);
 }
@@ -325,7 +344,8 @@ hosts_served (struct sim *sim, struct client *client)
 void
 hosts_sent (struct sim *sim, struct client *client, struct op *op)
 {
-  if (client->host.program != NULL && op->answered == 0)
+  if (client->host.program != NULL && op->answered == 0 &&
+      op->early.promised == 0)
     client->host.program->began = true;
   op->turn = client->host.turns.turn;
   if (op->pid == 0)
@@ -351,6 +371,7 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
   host->program = host->second = NULL;
   host->runs_until = 0;
   host->runs = host->quiet = host->saving = host->is_backup = false;
+  host->is_releasing = false;
   host->pid = was_backup ? 0 : host->pid;
   if (state_lost)
     host->file_count = 0;
@@ -358,8 +379,10 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
   if (state_lost && client->life > 1 && !is_held (sim) &&
       sim->model->arbiter != ARBITER_ETCD)
     sim->may_split = true;
-  if (host->file_count == 0)
+  if (host->file_count == 0) {
+    write_back_start (sim, client, !state_lost);
     return;
+  }
   /* Sometimes the host was restored from a backup, with an older turn file. */
   if (sim_chance (sim, 6))
     age = (uint32_t) sim_below (
@@ -372,8 +395,11 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
     host->turns.incoming_ms = file->incoming_ms;
   }
   host->is_announced = false;
+  write_back_start (sim, client, age == 0);
   /* The virtual machine may have survived the restart of the proxy. */
-  for (i = 1; i < TURNS_PROGRAMS && sim_chance (sim, 2); i++)
+  for (i = 1; i < TURNS_PROGRAMS &&
+       (sim->model->write_back ? !sim_chance (sim, 6) : sim_chance (sim, 2));
+       i++)
     if (program_is_known (&file->programs[i]) &&
         file->programs[i].id.pid == host->pid) {
       turns_restore (&host->turns, file->programs[i].id,
@@ -422,7 +448,7 @@ poll_migration (struct sim *sim, const struct sim_event *event)
     return;
   }
   from->host.quiet = true;
-  if (from->alive && from->host.runs && from->op_count > 0 &&
+  if (from->alive && from->host.runs && load_waiting (from) > 0 &&
       event->c < MOVE_POLLS) {
     again.c++;
     sim_after (sim, MOVE_POLL_US, again);
@@ -434,7 +460,7 @@ poll_migration (struct sim *sim, const struct sim_event *event)
     machine_leave (sim, to);
     return;
   }
-  if (from->alive && from->op_count == 0)
+  if (from->alive && load_waiting (from) == 0)
     machine_leave (sim, from);
   from->host.quiet = false;
   sim->hosts.at = to->index;
@@ -583,6 +609,7 @@ fence_host (struct sim *sim, struct client *off, struct client *to)
     return;
   sim_trace (sim, "client %d: its host is switched off", off->index);
   load_crash (sim, off);
+  write_back_crash_host (sim, off);
   off->off = off->host.was_off = node->was_fenced = true;
   off->host.runs_until = 0;
   node_crash (sim, node, true);
@@ -596,6 +623,16 @@ fence_host (struct sim *sim, struct client *off, struct client *to)
   sim_after (sim, sim_delay (sim, 300 * SIM_MS), event);
 }
 
+/* As in claim.c, a release waits for the writes of the last program. */
+void
+hosts_release_if_due (struct client *client)
+{
+  if (!client->host.is_releasing || client->host.turns.owes)
+    return;
+  client->host.is_releasing = false;
+  turns_claim (&client->host.turns, EXPORT_CLAIM_RELEASE);
+}
+
 /* Stops the machine and releases the volume, unless it is attached elsewhere.
  */
 static void
@@ -605,10 +642,11 @@ stop_machine (struct sim *sim, struct client *at, struct client *next)
     if (i != at->index && sim->clients[i].host.program != NULL &&
         !sim->clients[i].host.is_backup)
       return;
-  if (at->op_count > 0 && !sim_chance (sim, 4))
+  if (load_waiting (at) > 0 && !sim_chance (sim, 4))
     return;
   machine_leave (sim, at);
-  turns_claim (&at->host.turns, EXPORT_CLAIM_RELEASE);
+  at->host.is_releasing = true;
+  hosts_release_if_due (at);
   hosts_step (sim, at);
   sim->hosts.stopped_until = sim->now_us + sim_delay (sim, 600 * SIM_MS);
   sim->hosts.next = next->index;
@@ -630,6 +668,7 @@ start_machine (struct sim *sim)
 {
   struct client *at = &sim->clients[sim->hosts.at];
 
+  at->host.is_releasing = false;
   if (at->alive && at->host.turns.claim == EXPORT_CLAIM_RELEASE)
     turns_claim (&at->host.turns, EXPORT_CLAIM_WRITES);
   if (at->alive)

@@ -140,7 +140,8 @@ new_op (struct sim *sim, struct client *client)
   int n;
 
   assert (number < SIM_OPS);
-  if (sim->model->hosts && client->host.program == NULL) {
+  if ((sim->model->hosts && client->host.program == NULL) ||
+      write_back_flush_is_due (sim, client)) {
     op->kind = OP_FLUSH; /* the proxy's own request, as in export-info.c */
     op->aside = true;
   }
@@ -231,7 +232,13 @@ load_dropped (struct sim *sim, struct client *client)
       client->doubts[client->doubt_count++] = client->ops[i];
     client->ops[i] = NO_OP;
   }
-  client->op_count = 0;
+  client->op_count = client->write_back.proxy.promised = 0;
+}
+
+uint32_t
+load_waiting (const struct client *client)
+{
+  return client->op_count - client->write_back.proxy.promised;
 }
 
 bool
@@ -240,7 +247,10 @@ load_idle (const struct sim *sim)
   int i;
 
   for (i = 0; i < sim->client_count; i++)
-    if (!sim->clients[i].alive || sim->clients[i].op_count > 0)
+    if (!sim->clients[i].alive || sim->clients[i].op_count > 0 ||
+        write_back_is_full (&sim->clients[i]) ||
+        (sim->clients[i].host.turns.owes &&
+         !sim->clients[i].host.turns.writing))
       return false;
   return true;
 }
@@ -262,7 +272,10 @@ quota (const struct sim *sim)
 static bool
 may_issue (const struct sim *sim, const struct client *client)
 {
-  if (!client->alive || client->op_count >= client->depth)
+  if (write_back_flush_is_due (sim, client))
+    return true;
+  if (!client->alive || load_waiting (client) >= client->depth ||
+      write_back_is_full (client))
     return false;
   if (!client->proxied && !client->live)
     return false;
@@ -327,7 +340,7 @@ think (struct sim *sim, const struct sim_event *event)
     typical_us = BUSY_THINK_US;
   if (!may_issue (sim, client))
     typical_us += 3 * SIM_MS;
-  else {
+  else if (!write_back_merges (sim, client)) {
     for (slot = 0; client->ops[slot] != NO_OP; slot++)
       continue;
     client->ops[slot] = new_op (sim, client);

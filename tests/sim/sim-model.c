@@ -131,6 +131,22 @@ const struct model sim_models[MODE_COUNT] = {
     .durability = DURABILITY_FLUSH, .partition = true, .hosts = true,
     .disks = true,
   },
+  [MODE_WHOSTS] = {
+    .name = "whosts",
+    .text = "write-back=yes, and everything of mode fhosts: a write that was"
+            " answered early is lost only if its host crashes or is fenced",
+    .proxied_min = 2, .proxied_max = 2,
+    .takeover = TAKEOVER_PROXY, .durability = DURABILITY_FLUSH,
+    .partition = true, .hosts = true, .disks = true, .write_back = true,
+  },
+  [MODE_WEHOSTS] = {
+    .name = "wehosts",
+    .text = "as whosts, and everything of mode fehosts",
+    .proxied_min = 2, .proxied_max = 3,
+    .takeover = TAKEOVER_PROXY, .arbiter = ARBITER_ETCD,
+    .durability = DURABILITY_FLUSH, .partition = true, .hosts = true,
+    .disks = true, .write_back = true,
+  },
   [MODE_APART] = {
     .name = "apart",
     .text = "one or two proxied clients and perhaps one without, everything"

@@ -610,6 +610,7 @@ node_start (struct sim *sim, struct node *node)
     .working_set_bytes = sim->working_set * cell_offset (sim->region_cells),
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
     .overruled = sim->overruled,
+    .write_back = sim->model->write_back,
   };
   struct gen_record record;
 

@@ -54,6 +54,17 @@ local_failed (struct sim *sim, const struct sim_event *event)
               SECTORS_READ);
 }
 
+/* With write-back=yes, a flush succeeds beside a write that fails, as on a full
+ * disk.  Only the proxy can then keep that success from the program.
+ */
+static bool
+write_fails (const struct sim *sim, const struct node *node,
+             const struct op *op)
+{
+  return node->disk.fail_write &&
+    (op->kind != OP_FLUSH || !sim->model->write_back);
+}
+
 static void
 local_part (struct sim *sim, const struct sim_event *event)
 {
@@ -66,7 +77,7 @@ local_part (struct sim *sim, const struct sim_event *event)
   bool write = op->kind != OP_READ;
   enum sector_answer answer;
 
-  if (write ? node->disk.fail_write : store_read_fails (node)) {
+  if (write ? write_fails (sim, node, op) : store_read_fails (node)) {
     /* Many a disk tries for long before it gives up. */
     rest.run = local_failed;
     rest.b = write && node->disk.fail_space ? ENOSPC : EIO;
@@ -635,13 +646,14 @@ act_conn (struct sim *sim, struct node *node, const struct core_action *action)
     if (sim->model->hosts)
       hosts_check_end (sim, node);
     /* The real servers keep a connection until they have refused a request. */
-    if (!once_applies (sim) && sim_chance (sim, 2))
+    if (action->granted || (!once_applies (sim) && sim_chance (sim, 2)))
       nbd_server_hangs_up (sim, nbd);
     return;
   }
   if (action->error != 0)
     node->conns[action->slot] = NULL;
   else {
+    nbd->is_granted = action->granted;
     resize_shown (sim, node, nbd);
     restore_serves (sim, node);
     snapshot_let_in (sim, node);

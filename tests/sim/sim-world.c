@@ -413,6 +413,7 @@ poll (struct sim *sim, const struct sim_event *event)
         is_flushed (sim) && snapshot_settled (sim)) {
       check_identical (sim);
       snapshot_check_end (sim);
+      early_check_end (sim);
       if (!sim->model->split && !sim->old_served && !sim->hosts.overruled) {
         if (flush_mode (sim) && sim->model->hosts)
           flush_check_hosts (sim);

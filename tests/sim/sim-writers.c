@@ -28,7 +28,7 @@ has_waiting_write (const struct sim *sim, const struct client *client)
 {
   for (int i = 0; i < SIM_OUTSTANDING; i++)
     if (client->ops[i] != NO_OP && op_writes (&sim->ops[client->ops[i]]) &&
-        !client->answered[i])
+        !client->answered[i] && !client->write_back.proxy.slots[i].is_promised)
       return true;
   return false;
 }

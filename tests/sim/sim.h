@@ -17,6 +17,7 @@
  *   sim-shell.c   the core's actions carried out
  *   sim-etcd.c    etcd, and the rules that come with it
  *   sim-flush.c, sim-flush.h   the rules of durability=flush
+ *   sim-write-back.c, sim-write-back-check.c   write-back=yes, and its rules
  *   sim-calls.h   what clients' and checking files are called for
  *   sim-nbd.c     connections between clients and nodes
  *   sim-client.c  proxies, driven by the real route.c and inflight.c
@@ -54,6 +55,7 @@
 #include "proxy/core/turns.h"
 #include "sim-cell.h"
 #include "sim-flush.h"
+#include "sim-write-back.h"
 #include "proxy/core/inflight.h"
 
 enum {
@@ -339,6 +341,7 @@ struct node {
   bool given_up;         /* its administrator has asked for that */
   bool off;              /* and nobody switches it on */
   uint64_t written_turn; /* of the newest write that began here */
+  struct write_back_node write_back;
 
   /* group commit */
   bool syncing;
@@ -431,6 +434,8 @@ struct nbd {
   bool server_muted; /* nothing more gets in here */
   bool ended;        /* ACT_CONN_ENDED */
   bool has_backup;   /* the node had one when it answered */
+  bool met_silence;  /* the holder was silent when the node accepted it */
+  bool is_granted;   /* its proxy may answer writes early */
   bool client_open, client_gone;
   bool cut;            /* by the network, and the client knows */
   struct gen_id gen;   /* as told at the open */
@@ -472,6 +477,7 @@ struct op {
   uint32_t *values;             /* of a read */
   uint64_t *durable[SIM_NODES]; /* cells that were durable there once */
   bool *undone; /* of a failed write: the cells that a disk has lost, or NULL */
+  struct op_early early; /* with write-back=yes */
 };
 
 static inline bool
@@ -512,6 +518,7 @@ struct host {
   bool is_backup;          /* the program is not the machine, and only reads */
   struct program *second;  /* another program that tries to write, or NULL */
   bool is_announced;       /* the machine migrates here, and has not written */
+  bool is_releasing;       /* a release waits until the writes are flushed */
   bool is_taking;          /* the proxy has asked to take the volume */
   /* The newest session with an announcement, or the administrator's take. */
   uint64_t replacing_session;
@@ -552,6 +559,7 @@ struct client {
   bool answered[SIM_OUTSTANDING]; /* not passed on yet */
   uint32_t writes;      /* of the live session: neither answered nor refused */
   struct keeper keeper; /* with durability=flush */
+  struct write_back_host write_back;
   enum route_ask ask;
   uint64_t attempt;
   struct nbd *asking, *accepted;
@@ -591,6 +599,8 @@ enum sim_mode {
   MODE_EHOSTS,
   MODE_FHOSTS,
   MODE_FEHOSTS,
+  MODE_WHOSTS,
+  MODE_WEHOSTS,
   MODE_COUNT,
 };
 
@@ -610,6 +620,7 @@ struct model {
   bool force;     /* the operator promotes and gives up */
   bool disks;     /* both disks may fail at the same time */
   bool hosts;     /* clients=one: one machine that moves between them */
+  bool write_back;
 };
 
 enum fault_kind {
@@ -888,6 +899,8 @@ void fault_begin (struct sim *sim);
 void fault_on_action (struct sim *sim, int node,
                       const struct core_action *action);
 void fault_reboot (struct sim *sim, int node);
+void fault_kill (struct sim *sim, int node);
+void fault_refuse_writes (struct sim *sim);
 void fault_heal (struct sim *sim);
 void fault_mend_late (struct sim *sim);
 
