@@ -183,6 +183,18 @@ has_deferring_conn (const struct sim *sim, const struct node *node, uint64_t id)
   return defers;
 }
 
+/* Has the peer taken over, so that it will replace NODE's record? */
+static bool
+is_deposed (const struct sim *sim, const struct node *node)
+{
+  const struct gen_record *record = core_record (node->core);
+  const struct gen_record *peer = &sim->nodes[1 - node->index].disk.record;
+
+  return record->both && !peer->both &&
+    gen_knows (peer, gen_current (record)) &&
+    !gen_knows (record, gen_current (peer));
+}
+
 /* Called for each action of NODE. */
 void
 writers_check_holder (struct sim *sim, struct node *node)
@@ -197,7 +209,7 @@ writers_check_holder (struct sim *sim, struct node *node)
     if (sim->clients[i].id != before || record->primary != record->node)
       continue;
     if (sim->now_us < host->runs_until && !sim->may_split &&
-        has_deferring_conn (sim, node, node->holder))
+        has_deferring_conn (sim, node, node->holder) && !is_deposed (sim, node))
       sim_fail (sim, "clients=one: %c replaces the running writer of client %d",
                 'A' + node->index, i);
     host->runs_until = 0;
