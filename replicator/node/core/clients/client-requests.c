@@ -335,6 +335,9 @@ start_local (struct core *core, uint32_t slot)
 /* With a grant, a flush also covers the earlier writes, trims and zeroes of its
  * connection that are not answered yet.  So it follows their frames and their
  * local I/O, but does not wait for the peer's acknowledgement.
+ *
+ * A solo node sends no flush to a peer that is about to join.  That peer could
+ * become a member before it has synced such a write, so the flush waits then.
  */
 static bool
 follows_writes (const struct core *core, const struct request *flush)
@@ -349,7 +352,8 @@ follows_writes (const struct core *core, const struct request *flush)
       const struct request *r = &core->requests.list[slot];
 
       if (is_write (r) && r->conn == flush->conn && r->number < flush->number &&
-          (state != R_RUNNING || r->local_busy || r->redo))
+          (state != R_RUNNING || r->local_busy || r->redo ||
+           (r->peer_needed && !core->record.both)))
         return true;
     }
   return false;
