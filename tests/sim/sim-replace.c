@@ -58,9 +58,12 @@ may_commit (struct sim *sim, const struct node *keeper)
     .of_node = sim->replace.of_node,
     .of_key = sim->etcd.value.gen.id,
     .members = sim->etcd.value.members[1] != 0 ? 2 : 1,
+    .is_undecided = sim->replace.is_undecided,
   };
 
   sim->replace.of_node = served_generation (keeper);
+  sim->replace.is_undecided = keeper->alive &&
+    core_record (keeper->core)->attempt.kind != GEN_NONE;
   return sim->etcd.revision != 0 &&
     place_may_commit (&now, sim->replace.paused);
 }

@@ -204,6 +204,7 @@ struct replacement {
   int node, count;
   uint64_t until_us;
   uint64_t of_node, paused; /* see place_may_commit */
+  bool is_undecided;
 };
 
 /* Dirty cells as they are when a sync begins. */
@@ -383,7 +384,7 @@ struct node {
 
   /* the administrator's */
   bool wanting;
-  bool wanted_in_doubt; /* the copy was failed or syncing at the command */
+  bool wanted_in_doubt; /* failed, syncing or given up at the command */
   uint32_t wanted_number;
   struct core_command wanted;
   struct gen_id wanted_gen; /* when a snapshot was asked for */

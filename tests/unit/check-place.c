@@ -157,10 +157,16 @@ START_TEST (etcd_must_confirm_the_members)
 {
   struct place_volume volume = { .is_in_sync = true };
 
-  ck_assert (place_may_commit (&(struct place_generation){ 7, 7, 1 }, 0));
-  ck_assert (!place_may_commit (&(struct place_generation){ 7, 7, 2 }, 0));
-  ck_assert (!place_may_commit (&(struct place_generation){ 6, 7, 1 }, 0));
-  ck_assert (!place_may_commit (&(struct place_generation){ 7, 7, 1 }, 6));
+  ck_assert (
+    place_may_commit (&(struct place_generation){ 7, 7, 1, false }, 0));
+  ck_assert (
+    !place_may_commit (&(struct place_generation){ 7, 7, 1, true }, 0));
+  ck_assert (
+    !place_may_commit (&(struct place_generation){ 7, 7, 2, false }, 0));
+  ck_assert (
+    !place_may_commit (&(struct place_generation){ 6, 7, 1, false }, 0));
+  ck_assert (
+    !place_may_commit (&(struct place_generation){ 7, 7, 1, false }, 6));
   ck_assert (place_has_two_copies (&volume, 2));
   ck_assert (!place_has_two_copies (&volume, 1));
 }

@@ -165,7 +165,8 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
        run_sleep_ms (POLL_MS)) {
     json_auto_t *status = volume_ask_status (typed_entry (entry).name, NULL);
     struct node_state node = node_state_of (status);
-    struct place_generation now = { .of_node = node.generation };
+    struct place_generation now = { .of_node = node.generation,
+                                    .is_undecided = node.awaits_generation };
 
     if (!node.is_serving)
       continue;

@@ -303,7 +303,7 @@ bool
 place_may_commit (const struct place_generation *now, uint64_t paused)
 {
   return now->members == 1 && now->of_node == now->of_key &&
-    (paused == 0 || paused == now->of_node);
+    !now->is_undecided && (paused == 0 || paused == now->of_node);
 }
 
 bool

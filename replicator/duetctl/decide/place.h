@@ -170,6 +170,10 @@ enum place_fate place_after_removal (size_t copies, size_t leaving,
 struct place_generation {
   uint64_t of_node, of_key; /* ids; 0: unknown */
   unsigned members;         /* according to the key */
+  /* The node has asked etcd for a generation, and lacks the answer.  That may
+   * still make its former peer a member, also after a restart.
+   */
+  bool is_undecided;
 };
 
 /* May the record name a new peer for this node?  The node must already run with

@@ -68,6 +68,7 @@ node_state_of (const json_t *status)
     .lacks_etcd = string_at (arbiter, "reason") != NULL,
     .has_read_only_etcd = is_true (arbiter, "reached") &&
       json_is_false (json_object_get (arbiter, "writable")),
+    .awaits_generation = string_at (arbiter, "attempt") != NULL,
     .resyncs_after_restart = text_is (status, "durability", "flush"),
     .generation = id_at (generation, "id"),
     .epoch = number_at (generation, "epoch"),

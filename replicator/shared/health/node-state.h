@@ -36,6 +36,8 @@ struct node_state {
   bool has_diverged; /* from the copy of the connected peer */
   bool is_verifying, is_resizing, is_rolling_back;
   bool lacks_etcd, has_read_only_etcd;
+  bool
+    awaits_generation; /* etcd may yet create the one that it has asked for */
   bool resyncs_after_restart; /* durability=flush */
 
   uint64_t generation, epoch;
