@@ -6,7 +6,8 @@
 #include "check-etcd.h"
 #include "check-suite.h"
 
-enum { HOLDER = 33, READER = 44, BACKOFF = 15 * PRIMARY_DELAY };
+/* With this short primary-delay=, a holder's silence decides the back-off. */
+enum { HOLDER = 33, READER = 44, BACKOFF = 2 * (DEAD + 3000) };
 
 /* Lets MS pass while the peer answers heartbeats and etcd answers reads.
  * Returns the number of requests for a switchover.  The peer denies them.

@@ -91,14 +91,14 @@ follow_coincides (const struct core *core, uint64_t began_ms)
 
 /* ---------------------------------------------------------------- primary */
 
-/* With write-back=yes, a client may wait at a new primary until the holder has
- * been silent (grant.c).  Each switchover would begin that wait again.
+/* A client may wait at a new primary until the holder has been silent (writer.c
+ * and grant.c).  Each switchover would begin that wait again.
  */
 static uint64_t
 first_backoff_ms (const struct core *core)
 {
   uint64_t usual_ms = delays_ms (core, BACKOFF_MIN_DELAYS);
-  uint64_t wait_ms = core->config.write_back ? 2 * writer_silence_ms (core) : 0;
+  uint64_t wait_ms = 2 * writer_silence_ms (core);
 
   return usual_ms > wait_ms ? usual_ms : wait_ms;
 }
