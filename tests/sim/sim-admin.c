@@ -60,7 +60,8 @@ hear (struct sim *sim, const struct sim_event *event)
        node->wanted.kind == ADMIN_SWITCH))
     limit_ms = 8 * (CORE_STALL_FACTOR * sim->dead_ms + CORE_RETRY_MS);
   node->wanted_in_doubt = core_record (node->core)->data == DATA_FAILED ||
-    core_record (node->core)->data == DATA_SYNCING;
+    core_record (node->core)->data == DATA_SYNCING ||
+    core_record (node->core)->doubt.given_up;
   late.a = node->wanted_number;
   sim_after (sim, (limit_ms + limit_ms / 50 + SLACK_MS) * SIM_MS, late);
   node_step (sim, node, &wanted);
