@@ -79,13 +79,25 @@ def damage_data(scene: Scene, volume: Volume, at: Machine,
                if mib in (-1, one[1] // PER_MIB)))
 
 
+def verify(scene: Scene, volume: Volume, at: Machine) -> None:
+    """Waits for the comparison that precedes the deletion of a spare copy."""
+    def problem() -> str:
+        command = scene.start(at, "duetctl verify %s" % volume)
+        if not command.succeeds() and "running already" in command.output():
+            return "another comparison of %s runs" % volume
+        command.must_succeed()
+        return ""
+
+    scene.wait_for(problem, 1)
+
+
 def repair(scene: Scene, volume: Volume) -> None:
     """Guests have read on the way.  Only a damaged disk may have errors."""
     scene.stop_guests()
     at = scene.any_host()
     volume.check_content(at)
     at.run("duetctl wait insync %s --timeout=150" % volume)
-    scene.run(at, "duetctl verify %s" % volume)
+    verify(scene, volume, at)
     for one in scene.hosts_of(volume, at):
         if count_errors(scene, volume, one) and one not in scene.damaged:
             raise Broken("%s reports checksum errors of %s" % (one, volume))
