@@ -247,12 +247,18 @@ move_with_bad_block (struct node *node)
   command_expect_success (start_move (node));
 }
 
+/* The name of a deleted volume is free before the timer has checked the pool.
+ */
 static void
-create_beside_read_only_pool (struct node *node UNUSED)
+create_beside_read_only_pool (struct node *node)
 {
-  struct host *host = any_host ();
+  struct host *host = node->host, *other = node->peer->host;
 
+  command_expect_success (
+    command (other, "create again 1M --to=%s,%s", host->name, other->name));
   host->trouble_ends_ms[POOL_READ_ONLY] = world.now_ms + FOREVER_MS;
+  command_expect_success (command (other, "delete again --data --yes"));
+  command_expect_success (command (other, "create again 1M"));
   process_sleep (15 * SECOND);
   command_expect_success (command (any_running_host (), "create new 1M"));
   recovery_end_faults ();

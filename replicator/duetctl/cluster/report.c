@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "cluster.h"
 #include "duetctl/decide/ledger.h"
+#include "duetctl/host/left-files.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/pool.h"
@@ -68,7 +69,9 @@ add_arrivals (json_t *report, const char *folder)
                   (uint64_t) file.st_blocks * 512);
 }
 
-/* Until add_copies runs, all data in the pool counts as other data. */
+/* Until add_copies runs, all data in the pool counts as other data.  A file that
+ * this host could not delete or rename has lost its name all the same.
+ */
 static void
 add_pool (const struct cluster *cluster, json_t *report, const char *pool)
 {
@@ -87,9 +90,12 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
     return;
   json_auto_t *paths = files_glob (
     files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
+  json_auto_t *left = left_files_load ();
 
   add_arrivals (report, folder);
   list_foreach (path, paths) {
+    if (left_files_names (left, json_string_value (path)))
+      continue;
     char *name = files_text ("%s/%s", pool,
                              basename (json_string_value (path)));
 

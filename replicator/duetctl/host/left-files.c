@@ -69,17 +69,23 @@ left_files_has (const struct volume_conf *conf)
 }
 
 bool
+left_files_names (const json_t *notes, const char *file)
+{
+  object_foreach (key, note, (json_t *) notes) {
+    const char *left = left_files_parse (note).file;
+
+    if (left != NULL && strcmp (left, file) == 0)
+      return true;
+  }
+  return false;
+}
+
+bool
 left_files_blocks (const char *name, const struct volume_conf *conf)
 {
   json_auto_t *notes = left_files_load ();
   CLEANUP_FREE char *file = volume_file (name, conf);
 
-  object_foreach (key, note, notes) {
-    const char *left = left_files_parse (note).file;
-
-    if (strcmp (key, key_of (conf)) == 0 ||
-        (file != NULL && left != NULL && strcmp (left, file) == 0))
-      return true;
-  }
-  return false;
+  return has_key (notes, key_of (conf)) ||
+    (file != NULL && left_files_names (notes, file));
 }

@@ -34,6 +34,8 @@ bool left_files_note (const char *name, const struct volume_conf *conf,
                       bool stays);
 /* Has the volume of CONF a note?  CONF may be NULL. */
 bool left_files_has (const struct volume_conf *conf);
+/* Is FILE the data file of one of the NOTES? */
+bool left_files_names (const json_t *notes, const char *file);
 /* Must the node of NAME wait, because its file may be that of another copy? */
 bool left_files_blocks (const char *name, const struct volume_conf *conf);
 
