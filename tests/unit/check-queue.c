@@ -101,6 +101,28 @@ START_TEST (rebuilds_are_first)
 }
 END_TEST
 
+/* Host 0 has no room for the outdated copy of the second volume. */
+START_TEST (a_repair_does_not_wait_for_itself)
+{
+  add_move (0, 1, 3, 0);
+  add_move (4, 5, 6, 1);
+  add_move (4, 5, 6, 2);
+  for (int i = 1; i <= 2; i++) {
+    volumes[i].is_in_sync = volumes[i].has_two_members = false;
+    volumes[i].source = volumes[i].hosts[1];
+    volumes[i].alone_ms = 1;
+  }
+  expect (0, QUEUE_REBUILD);
+  volumes[1].bytes[0] = BYTES / 2;
+  view.hosts[0].free_bytes[0] = BYTES / 2;
+  expect (0, QUEUE_READY);
+  expect (3, QUEUE_REBUILD);
+  /* The room of another pool is of no use. */
+  volumes[0].pool = 1;
+  expect (0, QUEUE_REBUILD);
+}
+END_TEST
+
 START_TEST (hosts_and_disks_have_limits)
 {
   add_move (3, 4, 2, 0);
@@ -194,6 +216,7 @@ main (void)
   tcase_add_loop_test (verdicts, each_obstacle_has_its_verdict, 0,
                        sizeof obstacles / sizeof obstacles[0]);
   tcase_add_test (verdicts, rebuilds_are_first);
+  tcase_add_test (verdicts, a_repair_does_not_wait_for_itself);
   tcase_add_test (verdicts, hosts_and_disks_have_limits);
   tcase_add_test (verdicts, a_move_of_the_user_counts);
   tcase_add_test (verdicts, a_waiting_move_keeps_its_room);

@@ -94,6 +94,38 @@ awaits_copy (const struct place_view *view, const struct queue *queue,
     place_choose (view, volume) != NO_HOST;
 }
 
+/* Does MOVE free room that the outdated copy of VOLUME needs to catch up? */
+static bool
+makes_room_for (const struct place_view *view, const struct queue_move *move,
+                const struct place_volume *volume)
+{
+  if (volume->source == NO_HOST || volume->source == move->from ||
+      !place_has_copy (volume, move->from) ||
+      volume->pool != move->volume->pool)
+    return false;
+  const struct place_host *host = &view->hosts[move->from];
+
+  return host->free_bytes[volume->pool] + volume->bytes[move->from] <
+    place_size (volume) +
+    host->total_bytes[volume->pool] / 100 * PLACE_RESERVE_PERCENT;
+}
+
+/* Returns a volume whose second copy goes before MOVE, or NULL.  A move that
+ * any such copy waits for is itself a part of the repair.
+ */
+static const struct place_volume *
+find_repair (const struct place_view *view, const struct queue *queue,
+             const struct queue_move *move)
+{
+  view_foreach (volume, view)
+    if (makes_room_for (view, move, volume))
+      return NULL;
+  view_foreach (volume, view)
+    if (awaits_copy (view, queue, volume))
+      return volume;
+  return NULL;
+}
+
 /* Returns what holds back all moves, as the result of a move. */
 static struct queue_move
 judge_cluster (const struct place_view *view, const struct queue *queue)
@@ -107,10 +139,6 @@ judge_cluster (const struct place_view *view, const struct queue *queue)
                                              : QUEUE_MAINTENANCE,
         .awaited_host = i,
       };
-  view_foreach (volume, view)
-    if (awaits_copy (view, queue, volume))
-      return (struct queue_move){ .verdict = QUEUE_REBUILD,
-                                  .awaited_volume = volume };
   return (struct queue_move){ .verdict = QUEUE_READY };
 }
 
@@ -200,9 +228,10 @@ judge_move (const struct place_view *view, const struct queue *queue,
     return verdict;
   if (all->verdict != QUEUE_READY) {
     move->awaited_host = all->awaited_host;
-    move->awaited_volume = all->awaited_volume;
     return all->verdict;
   }
+  if ((move->awaited_volume = find_repair (view, queue, move)) != NULL)
+    return QUEUE_REBUILD;
   if ((verdict = judge_copies (view, move)) != QUEUE_READY)
     return verdict;
   return is_within_limits (load, move) ? judge_room (view, queue, move)
