@@ -299,11 +299,14 @@ blackout_check_target (struct sim *sim, const struct node *node)
   struct blackout *blackout = &sim->blackout;
   bool is_good = node == good_node (sim);
 
+  /* After a restore or a clone, the winner's next generations may have the
+   * epochs of those given up.
+   */
+  if (blackout->is_open || sim->spoilt)
+    sim->etcd.served[node->index] = 0;
   if (!blackout->is_open)
     return;
   blackout->is_open = false;
-  /* The winner's next generations may have the epochs of those given up. */
-  sim->etcd.served[node->index] = 0;
   if (node->given_up || sim->hosts.overruled)
     return;
   if ((is_good && blackout->differs) || blackout->both_changed)
