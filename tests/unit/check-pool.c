@@ -41,6 +41,10 @@ START_TEST (a_probe_gives_a_state_and_spares_an_only_copy)
   ck_assert_int_eq (pool_judge (probe), probes[_i].state);
   ck_assert_int_eq (pool_choose_action (probe, true), probes[_i].action);
   ck_assert_int_eq (pool_choose_action (probe, false), POOL_LEAVE_NODE);
+  ck_assert (
+    pool_may_be_new (probe, true) ==
+    (pool_may_be_new (probe, false) || probes[_i].state == POOL_IS_FULL));
+  ck_assert (probes[_i].state < POOL_IS_HUNG || !pool_may_be_new (probe, true));
 }
 END_TEST
 

@@ -6,6 +6,7 @@
  * repeated or cancelled.
  */
 #include "base/clock.h"
+#include "base/free-space.h"
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/compare.h"
@@ -230,6 +231,22 @@ renew_report (void)
     report_publish (&cluster);
 }
 
+/* This is only a warning, because a copy can need less room than its source,
+ * as with compression.
+ */
+static void
+warn_about_room (const struct work *work)
+{
+  uint64_t needed = pool_copies_count_missing (&work->volumes, work->pool,
+                                               work->mount);
+  struct free_space space;
+
+  if (free_space_of_path (work->mount, &space) && needed > space.free_bytes)
+    complain ("warning: pool %s: the new disk seems too small.  Its copies "
+              "need another %s, and %s are free.",
+              work->pool, SIZE_OF (needed), SIZE_OF (space.free_bytes));
+}
+
 static int
 refill (struct work *work)
 {
@@ -238,8 +255,16 @@ refill (struct work *work)
       !pool_replacement_save (work->pool, &work->progress) ||
       !start_nodes (work))
     return EXIT_REFUSED;
+  warn_about_room (work);
   int status = pool_refill_await (work->pair, work->pool, work->progress.lose);
 
+  if (status == POOL_REFILL_NO_ROOM)
+    return fail_with (
+      EXIT_REFUSED,
+      "pool %s: the new disk is full, and the copies that are in sync stay.  "
+      "Make room on it, and repeat the command.  To exchange it for a larger "
+      "one, first run: duetctl pool replace %s --stop",
+      work->pool, work->pool);
   if (status != EXIT_OK)
     return fail_with (status,
                       "pool %s: the new disk does not have all copies yet.  "
@@ -280,7 +305,8 @@ replace (struct work *work)
 
   if (copies == NULL)
     return EXIT_REFUSED;
-  return probe.has_ended && probe.error == 0 && !has_old_copy (work, copies)
+  return pool_may_be_new (&probe, work->progress.has_begun) &&
+      !has_old_copy (work, copies)
     ? refill (work)
     : release_old_disk (work);
 }

@@ -19,6 +19,13 @@ pool_judge (const struct pool_probe *probe)
                                                           : POOL_IS_FAILED;
 }
 
+bool
+pool_may_be_new (const struct pool_probe *probe, bool has_begun)
+{
+  return (probe->has_ended && probe->error == 0) ||
+    (has_begun && pool_judge (probe) == POOL_IS_FULL);
+}
+
 /* The node's own write has the last word.  A full thin pool can refuse the new
  * block of a probe with EIO, and still store the metadata.  But a write would
  * not reveal a disk that fails only to read.

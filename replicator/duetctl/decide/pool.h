@@ -34,6 +34,10 @@ struct pool_probe {
 };
 
 enum pool_state pool_judge (const struct pool_probe *probe);
+/* Can the disk of PROBE be the new one of "duetctl pool replace"?  If that
+ * command HAS_BEGUN, the nodes may have filled the new disk already.
+ */
+bool pool_may_be_new (const struct pool_probe *probe, bool has_begun);
 
 enum pool_action {
   POOL_LEAVE_NODE,

@@ -118,6 +118,9 @@ describe_copy (const struct volume *volume, const char *pool,
     node_details_of (status).unreadable_bytes > 0, "unreadable_bytes",
     number_json (node_details_of (status).unreadable_bytes));
 
+  set_number (copy, "bytes",
+              node_details_of (status).used_bytes +
+                node_details_snapshots (status).disk_bytes);
   json_object_set (
     copy, "generation",
     json_object_get (json_object_get (status, "generation"), "id"));
@@ -188,6 +191,7 @@ pool_copies_parse (const json_t *copy)
     .unreadable_bytes = has_key (copy, "unreadable_bytes")
       ? number_at (copy, "unreadable_bytes")
       : is_true (copy, "unreadable"),
+    .bytes = number_at (copy, "bytes"),
   };
 }
 
@@ -205,6 +209,30 @@ judge_copy (const json_t *copy)
     return GATE_CANDIDATE;
   return node.is_in_charge || node.state == STATE_BACKUP ? GATE_CURRENT
                                                          : GATE_OUTDATED;
+}
+
+uint64_t
+pool_copies_count_missing (const struct volumes *volumes, const char *pool,
+                           const char *mount)
+{
+  json_auto_t *answers = json_object ();
+  uint64_t missing = 0;
+
+  for (size_t i = 0; i < volumes->count; i++) {
+    const struct volume *volume = &volumes->list[i];
+    const struct conf_node *peer = volume_other_node (volume->conf);
+
+    if (peer == NULL || !pool_copies_is_stored_in (mount, volume))
+      continue;
+    json_auto_t *own = describe_copy (volume, pool, &(struct gen_record){ 0 });
+    uint64_t here = pool_copies_parse (own).bytes;
+    uint64_t there = pool_copies_parse (ask_peer (volume, peer, pool, answers))
+                       .bytes;
+
+    if (judge_copy (own) != GATE_CURRENT && there > here)
+      missing += there - here;
+  }
+  return missing;
 }
 
 static bool

@@ -32,6 +32,7 @@ struct pool_copy {
   bool is_blank;             /* it has no data */
   bool is_pool_down;         /* see pool_health_is_down */
   uint64_t unreadable_bytes; /* 0.8 reports at most 1 */
+  uint64_t bytes;            /* on its disk, with the snapshots; 0.8: 0 */
 };
 
 /* COPY is an item of pool_copies_describe, from any host. */
@@ -40,6 +41,11 @@ struct pool_copy pool_copies_parse (const json_t *copy);
  * after printing an error.
  */
 json_t *pool_copies_describe (const struct volume_conf *pair, const char *pool);
+/* Returns by how many bytes the copies below MOUNT are smaller than those on the
+ * other hosts.
+ */
+uint64_t pool_copies_count_missing (const struct volumes *volumes,
+                                    const char *pool, const char *mount);
 /* Asks the hosts of the other copies.  Returns an object with a sentence for
  * each volume that would lose something, or NULL after printing an error.
  * While the copies are still to be read, IGNORES_BLOCKS is true.

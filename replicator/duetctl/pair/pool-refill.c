@@ -36,6 +36,7 @@ struct refill {
   const json_t *lost;
   json_t *linked_ms; /* by name: when the node last had a link */
   json_t *ended;     /* by name: true if the copy is complete */
+  bool lacks_room;
   struct progress progress;
 };
 
@@ -86,6 +87,8 @@ poll_volume (struct refill *refill, const struct volume *volume)
   bool is_linked = node_state_of (status).is_in_sync ||
     (node_state_of (status).state == STATE_SYNCING &&
      node_state_of (status).is_connected);
+  bool lacks_room = format_has_reason (status, REASON_DATA_NO_SPACE) ||
+    format_has_reason (status, REASON_METADATA_FULL);
 
   refill->progress.total_bytes += node_details_of (status).size_bytes;
   if (has_key (refill->ended, name))
@@ -99,12 +102,14 @@ poll_volume (struct refill *refill, const struct volume *volume)
   if (node_state_of (status).is_in_sync &&
       node_state_of (status).single_snapshots == 0)
     end_volume (refill, name, status, true);
-  else if (format_has_reason (status, REASON_VOLUME_LOST) ||
-           clock_ms () > number_at (refill->linked_ms, name) + CONNECT_MS)
+  else if (lacks_room || format_has_reason (status, REASON_VOLUME_LOST) ||
+           clock_ms () > number_at (refill->linked_ms, name) + CONNECT_MS) {
+    refill->lacks_room |= lacks_room;
     end_volume (refill, name, status, false);
+  }
 }
 
-/* Returns the exit status, or -1 while a copy is being filled.  The volumes are
+/* Returns the result, or -1 while a copy is being filled.  The volumes are
  * listed each time, because a cluster can rename or move them meanwhile.
  */
 static int
@@ -129,7 +134,9 @@ poll_pool (struct refill *refill, const struct volume_conf *pair,
     has_failed |= !is_true (refill->ended, name) &&
       !list_has_text (refill->lost, name);
   }
-  return waits ? -1 : has_failed ? EXIT_REFUSED : EXIT_OK;
+  if (waits || !has_failed)
+    return waits ? -1 : EXIT_OK;
+  return refill->lacks_room ? POOL_REFILL_NO_ROOM : EXIT_REFUSED;
 }
 
 int
@@ -137,7 +144,9 @@ pool_refill_await (const struct volume_conf *pair, const char *pool,
                    const json_t *lost)
 {
   json_auto_t *linked_ms = json_object (), *ended = json_object ();
-  struct refill refill = { lost, linked_ms, ended, { .since_ms = 0 } };
+  struct refill refill = { .lost = lost,
+                           .linked_ms = linked_ms,
+                           .ended = ended };
   int status;
 
   printf ("pool %s: the nodes refill the new disk.\n", pool);

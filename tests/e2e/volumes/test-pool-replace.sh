@@ -65,6 +65,28 @@ succeeds beta pool replace default "$(grep -o -e '--lose=.*' "$dir/says")"
 said 'the replacement is complete'
 have_two_copies /var/lib/duet
 
+echo 'The new disk is too small, and is exchanged again'
+succeeds alpha create large 64M
+does alpha large 'write -P 9 0 64M'
+succeeds beta pool replace default
+on_machine beta umount /var/lib/duet
+mount_pool beta /var/lib/duet $((${#volumes[@]} * 6 + 32))
+# This copy gets its room first.
+on_machine beta systemctl start duet@vm1
+does alpha vm1 'read 0 4k'
+succeeds beta wait insync vm1 --snapshots --timeout=60
+refused_at 1 'the new disk is full' beta pool replace default
+said 'seems too small'
+refused_at 1 'the new disk is full' beta pool replace default
+succeeds beta wait insync vm1 --timeout=0
+succeeds beta pool replace default --stop
+succeeds beta pool replace default
+on_machine beta umount /var/lib/duet
+mount_new_disk beta /var/lib/duet ext4
+succeeds beta pool replace default
+said 'the replacement is complete'
+succeeds alpha delete large --data --yes
+
 echo 'Both hosts get a new disk'
 succeeds alpha rename vm2 renamed
 for host in alpha beta; do
