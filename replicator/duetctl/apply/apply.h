@@ -52,6 +52,7 @@ struct apply {
   json_t *old_pair;
   bool changes_witness; /* unused witnesses are removed at the end */
   bool peer_is_lost;    /* ssh has failed */
+  bool is_repair;       /* host remove or host repair */
   bool has_fresh_keys;  /* they replace those of a retired host */
   /* The cluster's nodes and etcd may be unable to connect at the old ones. */
   bool has_new_addresses;
@@ -203,6 +204,11 @@ json_t *plan_volumes (const struct apply *apply);
  * error.
  */
 bool plan_check (const struct apply *apply);
+/* Does no maintenance depend on a node of VOLUME that has to restart?  Returns
+ * false after printing an error.
+ */
+bool plan_check_maintenance (const struct apply *apply,
+                             const struct apply_volume *volume);
 /* The check for another arbiter, before pair.conf can name that arbiter. */
 bool plan_check_connected (const struct apply *apply);
 /* Prints the plan.  Returns false if there is nothing to change. */

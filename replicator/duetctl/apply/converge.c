@@ -458,7 +458,8 @@ converge (struct work *work)
   const char *primary;
   bool done;
 
-  if (!check_volume (work))
+  if (!check_volume (work) ||
+      !plan_check_maintenance (work->apply, &work->volume))
     return CONVERGE_DEGRADED;
   if (!store_conf (work, PEER_NODE) || !store_conf (work, OWN_NODE))
     return CONVERGE_FAILED;

@@ -5,6 +5,8 @@
  */
 #include "apply.h"
 #include "conf/inherit.h"
+#include "duetctl/host/gate-facts.h"
+#include "duetctl/host/maintenance.h"
 #include "duetctl/run/reach.h"
 
 #define volumes_of(host) surveyed_host ((host)->survey).volumes
@@ -101,6 +103,37 @@ check_node (const struct apply *apply, const struct apply_volume *nodes, int i)
   return false;
 }
 
+/* A node that is out of sync, or that lacks etcd, protects no volume from the
+ * shutdown of its peer.
+ */
+static bool
+may_restart (const struct apply_volume *volume, int i)
+{
+  const json_t *entry = volume->entries[i];
+  struct node_state node = node_state_of (surveyed_volume (entry).status);
+
+  if (!survey_needs_restart (entry) || !node.is_in_sync || node.lacks_etcd)
+    return true;
+  json_auto_t *maintenance = maintenance_load ();
+  enum gate_answer answer = GATE_ASK (
+    GATE_RESTART, .own = GATE_CURRENT, .other = GATE_CURRENT,
+    .other_is_in_maintenance = maintenance_has_host (
+      maintenance, volume->hosts[1 - i]->node->name));
+
+  return answer == GATE_OPEN ||
+    fail_with (false, "%s: its node on %s must restart, but %s.", volume->name,
+               volume->hosts[i]->node->name, gate_explain (answer));
+}
+
+/* An interrupted change may have left hosts with different keys or etcds. */
+bool
+plan_check_maintenance (const struct apply *apply,
+                        const struct apply_volume *volume)
+{
+  return apply->is_repair || apply->change->request.kind == REQUEST_RESUME ||
+    (may_restart (volume, 0) && may_restart (volume, 1));
+}
+
 /* In a cluster, a command replaces the task of another host.  duet-finish does
  * so only if it would change no file there, because that task may be newer.
  */
@@ -166,7 +199,8 @@ plan_check (const struct apply *apply)
       if (surveyed_volume (entry).refused != NULL)
         return fail_with (false, "%s on %s: %s", name, host->node->name,
                           surveyed_volume (entry).refused);
-      if (!check_node (apply, &volume, host == volume.hosts[1]))
+      if (!check_node (apply, &volume, host == volume.hosts[1]) ||
+          !plan_check_maintenance (apply, &volume))
         return false;
     }
     if (!check_host (apply, host))

@@ -639,6 +639,7 @@ run_change (struct removal *removal, bool only_checks)
   int status;
 
   removal->apply.change = &change;
+  removal->apply.is_repair = true;
   status = change_hosts (&change);
   remote_find_keys_by_name (false);
   removal->apply.change = NULL;

@@ -63,6 +63,9 @@ said '^  data$'
 on_machine alpha systemctl stop guest
 await beta data '.state == "primary"'
 refused_at 1 'alpha is in maintenance' beta host maintenance
+refused_at 1 'node on beta must restart, but .* in maintenance' \
+  alpha set data dead=9s --yes
+await beta data '.state == "primary"'
 succeeds beta host maintenance --stop
 nobody_is_in_maintenance alpha beta
 
@@ -86,6 +89,10 @@ set_in_pair alpha rebuild-after=15s
 all_is_well alpha beta gamma
 as_documented cluster alpha 'duetctl host maintenance beta'
 refused_at 1 'beta is in maintenance' gamma create other 8M --to=gamma,beta
+on_machine gamma sh -c '{ cat /etc/duet/pair.conf; echo dead=9s; } > /root/next'
+refused_at 1 'node on alpha must restart, but .* in maintenance' \
+  gamma apply --from=/root/next --yes
+said 'nothing was changed'
 shut_down beta
 refused_at 1 'no quorum without' gamma host maintenance
 lists alpha 'beta: this host is down for its maintenance'
