@@ -337,6 +337,12 @@ read_arguments (struct command_line *line, int count, char **words)
     complain ("%s: missing argument: %s.", command->name, arguments);
   else {
     order_words (arguments, count, words);
+    if (strstr (arguments, "[KEY=VALUE]") != NULL) {
+      if (count == most ||
+          (count > 0 && strchr (words[count - 1], '=') != NULL))
+        line->setting = words[--count];
+      most--;
+    }
     for (int i = 0; i < count; i++)
       line->words[i] = words[i];
     if (with_volume && count == most)

@@ -145,6 +145,7 @@ struct command_line {
   const char *options[OPTIONS];
   const char *words[WORDS_MAX]; /* the arguments; NULL: not given */
   const char *volume;           /* the argument [VOLUME] */
+  const char *setting;          /* KEY=VALUE, or NULL */
   const char *socket;
   /* From --peer-via or pair.conf.  NULL: the command works only on this host.
    */

@@ -120,6 +120,10 @@ bool apply_use_pair (struct apply *apply, const char *text);
 int apply_check (struct apply *apply);
 /* The same, and shows the plan, and asks. */
 int apply_preview (struct apply *apply, const struct command_line *line);
+/* Has each host the pair.conf that apply_use_pair has replaced?  Otherwise, the
+ * command would spread or undo another edit.  Returns the exit status.
+ */
+int apply_check_no_edits (struct apply *apply);
 /* Checks again, and makes the hosts match. */
 int apply_execute (struct apply *apply);
 /* Calls change_hosts for apply->change, and then clears APPLY. */
@@ -204,6 +208,10 @@ json_t *plan_volumes (const struct apply *apply);
  * error.
  */
 bool plan_check (const struct apply *apply);
+/* Do the surveys show the same pair.conf and keys on each host?  Returns false
+ * after printing an error.
+ */
+bool plan_check_same_files (const struct apply *apply);
 /* Does no maintenance depend on a node of VOLUME that has to restart?  Returns
  * false after printing an error.
  */
@@ -228,6 +236,8 @@ enum converge_result {
 
 /* Can two nodes not connect if they differ in this KEY=VALUE? */
 bool converge_needs_both (const char *setting);
+/* Do the surveys of all volumes leave any work for converge_volume? */
+bool converge_is_needed (const struct apply *apply, const char *name);
 /* Locks the volume NAME, makes it match pair.conf on both hosts, and waits for
  * two copies.  Prints an error unless the result is CONVERGE_DONE.
  */

@@ -238,29 +238,35 @@ start_missing (const struct work *work, int node)
     run_step (work, node, "start");
 }
 
+/* Must the proxy of VOLUME on HOST read its settings or its key again? */
+static bool
+needs_reload (const struct apply *apply, const struct apply_volume *volume,
+              const struct apply_host *host)
+{
+  const json_t *proxies = surveyed_host (host->survey).proxies;
+
+  for (int node = 0; node < CONF_NODES; node++) {
+    struct surveyed_volume entry = surveyed_volume (volume->entries[node]);
+
+    if (volume->hosts[node] == host &&
+        (json_object_size (entry.proxy) > 0 ||
+         (entry.has_old_keys && apply->key_name == NULL)))
+      return true;
+  }
+  return is_true (proxies, volume->name) ||
+    (has_key (proxies, volume->name) && apply->key_name == NULL &&
+     surveyed_volume (volume->entries[OWN_NODE]).has_old_keys);
+}
+
 static bool
 reload_proxies (const struct work *work)
 {
-  for (int node = 0; node < CONF_NODES; node++) {
-    const json_t *volume = work->volume.entries[node];
-
-    if ((json_object_size (surveyed_volume (volume).proxy) > 0 ||
-         (surveyed_volume (volume).has_old_keys &&
-          work->apply->key_name == NULL)) &&
-        !run_step (work, node, "reload"))
-      return false;
-  }
-  apply_foreach (host, work->apply) {
-    const json_t *proxies = surveyed_host (host->survey).proxies;
-
-    if ((is_true (proxies, work->name) ||
-         (has_key (proxies, work->name) && work->apply->key_name == NULL &&
-          surveyed_volume (work->volume.entries[OWN_NODE]).has_old_keys)) &&
+  apply_foreach (host, work->apply)
+    if (needs_reload (work->apply, &work->volume, host) &&
         !step_run (
           work->apply, host,
           json_pack ("{s:s, s:s}", "step", "reload", "volume", work->name)))
       return false;
-  }
   return true;
 }
 
@@ -503,6 +509,34 @@ converge (struct work *work)
   else
     done = restart_in_turn (work);
   return done ? CONVERGE_DONE : CONVERGE_FAILED;
+}
+
+static bool
+node_matches (const json_t *entry)
+{
+  struct surveyed_volume volume = surveyed_volume (entry);
+
+  return volume.is_examined && volume.runs && !volume.converts &&
+    !volume.edits && !survey_needs_restart (entry) &&
+    node_state_of (volume.status).is_in_sync;
+}
+
+/* The survey does not show the next stage of new keys, or what is left of a
+ * previous etcd.
+ */
+bool
+converge_is_needed (const struct apply *apply, const char *name)
+{
+  struct apply_volume volume = survey_find_nodes (apply, name);
+
+  if (apply->key_name != NULL || apply->has_fresh_keys ||
+      apply->changes_witness || is_true (apply->confirmed, name))
+    return true;
+  apply_foreach (host, apply)
+    if (needs_reload (apply, &volume, host))
+      return true;
+  return !node_matches (volume.entries[OWN_NODE]) ||
+    !node_matches (volume.entries[PEER_NODE]);
 }
 
 enum converge_result

@@ -18,10 +18,30 @@
 #include "duetctl/host/task.h"
 #include "duetctl/output/waiting.h"
 
+/* Returns those of ALL that need work, because each costs a further survey.  An
+ * interrupted command may have left the key of any other one reserved.
+ */
+static json_t *
+choose_volumes (const struct apply *apply, json_t *all)
+{
+  json_t *names = json_object ();
+
+  object_foreach (name, id, all) {
+    struct apply_volume volume = survey_find_nodes (apply, name);
+
+    if (converge_is_needed (apply, name))
+      json_object_set (names, name, id);
+    else
+      new_etcd_release (apply, &volume);
+  }
+  return names;
+}
+
 /* Returns false after printing an error. */
 static bool
-converge_volumes (struct apply *apply, json_t *names)
+converge_volumes (struct apply *apply, json_t *all)
 {
+  json_auto_t *names = choose_volumes (apply, all);
   size_t count = json_object_size (names), number = 0, done = 0;
 
   object_foreach (name, value, names) {
@@ -160,6 +180,22 @@ apply_check (struct apply *apply)
       return EXIT_OK;
   }
   return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
+}
+
+int
+apply_check_no_edits (struct apply *apply)
+{
+  json_auto_t *stored = json_copy (apply->files);
+  json_t *next = apply->files;
+
+  json_object_set (stored, apply->pair->path, apply->old_pair);
+  apply->files = stored;
+  bool is_surveyed = step_survey (apply, NULL);
+
+  apply->files = next;
+  if (!is_surveyed)
+    return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
+  return plan_check_same_files (apply) ? EXIT_OK : EXIT_REFUSED;
 }
 
 static bool

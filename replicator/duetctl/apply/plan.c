@@ -162,17 +162,29 @@ check_host (const struct apply *apply, const struct apply_host *host)
   return check_task (apply, host);
 }
 
+bool
+plan_check_same_files (const struct apply *apply)
+{
+  apply_foreach (host, apply)
+    if (json_object_size (surveyed_host (host->survey).files) > 0)
+      return fail_with (false,
+                        "pair.conf or a key differs on %s.  First run duetctl "
+                        "apply on the host with the right files.",
+                        host->node->name);
+  return true;
+}
+
 /* "duetctl set" must not do any other work of "duetctl apply". */
 static bool
 check_setting (const struct apply *apply)
 {
   bool is_found = false;
 
+  if (!plan_check_same_files (apply))
+    return false;
   apply_foreach (host, apply) {
     const json_t *entry = survey_volume (host->survey, apply->volume);
-    const char *why = json_object_size (surveyed_host (host->survey).files) > 0
-      ? "pair.conf or a key differs there: run duetctl apply first"
-      : surveyed_volume (entry).converts
+    const char *why = surveyed_volume (entry).converts
       ? "it does not inherit from pair.conf: run duetctl apply first"
       : surveyed_volume (entry).skipped;
 

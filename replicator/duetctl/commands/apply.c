@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * apply.c: the commands "duetctl apply" and "duetctl set", and their
- * continuation by duet-finish.
+ * apply.c: the command "duetctl apply", and its continuation by duet-finish.
  */
-#include "conf/inherit.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/cluster/etcd-move.h"
 #include "duetctl/commands.h"
@@ -224,67 +222,4 @@ run_apply (const struct command_line *line)
   if (status == EXIT_OK && change.needs_witness)
     status = witness_renew (line->peer_via);
   return status;
-}
-
-/* ------------------------------------------------------------ duetctl set */
-
-/* The new task would replace that of an earlier command. */
-static int
-load_setting (struct change *change)
-{
-  struct apply *apply = change->context;
-  int status = load_command (change);
-  const char *earlier = apply_parse_task (apply->task).volume;
-
-  apply->volume = apply->line->words[0];
-  apply->setting = apply->line->words[1];
-  if (status == EXIT_OK && apply->task != NULL &&
-      (earlier == NULL || strcmp (earlier, apply->volume) != 0))
-    return fail_with (EXIT_REFUSED,
-                      "an earlier command is not complete.  Run "
-                      "duetctl finish first.");
-  return status;
-}
-
-/* Returns false after printing an error. */
-static bool
-check_setting (const char *setting)
-{
-  CLEANUP_FREE char *key = format_text ("%.*s", (int) strcspn (setting, "="),
-                                        setting);
-  struct conf_line line = { .key = key };
-  char meant[OPTION_ERROR];
-
-  if (strchr (setting, '=') == NULL || strpbrk (setting, "\r\n") != NULL)
-    return fail_with (false,
-                      "set: give one setting as KEY=VALUE, such as "
-                      "write-back=yes.");
-  conf_identify (&line);
-  if (line.option == NULL)
-    return conf_suggest (key, meant)
-      ? fail_with (false, "set: %s= is unknown: do you mean %s=?", key, meant)
-      : fail_with (false, "set: %s= is unknown.  See duet.conf(5).", key);
-  /* A host without a copy does not get the line, but runs a proxy. */
-  if (line.table != &node_table || !inherit_is_inherited (key) ||
-      converge_needs_both (setting))
-    return fail_with (false,
-                      "set: %s= cannot change for one volume while it runs.  "
-                      "For all volumes, edit pair.conf and run duetctl apply.",
-                      key);
-  return true;
-}
-
-int
-run_set (const struct command_line *line)
-{
-  static const struct change_hooks hooks = { load_setting,
-                                             preview,
-                                             { [STEP_WORK] = execute } };
-  struct change change = { .request.kind = REQUEST_APPLY, .hooks = &hooks };
-  struct apply apply = { .change = &change, .leave_etcd = etcd_move_key };
-
-  if (!check_setting (line->words[1]))
-    return EXIT_USAGE;
-  change.context = &apply;
-  return apply_change (&apply, line);
 }

@@ -59,6 +59,8 @@ changes_something (const struct command_line *line)
       line->command->run == run_verify_all ||
       line->command->run == run_verify_hosts)
     return is_given (line, OPTION_ACCEPT);
+  if (line->command->run == run_set)
+    return line->setting != NULL;
   return !is_routine (line) &&
     !is_among (line,
                WORDS ("health", "status", "list", "clients", "events", "top",

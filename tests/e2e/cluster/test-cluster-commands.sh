@@ -347,6 +347,7 @@ try_hosts ()
   works pool --scheduled
   works pool replace default --stop
   needs_all_hosts apply --yes
+  works set data
   needs_all_hosts set data write-back= --yes
   needs_all_hosts host maintenance beta
   works host maintenance --stop

@@ -89,9 +89,8 @@ set_in_pair alpha rebuild-after=15s
 all_is_well alpha beta gamma
 as_documented cluster alpha 'duetctl host maintenance beta'
 refused_at 1 'beta is in maintenance' gamma create other 8M --to=gamma,beta
-on_machine gamma sh -c '{ cat /etc/duet/pair.conf; echo dead=9s; } > /root/next'
 refused_at 1 'node on alpha must restart, but .* in maintenance' \
-  gamma apply --from=/root/next --yes
+  gamma set dead=9s --yes
 said 'nothing was changed'
 shut_down beta
 refused_at 1 'no quorum without' gamma host maintenance

@@ -114,6 +114,29 @@ for host in alpha beta; do
   runs_with $host idle dead=6000
 done
 
+echo 'Volumes that match cost no further step'
+! grep '^\[[0-9]' "$dir/again" || fail "$(cat "$dir/again")"
+
+echo 'One line for all hosts'
+on_machine beta sh -c 'cp /etc/duet/pair.conf /root; echo beat=200 >> \
+  /etc/duet/pair.conf'
+refused_at 1 'pair.conf or a key differs on beta' alpha set dead=4s --yes
+on_machine beta sh -c 'cat /root/pair.conf > /etc/duet/pair.conf'
+refused_at 2 'several lines' alpha set 'node=gamma 192.0.2.3' --yes
+refused_at 1 'dead=soon' alpha set dead=soon --yes
+cmp "$etc/pair.conf" "$(root_of beta)/root/pair.conf"
+succeeds beta set dead=4s --yes
+said '^\[1/1\] used'
+runs_with alpha used dead=4000
+runs_with alpha idle dead=6000
+succeeds alpha set
+said '^dead=4s$'
+[ "$(grep -c ^dead= "$dir/says")" = 1 ] || fail "$(cat "$dir/says")"
+succeeds alpha set idle
+said '^dead=6s$'
+said '^# /etc/duet/pair.conf$'
+refused_at 1 'other' alpha set other
+
 echo 'Another arbiter, and back'
 on_machine beta systemd-run --quiet --unit=witness etcd --data-dir=/tmp/etcd \
   --{listen,advertise}-client-urls=http://192.0.2.2:2379
