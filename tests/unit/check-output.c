@@ -8,7 +8,7 @@
 #include "check-suite.h"
 
 static void
-assert_table (const json_t *table, size_t width, const char *expected)
+assert_table (const GPtrArray *table, size_t width, const char *expected)
 {
   CLEANUP_FREE char *text = NULL;
   size_t size;
@@ -21,8 +21,8 @@ assert_table (const json_t *table, size_t width, const char *expected)
 
 START_TEST (columns_fit_their_cells)
 {
-  json_auto_t *table = table_new ("NAME,,SIZE,NOTE");
-  json_auto_t *empty = json_array ();
+  g_autoptr (GPtrArray) table = table_new ("NAME,,SIZE,NOTE");
+  g_autoptr (GPtrArray) empty = table_new (NULL);
 
   table_add_row (table, WORDS ("B\u00fccher", "", "1 GiB", "a\033[2J\nb"));
   table_add_row (table, WORDS ("vm"));

@@ -182,7 +182,7 @@ matches (const struct filter *filter, const json_t *stored)
 static void
 show_events (const json_t *events, const struct filter *filter)
 {
-  json_auto_t *table = table_new ("TIME,HOST,VOLUME,EVENT,");
+  g_autoptr (GPtrArray) table = table_new ("TIME,HOST,VOLUME,EVENT,");
   char time[SIZE_TEXT];
 
   list_foreach (event, events)

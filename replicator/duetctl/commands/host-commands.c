@@ -310,7 +310,7 @@ run_host (const struct command_line *line)
   }
   if (!commands_needs_text (line, list))
     return EXIT_OK;
-  json_auto_t *table = table_new ("HOST,STATE,COPIES,ETCD");
+  g_autoptr (GPtrArray) table = table_new ("HOST,STATE,COPIES,ETCD");
 
   list_foreach (host, list)
     table_add_row (table,

@@ -70,12 +70,12 @@ static void
 show_volumes (json_t *list, const struct overview *overview)
 {
   char holder[HOLDER_TEXT], hosts[PATH_MAX], server[PATH_MAX];
-  json_auto_t *table = table_new (
-    "VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
+  g_autoptr (GPtrArray)
+    table = table_new ("VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
 
   list_foreach (volume, list) {
     if (has_key (volume, "placement"))
-      json_array_set_new (json_array_get (table, 0), 4, json_string ("HOSTS"));
+      table_set_head (table, 4, "HOSTS");
     table_add_row (
       table,
       WORDS (format_get_text (volume, "volume"),
@@ -166,7 +166,7 @@ list_hosts (const char *peer_via, bool json)
 {
   json_auto_t *hosts = list_hosts_json (peer_via);
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
-  json_auto_t *table = table_new ("HOST,FREE,TOTAL");
+  g_autoptr (GPtrArray) table = table_new ("HOST,FREE,TOTAL");
 
   list_foreach (host, hosts)
     table_add_row (table,

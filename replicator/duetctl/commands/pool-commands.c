@@ -82,7 +82,7 @@ state_note (const json_t *host, char text[PATH_MAX])
 static void
 show_pools (const json_t *list)
 {
-  json_auto_t *table = table_new ("POOL,HOST,FREE,TOTAL,FOLDER");
+  g_autoptr (GPtrArray) table = table_new ("POOL,HOST,FREE,TOTAL,FOLDER");
 
   list_foreach (pool, list) {
     list_foreach (host, json_object_get (pool, "hosts"))

@@ -19,9 +19,9 @@ enum { POLL_MS = 2000, SHOW_MS = 10000, UNDO_MS = 60000 };
 /* ---------------------------------------------------------------- the queue */
 
 static void
-show_queued_move (json_t *rows, const json_t *move)
+show_queued_move (GPtrArray *rows, const json_t *move)
 {
-  json_t *row = json_array ();
+  GPtrArray *row = table_new_row (rows);
 
   table_add (row, "%s", text_at (move, "volume"));
   table_add (row, "%s", text_at (move, "from"));
@@ -33,7 +33,6 @@ show_queued_move (json_t *rows, const json_t *move)
     table_add (row, "waits: %s%s%s", text_at (move, "waits"),
                text_is (move, "error", "") ? "" : "; the last attempt: ",
                text_at (move, "error"));
-  json_array_append_new (rows, row);
 }
 
 static void
@@ -48,13 +47,12 @@ show_failures (const json_t *queue)
 static void
 show_queue (const json_t *queue)
 {
-  json_auto_t *rows = json_pack ("[[s, s, s, s, s]]", "VOLUME", "FROM", "TO",
-                                 "SIZE", "STATE");
+  g_autoptr (GPtrArray) rows = table_new ("VOLUME,FROM,TO,SIZE,STATE");
 
   printf ("rebalance: %s\n", text_at (queue, "text"));
   list_foreach (move, json_object_get (queue, "moves"))
     show_queued_move (rows, move);
-  if (json_array_size (rows) > 1)
+  if (rows->len > 1)
     table_print (stdout, rows, "lllrl", 0);
   show_failures (queue);
 }
@@ -279,20 +277,18 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
     [REBALANCE_ROOM] = "makes room for the disk of a guest",
     [REBALANCE_FILL] = "evens out the pools",
   };
-  json_auto_t *rows = json_pack ("[[s, s, s, s, s]]", "VOLUME", "FROM", "TO",
-                                 "SIZE", "REASON");
+  g_autoptr (GPtrArray) rows = table_new ("VOLUME,FROM,TO,SIZE,REASON");
   uint64_t bytes = 0;
 
   for (size_t i = 0; i < plan->count; i++) {
     const struct rebalance_move *move = &plan->moves[i];
-    json_t *row = json_array ();
+    GPtrArray *row = table_new_row (rows);
 
     table_add (row, "%s", name_of (cluster, move->volume));
     table_add (row, "%s", view_name (cluster, move->from));
     table_add (row, "%s", view_name (cluster, move->to));
     table_add (row, "%s", SIZE_OF (place_size (move->volume)));
     table_add (row, "%s", reasons[move->reason]);
-    json_array_append_new (rows, row);
     bytes += place_size (move->volume);
   }
   printf ("The plan has %zu move%s with %s:\n", plan->count,
@@ -302,7 +298,7 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 }
 
 static void
-add_room (json_t *row, const struct place_host *host, unsigned pool)
+add_room (GPtrArray *row, const struct place_host *host, unsigned pool)
 {
   uint64_t total = host->total_bytes[pool], left = host->free_bytes[pool];
 
@@ -315,8 +311,7 @@ static void
 show_room (const struct cluster *cluster, const struct place_view *before)
 {
   json_auto_t *pools = pool_list (cluster->pair);
-  json_auto_t *rows = json_pack ("[[s, s, s, s]]", "HOST", "POOL", "FREE NOW",
-                                 "FREE AFTERWARDS");
+  g_autoptr (GPtrArray) rows = table_new ("HOST,POOL,FREE NOW,FREE AFTERWARDS");
 
   list_foreach (name, pools)
     for (int i = 0; i < before->host_count; i++) {
@@ -324,13 +319,12 @@ show_room (const struct cluster *cluster, const struct place_view *before)
 
       if (before->hosts[i].total_bytes[pool] == 0)
         continue;
-      json_t *row = json_array ();
+      GPtrArray *row = table_new_row (rows);
 
       table_add (row, "%s", view_name (cluster, i));
       table_add (row, "%s", json_string_value (name));
       add_room (row, &before->hosts[i], pool);
       add_room (row, &cluster->view.hosts[i], pool);
-      json_array_append_new (rows, row);
     }
   table_print (stdout, rows, "llrr", 0);
 }

@@ -64,13 +64,13 @@ warn_of_single_copies (const json_t *all)
 }
 
 static void
-add_snapshot (json_t *table, const json_t *all, const json_t *snapshot)
+add_snapshot (GPtrArray *table, const json_t *all, const json_t *snapshot)
 {
   char when[SIZE_TEXT], beside[SIZE_TEXT];
   bool here = is_true (snapshot, "here");
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
-  json_t *row = table_new_row (table);
+  GPtrArray *row = table_new_row (table);
 
   table_add (row, "%s",
              format_time (number_at (snapshot, "time_ms") / 1000, when));
@@ -87,7 +87,8 @@ add_snapshot (json_t *table, const json_t *all, const json_t *snapshot)
 static void
 show_snapshots (const json_t *all)
 {
-  json_auto_t *table = table_new ("made,on,state,written,on disk,copies,name");
+  g_autoptr (GPtrArray)
+    table = table_new ("made,on,state,written,on disk,copies,name");
 
   list_foreach (snapshot, all)
     add_snapshot (table, all, snapshot);

@@ -6,13 +6,13 @@
 #include "load.h"
 
 static void
-add_rate (json_t *row, const json_t *object, const char *key)
+add_rate (GPtrArray *row, const json_t *object, const char *key)
 {
   table_add (row, "%.1f", (double) number_at (object, key) / (1 << 20));
 }
 
 static void
-add_requests (json_t *row, const json_t *requests, bool has_bytes)
+add_requests (GPtrArray *row, const json_t *requests, bool has_bytes)
 {
   uint64_t count = number_at (requests, "requests_per_second");
   double ms = (double) number_at (requests, "latency_us") / 1000;
@@ -27,7 +27,7 @@ add_requests (json_t *row, const json_t *requests, bool has_bytes)
 }
 
 static void
-add_cause (json_t *row, const json_t *volume)
+add_cause (GPtrArray *row, const json_t *volume)
 {
   const json_t *slow = json_object_get (volume, "slow");
 
@@ -41,11 +41,11 @@ add_cause (json_t *row, const json_t *volume)
     table_add (row, "network, %" PRIu64 " %%", number_at (slow, "percent"));
 }
 
-static json_t *
+static GPtrArray *
 table_of_volumes (const json_t *volumes, size_t most)
 {
-  json_t *table = table_new ("VOLUME,,HOST,READS,MiB/s,ms,WRITES,MiB/s,ms,"
-                             "FLUSHES,ms,LOCAL,SLOW");
+  GPtrArray *table = table_new ("VOLUME,,HOST,READS,MiB/s,ms,WRITES,MiB/s,ms,"
+                                "FLUSHES,ms,LOCAL,SLOW");
 
   list_foreach (volume, volumes) {
     const json_t *local = json_object_get (volume, "reads_locally");
@@ -53,11 +53,11 @@ table_of_volumes (const json_t *volumes, size_t most)
 
     if (volume_i == most)
       break;
-    json_t *row = table_new_row (table);
+    GPtrArray *row = table_new_row (table);
 
     table_add (row, "%s", text_at (volume, "volume"));
     if (json_is_object (guest)) {
-      json_array_set_new (json_array_get (table, 0), 1, json_string ("GUEST"));
+      table_set_head (table, 1, "GUEST");
       table_add (row, "%" PRIu64 " %.24s", number_at (guest, "id"),
                  text_at (guest, "name"));
     }
@@ -77,20 +77,21 @@ table_of_volumes (const json_t *volumes, size_t most)
 }
 
 static void
-add_shares (json_t *row, const json_t *place)
+add_shares (GPtrArray *row, const json_t *place)
 {
   table_add (row, "%" PRIu64 " %%", number_at (place, "resync_percent"));
   table_add (row, "%" PRIu64 " %%", number_at (place, "move_percent"));
   table_add (row, "%" PRIu64 " %%", number_at (place, "verify_percent"));
 }
 
-static json_t *
+static GPtrArray *
 table_of_pools (const json_t *pools)
 {
-  json_t *table = table_new ("POOL,READ MiB/s,WRITE MiB/s,RESYNC,MOVE,VERIFY");
+  GPtrArray *table = table_new (
+    "POOL,READ MiB/s,WRITE MiB/s,RESYNC,MOVE,VERIFY");
 
   list_foreach (pool, pools) {
-    json_t *row = table_new_row (table);
+    GPtrArray *row = table_new_row (table);
 
     table_add (row, "%s on %s", text_at (pool, "pool"), text_at (pool, "host"));
     add_rate (row, pool, "read_bytes_per_second");
@@ -101,16 +102,16 @@ table_of_pools (const json_t *pools)
 }
 
 /* Links that carry only heartbeats are left out. */
-static json_t *
+static GPtrArray *
 table_of_links (const json_t *links)
 {
   enum { BUSY_BYTES = 50 << 10 };
-  json_t *table = table_new ("LINK,MiB/s,Mbit/s,RESYNC,MOVE,VERIFY");
+  GPtrArray *table = table_new ("LINK,MiB/s,Mbit/s,RESYNC,MOVE,VERIFY");
 
   list_foreach (link, links) {
     if (number_at (link, "bytes_per_second") < BUSY_BYTES)
       continue;
-    json_t *row = table_new_row (table);
+    GPtrArray *row = table_new_row (table);
 
     table_add (row, "%s to %s", text_at (link, "from"), text_at (link, "to"));
     add_rate (row, link, "bytes_per_second");
@@ -120,10 +121,10 @@ table_of_links (const json_t *links)
   return table;
 }
 
-static json_t *
+static GPtrArray *
 table_of_missing (const json_t *hosts)
 {
-  json_t *table = json_array ();
+  GPtrArray *table = table_new (NULL);
 
   list_foreach (host, hosts)
     table_add (table_new_row (table),
@@ -137,16 +138,17 @@ load_show (const json_t *load, size_t lines, size_t columns)
 {
   enum { VOLUMES_MIN = 3, OTHER_LINES = 5 };
   const json_t *list = json_object_get (load, "volumes");
-  json_auto_t *pools = table_of_pools (json_object_get (load, "pools"));
-  json_auto_t *links = table_of_links (json_object_get (load, "links"));
-  json_auto_t *missing = table_of_missing (
-    json_object_get (load, "missing_hosts"));
-  size_t used = json_array_size (pools) + json_array_size (links) +
-    json_array_size (missing) + OTHER_LINES;
+  g_autoptr (GPtrArray)
+    pools = table_of_pools (json_object_get (load, "pools"));
+  g_autoptr (GPtrArray)
+    links = table_of_links (json_object_get (load, "links"));
+  g_autoptr (GPtrArray)
+    missing = table_of_missing (json_object_get (load, "missing_hosts"));
+  size_t used = pools->len + links->len + missing->len + OTHER_LINES;
   size_t most = lines == 0       ? SIZE_MAX
     : lines > used + VOLUMES_MIN ? lines - used
                                  : VOLUMES_MIN;
-  json_auto_t *volumes = table_of_volumes (list, most);
+  g_autoptr (GPtrArray) volumes = table_of_volumes (list, most);
 
   table_print (stdout, missing, "l", columns);
   table_print (stdout, volumes, "lllrrrrrrrrll", columns);
@@ -154,7 +156,7 @@ load_show (const json_t *load, size_t lines, size_t columns)
     printf ("and %zu more\n", json_array_size (list) - most);
   putchar ('\n');
   table_print (stdout, pools, "lrrrrr", columns);
-  if (json_array_size (links) > 1) {
+  if (links->len > 1) {
     putchar ('\n');
     table_print (stdout, links, "lrrrrr", columns);
   }

@@ -4,47 +4,62 @@
  */
 #include "table.h"
 
-#include <glib.h>
 #include <libsmartcols.h>
 #include <locale.h>
 
 #include "output.h"
 
-json_t *
+GPtrArray *
 table_new (const char *heads)
 {
-  return json_pack ("[o]", list_split (heads));
-}
+  GPtrArray *table = g_ptr_array_new_with_free_func (
+    (GDestroyNotify) g_ptr_array_unref);
+  g_auto (GStrv) cells = heads != NULL ? g_strsplit (heads, ",", -1) : NULL;
 
-json_t *
-table_new_row (json_t *table)
-{
-  json_array_append_new (table, json_array ());
-  return json_array_get (table, json_array_size (table) - 1);
+  if (cells != NULL)
+    table_add_row (table, (const char *const *) cells);
+  return table;
 }
 
 void
-table_add (json_t *row, const char *format, ...)
+table_set_head (GPtrArray *table, unsigned column, const char *head)
+{
+  GPtrArray *heads = table->pdata[0];
+
+  g_free (heads->pdata[column]);
+  heads->pdata[column] = g_strdup (head);
+}
+
+GPtrArray *
+table_new_row (GPtrArray *table)
+{
+  g_ptr_array_add (table, g_ptr_array_new_with_free_func (g_free));
+  return table->pdata[table->len - 1];
+}
+
+void
+table_add (GPtrArray *row, const char *format, ...)
 {
   va_list args;
 
   va_start (args, format);
-  g_autofree char *text = g_strdup_vprintf (format, args);
+  char *text = g_strdup_vprintf (format, args);
 
   va_end (args);
-  /* text_json replaces the other ones.  U+0080 to U+009F control too. */
+  textfile_make_printable (text);
+  /* U+0080 to U+009F are control characters too. */
   for (unsigned char *at = (unsigned char *) text; *at != '\0'; at++)
     if (*at == '\n' || *at == '\t')
       *at = ' ';
     else if (at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0)
       at[0] = at[1] = '?';
-  json_array_append_new (row, text_json (text));
+  g_ptr_array_add (row, text);
 }
 
 void
-table_add_row (json_t *table, const char *const *cells)
+table_add_row (GPtrArray *table, const char *const *cells)
 {
-  json_t *row = table_new_row (table);
+  GPtrArray *row = table_new_row (table);
 
   for (; *cells != NULL; cells++)
     table_add (row, "%s", *cells);
@@ -54,7 +69,7 @@ table_add_row (json_t *table, const char *const *cells)
  * locale.
  */
 static char *
-lay_out (const json_t *rows, const char *align)
+lay_out (const GPtrArray *rows, const char *align)
 {
   struct libscols_table *table = scols_new_table ();
   locale_t before = uselocale (textfile_utf8_locale ());
@@ -67,14 +82,16 @@ lay_out (const json_t *rows, const char *align)
   for (; *align != '\0'; align++)
     scols_table_new_column (
       table, "", 0, SCOLS_FL_HIDDEN | (*align == 'r' ? SCOLS_FL_RIGHT : 0));
-  list_foreach (row, rows) {
+  for (unsigned i = 0; i < rows->len; i++) {
+    const GPtrArray *row = rows->pdata[i];
     struct libscols_line *line = scols_table_new_line (table, NULL);
 
-    list_foreach (cell, row) {
-      struct libscols_column *column = scols_table_get_column (table, cell_i);
+    for (unsigned j = 0; j < row->len; j++) {
+      const char *cell = row->pdata[j];
+      struct libscols_column *column = scols_table_get_column (table, j);
 
-      scols_line_set_data (line, cell_i, json_string_value (cell));
-      if (json_string_length (cell) > 0)
+      scols_line_set_data (line, j, cell);
+      if (cell[0] != '\0')
         scols_column_set_flags (
           column, scols_column_get_flags (column) & ~SCOLS_FL_HIDDEN);
     }
@@ -86,10 +103,9 @@ lay_out (const json_t *rows, const char *align)
 }
 
 void
-table_print (FILE *out, const json_t *rows, const char *align, size_t width)
+table_print (FILE *out, const GPtrArray *rows, const char *align, size_t width)
 {
-  CLEANUP_FREE char *text = json_array_size (rows) > 0 ? lay_out (rows, align)
-                                                       : NULL;
+  CLEANUP_FREE char *text = rows->len > 0 ? lay_out (rows, align) : NULL;
 
   for (char *rest = text, *line; (line = strsep (&rest, "\n")) != NULL;) {
     if (width != 0 && g_utf8_strlen (line, -1) > (glong) width)

@@ -41,10 +41,10 @@ show_rows (const struct row *rows, size_t count, bool are_all)
 {
   char time[SIZE_TEXT];
   uint64_t left_bytes = 0, rate = 0;
-  json_auto_t *table = table_new ("RESYNC,LEFT,SPEED");
+  g_autoptr (GPtrArray) table = table_new ("RESYNC,LEFT,SPEED");
 
   for (const struct row *row = rows; row < rows + count; row++) {
-    json_t *cells = table_new_row (table);
+    GPtrArray *cells = table_new_row (table);
 
     table_add (cells, "%s", row->volume);
     table_add (cells, "%s", SIZE_OF (row->left_bytes));

@@ -272,7 +272,8 @@ static void
 show_requests (FILE *out, json_t *requests)
 {
   char p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
-  json_auto_t *table = table_new ("requests,count,bytes,errors,p50,p99,max");
+  g_autoptr (GPtrArray)
+    table = table_new ("requests,count,bytes,errors,p50,p99,max");
 
   object_foreach (kind, figures, requests)
     table_add_row (

@@ -10,7 +10,7 @@ void
 mirror_show_ages (void)
 {
   json_auto_t *list = mirrors_list ();
-  json_auto_t *table = table_new ("MIRROR,VOLUME,NEWEST STATE");
+  g_autoptr (GPtrArray) table = table_new ("MIRROR,VOLUME,NEWEST STATE");
 
   list_foreach (row, list)
     table_add_row (table,
@@ -72,7 +72,7 @@ add_states (const struct mirror *mirror, json_t *list,
 static void
 show_states (const json_t *list)
 {
-  json_auto_t *table = table_new ("VOLUME,STATE,SIZE,NOTE,URI");
+  g_autoptr (GPtrArray) table = table_new ("VOLUME,STATE,SIZE,NOTE,URI");
 
   list_foreach (row, list)
     table_add_row (table,
