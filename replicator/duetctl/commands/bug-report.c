@@ -118,7 +118,7 @@ end_host (struct report *report, const char *host, struct run_capture call)
 static void
 collect (struct report *report, const struct volume_conf *pair, const char *via)
 {
-  json_auto_t *silent = pair != NULL ? overview_find_silent (pair) : NULL;
+  struct silent_hosts silent = silent_hosts_find (pair);
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
   struct run_capture own = remote_script_start (
     &(struct remote_target){ .is_quiet = true }, script, WORDS (report->marker),
@@ -126,7 +126,7 @@ collect (struct report *report, const struct volume_conf *pair, const char *via)
   char host[CONF_HOST];
 
   volume_foreach_other (node, pair)
-    if (via != NULL && !list_has_text (silent, node->name))
+    if (via != NULL && !silent_hosts_have (&silent, node->name))
       calls[node - pair->nodes] = remote_script_start (
         &(struct remote_target){ .via = via, .node = node, .is_quiet = true },
         script, WORDS (report->marker), COLLECT_MS);

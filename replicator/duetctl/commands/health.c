@@ -39,7 +39,7 @@ check_this_host (struct world_sources *sources, struct volumes *volumes,
   if (tests_hosts)
     all_hosts_test (sources);
   /* If a host is down, etcd can take many seconds.  The timer has asked it. */
-  if (json_array_size (sources->silent) == 0)
+  if (sources->silent.count == 0)
     report_refresh ();
   /* A job that ends while the nodes are asked still explains their answers. */
   if (conf_is_cluster (sources->pair))

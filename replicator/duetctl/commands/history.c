@@ -9,7 +9,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/monitor/pair-view.h"
 #include "duetctl/output/table.h"
-#include "health/overview.h"
+#include "health/silent-hosts.h"
 #include "duetctl/history/history.h"
 
 enum { ANSWER_MS = 40000 };
@@ -140,7 +140,7 @@ static json_t *
 ask_other_hosts (const struct volume_conf *pair, const char *via,
                  uint64_t since_s, json_t *events)
 {
-  json_auto_t *silent = pair != NULL ? overview_find_silent (pair) : NULL;
+  struct silent_hosts silent = silent_hosts_find (pair);
   const char *request = files_text ("{\"since_s\": %" PRIu64 "}", since_s);
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
   json_t *missing = json_array ();
@@ -148,7 +148,7 @@ ask_other_hosts (const struct volume_conf *pair, const char *via,
   complain_silence (true);
   volume_foreach_other (node, pair) {
     const char *const *command = via != NULL &&
-        !list_has_text (silent, node->name)
+        !silent_hosts_have (&silent, node->name)
       ? remote_command (via, node, WORDS ("history", "--second"))
       : NULL;
 

@@ -297,12 +297,12 @@ run_host (const struct command_line *line)
   if (!cluster_open (&cluster))
     return cluster.etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
   json_auto_t *list = report_hosts (&cluster);
-  json_auto_t *silent = overview_find_silent (cluster.pair);
+  struct silent_hosts silent = silent_hosts_find (cluster.pair);
 
   list_foreach (host, list) {
     const struct conf_node *node = calls_node (&cluster, text_at (host, "id"));
 
-    if (node != NULL && list_has_text (silent, node->name))
+    if (node != NULL && silent_hosts_have (&silent, node->name))
       json_object_set_new (host, "state", json_string ("away"));
     json_object_set_new (
       host, "etcd",

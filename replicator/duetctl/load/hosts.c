@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "base/process.h"
-#include "health/overview.h"
+#include "health/silent-hosts.h"
 #include "load.h"
 #include "net/time-limits.h"
 
@@ -56,7 +56,7 @@ disconnect_host (struct load_host *host)
 static bool
 connect_hosts (struct load_hosts *hosts)
 {
-  json_auto_t *silent = NULL;
+  struct silent_hosts silent = { .is_tested = false };
   bool has_begun = false;
 
   for (size_t i = 0; i < hosts->count && hosts->via != NULL; i++) {
@@ -64,10 +64,10 @@ connect_hosts (struct load_hosts *hosts)
 
     if (host->child != 0 || clock_ms () < host->retry_ms)
       continue;
-    if (silent == NULL)
-      silent = overview_find_silent (hosts->pair);
+    if (!silent.is_tested)
+      silent = silent_hosts_find (hosts->pair);
     host->retry_ms = clock_ms () + RETRY_MS;
-    if (!list_has_text (silent, host->node->name))
+    if (!silent_hosts_have (&silent, host->node->name))
       connect_host (host, hosts->via);
     has_begun |= host->child != 0;
   }

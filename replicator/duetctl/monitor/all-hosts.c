@@ -13,8 +13,8 @@
 void
 all_hosts_test (struct world_sources *sources)
 {
-  if (sources->silent == NULL && sources->pair != NULL)
-    sources->silent = overview_find_silent (sources->pair);
+  if (!sources->silent.is_tested)
+    sources->silent = silent_hosts_find (sources->pair);
 }
 
 static json_t *
@@ -47,7 +47,7 @@ all_hosts_judge (struct overview *overview, const struct volumes *volumes)
 
   all_hosts_test (sources);
   cluster_view_complete (sources->volumes, volumes, sources->view,
-                         sources->silent);
+                         &sources->silent);
   if (!conf_is_cluster (sources->pair))
     pair_view_ask (sources);
   overview_judge (overview);

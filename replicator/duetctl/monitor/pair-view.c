@@ -60,7 +60,7 @@ add_host (json_t *view, const char *host, const json_t *answer,
 /* OWN and OTHER are the answers of the two hosts.  OTHER may be NULL. */
 static json_t *
 build_view (const struct volume_conf *pair, const json_t *own,
-            const json_t *other, const json_t *silent)
+            const json_t *other, const struct silent_hosts *silent)
 {
   const struct conf_node *peer = volume_other_node (pair);
   json_auto_t *maintenance = maintenance_load ();
@@ -73,7 +73,8 @@ build_view (const struct volume_conf *pair, const json_t *own,
   if (peer == NULL)
     return view;
   findings_json_merge (&of_peer, typed_report (other).problems, peer->name);
-  if (other == NULL && has_login (pair) && !list_has_text (silent, peer->name))
+  if (other == NULL && has_login (pair) &&
+      !silent_hosts_have (silent, peer->name))
     findings_note (&of_pair, FINDING_PEER_NOT_ASKED, peer->name);
   json_object_set_new (view, "problems", findings_json (&of_pair));
   json_object_set_new (view, "monitor", findings_json (&of_peer));
@@ -98,11 +99,12 @@ add_servers (json_t *volumes, const char *peer, const json_t *answer)
 void
 pair_view_ask (struct world_sources *sources)
 {
-  const json_t *silent = sources->silent;
+  const struct silent_hosts *silent = &sources->silent;
   const struct volume_conf *pair = sources->pair;
   const struct conf_node *peer = volume_other_node (pair);
 
-  if (peer != NULL && has_login (pair) && !list_has_text (silent, peer->name)) {
+  if (peer != NULL && has_login (pair) &&
+      !silent_hosts_have (silent, peer->name)) {
     complain_silence (true);
     sources->answer = remote_ask_quietly (conf_value (pair, "peer-via"), peer,
                                           WORDS ("health", "--second"));
@@ -171,13 +173,12 @@ pair_view_publish (const struct world_sources *sources,
     return;
   json_auto_t *own = pair_view_describe_this (sources);
   json_auto_t *other = load_answer ();
-  json_auto_t *silent = other == NULL && has_login (pair)
-    ? overview_find_silent (pair)
-    : NULL;
+  struct silent_hosts silent = silent_hosts_find (
+    other == NULL && has_login (pair) ? pair : NULL);
 
   json_object_set_new (own, "load",
                        guest_load_measure (pair, volumes, sources->volumes));
-  json_auto_t *view = build_view (pair, own, other, silent);
+  json_auto_t *view = build_view (pair, own, other, &silent);
 
   world_store (WORLD_PAIR, view);
 }

@@ -138,12 +138,12 @@ has_report (const json_t *entry)
 /* VOLUME is an index of the list. */
 static void
 add_probes (struct batch *batch, const struct volume_conf *conf, size_t volume,
-            const json_t *silent)
+            const struct silent_hosts *silent)
 {
   struct paths_text paths;
 
   for (int node = 0; node < conf->node_count; node++) {
-    if (list_has_text (silent, conf->nodes[node].name))
+    if (silent_hosts_have (silent, conf->nodes[node].name))
       continue;
     paths_split (conf->nodes[node].address, &paths);
     for (size_t i = 0; i < paths.count; i++, batch->count++)
@@ -248,7 +248,7 @@ check_nodes (json_t *entry, const struct volume_conf *conf,
  */
 static size_t
 check_batch (json_t *list, const struct volumes *volumes, size_t first,
-             const json_t *silent)
+             const struct silent_hosts *silent)
 {
   struct batch *batch = calloc (1, sizeof *batch);
   size_t end = first;
@@ -270,7 +270,7 @@ check_batch (json_t *list, const struct volumes *volumes, size_t first,
 
 void
 cluster_view_complete (json_t *list, const struct volumes *volumes,
-                       const json_t *view, const json_t *silent)
+                       const json_t *view, const struct silent_hosts *silent)
 {
   list_foreach (entry, list) {
     const json_t *copy = json_object_get (cluster_view_of (view).volumes,

@@ -22,6 +22,7 @@
 
 #include "conf/volumes.h"
 #include "findings-json.h"
+#include "silent-hosts.h"
 
 /* These parts of a view.  Each is NULL if it is missing. */
 struct cluster_view {
@@ -33,11 +34,12 @@ struct cluster_view {
 struct cluster_view cluster_view_of (const json_t *view);
 /* Fills in those entries of LIST, from volumes_json, that have no node here,
  * and names the serving node if this host's node cannot.  Adds the age of each
- * report, and tests whether the nodes still answer.  SILENT is NULL, or has the
- * names of hosts that are known not to answer.
+ * report, and tests whether the nodes still answer.  The SILENT hosts are not
+ * tested again.  SILENT may be NULL.
  */
 void cluster_view_complete (json_t *list, const struct volumes *volumes,
-                            const json_t *view, const json_t *silent);
+                            const json_t *view,
+                            const struct silent_hosts *silent);
 /* Returns such a complete list of all volumes, or NULL with a message in ERROR.
  * STOP is for volumes_json.
  */

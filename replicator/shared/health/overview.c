@@ -4,44 +4,11 @@
  */
 #include "overview.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/clock.h"
-#include "base/json-lists.h"
 #include "cluster-view.h"
-#include "net/paths.h"
-#include "net/probe.h"
-#include "net/time-limits.h"
-
-/* A closed port also shows that its host runs.  Each firewall allows this one.
- */
-json_t *
-overview_find_silent (const struct volume_conf *pair)
-{
-  struct probe probes[CONF_HOSTS * PATHS_MAX];
-  struct paths_text paths[CONF_HOSTS];
-  char here[CONF_HOST];
-  int me = conf_this_node (pair, here);
-  json_t *silent = json_array ();
-  size_t count = 0;
-
-  for (int i = 0; i < pair->node_count; i++) {
-    paths_split (pair->nodes[i].address, &paths[i]);
-    for (size_t j = 0; i != me && j < paths[i].count; j++)
-      probes[count++] = (struct probe){ .address = paths[i].items[j],
-                                        .port = pair->nbd_port,
-                                        .group = (size_t) i };
-  }
-  probe_all (probes, count, LIMIT_PROBE_NODE_MS);
-  for (int i = 0; i < pair->node_count; i++) {
-    bool answers = i == me;
-
-    for (size_t j = 0; j < count; j++)
-      answers |= probes[j].group == (size_t) i &&
-        probes[j].answer != PROBE_SILENT;
-    if (!answers)
-      json_array_append_new (silent, text_json (pair->nodes[i].name));
-  }
-  return silent;
-}
 
 struct overview
 overview_begin (void)
@@ -82,7 +49,6 @@ overview_free (struct overview *overview)
   json_decref (sources->absences);
   json_decref (sources->notices);
   json_decref (sources->answer);
-  json_decref (sources->silent);
   json_decref (sources->volumes);
   findings_free (&sources->findings);
 }
@@ -115,7 +81,7 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
   if ((sources->pair = overview_read_pair (error)) == NULL ||
       !volumes_read (&volumes, error))
     return false;
-  sources->silent = overview_find_silent (sources->pair);
+  sources->silent = silent_hosts_find (sources->pair);
   sources->volumes = volumes_json (&volumes, stop);
   json_auto_t *file = world_file_read ();
 
@@ -124,7 +90,7 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
   sources->etcd = json_incref (world_file_part (file, WORLD_ETCD));
   sources->findings = findings_json_parse (world_file_monitor (file).findings);
   cluster_view_complete (sources->volumes, &volumes, sources->view,
-                         sources->silent);
+                         &sources->silent);
   volumes_free (&volumes);
   overview_judge (overview);
   return true;

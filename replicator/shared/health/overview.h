@@ -71,10 +71,6 @@ json_t *overview_json_summary (const struct overview *overview);
 enum world_part overview_view_part (const struct volume_conf *pair);
 /* Returns NULL with a message in ERROR if pair.conf cannot be read. */
 struct volume_conf *overview_read_pair (char error[CONF_ERROR]);
-/* Returns the names of the other hosts of PAIR that answer on no path.  A
- * report outlasts its host, but this test does not.
- */
-json_t *overview_find_silent (const struct volume_conf *pair);
 /* Follows host-http=.  A cluster without it has the address of http=, with the
  * port before those of the volumes.
  */

@@ -60,7 +60,7 @@ parse_host (struct world_host *host, const struct world_sources *sources,
   const char *name = saved != NULL ? text_at (saved, "host") : node->name;
   json_auto_t *system = cluster_view_describe_system (sources->view, name);
   const json_t *offset = json_object_get (system, "clock_offset_s");
-  bool is_silent = list_has_text (sources->silent, node->name);
+  bool is_silent = silent_hosts_have (&sources->silent, node->name);
 
   *host = (struct world_host){
     .name = name,

@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "silent-hosts.h"
 #include "world.h"
 
 /* Each pointer may be NULL. */
@@ -16,9 +17,9 @@ struct world_sources {
   char here[CONF_HOST];
   json_t *view, *etcd, *absences, *notices; /* see world-file.h */
   json_t *answer;                           /* of the other host of a pair */
-  json_t *silent;                           /* from overview_find_silent */
-  json_t *volumes;                          /* after cluster_view_complete */
-  struct findings findings;                 /* of the check of this host */
+  struct silent_hosts silent;
+  json_t *volumes;          /* after cluster_view_complete */
+  struct findings findings; /* of the check of this host */
 };
 
 /* The texts of WORLD belong to the SOURCES. */
