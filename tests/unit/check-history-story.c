@@ -8,32 +8,33 @@
 #define WAITED(time) "the client's requests have waited for " time " s"
 
 static void
-add (json_t *events, int time_s, const char *host, const char *volume,
+add (GArray *events, int time_s, const char *host, const char *volume,
      const char *kind, const char *text)
 {
-  json_array_append_new (events,
-                         json_pack ("{s:I, s:s, s:s*, s:s, s:s}", "time_us",
-                                    (json_int_t) time_s * 1000000, "host", host,
-                                    "volume", volume, "kind", kind, "text",
-                                    text));
+  history_add (events,
+               (struct journal_event){ .time_us = (uint64_t) time_s * 1000000,
+                                       .host = host,
+                                       .volume = volume,
+                                       .kind = kind,
+                                       .text = text });
 }
 
 static void
-expect (const json_t *events, const char *wanted)
+expect (const GArray *events, const char *wanted)
 {
-  json_auto_t *lines = history_tell (events);
+  g_autoptr (GArray) lines = history_tell (events);
   CLEANUP_FREE char *text = NULL;
 
-  list_foreach (line, lines)
-    format_append (
-      &text, "%d %s %s: %s\n", (int) (number_at (line, "time_us") / 1000000),
-      text_at (line, "host"), text_at (line, "volume"), text_at (line, "text"));
+  history_foreach (line, lines)
+    format_append (&text, "%d %s %s: %s\n", (int) (line->time_us / 1000000),
+                   line->host, line->volume != NULL ? line->volume : "",
+                   line->text);
   ck_assert_str_eq (text, wanted);
 }
 
 START_TEST (a_power_cut_is_a_few_lines)
 {
-  json_auto_t *events = json_array ();
+  g_autoptr (GArray) events = history_new ();
 
   add (events, 1, "alpha", "vm1", KIND_TAKEOVER, "serves");
   add (events, 2, "alpha", "vm1", KIND_PAUSE, WAITED ("9.50"));
@@ -56,7 +57,7 @@ END_TEST
 
 START_TEST (another_incident_has_its_own_line)
 {
-  json_auto_t *events = json_array ();
+  g_autoptr (GArray) events = history_new ();
 
   add (events, 1, "alpha", "vm1", KIND_FAILURE, "alone");
   add (events, 2, "alpha", "vm1", KIND_FAILURE, "alone");

@@ -105,45 +105,43 @@ read_filter (const struct command_line *line, struct filter *filter)
 
 /* ------------------------------------------------------------------ events */
 
-static json_t *
+static GArray *
 read_since (uint64_t since_s)
 {
-  CLEANUP_PAGE struct history_page page = history_read (
-    &(struct history_query){ .since_s = since_s, .count = HISTORY_EVENTS_MAX });
-
-  return json_incref (page.events);
+  return history_read (
+    &(struct history_query){ .since_s = since_s, .count = HISTORY_EVENTS_MAX },
+    NULL);
 }
 
 static int
 answer_other_host (void)
 {
-  json_auto_t *request = json_loadf (stdin, 0, NULL);
+  struct history_request request = history_parse_request (stdin);
+  g_autoptr (GArray) events = request.events;
 
-  if (has_key (request, "events")) {
+  if (events != NULL) {
     pair_view_note_news ();
-    return history_store_copies (json_object_get (request, "events"))
-      ? EXIT_OK
-      : EXIT_REFUSED;
+    return history_store_copies (events) ? EXIT_OK : EXIT_REFUSED;
   }
-  json_auto_t *answer = json_pack ("{s:o}", "events",
-                                   read_since (number_at (request, "since_s")));
+  if ((events = read_since (request.since_s)) == NULL)
+    return EXIT_REFUSED;
+  CLEANUP_FREE char *answer = history_format_events (events);
 
-  if (answer != NULL)
-    json_dumpf (answer, stdout, JSON_COMPACT);
-  return answer != NULL ? EXIT_OK : EXIT_REFUSED;
+  fputs (answer, stdout);
+  return EXIT_OK;
 }
 
 /* Adds the events of the other hosts.  Returns a new list of those that have
  * not answered.
  */
-static json_t *
+static GPtrArray *
 ask_other_hosts (const struct volume_conf *pair, const char *via,
-                 uint64_t since_s, json_t *events)
+                 uint64_t since_s, GArray *events)
 {
   struct silent_hosts silent = silent_hosts_find (pair);
   const char *request = files_text ("{\"since_s\": %" PRIu64 "}", since_s);
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
-  json_t *missing = json_array ();
+  GPtrArray *missing = g_ptr_array_new ();
 
   complain_silence (true);
   volume_foreach_other (node, pair) {
@@ -156,21 +154,17 @@ ask_other_hosts (const struct volume_conf *pair, const char *via,
       calls[node - pair->nodes] = run_capture_start (command, request, true,
                                                      ANSWER_MS);
   }
-  volume_foreach_other (node, pair) {
-    json_auto_t *answer = remote_send_end (calls[node - pair->nodes]);
-
-    if (json_array_extend (events, json_object_get (answer, "events")) == -1)
-      json_array_append_new (missing, text_json (node->name));
-  }
+  volume_foreach_other (node, pair)
+    if (!history_receive (calls[node - pair->nodes], events))
+      g_ptr_array_add (missing, (void *) node->name);
   complain_silence (false);
   return missing;
 }
 
 /* The events of a whole host concern each of its volumes. */
 static bool
-matches (const struct filter *filter, const json_t *stored)
+matches (const struct filter *filter, struct journal_event event)
 {
-  struct journal_event event = history_parse_event (stored);
   uint64_t time_s = event.time_us / 1000000;
 
   return time_s >= filter->since_s && time_s <= filter->until_s &&
@@ -180,18 +174,18 @@ matches (const struct filter *filter, const json_t *stored)
 }
 
 static void
-show_events (const json_t *events, const struct filter *filter)
+show_events (const GArray *events, const struct filter *filter)
 {
   g_autoptr (GPtrArray) table = table_new ("TIME,HOST,VOLUME,EVENT,");
   char time[SIZE_TEXT];
 
-  list_foreach (event, events)
-    table_add_row (
-      table,
-      WORDS (format_time (number_at (event, "time_us") / 1000000, time),
-             text_at (event, "host"), format_get_text (event, "volume"),
-             text_at (event, "kind"), text_at (event, "text")));
-  if (json_array_size (events) > 0)
+  history_foreach (event, events)
+    table_add_row (table,
+                   WORDS (format_time (event->time_us / 1000000, time),
+                          event->host,
+                          event->volume != NULL ? event->volume : "-",
+                          event->kind, event->text));
+  if (events->len > 0)
     table_print (stdout, table, "lllll", 0);
   else
     printf ("No such event since %s.\n", format_date (filter->since_s, time));
@@ -209,33 +203,34 @@ run_history (const struct command_line *line)
     return EXIT_USAGE;
   if (is_volume (PAIR_NAME) && (pair = conf_files_read_pair ()) == NULL)
     return EXIT_REFUSED;
-  json_auto_t *events = read_since (filter.since_s), *chosen = json_array ();
+  g_autoptr (GArray) events = read_since (filter.since_s);
+  g_autoptr (GArray) chosen = history_new ();
 
   if (events == NULL)
     return EXIT_REFUSED;
-  if (json_array_size (events) == HISTORY_EVENTS_MAX)
+  if (events->len == HISTORY_EVENTS_MAX)
     complain ("only the newest %d events are read.  For older ones, run: "
               "journalctl MESSAGE_ID=" JOURNAL_MESSAGE_ID,
               HISTORY_EVENTS_MAX);
-  json_auto_t *missing = ask_other_hosts (pair, line->peer_via, filter.since_s,
-                                          events);
+  g_autoptr (GPtrArray)
+    missing = ask_other_hosts (pair, line->peer_via, filter.since_s, events);
 
-  list_foreach (event, events)
-    if (matches (&filter, event))
-      json_array_append (chosen, event);
-  json_auto_t *result = json_pack (
-    "{s:o, s:O}", "events", history_merge (chosen), "missing_hosts", missing);
+  history_foreach (event, events)
+    if (matches (&filter, *event))
+      g_array_append_val (chosen, *event);
+  g_autoptr (GArray) each = history_merge (chosen);
 
-  if (!commands_needs_text (line, result))
+  if (is_given (line, OPTION_JSON)) {
+    history_show_json (each, missing);
     return EXIT_OK;
-  json_t *each = json_object_get (result, "events");
-  json_auto_t *lines = is_given (line, OPTION_ALL) ? json_incref (each)
-                                                   : history_tell (each);
+  }
+  g_autoptr (GArray) lines = is_given (line, OPTION_ALL) ? g_array_ref (each)
+                                                         : history_tell (each);
 
   show_events (lines, &filter);
   fflush (stdout);
-  list_foreach (host, missing)
+  for (unsigned i = 0; i < missing->len; i++)
     complain ("%s cannot be asked, so its newest events may be missing.",
-              json_string_value (host));
+              (const char *) missing->pdata[i]);
   return EXIT_OK;
 }

@@ -9,49 +9,61 @@
 /* Each monitor runs once a minute, and sees reports of up to that age. */
 #define SAME_PROBLEM_US (UINT64_C (5) * 60 * 1000000)
 
+void
+history_add (GArray *events, struct journal_event event)
+{
+  event.kind = g_intern_string (event.kind);
+  event.text = g_intern_string (event.text);
+  event.volume = g_intern_string (event.volume);
+  event.subject = g_intern_string (event.subject);
+  event.host = g_intern_string (event.host);
+  g_array_append_val (events, event);
+}
+
 static int
 compare_events (const void *a, const void *b)
 {
-  static const char *const keys[] = { "host", "kind", "volume", "text" };
-  const json_t *x = *(json_t *const *) a, *y = *(json_t *const *) b;
-  int order = 0;
+  const struct journal_event *x = a, *y = b;
 
-  if (number_at (x, "time_us") != number_at (y, "time_us"))
-    return number_at (x, "time_us") < number_at (y, "time_us") ? -1 : 1;
-  for (size_t i = 0; i < 4 && order == 0; i++)
-    order = strcmp (text_at (x, keys[i]), text_at (y, keys[i]));
-  return order;
+  if (x->time_us != y->time_us)
+    return x->time_us < y->time_us ? -1 : 1;
+  if (x->host != y->host)
+    return strcmp (x->host, y->host);
+  if (x->kind != y->kind)
+    return strcmp (x->kind, y->kind);
+  return x->volume != y->volume ? g_strcmp0 (x->volume, y->volume)
+                                : strcmp (x->text, y->text);
 }
 
 /* LAST has the newest listed event of each problem. */
 static bool
-is_known_problem (json_t *last, json_t *stored)
+is_known_problem (GHashTable *last, struct journal_event *event)
 {
-  struct journal_event event = history_parse_event (stored);
-
-  if (event.subject == NULL)
+  if (event->subject == NULL)
     return false;
-  struct journal_event before = history_parse_event (
-    json_object_get (last, event.subject));
+  const struct journal_event *before = g_hash_table_lookup (last,
+                                                            event->subject);
 
-  if (strcmp (before.kind, event.kind) == 0 &&
-      event.time_us - before.time_us < SAME_PROBLEM_US)
+  if (before != NULL && before->kind == event->kind &&
+      event->time_us - before->time_us < SAME_PROBLEM_US)
     return true;
-  json_object_set (last, event.subject, stored);
+  g_hash_table_insert (last, (void *) event->subject, event);
   return false;
 }
 
-json_t *
-history_merge (const json_t *events)
+GArray *
+history_merge (const GArray *events)
 {
-  json_auto_t *sorted = json_deep_copy (events), *last = json_object ();
-  json_t *merged = json_array (), *previous = NULL;
+  g_autoptr (GArray) sorted = g_array_copy ((GArray *) events);
+  g_autoptr (GHashTable) last = g_hash_table_new (NULL, NULL);
+  const struct journal_event *previous = NULL;
+  GArray *merged = history_new ();
 
-  list_sort (sorted, compare_events);
-  list_foreach (event, sorted) {
-    if ((previous == NULL || compare_events (&previous, &event) != 0) &&
+  g_array_sort (sorted, compare_events);
+  history_foreach (event, sorted) {
+    if ((previous == NULL || compare_events (previous, event) != 0) &&
         !is_known_problem (last, event))
-      json_array_append (merged, event);
+      g_array_append_val (merged, *event);
     previous = event;
   }
   return merged;

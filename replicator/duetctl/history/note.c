@@ -52,16 +52,13 @@ history_note_problems (const struct findings *before,
 }
 
 bool
-history_store_copies (const json_t *events)
+history_store_copies (const GArray *events)
 {
-  list_foreach (one, events) {
-    struct journal_event event = history_parse_event (one);
-
-    if (!journal_store (&event))
+  history_foreach (event, events)
+    if (!journal_store (event))
       return fail_with (false,
                         "the journal takes no entries: %s.  See: systemctl "
                         "status systemd-journald",
                         strerror (errno));
-  }
   return true;
 }

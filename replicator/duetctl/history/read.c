@@ -26,7 +26,7 @@ history_this_host (void)
 }
 
 /* Returns the volume of a unit such as duet@VOLUME.service, or NULL. */
-static json_t *
+static const char *
 volume_of_unit (const char *unit)
 {
   static const char *const prefixes[] = { "duet@", "duetproxy@" };
@@ -36,15 +36,25 @@ volume_of_unit (const char *unit)
     const char *name = unit + strlen (prefixes[i]);
 
     if (strncmp (unit, prefixes[i], strlen (prefixes[i])) == 0)
-      return text_json (files_text ("%.*s", (int) (end - name), name));
+      return g_intern_string (files_text ("%.*s", (int) (end - name), name));
   }
   return NULL;
 }
 
+/* Returns the interned field NAME of the present entry, or else FALLBACK. */
+static const char *
+get_field (sd_journal *journal, const char *name, const char *fallback)
+{
+  g_autofree char *value = journal_entry_get (journal, name);
+
+  return value != NULL ? g_intern_string (value) : fallback;
+}
+
 /* Any user can write to the journal. */
 static bool
-is_trusted (const json_t *entry)
+is_trusted (sd_journal *journal)
 {
+  const char *sender = get_field (journal, "_UID", "");
   static char duet[24];
 
   if (duet[0] == '\0') {
@@ -52,55 +62,48 @@ is_trusted (const json_t *entry)
 
     snprintf (duet, sizeof duet, "%u", user != NULL ? user->pw_uid : 0);
   }
-  return text_is (entry, "_UID", "0") ||
-    (text_is (entry, "_UID", duet) && !has_key (entry, "DUET_HOST"));
+  return strcmp (sender, "0") == 0 ||
+    (strcmp (sender, duet) == 0 &&
+     get_field (journal, "DUET_HOST", NULL) == NULL);
 }
 
-static json_t *
-copy_at (const json_t *entry, const char *name)
+static struct journal_event
+parse_own (sd_journal *journal)
 {
-  return json_incref (json_object_get (entry, name));
+  const char *unit = get_field (journal, "_SYSTEMD_UNIT", "");
+
+  return (struct journal_event){
+    .time_us = strtoull (get_field (journal, "DUET_TIME_US", ""), NULL, 10),
+    .host = get_field (journal, "DUET_HOST", history_this_host ()),
+    .kind = get_field (journal, "DUET_KIND", ""),
+    .volume = get_field (journal, "DUET_VOLUME", volume_of_unit (unit)),
+    .subject = get_field (journal, "DUET_SUBJECT", NULL),
+    .text = get_field (journal, "MESSAGE", ""),
+  };
 }
 
-static json_t *
-parse_own (const json_t *entry)
+static void
+add_of_systemd (GArray *events, sd_journal *journal, const char *id,
+                uint64_t time_us)
 {
-  if (!is_trusted (entry))
-    return NULL;
-  return json_pack (
-    "{s:o, s:o?, s:o, s:o*, s:o*, s:o}", "time_us",
-    number_json (strtoull (text_at (entry, "DUET_TIME_US"), NULL, 10)), "host",
-    has_key (entry, "DUET_HOST") ? copy_at (entry, "DUET_HOST")
-                                 : text_json (history_this_host ()),
-    "kind", text_json (text_at (entry, "DUET_KIND")), "volume",
-    has_key (entry, "DUET_VOLUME")
-      ? copy_at (entry, "DUET_VOLUME")
-      : volume_of_unit (text_at (entry, "_SYSTEMD_UNIT")),
-    "subject", copy_at (entry, "DUET_SUBJECT"), "text",
-    has_key (entry, "MESSAGE") ? copy_at (entry, "MESSAGE") : json_string (""));
-}
+  struct journal_event event = { .time_us = time_us,
+                                 .host = history_this_host (),
+                                 .kind = KIND_HOST };
+  const char *unit = get_field (journal, "UNIT", "");
+  char text[PATH_MAX];
 
-static json_t *
-parse_systemd (const json_t *entry, uint64_t time_us)
-{
-  const char *unit = text_at (entry, "UNIT"), *kind = KIND_HOST;
-  json_t *volume = NULL, *text;
-
-  if (text_is (entry, "MESSAGE_ID", STARTUP_FINISHED))
-    text = json_string ("this host has started");
-  else if (text_is (entry, "MESSAGE_ID", UNIT_STARTED))
-    text = json_string ("this host shuts down");
-  else if ((volume = volume_of_unit (unit)) == NULL)
-    return NULL;
+  if (strcmp (id, STARTUP_FINISHED) == 0)
+    event.text = "this host has started";
+  else if (strcmp (id, UNIT_STARTED) == 0)
+    event.text = "this host shuts down";
+  else if ((event.volume = volume_of_unit (unit)) == NULL)
+    return;
   else {
-    kind = KIND_FAILURE;
-    text = text_json (files_text ("%s has ended with the result %s", unit,
-                                  text_at (entry, "UNIT_RESULT")));
+    event.kind = KIND_FAILURE;
+    event.text = files_format (text, "%s has ended with the result %s", unit,
+                               get_field (journal, "UNIT_RESULT", ""));
   }
-  return json_pack ("{s:o, s:o, s:s, s:o*, s:o}", "time_us",
-                    number_json (time_us), "host",
-                    text_json (history_this_host ()), "kind", kind, "volume",
-                    volume, "text", text);
+  history_add (events, event);
 }
 
 /* Matches of different fields must all hold, up to the next NULL. */
@@ -126,62 +129,46 @@ select_entries (sd_journal *journal)
   return sd_journal_seek_tail (journal) >= 0;
 }
 
-/* Returns NULL if the present entry is no event, or is too old. */
-static json_t *
-read_event (sd_journal *journal, uint64_t since_s)
+/* Adds the present entry, unless it is no event, or is too old. */
+static void
+add_entry (GArray *events, sd_journal *journal, uint64_t since_s)
 {
   uint64_t time_us = 0;
 
   sd_journal_get_realtime_usec (journal, &time_us);
   if (time_us / 1000000 < since_s)
-    return NULL;
-  json_auto_t *entry = journal_entry_read (journal);
+    return;
+  const char *id = get_field (journal, "MESSAGE_ID", "");
 
-  return text_is (entry, "MESSAGE_ID", JOURNAL_MESSAGE_ID)
-    ? parse_own (entry)
-    : parse_systemd (entry, time_us);
+  if (strcmp (id, JOURNAL_MESSAGE_ID) != 0)
+    add_of_systemd (events, journal, id, time_us);
+  else if (is_trusted (journal))
+    history_add (events, parse_own (journal));
 }
 
 /* The newest entry comes first, so that the limit cuts off the oldest ones.  An
  * old date ends nothing, because the clock may have been wrong for a while.
  */
-struct history_page
-history_read (const struct history_query *query)
+GArray *
+history_read (const struct history_query *query, const char **newest)
 {
   CLEANUP_JOURNAL sd_journal *journal = NULL;
-  struct history_page page = { .events = NULL };
 
   if (sd_journal_open (&journal, SD_JOURNAL_LOCAL_ONLY) < 0 ||
       !select_entries (journal))
-    return fail_with (page, "the journal cannot be read: see journalctl.");
-  page.events = json_array ();
-  while (json_array_size (page.events) < query->count &&
-         sd_journal_previous (journal) > 0 &&
+    return fail_with (NULL, "the journal cannot be read: see journalctl.");
+  GArray *events = history_new ();
+
+  while (events->len < query->count && sd_journal_previous (journal) > 0 &&
          (query->after == NULL ||
           sd_journal_test_cursor (journal, query->after) <= 0)) {
     CLEANUP_FREE char *cursor = NULL;
 
-    if (page.cursor == NULL && sd_journal_get_cursor (journal, &cursor) >= 0)
-      page.cursor = json_string (cursor);
-    json_array_append_new (page.events, read_event (journal, query->since_s));
+    if (newest != NULL && sd_journal_get_cursor (journal, &cursor) >= 0) {
+      *newest = g_intern_string (cursor);
+      newest = NULL;
+    }
+    add_entry (events, journal, query->since_s);
   }
-  return page;
-}
-
-void
-history_free_page (struct history_page *page)
-{
-  json_decref (page->events);
-  json_decref (page->cursor);
-}
-
-struct journal_event
-history_parse_event (const json_t *event)
-{
-  return (struct journal_event){ .kind = text_at (event, "kind"),
-                                 .text = text_at (event, "text"),
-                                 .volume = string_at (event, "volume"),
-                                 .subject = string_at (event, "subject"),
-                                 .host = format_get_text (event, "host"),
-                                 .time_us = number_at (event, "time_us") };
+  return events;
 }

@@ -5,7 +5,6 @@
  * receiver, a file has the journal's cursor of the last entry that it has got.
  * If that is lost, the receiver gets events twice, and merge.c drops them.
  */
-#include "duetctl/host/world-store.h"
 #include "duetctl/run/reach.h"
 #include "history.h"
 #include "net/time-limits.h"
@@ -21,34 +20,36 @@ enum {
   PROXMOX_MS = 20000,
 };
 
-/* Returns a new list of this host's events since CURSOR, which may be NULL. */
-static json_t *
+/* Returns a new list of this host's events since CURSOR, which may be NULL.
+ * Returns NULL if the journal cannot be read.
+ */
+static GArray *
 list_new (const char *cursor)
 {
-  CLEANUP_PAGE struct history_page page = history_read (
-    &(struct history_query){ .after = cursor, .count = SHARED_MAX });
-  json_auto_t *own = json_array ();
+  g_autoptr (GArray) all = history_read (
+    &(struct history_query){ .after = cursor, .count = SHARED_MAX }, NULL);
+  g_autoptr (GArray) own = history_new ();
 
-  list_foreach (event, page.events)
-    if (strcmp (history_parse_event (event).host, history_this_host ()) == 0)
-      json_array_append (own, event);
-  return page.events != NULL ? history_merge (own) : NULL;
+  if (all == NULL)
+    return NULL;
+  history_foreach (event, all)
+    if (strcmp (event->host, history_this_host ()) == 0)
+      g_array_append_val (own, *event);
+  return history_merge (own);
 }
 
 static bool
 send_to_host (const char *via, const struct conf_node *node,
-              const json_t *events)
+              const GArray *events)
 {
-  json_auto_t *request = json_pack ("{s:O}", "events", events);
-
-  if (json_array_size (events) == 0)
-    return events != NULL;
+  if (events->len == 0)
+    return true;
   if (!reach_has_ssh (node))
     return false;
-  CLEANUP_FREE char *text = json_dumps (request, JSON_COMPACT);
+  CLEANUP_FREE char *text = history_format_events (events);
   const char *const *command = remote_command (via, node,
                                                WORDS ("history", "--second"));
-  CLEANUP_FREE char *answer = text != NULL && command != NULL
+  CLEANUP_FREE char *answer = command != NULL
     ? run_capture (command, text, true, LIMIT_SSH_LOGIN_MS)
     : NULL;
 
@@ -56,7 +57,7 @@ send_to_host (const char *via, const struct conf_node *node,
 }
 
 static bool
-send_to_proxmox (const json_t *events)
+send_to_proxmox (const GArray *events)
 {
   static const char script[] =
     "while (<STDIN>) { chomp; my ($level, $text) = split / /, $_, 2; "
@@ -64,15 +65,15 @@ send_to_proxmox (const json_t *events)
   CLEANUP_FREE char *lines = NULL;
   size_t count = 0;
 
-  list_foreach (event, events) {
-    const char *kind = text_at (event, "kind");
+  history_foreach (event, events) {
+    const char *kind = event->kind;
 
     if ((journal_is_important (kind) || strcmp (kind, KIND_RESOLVED) == 0) &&
         count++ < PROXMOX_MAX)
       format_append (&lines, "%s duet: %s%s%s: %.300s\n",
                      journal_is_important (kind) ? "warning" : "info", kind,
-                     has_key (event, "volume") ? " of " : "",
-                     text_at (event, "volume"), text_at (event, "text"));
+                     event->volume != NULL ? " of " : "",
+                     event->volume != NULL ? event->volume : "", event->text);
   }
   if (count > PROXMOX_MAX)
     format_append (&lines, "warning duet: %zu more events: duetctl history\n",
@@ -82,34 +83,35 @@ send_to_proxmox (const json_t *events)
                    PROXMOX_MS)
     : NULL;
 
-  return events != NULL && (lines == NULL || answer != NULL);
+  return lines == NULL || answer != NULL;
 }
 
 static void
-publish_newest (const json_t *events)
+publish_newest (const GArray *events)
 {
-  json_auto_t *merged = history_merge (events), *newest = history_tell (merged);
-  json_auto_t *before = world_file_load (WORLD_HISTORY);
+  g_autoptr (GArray) merged = history_merge (events);
+  g_autoptr (GArray) newest = history_tell (merged);
 
-  while (json_array_size (newest) > PAGE_EVENTS)
-    json_array_remove (newest, 0);
-  if (!json_equal (before, newest))
-    world_store (WORLD_HISTORY, newest);
+  if (newest->len > PAGE_EVENTS)
+    g_array_remove_range (newest, 0, newest->len - PAGE_EVENTS);
+  history_publish (newest);
 }
 
-/* NODE is NULL for Proxmox VE. */
-static void
-update_receiver (json_t *cursors, json_t *newest, const struct conf_node *node)
+/* NODE is NULL for Proxmox VE.  Returns true if its cursor has changed. */
+static bool
+update_receiver (GHashTable *cursors, const char *newest,
+                 const struct conf_node *node)
 {
-  const char *name = node != NULL ? node->name : PROXMOX;
+  const char *name = g_intern_string (node != NULL ? node->name : PROXMOX);
+  const char *cursor = g_hash_table_lookup (cursors, name);
+  g_autoptr (GArray) events = cursor != newest ? list_new (cursor) : NULL;
 
-  if (json_equal (json_object_get (cursors, name), newest))
-    return;
-  json_auto_t *events = list_new (string_at (cursors, name));
-
-  if (node != NULL ? send_to_host (remote_default_via (), node, events)
-                   : send_to_proxmox (events))
-    json_object_set (cursors, name, newest);
+  if (events == NULL ||
+      !(node != NULL ? send_to_host (remote_default_via (), node, events)
+                     : send_to_proxmox (events)))
+    return false;
+  g_hash_table_insert (cursors, (void *) name, (void *) newest);
+  return true;
 }
 
 void
@@ -117,22 +119,22 @@ history_share (const char *path)
 {
   if (getenv ("DUET_CONF_DIR") != NULL || !is_volume (PAIR_NAME))
     return;
-  CLEANUP_PAGE struct history_page page = history_read (
-    &(struct history_query){ .count = CONF_HOSTS * PAGE_EVENTS });
+  const char *newest = NULL;
+  g_autoptr (GArray) events = history_read (
+    &(struct history_query){ .count = CONF_HOSTS * PAGE_EVENTS }, &newest);
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   const char *via = remote_default_via ();
-  json_auto_t *before = files_load (path);
-  json_auto_t *cursors = json_is_object (before) ? json_copy (before)
-                                                 : json_object ();
+  g_autoptr (GHashTable) cursors = history_load_cursors (path);
+  bool has_changed = false;
 
-  if (page.cursor == NULL)
+  if (newest == NULL)
     return;
-  publish_newest (page.events);
+  publish_newest (events);
   if (files_exists (PROXMOX_LOG))
-    update_receiver (cursors, page.cursor, NULL);
+    has_changed = update_receiver (cursors, newest, NULL);
   if (via != NULL && strcmp (via, "none") != 0)
     volume_foreach_other (node, pair)
-      update_receiver (cursors, page.cursor, node);
-  if (!json_equal (before, cursors))
-    files_save (path, cursors);
+      has_changed |= update_receiver (cursors, newest, node);
+  if (has_changed)
+    history_save_cursors (path, cursors);
 }

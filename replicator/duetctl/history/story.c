@@ -14,80 +14,86 @@ seconds_in (const char *text)
   return strtod (text + strcspn (text, "0123456789"), NULL);
 }
 
-/* Events with the same key can share a line.  Returns NULL if EVENT cannot. */
-static const char *
-key_of (struct journal_event event, char key[PATH_MAX])
+static bool
+is_pause (const struct journal_event *event)
 {
-  if (event.volume == NULL || event.subject != NULL)
-    return NULL;
-  return files_format (key, "%s %s %s", event.host, event.kind,
-                       strcmp (event.kind, KIND_PAUSE) == 0 ? "" : event.text);
+  return strcmp (event->kind, KIND_PAUSE) == 0;
 }
+
+struct line {
+  struct journal_event event;
+  uint64_t last_us;
+  GPtrArray *volumes;
+};
 
 /* A second event of the same volume belongs to another incident. */
 static bool
-continues (const json_t *line, struct journal_event event)
+continues (const struct line *line, const struct journal_event *event)
 {
-  return line != NULL &&
-    event.time_us - number_at (line, "last_us") <= GAP_US &&
-    !list_has_text (json_object_get (line, "volumes"), event.volume);
+  return line != NULL && event->time_us - line->last_us <= GAP_US &&
+    !g_ptr_array_find (line->volumes, event->volume, NULL);
 }
 
 /* Resyncs are listed when the last one has begun or ended. */
 static void
-extend (json_t *line, struct journal_event event)
+extend (struct line *line, const struct journal_event *event)
 {
-  json_array_append_new (json_object_get (line, "volumes"),
-                         json_string (event.volume));
-  set_number (line, "last_us", event.time_us);
-  if (strcmp (event.kind, KIND_RESYNC) == 0)
-    set_number (line, "time_us", event.time_us);
-  if (strcmp (event.kind, KIND_PAUSE) == 0 &&
-      seconds_in (event.text) > seconds_in (text_at (line, "text")))
-    json_object_set_new (line, "text", json_string (event.text));
+  g_ptr_array_add (line->volumes, (void *) event->volume);
+  line->last_us = event->time_us;
+  if (strcmp (event->kind, KIND_RESYNC) == 0)
+    line->event.time_us = event->time_us;
+  if (is_pause (event) &&
+      seconds_in (event->text) > seconds_in (line->event.text))
+    line->event.text = event->text;
 }
 
+/* Adds LINE to EVENTS, and frees its volumes. */
 static void
-finish (json_t *line)
+finish (struct line *line, GArray *events)
 {
-  const json_t *volumes = json_object_get (line, "volumes");
-  CLEANUP_FREE char *text = format_text (
-    "%s%s", text_at (line, "text"),
-    text_is (line, "kind", KIND_PAUSE) ? " at most" : "");
+  g_autoptr (GPtrArray) volumes = line->volumes;
+  struct journal_event event = line->event;
+  CLEANUP_FREE char *text = format_text ("%s%s", event.text,
+                                         is_pause (&event) ? " at most" : "");
+  char count[PATH_MAX];
 
-  if (json_array_size (volumes) > 1) {
-    list_foreach (name, volumes)
-      format_append (&text, name_i == 0 ? ".  Volumes: %s" : ", %s",
-                     json_string_value (name));
-    json_object_set_new (line, "text", json_string (text));
-    json_object_set_new (
-      line, "volume", json_sprintf ("%zu volumes", json_array_size (volumes)));
+  if (volumes->len > 1) {
+    for (unsigned i = 0; i < volumes->len; i++)
+      format_append (&text, i == 0 ? ".  Volumes: %s" : ", %s",
+                     (const char *) volumes->pdata[i]);
+    event.text = text;
+    event.volume = files_format (count, "%u volumes", volumes->len);
   }
-  json_object_del (line, "volumes");
-  json_object_del (line, "last_us");
+  history_add (events, event);
 }
 
-json_t *
-history_tell (const json_t *events)
+GArray *
+history_tell (const GArray *events)
 {
-  json_auto_t *lines = json_array (), *open = json_object ();
+  g_autofree struct line *lines = g_new (struct line, events->len);
+  g_autoptr (GHashTable) open = g_hash_table_new (NULL, NULL);
+  g_autoptr (GArray) told = history_new ();
+  size_t count = 0;
 
-  list_foreach (stored, events) {
-    struct journal_event event = history_parse_event (stored);
-    const char *key = key_of (event, (char[PATH_MAX]){ "" });
-    json_t *line = key != NULL ? json_object_get (open, key) : NULL;
+  history_foreach (event, events) {
+    if (event->volume == NULL || event->subject != NULL) {
+      g_array_append_val (told, *event);
+      continue;
+    }
+    /* Events with the same key can share a line. */
+    const char *key = g_intern_string (
+      files_text ("%s %s %s", event->host, event->kind,
+                  is_pause (event) ? "" : event->text));
+    struct line *line = g_hash_table_lookup (open, key);
 
     if (!continues (line, event)) {
-      line = json_deep_copy (stored);
-      json_array_append_new (lines, line);
-      if (key == NULL)
-        continue;
-      json_object_set_new (line, "volumes", json_array ());
-      json_object_set (open, key, line);
+      line = &lines[count++];
+      *line = (struct line){ .event = *event, .volumes = g_ptr_array_new () };
+      g_hash_table_insert (open, (void *) key, line);
     }
     extend (line, event);
   }
-  list_foreach (line, lines)
-    finish (line);
-  return history_merge (lines);
+  for (size_t i = 0; i < count; i++)
+    finish (&lines[i], told);
+  return history_merge (told);
 }

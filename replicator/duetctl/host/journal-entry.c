@@ -8,21 +8,16 @@
 
 #include "host.h"
 
-json_t *
-journal_entry_read (sd_journal *journal)
+char *
+journal_entry_get (sd_journal *journal, const char *name)
 {
-  json_t *entry = json_object ();
+  size_t begin = strlen (name) + strlen ("="), length;
   const void *bytes;
-  size_t length;
 
-  sd_journal_restart_data (journal);
-  while (sd_journal_enumerate_available_data (journal, &bytes, &length) > 0) {
-    g_autofree char *field = g_strndup (bytes, length);
-    char *value = field;
-    const char *name = strsep (&value, "=");
+  if (sd_journal_get_data (journal, name, &bytes, &length) < 0)
+    return NULL;
+  char *value = g_strndup ((const char *) bytes + begin, length - begin);
 
-    if (value != NULL)
-      json_object_set_new (entry, name, text_json (value));
-  }
-  return entry;
+  textfile_make_printable (value);
+  return value;
 }

@@ -5,12 +5,13 @@
 #ifndef DUET_DUETCTL_JOURNAL_ENTRY_H
 #define DUET_DUETCTL_JOURNAL_ENTRY_H
 
-#include <jansson.h>
 #include <systemd/sd-journal.h>
 
 #define CLEANUP_JOURNAL __attribute__ ((cleanup (sd_journal_closep)))
 
-/* Returns the fields of the present entry as an object of printable texts. */
-json_t *journal_entry_read (sd_journal *journal);
+/* Returns the field NAME of the present entry as a printable text, which the
+ * caller frees, or NULL.
+ */
+char *journal_entry_get (sd_journal *journal, const char *name);
 
 #endif /* DUET_DUETCTL_JOURNAL_ENTRY_H */

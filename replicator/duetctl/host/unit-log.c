@@ -22,8 +22,8 @@ find_reason (sd_journal *journal, uint64_t since_us)
 
   sd_journal_seek_realtime_usec (journal, since_us);
   while (!is_error && sd_journal_next (journal) > 0) {
-    json_auto_t *entry = journal_entry_read (journal);
-    const char *line = text_at (entry, "MESSAGE");
+    g_autofree char *message = journal_entry_get (journal, "MESSAGE");
+    const char *line = message != NULL ? message : "";
 
     is_error = g_str_has_prefix (line, NODE_ERROR);
     free (reason);
