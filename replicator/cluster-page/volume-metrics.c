@@ -9,43 +9,54 @@
 #include "health/node-details.h"
 #include "health/proxy-ask.h"
 
-/* Writes the total whose key is a kind of request with SUFFIX. */
+enum total { TOTAL_COUNT, TOTAL_BYTES, TOTAL_TIME };
+
 static void
-put_totals (struct metrics *m, json_t *loads, const char *suffix,
-            void (*put) (struct metrics *, uint64_t, ...))
+put_totals (struct metrics *m, const struct proxy_query *queries, size_t count,
+            enum total total)
 {
-  static const char *const kinds[] = { "read", "write", "flush" };
-  char key[32];
+  for (size_t i = 0; i < count; i++) {
+    struct proxy_load load = proxy_ask_parse_load (&queries[i]);
 
-  object_foreach (name, load, loads)
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-      const json_t *totals = json_object_get (load, "totals");
+    for (enum proxy_kind kind = 0; load.is_known && kind < PROXY_KINDS;
+         kind++) {
+      const struct proxy_requests *one = &load.requests[kind];
+      const uint64_t values[] = { one->count, one->bytes, one->us };
 
-      snprintf (key, sizeof key, "%s%s", kinds[i], suffix);
-      if (has_key (totals, key))
-        put (m, number_at (totals, key), "name", name, "kind", kinds[i], NULL);
+      (total == TOTAL_TIME ? metrics_seconds : metrics_number) (
+        m, values[total], "name", queries[i].volume, "kind",
+        proxy_ask_kind_name (kind), NULL);
     }
+  }
 }
 
 static void
 put_requests (struct metrics *m, const json_t *list)
 {
-  json_auto_t *loads = proxy_ask_load (list);
+  size_t count = json_array_size (list);
+  struct proxy_query *queries = proxy_ask_new (count);
 
+  list_foreach (entry, list)
+    queries[entry_i].volume = listed_volume (entry).name;
+  proxy_ask_all (queries, count, EXPORTNAME_LOAD);
   metrics_family (m, METRICS_COUNTER, "duet_volume_requests_total",
                   "Successful requests of the guests of this host.");
-  put_totals (m, loads, "", metrics_number);
+  put_totals (m, queries, count, TOTAL_COUNT);
   metrics_family (m, METRICS_COUNTER, "duet_volume_request_bytes_total",
                   "Bytes of these requests.");
-  put_totals (m, loads, "_bytes", metrics_number);
+  put_totals (m, queries, count, TOTAL_BYTES);
   metrics_family (m, METRICS_COUNTER, "duet_volume_request_seconds_total",
                   "Time from these requests to their answers.");
-  put_totals (m, loads, "_us", metrics_seconds);
+  put_totals (m, queries, count, TOTAL_TIME);
   metrics_family (m, METRICS_GAUGE, "duet_volume_pause_seconds",
                   "How long requests have been waiting without an answer.");
-  object_foreach (name, load, loads)
-    if (json_object_size (json_object_get (load, "totals")) > 0)
-      metrics_seconds (m, number_at (load, "waiting_us"), "name", name, NULL);
+  for (size_t i = 0; i < count; i++) {
+    struct proxy_load load = proxy_ask_parse_load (&queries[i]);
+
+    if (load.is_known)
+      metrics_seconds (m, load.waiting_us, "name", queries[i].volume, NULL);
+  }
+  free (queries);
 }
 
 static void

@@ -7,6 +7,7 @@
 #define DUET_DUETCTL_CLEANUP_H
 
 #include <errno.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #define CLEANUP_FREE    __attribute__ ((cleanup (cleanup_free)))
 #define CLEANUP_CLOSE   __attribute__ ((cleanup (cleanup_close)))
 #define CLEANUP_CONF    __attribute__ ((cleanup (cleanup_conf)))
+#define CLEANUP_GLOB    __attribute__ ((cleanup (globfree)))
 #define CLEANUP_VOLUMES __attribute__ ((cleanup (volumes_free)))
 
 static inline void

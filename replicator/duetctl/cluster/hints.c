@@ -26,13 +26,13 @@ follow_remote_guest (const json_t *report, const char *key, const char *name)
 json_t *
 hints_describe_guests (const struct cluster *cluster, const json_t *last)
 {
-  json_auto_t *used = proxy_ask_used_sockets ();
+  CLEANUP_FREE char *used = proxy_ask_connections ();
   json_t *guests = json_object ();
 
   object_foreach (key, entry, cluster_volumes (cluster)) {
     struct typed_guest guest = { .clock_ms = 0 };
 
-    if (!has_key (used, files_text (PROXY_SOCKET, typed_entry (entry).name)))
+    if (proxy_ask_count_clients (used, typed_entry (entry).name) == 0)
       continue;
     if (!has_key (entry_hosts (entry), cluster->me))
       guest = follow_remote_guest (last, key, typed_entry (entry).name);

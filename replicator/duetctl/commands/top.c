@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "health/world-file.h"
 #include "duetctl/load/load.h"
 
 enum { GUESTS_MS = 30000 }; /* Proxmox VE's files are slow to read */
@@ -21,7 +20,7 @@ struct top {
 };
 
 static void
-add_guests (struct top *top, const json_t *volumes)
+add_guests (struct top *top, GArray *volumes)
 {
   if (top->users == NULL || clock_ms () >= top->guests_ms + GUESTS_MS) {
     json_decref (top->users);
@@ -30,35 +29,32 @@ add_guests (struct top *top, const json_t *volumes)
     top->names = guests_read_names ();
     top->guests_ms = clock_ms ();
   }
-  list_foreach (volume, volumes) {
-    unsigned id = guests_user_of (top->users, text_at (volume, "volume"));
-    json_t *name = json_object_get (top->names, files_text ("%u", id));
-
-    json_object_set_new (
-      volume, "guest",
-      name != NULL ? json_pack ("{s:i, s:O}", "id", (int) id, "name", name)
-                   : json_null ());
+  load_foreach (load_volume, volume, volumes) {
+    volume->guest_id = guests_user_of (top->users, volume->name);
+    volume->guest_name = g_intern_string (
+      string_at (top->names, files_text ("%u", volume->guest_id)));
   }
 }
 
 static bool
-has_arrivals (json_t *samples)
+has_arrivals (const struct load_samples *samples)
 {
-  object_foreach (host, sample, samples)
-    if (json_object_size (json_object_get (sample, "arriving")) > 0)
-      return true;
+  for (size_t i = 0; i < samples->count; i++)
+    load_foreach (load_arrival, arrival, samples->list[i].arrivals)
+      if (arrival->rate != 0)
+        return true;
   return false;
 }
 
-static json_t *
+static struct load
 measure (struct top *top)
 {
-  json_auto_t *samples = load_hosts_sample (&top->hosts);
-  json_auto_t *view = has_arrivals (samples) ? world_file_load (WORLD_CLUSTER)
-                                             : NULL;
-  json_t *load = load_combine (samples, json_object_get (view, "jobs"));
+  CLEANUP_SAMPLES struct load_samples samples = load_hosts_sample (&top->hosts);
+  g_autoptr (GArray) moves = has_arrivals (&samples) ? load_read_moves ()
+                                                     : NULL;
+  struct load load = load_combine (&samples, moves);
 
-  add_guests (top, json_object_get (load, "volumes"));
+  add_guests (top, load.volumes);
   return load;
 }
 
@@ -94,12 +90,12 @@ refresh_until_end (struct top *top)
     tcsetattr (STDIN_FILENO, TCSANOW, &keys);
   }
   while (await_next (has_keyboard)) {
-    json_auto_t *load = measure (top);
+    CLEANUP_LOAD struct load load = measure (top);
     struct winsize size = { .ws_row = 0 };
 
     ioctl (STDOUT_FILENO, TIOCGWINSZ, &size);
     printf ("\033[H\033[J");
-    load_show (load, size.ws_row, size.ws_col);
+    load_show (&load, size.ws_row, size.ws_col);
     fflush (stdout);
   }
   if (has_keyboard)
@@ -109,16 +105,13 @@ refresh_until_end (struct top *top)
 static int
 answer_other_host (void)
 {
-  struct load_sampler sampler = { .volumes = NULL };
+  struct load_sampler sampler = { .last_us = 0 };
 
   while (getchar () == '\n' && !ferror (stdout)) {
-    json_auto_t *sample = load_sample (&sampler);
-
-    json_dumpf (sample, stdout, JSON_COMPACT);
-    putchar ('\n');
+    load_print_sample (load_sample (&sampler));
     fflush (stdout);
   }
-  load_sampler_free (&sampler);
+  load_free_sample (&sampler.last);
   return EXIT_OK;
 }
 
@@ -131,15 +124,18 @@ run_top (const struct command_line *line)
     return answer_other_host ();
   if (!load_hosts_open (&top.hosts, line->peer_via))
     return EXIT_REFUSED;
-  json_decref (load_hosts_sample (&top.hosts));
+  CLEANUP_SAMPLES struct load_samples first = load_hosts_sample (&top.hosts);
+
   if (terminal_is_used () && !is_given (line, OPTION_JSON))
     refresh_until_end (&top);
   else {
     await_next (false);
-    json_auto_t *load = measure (&top);
+    CLEANUP_LOAD struct load load = measure (&top);
 
-    if (commands_needs_text (line, load))
-      load_show (load, 0, 0);
+    if (is_given (line, OPTION_JSON))
+      load_show_json (&load);
+    else
+      load_show (&load, 0, 0);
   }
   load_hosts_close (&top.hosts);
   json_decref (top.users);

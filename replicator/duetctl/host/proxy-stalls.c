@@ -24,20 +24,25 @@ add_stall (json_t *entry, const struct findings *stall)
 void
 proxy_stalls_add (json_t *list)
 {
-  json_auto_t *answers = proxy_ask_all (list, EXPORTNAME_STALLS);
-  json_auto_t *unstored = proxy_ask_unstored (list);
+  size_t count = json_array_size (list);
+  CLEANUP_FREE struct proxy_query *stalls = proxy_ask_new (count);
+  CLEANUP_FREE struct proxy_query *unstored = proxy_ask_new (count);
 
+  list_foreach (entry, list)
+    stalls[entry_i].volume = unstored[entry_i].volume = listed_volume (entry)
+                                                          .name;
+  proxy_ask_all (stalls, count, EXPORTNAME_STALLS);
+  proxy_ask_unstored (unstored, count);
   list_foreach (entry, list) {
     const char *volume = listed_volume (entry).name;
     CLEANUP_FINDINGS struct findings stall = { NULL };
 
-    if (text_at (unstored, volume)[0] != '\0')
-      findings_note (&stall, FINDING_PROXY_UNSTORED,
-                     text_at (unstored, volume));
-    else if (json_is_null (json_object_get (answers, volume)))
+    if (unstored[entry_i].why[0] != '\0')
+      findings_note (&stall, FINDING_PROXY_UNSTORED, unstored[entry_i].why);
+    else if (stalls[entry_i].is_asked && !stalls[entry_i].has_answered)
       findings_note (&stall, FINDING_PROXY_HANGS, volume);
-    else if (text_at (answers, volume)[0] != '\0')
-      findings_note (&stall, FINDING_PROXY_STALLS, text_at (answers, volume));
+    else if (stalls[entry_i].why[0] != '\0')
+      findings_note (&stall, FINDING_PROXY_STALLS, stalls[entry_i].why);
     if (stall.first != NULL)
       add_stall (entry, &stall);
   }

@@ -46,23 +46,25 @@ static json_t *
 read_totals (const struct volume_conf *pair, const struct volumes *volumes,
              const json_t *list)
 {
-  json_auto_t *names = json_array ();
+  CLEANUP_FREE struct proxy_query *queries = proxy_ask_new (volumes->count);
   json_t *all = json_object ();
 
   for (size_t i = 0; i < volumes->count; i++)
-    json_array_append_new (
-      names, json_pack ("{s:s}", "volume", volumes->list[i].name));
-  json_auto_t *proxies = proxy_ask_load (names);
-
+    queries[i].volume = volumes->list[i].name;
+  proxy_ask_all (queries, volumes->count, EXPORTNAME_LOAD);
   list_foreach (entry, list)
     if (has_other_clients (pair, entry))
       json_object_set_new (all, text_at (entry, "volume"),
                            pick_totals (entry, "node"));
-  object_foreach (name, proxy, proxies) {
-    const json_t *own = json_object_get (proxy, "totals");
+  for (size_t i = 0; i < volumes->count; i++) {
+    struct proxy_load own = proxy_ask_parse_load (&queries[i]);
 
-    if (!has_key (all, name) && json_object_size (own) > 0)
-      json_object_set_new (all, name, pick_totals (own, "proxy"));
+    if (!has_key (all, queries[i].volume) && own.is_known)
+      json_object_set_new (
+        all, queries[i].volume,
+        json_pack ("{s:s, s:o, s:o}", "source", "proxy", totals[0],
+                   number_json (own.requests[PROXY_READ].bytes), totals[1],
+                   number_json (own.requests[PROXY_WRITE].bytes)));
   }
   return all;
 }

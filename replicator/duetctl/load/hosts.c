@@ -76,7 +76,7 @@ connect_hosts (struct load_hosts *hosts)
 
 /* Reads what has arrived.  Lines of a login script are skipped. */
 static void
-receive (struct load_host *host, json_t *samples)
+receive (struct load_host *host, struct load_sample *sample)
 {
   char bytes[65536], *end;
   ssize_t count = recv (host->socket, bytes, sizeof bytes, MSG_DONTWAIT);
@@ -87,19 +87,16 @@ receive (struct load_host *host, json_t *samples)
   }
   format_append (&host->input, "%.*s", (int) count, bytes);
   while ((end = strchr (host->input, '\n')) != NULL) {
-    json_auto_t *sample = json_loadb (host->input, (size_t) (end - host->input),
-                                      0, NULL);
-
+    if (load_parse_sample (sample, host->input, (size_t) (end - host->input)))
+      host->is_asked = false;
     memmove (host->input, end + 1, strlen (end + 1) + 1);
-    if (!has_key (sample, "volumes"))
-      continue;
-    host->is_asked = false;
-    json_object_set (samples, host->node->name, sample);
   }
 }
 
+/* SAMPLES are those of the other hosts. */
 static void
-await_samples (struct load_hosts *hosts, json_t *samples, uint64_t until_ms)
+await_samples (struct load_hosts *hosts, struct load_sample *samples,
+               uint64_t until_ms)
 {
   for (uint64_t now_ms; (now_ms = clock_ms ()) < until_ms;) {
     struct pollfd polled[CONF_HOSTS];
@@ -117,34 +114,42 @@ await_samples (struct load_hosts *hosts, json_t *samples, uint64_t until_ms)
       return;
     for (size_t i = 0; i < hosts->count; i++)
       if (polled[i].revents != 0)
-        receive (&hosts->others[i], samples);
+        receive (&hosts->others[i], &samples[i]);
   }
 }
 
-json_t *
+static void
+sample_this_host (struct load_hosts *hosts, struct load_sample *sample)
+{
+  *sample = *load_sample (&hosts->sampler);
+  sample->host = hosts->name;
+  g_array_ref (sample->entries);
+  g_array_ref (sample->arrivals);
+}
+
+struct load_samples
 load_hosts_sample (struct load_hosts *hosts)
 {
   bool logs_in = connect_hosts (hosts);
-  json_t *samples = json_object ();
+  struct load_samples samples = { .count = 1 + hosts->count };
 
-  json_object_set_new (samples, hosts->name, json_null ());
   for (size_t i = 0; i < hosts->count; i++) {
     struct load_host *host = &hosts->others[i];
 
-    json_object_set_new (samples, host->node->name, json_null ());
+    samples.list[1 + i].host = host->node->name;
     if (host->child != 0 && !host->is_asked)
       host->is_asked = send (host->socket, "\n", 1, MSG_NOSIGNAL) == 1;
     if (host->child != 0 && !host->is_asked)
       disconnect_host (host);
   }
   if (!logs_in)
-    json_object_set_new (samples, hosts->name, load_sample (&hosts->sampler));
-  await_samples (hosts, samples,
+    sample_this_host (hosts, &samples.list[0]);
+  await_samples (hosts, &samples.list[1],
                  clock_ms () +
                    (logs_in ? LIMIT_SSH_LOGIN_MS : 2 * LOAD_INTERVAL_MS));
   /* The samples of all hosts should cover the same time. */
   if (logs_in)
-    json_object_set_new (samples, hosts->name, load_sample (&hosts->sampler));
+    sample_this_host (hosts, &samples.list[0]);
   return samples;
 }
 
@@ -173,6 +178,6 @@ load_hosts_close (struct load_hosts *hosts)
 {
   for (size_t i = 0; i < hosts->count; i++)
     disconnect_host (&hosts->others[i]);
-  load_sampler_free (&hosts->sampler);
+  load_free_sample (&hosts->sampler.last);
   conf_free (hosts->pair);
 }

@@ -10,64 +10,91 @@
 
 #include "base/clock.h"
 #include "duetctl/host/pool.h"
-#include "health/proxy-ask.h"
 #include "health/pool-state.h"
-#include "net/control-query.h"
 
 /* ------------------------------------------------------------- the volumes */
 
-static void
-add_volume (struct load_sampler *sampler, const struct volume *volume)
+struct load_entry *
+load_find_entry (const struct load_sample *sample, const char *volume)
 {
-  const char *pool = pools_of_volume (volume->conf);
+  load_foreach (load_entry, entry, sample->entries)
+    if (entry->volume == volume)
+      return entry;
+  return NULL;
+}
+
+static const struct load_arrival *
+find_arrival (const struct load_sample *sample, const char *pool)
+{
+  load_foreach (load_arrival, arrival, sample->arrivals)
+    if (arrival->pool == pool)
+      return arrival;
+  return NULL;
+}
+
+static void
+add_volume (struct load_sample *sample, const struct volume *volume)
+{
+  const char *pool = g_intern_string (pools_of_volume (volume->conf));
   char folder[POOL_PATH];
   CLEANUP_FREE char *control = conf_this_node (volume->conf,
                                                (char[CONF_HOST]){ "" }) != -1
     ? volume_control (volume->name, volume->conf)
     : NULL;
+  struct load_entry entry = { .volume = g_intern_string (volume->name),
+                              .pool = pool,
+                              .control = g_intern_string (control) };
 
-  json_array_append_new (sampler->volumes,
-                         json_pack ("{s:s, s:s, s:s*}", "volume", volume->name,
-                                    "pool", pool, "control", control));
-  if (!has_key (sampler->folders, pool))
-    json_object_set_new (
-      sampler->folders, pool,
-      text_json (pools_data_folder (volume->conf, pool, folder)));
+  g_array_append_val (sample->entries, entry);
+  if (find_arrival (sample, pool) != NULL)
+    return;
+  struct load_arrival arrival = {
+    .pool = pool,
+    .folder = g_intern_string (pools_data_folder (volume->conf, pool, folder)),
+  };
+
+  g_array_append_val (sample->arrivals, arrival);
 }
 
-/* Reading all files would cost more than the rest of a sample. */
-static void
-refresh_volumes (struct load_sampler *sampler)
+/* Returns a new sample with the volumes and pools of this host.  Reading all
+ * files would cost more than the rest of a sample, so the last lists are copied
+ * while the folder is unchanged.
+ */
+static struct load_sample
+list_volumes (struct load_sampler *sampler)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   struct stat folder = { .st_size = 0 };
   char error[CONF_ERROR];
 
   stat (conf_folder (), &folder);
-  if (sampler->volumes != NULL &&
+  if (sampler->last.entries != NULL &&
       folder.st_mtim.tv_sec == sampler->listed.tv_sec &&
       folder.st_mtim.tv_nsec == sampler->listed.tv_nsec)
-    return;
+    return (struct load_sample){
+      .entries = g_array_copy (sampler->last.entries),
+      .arrivals = g_array_copy (sampler->last.arrivals),
+    };
+  struct load_sample sample = { .entries = load_new_list (load_entry),
+                                .arrivals = load_new_list (load_arrival) };
+
   sampler->listed = folder.st_mtim;
-  json_decref (sampler->volumes);
-  json_decref (sampler->folders);
-  sampler->volumes = json_array ();
-  sampler->folders = json_object ();
   if (!volumes_read (&volumes, error))
-    return;
+    return sample;
   for (size_t i = 0; i < volumes.count; i++)
     if (volumes.list[i].conf != NULL)
-      add_volume (sampler, &volumes.list[i]);
+      add_volume (&sample, &volumes.list[i]);
+  return sample;
 }
 
 /* -------------------------------------------------------------- the totals */
 
-static json_t *
-await_answer (struct control_query *query, uint64_t until_ms)
+static struct load_part
+await_answer (struct control_query *query, uint64_t until_ms, bool *is_older)
 {
-  json_t *answer = NULL;
+  struct load_part node = { .exists = false };
 
-  while (query->fd != -1 && (answer = control_query_receive (query)) == NULL &&
+  while (query->fd != -1 && !load_receive_answer (query, &node, is_older) &&
          errno == EAGAIN) {
     struct pollfd readable = { .fd = query->fd, .events = POLLIN };
     uint64_t now_ms = clock_ms ();
@@ -77,149 +104,131 @@ await_answer (struct control_query *query, uint64_t until_ms)
       break;
   }
   control_query_end (query);
-  return answer;
+  return node;
 }
 
 /* All nodes are asked first, so that one that hangs delays no other. */
 static void
-add_nodes (const json_t *list, json_t *sample)
+ask_nodes (struct load_entry *entries, size_t count, bool *is_older)
 {
-  json_auto_t *request = json_pack ("{s:s}", "command", "load");
-  CLEANUP_FREE struct control_query *queries = calloc (
-    json_array_size (list) + 1, sizeof *queries);
+  g_autofree struct control_query *queries = g_new0 (struct control_query,
+                                                     count);
 
-  if (queries == NULL)
-    abort ();
-  list_foreach (volume, list) {
-    struct control_query *query = &queries[volume_i];
-
-    query->fd = -1;
-    if (has_key (volume, "control") &&
-        (!control_query_connect (query, text_at (volume, "control"), 0) ||
-         !control_query_send (query, request)))
-      control_query_end (query);
+  for (size_t i = 0; i < count; i++) {
+    queries[i].fd = -1;
+    if (entries[i].control != NULL &&
+        (!control_query_connect (&queries[i], entries[i].control, 0) ||
+         !load_send_request (&queries[i])))
+      control_query_end (&queries[i]);
   }
   uint64_t until_ms = clock_ms () + LOAD_INTERVAL_MS / 2;
 
-  list_foreach (volume, list) {
-    json_auto_t *answer = await_answer (&queries[volume_i], until_ms);
-
-    if (has_key (answer, "error"))
-      json_object_set_new (sample, "is_older", json_true ());
-    json_object_set_new (
-      json_object_get (sample, "volumes"), text_at (volume, "volume"),
-      json_pack ("{s:O, s:O*}", "pool", json_object_get (volume, "pool"),
-                 "node", has_key (answer, "totals") ? answer : NULL));
-  }
+  for (size_t i = 0; i < count; i++)
+    entries[i].node = await_answer (&queries[i], until_ms, is_older);
 }
 
 static void
-add_proxies (const json_t *list, json_t *sample)
+ask_proxies (struct load_entry *entries, size_t count)
 {
-  json_auto_t *loads = proxy_ask_load (list);
+  CLEANUP_FREE struct proxy_query *queries = proxy_ask_new (count);
 
-  object_foreach (name, load, loads)
-    json_object_set (
-      json_object_get (json_object_get (sample, "volumes"), name), "proxy",
-      load);
+  for (size_t i = 0; i < count; i++)
+    queries[i].volume = entries[i].volume;
+  proxy_ask_all (queries, count, EXPORTNAME_LOAD);
+  for (size_t i = 0; i < count; i++) {
+    struct proxy_load load = proxy_ask_parse_load (&queries[i]);
+
+    entries[i].proxy = (struct load_part){ .exists = queries[i].is_asked,
+                                           .has_totals = load.is_known,
+                                           .waiting_us = load.waiting_us };
+    memcpy (entries[i].proxy.totals.requests, load.requests,
+            sizeof load.requests);
+  }
 }
 
 /* A move writes the files of a copy itself, before that copy has a node. */
-static json_t *
-measure_arrivals (json_t *folders)
+static void
+measure_arrival (struct load_arrival *arrival)
 {
-  json_t *arrived = json_object ();
+  CLEANUP_GLOB glob_t paths = { 0 };
   struct stat file;
 
-  object_foreach (pool, folder, folders) {
-    json_auto_t *paths = pool_state_of (pool) != POOL_IS_HUNG
-      ? files_glob (files_text ("%s/*." COPY_NEW, json_string_value (folder)))
-      : NULL;
-    uint64_t bytes = 0;
-
-    list_foreach (path, paths)
-      if (lstat (json_string_value (path), &file) == 0)
-        bytes += (uint64_t) file.st_blocks * 512;
-    set_number (arrived, pool, bytes);
-  }
-  return arrived;
+  arrival->total = 0;
+  if (pool_state_of (arrival->pool) != POOL_IS_HUNG)
+    glob (files_text ("%s/*." COPY_NEW, arrival->folder), 0, NULL, &paths);
+  for (size_t i = 0; i < paths.gl_pathc; i++)
+    if (lstat (paths.gl_pathv[i], &file) == 0)
+      arrival->total += (uint64_t) file.st_blocks * 512;
 }
 
 /* --------------------------------------------------------------- the rates */
 
 /* A total that has fallen belongs to a new process, and has no rate yet. */
-static json_t *
-rates_between (const json_t *before, json_t *now, uint64_t us)
+static uint64_t
+rate_of (uint64_t before, uint64_t now, uint64_t us)
 {
-  json_t *rates = json_object ();
-
-  object_foreach (key, value, now)
-    if (has_key (before, key) && number_at (now, key) > number_at (before, key))
-      set_number (
-        rates, key,
-        (uint64_t) ((double) (number_at (now, key) - number_at (before, key)) *
-                      1e6 / (double) us +
-                    0.5));
-  return rates;
+  return now > before
+    ? (uint64_t) ((double) (now - before) * 1e6 / (double) us + 0.5)
+    : 0;
 }
 
-/* Returns a copy of PART, which is a node or a proxy, with its rates. */
-static json_t *
-with_rates (const json_t *before, json_t *part, uint64_t us)
+static void
+set_rates (struct load_part *now, const struct load_part *before, uint64_t us)
 {
-  json_t *copy = json_copy (part);
-
-  if (!text_is (before, "boot", text_at (part, "boot")))
-    before = NULL;
-  json_object_set_new (copy, "rates",
-                       rates_between (json_object_get (before, "totals"),
-                                      json_object_get (part, "totals"), us));
-  json_object_del (copy, "totals");
-  json_object_del (copy, "boot");
-  return copy;
+  if (before->has_totals && before->boot == now->boot)
+    for (size_t i = 0; i < LOAD_FIGURES; i++)
+      now->rates.all[i] = rate_of (before->totals.all[i], now->totals.all[i],
+                                   us);
 }
 
-static json_t *
-sample_between (const json_t *before, const json_t *now, uint64_t us)
+static void
+add_rates (struct load_sample *now, const struct load_sample *before,
+           uint64_t us)
 {
-  json_t *volumes = json_object ();
+  load_foreach (load_entry, entry, now->entries) {
+    const struct load_entry *old = load_find_entry (before, entry->volume);
 
-  object_foreach (name, volume, json_object_get (now, "volumes")) {
-    const json_t *old = json_object_get (json_object_get (before, "volumes"),
-                                         name);
-    json_t *copy = child_at (volumes, name, json_copy (volume));
-
-    object_foreach (key, part, volume)
-      if (json_is_object (part))
-        json_object_set_new (copy, key,
-                             with_rates (json_object_get (old, key), part, us));
+    if (old == NULL)
+      continue;
+    set_rates (&entry->node, &old->node, us);
+    set_rates (&entry->proxy, &old->proxy, us);
   }
-  return json_pack ("{s:o, s:o, s:b}", "volumes", volumes, "arriving",
-                    rates_between (json_object_get (before, "arrived"),
-                                   json_object_get (now, "arrived"), us),
-                    "is_older", is_true (now, "is_older"));
+  load_foreach (load_arrival, arrival, now->arrivals) {
+    const struct load_arrival *old = find_arrival (before, arrival->pool);
+
+    arrival->rate = old != NULL ? rate_of (old->total, arrival->total, us) : 0;
+  }
 }
 
-json_t *
+const struct load_sample *
 load_sample (struct load_sampler *sampler)
 {
-  json_auto_t *before = sampler->totals;
-  uint64_t before_us = sampler->totals_us;
+  struct load_sample now = list_volumes (sampler);
+  struct load_entry *entries = (void *) now.entries->data;
 
-  refresh_volumes (sampler);
-  sampler->totals = json_pack ("{s:{}, s:o}", "volumes", "arrived",
-                               measure_arrivals (sampler->folders));
-  sampler->totals_us = clock_us ();
-  add_nodes (sampler->volumes, sampler->totals);
-  add_proxies (sampler->volumes, sampler->totals);
-  return sample_between (before, sampler->totals,
-                         sampler->totals_us - before_us + 1);
+  load_foreach (load_arrival, arrival, now.arrivals)
+    measure_arrival (arrival);
+  uint64_t now_us = clock_us ();
+
+  ask_nodes (entries, now.entries->len, &now.is_older);
+  ask_proxies (entries, now.entries->len);
+  add_rates (&now, &sampler->last, now_us - sampler->last_us + 1);
+  load_free_sample (&sampler->last);
+  sampler->last = now;
+  sampler->last_us = now_us;
+  return &sampler->last;
 }
 
 void
-load_sampler_free (struct load_sampler *sampler)
+load_free_sample (struct load_sample *sample)
 {
-  json_decref (sampler->volumes);
-  json_decref (sampler->folders);
-  json_decref (sampler->totals);
+  g_clear_pointer (&sample->entries, g_array_unref);
+  g_clear_pointer (&sample->arrivals, g_array_unref);
+}
+
+void
+load_free_samples (struct load_samples *samples)
+{
+  for (size_t i = 0; i < samples->count; i++)
+    load_free_sample (&samples->list[i]);
 }

@@ -6,96 +6,88 @@
 #include "load.h"
 
 static void
-add_rate (GPtrArray *row, const json_t *object, const char *key)
+add_rate (GPtrArray *row, uint64_t bytes)
 {
-  table_add (row, "%.1f", (double) number_at (object, key) / (1 << 20));
+  table_add (row, "%.1f", (double) bytes / (1 << 20));
 }
 
 static void
-add_requests (GPtrArray *row, const json_t *requests, bool has_bytes)
+add_requests (GPtrArray *row, const struct proxy_requests *requests,
+              bool has_bytes)
 {
-  uint64_t count = number_at (requests, "requests_per_second");
-  double ms = (double) number_at (requests, "latency_us") / 1000;
+  double ms = (double) requests->us / 1000;
 
-  table_add (row, "%" PRIu64, count);
+  table_add (row, "%" PRIu64, requests->count);
   if (has_bytes)
-    add_rate (row, requests, "bytes_per_second");
-  if (count == 0)
+    add_rate (row, requests->bytes);
+  if (requests->count == 0)
     table_add (row, "-");
   else
     table_add (row, "%.*f", ms < 10 ? 2 : 0, ms);
 }
 
 static void
-add_cause (GPtrArray *row, const json_t *volume)
+add_cause (GPtrArray *row, const struct load_volume *volume)
 {
-  const json_t *slow = json_object_get (volume, "slow");
-
-  if (number_at (volume, "waiting_us") != 0)
+  if (volume->waiting_us != 0)
     table_add (row, "no answer for %" PRIu64 " s",
-               number_at (volume, "waiting_us") / 1000000);
-  else if (string_at (slow, "host") != NULL)
-    table_add (row, "disk of %s, %" PRIu64 " %%", text_at (slow, "host"),
-               number_at (slow, "percent"));
-  else if (json_is_object (slow))
-    table_add (row, "network, %" PRIu64 " %%", number_at (slow, "percent"));
+               volume->waiting_us / 1000000);
+  else if (volume->slow_host != NULL)
+    table_add (row, "disk of %s, %u %%", volume->slow_host,
+               volume->cause.percent);
+  else if (volume->is_slow)
+    table_add (row, "network, %u %%", volume->cause.percent);
 }
 
 static GPtrArray *
-table_of_volumes (const json_t *volumes, size_t most)
+table_of_volumes (const GArray *volumes, size_t most)
 {
   GPtrArray *table = table_new ("VOLUME,,HOST,READS,MiB/s,ms,WRITES,MiB/s,ms,"
                                 "FLUSHES,ms,LOCAL,SLOW");
 
-  list_foreach (volume, volumes) {
-    const json_t *local = json_object_get (volume, "reads_locally");
-    const json_t *guest = json_object_get (volume, "guest");
-
-    if (volume_i == most)
+  load_foreach (load_volume, volume, volumes) {
+    if (table->len > most)
       break;
     GPtrArray *row = table_new_row (table);
 
-    table_add (row, "%s", text_at (volume, "volume"));
-    if (json_is_object (guest)) {
+    table_add (row, "%s", volume->name);
+    if (volume->guest_name != NULL) {
       table_set_head (table, 1, "GUEST");
-      table_add (row, "%" PRIu64 " %.24s", number_at (guest, "id"),
-                 text_at (guest, "name"));
+      table_add (row, "%u %.24s", volume->guest_id, volume->guest_name);
     }
     else
       table_add (row, "%s", "");
-    table_add (row, "%s", format_get_text (volume, "host"));
-    add_requests (row, json_object_get (volume, "read"), true);
-    add_requests (row, json_object_get (volume, "write"), true);
-    add_requests (row, json_object_get (volume, "flush"), false);
+    table_add (row, "%s", volume->host != NULL ? volume->host : "-");
+    for (enum proxy_kind kind = 0; kind < PROXY_KINDS; kind++)
+      add_requests (row, &volume->requests[kind], kind != PROXY_FLUSH);
     table_add (row, "%s",
-               json_is_true (local)      ? "yes"
-                 : json_is_false (local) ? "no"
-                                         : "-");
+               volume->host == NULL || volume->server == NULL   ? "-"
+                 : names_is_host (volume->host, volume->server) ? "yes"
+                                                                : "no");
     add_cause (row, volume);
   }
   return table;
 }
 
 static void
-add_shares (GPtrArray *row, const json_t *place)
+add_shares (GPtrArray *row, const struct load_place *place)
 {
-  table_add (row, "%" PRIu64 " %%", number_at (place, "resync_percent"));
-  table_add (row, "%" PRIu64 " %%", number_at (place, "move_percent"));
-  table_add (row, "%" PRIu64 " %%", number_at (place, "verify_percent"));
+  for (enum load_share share = 0; share < SHARES; share++)
+    table_add (row, "%" PRIu64 " %%", load_percent (place, share));
 }
 
 static GPtrArray *
-table_of_pools (const json_t *pools)
+table_of_pools (const GArray *pools)
 {
   GPtrArray *table = table_new (
     "POOL,READ MiB/s,WRITE MiB/s,RESYNC,MOVE,VERIFY");
 
-  list_foreach (pool, pools) {
+  load_foreach (load_place, pool, pools) {
     GPtrArray *row = table_new_row (table);
 
-    table_add (row, "%s on %s", text_at (pool, "pool"), text_at (pool, "host"));
-    add_rate (row, pool, "read_bytes_per_second");
-    add_rate (row, pool, "write_bytes_per_second");
+    table_add (row, "%s on %s", pool->name, pool->host);
+    add_rate (row, pool->read_bytes);
+    add_rate (row, pool->write_bytes);
     add_shares (row, pool);
   }
   return table;
@@ -103,47 +95,44 @@ table_of_pools (const json_t *pools)
 
 /* Links that carry only heartbeats are left out. */
 static GPtrArray *
-table_of_links (const json_t *links)
+table_of_links (const GArray *links)
 {
   enum { BUSY_BYTES = 50 << 10 };
   GPtrArray *table = table_new ("LINK,MiB/s,Mbit/s,RESYNC,MOVE,VERIFY");
 
-  list_foreach (link, links) {
-    if (number_at (link, "bytes_per_second") < BUSY_BYTES)
+  load_foreach (load_place, link, links) {
+    if (link->write_bytes < BUSY_BYTES)
       continue;
     GPtrArray *row = table_new_row (table);
 
-    table_add (row, "%s to %s", text_at (link, "from"), text_at (link, "to"));
-    add_rate (row, link, "bytes_per_second");
-    table_add (row, "%" PRIu64, number_at (link, "bytes_per_second") / 125000);
+    table_add (row, "%s to %s", link->host, link->name);
+    add_rate (row, link->write_bytes);
+    table_add (row, "%" PRIu64, link->write_bytes / 125000);
     add_shares (row, link);
   }
   return table;
 }
 
 static GPtrArray *
-table_of_missing (const json_t *hosts)
+table_of_missing (const struct load *load)
 {
   GPtrArray *table = table_new (NULL);
 
-  list_foreach (host, hosts)
+  for (size_t i = 0; i < load->missing_count; i++)
     table_add (table_new_row (table),
                "%s is missing: it is down, or refuses the login",
-               json_string_value (host));
+               load->missing_hosts[i]);
   return table;
 }
 
 void
-load_show (const json_t *load, size_t lines, size_t columns)
+load_show (const struct load *load, size_t lines, size_t columns)
 {
   enum { VOLUMES_MIN = 3, OTHER_LINES = 5 };
-  const json_t *list = json_object_get (load, "volumes");
-  g_autoptr (GPtrArray)
-    pools = table_of_pools (json_object_get (load, "pools"));
-  g_autoptr (GPtrArray)
-    links = table_of_links (json_object_get (load, "links"));
-  g_autoptr (GPtrArray)
-    missing = table_of_missing (json_object_get (load, "missing_hosts"));
+  const GArray *list = load->volumes;
+  g_autoptr (GPtrArray) pools = table_of_pools (load->pools);
+  g_autoptr (GPtrArray) links = table_of_links (load->links);
+  g_autoptr (GPtrArray) missing = table_of_missing (load);
   size_t used = pools->len + links->len + missing->len + OTHER_LINES;
   size_t most = lines == 0       ? SIZE_MAX
     : lines > used + VOLUMES_MIN ? lines - used
@@ -152,8 +141,8 @@ load_show (const json_t *load, size_t lines, size_t columns)
 
   table_print (stdout, missing, "l", columns);
   table_print (stdout, volumes, "lllrrrrrrrrll", columns);
-  if (json_array_size (list) > most)
-    printf ("and %zu more\n", json_array_size (list) - most);
+  if (list->len > most)
+    printf ("and %zu more\n", list->len - most);
   putchar ('\n');
   table_print (stdout, pools, "lrrrrr", columns);
   if (links->len > 1) {

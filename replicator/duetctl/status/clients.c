@@ -16,34 +16,19 @@
 #include "clients.h"
 #include "duetctl/host/files.h"
 #include "duetctl/run/reach.h"
+#include "health/proxy-ask.h"
 
 enum {
-  LINE = 512,
-  CONNECTING = 2,  /* SS_CONNECTING of linux/net.h: not accepted yet */
-  CONNECTED = 3,   /* SS_CONNECTED */
   LEAVE_MS = 2000, /* how long to wait for clients to disconnect */
   POLL_MS = 200,
 };
 
-json_int_t
+size_t
 clients_count_here (const char *volume)
 {
-  FILE *sockets = fopen ("/proc/net/unix", "re");
-  char line[LINE], path[LINE];
-  json_int_t count = 0;
+  CLEANUP_FREE char *connections = proxy_ask_connections ();
 
-  snprintf (path, sizeof path, " " PROXY_SOCKET "\n", volume);
-  while (sockets != NULL && fgets (line, sizeof line, sockets) != NULL) {
-    unsigned state;
-
-    /* Columns: Num RefCount Protocol Flags Type St Inode Path */
-    count += strstr (line, path) != NULL &&
-      sscanf (line, "%*s %*s %*s %*s %*s %x", &state) == 1 &&
-      (state == CONNECTED || state == CONNECTING);
-  }
-  if (sockets != NULL)
-    fclose (sockets);
-  return count;
+  return proxy_ask_count_clients (connections, volume);
 }
 
 /* Is the descriptor at PATH in /proc a connection that the pidfd PROCESS has
@@ -112,13 +97,13 @@ this_host (const struct client_query *query)
   char name[CONF_HOST] = "this host";
   json_auto_t *status = volume_ask_status (query->volume, query->conf);
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
-  json_int_t count = clients_count_here (query->volume);
+  size_t count = clients_count_here (query->volume);
 
   /* A guest in a container may wait in the proxy while no node knows it. */
   if (count == 0 && geteuid () == 0 && units_has_systemd ())
     count = clients_exist_here (query->volume);
   return host_json (me != -1 ? query->conf->nodes[me].name : name,
-                    json_integer (count), status);
+                    number_json (count), status);
 }
 
 static json_t *

@@ -19,7 +19,7 @@ struct client_query {
 /* Returns the number of connections to the volume's proxy on this host, from
  * this network namespace.
  */
-json_int_t clients_count_here (const char *volume);
+size_t clients_count_here (const char *volume);
 /* Has that proxy a client in any network namespace?  Needs root and systemd. */
 bool clients_exist_here (const char *volume);
 /* Returns an array with an object for each host, this host first. */

@@ -10,14 +10,14 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/json-lists.h"
+#include "base/textfile.h"
 #include "conf/proxy-config.h"
 #include "conf/volumes.h"
-#include "listed.h"
 #include "nbd/nbd-handshake.h"
 #include "net/socketfile.h"
 
@@ -86,38 +86,51 @@ receive (int fd, uint64_t until_ms, struct nbd_handshake *answer)
 }
 
 /* If a proxy cannot start, its clients wait to be accepted. */
-json_t *
-proxy_ask_used_sockets (void)
+char *
+proxy_ask_connections (void)
 {
   enum { CONNECTING = 2, CONNECTED = 3 }; /* as in linux/net.h */
   FILE *sockets = fopen ("/proc/net/unix", "re");
-  json_t *paths = json_object ();
-  char line[512], path[128];
+  char line[512], path[128], *paths;
+  size_t size;
+  FILE *out = open_memstream (&paths, &size);
   unsigned state;
 
-  if (sockets == NULL)
-    return paths;
+  if (out == NULL)
+    abort ();
   /* Columns: Num RefCount Protocol Flags Type St Inode Path */
-  while (fgets (line, sizeof line, sockets) != NULL)
+  while (sockets != NULL && fgets (line, sizeof line, sockets) != NULL)
     if (sscanf (line, "%*s %*s %*s %*s %*s %x %*s %127s", &state, path) == 2 &&
         (state == CONNECTING || state == CONNECTED))
-      json_object_set_new (paths, path, json_true ());
-  fclose (sockets);
+      fprintf (out, " %s\n", path);
+  if (sockets != NULL)
+    fclose (sockets);
+  fclose (out);
   return paths;
 }
 
-static json_t *
-read_answer (int fd, uint64_t until_ms)
+size_t
+proxy_ask_count_clients (const char *connections, const char *volume)
+{
+  char line[PATH_SIZE];
+  size_t count = 0;
+
+  snprintf (line, sizeof line, " " PROXY_SOCKET "\n", volume);
+  for (const char *at = connections; (at = strstr (at, line)) != NULL; at++)
+    count++;
+  return count;
+}
+
+static void
+read_answer (struct proxy_query *query, int fd, uint64_t until_ms)
 {
   struct export_description description;
   struct nbd_handshake answer;
 
-  if (!receive (fd, until_ms, &answer))
-    return json_null ();
-  return text_json (
-    exportname_parse_description (answer.description, &description)
-      ? description.why
-      : "");
+  query->has_answered = receive (fd, until_ms, &answer);
+  if (query->has_answered &&
+      exportname_parse_description (answer.description, &description))
+    textfile_make_printable (strcpy (query->why, description.why));
 }
 
 bool
@@ -137,86 +150,92 @@ proxy_ask_to_exit (const char *volume)
     description.why[0] == '\0';
 }
 
-/* Asks the proxies whose sockets are keys of USED. */
-static json_t *
-ask_some (const json_t *list, const json_t *used, const char *export)
+struct proxy_query *
+proxy_ask_new (size_t count)
 {
-  int *fds = calloc (json_array_size (list) + 1, sizeof *fds);
-  json_t *answers = json_object ();
-  uint64_t until_ms;
+  struct proxy_query *queries = calloc (count + 1, sizeof *queries);
+
+  if (queries == NULL)
+    abort ();
+  return queries;
+}
+
+/* Tries the QUERIES whose is_asked is set.  Clears it if there is no proxy. */
+static void
+ask_chosen (struct proxy_query *queries, size_t count, const char *export)
+{
+  int *fds = calloc (count + 1, sizeof *fds);
 
   if (fds == NULL)
     abort ();
-  list_foreach (entry, list) {
-    const char *volume = listed_volume (entry).name;
-    char path[PATH_SIZE];
+  for (size_t i = 0; i < count; i++)
+    queries[i].is_asked = queries[i].is_asked &&
+      (fds[i] = send_question (queries[i].volume, export)) != -1;
+  uint64_t until_ms = clock_ms () + VOLUMES_MS;
 
-    fds[entry_i] = is_true (used, socket_of (volume, path))
-      ? send_question (volume, export)
-      : -1;
-  }
-  until_ms = clock_ms () + VOLUMES_MS;
-  list_foreach (entry, list)
-    if (fds[entry_i] != -1) {
-      json_object_set_new (answers, listed_volume (entry).name,
-                           read_answer (fds[entry_i], until_ms));
-      close (fds[entry_i]);
+  for (size_t i = 0; i < count; i++)
+    if (queries[i].is_asked) {
+      read_answer (&queries[i], fds[i], until_ms);
+      close (fds[i]);
     }
   free (fds);
-  return answers;
 }
 
-json_t *
-proxy_ask_all (const json_t *list, const char *export)
+void
+proxy_ask_all (struct proxy_query *queries, size_t count, const char *export)
 {
-  json_auto_t *used = proxy_ask_used_sockets ();
+  char *connections = proxy_ask_connections ();
 
-  return ask_some (list, used, export);
+  for (size_t i = 0; i < count; i++)
+    queries[i].is_asked = proxy_ask_count_clients (connections,
+                                                   queries[i].volume) > 0;
+  free (connections);
+  ask_chosen (queries, count, export);
 }
 
-json_t *
-proxy_ask_unstored (const json_t *list)
+void
+proxy_ask_unstored (struct proxy_query *queries, size_t count)
 {
-  json_auto_t *sockets = json_object ();
-
-  list_foreach (entry, list) {
-    const char *volume = listed_volume (entry).name;
+  for (size_t i = 0; i < count; i++) {
     char path[PATH_SIZE];
     glob_t found;
 
-    snprintf (path, sizeof path, PROXY_RING "%s.state-*", volume);
-    if (glob (path, 0, NULL, &found) == 0)
-      json_object_set_new (sockets, socket_of (volume, path), json_true ());
+    snprintf (path, sizeof path, PROXY_RING "%s.state-*", queries[i].volume);
+    queries[i].is_asked = glob (path, 0, NULL, &found) == 0;
     globfree (&found);
   }
-  return ask_some (list, sockets, EXPORTNAME_UNSTORED);
+  ask_chosen (queries, count, EXPORTNAME_UNSTORED);
 }
 
-/* Parses the answer to EXPORTNAME_LOAD. */
-static json_t *
-parse_load (const char *text)
+const char *
+proxy_ask_kind_name (enum proxy_kind kind)
 {
-  static const char *const keys[] = { "read",  "read_bytes",  "read_us",
-                                      "write", "write_bytes", "write_us",
-                                      "flush", "flush_bytes", "flush_us" };
-  json_t *totals = json_object ();
+  static const char *const names[PROXY_KINDS] = { "read", "write", "flush" };
+
+  return names[kind];
+}
+
+static uint64_t
+take_number (const char **text)
+{
   char *end;
+  uint64_t number = strtoull (*text, &end, 10);
 
-  for (size_t i = 0; i < sizeof keys / sizeof keys[0] && *text != '\0'; i++) {
-    set_number (totals, keys[i], strtoull (text, &end, 10));
-    text = end + (*end == ',');
-  }
-  return json_pack ("{s:o, s:o}", "totals", totals, "waiting_us",
-                    number_json (strtoull (text, NULL, 10)));
+  *text = end + (*end == ',');
+  return number;
 }
 
-json_t *
-proxy_ask_load (const json_t *list)
+struct proxy_load
+proxy_ask_parse_load (const struct proxy_query *query)
 {
-  json_auto_t *answers = proxy_ask_all (list, EXPORTNAME_LOAD);
-  json_t *loads = json_object ();
+  const char *text = query->why;
+  struct proxy_load load = { .is_known = text[0] != '\0' };
 
-  object_foreach (name, answer, answers)
-    json_object_set_new (loads, name, parse_load (text_at (answers, name)));
-  return loads;
+  for (enum proxy_kind kind = 0; kind < PROXY_KINDS; kind++) {
+    load.requests[kind].count = take_number (&text);
+    load.requests[kind].bytes = take_number (&text);
+    load.requests[kind].us = take_number (&text);
+  }
+  load.waiting_us = take_number (&text);
+  return load;
 }
