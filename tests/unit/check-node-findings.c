@@ -5,7 +5,7 @@
  */
 #include "base/json-values.h"
 #include "check-suite.h"
-#include "health/node-findings.h"
+#include "health/findings-json.h"
 #include "format/reasons.h"
 
 static const struct {
@@ -59,14 +59,14 @@ status_of (enum reason reason, const char *differences)
 START_TEST (a_status_has_its_problem_once)
 {
   json_auto_t *status = status_of (cases[_i].reason, cases[_i].status);
-  json_auto_t *problems = node_findings_json (status), *again = NULL;
+  json_auto_t *problems = findings_json_of_node (status), *again = NULL;
 
   ck_assert_uint_eq (json_array_size (problems), cases[_i].kind != NULL);
   if (cases[_i].kind != NULL)
     ck_assert_str_eq (text_at (json_array_get (problems, 0), "kind"),
                       cases[_i].kind);
   json_object_set (status, "problems", problems);
-  again = node_findings_json (status);
+  again = findings_json_of_node (status);
   ck_assert (json_equal (problems, again));
 }
 END_TEST

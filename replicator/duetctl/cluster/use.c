@@ -9,7 +9,6 @@
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/take.h"
 #include "exportname.h"
-#include "health/node-findings.h"
 
 enum { SERVE_MS = 20000, PROBLEM_MS = 2000, POLL_MS = 100 };
 
@@ -131,7 +130,7 @@ use_volume (const struct takeover_request *request, const char *name,
   if (status != EXIT_OK)
     return status;
   json_auto_t *node = await_server (name, request->other != OTHER_ONLINE);
-  json_auto_t *problems = node != NULL ? node_findings_json (node) : NULL;
+  json_auto_t *problems = node != NULL ? findings_json_of_node (node) : NULL;
 
   status = node != NULL ? prepare (request, name) : EXIT_REFUSED;
   if (status == EXIT_OK && !request->dry_run &&

@@ -76,15 +76,15 @@ show_volumes (json_t *list, const struct overview *overview)
   list_foreach (volume, list) {
     if (has_key (volume, "placement"))
       table_set_head (table, 4, "HOSTS");
-    table_add_row (
-      table,
-      WORDS (format_get_text (volume, "volume"),
-             state_text (volume, volume_i, overview),
-             SIZE_IF_KNOWN (volume, "size_bytes"),
-             SIZE_IF_KNOWN (volume, "used_bytes"), hosts_text (volume, hosts),
-             server_text (volume, server),
-             format_holder (json_object_get (volume, "holder"), holder),
-             problem_text (volume)));
+    table_add_row (table,
+                   WORDS (format_get_text (volume, "volume"),
+                          state_text (volume, volume_i, overview),
+                          SIZE_IF_KNOWN (volume, "size_bytes"),
+                          SIZE_IF_KNOWN (volume, "used_bytes"),
+                          hosts_text (volume, hosts),
+                          server_text (volume, server),
+                          format_holder (node_details_holder (volume), holder),
+                          problem_text (volume)));
   }
   table_print (stdout, table, "llrrllll", 0);
 }

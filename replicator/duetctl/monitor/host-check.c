@@ -11,7 +11,6 @@
 #include "base/fileio.h"
 #include "base/free-space.h"
 #include "health/mirrors.h"
-#include "health/node-findings.h"
 #include "duetctl/host/pool-health.h"
 #include "duetctl/host/proxy-stalls.h"
 #include "duetctl/host/task.h"
@@ -397,5 +396,5 @@ host_check (struct world_sources *sources, const struct settings *settings,
     check_mounted (&search, NULL, POOL_DEFAULT);
     pool_health_add_findings (search.findings, sources->pair);
   }
-  node_findings_add_mirrors (search.findings, mirrors);
+  findings_json_merge_mirrors (search.findings, mirrors);
 }

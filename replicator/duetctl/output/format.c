@@ -8,7 +8,6 @@
 #include <time.h>
 
 #include "output.h"
-#include "health/node-findings.h"
 #include "base/values.h"
 
 char *
@@ -149,24 +148,23 @@ format_date (uint64_t seconds, char buffer[SIZE_TEXT])
 }
 
 const char *
-format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
+format_holder (struct node_holder holder, char buffer[HOLDER_TEXT])
 {
-  const char *fenced = string_at (holder, "fenced");
   char since[SIZE_TEXT];
 
-  if (!json_is_object (holder))
+  if (!holder.exists)
     return "-";
   snprintf (buffer, HOLDER_TEXT, "%s since %s",
-            format_get_text (holder, "host"),
-            format_date (number_at (holder, "since"), since));
-  if (fenced != NULL)
+            holder.host != NULL ? holder.host : "-",
+            format_date (holder.since_s, since));
+  if (holder.fenced != NULL)
     snprintf (buffer + strlen (buffer), HOLDER_TEXT - strlen (buffer),
-              "; %s is refused", fenced);
+              "; %s is refused", holder.fenced);
   return buffer;
 }
 
 bool
 format_has_reason (const json_t *status, enum reason reason)
 {
-  return node_findings_reason (status) == reason;
+  return node_details_reason (status) == reason;
 }

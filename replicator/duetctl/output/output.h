@@ -99,7 +99,7 @@ const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Describes which host may write to a volume with clients=one, and since when.
  * Also names the fenced host, if there is one.
  */
-const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
+const char *format_holder (struct node_holder holder, char buffer[HOLDER_TEXT]);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);

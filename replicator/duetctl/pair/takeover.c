@@ -20,7 +20,6 @@
 #include "duetctl/host/metadata.h"
 #include "duetctl/host/pool-health.h"
 #include "base/clock.h"
-#include "health/node-findings.h"
 #include "duetctl/backup/snapshot.h"
 #include "duetctl/host/task.h"
 #include "duetctl/status/clients.h"
@@ -534,7 +533,7 @@ find_problems (const struct takeover *takeover)
   for (uint64_t until_ms = clock_ms () + PROBLEM_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *status = ask_status_quietly (takeover->socket);
     CLEANUP_FINDINGS struct findings all = status != NULL
-      ? node_findings_of (status)
+      ? findings_json_parse_node (status)
       : (struct findings){ NULL };
 
     findings_free (&found);

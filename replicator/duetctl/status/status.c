@@ -6,7 +6,6 @@
 
 #include "duetctl/host/files.h"
 #include "duetctl/output/table.h"
-#include "health/node-findings.h"
 #include "duetctl/host/host.h"
 #include "status.h"
 
@@ -311,7 +310,7 @@ show_costs (FILE *out, const json_t *status)
 static void
 show_problems (FILE *out, const json_t *status)
 {
-  CLEANUP_FINDINGS struct findings findings = node_findings_of (status);
+  CLEANUP_FINDINGS struct findings findings = findings_json_parse_node (status);
 
   findings_foreach (one, &findings)
     if (strcmp (one->kind, PROBLEM_KEY) == 0)
@@ -349,7 +348,7 @@ status_show (FILE *out, const json_t *status)
   status_show_members (out, status);
   if (is_true (status, "exclusive"))
     fprintf (out, "holder      %s\n",
-             format_holder (json_object_get (status, "holder"), holder));
+             format_holder (node_details_holder (status), holder));
   show_peer (out, status);
   show_paths (out, status);
   show_arbiter (out, status);

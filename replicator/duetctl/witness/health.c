@@ -3,7 +3,6 @@
  * health.c: compares the keys in the witness with the status of the nodes.
  */
 #include "arbiter/arbiter.h"
-#include "health/node-findings.h"
 #include "health.h"
 
 /* A node notices a missing or old key only at its next read, seconds later. */
@@ -42,7 +41,7 @@ static bool
 check_node (const struct volume_conf *pair, const char *name,
             const json_t *status)
 {
-  CLEANUP_FINDINGS struct findings findings = node_findings_of (status);
+  CLEANUP_FINDINGS struct findings findings = findings_json_parse_node (status);
   const struct finding *problem = findings_find (&findings, PROBLEM_ETCD, NULL);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   bool good = !uses_witness (pair, conf) ||

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "health/mirrors.h"
-#include "health/node-findings.h"
+#include "health/findings-json.h"
 #include "engine.h"
 #include "core/structures/bitmaps.h"
 #include "status.h"
@@ -456,7 +456,7 @@ status_json (const struct engine_status *status)
                                        .subject = "",
                                        .text = status->warnings[i] },
                     "");
-  /* node_findings_json adds those that follow from the other keys. */
+  /* findings_json_of_node adds those that follow from the other keys. */
   json_object_set_new (json, "problems", findings_json (&known));
   json_object_set_new (json, "missing_file",
                        status->missing_file != NULL
@@ -468,6 +468,6 @@ status_json (const struct engine_status *status)
   json_object_set_new (json, "ready", json_boolean (status->view.ready));
   json_object_set_new (json, "reason_id",
                        json_pack ("s?", reason_name (status->view.reason)));
-  json_object_set_new (json, "problems", node_findings_json (json));
+  json_object_set_new (json, "problems", findings_json_of_node (json));
   return json;
 }

@@ -5,6 +5,7 @@
 #include "findings-json.h"
 
 #include "base/json-lists.h"
+#include "node-findings.h"
 
 json_t *
 findings_json_advice (const struct advice *advice)
@@ -80,6 +81,33 @@ findings_json_parse (const json_t *list)
 
   findings_json_merge (&findings, list, NULL);
   return findings;
+}
+
+void
+findings_json_merge_mirrors (struct findings *findings, const json_t *mirrors)
+{
+  list_foreach (item, mirrors)
+    node_findings_add_mirror (findings, listed_mirror (item));
+}
+
+struct findings
+findings_json_parse_node (const json_t *status)
+{
+  struct node_status node = node_details_parse (status);
+  /* The engine has some findings that no other key shows. */
+  struct findings findings = findings_json_parse (node.details.problems);
+
+  node_findings_add (&findings, &node);
+  findings_json_merge_mirrors (&findings, node.details.mirrors);
+  return findings;
+}
+
+json_t *
+findings_json_of_node (const json_t *status)
+{
+  CLEANUP_FINDINGS struct findings findings = findings_json_parse_node (status);
+
+  return findings_json (&findings);
 }
 
 void

@@ -25,6 +25,13 @@ struct advice *findings_json_parse_advice (const json_t *steps);
 /* Adds the findings in LIST.  If HOST is not NULL, they name that host. */
 void findings_json_merge (struct findings *findings, const json_t *list,
                           const char *host);
+/* Returns the new findings of the node with STATUS, which may be NULL. */
+struct findings findings_json_parse_node (const json_t *status);
+/* The same as a new JSON array. */
+json_t *findings_json_of_node (const json_t *status);
+/* Adds the findings about MIRRORS, a list as in mirrors.h. */
+void findings_json_merge_mirrors (struct findings *findings,
+                                  const json_t *mirrors);
 /* Adds MORE to the "problems" of ENTRY, which is from volumes_json. */
 void findings_json_add_to_entry (json_t *entry, const struct findings *more);
 

@@ -10,6 +10,9 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "format/reasons.h"
+#include "node-state.h"
+
 struct node_details {
   const char *reason;
   const char *volume_id, *node_id, *generation_id;
@@ -51,14 +54,47 @@ struct node_snapshots {
   uint64_t lost, damaged, disk_bytes;
   uint64_t single; /* with one copy */
   const char *single_names;
-  bool awaits_peer;
+  bool is_known, awaits_peer;
+};
+
+/* The host that may write to a volume with clients=one. */
+struct node_holder {
+  bool exists;
+  const char *host, *fenced; /* they may be NULL */
+  uint64_t since_s;
+};
+
+/* A resync of which the node is the source. */
+struct node_resync {
+  bool waits;
+  uint64_t position; /* in the queue of its host */
+  uint64_t left_bytes, bytes_per_second;
+};
+
+/* A whole status.  Without one, STATE_NAME is NULL. */
+struct node_status {
+  const char *state_name;
+  enum reason reason;
+  struct node_state state;
+  struct node_details details;
+  struct node_comparison comparison;
+  struct node_checksums checksums;
+  struct node_snapshots snapshots;
+  struct node_holder holder;
+  struct node_resync resync;
+  bool is_stalled, has_clients;
+  uint64_t read_bytes, write_bytes;
 };
 
 /* STATUS is as for node_state_of. */
+struct node_status node_details_parse (const json_t *status);
 struct node_details node_details_of (const json_t *status);
 struct node_comparison node_details_comparison (const json_t *status);
 struct node_checksums node_details_checksums (const json_t *status);
 struct node_snapshots node_details_snapshots (const json_t *status);
+struct node_holder node_details_holder (const json_t *status);
+/* Returns the reason in a node's STATUS, or in its refusal of a request. */
+enum reason node_details_reason (const json_t *status);
 
 /* What the ANSWER of a node to any command says about its success. */
 struct node_result {

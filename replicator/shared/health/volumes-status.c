@@ -18,6 +18,7 @@
 #include "format/reasons.h"
 #include "net/control-query.h"
 #include "conf/nodes.h"
+#include "findings-json.h"
 #include "listed.h"
 #include "node-details.h"
 #include "node-findings.h"
@@ -220,11 +221,10 @@ volume_json (const struct query *query, const json_t *status)
   const struct volume *volume = query->volume;
   const char *state = NULL, *http = NULL;
   CLEANUP_FINDINGS struct findings findings = status != NULL
-    ? node_findings_of (status)
+    ? findings_json_parse_node (status)
     : find_without_node (query);
   const char *problem = main_problem (volume, status, &findings);
-  enum reason reason = node_findings_reason (status);
-  struct node_state node = node_state_of (status);
+  struct node_status node = node_details_parse (status);
 
   if (volume->conf != NULL) {
     state = query->me == -1 && problem == NULL ? "client" : NULL;
@@ -246,10 +246,11 @@ volume_json (const struct query *query, const json_t *status)
     json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf),
     "mirrors", json_object_get (status, "mirrors"), "problems",
     findings_json (&findings), "peer_is_blank",
-    reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
+    node.reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
     json_object_get (status, "peer"), "compared",
-    json_object_get (status, "compared"), "serving", node.is_serving, "ready",
-    node.is_ready, "available", node_findings_is_available (status));
+    json_object_get (status, "compared"), "serving", node.state.is_serving,
+    "ready", node.state.is_ready, "available",
+    node_findings_is_available (&node));
 
   if (status != NULL)
     complete_advice (query, entry, node_details_of (status).reason);
