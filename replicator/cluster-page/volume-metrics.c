@@ -5,8 +5,6 @@
 #include "volume-metrics.h"
 
 #include "base/json-lists.h"
-#include "health/listed.h"
-#include "health/node-details.h"
 #include "health/proxy-ask.h"
 
 enum total { TOTAL_COUNT, TOTAL_BYTES, TOTAL_TIME };
@@ -31,13 +29,13 @@ put_totals (struct metrics *m, const struct proxy_query *queries, size_t count,
 }
 
 static void
-put_requests (struct metrics *m, const json_t *list)
+put_requests (struct metrics *m, const struct volume_rows *rows)
 {
-  size_t count = json_array_size (list);
+  size_t count = rows->count;
   struct proxy_query *queries = proxy_ask_new (count);
 
-  list_foreach (entry, list)
-    queries[entry_i].volume = listed_volume (entry).name;
+  rows_foreach (row, rows)
+    queries[row - rows->list].volume = row->name;
   proxy_ask_all (queries, count, EXPORTNAME_LOAD);
   metrics_family (m, METRICS_COUNTER, "duet_volume_requests_total",
                   "Successful requests of the guests of this host.");
@@ -60,62 +58,60 @@ put_requests (struct metrics *m, const json_t *list)
 }
 
 static void
-put_known (struct metrics *m, const json_t *list, const char *key)
+put_known (struct metrics *m, const struct volume_row *row, int64_t bytes)
 {
-  list_foreach (entry, list)
-    if (json_is_integer (json_object_get (entry, key)))
-      metrics_number (m, number_at (entry, key), "name",
-                      listed_volume (entry).name, NULL);
+  if (bytes >= 0)
+    metrics_number (m, (uint64_t) bytes, "name", row->name, NULL);
 }
 
 static void
-put_space (struct metrics *m, const json_t *list)
+put_space (struct metrics *m, const struct volume_rows *rows)
 {
   metrics_family (m, METRICS_GAUGE, "duet_volume_size_bytes",
                   "Size of the volume.");
-  put_known (m, list, "size_bytes");
+  rows_foreach (row, rows)
+    put_known (m, row, row->facts.size_bytes);
   metrics_family (m, METRICS_GAUGE, "duet_volume_used_bytes",
                   "Disk space that the data of one copy uses.");
-  put_known (m, list, "used_bytes");
+  rows_foreach (row, rows)
+    put_known (m, row, row->facts.used_bytes);
   metrics_family (m, METRICS_GAUGE, "duet_volume_snapshot_bytes",
                   "Disk space that the snapshots of this host's copy use.");
-  list_foreach (entry, list)
-    if (json_is_object (json_object_get (entry, "snapshots")))
-      metrics_number (m, node_details_snapshots (entry).disk_bytes, "name",
-                      listed_volume (entry).name, NULL);
+  rows_foreach (row, rows)
+    if (row->status.snapshots.is_known)
+      metrics_number (m, row->status.snapshots.disk_bytes, "name", row->name,
+                      NULL);
 }
 
 static void
-put_checksums (struct metrics *m, const json_t *list)
+put_checksums (struct metrics *m, const struct volume_rows *rows)
 {
   metrics_family (
     m, METRICS_COUNTER, "duet_volume_checksum_errors_total",
     "How often the disk of this host's copy has returned wrong bytes.");
-  list_foreach (entry, list)
-    if (node_details_checksums (entry).is_known)
-      metrics_number (m, node_details_checksums (entry).errors, "name",
-                      listed_volume (entry).name, "pool",
-                      text_at (entry, "pool"), NULL);
+  rows_foreach (row, rows)
+    if (row->status.checksums.is_known)
+      metrics_number (m, row->status.checksums.errors, "name", row->name,
+                      "pool", row->pool, NULL);
 }
 
 static void
-put_mirrors (struct metrics *m, const json_t *list)
+put_mirrors (struct metrics *m, const struct volume_rows *rows)
 {
   metrics_family (m, METRICS_GAUGE, "duet_volume_mirror_age_seconds",
                   "Age of the newest state at the mirror.");
-  list_foreach (entry, list)
-    list_foreach (mirror, json_object_get (entry, "mirrors"))
+  rows_foreach (row, rows)
+    list_foreach (mirror, row->status.details.mirrors)
       if (json_is_integer (json_object_get (mirror, "age_s")))
-        metrics_number (m, number_at (mirror, "age_s"), "name",
-                        listed_volume (entry).name, "mirror",
-                        text_at (mirror, "mirror"), NULL);
+        metrics_number (m, number_at (mirror, "age_s"), "name", row->name,
+                        "mirror", text_at (mirror, "mirror"), NULL);
 }
 
 void
-volume_metrics_write (struct metrics *m, const json_t *list)
+volume_metrics_write (struct metrics *m, const struct volume_rows *rows)
 {
-  put_requests (m, list);
-  put_space (m, list);
-  put_checksums (m, list);
-  put_mirrors (m, list);
+  put_requests (m, rows);
+  put_space (m, rows);
+  put_checksums (m, rows);
+  put_mirrors (m, rows);
 }

@@ -6,11 +6,10 @@
 #ifndef DUET_VOLUME_METRICS_H
 #define DUET_VOLUME_METRICS_H
 
-#include <jansson.h>
-
+#include "health/rows.h"
 #include "http/metrics.h"
 
-/* LIST is from cluster_view_list.  Asks the proxies of this host. */
-void volume_metrics_write (struct metrics *m, const json_t *list);
+/* ROWS are from cluster_view_list.  Asks the proxies of this host. */
+void volume_metrics_write (struct metrics *m, const struct volume_rows *rows);
 
 #endif /* DUET_VOLUME_METRICS_H */

@@ -329,7 +329,8 @@ WRAP (char *, files_format, char text[PATH_MAX], const char *format, ...)
 
 /* The load decides nothing. */
 WRAP (json_t *, guest_load_measure, const struct volume_conf *pair UNUSED,
-      const struct volumes *volumes UNUSED, const json_t *list UNUSED)
+      const struct volumes *volumes UNUSED,
+      const struct volume_rows *rows UNUSED)
 {
   return NULL;
 }

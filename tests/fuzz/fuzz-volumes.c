@@ -6,6 +6,7 @@
  */
 #include <jansson.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "conf/conf.h"
 #include "fuzz.h"
@@ -54,7 +55,8 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
     return 0;
   volume.conf = conf_parse ("disk.conf", data, length, volume.error);
 
-  json_t *list = volumes_json (&volumes, -1), *entry = json_array_get (list, 0);
+  CLEANUP_ROWS struct volume_rows rows = rows_ask (&volumes, -1);
+  json_t *list = rows_json (&rows), *entry = json_array_get (list, 0);
 
   assert (json_array_size (list) == 1);
   assert (strcmp (json_string_value (json_object_get (entry, "volume")),

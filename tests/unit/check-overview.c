@@ -3,6 +3,8 @@
  * check-overview.c: which moves and rebuilds the page of a cluster shows, and
  * which problems.  In the texts of JSON, ' stands for ".
  */
+#include <glib.h>
+
 #include "base/clock.h"
 #include "check-suite.h"
 #include "duetctl/cluster/cluster.h"
@@ -121,7 +123,7 @@ START_TEST (a_job_is_stuck_after_a_minute_without_progress)
 END_TEST
 
 static struct overview
-overview_with (const char *view, const char *volumes)
+overview_with (const char *view, const struct volume_row *row)
 {
   static const char text[] = "node=alpha 192.0.2.1\nnode=beta 192.0.2.2\n";
   struct overview overview = overview_begin ();
@@ -130,7 +132,8 @@ overview_with (const char *view, const char *volumes)
   overview.sources.pair = conf_parse ("pair.conf", text, strlen (text),
                                       (char[CONF_ERROR]){ "" });
   overview.sources.view = parse (view);
-  overview.sources.volumes = parse (volumes);
+  overview.sources.volumes.list = g_memdup2 (row, sizeof *row);
+  overview.sources.volumes.count = row != NULL;
   return overview;
 }
 
@@ -141,7 +144,8 @@ START_TEST (only_lasting_problems_come_from_the_monitors)
     "{'monitor': [{'kind': 'nearly full', 'subject': 'beta:/', 'text': "
     "'a'}, {'kind': 'degraded', 'subject': 'vm', 'text': 'b'}, {'kind': 'not "
     "finished', 'subject': 'beta', 'text': 'f', 'from_view': true}]}",
-    "[{'volume': 'new', 'problem': 'e', 'problems': []}]");
+    &(struct volume_row){
+      .name = "new", .pool = "", .state = "solo", .facts.problem = "e" });
   json_auto_t *monitor = parse (
     "[{'kind': 'node down', 'subject': 'beta', 'text': 'c'}, {'kind': "
     "'not verified', 'subject': 'vm', 'text': 'd'}]");
@@ -163,7 +167,7 @@ END_TEST
 /* The clock of beta is decades behind. */
 START_TEST (a_report_ages_by_the_clock_of_this_host)
 {
-  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
+  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", NULL);
   json_auto_t *report = parse ("{'time_s': 5}");
   json_auto_t *before = parse (
     files_text ("{'systems': {'beta': {'stamp': 7, 'seen_ms': %" PRIu64 "}}}",
@@ -183,7 +187,7 @@ START_TEST (an_old_report_leaves_its_copies_unknown)
     files_text ("{'systems': {'beta': {'report_age_s': %d}}, "
                 "'nodes': {'vm': {'beta': {'available': true}}}}",
                 WORLD_AGE_S + _i),
-    "[{'volume': 'vm', 'placement': ['beta']}]");
+    &(struct volume_row){ .name = "vm", .hosts = { "beta" } });
 
   world_parse (&overview.world, &overview.sources);
   ck_assert_int_eq (overview.world.volumes[0].copies[0].is_available,
@@ -205,7 +209,7 @@ static const struct {
 
 START_TEST (a_notice_counts_until_the_run_after_its_end)
 {
-  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", "[]");
+  CLEANUP_OVERVIEW struct overview overview = overview_with ("{}", NULL);
   int64_t began_ms = (int64_t) --overview.sources.began_ms;
 
   overview.sources.notices = parse (files_text (

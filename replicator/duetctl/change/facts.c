@@ -12,6 +12,7 @@
 #include "duetctl/volume/create.h"
 #include "format/generation.h"
 #include "version.h"
+#include "health/rows.h"
 
 enum { DESCRIBE_MS = 30000, STEP_MS = 150000 };
 
@@ -50,8 +51,10 @@ facts_list_copies (void)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *all = volumes_list (&volumes) ? volumes_json (&volumes, -1)
-                                             : NULL;
+  CLEANUP_ROWS struct volume_rows rows = volumes_list (&volumes)
+    ? rows_ask (&volumes, -1)
+    : (struct volume_rows){ .list = NULL };
+  json_auto_t *all = rows_json (&rows);
   json_t *copies = all != NULL ? json_array () : NULL;
 
   list_foreach (entry, all) {

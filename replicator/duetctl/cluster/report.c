@@ -26,7 +26,7 @@
  */
 #define LAST_REPORT "/run/duet-report.json"
 
-/* ENTRY is from volumes_json, and LAST is from the previous report. */
+/* ENTRY is from rows_json, and LAST is from the previous report. */
 static json_t *
 describe_copy (const struct volume_conf *conf, const json_t *entry,
                const json_t *last)
@@ -145,7 +145,8 @@ add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
       typed_report (report).other_data,
       files_text ("%s/%s", pools_of_volume (conf), volumes.list[i].name));
   }
-  json_auto_t *list = volumes_json (&asked, -1);
+  CLEANUP_ROWS struct volume_rows rows = rows_ask (&asked, -1);
+  json_auto_t *list = rows_json (&rows);
 
   list_foreach (entry, list) {
     const struct volume_conf *conf = chosen[entry_i].conf;
@@ -156,7 +157,7 @@ add_copies (const struct cluster *cluster, json_t *report, const json_t *last)
   }
   if (asked.count == json_object_size (copies))
     json_object_set_new (report, "load",
-                         guest_load_measure (cluster->pair, &volumes, list));
+                         guest_load_measure (cluster->pair, &volumes, &rows));
   return list != NULL;
 }
 

@@ -289,7 +289,8 @@ verify_skip_reason (const struct target *target, const json_t *node)
       node_state_of (node).state == STATE_BACKUP)
     return "this node is not primary";
   if (is_given (target->line, OPTION_SCHEDULED) &&
-      is_recent (host_check_compared_s (target->volume, node)))
+      is_recent (
+        host_check_compared_s (target->volume, node_details_comparison (node))))
     return "it was compared or created in the last 14 days";
   return NULL;
 }

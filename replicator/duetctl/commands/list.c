@@ -23,69 +23,62 @@ static const char exposure_warning[] =
 
 /* The column has only the kind of a lesser problem.  Its text follows below. */
 static const char *
-problem_text (const json_t *volume)
+problem_text (const struct volume_row *row)
 {
-  if (json_is_string (json_object_get (volume, "problem")))
-    return format_get_text (volume, "problem");
-  return format_get_text (
-    json_array_get (json_object_get (volume, "problems"), 0), "kind");
+  if (row->facts.problem != NULL)
+    return row->facts.problem;
+  return row->findings.first != NULL ? row->findings.first->kind : "-";
 }
 
-/* Returns the column HOSTS.  Only a cluster has it. */
 static const char *
-hosts_text (const json_t *volume, char text[PATH_MAX])
+or_dash (const char *text)
 {
-  const json_t *hosts = json_object_get (volume, "placement");
-  const char *second = json_string_value (json_array_get (hosts, 1));
-
-  return hosts == NULL
-    ? ""
-    : files_format (text, "%s,%s",
-                    json_string_value (json_array_get (hosts, 0)),
-                    second != NULL ? second : "-");
-}
-
-/* Returns the column SERVED BY.  A report from another host has its age. */
-static const char *
-server_text (const json_t *volume, char text[PATH_MAX])
-{
-  const char *server = format_get_text (volume, "served_by");
-
-  return string_at (volume, "served_by") != NULL &&
-      has_key (volume, "report_age_s")
-    ? files_format (text, "%s (%" PRIu64 " s ago)", server,
-                    number_at (volume, "report_age_s"))
-    : server;
-}
-
-/* In a cluster, a node's role says little, and most volumes have none here. */
-static const char *
-state_text (const json_t *volume, size_t i, const struct overview *overview)
-{
-  return overview->world.is_cluster ? overview->verdict.states[i].name
-                                    : format_get_text (volume, "state");
+  return text != NULL ? text : "-";
 }
 
 static void
-show_volumes (json_t *list, const struct overview *overview)
+add_size (GPtrArray *cells, int64_t bytes)
 {
-  char holder[HOLDER_TEXT], hosts[PATH_MAX], server[PATH_MAX];
+  table_add (cells, "%s", bytes >= 0 ? SIZE_OF ((uint64_t) bytes) : "-");
+}
+
+static void
+add_volume (GPtrArray *table, const struct volume_row *row, const char *state)
+{
+  GPtrArray *cells = table_new_row (table);
+  char holder[HOLDER_TEXT];
+
+  table_add (cells, "%s", row->name);
+  table_add (cells, "%s", or_dash (state));
+  add_size (cells, row->facts.size_bytes);
+  add_size (cells, row->facts.used_bytes);
+  if (row->hosts[0] != NULL) {
+    table_set_head (table, 4, "HOSTS");
+    table_add (cells, "%s,%s", row->hosts[0], or_dash (row->hosts[1]));
+  }
+  else
+    table_add (cells, "%s", "");
+  if (row->facts.served_by != NULL && row->is_reported)
+    table_add (cells, "%s (%" PRIu64 " s ago)", row->facts.served_by,
+               row->report_age_s);
+  else
+    table_add (cells, "%s", or_dash (row->facts.served_by));
+  table_add (cells, "%s", format_holder (row->facts.holder, holder));
+  table_add (cells, "%s", problem_text (row));
+}
+
+/* In a cluster, a node's role says little, and most volumes have none here. */
+static void
+show_volumes (const struct overview *overview)
+{
+  const struct volume_rows *rows = &overview->sources.volumes;
   g_autoptr (GPtrArray)
     table = table_new ("VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
 
-  list_foreach (volume, list) {
-    if (has_key (volume, "placement"))
-      table_set_head (table, 4, "HOSTS");
-    table_add_row (table,
-                   WORDS (format_get_text (volume, "volume"),
-                          state_text (volume, volume_i, overview),
-                          SIZE_IF_KNOWN (volume, "size_bytes"),
-                          SIZE_IF_KNOWN (volume, "used_bytes"),
-                          hosts_text (volume, hosts),
-                          server_text (volume, server),
-                          format_holder (node_details_holder (volume), holder),
-                          problem_text (volume)));
-  }
+  for (size_t i = 0; i < rows->count; i++)
+    add_volume (table, &rows->list[i],
+                overview->world.is_cluster ? overview->verdict.states[i].name
+                                           : rows->list[i].state);
   table_print (stdout, table, "llrrllll", 0);
 }
 
@@ -95,24 +88,28 @@ is_exposed (const struct volume *volume)
   return volume->conf != NULL && exposure_of_conf (volume->conf);
 }
 
-/* Does the column PROBLEM of VOLUME have this TEXT? */
+/* Does the column PROBLEM of ROW have this TEXT? */
 static bool
-is_in_row (const json_t *volume, const char *text)
+is_in_row (const struct volume_row *row, const char *text)
 {
-  const char *own = listed_volume (volume).problem;
+  return g_strcmp0 (row->facts.problem, text) == 0;
+}
 
-  return own != NULL && strcmp (own, text) == 0;
+static bool
+has_subject (const struct volume_row *row, const char *subject)
+{
+  findings_foreach (one, &row->findings)
+    if (subject[0] != '\0' && strcmp (one->subject, subject) == 0)
+      return true;
+  return strcmp (row->name, subject) == 0;
 }
 
 /* Is FINDING, one of the host's, in the row of the volume that has it? */
 static bool
-is_in_table (const json_t *list, const struct finding *finding)
+is_in_table (const struct volume_rows *rows, const struct finding *finding)
 {
-  list_foreach (volume, list)
-    if (is_in_row (volume, finding->text) &&
-        (strcmp (listed_volume (volume).name, finding->subject) == 0 ||
-         list_find (listed_volume (volume).problems, "subject",
-                    finding->subject) != NULL))
+  rows_foreach (row, rows)
+    if (is_in_row (row, finding->text) && has_subject (row, finding->subject))
       return true;
   return false;
 }
@@ -183,11 +180,15 @@ list_hosts (const char *peer_via, bool json)
 /* ------------------------------------------------------------------ volumes */
 
 /* Each object also gets the disk space of both hosts, so that it is
- * self-contained.  LIST is in the order of VOLUMES.
+ * self-contained.
  */
 static void
-show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
+show_json (const struct volume_rows *rows, const struct volumes *volumes,
+           const char *peer_via)
 {
+  json_auto_t *list = rows_json (rows);
+
+  report_add_spares (list);
   /* pair.conf is optional. */
   json_auto_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
                                              : json_array ();
@@ -195,9 +196,9 @@ show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
   list_foreach (volume, list) {
     json_t *warnings = child_at (volume, "warnings", json_array ());
 
-    list_foreach (problem, json_object_get (volume, "problems"))
-      if (!is_in_row (volume, text_at (problem, "text")))
-        json_array_append (warnings, json_object_get (problem, "text"));
+    findings_foreach (one, &rows->list[volume_i].findings)
+      if (!is_in_row (&rows->list[volume_i], one->text))
+        json_array_append_new (warnings, text_json (one->text));
     if (is_exposed (&volumes->list[volume_i]))
       json_array_append_new (warnings, json_string (exposure_warning));
     json_object_set (volume, "hosts", hosts);
@@ -240,7 +241,7 @@ show_warnings (const struct overview *overview)
          !is_of_this_host (overview, problem)))
       findings_add (&all, problem->finding, "");
   findings_foreach (one, &all)
-    if (!is_in_table (overview->sources.volumes, one))
+    if (!is_in_table (&overview->sources.volumes, one))
       printf ("warning: %s: %s\n", one->subject, one->text);
 }
 
@@ -273,22 +274,19 @@ list_with (const char *peer_via, bool json, bool asks_peer)
   if (conf_is_cluster (sources->pair))
     sources->view = world_file_load (WORLD_CLUSTER);
   host_check (sources, &settings, &volumes, NULL);
-  json_t *list = sources->volumes;
-
   if (!json && judges (sources->pair, asks_peer))
     all_hosts_judge (&overview, &volumes);
   else
-    cluster_view_complete (list, &volumes, sources->view, NULL);
+    cluster_view_complete (&sources->volumes, &volumes, sources->view, NULL);
   if (json) {
-    report_add_spares (list);
-    show_json (list, &volumes, peer_via);
+    show_json (&sources->volumes, &volumes, peer_via);
     return EXIT_OK;
   }
   if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
   else
-    show_volumes (list, &overview);
-  resyncs_show (list);
+    show_volumes (&overview);
+  resyncs_show (&sources->volumes);
   mirror_show_ages ();
   report_show_spares ();
   maintenance_show ();

@@ -92,7 +92,8 @@ int
 run_verify_hosts (const struct command_line *line)
 {
   char error[CONF_ERROR];
-  json_auto_t *volumes = cluster_view_list (-1, error);
+  CLEANUP_ROWS struct volume_rows rows = cluster_view_list (-1, error);
+  json_auto_t *volumes = rows_json (&rows);
   json_auto_t *equal = json_array (), *different = json_array ();
   json_auto_t *failed = json_array ();
   struct tally tally = { equal, different, failed, .began_ms = clock_ms () };

@@ -13,37 +13,35 @@
  * cause.
  */
 static void
-add_stall (json_t *entry, const struct findings *stall)
+add_stall (struct volume_row *row, const struct findings *stall)
 {
-  findings_json_add_to_entry (entry, stall);
-  json_object_set_new (entry, "healthy", json_false ());
-  if (listed_volume (entry).problem == NULL)
-    json_object_set_new (entry, "problem", json_string (stall->first->kind));
+  rows_add_problem (row, stall);
+  if (row->facts.problem == NULL)
+    row->facts.problem = rows_keep (row, stall->first->kind);
 }
 
 void
-proxy_stalls_add (json_t *list)
+proxy_stalls_add (struct volume_rows *rows)
 {
-  size_t count = json_array_size (list);
+  size_t count = rows->count;
   CLEANUP_FREE struct proxy_query *stalls = proxy_ask_new (count);
   CLEANUP_FREE struct proxy_query *unstored = proxy_ask_new (count);
 
-  list_foreach (entry, list)
-    stalls[entry_i].volume = unstored[entry_i].volume = listed_volume (entry)
-                                                          .name;
+  for (size_t i = 0; i < count; i++)
+    stalls[i].volume = unstored[i].volume = rows->list[i].name;
   proxy_ask_all (stalls, count, EXPORTNAME_STALLS);
   proxy_ask_unstored (unstored, count);
-  list_foreach (entry, list) {
-    const char *volume = listed_volume (entry).name;
+  for (size_t i = 0; i < count; i++) {
+    const char *volume = rows->list[i].name;
     CLEANUP_FINDINGS struct findings stall = { NULL };
 
-    if (unstored[entry_i].why[0] != '\0')
-      findings_note (&stall, FINDING_PROXY_UNSTORED, unstored[entry_i].why);
-    else if (stalls[entry_i].is_asked && !stalls[entry_i].has_answered)
+    if (unstored[i].why[0] != '\0')
+      findings_note (&stall, FINDING_PROXY_UNSTORED, unstored[i].why);
+    else if (stalls[i].is_asked && !stalls[i].has_answered)
       findings_note (&stall, FINDING_PROXY_HANGS, volume);
-    else if (stalls[entry_i].why[0] != '\0')
-      findings_note (&stall, FINDING_PROXY_STALLS, stalls[entry_i].why);
+    else if (stalls[i].why[0] != '\0')
+      findings_note (&stall, FINDING_PROXY_STALLS, stalls[i].why);
     if (stall.first != NULL)
-      add_stall (entry, &stall);
+      add_stall (&rows->list[i], &stall);
   }
 }

@@ -5,12 +5,12 @@
 #ifndef DUET_DUETCTL_PROXY_STALLS_H
 #define DUET_DUETCTL_PROXY_STALLS_H
 
-#include <jansson.h>
+#include "health/rows.h"
 
-/* LIST comes from volumes_json.  If the proxy of a volume reports a stall or
- * writes that are not stored, or does not answer, the volume gets that problem
- * and is not healthy.  Only proxies with clients or a write ring are asked.
+/* If the proxy of a volume reports a stall or writes that are not stored, or
+ * does not answer, its row gets that problem and is not healthy.  Only proxies
+ * with clients or a write ring are asked.
  */
-void proxy_stalls_add (json_t *list);
+void proxy_stalls_add (struct volume_rows *rows);
 
 #endif /* DUET_DUETCTL_PROXY_STALLS_H */

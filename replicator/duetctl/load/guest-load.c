@@ -1,31 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * guest-load.c: see guest-load.h.  The totals of the last call are in a file.
+ * guest-load.c: reads the totals of this host's guests, and computes their
+ * rates.  json.c keeps the totals between two calls.
  */
-#include "guest-load.h"
+#include "load.h"
 
-#include "base/clock.h"
-#include "duetctl/host/files.h"
-#include "health/proxy-ask.h"
+enum { BUSY_BYTES = 16 << 10 }; /* in a second */
 
-#define TOTALS_FILE "/run/duet-load.json"
-
-enum {
-  INTERVAL_MIN_MS = 3000,
-  BUSY_BYTES = 16 << 10, /* in a second; slower volumes are not listed */
-};
-
-static const char *const totals[] = { "read_bytes", "write_bytes" };
-static const char *const rates[] = { "read_bytes_per_second",
-                                     "write_bytes_per_second" };
-
-/* Does the node of ENTRY have clients that no proxy of PAIR counts? */
+/* Does the node of ROW have clients that no proxy of PAIR counts? */
 static bool
-has_other_clients (const struct volume_conf *pair, const json_t *entry)
+has_other_clients (const struct volume_conf *pair, const struct volume_row *row)
 {
-  const char *holder = text_at (json_object_get (entry, "holder"), "host");
+  const char *holder = row->status.details.holder;
 
-  if (number_at (entry, "direct_connections") > 0)
+  if (row->hosts[0] != NULL && row->status.state.direct_connections > 0)
     return true;
   for (int i = 0; i < pair->node_count; i++)
     if (names_is_host (holder, pair->nodes[i].name))
@@ -33,83 +21,66 @@ has_other_clients (const struct volume_conf *pair, const json_t *entry)
   return holder[0] != '\0';
 }
 
-static json_t *
-pick_totals (const json_t *from, const char *source)
+static const struct load_guest *
+find_guest (const GArray *guests, const char *volume)
 {
-  return json_pack ("{s:s, s:o, s:o}", "source", source, totals[0],
-                    number_json (number_at (from, totals[0])), totals[1],
-                    number_json (number_at (from, totals[1])));
+  load_foreach (load_guest, guest, guests)
+    if (guest->volume == volume)
+      return guest;
+  return NULL;
 }
 
-/* Returns the totals by volume. */
-static json_t *
-read_totals (const struct volume_conf *pair, const struct volumes *volumes,
-             const json_t *list)
+GArray *
+load_read_guests (const struct volume_conf *pair, const struct volumes *volumes,
+                  const struct volume_rows *rows)
 {
   CLEANUP_FREE struct proxy_query *queries = proxy_ask_new (volumes->count);
-  json_t *all = json_object ();
+  GArray *guests = load_new_list (load_guest);
 
   for (size_t i = 0; i < volumes->count; i++)
     queries[i].volume = volumes->list[i].name;
   proxy_ask_all (queries, volumes->count, EXPORTNAME_LOAD);
-  list_foreach (entry, list)
-    if (has_other_clients (pair, entry))
-      json_object_set_new (all, text_at (entry, "volume"),
-                           pick_totals (entry, "node"));
+  rows_foreach (row, rows) {
+    struct load_guest guest = { .volume = g_intern_string (row->name),
+                                .is_of_node = true,
+                                .read_bytes = row->status.read_bytes,
+                                .write_bytes = row->status.write_bytes };
+
+    if (has_other_clients (pair, row))
+      g_array_append_val (guests, guest);
+  }
   for (size_t i = 0; i < volumes->count; i++) {
     struct proxy_load own = proxy_ask_parse_load (&queries[i]);
+    struct load_guest guest = {
+      .volume = g_intern_string (queries[i].volume),
+      .read_bytes = own.requests[PROXY_READ].bytes,
+      .write_bytes = own.requests[PROXY_WRITE].bytes
+    };
 
-    if (!has_key (all, queries[i].volume) && own.is_known)
-      json_object_set_new (
-        all, queries[i].volume,
-        json_pack ("{s:s, s:o, s:o}", "source", "proxy", totals[0],
-                   number_json (own.requests[PROXY_READ].bytes), totals[1],
-                   number_json (own.requests[PROXY_WRITE].bytes)));
+    if (own.is_known && find_guest (guests, guest.volume) == NULL)
+      g_array_append_val (guests, guest);
   }
-  return all;
+  return guests;
 }
 
 /* A total falls if its process restarts. */
-static void
-add_volume (json_t *load, const char *name, const json_t *now,
-            const json_t *before, uint64_t passed_ms)
+static uint64_t
+rate_of (uint64_t before, uint64_t now, uint64_t passed_ms)
 {
-  json_auto_t *own = json_object ();
-
-  if (!text_is (before, "source", text_at (now, "source")))
-    return;
-  for (size_t i = 0; i < 2; i++) {
-    uint64_t bytes = number_at (now, totals[i]);
-    uint64_t old = number_at (before, totals[i]);
-    uint64_t rate = bytes > old ? (bytes - old) * 1000 / passed_ms : 0;
-
-    set_number (own, rates[i], rate);
-    set_number (load, rates[i], number_at (load, rates[i]) + rate);
-  }
-  if (number_at (own, rates[0]) + number_at (own, rates[1]) >= BUSY_BYTES)
-    json_object_set (json_object_get (load, "volumes"), name, own);
+  return now > before ? (now - before) * 1000 / passed_ms : 0;
 }
 
-json_t *
-guest_load_measure (const struct volume_conf *pair,
-                    const struct volumes *volumes, const json_t *list)
+void
+load_add_guest_rates (GArray *guests, const GArray *before, uint64_t passed_ms)
 {
-  json_auto_t *last = files_load (TOTALS_FILE);
-  uint64_t now_ms = clock_ms ();
-  uint64_t passed_ms = now_ms - number_at (last, "clock_ms");
+  load_foreach (load_guest, guest, guests) {
+    const struct load_guest *old = find_guest (before, guest->volume);
 
-  if (last != NULL && passed_ms < INTERVAL_MIN_MS)
-    return json_incref (json_object_get (last, "load"));
-  json_t *load = json_pack ("{s:i, s:i, s:{}}", rates[0], 0, rates[1], 0,
-                            "volumes");
-  json_auto_t *next = json_pack ("{s:o, s:O, s:o}", "clock_ms",
-                                 number_json (now_ms), "load", load, "totals",
-                                 read_totals (pair, volumes, list));
-
-  object_foreach (name, now, json_object_get (next, "totals"))
-    add_volume (load, name, now,
-                json_object_get (json_object_get (last, "totals"), name),
-                passed_ms);
-  files_save (TOTALS_FILE, next);
-  return load;
+    if (old == NULL || old->is_of_node != guest->is_of_node)
+      continue;
+    guest->read_rate = rate_of (old->read_bytes, guest->read_bytes, passed_ms);
+    guest->write_rate = rate_of (old->write_bytes, guest->write_bytes,
+                                 passed_ms);
+    guest->is_busy = guest->read_rate + guest->write_rate >= BUSY_BYTES;
+  }
 }

@@ -5,10 +5,10 @@
 #ifndef DUET_DUETCTL_GUEST_LOAD_H
 #define DUET_DUETCTL_GUEST_LOAD_H
 
-#include "conf/volumes.h"
+#include "health/rows.h"
 
-/* Asks the proxies of the VOLUMES, because a node does not see all reads.  LIST
- * is from volumes_json, with all nodes of this host.  Their clients count too,
+/* Asks the proxies of the VOLUMES, because a node does not see all reads.  ROWS
+ * has all nodes of this host.  Their clients count too,
  * if these are on no host of PAIR, or have no proxy.
  *
  * Returns a new object for the time since an earlier call.  It has
@@ -16,6 +16,7 @@
  * keys for each of the busiest volumes, by name.
  */
 json_t *guest_load_measure (const struct volume_conf *pair,
-                            const struct volumes *volumes, const json_t *list);
+                            const struct volumes *volumes,
+                            const struct volume_rows *rows);
 
 #endif /* DUET_DUETCTL_GUEST_LOAD_H */

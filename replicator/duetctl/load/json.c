@@ -8,8 +8,14 @@
  *
  * A rate of 0 is left out.  The sample's "arriving" has the rate of each pool.
  */
+#include "base/clock.h"
+#include "guest-load.h"
 #include "health/world-file.h"
 #include "load.h"
+
+#define TOTALS_FILE "/run/duet-load.json" /* of the guests */
+
+enum { GUESTS_MIN_MS = 3000 };
 
 static const char *const figure_keys[LOAD_FIGURES] = {
   "read",
@@ -250,4 +256,79 @@ load_show_json (const struct load *load)
   for (size_t i = 0; i < load->missing_count; i++)
     json_array_append_new (missing, text_json (load->missing_hosts[i]));
   terminal_show_json (json);
+}
+
+/* ------------------------------------------------------------------- guests */
+
+static GArray *
+parse_guests (json_t *totals)
+{
+  GArray *guests = load_new_list (load_guest);
+
+  object_foreach (name, one, totals) {
+    struct load_guest guest = { .volume = g_intern_string (name),
+                                .is_of_node = text_is (one, "source", "node"),
+                                .read_bytes = number_at (one, "read_bytes"),
+                                .write_bytes = number_at (one, "write_bytes") };
+
+    g_array_append_val (guests, guest);
+  }
+  return guests;
+}
+
+static json_t *
+describe_guest_rates (uint64_t read_rate, uint64_t write_rate)
+{
+  return json_pack ("{s:o, s:o}", "read_bytes_per_second",
+                    number_json (read_rate), "write_bytes_per_second",
+                    number_json (write_rate));
+}
+
+/* Returns the content of TOTALS_FILE. */
+static json_t *
+describe_guests (const GArray *guests, uint64_t now_ms)
+{
+  json_t *totals = json_object (), *busy = json_object ();
+  uint64_t read_rate = 0, write_rate = 0;
+
+  load_foreach (load_guest, guest, guests) {
+    json_object_set_new (
+      totals, guest->volume,
+      json_pack ("{s:s, s:o, s:o}", "source",
+                 guest->is_of_node ? "node" : "proxy", "read_bytes",
+                 number_json (guest->read_bytes), "write_bytes",
+                 number_json (guest->write_bytes)));
+    if (guest->is_busy)
+      json_object_set_new (
+        busy, guest->volume,
+        describe_guest_rates (guest->read_rate, guest->write_rate));
+    read_rate += guest->read_rate;
+    write_rate += guest->write_rate;
+  }
+  json_t *load = describe_guest_rates (read_rate, write_rate);
+
+  json_object_set_new (load, "volumes", busy);
+  return json_pack ("{s:o, s:o, s:o}", "clock_ms", number_json (now_ms), "load",
+                    load, "totals", totals);
+}
+
+json_t *
+guest_load_measure (const struct volume_conf *pair,
+                    const struct volumes *volumes,
+                    const struct volume_rows *rows)
+{
+  json_auto_t *last = files_load (TOTALS_FILE);
+  uint64_t now_ms = clock_ms ();
+  uint64_t passed_ms = now_ms - number_at (last, "clock_ms");
+
+  if (last != NULL && passed_ms < GUESTS_MIN_MS)
+    return json_incref (json_object_get (last, "load"));
+  g_autoptr (GArray) before = parse_guests (json_object_get (last, "totals"));
+  g_autoptr (GArray) guests = load_read_guests (pair, volumes, rows);
+
+  load_add_guest_rates (guests, before, passed_ms);
+  json_auto_t *next = describe_guests (guests, now_ms);
+
+  files_save (TOTALS_FILE, next);
+  return json_incref (json_object_get (next, "load"));
 }

@@ -2,11 +2,12 @@
 /*
  * load.h: the load of all volumes, for "duetctl top".
  *
- *   sample.c   measures this host
- *   hosts.c    gets a sample from each host
- *   combine.c  turns the samples into figures for volumes, pools and links
- *   show.c     prints these figures
- *   json.c     parses and renders samples and figures
+ *   sample.c      measures this host
+ *   hosts.c       gets a sample from each host
+ *   combine.c     makes figures for volumes, pools and links of the samples
+ *   show.c        prints these figures
+ *   guest-load.c  measures the guests of this host, for the page
+ *   json.c        parses and renders samples and figures
  *
  * All texts in these structs are interned with GLib, or belong to pair.conf.
  */
@@ -18,7 +19,7 @@
 #include "duetctl/decide/slow.h"
 #include "duetctl/host/files.h"
 #include "health/proxy-ask.h"
-#include "net/control-query.h"
+#include "health/rows.h"
 
 enum { LOAD_INTERVAL_MS = 2000, LOAD_FIGURES = 15 };
 
@@ -161,6 +162,22 @@ void load_free (struct load *load);
 
 /* Prints at most LINES lines of COLUMNS characters; 0: there is no limit. */
 void load_show (const struct load *load, size_t lines, size_t columns);
+
+/* ------------------------------------------------------------------- guests */
+
+struct load_guest {
+  const char *volume;
+  bool is_of_node; /* the totals are those of the node, and not of the proxy */
+  uint64_t read_bytes, write_bytes, read_rate, write_rate;
+  bool is_busy;
+};
+
+/* Returns a new list without rates.  For the arguments, see guest-load.h. */
+GArray *load_read_guests (const struct volume_conf *pair,
+                          const struct volumes *volumes,
+                          const struct volume_rows *rows);
+void load_add_guest_rates (GArray *guests, const GArray *before,
+                           uint64_t passed_ms);
 
 /* ------------------------------------------------------------------- json.c */
 

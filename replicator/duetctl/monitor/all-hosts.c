@@ -46,7 +46,7 @@ all_hosts_judge (struct overview *overview, const struct volumes *volumes)
   struct world_sources *sources = &overview->sources;
 
   all_hosts_test (sources);
-  cluster_view_complete (sources->volumes, volumes, sources->view,
+  cluster_view_complete (&sources->volumes, volumes, sources->view,
                          &sources->silent);
   if (!conf_is_cluster (sources->pair))
     pair_view_ask (sources);

@@ -28,8 +28,8 @@ struct search {
   const struct settings *settings;
   const struct findings *previous; /* of the previous run, or NULL */
   struct findings *findings;
-  /* For each volume: did a command run on it before its node was asked? */
-  const json_t *was_locked;
+  /* The names of the volumes on which a command ran before the nodes were asked. */
+  GHashTable *was_locked;
 };
 
 /* ------------------------------------------------------ the monthly verify */
@@ -48,11 +48,11 @@ modified_s (const char *path)
   files_text (MONITOR_FOLDER "/%s.unverified", (volume)->name)
 
 uint64_t
-host_check_compared_s (const struct volume *volume, const json_t *status)
+host_check_compared_s (const struct volume *volume,
+                       struct node_comparison comparison)
 {
-  uint64_t compared_s = node_details_comparison (status).time_s;
-
-  return compared_s != 0 ? compared_s : modified_s (volume->conf->path);
+  return comparison.time_s != 0 ? comparison.time_s
+                                : modified_s (volume->conf->path);
 }
 
 static void
@@ -90,11 +90,11 @@ host_check_record_one_copy (const struct volume *volume)
 
 static void
 check_verify (struct findings *findings, const struct volume *volume,
-              const json_t *entry)
+              const struct node_status *status)
 {
-  if (node_state_of (entry).is_in_charge &&
+  if (status->state.is_in_charge &&
       modified_s (failure_path (volume)) >
-        host_check_compared_s (volume, entry))
+        host_check_compared_s (volume, status->comparison))
     findings_note (findings, FINDING_UNVERIFIED, volume->name);
 }
 
@@ -161,7 +161,9 @@ check_mounted (struct search *search, const struct volume_conf *conf,
   return false;
 }
 
-/* Names the disk of VOLUME: its pool, or else the place of its own file. */
+/* Names the disk of VOLUME: its pool, or else the place of its own file.
+ * The name is interned.
+ */
 static const char *
 name_disk (const struct volume *volume)
 {
@@ -170,38 +172,39 @@ name_disk (const struct volume *volume)
   int me = conf_this_node (conf, host);
 
   if (conf_find (conf, "file") == NULL)
-    return files_text ("pool %s on %s", pools_of_volume (conf),
-                       me != -1 ? conf->nodes[me].name : host);
+    return g_intern_string (
+      files_text ("pool %s on %s", pools_of_volume (conf),
+                  me != -1 ? conf->nodes[me].name : host));
   char *file = files_text ("%s", conf_value (conf, "file"));
 
-  return strncmp (file, "/dev/", 5) == 0 ? file : dirname (file);
+  return g_intern_string (strncmp (file, "/dev/", 5) == 0 ? file
+                                                          : dirname (file));
 }
 
-/* Adds up the checksum errors of each disk.  LIST is from volumes_json. */
+/* Adds up the checksum errors of each disk. */
 static void
 check_checksums (struct findings *findings, const struct volumes *volumes,
-                 const json_t *list)
+                 const struct volume_row *rows)
 {
-  json_auto_t *disks = json_object ();
+  g_autofree const char **disks = g_new0 (const char *, volumes->count);
 
-  list_foreach (entry, list) {
-    const struct volume *volume = &volumes->list[entry_i];
-    uint64_t errors = node_details_checksums (entry).errors;
-
-    if (errors > 0 && volume->conf != NULL)
-      set_number (child_at (disks, name_disk (volume), json_object ()),
-                  volume->name, errors);
-  }
-  object_foreach (disk, counts, disks) {
+  for (size_t i = 0; i < volumes->count; i++)
+    if (rows[i].status.checksums.errors > 0)
+      disks[i] = name_disk (&volumes->list[i]);
+  for (size_t i = 0; i < volumes->count; i++) {
+    const char *disk = disks[i];
     CLEANUP_FREE char *names = NULL;
     uint64_t errors = 0;
 
-    object_foreach (name, count, counts) {
-      errors += number_at (counts, name);
-      format_append (&names, "%s%s", names != NULL ? ", " : "", name);
-    }
-    findings_note (findings, FINDING_WRONG_DATA, disk, FINDINGS_NUMBER (errors),
-                   names);
+    for (size_t j = i; disk != NULL && j < volumes->count; j++)
+      if (disks[j] == disk) {
+        errors += rows[j].status.checksums.errors;
+        format_append (&names, "%s%s", names != NULL ? ", " : "", rows[j].name);
+        disks[j] = NULL;
+      }
+    if (disk != NULL)
+      findings_note (findings, FINDING_WRONG_DATA, disk,
+                     FINDINGS_NUMBER (errors), names);
   }
 }
 
@@ -218,18 +221,6 @@ host_check_is_disabled (const struct volume *volume)
   return stopped && run_limited (words, RUN_SILENT, SYSTEMCTL_MS) == 1;
 }
 
-/* Returns an object that maps the names of VOLUMES to task_is_locked. */
-static json_t *
-find_locked (const struct volumes *volumes)
-{
-  json_t *locked = json_object ();
-
-  for (size_t i = 0; i < volumes->count; i++)
-    json_object_set_new (locked, volumes->list[i].name,
-                         json_boolean (task_is_locked (volumes->list[i].name)));
-  return locked;
-}
-
 /* Does the administrator expect the FINDINGS of VOLUME?  The mail ignores
  * running commands: it has its own delay, and must report one that hangs.
  */
@@ -242,7 +233,7 @@ is_expected (const struct search *search, const struct volume *volume,
   if (!is_down && findings_find (findings, PROBLEM_DEGRADED, NULL) == NULL)
     return false;
   if (search->previous == NULL &&
-      (is_true (search->was_locked, volume->name) ||
+      (g_hash_table_contains (search->was_locked, volume->name) ||
        task_is_locked (volume->name)))
     return true;
   return is_down && host_check_is_disabled (volume);
@@ -262,19 +253,18 @@ check_key_files (struct search *search, const struct volume_conf *conf)
   }
 }
 
-/* Returns the findings that count for the volume of ENTRY. */
+/* Returns the findings that count for the volume of ROW. */
 static struct findings
-judge_entry (const struct search *search, const struct volume *volume,
-             const json_t *entry, bool *is_wanted)
+judge_row (const struct search *search, const struct volume *volume,
+           const struct volume_row *row, bool *is_wanted)
 {
-  CLEANUP_FINDINGS struct findings all = findings_json_parse (
-    listed_volume (entry).problems);
-  const struct finding *stall = findings_find (&all, PROBLEM_STALLED, NULL);
-  const struct finding *unstored = findings_find (&all, PROBLEM_UNSTORED, NULL);
-  const char *why = listed_volume (entry).problem;
+  const struct findings *all = &row->findings;
+  const struct finding *stall = findings_find (all, PROBLEM_STALLED, NULL);
+  const struct finding *unstored = findings_find (all, PROBLEM_UNSTORED, NULL);
+  const char *why = row->facts.problem;
   struct findings findings = { NULL };
 
-  if ((*is_wanted = is_expected (search, volume, &all))) {
+  if ((*is_wanted = is_expected (search, volume, all))) {
     /* The clients of this host may still use the other host's node. */
     if (stall != NULL)
       findings_add (&findings, stall, "");
@@ -282,24 +272,24 @@ judge_entry (const struct search *search, const struct volume *volume,
       findings_add (&findings, unstored, "");
     return findings;
   }
-  findings_add_all (&findings, &all, "");
+  findings_add_all (&findings, all, "");
   /* A state that should be brief causes a mail if it lasts. */
-  if (search->previous != NULL && all.first == NULL && why != NULL)
+  if (search->previous != NULL && all->first == NULL && why != NULL)
     findings_note (&findings, FINDING_DEGRADED, why);
-  check_verify (&findings, volume, entry);
+  check_verify (&findings, volume, &row->status);
   return findings;
 }
 
-/* ENTRY is the volume's object in the result of volumes_json. */
 static void
-check_volume (struct search *search, const struct volume *volume, json_t *entry)
+check_volume (struct search *search, const struct volume *volume,
+              struct volume_row *row)
 {
   bool is_wanted;
-  CLEANUP_FINDINGS struct findings own = judge_entry (search, volume, entry,
-                                                      &is_wanted);
+  struct findings own = judge_row (search, volume, row, &is_wanted);
   char host[CONF_HOST];
 
-  json_object_set_new (entry, "problems", findings_json (&own));
+  findings_free (&row->findings);
+  row->findings = own;
   findings_add_all (search->findings, &own, volume->name);
   if (is_wanted || volume->conf == NULL ||
       conf_this_node (volume->conf, host) == -1)
@@ -356,10 +346,11 @@ check_record (struct search *search)
 static void
 check_units (struct search *search)
 {
-  json_auto_t *links = files_glob (NODES_UNIT_LINK ("*"));
+  CLEANUP_GLOB glob_t links = { 0 };
 
-  list_foreach (link, links) {
-    char *name = files_text ("%s", strchr (json_string_value (link), '@') + 1);
+  glob (NODES_UNIT_LINK ("*"), 0, NULL, &links);
+  for (size_t i = 0; i < links.gl_pathc; i++) {
+    char *name = files_text ("%s", strchr (links.gl_pathv[i], '@') + 1);
 
     *strrchr (name, '.') = '\0';
     if (!is_volume (name) && !task_is_locked (name))
@@ -372,21 +363,22 @@ void
 host_check (struct world_sources *sources, const struct settings *settings,
             const struct volumes *volumes, const struct findings *previous)
 {
-  json_auto_t *mirrors = mirrors_list (), *locked = find_locked (volumes);
+  json_auto_t *mirrors = mirrors_list ();
+  g_autoptr (GHashTable) locked = g_hash_table_new (g_str_hash, g_str_equal);
   struct search search = { settings, previous, &sources->findings, locked };
 
-  sources->volumes = volumes_json (volumes, -1);
-  if (sources->volumes == NULL)
-    abort ();
-  proxy_stalls_add (sources->volumes);
+  for (size_t i = 0; i < volumes->count; i++)
+    if (task_is_locked (volumes->list[i].name))
+      g_hash_table_add (locked, volumes->list[i].name);
+  sources->volumes = rows_ask (volumes, -1);
+  proxy_stalls_add (&sources->volumes);
   thin_status_renew ();
   if (settings->error[0] != '\0')
     findings_note (search.findings, FINDING_BAD_SETTINGS, "monitor.rc",
                    settings->error);
   for (size_t i = 0; i < volumes->count; i++)
-    check_volume (&search, &volumes->list[i],
-                  json_array_get (sources->volumes, i));
-  check_checksums (search.findings, volumes, sources->volumes);
+    check_volume (&search, &volumes->list[i], &sources->volumes.list[i]);
+  check_checksums (search.findings, volumes, sources->volumes.list);
   check_tasks (&search);
   check_record (&search);
   open_logins_add (search.findings);

@@ -45,11 +45,11 @@ void host_check (struct world_sources *sources, const struct settings *settings,
                  const struct findings *previous);
 /* Is the node of VOLUME stopped, and its unit disabled? */
 bool host_check_is_disabled (const struct volume *volume);
-/* Returns the Unix time at which the node with STATUS has compared the copies.
- * If it never has, returns the time at which VOLUME.conf was written.
+/* Returns the Unix time of the last COMPARISON of the copies of VOLUME.  If there
+ * was none, returns the time at which VOLUME.conf was written.
  */
 uint64_t host_check_compared_s (const struct volume *volume,
-                                const json_t *status);
+                                struct node_comparison comparison);
 /* Records whether the monthly verify has FAILED to compare VOLUME. */
 void host_check_record_verify (const struct volume *volume, bool failed);
 /* When the monthly verify has last read the only copy of VOLUME; 0: never. */

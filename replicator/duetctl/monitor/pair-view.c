@@ -26,10 +26,10 @@ pair_view_describe_this (const struct world_sources *sources)
     json_object_set_new (
       pools, json_string_value (name),
       pool_measure (sources->pair, json_string_value (name), ""));
-  return json_pack ("{s:I, s:s, s:o, s:o, s:O}", "time_s",
+  return json_pack ("{s:I, s:s, s:o, s:o, s:o}", "time_s",
                     (json_int_t) time (NULL), "version", duet_version, "pools",
                     pools, "problems", findings_json (&sources->findings),
-                    "volumes", sources->volumes);
+                    "volumes", rows_json (&sources->volumes));
 }
 
 static bool
@@ -85,15 +85,14 @@ build_view (const struct volume_conf *pair, const json_t *own,
  * can name the node that serves.
  */
 static void
-add_servers (json_t *volumes, const char *peer, const json_t *answer)
+add_servers (struct volume_rows *rows, const char *peer, const json_t *answer)
 {
-  list_foreach (entry, volumes)
-    if (listed_volume (entry).served_by == NULL &&
-        !listed_volume (entry).is_healthy &&
-        node_state_of (listed_find_volume (typed_report (answer).volumes,
-                                           listed_volume (entry).name))
+  rows_foreach (row, rows)
+    if (row->facts.served_by == NULL && !row->facts.is_healthy &&
+        node_state_of (
+          listed_find_volume (typed_report (answer).volumes, row->name))
           .is_ready)
-      json_object_set_new (entry, "served_by", json_string (peer));
+      row->facts.served_by = rows_keep (row, peer);
 }
 
 void
@@ -109,7 +108,7 @@ pair_view_ask (struct world_sources *sources)
     sources->answer = remote_ask_quietly (conf_value (pair, "peer-via"), peer,
                                           WORDS ("health", "--second"));
     complain_silence (false);
-    add_servers (sources->volumes, peer->name, sources->answer);
+    add_servers (&sources->volumes, peer->name, sources->answer);
   }
   json_auto_t *own = pair != NULL ? pair_view_describe_this (sources) : NULL;
 
@@ -169,7 +168,7 @@ pair_view_publish (const struct world_sources *sources,
 {
   const struct volume_conf *pair = sources->pair;
 
-  if (!has_page (pair) || sources->volumes == NULL)
+  if (!has_page (pair) || sources->volumes.list == NULL)
     return;
   json_auto_t *own = pair_view_describe_this (sources);
   json_auto_t *other = load_answer ();
@@ -177,7 +176,7 @@ pair_view_publish (const struct world_sources *sources,
     other == NULL && has_login (pair) ? pair : NULL);
 
   json_object_set_new (own, "load",
-                       guest_load_measure (pair, volumes, sources->volumes));
+                       guest_load_measure (pair, volumes, &sources->volumes));
   json_auto_t *view = build_view (pair, own, other, &silent);
 
   world_store (WORLD_PAIR, view);

@@ -3,55 +3,40 @@
  * resyncs.c: the part of "duetctl list" that shows the resync queue of this
  * host, and the time until all volumes have two copies.
  */
+#include "duetctl/host/files.h"
 #include "duetctl/output/table.h"
 #include "status.h"
-
-struct row {
-  const char *volume;
-  uint64_t position, left_bytes, rate;
-  bool waits;
-};
-
-static struct row
-row_of (const json_t *volume, const json_t *resync)
-{
-  return (struct row){
-    .volume = format_get_text (volume, "volume"),
-    .position = number_at (resync, "position"),
-    .left_bytes = number_at (resync, "total_bytes") -
-      number_at (resync, "done_bytes"),
-    .rate = number_at (resync, "bytes_per_second"),
-    .waits = is_true (resync, "waiting"),
-  };
-}
 
 static int
 compare_rows (const void *a, const void *b)
 {
-  const struct row *x = a, *y = b;
+  const struct volume_row *x = *(void *const *) a, *y = *(void *const *) b;
 
-  if (x->position != y->position)
-    return x->position < y->position ? -1 : 1;
-  return strcmp (x->volume, y->volume);
+  if (x->status.resync.position != y->status.resync.position)
+    return x->status.resync.position < y->status.resync.position ? -1 : 1;
+  return strcmp (x->name, y->name);
 }
 
-/* ARE_ALL is true if the volumes without a row need no repair. */
+/* ARE_ALL is true if the volumes that are not in QUEUE need no repair. */
 static void
-show_rows (const struct row *rows, size_t count, bool are_all)
+show_queue (const GPtrArray *queue, bool are_all)
 {
   char time[SIZE_TEXT];
   uint64_t left_bytes = 0, rate = 0;
   g_autoptr (GPtrArray) table = table_new ("RESYNC,LEFT,SPEED");
 
-  for (const struct row *row = rows; row < rows + count; row++) {
-    GPtrArray *cells = table_new_row (table);
+  for (unsigned i = 0; i < queue->len; i++) {
+    const struct volume_row *row = queue->pdata[i];
+    const struct node_resync *resync = &row->status.resync;
 
-    table_add (cells, "%s", row->volume);
-    table_add (cells, "%s", SIZE_OF (row->left_bytes));
-    table_add (cells, "%s%s", row->waits ? "waiting" : SIZE_OF (row->rate),
-               row->waits ? "" : "/s");
-    left_bytes += row->left_bytes;
-    rate += row->rate;
+    table_add_row (
+      table,
+      WORDS (row->name, SIZE_OF (resync->left_bytes),
+             resync->waits
+               ? "waiting"
+               : files_text ("%s/s", SIZE_OF (resync->bytes_per_second))));
+    left_bytes += resync->left_bytes;
+    rate += resync->bytes_per_second;
   }
   putchar ('\n');
   table_print (stdout, table, "lrl", 0);
@@ -63,31 +48,25 @@ show_rows (const struct row *rows, size_t count, bool are_all)
 }
 
 void
-resyncs_show (const json_t *list)
+resyncs_show (const struct volume_rows *rows)
 {
-  CLEANUP_FREE struct row *rows = calloc (json_array_size (list) + 1,
-                                          sizeof *rows);
-  size_t count = 0, targets = 0;
+  g_autoptr (GPtrArray) queue = g_ptr_array_new ();
+  size_t targets = 0;
   bool are_all = true;
 
-  if (rows == NULL)
-    return;
-  list_foreach (volume, list) {
-    const json_t *resync = json_object_get (volume, "resync");
-    const char *state = format_get_text (volume, "state");
-    bool healthy = is_true (volume, "healthy");
+  rows_foreach (row, rows) {
+    enum core_state state = row->status.state.state;
 
     /* A primary's resync is a reconcile: the volume already has two copies. */
-    if (json_is_object (resync) && strcmp (state, "solo") == 0)
-      rows[count++] = row_of (volume, resync);
+    if (row->status.details.has_resync && state == STATE_SOLO)
+      g_ptr_array_add (queue, row);
     else
-      are_all &= healthy && strcmp (state, "solo") != 0;
-    targets += strcmp (state, "syncing") == 0 &&
-      json_is_string (json_object_get (volume, "served_by"));
+      are_all &= row->facts.is_healthy && state != STATE_SOLO;
+    targets += state == STATE_SYNCING && row->facts.served_by != NULL;
   }
-  qsort (rows, count, sizeof *rows, compare_rows);
-  if (count > 0)
-    show_rows (rows, count, are_all);
+  g_ptr_array_sort (queue, compare_rows);
+  if (queue->len > 0)
+    show_queue (queue, are_all);
   if (targets > 0)
     printf ("Resyncs to this host: %zu.  For their queue, run duetctl list on "
             "the other host.\n",

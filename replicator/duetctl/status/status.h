@@ -6,6 +6,7 @@
 #define DUET_DUETCTL_STATUS_H
 
 #include "duetctl/output/output.h"
+#include "health/rows.h"
 
 #define SIZE_IF_KNOWN(object, key)                                         \
   (json_is_integer (json_object_get (object, key)) ? SIZE_AT (object, key) \
@@ -18,9 +19,9 @@ void status_show (FILE *out, const json_t *status);
 int status_watch (const char *path, uint64_t times);
 /* Prints the line "members" of a node's STATUS, or of a record of dump-meta. */
 void status_show_members (FILE *out, const json_t *status);
-/* Prints the resyncs in LIST, which comes from volumes_json, and the time until
- * they end.  Prints nothing if there is no resync.
+/* Prints the resyncs in ROWS, and the time until they end.  Prints nothing if
+ * there is no resync.
  */
-void resyncs_show (const json_t *list);
+void resyncs_show (const struct volume_rows *rows);
 
 #endif /* DUET_DUETCTL_STATUS_H */

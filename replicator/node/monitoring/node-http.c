@@ -387,7 +387,8 @@ static void
 say_volumes (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory";
-  json_t *list = cluster_view_list (stop, error);
+  CLEANUP_ROWS struct volume_rows rows = cluster_view_list (stop, error);
+  json_t *list = rows_json (&rows);
 
   http_json (answer, list != NULL ? list : json_pack ("{s:s}", "error", error));
 }
@@ -397,16 +398,16 @@ static void
 say_volume_metrics (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory", *text = NULL;
-  json_auto_t *list = cluster_view_list (stop, error);
-  struct metrics *m = list != NULL ? metrics_new (false) : NULL;
+  CLEANUP_ROWS struct volume_rows rows = cluster_view_list (stop, error);
+  struct metrics *m = rows.list != NULL ? metrics_new (false) : NULL;
   size_t length = 0;
 
-  if (list == NULL) {
+  if (rows.list == NULL) {
     http_line (answer, 503, "%s", error);
     return;
   }
   if (m != NULL) {
-    list_metrics_of_volumes (m, list);
+    list_metrics_of_volumes (m, &rows);
     text = metrics_end (m, &length);
   }
   http_say (answer, metrics_content_type (false), text, length);

@@ -9,7 +9,7 @@
 #ifndef DUET_VOLUMES_H
 #define DUET_VOLUMES_H
 
-#include <jansson.h>
+#include <stddef.h>
 #include <stddef.h>
 
 #include "conf.h"
@@ -57,12 +57,5 @@ char *volume_snapshots (const char *name, const struct volume_conf *conf);
 char *volume_control (const char *name, const struct volume_conf *conf);
 
 enum { VOLUMES_MS = 2000 }; /* time limit for the answers of all nodes */
-
-/* Returns a list with one object per volume, as `duetctl list --json` prints
- * it, or NULL if there is no memory.  All nodes are queried in parallel, and
- * one that does not answer in time is reported as a problem.  The wait ends
- * early if the file descriptor STOP becomes readable; pass -1 for none.
- */
-json_t *volumes_json (const struct volumes *volumes, int stop);
 
 #endif /* DUET_VOLUMES_H */

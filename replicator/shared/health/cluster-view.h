@@ -20,9 +20,8 @@
 #ifndef DUET_CLUSTER_VIEW_H
 #define DUET_CLUSTER_VIEW_H
 
-#include "conf/volumes.h"
 #include "findings-json.h"
-#include "silent-hosts.h"
+#include "rows.h"
 
 /* These parts of a view.  Each is NULL if it is missing. */
 struct cluster_view {
@@ -32,19 +31,19 @@ struct cluster_view {
 };
 
 struct cluster_view cluster_view_of (const json_t *view);
-/* Fills in those entries of LIST, from volumes_json, that have no node here,
- * and names the serving node if this host's node cannot.  Adds the age of each
- * report, and tests whether the nodes still answer.  The SILENT hosts are not
- * tested again.  SILENT may be NULL.
+/* Adds the reports in VIEW to the ROWS of the VOLUMES, and tests their nodes.
+ * See rows_add_report and rows_test_nodes.
  */
-void cluster_view_complete (json_t *list, const struct volumes *volumes,
-                            const json_t *view,
+void cluster_view_complete (struct volume_rows *rows,
+                            const struct volumes *volumes, const json_t *view,
                             const struct silent_hosts *silent);
-/* Returns such a complete list of all volumes, or NULL with a message in ERROR.
- * STOP is for volumes_json.
+/* Returns such complete rows of all volumes.  If these are unknown, ERROR has a
+ * message.  STOP is for rows_ask.
  */
-json_t *cluster_view_list (int stop, char error[CONF_ERROR]);
-/* Copies the part of such an entry that other hosts show, and adds the time. */
+struct volume_rows cluster_view_list (int stop, char error[CONF_ERROR]);
+/* Copies the part of an entry of rows_json that other hosts show, and adds the
+ * time.
+ */
 void cluster_view_copy_keys (json_t *to, const json_t *from);
 /* Add the REPORT of a node, or of a host, to VIEW.  REPORT may be NULL. */
 void cluster_view_add_node (json_t *view, const char *volume, const char *host,

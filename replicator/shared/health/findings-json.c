@@ -109,13 +109,3 @@ findings_json_of_node (const json_t *status)
 
   return findings_json (&findings);
 }
-
-void
-findings_json_add_to_entry (json_t *entry, const struct findings *more)
-{
-  CLEANUP_FINDINGS struct findings all = findings_json_parse (
-    json_object_get (entry, "problems"));
-
-  findings_add_all (&all, more, "");
-  json_object_set_new (entry, "problems", findings_json (&all));
-}

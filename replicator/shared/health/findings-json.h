@@ -32,7 +32,5 @@ json_t *findings_json_of_node (const json_t *status);
 /* Adds the findings about MIRRORS, a list as in mirrors.h. */
 void findings_json_merge_mirrors (struct findings *findings,
                                   const json_t *mirrors);
-/* Adds MORE to the "problems" of ENTRY, which is from volumes_json. */
-void findings_json_add_to_entry (json_t *entry, const struct findings *more);
 
 #endif /* DUET_FINDINGS_JSON_H */

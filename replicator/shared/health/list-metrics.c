@@ -4,26 +4,31 @@
  */
 #include "list-metrics.h"
 
-#include "base/json-lists.h"
+static size_t
+count_findings (const struct volume_row *row)
+{
+  size_t count = 0;
+
+  findings_foreach (one, &row->findings)
+    count++;
+  return count;
+}
 
 void
-list_metrics_of_volumes (struct metrics *m, const json_t *list)
+list_metrics_of_volumes (struct metrics *m, const struct volume_rows *rows)
 {
   metrics_family (m, METRICS_GAUGE, "duet_volume_problems",
                   "Problems of each volume that duetctl list shows.");
-  list_foreach (one, list)
-    metrics_number (m, json_array_size (json_object_get (one, "problems")),
-                    "name", text_at (one, "volume"), NULL);
+  rows_foreach (row, rows)
+    metrics_number (m, count_findings (row), "name", row->name, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_volume_report_age_seconds",
                   "Age of the report about a volume of other hosts.");
-  list_foreach (one, list)
-    if (has_key (one, "report_age_s"))
-      metrics_number (m, number_at (one, "report_age_s"), "name",
-                      text_at (one, "volume"), NULL);
+  rows_foreach (row, rows)
+    if (row->is_reported)
+      metrics_number (m, row->report_age_s, "name", row->name, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_volume_host",
                   "1 for each host of a cluster that has a copy.");
-  list_foreach (one, list)
-    list_foreach (host, json_object_get (one, "placement"))
-      metrics_number (m, 1, "name", text_at (one, "volume"), "host",
-                      json_string_value (host), NULL);
+  rows_foreach (row, rows)
+    for (size_t i = 0; i < CONF_NODES && row->hosts[i] != NULL; i++)
+      metrics_number (m, 1, "name", row->name, "host", row->hosts[i], NULL);
 }

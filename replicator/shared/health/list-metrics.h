@@ -6,11 +6,11 @@
 #ifndef DUET_LIST_METRICS_H
 #define DUET_LIST_METRICS_H
 
-#include <jansson.h>
-
 #include "http/metrics.h"
+#include "rows.h"
 
-/* LIST is from cluster_view_list. */
-void list_metrics_of_volumes (struct metrics *m, const json_t *list);
+/* ROWS are from cluster_view_list. */
+void list_metrics_of_volumes (struct metrics *m,
+                              const struct volume_rows *rows);
 
 #endif /* DUET_LIST_METRICS_H */

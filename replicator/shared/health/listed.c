@@ -12,7 +12,6 @@ listed_volume (const json_t *entry)
   const json_t *state = json_object_get (entry, "state");
   json_t *resync = json_object_get (entry, "resync");
   const char *problem = string_at (entry, "problem");
-  bool is_in_cluster = has_key (entry, "placement");
 
   return (struct listed_volume){
     .name = text_at (entry, "volume"),
@@ -25,9 +24,6 @@ listed_volume (const json_t *entry)
     .is_in_use = is_true (entry, "in_use"),
     .has_state = json_is_string (state),
     .is_down = json_is_null (state) && problem != NULL,
-    .is_in_cluster = is_in_cluster,
-    .is_elsewhere = is_in_cluster && text_is (entry, "state", "client"),
-    .is_reported = has_key (entry, "report_age_s"),
   };
 }
 

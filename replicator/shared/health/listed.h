@@ -14,7 +14,7 @@
 
 #include "pool-state.h"
 
-/* An entry of volumes_json, or the part of one that a host reports.
+/* An entry of rows_json, or the part of one that a host reports.
  * node_state_of has the facts about its node.
  */
 struct listed_volume {
@@ -25,11 +25,8 @@ struct listed_volume {
   json_t *resync;        /* NULL, or the progress of a running one */
   uint64_t used_bytes;
   bool is_healthy, is_in_use;
-  bool has_state;     /* its node has answered, or this host needs none */
-  bool is_down;       /* its node should run, and does not answer */
-  bool is_in_cluster; /* its hosts are in the cluster's record */
-  bool is_elsewhere;  /* and this host is not among them */
-  bool is_reported;   /* some of its facts are from another host */
+  bool has_state; /* its node has answered, or this host needs none */
+  bool is_down;   /* its node should run, and does not answer */
 };
 
 struct listed_snapshot {

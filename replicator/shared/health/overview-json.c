@@ -184,12 +184,12 @@ overview_json (const struct overview *overview)
     json_array_append_new (hosts, describe_host (overview, i));
   json_object_update_new (
     json,
-    json_pack ("{s:o, s:b, s:o, s:o, s:o, s:O?, s:O?}", "host",
-               text_json (overview->world.here), "cluster",
-               overview->world.is_cluster, "problems",
-               list_problems (&overview->verdict), "states",
-               list_states (overview), "hosts", hosts, "etcd",
-               overview->sources.etcd, "volumes", overview->sources.volumes));
+    json_pack (
+      "{s:o, s:b, s:o, s:o, s:o, s:O?, s:o?}", "host",
+      text_json (overview->world.here), "cluster", overview->world.is_cluster,
+      "problems", list_problems (&overview->verdict), "states",
+      list_states (overview), "hosts", hosts, "etcd", overview->sources.etcd,
+      "volumes", rows_json (&overview->sources.volumes)));
   return json;
 }
 

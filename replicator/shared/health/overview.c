@@ -49,7 +49,7 @@ overview_free (struct overview *overview)
   json_decref (sources->absences);
   json_decref (sources->notices);
   json_decref (sources->answer);
-  json_decref (sources->volumes);
+  rows_free (&sources->volumes);
   findings_free (&sources->findings);
 }
 
@@ -82,14 +82,14 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
       !volumes_read (&volumes, error))
     return false;
   sources->silent = silent_hosts_find (sources->pair);
-  sources->volumes = volumes_json (&volumes, stop);
+  sources->volumes = rows_ask (&volumes, stop);
   json_auto_t *file = world_file_read ();
 
   sources->view = json_incref (
     world_file_part (file, overview_view_part (sources->pair)));
   sources->etcd = json_incref (world_file_part (file, WORLD_ETCD));
   sources->findings = findings_json_parse (world_file_monitor (file).findings);
-  cluster_view_complete (sources->volumes, &volumes, sources->view,
+  cluster_view_complete (&sources->volumes, &volumes, sources->view,
                          &sources->silent);
   volumes_free (&volumes);
   overview_judge (overview);

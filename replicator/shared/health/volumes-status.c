@@ -12,29 +12,20 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
-#include "base/json-lists.h"
-#include "base/json-values.h"
 #include "base/values.h"
-#include "format/reasons.h"
-#include "net/control-query.h"
 #include "conf/nodes.h"
-#include "findings-json.h"
-#include "listed.h"
-#include "node-details.h"
 #include "node-findings.h"
-#include "node-state.h"
 #include "pool-state.h"
-#include "conf/volumes.h"
+#include "rows.h"
 
 enum { BUSY_MS = 20 }; /* pause before a busy node is asked again */
 
 struct query {
   const struct volume *volume;
   int me; /* index of this machine in conf->nodes; -1: not listed */
-  char *control;
   struct control_query exchange;
-  int failed;    /* errno of the request; 0: no answer yet, or answered */
-  json_t *entry; /* the volume's entry in the result; NULL until it is built */
+  int failed; /* errno of the request; 0: no answer yet, or answered */
+  struct volume_row *row;
 };
 
 /* -------------------------------------------------------------- results */
@@ -59,45 +50,33 @@ measure_file (const struct volume *volume, struct stat *found)
   return is_file;
 }
 
-/* Returns the space that the volume uses on the disk.  For a sparse file, this
- * is less than its size.
- */
-static json_t *
-used_json (const struct volume *volume)
-{
-  struct stat found;
-
-  return measure_file (volume, &found)
-    ? json_integer ((json_int_t) found.st_blocks * 512)
-    : json_null ();
-}
-
-/* Returns the size of a volume whose node does not run.  For a device, this is
- * the size in the configuration.
- */
-static json_t *
-size_json (const struct volume *volume)
+/* The file can be sparse.  The size of a device is in the configuration. */
+static void
+measure (const struct volume *volume, struct row_facts *facts)
 {
   const char *given = volume->conf != NULL ? conf_value (volume->conf, "size")
                                            : NULL;
   struct stat found;
   uint64_t size = 0;
 
-  if (measure_file (volume, &found))
+  facts->used_bytes = -1;
+  if (measure_file (volume, &found)) {
     size = (uint64_t) found.st_size;
+    facts->used_bytes = found.st_blocks * 512;
+  }
   else if (given == NULL || values_size (given, &size) != NULL)
     size = 0;
-  return size > 0 ? json_integer ((json_int_t) size) : json_null ();
+  facts->size_bytes = size > 0 ? (int64_t) size : -1;
 }
 
 /* Returns the name of the node that serves the volume, or NULL if this node
  * knows none.
  */
 static const char *
-server_of (const struct query *query, const json_t *status)
+server_of (const struct query *query)
 {
   const struct volume_conf *conf = query->volume->conf;
-  struct node_state node = node_state_of (status);
+  struct node_state node = query->row->status.state;
 
   if (node.is_ready)
     return conf->nodes[query->me].name;
@@ -147,118 +126,68 @@ find_without_node (const struct query *query)
     findings_note (&findings, FINDING_NODE_STOPPED, volume->name);
   else
     findings_note (&findings, FINDING_BAD_SOCKET,
-                   query->control != NULL ? query->control : volume->name,
+                   query->row->control != NULL ? query->row->control
+                                               : volume->name,
                    strerror (query->failed));
   return findings;
 }
 
-/* Returns why the volume lacks a healthy node or a second copy, or NULL. */
-static const char *
-main_problem (const struct volume *volume, const json_t *status,
-              const struct findings *findings)
-{
-  if (status == NULL)
-    return findings->first != NULL ? findings->first->text : NULL;
-  return !node_details_of (status).is_healthy ||
-      (node_state_of (status).state == STATE_SOLO &&
-       volume->conf->node_count == CONF_NODES)
-    ? node_details_of (status).reason
-    : NULL;
-}
-
-/* Adds the keys that only a volume of a cluster has. */
-static json_t *
-with_placement (json_t *entry, const struct volume_conf *conf,
-                const json_t *status)
-{
-  if (conf != NULL && conf->key != 0)
-    json_object_update_new (
-      entry,
-      json_pack (
-        "{s:[s, s*], s:b, s:b, s:O?}", "placement", conf->nodes[0].name,
-        conf->node_count > 1 ? conf->nodes[1].name : NULL, "in_use",
-        json_array_size (json_object_get (status, "active_clients")) > 0,
-        "paused", string_at (status, "paused") != NULL, "direct_connections",
-        json_object_get (status, "direct_connections")));
-  return entry;
-}
-
-/* Adds the bytes of all requests of a KIND, or null if STATUS is NULL. */
+/* Takes the facts from the status.  The commands in the node's reason are made
+ * complete, wherever the row has it.
+ */
 static void
-add_total (json_t *entry, const char *key, const json_t *status,
-           const char *kind)
-{
-  const json_t *requests = json_object_get (status, "requests");
-
-  json_object_set_new (
-    entry, key,
-    json_pack ("O?",
-               json_object_get (json_object_get (requests, kind), "bytes")));
-}
-
-/* Makes the commands in the node's REASON complete, wherever ENTRY has it. */
-static void
-complete_advice (const struct query *query, json_t *entry, const char *reason)
+add_status (const struct query *query)
 {
   const struct volume_conf *conf = query->volume->conf;
-  struct listed_volume volume = listed_volume (entry);
-  json_auto_t *text = text_json (advice_complete (
-    reason, volume.name, conf->nodes[query->me].name,
-    conf->node_count == CONF_NODES ? conf->nodes[1 - query->me].name : NULL,
-    (char[ADVICE_TEXT]){ "" }));
+  struct volume_row *row = query->row;
+  const struct node_details *node = &row->status.details;
+  bool has_peer = conf->node_count == CONF_NODES;
+  CLEANUP_FINDINGS struct findings before = row->findings;
+  char buffer[ADVICE_TEXT];
+  const char *reason = advice_complete (
+    node->reason, row->name, conf->nodes[query->me].name,
+    has_peer ? conf->nodes[1 - query->me].name : NULL, buffer);
 
-  list_foreach (problem, volume.problems)
-    if (text_is (problem, "text", reason))
-      json_object_set (problem, "text", text);
-  if (volume.problem != NULL && strcmp (volume.problem, reason) == 0)
-    json_object_set (entry, "problem", text);
+  row->findings = (struct findings){ NULL };
+  findings_foreach (one, &before) {
+    struct finding complete = *one;
+
+    if (strcmp (one->text, node->reason) == 0)
+      complete.text = reason;
+    findings_add (&row->findings, &complete, "");
+  }
+  row->state = row->status.state_name;
+  row->facts.size_bytes = (int64_t) node->size_bytes;
+  row->facts.served_by = rows_keep (row, server_of (query));
+  row->facts.holder = row->status.holder;
+  row->facts.is_available = node_findings_is_available (&row->status);
+  if (!node->is_healthy || (row->status.state.state == STATE_SOLO && has_peer))
+    row->facts.problem = rows_keep (row, reason);
 }
 
-/* STATUS is the node's answer, or NULL if there is none. */
-static json_t *
-volume_json (const struct query *query, const json_t *status)
+static void
+complete_row (const struct query *query)
 {
-  const struct volume *volume = query->volume;
-  const char *state = NULL, *http = NULL;
-  CLEANUP_FINDINGS struct findings findings = status != NULL
-    ? findings_json_parse_node (status)
-    : find_without_node (query);
-  const char *problem = main_problem (volume, status, &findings);
-  struct node_status node = node_details_parse (status);
+  const struct volume_conf *conf = query->volume->conf;
+  struct volume_row *row = query->row;
 
-  if (volume->conf != NULL) {
-    state = query->me == -1 && problem == NULL ? "client" : NULL;
-    http = query->me == -1 ? NULL : conf_value (volume->conf, "http");
+  row->pool = rows_keep (row, pools_of_volume (conf));
+  if (query->me != -1)
+    row->http = rows_keep (row, conf_value (conf, "http"));
+  for (int i = 0;
+       conf != NULL && conf->key != 0 && i < conf->node_count && i < CONF_NODES;
+       i++)
+    row->hosts[i] = rows_keep (row, conf->nodes[i].name);
+  measure (query->volume, &row->facts);
+  if (row->status.state_name != NULL)
+    add_status (query);
+  else if ((row->findings = find_without_node (query)).first != NULL)
+    row->facts.problem = rows_keep (row, row->findings.first->text);
+  else if (query->me == -1) {
+    row->state = "client";
+    row->is_elsewhere = row->hosts[0] != NULL;
   }
-  if (status != NULL)
-    state = text_at (status, "state");
-  json_t *entry = json_pack (
-    "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
-    " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b, s:b, s:b}",
-    "volume", volume->name, "state", state, "size_bytes",
-    status != NULL ? json_incref (json_object_get (status, "size_bytes"))
-                   : size_json (volume),
-    "used_bytes", used_json (volume), "served_by", server_of (query, status),
-    "holder", json_object_get (status, "holder"), "healthy", problem == NULL,
-    "problem", problem, "control", query->control, "http", http,
-    "written_alone", json_object_get (status, "written_alone"), "snapshots",
-    json_object_get (status, "snapshots"), "resync",
-    json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf),
-    "mirrors", json_object_get (status, "mirrors"), "problems",
-    findings_json (&findings), "peer_is_blank",
-    node.reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
-    json_object_get (status, "peer"), "compared",
-    json_object_get (status, "compared"), "serving", node.state.is_serving,
-    "ready", node.state.is_ready, "available",
-    node_findings_is_available (&node));
-
-  if (status != NULL)
-    complete_advice (query, entry, node_details_of (status).reason);
-  json_object_set_new (entry, "checksums",
-                       json_pack ("O?", json_object_get (status, "checksums")));
-  add_total (entry, "read_bytes", status, "read");
-  add_total (entry, "write_bytes", status, "write");
-  return with_placement (entry, volume->conf, status);
+  row->facts.is_healthy = row->facts.problem == NULL;
 }
 
 /* --------------------------------------------------------------- asking */
@@ -266,28 +195,12 @@ volume_json (const struct query *query, const json_t *status)
 static void
 ask (struct query *query)
 {
-  json_t *request = json_pack ("{s:s}", "command", "status");
-
   query->failed = 0;
-  if (!control_query_connect (&query->exchange, query->control, 0) ||
-      !control_query_send (&query->exchange, request)) {
+  if (!control_query_connect (&query->exchange, query->row->control, 0) ||
+      !rows_send_request (&query->exchange)) {
     query->failed = errno;
     control_query_end (&query->exchange);
   }
-  json_decref (request);
-}
-
-static void
-receive (struct query *query)
-{
-  json_t *status = control_query_receive (&query->exchange);
-
-  if (status == NULL && errno == EAGAIN)
-    return;
-  query->entry = volume_json (
-    query, text_at (status, "state")[0] != '\0' ? status : NULL);
-  json_decref (status);
-  control_query_end (&query->exchange);
 }
 
 /* Waits until all nodes have answered, UNTIL_MS has passed, or STOP is
@@ -300,7 +213,7 @@ ask_all (struct query *queries, struct pollfd *polled, size_t count,
   uint64_t now;
 
   for (size_t i = 0; i < count; i++)
-    if (queries[i].me != -1 && queries[i].control != NULL)
+    if (queries[i].me != -1 && queries[i].row->control != NULL)
       ask (&queries[i]);
   while ((now = clock_ms ()) < until_ms) {
     int wait_ms = (int) (until_ms - now);
@@ -322,44 +235,45 @@ ask_all (struct query *queries, struct pollfd *polled, size_t count,
     if (polled[count].revents != 0)
       return;
     for (size_t i = 0; i < count; i++)
-      if (polled[i].revents != 0)
-        receive (&queries[i]);
+      if (polled[i].revents != 0 &&
+          rows_receive_status (&queries[i].exchange, queries[i].row))
+        control_query_end (&queries[i].exchange);
   }
 }
 
-json_t *
-volumes_json (const struct volumes *volumes, int stop)
+struct volume_rows
+rows_ask (const struct volumes *volumes, int stop)
 {
   size_t count = volumes->count;
   struct query *queries = calloc (count + 1, sizeof *queries);
   struct pollfd *polled = calloc (count + 1, sizeof *polled);
-  json_t *list = json_array ();
+  struct volume_rows rows = { calloc (count + 1, sizeof *rows.list), count };
 
-  if (queries == NULL || polled == NULL) {
-    json_decref (list);
-    list = NULL;
-    count = 0;
-  }
+  if (queries == NULL || polled == NULL || rows.list == NULL)
+    abort ();
   for (size_t i = 0; i < count; i++) {
     const struct volume *volume = &volumes->list[i];
+    struct volume_row *row = &rows.list[i];
+    char *control = volume_control (volume->name, volume->conf);
     char host[CONF_HOST];
 
+    row->name = rows_keep (row, volume->name);
+    row->control = rows_keep (row, control);
+    row->status = node_details_parse (NULL);
+    free (control);
     queries[i] = (struct query){
       .volume = volume,
       .me = volume->conf != NULL ? conf_this_node (volume->conf, host) : -1,
-      .control = volume_control (volume->name, volume->conf),
+      .row = row,
       .exchange = { .fd = -1 },
     };
   }
   ask_all (queries, polled, count, clock_ms () + VOLUMES_MS, stop);
   for (size_t i = 0; i < count; i++) {
     control_query_end (&queries[i].exchange);
-    if (queries[i].entry == NULL)
-      queries[i].entry = volume_json (&queries[i], NULL);
-    json_array_append_new (list, queries[i].entry);
-    free (queries[i].control);
+    complete_row (&queries[i]);
   }
   free (queries);
   free (polled);
-  return list;
+  return rows;
 }

@@ -109,7 +109,7 @@ parse_etcd (struct world_etcd *etcd, const json_t *saved)
 
 /* ------------------------------------------------------------------ volumes */
 
-/* NODE is an entry of the list of volumes, or the reported part of one. */
+/* NODE is the reported part of an entry of rows_json. */
 static enum fact
 parse_availability (const json_t *node)
 {
@@ -124,34 +124,52 @@ parse_availability (const json_t *node)
 }
 
 static struct world_copy
-parse_copy (const struct world *world, size_t host, const json_t *node)
+make_copy (size_t host, struct node_state state,
+           const struct findings *findings)
 {
-  struct listed_volume listed = listed_volume (node);
-  struct node_state state = node_state_of (node);
-  bool is_recent = world->hosts[host].is_this ||
-    world->hosts[host].report_age_s <= WORLD_AGE_S;
-
   return (struct world_copy){
     .host = host,
-    .is_available = is_recent ? parse_availability (node) : FACT_UNKNOWN,
-    .why_down = listed.is_down ? listed.problem : NULL,
-    .is_damaged = list_find (listed.problems, "kind", PROBLEM_UNREADABLE) !=
-        NULL ||
-      list_find (listed.problems, "kind", PROBLEM_LOST) != NULL,
+    .is_damaged = findings_find (findings, PROBLEM_UNREADABLE, NULL) != NULL ||
+      findings_find (findings, PROBLEM_LOST, NULL) != NULL,
     .is_current = state.is_in_charge || state.state == STATE_BACKUP ||
       state.state == STATE_CANDIDATE,
     .is_alone = state.state == STATE_SOLO,
   };
 }
 
+static struct world_copy
+make_own_copy (size_t host, const struct volume_row *row)
+{
+  struct world_copy copy = make_copy (host, row->status.state, &row->findings);
+
+  copy.is_available = row->facts.is_available ? FACT_YES : FACT_NO;
+  copy.why_down = row->state == NULL ? row->facts.problem : NULL;
+  return copy;
+}
+
+static struct world_copy
+parse_copy (const struct world *world, size_t host, const json_t *node)
+{
+  struct listed_volume listed = listed_volume (node);
+  CLEANUP_FINDINGS struct findings findings = findings_json_parse (
+    listed.problems);
+  struct world_copy copy = make_copy (host, node_state_of (node), &findings);
+
+  if (world->hosts[host].report_age_s <= WORLD_AGE_S)
+    copy.is_available = parse_availability (node);
+  copy.why_down = listed.is_down ? listed.problem : NULL;
+  return copy;
+}
+
 /* Each host of a pair has a copy.  Only one of two names may have a domain. */
 static bool
-has_copy (const json_t *entry, const char *host)
+has_copy (const struct volume_row *row, const char *host)
 {
-  list_foreach (one, json_object_get (entry, "placement"))
-    if (names_is_host (json_string_value (one), host))
+  for (size_t i = 0; i < CONF_NODES && row->hosts[i] != NULL; i++)
+    if (names_is_host (row->hosts[i], host))
       return true;
-  return !has_key (entry, "placement") && !text_is (entry, "state", "client");
+  return row->hosts[0] == NULL &&
+    (row->state == NULL || row->status.state.answers);
 }
 
 static void
@@ -169,36 +187,36 @@ add_reported_space (struct world_volume *volume, const json_t *node)
 /* NODES has the reports of the volume's hosts. */
 static void
 parse_volume (const struct world *world, struct world_volume *volume,
-              const json_t *entry, const json_t *nodes)
+              const struct volume_row *row, const json_t *nodes)
 {
-  struct listed_volume listed = listed_volume (entry);
-  struct node_state state = node_state_of (entry);
+  const struct row_facts *facts = &row->facts;
 
   *volume = (struct world_volume){
-    .name = listed.name,
-    .pool = text_at (entry, "pool"),
-    .findings = findings_json_parse (listed.problems),
-    .why_ill = listed.problem,
-    .is_healthy = listed.is_healthy,
-    .is_elsewhere = listed.is_elsewhere,
-    .is_checked = listed.has_state,
-    .is_down = listed.is_down,
-    .is_connected = state.is_connected,
-    .is_in_sync = state.is_in_sync,
-    .has_failed = state.state == STATE_FAILED,
-    .bytes = listed.used_bytes,
-    .snapshot_bytes = node_details_snapshots (entry).disk_bytes,
-    .size_bytes = number_at (entry, "size_bytes"),
+    .name = row->name,
+    .pool = row->pool,
+    .why_ill = facts->problem,
+    .is_healthy = facts->is_healthy,
+    .is_elsewhere = row->is_elsewhere,
+    .is_checked = row->state != NULL,
+    .is_down = row->state == NULL && facts->problem != NULL,
+    .is_connected = row->status.state.is_connected,
+    .is_in_sync = row->status.state.is_in_sync,
+    .has_failed = row->status.state.state == STATE_FAILED,
+    .bytes = facts->used_bytes > 0 ? (uint64_t) facts->used_bytes : 0,
+    .snapshot_bytes = row->status.snapshots.disk_bytes,
+    .size_bytes = facts->size_bytes > 0 ? (uint64_t) facts->size_bytes : 0,
   };
+  findings_add_all (&volume->findings, &row->findings, "");
   for (size_t i = 0; i < world->host_count; i++) {
     const struct world_host *host = &world->hosts[i];
     const json_t *node = json_object_get (nodes, host->name);
 
-    if (volume->copy_count == CONF_NODES || !has_copy (entry, host->name))
+    if (volume->copy_count == CONF_NODES || !has_copy (row, host->name))
       continue;
     add_reported_space (volume, node);
-    volume->copies[volume->copy_count++] = parse_copy (
-      world, i, host->is_this ? entry : node);
+    volume->copies[volume->copy_count++] = host->is_this
+      ? make_own_copy (i, row)
+      : parse_copy (world, i, node);
   }
 }
 
@@ -274,18 +292,17 @@ world_parse (struct world *world, const struct world_sources *sources)
     .here = sources->here,
     .is_cluster = conf_is_cluster (sources->pair),
     .has_view = sources->view != NULL,
-    .knows_volumes = sources->volumes != NULL,
-    .volumes = allocate (json_array_size (sources->volumes),
-                         sizeof *world->volumes),
+    .knows_volumes = sources->volumes.list != NULL,
+    .volumes = allocate (sources->volumes.count, sizeof *world->volumes),
     .of_cluster = findings_json_parse (view.problems),
     .of_other_hosts = findings_json_parse (view.monitor),
   };
   findings_add_all (&world->of_this_host, &sources->findings, "");
   parse_hosts (world, sources);
   parse_etcd (&world->etcd, sources->etcd);
-  list_foreach (entry, sources->volumes)
-    parse_volume (world, &world->volumes[world->volume_count++], entry,
-                  json_object_get (view.nodes, listed_volume (entry).name));
+  rows_foreach (row, &sources->volumes)
+    parse_volume (world, &world->volumes[world->volume_count++], row,
+                  json_object_get (view.nodes, row->name));
   parse_jobs (world, sources);
 }
 

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "silent-hosts.h"
+#include "rows.h"
 #include "world.h"
 
 /* Each pointer may be NULL. */
@@ -18,8 +18,8 @@ struct world_sources {
   json_t *view, *etcd, *absences, *notices; /* see world-file.h */
   json_t *answer;                           /* of the other host of a pair */
   struct silent_hosts silent;
-  json_t *volumes;          /* after cluster_view_complete */
-  struct findings findings; /* of the check of this host */
+  struct volume_rows volumes; /* after cluster_view_complete */
+  struct findings findings;   /* of the check of this host */
 };
 
 /* The texts of WORLD belong to the SOURCES. */
