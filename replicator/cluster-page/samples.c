@@ -38,7 +38,7 @@ describe_host (const json_t *view, const char *name, const json_t *system)
 static json_t *
 take_sample (const struct volume_conf *pair)
 {
-  json_auto_t *view = world_file_load (overview_view_part (pair));
+  json_auto_t *view = world_file_load (world_file_view_part (pair));
   json_t *hosts = json_object ();
 
   object_foreach (name, system, json_object_get (view, "systems"))

@@ -15,9 +15,9 @@ static bool has_verdict; /* it was printed */
 static bool
 has_mirror (void)
 {
-  json_auto_t *files = files_glob (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS);
+  CLEANUP_GLOB glob_t files = { 0 };
 
-  return json_array_size (files) > 0;
+  return glob (MIRRORS_FOLDER "/*/" MIRRORS_SETTINGS, 0, NULL, &files) == 0;
 }
 
 static bool
@@ -42,8 +42,7 @@ check_this_host (struct world_sources *sources, struct volumes *volumes,
   if (sources->silent.count == 0)
     report_refresh ();
   /* A job that ends while the nodes are asked still explains their answers. */
-  if (conf_is_cluster (sources->pair))
-    sources->view = world_file_load (WORLD_CLUSTER);
+  world_parse_load_cluster (sources, NULL);
   host_check (sources, &settings, volumes, NULL);
   return true;
 }
@@ -148,7 +147,7 @@ run_health (const struct command_line *line)
                         !is_given (line, OPTION_SECOND)))
     return SEVERITY_UNKNOWN;
   if (is_given (line, OPTION_SECOND)) {
-    terminal_show_json (json = pair_view_describe_this (&overview.sources));
+    pair_view_answer (&overview.sources);
     return EXIT_OK;
   }
   all_hosts_judge (&overview, &volumes);

@@ -271,8 +271,7 @@ list_with (const char *peer_via, bool json, bool asks_peer)
   settings_read (&settings);
   report_refresh ();
   sources->pair = volume_read_conf (PAIR_NAME);
-  if (conf_is_cluster (sources->pair))
-    sources->view = world_file_load (WORLD_CLUSTER);
+  world_parse_load_cluster (sources, NULL);
   host_check (sources, &settings, &volumes, NULL);
   if (!json && judges (sources->pair, asks_peer))
     all_hosts_judge (&overview, &volumes);

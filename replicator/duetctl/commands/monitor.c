@@ -10,18 +10,15 @@
 #include "duetctl/commands.h"
 #include "duetctl/history/history.h"
 #include "duetctl/host/pool.h"
-#include "duetctl/host/world-store.h"
 #include "duetctl/maintenance/service.h"
 #include "duetctl/migrate/migrate.h"
 #include "duetctl/monitor/pair-view.h"
-#include "health/cluster-view.h"
 
 struct run {
   const struct settings *settings;
   int64_t now_ms;
   struct alerts *alerts;
   struct overview *overview;
-  bool is_judged;
 };
 
 /* Sends a mail if one is due.  Two attempts are at least delay= apart.  Returns
@@ -38,8 +35,7 @@ report (const struct run *run)
     return EXIT_OK;
   alerts->mail_ms = run->now_ms;
   /* Each host of a cluster keeps all alerts, so any can send the next mail. */
-  bool sent = !run->settings->mails ||
-    cluster_view_of (run->overview->sources.view).mails_elsewhere ||
+  bool sent = !run->settings->mails || run->overview->sources.mails_elsewhere ||
     mail_send_alerts (run->settings, alerts);
 
   alerts_record_mail (alerts, sent);
@@ -51,14 +47,11 @@ static void
 check (const struct run *run, struct volumes *volumes)
 {
   struct world_sources *sources = &run->overview->sources;
-  json_auto_t *file = world_file_read ();
-  CLEANUP_FINDINGS struct findings previous = findings_json_parse (
-    world_file_monitor (file).findings);
+  CLEANUP_FINDINGS struct findings previous = { NULL };
   char error[CONF_ERROR];
 
   sources->pair = volume_read_conf (PAIR_NAME);
-  if (conf_is_cluster (sources->pair))
-    sources->view = json_incref (world_file_part (file, WORLD_CLUSTER));
+  world_parse_load_cluster (sources, &previous);
   if (volumes_read (volumes, error)) {
     host_check (sources, run->settings, volumes, &previous);
     return;
@@ -78,11 +71,9 @@ is_verdict_due (const struct run *run, const struct findings *found,
   enum { INTERVAL_MS = 3600 * 1000 };
   const struct world_sources *sources = &run->overview->sources;
   int64_t judged_ms = run->alerts->judged_ms;
-  CLEANUP_FINDINGS struct findings others = findings_json_parse (
-    cluster_view_of (sources->view).monitor);
 
   return pair_view_is_outdated (sources->pair) || found->first != NULL ||
-    before->first != NULL || others.first != NULL || judged_ms == 0 ||
+    before->first != NULL || sources->others_have_findings || judged_ms == 0 ||
     run->now_ms - judged_ms >= INTERVAL_MS;
 }
 
@@ -106,11 +97,11 @@ restore_folders (const struct findings *findings)
 /* Leaves out what a job, a maintenance or a failed pool explains.  A host of
  * 0.8 would mail it, and the page of a node would show it.
  */
-static json_t *
+static struct findings
 list_unexplained (const struct run *run, const struct findings *findings)
 {
   const struct overview *overview = run->overview;
-  CLEANUP_FINDINGS struct findings kept = { NULL };
+  struct findings kept = { NULL };
 
   findings_foreach (one, findings) {
     const struct problem *problem = verdict_find_own (&overview->verdict,
@@ -122,27 +113,25 @@ list_unexplained (const struct run *run, const struct findings *findings)
           strcmp (problem->cause->finding->kind, PROBLEM_POOL) != 0)))
       findings_add (&kept, one, "");
   }
-  return findings_json (&kept);
+  return kept;
 }
 
 /* FOUND is from all_hosts_list_findings. */
 static void
 publish (const struct run *run, const struct findings *found)
 {
-  json_auto_t *result = json_pack (
-    "{s:o, s:o, s:b}", "findings",
-    list_unexplained (run, &run->overview->sources.findings), "problems",
-    list_unexplained (run, found), "is_silent", !run->settings->mails);
+  CLEANUP_FINDINGS struct findings own = list_unexplained (
+    run, &run->overview->sources.findings);
+  CLEANUP_FINDINGS struct findings all = list_unexplained (run, found);
 
-  world_store (WORLD_MONITOR, result);
+  monitor_save_findings (&own, &all, !run->settings->mails);
 }
 
 static void
 update_alerts (const struct run *run, const struct findings *before)
 {
-  alerts_update (run->alerts, run->is_judged ? &run->overview->verdict : NULL,
-                 run->is_judged ? &run->overview->world : NULL, run->now_ms,
-                 run->settings->delay_ms);
+  alerts_update (run->alerts, &run->overview->verdict, &run->overview->world,
+                 run->now_ms, run->settings->delay_ms);
   CLEANUP_FINDINGS struct findings after = alerts_list_found (run->alerts);
 
   history_note_problems (before, &after);
@@ -156,7 +145,7 @@ check_host (const struct settings *settings)
   CLEANUP_ALERTS struct alerts alerts = alerts_load (now_ms);
   CLEANUP_FINDINGS struct findings before = alerts_list_found (&alerts);
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
-  struct run run = { settings, now_ms, &alerts, &overview, false };
+  struct run run = { settings, now_ms, &alerts, &overview };
 
   check (&run, &volumes);
   CLEANUP_FINDINGS struct findings found = all_hosts_list_findings (
@@ -164,7 +153,7 @@ check_host (const struct settings *settings)
 
   restore_folders (&found);
   show_findings (&found);
-  if ((run.is_judged = is_verdict_due (&run, &found, &before))) {
+  if (is_verdict_due (&run, &found, &before)) {
     alerts.judged_ms = now_ms;
     all_hosts_judge (&overview, &volumes);
     pair_view_keep_answer (&overview.sources);

@@ -176,10 +176,8 @@ alerts_update (struct alerts *alerts, const struct verdict *verdict,
                const struct world *world, int64_t now_ms, int64_t delay_ms)
 {
   alerts_foreach (alert, alerts)
-    alert->is_found &= world != NULL && alert->is_listed &&
-      !can_check (world, alert);
-  if (verdict != NULL)
-    note_verdict (alerts, verdict, world, now_ms);
+    alert->is_found &= alert->is_listed && !can_check (world, alert);
+  note_verdict (alerts, verdict, world, now_ms);
   for (unsigned i = alerts->list->len; i-- > 0;) {
     struct alert *alert = alerts->list->pdata[i];
 

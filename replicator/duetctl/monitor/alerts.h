@@ -54,7 +54,7 @@ struct alert *alerts_get (struct alerts *alerts, const char *kind,
                           const char *subject);
 /* Returns the new findings of the alerts that the last update has found. */
 struct findings alerts_list_found (const struct alerts *alerts);
-/* VERDICT and WORLD are NULL if nothing is wrong. */
+/* Without a verdict in this run, VERDICT and WORLD are zeros. */
 void alerts_update (struct alerts *alerts, const struct verdict *verdict,
                     const struct world *world, int64_t now_ms,
                     int64_t delay_ms);
@@ -66,7 +66,7 @@ bool alert_is_resolved (const struct alert *alert);
 /* Call this after each attempt to send a mail. */
 void alerts_record_mail (struct alerts *alerts, bool sent);
 
-/* ------------------------------------------------------------ alerts-file.c */
+/* ------------------------------------------------------------------- json.c */
 
 /* Each run saves the alerts below /run, which works even if the disks are full.
  * After each attempt to send a mail, they are also saved on disk, for the next

@@ -8,7 +8,8 @@
  *   open-logins.c  finds the hosts that can log in where they should not
  *   all-hosts.c    adds the other hosts, and gets the verdict
  *   pair-view.c    has the facts about both hosts of a pair
- *   alerts.c       decides when a mail is due; alerts-file.c stores that
+ *   alerts.c       decides when a mail is due
+ *   json.c         stores the alerts, and what the pages and reports need
  *   mail.c         writes a mail, and passes it to sendmail
  */
 #ifndef DUET_DUETCTL_MONITOR_H
@@ -57,6 +58,12 @@ uint64_t host_check_one_copy_s (const struct volume *volume);
 void host_check_record_one_copy (const struct volume *volume);
 /* Adds the logins of a mirror's source, and those of retired hosts. */
 void open_logins_add (struct findings *findings);
+
+/* Notes in the world's file which hosts of WORLD are down. */
+void monitor_save_absences (const struct world *world);
+/* Saves what struct world_monitor describes. */
+void monitor_save_findings (const struct findings *own,
+                            const struct findings *all, bool is_silent);
 
 /* Send a mail, and log the result.  Return true if sendmail has accepted it. */
 bool mail_send_alerts (const struct settings *settings,

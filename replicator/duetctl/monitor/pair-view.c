@@ -16,8 +16,8 @@
 
 #define NEWS_FILE MONITOR_RUNTIME_FOLDER "/news"
 
-json_t *
-pair_view_describe_this (const struct world_sources *sources)
+static json_t *
+describe_this_host (const struct world_sources *sources)
 {
   json_auto_t *names = pool_list (sources->pair);
   json_t *pools = json_object ();
@@ -30,6 +30,14 @@ pair_view_describe_this (const struct world_sources *sources)
                     (json_int_t) time (NULL), "version", duet_version, "pools",
                     pools, "problems", findings_json (&sources->findings),
                     "volumes", rows_json (&sources->volumes));
+}
+
+void
+pair_view_answer (const struct world_sources *sources)
+{
+  json_auto_t *answer = describe_this_host (sources);
+
+  terminal_show_json (answer);
 }
 
 static bool
@@ -110,7 +118,7 @@ pair_view_ask (struct world_sources *sources)
     complain_silence (false);
     add_servers (&sources->volumes, peer->name, sources->answer);
   }
-  json_auto_t *own = pair != NULL ? pair_view_describe_this (sources) : NULL;
+  json_auto_t *own = pair != NULL ? describe_this_host (sources) : NULL;
 
   sources->view = build_view (pair, own, sources->answer, silent);
 }
@@ -170,7 +178,7 @@ pair_view_publish (const struct world_sources *sources,
 
   if (!has_page (pair) || sources->volumes.list == NULL)
     return;
-  json_auto_t *own = pair_view_describe_this (sources);
+  json_auto_t *own = describe_this_host (sources);
   json_auto_t *other = load_answer ();
   struct silent_hosts silent = silent_hosts_find (
     other == NULL && has_login (pair) ? pair : NULL);

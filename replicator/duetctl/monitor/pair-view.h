@@ -12,8 +12,8 @@
 
 #include "all-hosts.h"
 
-/* Returns the answer to the other host. */
-json_t *pair_view_describe_this (const struct world_sources *sources);
+/* Prints the answer to the other host. */
+void pair_view_answer (const struct world_sources *sources);
 /* Asks the other host, unless it is silent.  Sets the answer and the view. */
 void pair_view_ask (struct world_sources *sources);
 

@@ -49,12 +49,11 @@ read_full (const char *value, unsigned *full_percent)
 /* BEFORE has the keys of the earlier lines. */
 static const char *
 read_line (struct settings *settings, const char *key, const char *value,
-           json_t *before)
+           GHashTable *before)
 {
-  bool is_repeated = is_true (before, key);
+  bool is_repeated = !g_hash_table_add (before, g_strdup (key));
   CLEANUP_FREE char *all = format_text ("%s, %s", settings->mail_to, value);
 
-  json_object_set_new (before, key, json_true ());
   if (strcmp (key, "mail-to") == 0)
     return read_text (is_repeated && value[0] != '\0' ? all : value,
                       settings->mail_to);
@@ -81,7 +80,8 @@ settings_read (struct settings *settings)
   struct textfile file = { .text = NULL };
   char path[CONF_ERROR / 2];
   struct textfile_setting line = { .line = 0 };
-  json_auto_t *keys = json_object ();
+  g_autoptr (GHashTable)
+    keys = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   const char *wrong;
 
   *settings = (struct settings){ .mails = true,

@@ -28,10 +28,7 @@ overview_judge (struct overview *overview)
                     ? sources->pair
                     : &(struct volume_conf){ .node_count = 0 },
                   sources->here);
-  json_auto_t *file = world_file_read ();
-
-  sources->absences = json_incref (world_file_part (file, WORLD_ABSENCES));
-  sources->notices = json_incref (world_file_part (file, WORLD_NOTICES));
+  world_parse_load_notices (sources);
   world_parse (&overview->world, sources);
   overview->verdict = verdict_of (&overview->world);
 }
@@ -39,18 +36,9 @@ overview_judge (struct overview *overview)
 void
 overview_free (struct overview *overview)
 {
-  struct world_sources *sources = &overview->sources;
-
   verdict_free (&overview->verdict);
   world_parse_free (&overview->world);
-  conf_free (sources->pair);
-  json_decref (sources->view);
-  json_decref (sources->etcd);
-  json_decref (sources->absences);
-  json_decref (sources->notices);
-  json_decref (sources->answer);
-  rows_free (&sources->volumes);
-  findings_free (&sources->findings);
+  world_parse_free_sources (&overview->sources);
 }
 
 struct volume_conf *
@@ -66,12 +54,6 @@ overview_read_pair (char error[CONF_ERROR])
   return pair;
 }
 
-enum world_part
-overview_view_part (const struct volume_conf *pair)
-{
-  return conf_is_cluster (pair) ? WORLD_CLUSTER : WORLD_PAIR;
-}
-
 bool
 overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
 {
@@ -83,12 +65,7 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
     return false;
   sources->silent = silent_hosts_find (sources->pair);
   sources->volumes = rows_ask (&volumes, stop);
-  json_auto_t *file = world_file_read ();
-
-  sources->view = json_incref (
-    world_file_part (file, overview_view_part (sources->pair)));
-  sources->etcd = json_incref (world_file_part (file, WORLD_ETCD));
-  sources->findings = findings_json_parse (world_file_monitor (file).findings);
+  world_parse_load_saved (sources);
   cluster_view_complete (&sources->volumes, &volumes, sources->view,
                          &sources->silent);
   volumes_free (&volumes);

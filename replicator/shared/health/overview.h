@@ -67,8 +67,6 @@ json_t *overview_json (const struct overview *overview);
 /* What "duetctl health --json" prints. */
 json_t *overview_json_summary (const struct overview *overview);
 
-/* Returns the part of the world's file that has the view of PAIR. */
-enum world_part overview_view_part (const struct volume_conf *pair);
 /* Returns NULL with a message in ERROR if pair.conf cannot be read. */
 struct volume_conf *overview_read_pair (char error[CONF_ERROR]);
 /* Follows host-http=.  A cluster without it has the address of http=, with the

@@ -31,6 +31,12 @@ world_file_part_name (enum world_part part)
   return parts[part].name;
 }
 
+enum world_part
+world_file_view_part (const struct volume_conf *pair)
+{
+  return conf_is_cluster (pair) ? WORLD_CLUSTER : WORLD_PAIR;
+}
+
 json_t *
 world_file_read (void)
 {

@@ -10,6 +10,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "conf/conf.h"
+
 #define WORLD_FILE "/run/duet-world.json"
 
 enum world_part {
@@ -36,6 +38,8 @@ struct world_monitor {
 };
 
 const char *world_file_part_name (enum world_part part);
+/* Returns the part that has the view of PAIR. */
+enum world_part world_file_view_part (const struct volume_conf *pair);
 /* Returns the whole file, or NULL. */
 json_t *world_file_read (void);
 /* Returns the value of PART in FILE, or NULL if it is missing or outdated. */

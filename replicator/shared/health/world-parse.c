@@ -11,6 +11,7 @@
 #include "listed.h"
 #include "node-details.h"
 #include "node-state.h"
+#include "world-file.h"
 
 static void *
 allocate (size_t count, size_t size)
@@ -279,6 +280,58 @@ parse_jobs (struct world *world, const struct world_sources *sources)
   list_foreach (hint, hints)
     if (json_is_string (hint))
       world->hints[world->hint_count++] = json_string_value (hint);
+}
+
+/* ------------------------------------------------------------------ sources */
+
+void
+world_parse_load_cluster (struct world_sources *sources, struct findings *saved)
+{
+  bool is_cluster = conf_is_cluster (sources->pair);
+  json_auto_t *file = is_cluster || saved != NULL ? world_file_read () : NULL;
+
+  if (saved != NULL)
+    *saved = findings_json_parse (world_file_monitor (file).findings);
+  if (!is_cluster)
+    return;
+  sources->view = json_incref (world_file_part (file, WORLD_CLUSTER));
+  struct cluster_view view = cluster_view_of (sources->view);
+
+  sources->mails_elsewhere = view.mails_elsewhere;
+  sources->others_have_findings = json_array_size (view.monitor) > 0;
+}
+
+void
+world_parse_load_saved (struct world_sources *sources)
+{
+  json_auto_t *file = world_file_read ();
+
+  sources->view = json_incref (
+    world_file_part (file, world_file_view_part (sources->pair)));
+  sources->etcd = json_incref (world_file_part (file, WORLD_ETCD));
+  sources->findings = findings_json_parse (world_file_monitor (file).findings);
+}
+
+void
+world_parse_load_notices (struct world_sources *sources)
+{
+  json_auto_t *file = world_file_read ();
+
+  sources->absences = json_incref (world_file_part (file, WORLD_ABSENCES));
+  sources->notices = json_incref (world_file_part (file, WORLD_NOTICES));
+}
+
+void
+world_parse_free_sources (struct world_sources *sources)
+{
+  conf_free (sources->pair);
+  json_decref (sources->view);
+  json_decref (sources->etcd);
+  json_decref (sources->absences);
+  json_decref (sources->notices);
+  json_decref (sources->answer);
+  rows_free (&sources->volumes);
+  findings_free (&sources->findings);
 }
 
 /* ---------------------------------------------------------------- the whole */

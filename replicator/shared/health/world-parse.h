@@ -19,8 +19,22 @@ struct world_sources {
   json_t *answer;                           /* of the other host of a pair */
   struct silent_hosts silent;
   struct volume_rows volumes; /* after cluster_view_complete */
-  struct findings findings;   /* of the check of this host */
+  /* Of a cluster: another host sends the mails, or its monitor has findings. */
+  bool mails_elsewhere, others_have_findings;
+  struct findings findings; /* of the check of this host */
 };
+
+/* These add parts of the world's file to the SOURCES, which have their pair.
+ * The first one adds the view of a cluster.  If SAVED is not NULL, it gets the
+ * new findings of the monitor's last run.
+ */
+void world_parse_load_cluster (struct world_sources *sources,
+                               struct findings *saved);
+/* Adds all that a program without root cannot ask for. */
+void world_parse_load_saved (struct world_sources *sources);
+/* Adds the absences and the notices. */
+void world_parse_load_notices (struct world_sources *sources);
+void world_parse_free_sources (struct world_sources *sources);
 
 /* The texts of WORLD belong to the SOURCES. */
 void world_parse (struct world *world, const struct world_sources *sources);

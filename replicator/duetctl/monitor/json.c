@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * alerts-file.c: the monitor's state is an object with the keys "mail_ms",
- * "judged_ms" and "alerts".  The key of an alert is "KIND: SUBJECT".
+ * json.c: the files of the monitor.  Its state is an object with the keys
+ * "mail_ms", "judged_ms" and "alerts".  The key of an alert is "KIND: SUBJECT".
  */
 #include <sys/stat.h>
 
+#include "base/clock.h"
 #include "base/fileio.h"
+#include "duetctl/host/world-store.h"
 #include "monitor.h"
 
 #define STATE_FILE "/state.json"
@@ -105,4 +107,40 @@ alerts_save (const struct alerts *alerts, const char *folder)
     return true;
   return fail_with (false, "%s: %s.  A mail may be sent twice.", path,
                     strerror (errno));
+}
+
+/* --------------------------------------------------------- the world's file */
+
+static json_t *
+add_absences (json_t *before, json_t *absences)
+{
+  json_object_update_missing (absences, before);
+  return json_incref (absences);
+}
+
+/* In a pair, all facts are new, so none outlasts an absence. */
+void
+monitor_save_absences (const struct world *world)
+{
+  json_auto_t *absences = json_object ();
+
+  for (size_t i = 0; i < world->host_count && world->is_cluster; i++)
+    if (world->hosts[i].is_up == FACT_NO)
+      set_number (absences, world->hosts[i].name, clock_ms ());
+  if (json_object_size (absences) == 0)
+    return;
+  complain_silence (true);
+  world_store_edit (WORLD_ABSENCES, add_absences, absences);
+  complain_silence (false);
+}
+
+void
+monitor_save_findings (const struct findings *own, const struct findings *all,
+                       bool is_silent)
+{
+  json_auto_t *result = json_pack ("{s:o, s:o, s:b}", "findings",
+                                   findings_json (own), "problems",
+                                   findings_json (all), "is_silent", is_silent);
+
+  world_store (WORLD_MONITOR, result);
 }
