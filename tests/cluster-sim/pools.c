@@ -30,11 +30,10 @@ pools_name (int pool)
 static bool
 is_known_to_hang (int pool)
 {
-  json_auto_t *stored = pool_state_load (pools_name (pool));
+  struct pool_result stored = pool_state_load (pools_name (pool));
 
-  return running == running->host->timer && text_is (stored, "state", "hung") &&
-    clock_ms () - number_at (stored, "clock_ms") >
-    world.now_ms - running->began_ms;
+  return running == running->host->timer && stored.state == POOL_IS_HUNG &&
+    clock_ms () - stored.clock_ms > world.now_ms - running->began_ms;
 }
 
 /* The kernel has cached the mount point.  Other lookups may need the disk. */

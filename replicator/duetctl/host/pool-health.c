@@ -39,17 +39,17 @@ static bool
 store (const struct volume_conf *conf, const char *pool,
        const struct pool_probe *probe)
 {
-  json_auto_t *before = pool_state_load (pool);
+  struct pool_result before = pool_state_load (pool);
   json_auto_t *now = json_pack (
     "{s:s, s:o, s:o*, s:b}", "state", pool_state_name (pool_judge (probe)),
     "clock_ms", number_json (clock_ms ()), "cause",
     describe_cause (conf, pool, probe), "ignores_syncs", probe->ignores_syncs);
-  const char *cause = pool_state_cause (now), *old = pool_state_cause (before);
+  const char *cause = text_at (now, "cause");
 
-  if (strcmp (cause != NULL ? cause : "", old != NULL ? old : "") != 0)
+  if (strcmp (cause, before.cause) != 0)
     complain ("pool %s: its new state is %s%s%s.", pool,
-              pool_state_name (pool_judge (probe)), cause != NULL ? ": " : "",
-              cause != NULL ? cause : "");
+              pool_state_name (pool_judge (probe)),
+              cause[0] != '\0' ? ": " : "", cause);
   return files_publish (files_text (POOL_STATE_FOLDER "/%s.json", pool), now);
 }
 
@@ -78,12 +78,12 @@ bool
 pool_health_is_down (const struct volume_conf *conf, const char *pool,
                      char *why)
 {
-  json_auto_t *stored = pool_state_load (pool);
+  struct pool_result stored = pool_state_load (pool);
   const char *cause = pool_health_awaits_disk (pool)
     ? "its disk is being replaced"
-    : pool_state_cause (stored);
+    : stored.cause;
 
-  if (cause == NULL)
+  if (cause[0] == '\0')
     return pools_is_missing (conf, pool, why);
   if (why != NULL && !pools_is_missing (conf, pool, why))
     snprintf (why, POOL_WHY, "pool %s: %s.  See duetctl list", pool, cause);
@@ -102,14 +102,13 @@ pool_health_add_findings (struct findings *findings,
   list_foreach (one, pools) {
     const char *pool = json_string_value (one);
     const char *name = conf != NULL && me != -1 ? conf->nodes[me].name : host;
-    json_auto_t *stored = pool_state_load (pool);
+    struct pool_result stored = pool_state_load (pool);
 
     if (pool_replacement_has_begun (pool))
       findings_note (findings, FINDING_POOL_HALF_REPLACED, pool, name);
-    else if (pool_state_cause (stored) != NULL)
-      findings_note (findings, FINDING_POOL_FAILED, pool, name,
-                     pool_state_cause (stored));
-    else if (pool_state_ignores_syncs (stored))
+    else if (stored.cause[0] != '\0')
+      findings_note (findings, FINDING_POOL_FAILED, pool, name, stored.cause);
+    else if (stored.ignores_syncs)
       findings_note (findings, FINDING_POOL_IGNORES_SYNCS, pool, name);
   }
 }

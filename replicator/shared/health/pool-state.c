@@ -35,35 +35,27 @@ pool_state_parse (const char *name)
   return POOL_IS_UNKNOWN;
 }
 
-json_t *
+struct pool_result
 pool_state_load (const char *pool)
 {
   char path[sizeof POOL_STATE_FOLDER + POOL_NAME + sizeof "/.json"];
 
   snprintf (path, sizeof path, POOL_STATE_FOLDER "/%s.json", pool);
   json_auto_t *stored = json_load_file (path, 0, NULL);
+  struct pool_result result = {
+    .state = pool_state_parse (text_at (stored, "state")),
+    .ignores_syncs = is_true (stored, "ignores_syncs"),
+    .clock_ms = number_at (stored, "clock_ms"),
+  };
 
-  return clock_ms () - number_at (stored, "clock_ms") <= AGE_MS
-    ? json_incref (stored)
-    : NULL;
-}
-
-const char *
-pool_state_cause (const json_t *stored)
-{
-  return string_at (stored, "cause");
-}
-
-bool
-pool_state_ignores_syncs (const json_t *stored)
-{
-  return is_true (stored, "ignores_syncs");
+  if (clock_ms () - result.clock_ms > AGE_MS)
+    return (struct pool_result){ .state = POOL_IS_UNKNOWN };
+  snprintf (result.cause, sizeof result.cause, "%s", text_at (stored, "cause"));
+  return result;
 }
 
 enum pool_state
 pool_state_of (const char *pool)
 {
-  json_auto_t *stored = pool_state_load (pool);
-
-  return pool_state_parse (text_at (stored, "state"));
+  return pool_state_load (pool).state;
 }

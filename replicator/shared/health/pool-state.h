@@ -10,9 +10,11 @@
 #ifndef DUET_POOL_STATE_H
 #define DUET_POOL_STATE_H
 
-#include <jansson.h>
+#include <stdint.h>
 
 #define POOL_STATE_FOLDER "/run/duet-pools"
+
+enum { POOL_CAUSE = 512 };
 
 /* The states from POOL_IS_HUNG on cannot store a copy. */
 enum pool_state {
@@ -26,14 +28,18 @@ enum pool_state {
   POOL_STATES
 };
 
+struct pool_result {
+  enum pool_state state;
+  char cause[POOL_CAUSE]; /* why the pool is down, or "" */
+  bool ignores_syncs;
+  uint64_t clock_ms;
+};
+
 /* Returns a word such as "working", which appears in JSON and in metrics. */
 const char *pool_state_name (enum pool_state state);
 enum pool_state pool_state_parse (const char *name);
-/* Returns the stored result, or NULL if it is missing or outdated. */
-json_t *pool_state_load (const char *pool);
-/* Returns why the pool with this STORED result is down, or NULL. */
-const char *pool_state_cause (const json_t *stored);
-bool pool_state_ignores_syncs (const json_t *stored);
+/* Returns the stored result, or zeros if it is missing or outdated. */
+struct pool_result pool_state_load (const char *pool);
 enum pool_state pool_state_of (const char *pool);
 
 #endif /* DUET_POOL_STATE_H */
