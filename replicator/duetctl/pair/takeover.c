@@ -427,16 +427,17 @@ check_unused_there (const struct takeover *takeover)
 {
   const char *name = takeover->name, *other = takeover->other_name;
   const char *via = takeover->request->peer_via;
-  const char *words[] = { "clients", name, "--second", "--json", NULL };
+  CLEANUP_CLIENTS struct clients there = { .count = 1 };
 
   if (takeover->request->other != OTHER_ONLINE || via == NULL)
     return true;
 
-  json_auto_t *hosts = remote_ask_quietly (
-    via, volume_other_node (takeover->conf), words);
-  if (clients_of_host (json_array_get (hosts, 0)).to_proxy > 0)
+  bool answers = clients_ask_host (&there.hosts[0], name, via,
+                                   volume_other_node (takeover->conf));
+
+  if (there.hosts[0].to_proxy > 0)
     complain ("%s is in use on %s.  Stop its guest first.", name, other);
-  else if (hosts == NULL && takeover->is_held_there)
+  else if (!answers && takeover->is_held_there)
     complain ("%s may be in use on %s, which holds it and does not report its "
               "clients.  Check ssh to %s.",
               name, other, other);

@@ -66,143 +66,117 @@ clients_exist_here (const char *volume)
   if (proxy == 0)
     return false;
   CLEANUP_CLOSE int process = (int) syscall (SYS_pidfd_open, proxy, 0);
-  json_auto_t *paths = files_glob (files_text ("/proc/%ld/fd/*", proxy));
+  CLEANUP_GLOB glob_t paths = { 0 };
 
-  list_foreach (path, paths)
-    if (is_connection (process, json_string_value (path),
+  glob (files_text ("/proc/%ld/fd/*", proxy), 0, NULL, &paths);
+  for (size_t i = 0; i < paths.gl_pathc; i++)
+    if (is_connection (process, paths.gl_pathv[i],
                        files_text (PROXY_SOCKET, volume)))
       return true;
   return false;
 }
 
-/* Describes a host.  Takes over PROXY, the number of its proxy's connections.
- * STATUS is that of its node.  Both are NULL if they are unknown.
- */
-static json_t *
-host_json (const char *name, json_t *proxy, const json_t *status)
+static struct clients_of_host *
+add_host (struct clients *clients, const char *name)
 {
-  json_t *names = json_object_get (status, "active_clients");
-
-  return json_pack (
-    "{s:s, s:o?, s:o?, s:O?, s:O?}", "host", name, "proxy_connections", proxy,
-    "node_connections",
-    names != NULL ? number_json (node_state_of (status).connections) : NULL,
-    "node_clients", names, "holder",
-    json_object_get (json_object_get (status, "holder"), "host"));
+  clients->hosts[clients->count] = (struct clients_of_host){
+    .host = g_intern_string (name), .to_proxy = -1, .to_node = -1
+  };
+  return &clients->hosts[clients->count++];
 }
 
-static json_t *
-this_host (const struct client_query *query)
+static void
+add_this_host (struct clients *clients, const struct client_query *query)
 {
   char name[CONF_HOST] = "this host";
-  json_auto_t *status = volume_ask_status (query->volume, query->conf);
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
-  size_t count = clients_count_here (query->volume);
+  struct clients_of_host *host = add_host (
+    clients, me != -1 ? query->conf->nodes[me].name : name);
 
+  clients_ask_node (host, query);
+  host->to_proxy = (int64_t) clients_count_here (query->volume);
   /* A guest in a container may wait in the proxy while no node knows it. */
-  if (count == 0 && geteuid () == 0 && units_has_systemd ())
-    count = clients_exist_here (query->volume);
-  return host_json (me != -1 ? query->conf->nodes[me].name : name,
-                    number_json (count), status);
+  if (host->to_proxy == 0 && geteuid () == 0 && units_has_systemd ())
+    host->to_proxy = clients_exist_here (query->volume);
 }
 
-static json_t *
-other_host (const struct client_query *query)
+static void
+add_other_host (struct clients *clients, const struct client_query *query,
+                const struct conf_node *node, bool is_in_cluster)
 {
-  const char *clients[] = { "clients", query->volume, "--second", "--json",
-                            NULL };
-  json_auto_t *answer = query->peer_via != NULL
-    ? remote_ask_quietly (query->peer_via, query->peer, clients)
-    : NULL;
-  json_t *host = json_incref (json_array_get (answer, 0));
+  struct clients_of_host *host = add_host (clients, node->name);
 
-  if (host == NULL)
-    return host_json (query->peer->name, NULL, NULL);
-  json_object_set_new (host, "host", json_string (query->peer->name));
-  return host;
+  if (query->peer_via != NULL && (!is_in_cluster || reach_has_ssh (node)))
+    clients_ask_host (host, query->volume, query->peer_via, node);
 }
 
-static json_t *
-find_in_cluster (const struct client_query *query)
-{
-  json_t *hosts = json_pack ("[o]", this_host (query));
-  struct client_query one = *query;
-
-  volume_foreach_other (node, query->conf->pair) {
-    one.peer = node;
-    json_array_append_new (hosts,
-                           query->peer_via != NULL && reach_has_ssh (node)
-                             ? other_host (&one)
-                             : host_json (node->name, NULL, NULL));
-  }
-  return hosts;
-}
-
-json_t *
+struct clients
 clients_find (const struct client_query *query)
 {
-  if (query->conf != NULL && query->conf->key != 0)
-    return find_in_cluster (query);
-  return json_pack ("[o, o*]", this_host (query),
-                    query->peer != NULL ? other_host (query) : NULL);
+  struct clients clients = { .count = 0 };
+
+  add_this_host (&clients, query);
+  if (query->conf != NULL && query->conf->key != 0) {
+    volume_foreach_other (node, query->conf->pair)
+      add_other_host (&clients, query, node, true);
+  }
+  else if (query->peer != NULL)
+    add_other_host (&clients, query, query->peer, false);
+  return clients;
 }
 
-struct clients_of_host
-clients_of_host (const json_t *host)
+void
+clients_free (struct clients *clients)
 {
-  return (struct clients_of_host){
-    .host = text_at (host, "host"),
-    .holder = string_at (host, "holder"),
-    .are_known = json_is_integer (
-                   json_object_get (host, "proxy_connections")) ||
-      json_is_integer (json_object_get (host, "node_connections")),
-    .to_proxy = number_at (host, "proxy_connections"),
-    .to_node = number_at (host, "node_connections"),
-    .names = json_object_get (host, "node_clients"),
-  };
+  for (size_t i = 0; i < clients->count; i++)
+    g_strfreev (clients->hosts[i].names);
 }
 
 static bool
-has_clients (const json_t *hosts)
+are_known (const struct clients_of_host *host)
 {
-  list_foreach (host, hosts)
-    if (clients_of_host (host).to_proxy + clients_of_host (host).to_node > 0)
+  return host->to_proxy >= 0 || host->to_node >= 0;
+}
+
+static bool
+has_clients (const struct clients *clients)
+{
+  for (size_t i = 0; i < clients->count; i++)
+    if (clients->hosts[i].to_proxy > 0 || clients->hosts[i].to_node > 0)
       return true;
   return false;
 }
 
 static void
-show_host (FILE *out, const json_t *host)
+show_host (FILE *out, const struct clients_of_host *host)
 {
-  uint64_t proxy = clients_of_host (host).to_proxy;
-  uint64_t node = clients_of_host (host).to_node;
-  const char *name = format_get_text (host, "host");
+  int64_t proxy = host->to_proxy, node = host->to_node;
+  g_autofree char *names = host->names != NULL ? g_strjoinv (", ", host->names)
+                                               : NULL;
 
-  if (!clients_of_host (host).are_known)
-    fprintf (out, "  %s: its clients are unknown\n", name);
-  else if (proxy == 0 && node == 0)
-    fprintf (out, "  %s: no clients\n", name);
+  if (!are_known (host))
+    fprintf (out, "  %s: its clients are unknown\n", host->host);
+  else if (proxy <= 0 && node <= 0)
+    fprintf (out, "  %s: no clients\n", host->host);
   if (proxy > 0)
-    fprintf (out, "  %s: %" PRIu64 " client connection%s to the proxy\n", name,
-             proxy, proxy == 1 ? "" : "s");
-  if (node > 0) {
-    fprintf (out, "  %s: %" PRIu64 " client connection%s to the node: ", name,
-             node, node == 1 ? "" : "s");
-    format_names (out, clients_of_host (host).names);
-    fprintf (out, "\n");
-  }
+    fprintf (out, "  %s: %" PRId64 " client connection%s to the proxy\n",
+             host->host, proxy, proxy == 1 ? "" : "s");
+  if (node > 0)
+    fprintf (out, "  %s: %" PRId64 " client connection%s to the node: %s\n",
+             host->host, node, node == 1 ? "" : "s",
+             names != NULL ? names : "");
 }
 
 static void
-show_hosts (FILE *out, const json_t *hosts)
+show_hosts (FILE *out, const struct clients *clients)
 {
   const char *holder = NULL;
 
   /* Only the hosts with a node know the holder. */
-  list_foreach (host, hosts) {
-    show_host (out, host);
+  for (size_t i = 0; i < clients->count; i++) {
+    show_host (out, &clients->hosts[i]);
     if (holder == NULL)
-      holder = clients_of_host (host).holder;
+      holder = clients->hosts[i].holder;
   }
   if (holder != NULL)
     fprintf (out, "  The holder is %s.\n", holder);
@@ -211,23 +185,24 @@ show_hosts (FILE *out, const json_t *hosts)
 void
 clients_show (const struct client_query *query)
 {
-  json_auto_t *hosts = clients_find (query);
+  CLEANUP_CLIENTS struct clients clients = clients_find (query);
 
   printf ("Clients of %s%s:\n", query->volume,
-          has_clients (hosts) ? ", which is in use" : "");
-  show_hosts (stdout, hosts);
+          has_clients (&clients) ? ", which is in use" : "");
+  show_hosts (stdout, &clients);
 }
 
 /* Returns the holder if its clients are unknown, or else NULL. */
 static const char *
-silent_holder (const json_t *hosts)
+silent_holder (const struct clients *clients)
 {
-  list_foreach (host, hosts)
-    list_foreach (other, hosts)
-      if (!clients_of_host (host).are_known &&
-          names_is_holder (format_get_text (host, "host"),
-                           format_get_text (other, "holder")))
-        return clients_of_host (host).host;
+  const struct clients_of_host *hosts = clients->hosts;
+
+  for (size_t i = 0; i < clients->count; i++)
+    for (size_t j = 0; j < clients->count; j++)
+      if (!are_known (&hosts[i]) && hosts[j].holder != NULL &&
+          names_is_holder (hosts[i].host, hosts[j].holder))
+        return hosts[i].host;
   return NULL;
 }
 
@@ -235,26 +210,26 @@ bool
 clients_check_none (const struct client_query *query)
 {
   uint64_t asked_ms = clock_ms (), until_ms = asked_ms + LEAVE_MS;
-  json_auto_t *hosts = clients_find (query);
+  CLEANUP_CLIENTS struct clients hosts = clients_find (query);
 
   /* A client that has just disconnected is still counted briefly.  If a host is
    * down, a query can take seconds, so the time of its start counts.
    */
-  while (has_clients (hosts) && asked_ms < until_ms) {
-    json_decref (hosts);
+  while (has_clients (&hosts) && asked_ms < until_ms) {
+    clients_free (&hosts);
     run_sleep_ms (POLL_MS);
     asked_ms = clock_ms ();
     hosts = clients_find (query);
   }
-  if (has_clients (hosts)) {
+  if (has_clients (&hosts)) {
     complain ("%s is in use.  Disconnect its clients first:", query->volume);
-    show_hosts (stderr, hosts);
+    show_hosts (stderr, &hosts);
   }
-  else if (!query->is_fenced && silent_holder (hosts) != NULL)
+  else if (!query->is_fenced && silent_holder (&hosts) != NULL)
     complain ("%s may be in use: %s is its holder, and cannot be asked for its "
               "clients.\n"
               "If that host is off, first run: duetctl take %s --fence",
-              query->volume, silent_holder (hosts), query->volume);
+              query->volume, silent_holder (&hosts), query->volume);
   else
     return true;
   return false;

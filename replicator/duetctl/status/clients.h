@@ -5,6 +5,8 @@
 #ifndef DUET_DUETCTL_CLIENTS_H
 #define DUET_DUETCTL_CLIENTS_H
 
+#include <glib.h>
+
 #include "duetctl/host/host.h"
 
 /* The hosts of a volume that are to be queried. */
@@ -22,17 +24,23 @@ struct client_query {
 size_t clients_count_here (const char *volume);
 /* Has that proxy a client in any network namespace?  Needs root and systemd. */
 bool clients_exist_here (const char *volume);
-/* Returns an array with an object for each host, this host first. */
-json_t *clients_find (const struct client_query *query);
-/* An item of that array. */
+
 struct clients_of_host {
-  const char *host, *holder; /* the holder may be NULL */
-  bool are_known;
-  uint64_t to_proxy, to_node;
-  json_t *names; /* of the node's clients */
+  const char *host, *holder; /* interned; the holder may be NULL */
+  int64_t to_proxy, to_node; /* connections; -1: unknown */
+  GStrv names;               /* of the node's clients; NULL: unknown */
 };
 
-struct clients_of_host clients_of_host (const json_t *host);
+/* This host comes first. */
+struct clients {
+  struct clients_of_host hosts[CONF_HOSTS + 1];
+  size_t count;
+};
+
+#define CLEANUP_CLIENTS __attribute__ ((cleanup (clients_free)))
+
+struct clients clients_find (const struct client_query *query);
+void clients_free (struct clients *clients);
 /* Prints the clients of each host. */
 void clients_show (const struct client_query *query);
 /* Checks that the volume has no client.  If the other host was not queried, or
@@ -40,5 +48,16 @@ void clients_show (const struct client_query *query);
  * printing an error.
  */
 bool clients_check_none (const struct client_query *query);
+
+/* ----------------------------------------------------------- clients-json.c */
+
+/* These add to HOST what the node here says, or what the host NODE says.  The
+ * second one returns false if there is no answer.
+ */
+void clients_ask_node (struct clients_of_host *host,
+                       const struct client_query *query);
+bool clients_ask_host (struct clients_of_host *host, const char *volume,
+                       const char *peer_via, const struct conf_node *node);
+void clients_show_json (const struct clients *clients);
 
 #endif /* DUET_DUETCTL_CLIENTS_H */
