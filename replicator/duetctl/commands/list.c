@@ -3,12 +3,9 @@
  * list.c: duetctl list: shows all volumes of this machine, or the disk space of
  * both hosts.
  */
+#include "list.h"
+
 #include "duetctl/output/table.h"
-#include "conf/exposure.h"
-#include "duetctl/change/change.h"
-#include "duetctl/commands.h"
-#include "duetctl/host/pool.h"
-#include "duetctl/host/thin-status.h"
 #include "duetctl/host/maintenance.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/all-hosts.h"
@@ -16,10 +13,6 @@
 #include "duetctl/status/status.h"
 #include "duetctl/cluster/cluster.h"
 #include "health/cluster-view.h"
-
-static const char exposure_warning[] =
-  "the NBD port needs no key, so " EXPOSURE_RISK
-  ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
 
 /* The column has only the kind of a lesser problem.  Its text follows below. */
 static const char *
@@ -83,19 +76,6 @@ show_volumes (const struct overview *overview)
 }
 
 static bool
-is_exposed (const struct volume *volume)
-{
-  return volume->conf != NULL && exposure_of_conf (volume->conf);
-}
-
-/* Does the column PROBLEM of ROW have this TEXT? */
-static bool
-is_in_row (const struct volume_row *row, const char *text)
-{
-  return g_strcmp0 (row->facts.problem, text) == 0;
-}
-
-static bool
 has_subject (const struct volume_row *row, const char *subject)
 {
   findings_foreach (one, &row->findings)
@@ -109,101 +89,10 @@ static bool
 is_in_table (const struct volume_rows *rows, const struct finding *finding)
 {
   rows_foreach (row, rows)
-    if (is_in_row (row, finding->text) && has_subject (row, finding->subject))
+    if (list_is_in_row (row, finding->text) &&
+        has_subject (row, finding->subject))
       return true;
   return false;
-}
-
-/* -------------------------------------------------------------------- hosts */
-
-/* Takes the sizes of the host NAME from SPACE, which may be NULL. */
-static json_t *
-host_json (const char *name, const json_t *space)
-{
-  return json_pack ("{s:s, s:O?, s:O?}", "host", name, "free_bytes",
-                    json_object_get (space, "free_bytes"), "total_bytes",
-                    json_object_get (space, "total_bytes"));
-}
-
-/* Asks PEER for its disk space.  The sizes are null if it cannot be reached. */
-static json_t *
-other_host (const char *peer_via, const struct conf_node *peer)
-{
-  const char *words[] = { "list", "--hosts", "--json", NULL };
-  json_auto_t *list = peer_via != NULL ? remote_ask (peer_via, peer, words)
-                                       : NULL;
-
-  return host_json (peer->name, json_array_get (list, 0));
-}
-
-/* Returns an array with an object for each host, this host first.  Each object
- * has the keys "host", "free_bytes" and "total_bytes".
- */
-static json_t *
-list_hosts_json (const char *peer_via)
-{
-  char host[CONF_HOST];
-  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  const struct conf_node *peer = volume_other_node (pair);
-  json_auto_t *space = NULL;
-  int me = pair != NULL ? conf_this_node (pair, host) : -1;
-
-  if (me == -1)
-    return json_array ();
-  thin_status_renew ();
-  if (conf_is_cluster (pair))
-    return report_pool (pair, POOL_DEFAULT);
-  space = pool_measure (NULL, POOL_DEFAULT, pair->nodes[me].name);
-  return json_pack ("[o, o*]", host_json (pair->nodes[me].name, space),
-                    peer != NULL ? other_host (peer_via, peer) : NULL);
-}
-
-static int
-list_hosts (const char *peer_via, bool json)
-{
-  json_auto_t *hosts = list_hosts_json (peer_via);
-  int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
-  g_autoptr (GPtrArray) table = table_new ("HOST,FREE,TOTAL");
-
-  list_foreach (host, hosts)
-    table_add_row (table,
-                   WORDS (format_get_text (host, "host"),
-                          SIZE_IF_KNOWN (host, "free_bytes"),
-                          SIZE_IF_KNOWN (host, "total_bytes")));
-  if (json)
-    terminal_show_json (hosts);
-  else if (status == EXIT_OK)
-    table_print (stdout, table, "lrr", 0);
-  return status;
-}
-
-/* ------------------------------------------------------------------ volumes */
-
-/* Each object also gets the disk space of both hosts, so that it is
- * self-contained.
- */
-static void
-show_json (const struct volume_rows *rows, const struct volumes *volumes,
-           const char *peer_via)
-{
-  json_auto_t *list = rows_json (rows);
-
-  report_add_spares (list);
-  /* pair.conf is optional. */
-  json_auto_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
-                                             : json_array ();
-
-  list_foreach (volume, list) {
-    json_t *warnings = child_at (volume, "warnings", json_array ());
-
-    findings_foreach (one, &rows->list[volume_i].findings)
-      if (!is_in_row (&rows->list[volume_i], one->text))
-        json_array_append_new (warnings, text_json (one->text));
-    if (is_exposed (&volumes->list[volume_i]))
-      json_array_append_new (warnings, json_string (exposure_warning));
-    json_object_set (volume, "hosts", hosts);
-  }
-  terminal_show_json (list);
 }
 
 /* The other host of a pair is asked only if ASKS_PEER is true. */
@@ -252,10 +141,10 @@ show_exposure_warning (const struct volumes *volumes)
   size_t count = 0;
 
   for (size_t i = 0; i < volumes->count; i++)
-    if (is_exposed (&volumes->list[i]))
+    if (list_is_exposed (&volumes->list[i]))
       printf ("%s%s", count++ == 0 ? "warning: " : ", ", volumes->list[i].name);
   if (count > 0)
-    printf (": %s\n", exposure_warning);
+    printf (": %s\n", LIST_EXPOSURE_WARNING);
 }
 
 static int
@@ -278,7 +167,7 @@ list_with (const char *peer_via, bool json, bool asks_peer)
   else
     cluster_view_complete (&sources->volumes, &volumes, sources->view, NULL);
   if (json) {
-    show_json (&sources->volumes, &volumes, peer_via);
+    list_show_json (&sources->volumes, &volumes, peer_via);
     return EXIT_OK;
   }
   if (volumes.count == 0)
@@ -309,12 +198,8 @@ run_list (const struct command_line *line)
   bool json = is_given (line, OPTION_JSON);
 
   /* The survey of another host needs only the copies. */
-  if (is_given (line, OPTION_SECOND)) {
-    json_auto_t *copies = facts_list_copies ();
-
-    return commands_needs_text (line, copies) || copies == NULL ? EXIT_REFUSED
-                                                                : EXIT_OK;
-  }
+  if (is_given (line, OPTION_SECOND))
+    return list_copies (line);
   return is_given (line, OPTION_HOSTS)
     ? list_hosts (line->peer_via, json)
     : list_with (peer_via, json, line->peer_via != NULL);

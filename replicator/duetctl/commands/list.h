@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * list.h: the parts of "duetctl list" that its table and its JSON share.
+ */
+#ifndef DUET_DUETCTL_LIST_H
+#define DUET_DUETCTL_LIST_H
+
+#include <glib.h>
+
+#include "conf/exposure.h"
+#include "duetctl/commands.h"
+#include "health/rows.h"
+
+#define LIST_EXPOSURE_WARNING                    \
+  "the NBD port needs no key, so " EXPOSURE_RISK \
+  ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)"
+
+static inline bool
+list_is_exposed (const struct volume *volume)
+{
+  return volume->conf != NULL && exposure_of_conf (volume->conf);
+}
+
+/* Does the column PROBLEM of ROW have this TEXT? */
+static inline bool
+list_is_in_row (const struct volume_row *row, const char *text)
+{
+  return g_strcmp0 (row->facts.problem, text) == 0;
+}
+
+/* ROWS are in the order of VOLUMES. */
+void list_show_json (const struct volume_rows *rows,
+                     const struct volumes *volumes, const char *peer_via);
+/* These print the hosts' disk space, and the copies for the survey of another
+ * host.  They return the exit status.
+ */
+int list_hosts (const char *peer_via, bool json);
+int list_copies (const struct command_line *line);
+
+#endif /* DUET_DUETCTL_LIST_H */
