@@ -140,8 +140,8 @@ done < <(
 facts='serving|ready|healthy|in_sync|in_use|frozen|filling|leaving|one_copy'
 facts+='|exclusive|overrules|written_alone|served_by|read_only|has_copy'
 facts+='|guests_stopped|different_blocks|missing_file'
-readers='node-state|node-details|listed|typed|surveyed|volumes-status'
-readers+='|status/status|status/resyncs|commands/list|commands/verify'
+readers='node-state|node-details|listed|typed|surveyed|rows-json'
+readers+='|cluster-view|status/status|commands/verify'
 complain_lines < <(
   grep -rnE "(_at|is_true|has_key|text_is|_get) \([^;]*\"($facts)\"" \
     replicator/duetctl replicator/shared/health |

@@ -28,7 +28,7 @@ struct search {
   const struct settings *settings;
   const struct findings *previous; /* of the previous run, or NULL */
   struct findings *findings;
-  /* The names of the volumes on which a command ran before the nodes were asked. */
+  /* The volumes on which a command ran before their nodes were asked. */
   GHashTable *was_locked;
 };
 

@@ -46,8 +46,8 @@ void host_check (struct world_sources *sources, const struct settings *settings,
                  const struct findings *previous);
 /* Is the node of VOLUME stopped, and its unit disabled? */
 bool host_check_is_disabled (const struct volume *volume);
-/* Returns the Unix time of the last COMPARISON of the copies of VOLUME.  If there
- * was none, returns the time at which VOLUME.conf was written.
+/* Returns the Unix time of the last COMPARISON of the copies of VOLUME.  If
+ * there was none, returns the time at which VOLUME.conf was written.
  */
 uint64_t host_check_compared_s (const struct volume *volume,
                                 struct node_comparison comparison);
