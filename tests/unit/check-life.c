@@ -8,6 +8,7 @@
 #include "duetctl/mirror/entry.c"
 #include "duetctl/mirror/life.c"
 #include "duetctl/migrate/migrate.h"
+#include "duetctl/mirror/mirror.h"
 
 enum { MIXTURE = 0 }; /* the content during a round or a rollback */
 
@@ -71,27 +72,39 @@ note_round (struct entry *entry, bool completes)
   entry->has_duration = true;
 }
 
-/* Each command is a new process, which reads the catalog. */
-static void
-store_and_load (struct model *model)
-{
-  json_auto_t *stored = json_deep_copy (entry_json (model->entry));
+#define render(one) schema_render (AS (entry, one))
 
-  entry_free (model->entry);
-  model->entry = entry_new (stored);
+/* Frees STORED. */
+static struct entry *
+load (json_t *stored)
+{
+  struct entry *entry = entry_new ();
+
+  schema_take (AS (entry, entry), stored);
+  return entry;
+}
+
+static bool
+is_stored_as (const struct entry *entry, const json_t *expected)
+{
+  json_auto_t *stored = render (entry);
+
+  return json_equal (stored, expected);
 }
 
 static void
 run_command (struct model *model, enum life_command command, bool completes)
 {
-  store_and_load (model);
-  ck_assert (!old_mirror_rescue (entry_json (model->entry)));
-  json_auto_t *before = json_deep_copy (entry_json (model->entry));
+  json_auto_t *before = render (model->entry);
+
+  /* Each command is a new process, which reads the catalog. */
+  ck_assert (!old_mirror_rescue (before));
+  schema_parse (AS (entry, model->entry), before);
   enum life_phase next = life_next (life_phase (model->entry), command);
 
   if (next == LIFE_REFUSED) {
     ck_assert (!life_apply (model->entry, command));
-    ck_assert (json_equal (before, entry_json (model->entry)));
+    ck_assert (is_stored_as (model->entry, before));
     return;
   }
   if (command == LIFE_STEP)
@@ -144,26 +157,22 @@ return_as_earlier_release (struct model *model)
 {
   if (life_phase (model->entry) != LIFE_PROMOTED)
     return;
-  json_t *stored = entry_json (model->entry);
+  json_t *stored = render (model->entry);
 
   json_object_del (stored, "saves_returns");
   json_object_del (stored, "promoted");
   json_object_del (stored, "took_s");
-  struct entry *returned = entry_new (stored);
-
-  entry_free (model->entry);
-  model->entry = returned;
+  schema_take (AS (entry, model->entry), stored);
   model->is_ordinary = model->has_old_name = false;
-  ck_assert (old_mirror_rescue (entry_json (returned)));
-  entry_reload (returned);
-  ck_assert_int_eq (life_phase (returned), LIFE_SAVE);
+  mirror_rescue (AS (entry, model->entry));
+  ck_assert_int_eq (life_phase (model->entry), LIFE_SAVE);
 }
 
 START_TEST (only_an_undo_loses_served_content)
 {
-  json_auto_t *stored = json_pack ("{s:s, s:[i], s:i}", "volume", "vm1",
-                                   "states", 1, "took_s", 0);
-  struct model model = { entry_new (stored), 1, 1, 1, .served = 0 };
+  json_t *stored = json_pack ("{s:s, s:[i], s:i}", "volume", "vm1", "states", 1,
+                              "took_s", 0);
+  struct model model = { load (stored), 1, 1, 1, .served = 0 };
   uint64_t seed = (uint64_t) _i;
   bool was_seen[LIFE_PHASES] = { false };
 
@@ -209,9 +218,9 @@ START_TEST (earlier_catalogs_keep_their_phases)
   };
 
   for (size_t i = 0; i < sizeof earlier / sizeof earlier[0]; i++) {
-    json_auto_t *stored = json_pack ("{s:s, s:i, s:s*}", "promoted", "vm1",
-                                     "deleted", 1, "step", earlier[i].step);
-    struct entry *entry = entry_new (stored);
+    json_t *stored = json_pack ("{s:s, s:i, s:s*}", "promoted", "vm1",
+                                "deleted", 1, "step", earlier[i].step);
+    struct entry *entry = load (stored);
 
     ck_assert_int_eq (life_phase (entry), earlier[i].phase);
     entry_free (entry);
@@ -222,25 +231,28 @@ END_TEST
 /* Other releases read and write the same catalog. */
 START_TEST (an_entry_keeps_its_keys)
 {
-  json_auto_t *stored = json_loads (
+  json_auto_t *expected = json_loads (
     "{\"id\": \"00000000000000a1\", \"volume\": \"vm1\", \"group\": \"\", "
     "\"copy\": \"m.vm1.1\", \"states\": [7], \"segments\": [], "
     "\"dropped\": [], \"written\": false, \"damaged\": 0, \"took_s\": 0, "
     "\"summing\": [7, 0, 65536, -2], \"settings\": null, "
     "\"promoted\": \"vm1\", \"step\": \"newer\", \"newer\": [1]}",
     0, NULL);
-  json_auto_t *expected = json_deep_copy (stored);
-  struct entry *entry = entry_new (stored);
+  struct entry *entry = entry_new ();
 
-  ck_assert (entry_is_valid (stored));
+  ck_assert (schema_parse (AS (entry, entry), expected));
   ck_assert_int_eq (life_phase (entry), LIFE_PROMOTED);
   ck_assert_uint_eq (entry->summing.value, UINT64_MAX - 1);
-  ck_assert (json_equal (entry_json (entry), expected));
+  /* A missing key means the same as these values. */
+  json_object_del (expected, "dropped");
+  json_object_del (expected, "written");
+  json_object_del (expected, "damaged");
+  ck_assert (is_stored_as (entry, expected));
   entry->is_writing = true;
   entry->has_duration = false;
   json_object_set_new (expected, "writing", json_true ());
   json_object_del (expected, "took_s");
-  ck_assert (json_equal (entry_json (entry), expected));
+  ck_assert (is_stored_as (entry, expected));
   entry_free (entry);
 }
 END_TEST
@@ -248,16 +260,44 @@ END_TEST
 /* An entry that is not valid makes the whole catalog count as damaged. */
 START_TEST (a_new_entry_is_valid)
 {
-  struct entry *entry = entry_new (NULL);
+  struct entry *entry = entry_new ();
+  AUTO (entry, loaded) = {};
 
   entry_set_text (entry->volume, "vm1");
   entry_set_text (entry->copy, "m.vm1.1");
-  ck_assert (entry_is_valid (entry_json (entry)));
+  ck_assert (schema_take (AS (entry, &loaded), render (entry)));
   /* The other site chooses the id.  This one is cut within a character. */
   entry_set_text (entry->id, "000000000000000\xc3\xa4");
-  ck_assert (entry_is_valid (entry_json (entry)));
-  ck_assert_str_eq (text_at (entry_json (entry), "id"), entry->id);
+  ck_assert (schema_take (AS (entry, &loaded), render (entry)));
+  ck_assert_str_eq (loaded.id, entry->id);
   entry_free (entry);
+}
+END_TEST
+
+/* Root uses the names in paths. */
+START_TEST (a_damaged_entry_is_not_valid)
+{
+  static const char *const keys[] = { "copy", "volume", "promoted" };
+  static const char *const needed[] = { "copy", "volume", "id", "states",
+                                        "segments" };
+  AUTO (entry, entry) = { .volume = "vm1", .copy = "m.vm1.1" };
+  AUTO (entry, loaded) = {};
+  json_auto_t *wrong = json_pack ("[s, s, i, o]", "../x", "", 1,
+                                  json_sprintf ("%0*d", CONF_VOLUME, 0));
+
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+    list_foreach (value, wrong) {
+      json_t *stored = render (&entry);
+
+      json_object_set (stored, keys[i], value);
+      ck_assert (!schema_take (AS (entry, &loaded), stored));
+    }
+  for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
+    json_t *stored = render (&entry);
+
+    json_object_del (stored, needed[i]);
+    ck_assert (!schema_take (AS (entry, &loaded), stored));
+  }
 }
 END_TEST
 
@@ -274,6 +314,7 @@ main (void)
   tcase_add_test (tcase, earlier_catalogs_keep_their_phases);
   tcase_add_test (tcase, an_entry_keeps_its_keys);
   tcase_add_test (tcase, a_new_entry_is_valid);
+  tcase_add_test (tcase, a_damaged_entry_is_not_valid);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

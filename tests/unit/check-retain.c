@@ -17,7 +17,7 @@ struct history {
 
 /* Adds a state at the real time NOW_S, and removes those that expire. */
 static void
-add_state (struct history *history, const json_t *rules, uint64_t now_s,
+add_state (struct history *history, struct mirror_rules rules, uint64_t now_s,
            uint64_t date)
 {
   struct retain_state *states = history->states;
@@ -26,7 +26,7 @@ add_state (struct history *history, const json_t *rules, uint64_t now_s,
   states[count++] = (struct retain_state){ date, now_s, false };
   for (size_t i = 0; i < count; i++)
     states[i].stays = states[i].run_s == history->held_s;
-  retain_choose (rules, states, count, now_s);
+  retain_choose (&rules, states, count, now_s);
   history->count = 0;
   for (size_t i = 0; i < count; i++)
     if (states[i].stays)
@@ -50,7 +50,7 @@ has_state (const struct history *history, uint64_t first_s, uint64_t last_s)
 
 START_TEST (a_month_of_rounds)
 {
-  json_auto_t *rules = retain_parse ("hourly=24, daily=14");
+  struct mirror_rules rules = retain_parse ("hourly=24, daily=14");
   struct history history = { .count = 0 };
   uint64_t end = START_S + 30 * DAY_S - 300;
 
@@ -62,7 +62,7 @@ START_TEST (a_month_of_rounds)
     ck_assert (HAS (history, START_S + day * DAY_S));
   ck_assert (HAS (history, end));
   ck_assert_uint_eq (history.count, 24 + 13 + 1);
-  ck_assert_uint_eq (retain_longest_s (rules), 14 * DAY_S);
+  ck_assert_uint_eq (retain_longest_s (&rules), 14 * DAY_S);
 }
 END_TEST
 
@@ -71,7 +71,7 @@ END_TEST
  */
 START_TEST (the_pair_cannot_push_out_a_state)
 {
-  json_auto_t *rules = retain_parse ("hourly=24,daily=14");
+  struct mirror_rules rules = retain_parse ("hourly=24,daily=14");
   struct history history = { .count = 0 };
   uint64_t random = (uint64_t) _i, time = START_S;
 
@@ -87,7 +87,7 @@ END_TEST
 
 START_TEST (a_pause_deletes_nothing)
 {
-  json_auto_t *rules = retain_parse ("daily=3");
+  struct mirror_rules rules = retain_parse ("daily=3");
   struct history history = { .count = 0 };
 
   for (uint64_t day = 0; day < 300; day += 100)
@@ -132,9 +132,9 @@ START_TEST (no_clock_breaks_a_promise)
   uint64_t hours = 2 + splitmix_next (&random) % 24;
   uint64_t days = 2 + splitmix_next (&random) % 6;
   uint64_t interval_s = 300 * (1 + splitmix_next (&random) % 6);
-  json_auto_t *rules = json_pack ("{s:i, s:i}", "hourly", (int) hours, "daily",
-                                  (int) days);
-  json_auto_t *used = json_array (), *names = json_object ();
+  struct mirror_rules rules = { true, .hourly = hours, .daily = days };
+  AUTO (spans, used) = {};
+  AUTO (numbers, names) = {};
   struct history history = { .held_s = START_S + 7 * interval_s };
   uint64_t now_s;
 
@@ -144,10 +144,10 @@ START_TEST (no_clock_breaks_a_promise)
       error_s = choose_error_s (&random);
     uint64_t name = retain_free_name (used, now_s + error_s);
 
-    retain_use_name (used, name, 2 * interval_s + 300);
-    if (has_key (names, mirror_time_text (name)))
+    retain_use_name (&used, name, 2 * interval_s + 300);
+    if (lists_has_number (names, name))
       ck_abort_msg ("the name %s is used twice", mirror_time_text (name));
-    json_object_set_new (names, mirror_time_text (name), json_true ());
+    vector_add (&names, name);
     add_state (&history, rules, now_s, name);
     if (!HAS (history, now_s) ||
         (now_s >= history.held_s && !HAS (history, history.held_s)) ||
@@ -173,7 +173,7 @@ START_TEST (wrong_rules_are_refused)
 
   complain_silence (true);
   for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-    ck_assert_msg (retain_parse (wrong[i]) == NULL, "%s", wrong[i]);
+    ck_assert_msg (!retain_parse (wrong[i]).exists, "%s", wrong[i]);
 }
 END_TEST
 

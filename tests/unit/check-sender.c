@@ -9,22 +9,25 @@
 
 enum { ALPHA = 1, BETA, DELTA, PAIR, OTHER_PAIR };
 
+#define ID(id) id_text (id, (char[ID_TEXT]){ "" })
+
 static bool
-admits (json_t **known, uint64_t pair, int revision, uint64_t host,
+admits (struct sender *known, uint64_t pair, uint64_t revision, uint64_t host,
         uint64_t retired)
 {
-  json_auto_t *sender = json_pack (
-    "{s:[o, o], s:o, s:i, s:o, s:[o*]}", "hosts", id_json (ALPHA),
-    id_json (retired != 0 ? DELTA : BETA), "pair", id_json (pair), "revision",
-    revision, "host", id_json (host), "retired",
-    retired != 0 ? id_json (retired) : NULL);
+  const char *hosts[] = { ID (ALPHA), ID (retired != 0 ? DELTA : BETA) };
+  const struct sender sender = {
+    true,         ID (host),
+    ID (pair),    revision,
+    { hosts, 2 }, .retired = { (const char *[]){ ID (retired) }, retired != 0 }
+  };
 
-  return sender_admit (known, sender);
+  return sender_admit (known, &sender);
 }
 
 START_TEST (the_newest_record_decides)
 {
-  json_auto_t *known = NULL;
+  AUTO (sender, known) = {};
 
   ck_assert (admits (&known, PAIR, 1, BETA, 0));
   ck_assert (admits (&known, PAIR, 2, DELTA, BETA));
@@ -39,13 +42,14 @@ END_TEST
 
 START_TEST (a_sender_without_an_id_may_be_the_retired_host)
 {
-  json_auto_t *known = NULL;
+  AUTO (sender, known) = {};
 
   ck_assert (admits (&known, PAIR, 1, ALPHA, 0));
   ck_assert (admits (&known, PAIR, 1, BETA, 0));
-  ck_assert (sender_admit (&known, NULL)); /* no host is retired */
+  ck_assert (
+    sender_admit (&known, &(struct sender){})); /* no host is retired */
   ck_assert (admits (&known, PAIR, 2, ALPHA, BETA));
-  ck_assert (!sender_admit (&known, NULL));
+  ck_assert (!sender_admit (&known, &(struct sender){}));
 }
 END_TEST
 

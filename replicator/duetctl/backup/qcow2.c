@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/lists.h"
 #include "duetctl/host/files.h"
 #include "net/time-limits.h"
 #include "qcow2.h"
@@ -52,27 +53,64 @@ qcow2_await_unlock (const char *file)
 
 /* ----------------------------------------------------------------- reading */
 
-/* Returns what qemu-img reports about FILE and its backing files.  Returns NULL
- * on failure; qemu-img prints the error itself.
+struct bitmap {
+  const char *name;
+  struct strings flags;
+};
+
+VECTOR (bitmaps, struct bitmap);
+
+struct image {
+  const char *path;
+  uint64_t size;
+  struct image_format {
+    struct image_data {
+      struct bitmaps bitmaps;
+    } data;
+  } format;
+};
+
+VECTOR (images, struct image);
+SCHEMA_DECLARE (images);
+
+#define SELF bitmap
+static SCHEMA_STRUCT (bitmap, OBJECT, FIELD (name, "name"),
+                      FIELD_OF (strings, flags, "flags"));
+#undef SELF
+static SCHEMA_VECTOR (bitmaps, LIST, bitmap);
+#define SELF image_data
+static SCHEMA_STRUCT (image_data, OBJECT,
+                      FIELD_OF (bitmaps, bitmaps, "bitmaps"));
+#undef SELF
+#define SELF image_format
+static SCHEMA_STRUCT (image_format, OBJECT,
+                      FIELD_OF (image_data, data, "data"));
+#undef SELF
+#define SELF image
+static SCHEMA_STRUCT (image, OBJECT, FIELD (path, "filename"),
+                      FIELD (size, "virtual-size"),
+                      FIELD_OF (image_format, format, "format-specific"));
+#undef SELF
+SCHEMA_VECTOR (images, LIST, image);
+
+/* Returns what qemu-img reports about FILE and its backing files.  On failure,
+ * the list is empty, and qemu-img prints the error itself.
  */
-static json_t *
+static struct images
 read_chain (const char *file)
 {
-  return run_for_json_limited (WORDS ("qemu-img", "info", "-U",
-                                      "--backing-chain", "-f", "qcow2",
-                                      "--output=json", qemu_path (file)),
-                               LIMIT_SILENT_MS);
+  return images_take (run_for_json_limited (
+    WORDS ("qemu-img", "info", "-U", "--backing-chain", "-f", "qcow2",
+           "--output=json", qemu_path (file)),
+    LIMIT_SILENT_MS));
 }
 
 /* Returns the bitmap of IMAGE whose name begins with START, or NULL. */
-static const json_t *
-find_bitmap (const json_t *image, const char *start)
+static const struct bitmap *
+find_bitmap (const struct image *image, const char *start)
 {
-  const json_t *data = json_object_get (
-    json_object_get (image, "format-specific"), "data");
-
-  list_foreach (bitmap, json_object_get (data, "bitmaps"))
-    if (strncmp (format_get_text (bitmap, "name"), start, strlen (start)) == 0)
+  vector_foreach (bitmap, image->format.data.bitmaps)
+    if (strncmp (bitmap->name, start, strlen (start)) == 0)
       return bitmap;
   return NULL;
 }
@@ -141,17 +179,17 @@ bool
 qcow2_finish (const char *file, const char *label, bool resumed)
 {
   const char *path = qemu_path (file);
-  json_auto_t *chain = resumed ? read_chain (file) : NULL;
+  AUTO (images, chain) = resumed ? read_chain (file) : (struct images){};
   /* An earlier run may have been interrupted after it had created the bitmap.
    */
-  bool again = find_bitmap (json_array_get (chain, 0), label) != NULL;
+  bool again = chain.count > 0 && find_bitmap (chain.at, label) != NULL;
   const char *const words[] = { "qemu-img", "bitmap", "-f", "qcow2", "--add",
                                 "-g",       "64M",    path, label,   NULL };
   const char *const words_again[] = { "qemu-img", "bitmap", "-f", "qcow2",
                                       "--remove", "--add",  "-g", "64M",
                                       path,       label,    NULL };
 
-  return (!resumed || chain != NULL) &&
+  return (!resumed || chain.count > 0) &&
     run_program (again ? words_again : words) == 0;
 }
 
@@ -199,16 +237,18 @@ read_bitmap (const char *path, const char *name, bool *is_dirty)
  * backup.  A file without a bitmap passes: the user may have converted it.
  */
 static bool
-check_image (const json_t *image)
+check_image (const struct image *image)
 {
-  const char *path = text_at (image, "filename");
-  const json_t *bitmap = find_bitmap (image, QCOW2_LABEL);
-  const json_t *flags = json_object_get (bitmap, "flags");
-  /* A program has the file open for writing, or died without closing it. */
-  bool is_dirty = list_has_text (flags, "in-use");
+  const char *path = image->path;
+  const struct bitmap *bitmap = find_bitmap (image, QCOW2_LABEL);
 
-  if (!is_dirty && list_has_text (flags, "auto") &&
-      !read_bitmap (path, text_at (bitmap, "name"), &is_dirty))
+  if (bitmap == NULL)
+    return true;
+  /* A program has the file open for writing, or died without closing it. */
+  bool is_dirty = lists_has_text (bitmap->flags, "in-use");
+
+  if (!is_dirty && lists_has_text (bitmap->flags, "auto") &&
+      !read_bitmap (path, bitmap->name, &is_dirty))
     return refuse_unreadable (path);
   if (is_dirty)
     complain (
@@ -226,10 +266,10 @@ check_image (const json_t *image)
  * backup of the same name.  The user may have rebased or converted a file.
  */
 static bool
-check_base (const json_t *image, const json_t *base)
+check_base (const struct image *image, const struct image *base)
 {
-  const char *name = text_at (find_bitmap (image, QCOW2_LABEL), "name");
-  const char *path = text_at (base, "filename");
+  const struct bitmap *bitmap = find_bitmap (image, QCOW2_LABEL);
+  const char *name = bitmap != NULL ? bitmap->name : "", *path = base->path;
   char label[sizeof QCOW2_LABEL + ID_TEXT];
   int end = 0;
 
@@ -243,27 +283,27 @@ check_base (const json_t *image, const json_t *base)
     "%s was replaced by another backup, so %s is damaged.\n"
     "Put the original file back, or make a full backup, without "
     "--since.",
-    plain_path (path), plain_path (text_at (image, "filename")));
+    plain_path (path), plain_path (image->path));
 }
 
 bool
 qcow2_check (const char *file, const char *label, const char *name,
              uint64_t *size)
 {
-  json_auto_t *chain = read_chain (file);
+  AUTO (images, chain) = read_chain (file);
 
-  *size = number_at (json_array_get (chain, 0), "virtual-size");
+  *size = chain.count > 0 ? chain.at[0].size : 0;
   if (*size == 0)
     return refuse_unreadable (file);
-  if (find_bitmap (json_array_get (chain, 0), label) == NULL) {
+  if (find_bitmap (chain.at, label) == NULL) {
     complain ("%s is not a finished backup of this volume's snapshot %s.\n"
               "Without --since all of the volume is copied.",
               plain_path (file), name);
     return false;
   }
-  list_foreach (image, chain)
+  vector_foreach (image, chain)
     if (!check_image (image) ||
-        !check_base (image, json_array_get (chain, image_i + 1)))
+        (image + 1 < chain.at + chain.count && !check_base (image, image + 1)))
       return false;
   return true;
 }

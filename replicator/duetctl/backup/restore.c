@@ -321,23 +321,23 @@ add_range (struct restore *restore, uint64_t offset, uint64_t end)
 }
 
 static bool
-add_ranges (struct restore *restore, const json_t *ranges)
+add_ranges (struct restore *restore, const struct byte_ranges *ranges)
 {
   uint64_t old_size = (uint64_t) nbd_get_size (restore->job->snapshot);
   uint64_t size = (uint64_t) nbd_get_size (restore->job->volume);
   bool ok = ranges != NULL || add_range (restore, 0, old_size);
 
-  list_foreach (range, ranges) {
-    uint64_t offset = list_number_at (range, 0);
-    uint64_t end = least (offset + list_number_at (range, 1), old_size);
+  for (size_t i = 0; ok && ranges != NULL && i < ranges->count; i++) {
+    struct byte_range range = ranges->at[i];
 
-    ok = ok && add_range (restore, offset, end);
+    ok = add_range (restore, range.offset,
+                    least (range.offset + range.length, old_size));
   }
   return ok && add_range (restore, old_size, size);
 }
 
 bool
-restore_run (struct restore_job *job, const json_t *ranges)
+restore_run (struct restore_job *job, const struct byte_ranges *ranges)
 {
   CLEANUP_FREE struct restore *restore = calloc (1, sizeof *restore);
   bool ok;

@@ -28,6 +28,6 @@ struct restore_job {
  * Returns false after printing an error.  The job's connections may then have
  * in-flight requests with freed buffers, so the caller must only close them.
  */
-bool restore_run (struct restore_job *job, const json_t *ranges);
+bool restore_run (struct restore_job *job, const struct byte_ranges *ranges);
 
 #endif /* DUET_DUETCTL_RESTORE_H */

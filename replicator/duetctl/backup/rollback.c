@@ -43,7 +43,7 @@ struct rollback {
   bool force;         /* run even if other clients are connected */
   char id[SIZE_TEXT]; /* id of the snapshot at the node on SOCKET */
   struct restore_job job;
-  json_t *left_out; /* the ranges that no node could read */
+  struct byte_ranges left_out; /* the ranges that no node could read */
   /* Name of the safety snapshot, with which the rollback can be undone; "":
    * none.
    */
@@ -86,21 +86,21 @@ open_export (struct rollback *rollback, const char *start, const char *id)
 static bool
 find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
 {
-  json_auto_t *found = snapshot_list (path, name, status);
+  AUTO (snapshot_list, found) = snapshot_list (path, name, status);
 
-  if (found == NULL)
+  if (!found.exists)
     return false;
   snprintf (id, SIZE_TEXT, "%s",
-            listed_snapshot (json_array_get (found, 0)).id);
+            found.items.count > 0 ? found.items.at[0].id : "");
   *status = EXIT_REFUSED;
-  if (json_array_size (found) == 0)
+  if (found.items.count == 0)
     complain ("there is no snapshot \"%s\": duetctl snapshot list", name);
-  else if (json_array_size (found) > 1)
+  else if (found.items.count > 1)
     complain ("there are two snapshots \"%s\", one on each node.  duetctl "
               "snapshot list\nshows the id of each: use that instead of the "
               "name, or delete one.",
               name);
-  return json_array_size (found) == 1;
+  return found.items.count == 1;
 }
 
 static bool
@@ -110,52 +110,49 @@ has_no_clients (const struct node_state *node)
 }
 
 /* A client that has just disconnected is still counted briefly. */
-static json_t *
+static struct snapshot_node
 ask_without_clients (const struct rollback *rollback, int *status)
 {
-  json_auto_t *node = ask_for_status (rollback->socket, status);
+  struct snapshot_node node = snapshot_node_take (
+    ask_for_status (rollback->socket, status));
 
-  if (rollback->force || node_state_of (node).connections == 0)
-    return json_incref (node);
-  json_decref (AWAIT (.control = rollback->socket, .is_over = has_no_clients,
-                      .limit_ms = LEAVE_MS));
-  return ask_for_status (rollback->socket, status);
+  if (rollback->force || node.state.connections == 0)
+    return node;
+  snapshot_node_take (AWAIT (.control = rollback->socket,
+                             .is_over = has_no_clients, .limit_ms = LEAVE_MS));
+  return snapshot_node_take (ask_for_status (rollback->socket, status));
 }
 
 /* Checks that this node serves and that no other client can write. */
 static bool
 check_idle (struct rollback *rollback, int *status)
 {
-  json_auto_t *node = ask_without_clients (rollback, status);
+  struct snapshot_node node = ask_without_clients (rollback, status);
+  bool has_clients = node.state.connections > 0;
 
-  bool has_clients = node_state_of (node).connections > 0;
-  CLEANUP_FREE char *text = format_text ("clients are connected");
-
-  if (node == NULL)
+  if (!node.has_answered)
     return false;
   rollback->has_clients |= has_clients;
-  rollback->resumes = node_state_of (node).is_rolling_back;
+  rollback->resumes = node.state.is_rolling_back;
   if (rollback->size == 0)
-    rollback->size = node_details_of (node).size_bytes;
+    rollback->size = node.size_bytes;
   *status = EXIT_REFUSED;
-  if (!node_state_of (node).is_in_charge && ask_allows_role_change ()) {
+  if (!node.state.is_in_charge && ask_allows_role_change ()) {
     *status = ASK_NOT_PRIMARY;
     return false;
   }
   /* After the first check, a change of roles is an error of this rollback. */
   ask_allow_role_change (false);
-  if (!node_state_of (node).is_in_charge)
+  if (!node.state.is_in_charge)
     return fail_with (
-      false, "run the command on the node that serves.  This one is %s: %s.",
-      format_get_text (node, "state"), format_get_text (node, "reason"));
+      false, "run the command on the node that serves.  This one is %s.",
+      node.role);
   if (!has_clients || rollback->force)
     return true;
-  list_foreach (name, node_details_of (node).clients)
-    format_append (&text, name_i == 0 ? ": %s" : ", %s",
-                   json_string_value (name));
-  complain ("%s.  Unmount the volume and disconnect them,\nor use --force.",
-            text);
-  return false;
+  return fail_with (false,
+                    "clients are connected%s%s.  Unmount the volume and "
+                    "disconnect them,\nor use --force.",
+                    node.clients[0] != '\0' ? ": " : "", node.clients);
 }
 
 /* Tells the node that a rollback to NAME has begun, or that it has ended if
@@ -165,10 +162,7 @@ static bool
 send_rollback (const struct rollback *rollback, const char *name, uint64_t size,
                int *status)
 {
-  json_t *request = snapshot_request ("rollback", name);
-
-  set_number (request, "size", size);
-  *status = ask_to (rollback->socket, request);
+  *status = ask_to (rollback->socket, snapshot_rollback_request (name, size));
   return *status == EXIT_OK;
 }
 
@@ -200,12 +194,12 @@ make_safety (struct rollback *rollback, int *status)
 static bool
 find_safety (struct rollback *rollback, int *status)
 {
-  json_auto_t *all = snapshot_list (rollback->socket, NULL, status);
+  AUTO (snapshot_list, all) = snapshot_list (rollback->socket, NULL, status);
 
-  list_foreach (snapshot, all)
-    if (strncmp (listed_snapshot (snapshot).name, SAFETY, strlen (SAFETY)) == 0)
-      snprintf (rollback->safety, NAME, "%s", listed_snapshot (snapshot).name);
-  return all != NULL;
+  vector_foreach (snapshot, all.items)
+    if (strncmp (snapshot->name, SAFETY, strlen (SAFETY)) == 0)
+      snprintf (rollback->safety, NAME, "%s", snapshot->name);
+  return all.exists;
 }
 
 /* Also deletes those of earlier rollbacks, which may have been interrupted. */
@@ -213,13 +207,11 @@ static int
 delete_safety (const char *path)
 {
   int status;
-  json_auto_t *all = snapshot_list (path, NULL, &status);
+  AUTO (snapshot_list, all) = snapshot_list (path, NULL, &status);
 
-  list_foreach (one, all)
-    if (status == EXIT_OK &&
-        fnmatch (SAFETY "*T*.???", listed_snapshot (one).name, 0) == 0)
-      status = ask_to (path,
-                       snapshot_request ("delete", listed_snapshot (one).id));
+  vector_foreach (one, all.items)
+    if (status == EXIT_OK && fnmatch (SAFETY "*T*.???", one->name, 0) == 0)
+      status = ask_to (path, snapshot_request ("delete", one->id));
   return status;
 }
 
@@ -229,16 +221,14 @@ delete_safety (const char *path)
 static bool
 check_unchanged (const struct rollback *rollback, int *status)
 {
-  json_auto_t *changes = snapshot_ask_changes (rollback->socket,
-                                               rollback->safety, NULL, status);
-  const json_t *first = json_array_get (snapshot_parse_changes (changes).ranges,
-                                        0);
-  uint64_t offset = list_number_at (first, 0);
-  bool only_added = rollback->snapshot_size > rollback->size &&
-    offset + CHANGE_BYTES > rollback->size;
-  bool same = changes != NULL && (first == NULL || only_added);
+  AUTO (snapshot_changes, changes) = snapshot_ask_changes (
+    rollback->socket, rollback->safety, NULL, status);
+  bool same = changes.exists &&
+    (changes.ranges.count == 0 ||
+     (rollback->snapshot_size > rollback->size &&
+      changes.ranges.at[0].offset + CHANGE_BYTES > rollback->size));
 
-  if (changes != NULL && !same)
+  if (changes.exists && !same)
     complain ("a client has just written to the volume: disconnect it.");
   return same;
 }
@@ -303,34 +293,30 @@ replace_damaged (void *opaque, uint8_t *buffer, uint64_t length,
                  uint64_t offset)
 {
   struct rollback *rollback = opaque;
+  const struct byte_range range = { offset, length };
 
   if (read_at_any_node (rollback, buffer, length, offset))
     return 1;
-  if (ask_to (rollback->socket,
-              json_pack ("{s:s, s:o, s:o}", "command", "invalidate", "offset",
-                         number_json (offset), "length",
-                         number_json (length))) != EXIT_OK)
+  if (ask_to (rollback->socket, snapshot_invalidate_request (range)) != EXIT_OK)
     return fail_with (-1,
                       "no node can read the snapshot at offset %" PRIu64
                       ".  Start both nodes, or choose another snapshot.",
                       offset);
-  json_array_append_new (
-    rollback->left_out,
-    json_pack ("[o, o]", number_json (offset), number_json (length)));
+  vector_add (&rollback->left_out, range);
   return 0;
 }
 
 static bool
 restore_changes (struct rollback *rollback, int *status)
 {
-  json_auto_t *changes = snapshot_ask_changes (
+  AUTO (snapshot_changes, changes) = snapshot_ask_changes (
     rollback->socket, rollback->job.name, NULL, status);
 
-  if (changes == NULL)
+  if (!changes.exists)
     complain ("the changes are unknown: comparing the whole volume.");
   rollback->job.replace = replace_damaged;
   rollback->job.opaque = rollback;
-  if (!restore_run (&rollback->job, snapshot_parse_changes (changes).ranges))
+  if (!restore_run (&rollback->job, changes.exists ? &changes.ranges : NULL))
     return false;
   nbd_shutdown (rollback->job.volume, 0);
   return send_rollback (rollback, "", final_size (rollback), status);
@@ -359,7 +345,7 @@ report_done (const struct rollback *rollback, bool can_undo)
 
   printf ("the volume is as it was at %s; %s were written back.\n", name,
           SIZE_OF (rollback->job.written));
-  if (json_array_size (rollback->left_out) > 0)
+  if (rollback->left_out.count > 0)
     complain ("the snapshot %s is damaged: %s.  Reads of these ranges of the "
               "volume fail until they are written.",
               name, ranges);
@@ -374,15 +360,13 @@ report_done (const struct rollback *rollback, bool can_undo)
     printf ("To undo that: duetctl snapshot rollback %s\n", rollback->safety);
 }
 
-/* Writes TASK before the first change, unless it is NULL.  The task stays as
+/* With NEEDS_TASK, writes the task before the first change.  The task stays as
  * long as the nodes may refuse clients.
  */
 static int
-run_locked (struct rollback_request *request, const json_t *task)
+run_locked (struct rollback_request *request, bool needs_task)
 {
-  json_auto_t *left_out = json_array ();
   struct rollback rollback = { .socket = request->socket,
-                               .left_out = left_out,
                                .options = &request->options,
                                .job.name = request->options.name,
                                .force = request->force };
@@ -395,8 +379,8 @@ run_locked (struct rollback_request *request, const json_t *task)
                                          rollback.id);
   if (rollback.job.snapshot != NULL) {
     /* Without room for the task, the rollback is still possible. */
-    bool has_task = task != NULL &&
-      task_write (request->volume, TASK_ROLLBACK, task);
+    bool has_task = needs_task &&
+      snapshot_write_task (request->volume, request->no_undo);
     bool is_pending = rollback.resumes;
 
     rollback.snapshot_size = (uint64_t) nbd_get_size (rollback.job.snapshot);
@@ -411,6 +395,7 @@ run_locked (struct rollback_request *request, const json_t *task)
     else if (has_task)
       task_end (request->volume, TASK_ROLLBACK);
   }
+  byte_ranges_clear (&rollback.left_out);
   nbd_close (rollback.job.snapshot);
   nbd_close (rollback.job.volume);
   nbd_reader_free_nodes (&request->options);
@@ -420,40 +405,36 @@ run_locked (struct rollback_request *request, const json_t *task)
 int
 rollback_run (struct rollback_request *request)
 {
-  json_auto_t *task = json_pack ("{s:b}", "no_undo", request->no_undo);
   CLEANUP_CLOSE int lock = -1;
 
   if (request->volume == NULL || !is_volume (request->volume) ||
       geteuid () != 0)
-    return run_locked (request, NULL);
+    return run_locked (request, false);
   lock = task_lock (request->volume, true);
-  return lock != -1 ? run_locked (request, task) : EXIT_REFUSED;
+  return lock != -1 ? run_locked (request, true) : EXIT_REFUSED;
 }
 
 /* Only a rollback that the nodes know as incomplete is resumed.  Otherwise,
  * clients may have written since.
  */
 static int
-resume (struct rollback_request *request, const json_t *task)
+resume (struct rollback_request *request)
 {
-  json_auto_t *node = AWAIT (.control = request->socket,
-                             .is_over = await_current, .limit_ms = START_MS);
-  struct node_state state = node_state_of (node);
+  struct snapshot_node node = snapshot_node_take (
+    AWAIT (.control = request->socket, .is_over = await_current,
+           .limit_ms = START_MS));
   int status;
 
-  if (!await_current (&state))
+  if (!await_current (&node.state))
     return fail_with (EXIT_UNREACHABLE,
                       "%s: the rollback waits until this copy is known to be "
                       "current.  See: duetctl status %s",
                       request->volume, request->volume);
-  request->no_undo = task_content_rollback (task).has_no_undo;
-  request->options.name = node_state_of (node).is_rolling_back
-    ? node_details_of (node).rollback
-    : NULL;
+  request->options.name = node.state.is_rolling_back ? node.rollback : NULL;
   if (request->options.name == NULL)
     return request->no_undo ? delete_safety (request->socket) : EXIT_OK;
-  status = switchover_here (request->socket, node);
-  return status == EXIT_OK ? run_locked (request, NULL) : status;
+  status = snapshot_serve_here (request->socket);
+  return status == EXIT_OK ? run_locked (request, false) : status;
 }
 
 int
@@ -461,19 +442,19 @@ rollback_finish (const char *volume)
 {
   CLEANUP_CLOSE int lock = task_lock (volume, true);
   int status = EXIT_OK;
-  json_auto_t *task = task_read (volume, TASK_ROLLBACK);
+  bool no_undo, has_task = snapshot_read_task (volume, &no_undo);
   CLEANUP_LOCATION struct location location = location_find (volume);
   CLEANUP_FREE char *socket = NULL;
   char name[CONF_VOLUME];
 
   if (lock == -1)
     return EXIT_REFUSED;
-  if (task != NULL && is_volume (volume))
+  if (has_task && is_volume (volume))
     socket = (location.is_here ? find_future_node : find_node) (volume, name);
   if (socket != NULL)
-    status = resume (
-      &(struct rollback_request){ .socket = socket, .volume = volume }, task);
-  else if (task != NULL && location.is_in_cluster)
+    status = resume (&(struct rollback_request){
+      .socket = socket, .volume = volume, .no_undo = no_undo });
+  else if (has_task && location.is_in_cluster)
     status = EXIT_UNREACHABLE;
   if (status == EXIT_OK)
     task_end (volume, TASK_ROLLBACK);
@@ -487,12 +468,12 @@ static bool
 is_void_since (const char *path, const char *name)
 {
   int ignored;
-  json_auto_t *all = snapshot_list (path, NULL, &ignored);
+  AUTO (snapshot_list, all) = snapshot_list (path, NULL, &ignored);
   bool is_reached = false, is_void = false;
 
-  list_foreach (one, all) {
-    is_reached |= listed_snapshot_is (one, name);
-    is_void |= is_reached && listed_snapshot (one).is_void;
+  vector_foreach (one, all.items) {
+    is_reached |= snapshot_is (one, name);
+    is_void |= is_reached && one->is_void;
   }
   return is_void;
 }
@@ -504,17 +485,16 @@ is_void_since (const char *path, const char *name)
 static uint64_t
 needed_bytes (const char *path, const char *name)
 {
-  json_auto_t *node = ask_status_quietly (path), *changes = NULL;
-  struct node_details details = node_details_of (node);
-  uint64_t used = details.has_space ? details.used_bytes : details.size_bytes;
+  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
+  AUTO (snapshot_changes, changes) = {};
+  uint64_t used = node.has_space ? node.used_bytes : node.size_bytes;
   int ignored;
 
   complain_silence (true);
-  if (!node_state_of (node).is_rolling_back && !is_void_since (path, name))
+  if (!node.state.is_rolling_back && !is_void_since (path, name))
     changes = snapshot_ask_changes (path, name, NULL, &ignored);
   complain_silence (false);
-  return least (snapshot_changed_bytes (changes),
-                used + node_details_snapshots (node).disk_bytes);
+  return least (snapshot_changed_bytes (&changes), used + node.snapshot_bytes);
 }
 
 static bool
@@ -532,17 +512,17 @@ has_room (const char *host, uint64_t free_bytes, uint64_t bytes)
  * VOLUMES has the bytes for each name.
  */
 static uint64_t
-bytes_on (const struct location *location, int copy, json_t *volumes)
+bytes_on (const struct location *location, int copy, struct counts volumes)
 {
   uint64_t bytes = MIB;
 
-  object_foreach (name, needed, volumes) {
-    CLEANUP_LOCATION struct location other = location_find (name);
+  vector_foreach (needed, volumes) {
+    CLEANUP_LOCATION struct location other = location_find (needed->key);
 
     if (location_copy_on (&other, location->hosts[copy]->name) != -1 &&
         strcmp (pools_of_volume (other.conf),
                 pools_of_volume (location->conf)) == 0)
-      bytes += number_at (volumes, name);
+      bytes += needed->value;
   }
   return bytes;
 }
@@ -551,21 +531,21 @@ bytes_on (const struct location *location, int copy, json_t *volumes)
  * A host whose free space is unknown passes.
  */
 static bool
-check_room (const struct rollback_request *request, const json_t *node,
-            const char *volumes, const char *via)
+check_room (const struct rollback_request *request,
+            const struct snapshot_node *node, const char *volumes,
+            const char *via)
 {
   CLEANUP_LOCATION struct location location = location_find (request->volume);
-  json_auto_t *sockets = snapshot_group_sockets (volumes);
-  json_auto_t *needed = json_object ();
-  bool fits = sockets != NULL;
+  AUTO (pairs, sockets) = snapshot_group_sockets (volumes);
+  AUTO (counts, needed) = {};
+  bool fits = sockets.count > 0;
 
-  object_foreach (volume, socket, sockets)
-    set_number (
-      needed, volume,
-      needed_bytes (json_string_value (socket), request->options.name));
+  vector_foreach (socket, sockets)
+    lists_count (&needed, socket->key,
+                 needed_bytes (socket->value, request->options.name));
   for (int i = 0; i < location.count; i++) {
-    bool is_written = i == location_copy_of (&location, node) ||
-      node_state_of (node).is_connected;
+    bool is_written = i == snapshot_copy_of (&location, node) ||
+      node->state.is_connected;
     uint64_t free_bytes;
 
     if (is_written && location_read_room (&location, i, via, &free_bytes))
@@ -583,9 +563,10 @@ rollback_check (const struct rollback_request *request, const char *volumes,
 {
   const char *volume = request->volume, *name = request->options.name;
   int status;
-  json_auto_t *node = ask_status_quietly (request->socket);
-  json_auto_t *all = snapshot_list (request->socket, NULL, &status);
-  bool connected = node_state_of (node).is_connected;
+  struct snapshot_node node = snapshot_node_take (
+    ask_status_quietly (request->socket));
+  AUTO (snapshot_list, all) = snapshot_list (request->socket, NULL, &status);
+  bool connected = node.state.is_connected;
   size_t here = 0, there = 0;
   char id[SIZE_TEXT];
 
@@ -593,7 +574,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
     status = snapshot_check_readable (request->socket, volume, name);
   if (status != EXIT_OK)
     return status;
-  if (node_state_of (node).state == STATE_SYNCING) {
+  if (node.state.state == STATE_SYNCING) {
     complain ("%s: the copy of this host is being resynced.  Repeat the "
               "rollback after: duetctl wait insync %s",
               volume, volume);
@@ -602,11 +583,11 @@ rollback_check (const struct rollback_request *request, const char *volumes,
   if (!find_id (request->socket, name, id, &status))
     return status;
   /* An interrupted rollback has its safety snapshot, and has used some room. */
-  if (node_state_of (node).is_rolling_back)
+  if (node.state.is_rolling_back)
     return EXIT_OK;
-  list_foreach (snapshot, all) {
-    here += listed_snapshot (snapshot).is_here;
-    there += connected && listed_snapshot (snapshot).peer_state[0] != '\0';
+  vector_foreach (snapshot, all.items) {
+    here += snapshot->is_here;
+    there += connected && snapshot->peer_state[0] != '\0';
   }
   if (here >= WIRE_SNAPSHOTS_MAX || there >= WIRE_SNAPSHOTS_MAX) {
     complain ("%s has %d snapshots, and a rollback needs one more for a "
@@ -614,5 +595,6 @@ rollback_check (const struct rollback_request *request, const char *volumes,
               volume, WIRE_SNAPSHOTS_MAX);
     return EXIT_REFUSED;
   }
-  return check_room (request, node, volumes, peer_via) ? EXIT_OK : EXIT_REFUSED;
+  return check_room (request, &node, volumes, peer_via) ? EXIT_OK
+                                                        : EXIT_REFUSED;
 }

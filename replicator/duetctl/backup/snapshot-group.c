@@ -26,13 +26,42 @@
 #include "net/time-limits.h"
 #include "snapshot.h"
 
+/* The answer to a step.  A text is NULL if it is missing. */
+struct step_answer {
+  const char *error, *not_deleted, *id;
+  uint64_t held_ms;
+};
+
+#define SELF step_answer
+static SCHEMA_STRUCT (step_answer, OBJECT,
+                      FIELD (error, "error", .keeps_null = true),
+                      FIELD (not_deleted, "not_deleted", .keeps_null = true),
+                      FIELD (id, "id", .keeps_null = true),
+                      FIELD (held_ms, "held_ms"));
+#undef SELF
+
+#define SELF snapshot_part
+static SCHEMA_STRUCT (snapshot_part, OBJECT, FIELD (volume, "volume"),
+                      FIELD (id, "id"),
+                      FIELD (held_ms, "held_ms", .always = true));
+#undef SELF
+
+static SCHEMA_VECTOR (snapshot_parts, LIST, snapshot_part);
+
+#define SELF snapshot_created
+SCHEMA_STRUCT (snapshot_created, OBJECT, FIELD_EXISTS (exists),
+               FIELD (name, "name"), FIELD (took_us, "took_us", .always = true),
+               FIELD (held_ms, "held_ms", .always = true),
+               FIELD_OF (snapshot_parts, parts, "volumes"));
+#undef SELF
+
 /* The connection to the node of one volume. */
 struct member {
   const char *name, *socket;
   struct control_query query;
-  bool awaited;         /* an answer is due */
-  json_t *answer;       /* the last one */
-  uint64_t answered_ms; /* for ask_is_alive */
+  bool awaited;              /* an answer is due */
+  struct step_answer answer; /* the last one */
+  uint64_t answered_ms;      /* for ask_is_alive */
 };
 
 struct group {
@@ -49,12 +78,12 @@ compare_names (const void *a, const void *b)
   return strcmp (*(char *const *) a, *(char *const *) b);
 }
 
-json_t *
+struct pairs
 snapshot_group_sockets (const char *names)
 {
   CLEANUP_FREE char **list = calloc (strlen (names) + 1, sizeof *list);
   char name[CONF_VOLUME];
-  json_auto_t *sockets = json_object ();
+  struct pairs sockets = {};
   size_t count = 0;
 
   if (list == NULL)
@@ -70,11 +99,13 @@ snapshot_group_sockets (const char *names)
     else
       complain ("--volumes: a name is missing.  Separate the names with single "
                 "commas,\nsuch as --volumes=data,log.");
-    if (socket == NULL)
-      return NULL;
-    json_object_set_new (sockets, name, json_string_nocheck (socket));
+    if (socket == NULL) {
+      pairs_clear (&sockets);
+      break;
+    }
+    lists_set (&sockets, name, socket);
   }
-  return json_incref (sockets);
+  return sockets;
 }
 
 /* ------------------------------------------------------------ one volume */
@@ -107,7 +138,7 @@ connect_member (struct group *group, struct member *member)
   const char *socket = member->socket;
   int status;
 
-  json_decref (ask_for_status (socket, &status));
+  schema_take (NO_STRUCT, ask_for_status (socket, &status));
   if (status != EXIT_OK)
     drop (group, member, status);
   else if (!control_query_connect (&member->query, socket, LIMIT_QUERY_S))
@@ -118,9 +149,9 @@ connect_member (struct group *group, struct member *member)
  * error is left to receive_answer.
  */
 static void
-send_request (struct member *member, const json_t *request)
+send_step (struct member *member, const char *step, const char *name)
 {
-  if (!control_query_send (&member->query, request))
+  if (!snapshot_send_step (&member->query, step, name))
     shutdown (member->query.fd, SHUT_WR);
   member->awaited = true;
 }
@@ -129,20 +160,15 @@ send_request (struct member *member, const json_t *request)
 static void
 receive_answer (struct group *group, struct member *member)
 {
-  json_t *answer;
-
   member->query.length = 0;
-  answer = control_query_receive (&member->query);
-  if (answer == NULL) {
+  if (!schema_take (AS (step_answer, &member->answer),
+                    control_query_receive (&member->query))) {
     lose (group, member);
     return;
   }
-  json_decref (member->answer);
-  member->answer = answer;
-  if (node_details_result (answer).error != NULL) {
+  if (member->answer.error != NULL) {
     if (member->awaited)
-      complain ("%s: the node says: %s", member->name,
-                format_get_text (answer, "error"));
+      complain ("%s: the node says: %s", member->name, member->answer.error);
     drop (group, member, EXIT_REFUSED);
   }
   member->awaited = false;
@@ -203,23 +229,20 @@ await_answers (struct group *group)
   return group->status == EXIT_OK;
 }
 
-/* Sends REQUEST to all volumes at once, and frees it. */
+/* Sends a step to all volumes at once. */
 static bool
-ask_all (struct group *group, json_t *request)
+ask_all (struct group *group, const char *step, const char *name)
 {
   for (size_t i = 0; i < group->count; i++)
-    send_request (&group->members[i], request);
-  json_decref (request);
+    send_step (&group->members[i], step, name);
   return await_answers (group);
 }
 
 static bool
 reserve_all (struct group *group)
 {
-  json_auto_t *request = json_pack ("{s:s}", "do", "reserve");
-
   for (size_t i = 0; i < group->count && group->status == EXIT_OK; i++) {
-    send_request (&group->members[i], request);
+    send_step (&group->members[i], "reserve", NULL);
     await_answers (group);
   }
   return group->status == EXIT_OK;
@@ -231,13 +254,12 @@ reserve_all (struct group *group)
 static void
 keep_all (struct group *group)
 {
-  json_auto_t *request = json_pack ("{s:s}", "do", "keep");
   sigset_t all, before;
 
   sigfillset (&all);
   sigprocmask (SIG_SETMASK, &all, &before);
   for (size_t i = 0; i < group->count; i++)
-    send_request (&group->members[i], request);
+    send_step (&group->members[i], "keep", NULL);
   sigprocmask (SIG_SETMASK, &before, NULL);
 }
 
@@ -246,13 +268,9 @@ create_all (struct group *group, const char *name)
 {
   for (size_t i = 0; i < group->count && group->status == EXIT_OK; i++)
     connect_member (group, &group->members[i]);
-  if (group->status != EXIT_OK ||
-      !ask_all (
-        group,
-        json_pack ("{s:s, s:s}", "command", "snapshot-group", "name", name)) ||
-      !reserve_all (group) ||
-      !ask_all (group, json_pack ("{s:s}", "do", "hold")) ||
-      !ask_all (group, json_pack ("{s:s}", "do", "create")))
+  if (group->status != EXIT_OK || !ask_all (group, NULL, name) ||
+      !reserve_all (group) || !ask_all (group, "hold", NULL) ||
+      !ask_all (group, "create", NULL))
     return false;
   keep_all (group);
   return true;
@@ -266,63 +284,58 @@ report_failure (const struct group *group, const char *name)
   for (size_t i = 0; i < group->count; i++) {
     const struct member *member = &group->members[i];
 
-    if (has_key (member->answer, "not_deleted"))
+    if (member->answer.not_deleted != NULL)
       complain ("%s: its part of the snapshot could not be deleted: %s.\n"
                 "When that is fixed, run: duetctl snapshot delete %s %s",
-                member->name, format_get_text (member->answer, "not_deleted"),
-                name, member->name);
+                member->name, member->answer.not_deleted, name, member->name);
   }
   complain ("the snapshot %s was not created.", name);
 }
 
-static json_t *
-result_json (const struct group *group, const char *name, uint64_t took_us)
+static struct snapshot_created
+result_of (const struct group *group, const char *name, uint64_t took_us)
 {
-  json_t *volumes = json_array ();
-  uint64_t longest_ms = 0;
+  struct snapshot_created result = { true, lists_copy_text (name),
+                                     .took_us = took_us };
 
   for (size_t i = 0; i < group->count; i++) {
-    const struct member *member = &group->members[i];
-    uint64_t held_ms = number_at (member->answer, "held_ms");
+    const struct step_answer *answer = &group->members[i].answer;
 
-    json_array_append_new (volumes,
-                           json_pack ("{s:s, s:s, s:I}", "volume", member->name,
-                                      "id",
-                                      format_get_text (member->answer, "id"),
-                                      "held_ms", (json_int_t) held_ms));
-    if (held_ms > longest_ms)
-      longest_ms = held_ms;
+    vector_add (
+      &result.parts,
+      (struct snapshot_part){ lists_copy_text (group->members[i].name),
+                              lists_copy_text (answer->id), answer->held_ms });
+    if (answer->held_ms > result.held_ms)
+      result.held_ms = answer->held_ms;
   }
-  return json_pack ("{s:s, s:I, s:I, s:o}", "name", name, "took_us",
-                    (json_int_t) took_us, "held_ms", (json_int_t) longest_ms,
-                    "volumes", volumes);
+  return result;
 }
 
-json_t *
+struct snapshot_created
 snapshot_group_create (const char *names, const char *name, int *status)
 {
   uint64_t began_us = clock_us ();
-  json_auto_t *sockets = snapshot_group_sockets (names);
+  AUTO (pairs, sockets) = snapshot_group_sockets (names);
   struct group group = { .status = EXIT_OK };
-  json_t *result = NULL;
+  struct snapshot_created result = {};
 
   *status = EXIT_USAGE;
-  if (sockets == NULL)
-    return NULL;
-  group.members = calloc (json_object_size (sockets), sizeof *group.members);
+  if (sockets.count == 0)
+    return result;
+  group.members = calloc (sockets.count, sizeof *group.members);
   if (group.members == NULL)
     abort ();
-  object_foreach (volume, socket, sockets)
-    group.members[group.count++] = (struct member){
-      .name = volume, .socket = json_string_value (socket), .query.fd = -1
-    };
+  vector_foreach (socket, sockets)
+    group.members[group.count++] = (struct member){ .name = socket->key,
+                                                    .socket = socket->value,
+                                                    .query.fd = -1 };
   if (create_all (&group, name))
-    result = result_json (&group, name, clock_us () - began_us);
+    result = result_of (&group, name, clock_us () - began_us);
   else
     report_failure (&group, name);
   for (size_t i = 0; i < group.count; i++) {
     control_query_end (&group.members[i].query);
-    json_decref (group.members[i].answer);
+    schema_clear (AS (step_answer, &group.members[i].answer));
   }
   free (group.members);
   *status = group.status;

@@ -6,80 +6,67 @@
 #include "duetctl/host/location.h"
 #include "exportname.h"
 
-json_t *
-snapshot_request (const char *what, const char *name)
+int
+snapshot_copy_of (const struct location *location,
+                  const struct snapshot_node *node)
 {
-  return json_pack ("{s:s, s:s, s:s}", "command", "snapshot", "do", what,
-                    "name", name);
+  return location->is_in_cluster ? location_copy_on (location, node->name)
+                                 : location_copy_of (location, NULL);
 }
 
-json_t *
+bool
+snapshot_is (const struct snapshot_item *snapshot, const char *word)
+{
+  return strcmp (snapshot->name, word) == 0 || strcmp (snapshot->id, word) == 0;
+}
+
+struct snapshot_list
 snapshot_list (const char *path, const char *name, int *status)
 {
-  json_auto_t *answer = ask_and_check (
-    path, json_pack ("{s:s}", "command", "snapshots"), status);
-  json_t *found = answer != NULL ? json_array () : NULL;
+  struct snapshot_list list = snapshot_list_take (
+    ask_and_check (path, snapshot_command ("snapshots"), status));
+  AUTO (snapshot_items, others) = {};
 
-  list_foreach (snapshot, listed_snapshots (answer))
-    if (name == NULL || listed_snapshot_is (snapshot, name))
-      json_array_append (found, snapshot);
-  return found;
+  for (size_t i = list.items.count; name != NULL && i-- > 0;)
+    if (!snapshot_is (&list.items.at[i], name)) {
+      vector_add (&others, list.items.at[i]);
+      vector_remove (&list.items, i);
+    }
+  return list;
 }
 
 struct snapshot_changes
-snapshot_parse_changes (const json_t *changes)
-{
-  return (struct snapshot_changes){
-    .ranges = json_object_get (changes, "ranges"),
-    .size_bytes = number_at (changes, "size_bytes"),
-    .next = number_at (changes, "next"),
-  };
-}
-
-json_t *
-snapshot_changes_request (const char *from, const char *to, uint64_t after)
-{
-  return json_pack ("{s:s, s:s, s:s*, s:I}", "command", "changes", "from", from,
-                    "to", to, "after", (json_int_t) after);
-}
-
-json_t *
 snapshot_ask_changes (const char *path, const char *from, const char *to,
                       int *status)
 {
-  json_auto_t *all = NULL;
-  uint64_t after = 0, next;
+  struct snapshot_changes all = {};
 
   do {
-    json_auto_t *answer = ask_and_check (
-      path, snapshot_changes_request (from, to, after), status);
+    AUTO (snapshot_changes, part) = snapshot_changes_take (ask_and_check (
+      path, snapshot_changes_request (from, to, all.next), status));
 
-    if (answer == NULL)
-      return NULL;
-    next = snapshot_parse_changes (answer).next;
-    if (next != 0 && next <= after) {
-      complain ("the node's answer is invalid.");
-      *status = EXIT_REFUSED;
-      return NULL;
+    if (part.next != 0 && part.next <= all.next) {
+      *status = fail_with (EXIT_REFUSED, "the node's answer is invalid.");
+      part.exists = false;
     }
-    after = next;
-    if (all == NULL)
-      all = json_incref (answer);
-    else
-      json_array_extend (snapshot_parse_changes (all).ranges,
-                         snapshot_parse_changes (answer).ranges);
-  } while (after != 0);
-  json_object_del (all, "next");
-  return json_incref (all);
+    vector_foreach (range, part.ranges)
+      vector_add (&all.ranges, *range);
+    all.size_bytes = all.exists ? all.size_bytes : part.size_bytes;
+    all.next = part.next;
+    all.exists = part.exists;
+  } while (all.exists && all.next != 0);
+  if (!all.exists)
+    snapshot_changes_clear (&all);
+  return all;
 }
 
 uint64_t
-snapshot_changed_bytes (const json_t *changes)
+snapshot_changed_bytes (const struct snapshot_changes *changes)
 {
   uint64_t bytes = 0;
 
-  list_foreach (range, snapshot_parse_changes (changes).ranges)
-    bytes += list_number_at (range, 1);
+  vector_foreach (range, changes->ranges)
+    bytes += range->length;
   return bytes;
 }
 
@@ -112,7 +99,6 @@ snapshot_open (const char *volume, const char *name)
 int
 snapshot_check_readable (const char *path, const char *volume, const char *name)
 {
-  json_auto_t *found = NULL;
   const char *advice = ".  Select another snapshot.";
   struct nbd_handle *nbd;
   bool is_there = false;
@@ -120,13 +106,12 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
 
   /* If this host's node is down, the other one may serve the snapshot. */
   complain_silence (true);
-  found = snapshot_list (path, name, &ignored);
+  AUTO (snapshot_list, found) = snapshot_list (path, name, &ignored);
   complain_silence (false);
-  list_foreach (snapshot, found) {
-    if (listed_snapshot (snapshot).is_here &&
-        strcmp (listed_snapshot (snapshot).state, "kept") == 0)
+  vector_foreach (snapshot, found.items) {
+    if (snapshot->is_here && strcmp (snapshot->state, "kept") == 0)
       return EXIT_OK;
-    is_there |= strcmp (listed_snapshot (snapshot).peer_state, "kept") == 0;
+    is_there |= strcmp (snapshot->peer_state, "kept") == 0;
   }
   if ((nbd = snapshot_open (volume, name)) != NULL) {
     nbd_shutdown (nbd, 0);
@@ -139,9 +124,9 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
   else if (is_there)
     advice = " on this host, and the other host does not serve it.  "
              "Allow the volume's NBD port in the firewall.";
-  return fail_with (
-    EXIT_REFUSED, "%s has %s snapshot '%s'%s", volume,
-    json_array_size (found) > 0 && !is_there ? "lost its" : "no", name, advice);
+  return fail_with (EXIT_REFUSED, "%s has %s snapshot '%s'%s", volume,
+                    found.items.count > 0 && !is_there ? "lost its" : "no",
+                    name, advice);
 }
 
 /* Returns true if the command has succeeded at the peer of the node on PATH. */
@@ -151,8 +136,8 @@ delete_there (const char *path, const char *via, const char *volume,
 {
   const char *const words[] = { "snapshot", what, "--", name, volume, NULL };
   CLEANUP_LOCATION struct location location = location_find (volume);
-  json_auto_t *status = ask_status_quietly (path);
-  int copy = location_copy_of (&location, status);
+  struct snapshot_node node = snapshot_node_take (ask_status_quietly (path));
+  int copy = snapshot_copy_of (&location, &node);
   const struct conf_node *peer = copy != -1 ? location.hosts[1 - copy] : NULL;
 
   if (peer != NULL && location_is_local (&location, 1 - copy))
@@ -172,38 +157,34 @@ delete_there (const char *path, const char *via, const char *volume,
  * a peer whose disk is full comes back only when it has room.  So the command
  * is also run on the host of a disconnected peer.
  */
-json_t *
-snapshot_delete (const char *path, const char *volume, json_t *request,
-                 const char *peer_via, int *status)
+struct snapshot_done
+snapshot_delete (const char *path, const char *volume, const char *what,
+                 const char *name, const char *peer_via, int *status)
 {
-  const char *name = text_at (request, "name"), *id = name;
-  json_auto_t *found = snapshot_list (path, name, status);
-  json_t *answer = NULL;
+  AUTO (snapshot_list, found) = snapshot_list (path, name, status);
+  struct snapshot_done done = {};
+  const char *id = name;
 
-  if (json_array_size (found) > 0) {
-    answer = ask_and_check (path, json_incref (request), status);
-    id = listed_snapshot (json_array_get (found, json_array_size (found) - 1))
-           .id;
+  if (found.items.count > 0) {
+    done = snapshot_done_take (
+      ask_and_check (path, snapshot_request (what, name), status));
+    id = found.items.at[found.items.count - 1].id;
   }
-  if (*status == EXIT_OK && peer_via != NULL && !units_is_connected (volume) &&
-      delete_there (path, peer_via, volume, text_at (request, "do"), id) &&
-      answer == NULL)
-    answer = json_object ();
-  json_object_set_new (answer, "name", text_json (name));
-  return answer;
+  if (*status == EXIT_OK && peer_via != NULL && !units_is_connected (volume))
+    done.exists |= delete_there (path, peer_via, volume, what, id);
+  lists_set_text (&done.name, name);
+  return done;
 }
 
 char *
-snapshot_ranges_text (const json_t *ranges, size_t most)
+snapshot_ranges_text (struct byte_ranges ranges, size_t most)
 {
   char *text = format_text ("%s", "");
 
-  list_foreach (range, ranges)
-    if (range_i < most)
-      format_append (&text, "%s%s at offset %" PRIu64, range_i > 0 ? ", " : "",
-                     SIZE_OF (list_number_at (range, 1)),
-                     list_number_at (range, 0));
-  if (json_array_size (ranges) > most)
-    format_append (&text, ", and %zu more", json_array_size (ranges) - most);
+  for (size_t i = 0; i < least (most, ranges.count); i++)
+    format_append (&text, "%s%s at offset %" PRIu64, i > 0 ? ", " : "",
+                   SIZE_OF (ranges.at[i].length), ranges.at[i].offset);
+  if (ranges.count > most)
+    format_append (&text, ", and %zu more", ranges.count - most);
   return text;
 }

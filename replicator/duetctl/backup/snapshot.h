@@ -7,33 +7,106 @@
 #ifndef DUET_DUETCTL_SNAPSHOT_H
 #define DUET_DUETCTL_SNAPSHOT_H
 
+#include "health/node-state.h"
 #include "snapshot-group.h"
 #include "duetctl/host/nbd-reader.h"
 
-/* Returns the request to "create", "delete" or "release" the snapshot NAME. */
-json_t *snapshot_request (const char *what, const char *name);
-/* Lists the snapshots with the name or id NAME, or all if NAME is NULL. */
-json_t *snapshot_list (const char *path, const char *name, int *status);
+/* ------------------------------------------------------ snapshot-answers.c */
+
+/* What the operations on snapshots need from the status of a node.  See
+ * health/node-details.h.
+ */
+struct snapshot_node {
+  bool has_answered;
+  struct node_state state;
+  char volume_id[ID_TEXT], node_id[ID_TEXT], name[CONF_HOST];
+  char rollback[2 * CONF_VOLUME];
+  char role[PATH_MAX];    /* its state and the reason, for a message */
+  char clients[PATH_MAX]; /* their names, with commas */
+  bool is_exclusive, has_space;
+  uint64_t size_bytes, used_bytes, snapshot_bytes;
+};
+
+struct snapshot_item {
+  const char *name, *id;
+  const char *state, *peer_state; /* such as "kept"; "": that node lacks it */
+  struct byte_ranges damaged;
+  uint64_t time_ms, size_bytes, changed_bytes, disk_bytes, copies;
+  bool is_here, is_void;
+};
+
+VECTOR (snapshot_items, struct snapshot_item);
+
+/* In these answers, "exists" is false if the request has failed. */
+struct snapshot_list {
+  bool exists;
+  struct snapshot_items items;
+};
 
 struct snapshot_changes {
-  json_t *ranges; /* pairs of offset and length */
+  bool exists;
+  struct byte_ranges ranges;
   uint64_t size_bytes;
   uint64_t next; /* where the next part of a node's answer begins; 0: none */
 };
 
-struct snapshot_changes snapshot_parse_changes (const json_t *changes);
+/* The answer to snapshot_request. */
+struct snapshot_done {
+  bool exists;
+  const char *name;
+  uint64_t took_us, held_ms;
+  bool has_times; /* false if only the other host has had the snapshot */
+};
+
+SCHEMA_DECLARE (snapshot_items);
+SCHEMA_DECLARE (snapshot_list);
+SCHEMA_DECLARE (snapshot_changes);
+SCHEMA_DECLARE (snapshot_done);
+
+/* Parses and frees the STATUS of a node, which may be NULL. */
+struct snapshot_node snapshot_node_take (json_t *status);
+/* Returns the request to "create", "delete" or "release" the snapshot NAME. */
+json_t *snapshot_request (const char *what, const char *name);
+/* Begins a rollback to NAME, or ends it if NAME is "".  Unless SIZE is 0, the
+ * volume gets that size.
+ */
+json_t *snapshot_rollback_request (const char *name, uint64_t size);
 /* Returns the request for one answer, which begins at the offset AFTER. */
 json_t *snapshot_changes_request (const char *from, const char *to,
                                   uint64_t after);
+json_t *snapshot_invalidate_request (struct byte_range range);
+/* Returns a request without arguments, such as "snapshots". */
+json_t *snapshot_command (const char *command);
+
+/* Sends a STEP of snapshot-group.c.  With NULL, sends the first one. */
+struct control_query;
+bool snapshot_send_step (struct control_query *query, const char *step,
+                         const char *name);
+/* Like switchover_here. */
+int snapshot_serve_here (const char *path);
+/* The task (task.h) of a rollback.  Both return false if there is none. */
+bool snapshot_write_task (const char *volume, bool no_undo);
+bool snapshot_read_task (const char *volume, bool *no_undo);
+
+/* -------------------------------------------------------------- snapshot.c */
+
+/* Like location_copy_of. */
+struct location;
+int snapshot_copy_of (const struct location *location,
+                      const struct snapshot_node *node);
+/* Lists the snapshots with the name or id NAME, or all if NAME is NULL. */
+struct snapshot_list snapshot_list (const char *path, const char *name,
+                                    int *status);
+/* Is WORD the name or the id of SNAPSHOT? */
+bool snapshot_is (const struct snapshot_item *snapshot, const char *word);
 /* Returns what was written between two snapshots, or since FROM if TO is NULL.
  */
-json_t *snapshot_ask_changes (const char *path, const char *from,
-                              const char *to, int *status);
-uint64_t snapshot_changed_bytes (const json_t *changes);
-/* Describes the first MOST of RANGES, which are pairs of offset and length.
- * The caller frees the text.
- */
-char *snapshot_ranges_text (const json_t *ranges, size_t most);
+struct snapshot_changes snapshot_ask_changes (const char *path,
+                                              const char *from, const char *to,
+                                              int *status);
+uint64_t snapshot_changed_bytes (const struct snapshot_changes *changes);
+/* Describes the first MOST of RANGES.  The caller frees the text. */
+char *snapshot_ranges_text (struct byte_ranges ranges, size_t most);
 /* Open the export START + NAME at the node URI, or the snapshot NAME at any
  * node of VOLUME.  Both print no error.
  */
@@ -43,11 +116,14 @@ struct nbd_handle *snapshot_open (const char *volume, const char *name);
 /* Checks that this host can read the snapshot, from either node. */
 int snapshot_check_readable (const char *path, const char *volume,
                              const char *name);
-/* Sends the REQUEST to delete or release a snapshot, and returns the answer.
- * If no node has it, returns NULL with EXIT_OK.  PEER_VIA may be NULL.
+/* WHAT is "delete" or "release".  If no node has the snapshot, there is no
+ * answer, and the status is EXIT_OK.  PEER_VIA may be NULL.
  */
-json_t *snapshot_delete (const char *path, const char *volume, json_t *request,
-                         const char *peer_via, int *status);
+struct snapshot_done snapshot_delete (const char *path, const char *volume,
+                                      const char *what, const char *name,
+                                      const char *peer_via, int *status);
+
+/* -------------------------------------------------------------- rollback.c */
 
 struct rollback_request {
   const char *socket;

@@ -173,16 +173,13 @@ use_other (struct move *move, const char *why)
 static json_t *
 ask_ranges (const struct move *move, const char *since, const char *until)
 {
-  json_auto_t *changes = snapshot_ask_changes (move->control, since, until,
-                                               &(int){ 0 });
-  json_t *ranges = snapshot_parse_changes (changes).ranges;
+  AUTO (snapshot_changes, changes) = snapshot_ask_changes (move->control, since,
+                                                           until, &(int){ 0 });
 
-  json_array_append_new (
-    ranges,
-    json_pack ("[o, o]",
-               number_json (snapshot_parse_changes (changes).size_bytes),
-               number_json (INT64_MAX)));
-  return json_incref (ranges);
+  vector_add (&changes.ranges,
+              (struct byte_range){ changes.size_bytes, INT64_MAX });
+  return changes.exists ? schema_render (AS (byte_ranges, &changes.ranges))
+                        : NULL;
 }
 
 /* A node refuses this during some other commands.  If older snapshots have
@@ -261,14 +258,14 @@ fill (struct move *move)
        round++) {
     if (!send_round (move, round) || !await_rollback (move))
       return false;
-    json_auto_t *changes = snapshot_ask_changes (move->control, move->snapshot,
-                                                 NULL, &(int){ 0 });
+    AUTO (snapshot_changes, changes) = snapshot_ask_changes (
+      move->control, move->snapshot, NULL, &(int){ 0 });
 
-    if (changes == NULL)
+    if (!changes.exists)
       return false;
-    if (snapshot_changed_bytes (changes) >= left)
+    if (snapshot_changed_bytes (&changes) >= left)
       break;
-    left = snapshot_changed_bytes (changes);
+    left = snapshot_changed_bytes (&changes);
   }
   return true;
 }

@@ -5,7 +5,7 @@
 #include "duetctl/output/table.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/location.h"
-#include "duetctl/host/task.h"
+#include "duetctl/host/structs.h"
 #include "duetctl/backup/snapshot.h"
 
 /* Returns the node on which the snapshot is in the best state, and sets *STATE
@@ -13,14 +13,15 @@
  * worse state.
  */
 static const char *
-where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
+where_text (const struct snapshot_item *snapshot, const char **state,
+            char beside[SIZE_TEXT])
 {
-  bool here = is_true (snapshot, "here");
-  const char *peer = string_at (snapshot, "peer");
+  bool here = snapshot->is_here;
+  const char *peer = snapshot->peer_state;
 
   beside[0] = '\0';
-  *state = format_get_text (snapshot, "state");
-  if (!here || peer == NULL)
+  *state = snapshot->state;
+  if (!here || peer[0] == '\0')
     return here ? "this node" : "the peer";
   if (strcmp (*state, peer) == 0)
     return "both nodes";
@@ -39,22 +40,22 @@ where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
  * while the nodes were not connected.
  */
 static bool
-has_duplicate_name (const json_t *all, const json_t *snapshot)
+has_duplicate_name (struct snapshot_items all,
+                    const struct snapshot_item *snapshot)
 {
-  list_foreach (other, all)
-    if (other != snapshot &&
-        text_is (other, "name", text_at (snapshot, "name")))
+  vector_foreach (other, all)
+    if (other != snapshot && strcmp (other->name, snapshot->name) == 0)
       return true;
   return false;
 }
 
 static void
-warn_of_single_copies (const json_t *all)
+warn_of_single_copies (struct snapshot_items all)
 {
   size_t single = 0;
 
-  list_foreach (snapshot, all)
-    single += number_at (snapshot, "copies") == 1;
+  vector_foreach (snapshot, all)
+    single += snapshot->copies == 1;
   fflush (stdout);
   if (single > 0)
     fprintf (stderr,
@@ -64,60 +65,70 @@ warn_of_single_copies (const json_t *all)
 }
 
 static void
-add_snapshot (GPtrArray *table, const json_t *all, const json_t *snapshot)
+add_snapshot (GPtrArray *table, struct snapshot_items all,
+              const struct snapshot_item *snapshot)
 {
   char when[SIZE_TEXT], beside[SIZE_TEXT];
-  bool here = is_true (snapshot, "here");
+  bool here = snapshot->is_here;
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
   GPtrArray *row = table_new_row (table);
 
-  table_add (row, "%s",
-             format_time (number_at (snapshot, "time_ms") / 1000, when));
+  table_add (row, "%s", format_time (snapshot->time_ms / 1000, when));
   table_add (row, "%s", where);
   table_add (row, "%s", state);
-  table_add (row, "%s", here ? SIZE_AT (snapshot, "changed_bytes") : "-");
-  table_add (row, "%s", here ? SIZE_AT (snapshot, "disk_bytes") : "-");
-  table_add (row, "%" PRIu64, number_at (snapshot, "copies"));
-  table_add (row, "%s%s%s%s", format_get_text (snapshot, "name"),
-             duplicate ? "  id " : "",
-             duplicate ? format_get_text (snapshot, "id") : "", beside);
+  table_add (row, "%s", here ? SIZE_OF (snapshot->changed_bytes) : "-");
+  table_add (row, "%s", here ? SIZE_OF (snapshot->disk_bytes) : "-");
+  table_add (row, "%" PRIu64, snapshot->copies);
+  table_add (row, "%s%s%s%s", snapshot->name, duplicate ? "  id " : "",
+             duplicate ? snapshot->id : "", beside);
 }
 
 static void
-show_snapshots (const json_t *all)
+show_snapshots (struct snapshot_items all)
 {
   g_autoptr (GPtrArray)
     table = table_new ("made,on,state,written,on disk,copies,name");
 
-  list_foreach (snapshot, all)
+  vector_foreach (snapshot, all)
     add_snapshot (table, all, snapshot);
   table_print (stdout, table, "lllrrrl", 0);
-  list_foreach (snapshot, all) {
-    const json_t *damaged = json_object_get (snapshot, "damaged");
-    CLEANUP_FREE char *ranges = snapshot_ranges_text (damaged, SIZE_MAX);
+  vector_foreach (snapshot, all) {
+    CLEANUP_FREE char *ranges = snapshot_ranges_text (snapshot->damaged,
+                                                      SIZE_MAX);
 
-    if (json_array_size (damaged) > 0)
-      printf ("%s is damaged on this node: %s\n",
-              format_get_text (snapshot, "name"), ranges);
+    if (snapshot->damaged.count > 0)
+      printf ("%s is damaged on this node: %s\n", snapshot->name, ranges);
   }
 }
 
+/* Like commands_needs_text, for a RESULT that EXISTS. */
+static bool
+needs_text (const struct command_line *line, bool exists,
+            struct schema_ref result)
+{
+  if (exists && is_given (line, OPTION_JSON))
+    structs_show (result);
+  return exists && !is_given (line, OPTION_JSON);
+}
+
+/* --json prints the node's answer as it is. */
 int
 run_snapshots (const struct command_line *line)
 {
   int status;
-  json_auto_t *answer = ask_and_check (
-    line->socket, json_pack ("{s:s}", "command", "snapshots"), &status);
-  const json_t *all = json_object_get (answer, "snapshots");
+  json_auto_t *answer = ask_and_check (line->socket,
+                                       snapshot_command ("snapshots"), &status);
+  AUTO (snapshot_list, all) = {};
 
   if (!commands_needs_text (line, answer))
     return status;
-  if (json_array_size (all) == 0)
+  schema_parse (AS (snapshot_list, &all), answer);
+  if (all.items.count == 0)
     fprintf (stderr, "there are no snapshots\n");
   else
-    show_snapshots (all);
-  warn_of_single_copies (all);
+    show_snapshots (all.items);
+  warn_of_single_copies (all.items);
   return status;
 }
 
@@ -125,17 +136,15 @@ int
 run_changes (const struct command_line *line)
 {
   int status;
-  json_auto_t *answer = snapshot_ask_changes (line->socket, line->words[0],
-                                              line->words[1], &status);
+  AUTO (snapshot_changes, changes) = snapshot_ask_changes (
+    line->socket, line->words[0], line->words[1], &status);
 
-  if (!commands_needs_text (line, answer))
+  if (!needs_text (line, changes.exists, AS (snapshot_changes, &changes)))
     return status;
-  list_foreach (range, json_object_get (answer, "ranges"))
-    printf ("%" PRIu64 " %" PRIu64 "\n", list_number_at (range, 0),
-            list_number_at (range, 1));
+  vector_foreach (range, changes.ranges)
+    printf ("%" PRIu64 " %" PRIu64 "\n", range->offset, range->length);
   fprintf (stderr, "%s in %zu ranges: offset and length in bytes\n",
-           SIZE_OF (snapshot_changed_bytes (answer)),
-           json_array_size (json_object_get (answer, "ranges")));
+           SIZE_OF (snapshot_changed_bytes (&changes)), changes.ranges.count);
   return status;
 }
 
@@ -145,19 +154,20 @@ run_snapshot_create (const struct command_line *line)
   const char *name = line->words[0], *volumes = line->options[OPTION_VOLUMES];
   char took[SIZE_TEXT];
   int status;
-  json_auto_t *answer = volumes != NULL
+  /* The answer of a single node has no parts. */
+  AUTO (snapshot_created, done) = volumes != NULL
     ? snapshot_group_create (volumes, name, &status)
-    : ask_and_check (line->socket, snapshot_request ("create", name), &status);
-  size_t count = json_array_size (json_object_get (answer, "volumes"));
+    : snapshot_created_take (ask_and_check (
+        line->socket, snapshot_request ("create", name), &status));
+  size_t count = done.parts.count;
 
-  if (!commands_needs_text (line, answer))
+  if (!needs_text (line, done.exists, AS (snapshot_created, &done)))
     return status;
   printf ("%s was created", name);
   if (volumes != NULL)
     printf (" on %zu volume%s", count, count == 1 ? "" : "s");
   printf ("; it took %s, and writes waited %" PRIu64 " ms\n",
-          format_duration (number_at (answer, "took_us"), took),
-          number_at (answer, "held_ms"));
+          format_duration (done.took_us, took), done.held_ms);
   return status;
 }
 
@@ -173,19 +183,20 @@ run_snapshot_delete (const struct command_line *line)
 {
   const char *what = strchr (line->command->name, ' ') + 1,
              *name = line->words[0];
-  json_auto_t *request = snapshot_request (what, name), *answer = NULL;
+  AUTO (snapshot_done, done) = {};
   int status = EXIT_USAGE;
 
   if (line->peer_via == NULL)
-    answer = ask_and_check (line->socket, json_incref (request), &status);
+    done = snapshot_done_take (
+      ask_and_check (line->socket, snapshot_request (what, name), &status));
   else if (line->volume != NULL)
-    answer = snapshot_delete (line->socket, line->volume, request,
-                              line->peer_via, &status);
+    done = snapshot_delete (line->socket, line->volume, what, name,
+                            line->peer_via, &status);
   else
     complain ("--peer-via needs the name of the volume instead of -s.");
-  if (status == EXIT_OK && answer == NULL)
+  if (status == EXIT_OK && !done.exists)
     return refuse_missing (name);
-  if (commands_needs_text (line, answer))
+  if (needs_text (line, done.exists, AS (snapshot_done, &done)))
     printf ("%s is %sd\n", name, what);
   return status;
 }
@@ -195,28 +206,33 @@ run_group_delete (const struct command_line *line)
 {
   const char *what = strchr (line->command->name, ' ') + 1;
   const char *name = line->words[0];
-  json_auto_t *sockets = snapshot_group_sockets (line->options[OPTION_VOLUMES]);
-  json_auto_t *request = snapshot_request (what, name);
-  json_auto_t *result = json_pack ("{s:s, s:[]}", "name", name, "volumes");
-  json_t *done = json_object_get (result, "volumes");
-  int status, first = sockets != NULL ? EXIT_OK : EXIT_USAGE;
+  AUTO (pairs,
+        sockets) = snapshot_group_sockets (line->options[OPTION_VOLUMES]);
+  json_t *volumes = json_array ();
+  json_auto_t *result = json_pack ("{s:o, s:o}", "name", text_json (name),
+                                   "volumes", volumes);
+  int status, first = sockets.count > 0 ? EXIT_OK : EXIT_USAGE;
+  bool is_found = false;
 
-  object_foreach (volume, socket, sockets) {
+  vector_foreach (socket, sockets) {
+    const char *volume = socket->key;
+
     complain_about (volume);
-    json_auto_t *answer = snapshot_delete (json_string_value (socket), volume,
-                                           request, line->peer_via, &status);
+    AUTO (snapshot_done, done) = snapshot_delete (
+      socket->value, volume, what, name, line->peer_via, &status);
     complain_about (NULL);
     first = first != EXIT_OK ? first : status;
-    if (answer != NULL)
-      json_array_append_new (done, json_pack ("{s:s}", "volume", volume));
+    is_found |= done.exists;
+    if (done.exists)
+      json_array_append_new (volumes, json_pack ("{s:s}", "volume", volume));
     if (status != EXIT_OK || is_given (line, OPTION_JSON))
       continue;
-    if (answer != NULL)
+    if (done.exists)
       printf ("%s: %s is %sd\n", volume, name, what);
     else
       printf ("%s: skipped: it has no snapshot %s\n", volume, name);
   }
-  if (first == EXIT_OK && json_array_size (done) == 0)
+  if (first == EXIT_OK && !is_found)
     return refuse_missing (name);
   if (first == EXIT_OK && is_given (line, OPTION_JSON))
     terminal_show_json (result);

@@ -227,13 +227,14 @@ create_snapshot (const char *path, char name[CONF_VOLUME])
   snprintf (name + length, CONF_VOLUME - length, ".%03ld",
             now.tv_nsec / 1000000);
   int status = ask_to (path, snapshot_request ("create", name));
-  json_auto_t *found = status == EXIT_OK ? snapshot_list (path, name, &status)
-                                         : NULL;
+  AUTO (snapshot_list, found) = {};
 
-  if (strcmp (listed_snapshot (json_array_get (found, 0)).peer_state, "kept") ==
-      0)
+  if (status == EXIT_OK)
+    found = snapshot_list (path, name, &status);
+  if (found.items.count > 0 &&
+      strcmp (found.items.at[0].peer_state, "kept") == 0)
     return EXIT_OK;
-  if (found != NULL)
+  if (found.exists)
     ask_to (path, snapshot_request ("delete", name));
   return fail_with (status != EXIT_OK ? status : EXIT_REFUSED,
                     "nothing was repaired, because no snapshot can keep the "

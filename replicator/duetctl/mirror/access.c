@@ -2,6 +2,8 @@
 /*
  * access.c: creates, installs and uses the ssh key of a mirror.
  */
+#include <glib.h>
+
 #include "base/fileio.h"
 #include "duetctl/host/root-keys.h"
 #include "duetctl/record/record.h"
@@ -21,17 +23,17 @@ access_last_retired (char id[ID_TEXT])
 }
 
 bool
-access_is_exposed (const char *name, const json_t *settings)
+access_is_exposed (const char *name, const struct mirror_settings *settings)
 {
   const char *retired = access_last_retired ((char[ID_TEXT]){ "" });
 
   return retired[0] != '\0' && files_exists (mirror_path (name, KEY_FILE)) &&
-    strcmp (retired, mirror_file_settings (settings).key_after) != 0;
+    (settings->key_after == NULL || strcmp (retired, settings->key_after) != 0);
 }
 
 /* Until the mirror has accepted a new key, the rounds need the present one. */
-json_t *
-access_key (const char *name, bool renews, json_t **public_key)
+char *
+access_key (const char *name, bool renews, const char **public_key)
 {
   const char *path = mirror_path (name, renews ? NEXT_KEY_FILE : KEY_FILE);
   const char *create[] = { "ssh-keygen", "-q", "-t", "ed25519", "-N", "",
@@ -46,8 +48,11 @@ access_key (const char *name, bool renews, json_t **public_key)
     run_program (create);
   /* ssh refuses a key beside the public part of another one. */
   unlink (files_text ("%s.pub", path));
-  *public_key = fileio_commit (path) == 0 ? run_for_text (derive, "", 0) : NULL;
-  json_t *key = *public_key != NULL ? conf_files_text (path) : NULL;
+  *public_key = fileio_commit (path) == 0
+    ? schema_take_text (run_for_text (derive, "", 0))
+    : NULL;
+  char *key = *public_key != NULL ? schema_take_text (conf_files_text (path))
+                                  : NULL;
 
   if (renews)
     unlink (path);
@@ -60,52 +65,51 @@ bool
 access_authorize (const char *name, const char *public_key)
 {
   const char *end = files_text (" duet-mirror-%s", name);
-  json_auto_t *lines = root_keys_read_lines (), *kept = json_array ();
+  AUTO (strings, lines) = {};
+  AUTO (strings, kept) = {};
 
-  if (lines == NULL)
+  if (!schema_take (AS (strings, &lines), root_keys_read_lines ()))
     return false;
-  list_foreach (line, lines) {
-    size_t count = json_string_length (line);
-
-    if (count < strlen (end) ||
-        strcmp (json_string_value (line) + count - strlen (end), end) != 0)
-      json_array_append (kept, line);
-  }
+  vector_foreach (line, lines)
+    if (!g_str_has_suffix (*line, end))
+      lists_add_text (&kept, "%s", *line);
   if (public_key != NULL)
-    json_array_append_new (
-      kept,
-      json_sprintf (
-        "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s", name,
-        (int) strcspn (public_key, "\n"), public_key, end));
-  return (public_key == NULL && json_equal (kept, lines)) ||
-    root_keys_write_lines (kept);
+    lists_add_text (
+      &kept, "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s",
+      name, (int) strcspn (public_key, "\n"), public_key, end);
+  return (public_key == NULL && kept.count == lines.count) ||
+    mirror_write_logins (kept);
 }
 
-json_t *
+struct strings
 access_host_keys (void)
 {
-  json_t *keys = json_array ();
-  json_auto_t *paths = files_glob ("/etc/ssh/ssh_host_*_key.pub");
+  struct strings keys = {};
+  AUTO (strings,
+        paths) = strings_take (files_glob ("/etc/ssh/ssh_host_*_key.pub"));
 
-  list_foreach (path, paths)
-    json_array_append_new (keys, conf_files_text (json_string_value (path)));
+  vector_foreach (path, paths) {
+    char *key = schema_take_text (conf_files_text (*path));
+
+    if (key != NULL)
+      vector_add (&keys, key);
+  }
   return keys;
 }
 
 bool
-access_save (const char *name, const json_t *key, const json_t *host_keys)
+access_save (const char *name, const char *private_key,
+             struct access_keys host_keys)
 {
   CLEANUP_FREE char *text = format_text ("%s", "");
 
-  list_foreach (keys, host_keys)
-    list_foreach (one, keys)
-      if (json_is_string (one))
-        format_append (&text, HOST_ALIAS " %.*s\n", keys_i,
-                       (int) strcspn (json_string_value (one), "\n"),
-                       json_string_value (one));
+  for (size_t i = 0; i < host_keys.count; i++)
+    vector_foreach (key, host_keys.at[i])
+      if ((*key)[0] != '\0')
+        format_append (&text, HOST_ALIAS " %.*s\n", i,
+                       (int) strcspn (*key, "\n"), *key);
   return files_save (mirror_path (name, KEY_FILE ".pub"), NULL) &&
-    files_save_text (mirror_path (name, KEY_FILE), json_string_value (key),
-                     0600) &&
+    files_save_text (mirror_path (name, KEY_FILE), private_key, 0600) &&
     files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
 }
 
@@ -132,8 +136,7 @@ access_check_host (const char *host)
 struct line *
 access_connect (const struct mirror *mirror, size_t i)
 {
-  const char *host = json_string_value (
-    json_array_get (mirror_file_settings (mirror->settings).hosts, i));
+  const char *host = mirror->settings.hosts.at[i];
   const char *options[] = {
     "-T",
     "-i",

@@ -5,40 +5,40 @@
  * and nothing is deleted here.
  */
 #include "catalog.h"
-#include "health/node-details.h"
 
 /* Takes the states of ENTRY from the SNAPSHOTS of its copy. */
 static void
 adopt_snapshots (const struct mirror *mirror, struct entry *entry,
-                 const json_t *snapshots)
+                 struct snapshot_items snapshots)
 {
-  json_t *states = json_array ();
-  json_t *listed = entry->states;
-  size_t missing = json_array_size (listed);
+  AUTO (numbers, listed) = entry->states;
+  size_t missing = listed.count;
   uint64_t summed = 0;
 
-  list_foreach (one, snapshots) {
-    uint64_t time = mirror_time_of (listed_snapshot (one).name);
+  entry->states = (struct numbers){};
+  vector_foreach (one, snapshots) {
+    uint64_t time = mirror_time_of (one->name);
 
-    if (time == 0 || list_has_number (entry->dropped, time))
+    if (time == 0 || lists_has_number (entry->dropped, time))
       continue;
-    json_array_append_new (states, number_json (time));
-    if (list_has_number (listed, time))
+    vector_add (&entry->states, time);
+    if (lists_has_number (listed, time))
       missing--;
     else if (disk_has (mirror, entry, time, DISK_SUM))
       summed = time;
   }
-  if (!json_equal (states, listed)) {
+  if (!schema_equal (AS (numbers, &entry->states), AS (numbers, &listed))) {
     /* The newest adopted state knows the names of those that have expired. */
-    json_auto_t *sum = disk_read (mirror, entry, summed, DISK_SUM);
+    AUTO (disk_sum, sum) = {};
 
-    json_array_extend (entry->used, disk_sum_of (sum).used);
-    json_array_clear (entry->segments);
+    disk_read (mirror, entry, summed, DISK_SUM, AS (disk_sum, &sum));
+    vector_foreach (span, sum.used)
+      vector_add (&entry->used, *span);
+    entry->segments.count = 0;
     entry->made = 0;
   }
   if (missing > 0)
     entry->has_lost_states = true;
-  entry_set_value (&entry->states, states);
   damage_adopt (mirror, entry, snapshots);
 }
 
@@ -46,16 +46,19 @@ bool
 adopt_states (const struct mirror *mirror, struct entry *entry)
 {
   const char *copy = entry->copy;
-  json_auto_t *status = copy_start (copy, 0) ? mirror_status (copy) : NULL;
-  json_auto_t *snapshots = status != NULL ? mirror_snapshots (copy) : NULL;
-  const char *node = node_details_of (status).node_id;
+  struct snapshot_node status = copy_start (copy, 0) ? mirror_status (copy)
+                                                     : (struct snapshot_node){};
+  AUTO (snapshot_list, snapshots) = status.has_answered
+    ? mirror_snapshots (copy)
+    : (struct snapshot_list){};
+  const char *node = status.node_id;
   uint64_t damaged = entry->damaged;
 
   if (catalog_newest (entry) != 0 && !files_exists (copy_image (copy)))
-    adopt_snapshots (mirror, entry, NULL);
-  if (snapshots == NULL)
+    adopt_snapshots (mirror, entry, (struct snapshot_items){});
+  if (!snapshots.exists)
     return false;
-  adopt_snapshots (mirror, entry, snapshots);
+  adopt_snapshots (mirror, entry, snapshots.items);
   entry->damaged = catalog_count (mirror, entry, DISK_DAMAGED);
   /* Without segments, the next transfer compares all data.  It also fetches the
    * pieces that cannot be read.
@@ -66,9 +69,9 @@ adopt_states (const struct mirror *mirror, struct entry *entry)
       (entry->node[0] != '\0' && strcmp (entry->node, node) != 0) ||
       (!entry->is_writing && catalog_newest (entry) != 0 &&
        !mirror_is_unchanged (copy, mirror_time_text (catalog_newest (entry)))))
-    json_array_clear (entry->segments);
+    entry->segments.count = 0;
   entry_set_text (entry->node, node);
-  entry_set_text (entry->copy_id, node_details_of (status).volume_id);
+  entry_set_text (entry->copy_id, status.volume_id);
   return true;
 }
 
@@ -85,21 +88,20 @@ adopt_copy (const struct mirror *mirror, const char *copy)
   entry_set_text (
     entry->volume,
     files_text ("%.*s", (int) (strrchr (copy, '.') - name), name));
-  entry->settings = json_null ();
   copy_configure (copy, 0, true);
   adopt_states (mirror, entry);
-  list_foreach (state, entry->states) {
-    json_auto_t *file = disk_read (
-      mirror, entry, (uint64_t) json_integer_value (state), DISK_SUM);
-    struct disk_sum sum = disk_sum_of (file);
+  vector_foreach (state, entry->states) {
+    AUTO (disk_sum, sum) = {};
 
-    if (!conf_is_volume (sum.volume))
+    disk_read (mirror, entry, *state, DISK_SUM, AS (disk_sum, &sum));
+    if (!conf_is_volume (sum.origin.volume))
       continue;
-    entry_set_text (id, sum.id);
-    entry_set_text (entry->volume, sum.volume);
-    entry_set_text (entry->group, sum.group);
-    if (sum.settings != NULL)
-      entry_set_value (&entry->settings, json_incref (sum.settings));
+    entry_set_text (id, sum.origin.id);
+    entry_set_text (entry->volume, sum.origin.volume);
+    entry_set_text (entry->group, sum.origin.group);
+    if (sum.origin.has_settings)
+      pairs_set (&entry->settings, &sum.origin.settings);
+    entry->has_settings |= sum.origin.has_settings;
   }
   if (catalog_find (mirror, id, id) == NULL)
     entry_set_text (entry->id, id);
@@ -135,7 +137,7 @@ follow_promoted (struct entry *entry)
 static size_t
 adopt_copies (const struct mirror *mirror, bool all)
 {
-  json_auto_t *copies = disk_copies (mirror->name);
+  AUTO (strings, copies) = disk_copies (mirror->name);
   size_t count = 0;
 
   for (size_t i = catalog_entries (mirror)->count; i-- > 0;) {
@@ -144,8 +146,8 @@ adopt_copies (const struct mirror *mirror, bool all)
     if (entry_is_promoted (one) && !follow_promoted (one))
       count += mirror->lock == NULL || disk_remove_entry (mirror, i);
   }
-  list_foreach (one, copies) {
-    const char *copy = json_string_value (one);
+  vector_foreach (one, copies) {
+    const char *copy = *one;
     struct entry *entry = catalog_find (mirror, copy, copy);
 
     if (entry != NULL &&
@@ -171,13 +173,13 @@ check_reported (const struct mirror *mirror, struct mirror_volume volume)
   if (volume.newest == 0 || volume.is_promoted ||
       (entry != NULL &&
        (entry_is_promoted (entry) ||
-        list_has_number (entry->states, volume.newest))))
+        lists_has_number (entry->states, volume.newest))))
     return;
   if (entry == NULL) {
     entry = catalog_add_entry (mirror, volume.copy);
     entry_set_text (entry->volume, volume.name);
   }
-  json_array_append_new (entry->states, number_json (volume.newest));
+  vector_add (&entry->states, volume.newest);
   copy_configure (entry->copy, 0, true);
   adopt_states (mirror, entry);
 }
@@ -194,10 +196,10 @@ adopt_lock (struct mirror *mirror, bool wait)
                       "the disk is new, run duetctl mirror add %s again.",
                       mirror->name);
   adopt_copies (mirror, wait);
-  json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
+  AUTO (mirror_report, report) = mirror_read_report (mirror);
 
-  list_foreach (volume, mirror_file_report (report).volumes)
-    check_reported (mirror, mirror_file_volume (volume));
+  vector_foreach (volume, report.volumes)
+    check_reported (mirror, *volume);
   return true;
 }
 

@@ -13,7 +13,8 @@ enum { GROUP_MAX = CONF_VOLUME, SETTINGS_MAX = 8192, SLACK_S = 300 };
 uint64_t
 catalog_newest (const struct entry *entry)
 {
-  return list_number_at (entry->states, json_array_size (entry->states) - 1);
+  return entry->states.count > 0 ? entry->states.at[entry->states.count - 1]
+                                 : 0;
 }
 
 uint64_t
@@ -35,26 +36,24 @@ catalog_count (const struct mirror *mirror, const struct entry *entry,
 {
   uint64_t count = 0;
 
-  list_foreach (state, entry->states)
-    count += disk_has (mirror, entry, (uint64_t) json_integer_value (state),
-                       file);
+  vector_foreach (state, entry->states)
+    count += disk_has (mirror, entry, *state, file);
   return count;
 }
 
-const json_t *
+const struct mirror_settings *
 catalog_settings (const struct mirror *mirror)
 {
-  return mirror->settings != NULL || mirror->catalog == NULL
-    ? mirror->settings
-    : mirror->catalog->settings;
+  return mirror->settings.exists || mirror->catalog == NULL
+    ? &mirror->settings
+    : &mirror->catalog->settings;
 }
 
 /* Returns the longest time between two rounds of a mirror that runs. */
 static uint64_t
 gap_s (const struct mirror *mirror)
 {
-  return 2 * mirror_file_settings (catalog_settings (mirror)).interval_s +
-    SLACK_S;
+  return 2 * catalog_settings (mirror)->interval_s + SLACK_S;
 }
 
 /* The run time begins at 2^32 s, so that adopted states can be older. */
@@ -81,63 +80,72 @@ advance_run_time (const struct mirror *mirror)
   catalog->clock.time = now;
 }
 
-json_t *
+char *
 catalog_warning (const struct mirror *mirror, const struct entry *entry)
 {
   uint64_t run_s = catalog_run_s (mirror);
   uint64_t expires_s = entry->expires_run_s;
   uint64_t late = entry->late_state;
-  json_t *damage;
+  char *damage;
 
   if (expires_s != 0 && catalog_newest (entry) != 0 &&
       life_allows (entry, LIFE_EXPIRE))
-    return json_sprintf (
+    return format_text (
       "its last states expire within %d h.  To keep them, "
       "run at the mirror: duetctl mirror hold %s --volumes=%s",
       (int) ((expires_s - least (run_s, expires_s)) / 3600 + 1), mirror->name,
       entry->copy);
   if (entry->is_returning)
-    return json_sprintf (
+    return format_text (
       "its return is unfinished.  Unless the command still runs, run at the "
       "mirror, with any HOST of the pair that is up: duetctl mirror return %s "
       "--to=HOST",
       mirror->name);
   if (entry->is_written && life_phase (entry) == LIFE_PROMOTED)
-    return json_string ("the pair has written it too, so the sites differ.  "
-                        "Stop its guest at one site.  Then run duetctl mirror "
-                        "return, or duetctl mirror promote --undo");
+    return lists_copy_text (
+      "the pair has written it too, so the sites differ.  "
+      "Stop its guest at one site.  Then run duetctl mirror "
+      "return, or duetctl mirror promote --undo");
   if (entry->damaged > 0 && (damage = damage_warning (mirror, entry)) != NULL)
     return damage;
   if (entry->has_lost_states)
-    return json_string (
+    return lists_copy_text (
       "states are missing on the data disk of the mirror.  "
       "To accept that, run duetctl mirror add again at the mirror");
   if (late != 0 && disk_has (mirror, entry, late, DISK_HELD))
-    return json_sprintf (
+    return format_text (
       "its guest may have written at the mirror after the return, and only a "
       "held state has these writes.  Save them, and run at the mirror: duetctl "
       "mirror hold %s --undo --volumes=%s --state=%s",
       mirror->name, entry->copy, mirror_time_text (late));
   if (catalog_newest (entry) > catalog_made (entry) + SLACK_S)
-    return json_string ("the clock of the mirror was set back: check it");
-  return catalog_is_mirrored (entry) ? json_incref (entry->warning) : NULL;
+    return lists_copy_text ("the clock of the mirror was set back: check it");
+  return catalog_is_mirrored (entry) ? lists_copy_text (entry->warning) : NULL;
 }
 
-json_t *
+struct mirror_report
 catalog_report (const struct mirror *mirror)
 {
   const struct catalog *catalog = mirror->catalog;
-  json_auto_t *volumes = json_array ();
-  json_auto_t *logins = source_login_list (mirror->name);
+  struct mirror_report report = {
+    .exists = true,
+    .has_volumes = true,
+    .has_retired = catalog != NULL && catalog->record.exists,
+    .logins = source_login_list (mirror->name),
+    .time = (uint64_t) time (NULL),
+    .interval_s = mirror->settings.interval_s,
+    .error = catalog != NULL ? lists_copy_text (catalog->error) : NULL,
+  };
 
+  if (report.has_retired)
+    strings_set (&report.retired, &catalog->record.retired);
   catalog_foreach (mirror, entry) {
-    json_auto_t *warning = catalog_warning (mirror, entry);
     const struct mirror_volume volume = {
-      .id = entry->id,
-      .name = entry->volume,
-      .copy = entry->copy,
-      .error = json_string_value (entry->error),
-      .warning = json_string_value (warning),
+      .id = lists_copy_text (entry->id),
+      .name = lists_copy_text (entry->volume),
+      .copy = lists_copy_text (entry->copy),
+      .error = lists_copy_text (entry->error),
+      .warning = catalog_warning (mirror, entry),
       .added = entry->added,
       .newest = catalog_newest (entry),
       .made = catalog_made (entry),
@@ -148,27 +156,19 @@ catalog_report (const struct mirror *mirror)
       .is_promoted = entry_is_promoted (entry),
     };
 
-    json_array_append_new (volumes, mirror_file_pack_volume (volume));
+    vector_add (&report.volumes, volume);
   }
-  return mirror_file_pack_report ((struct mirror_report){
-    .volumes = volumes,
-    .logins = logins,
-    .retired = catalog != NULL ? sender_retired (catalog->record) : NULL,
-    .time = (uint64_t) time (NULL),
-    .interval_s = mirror_file_settings (mirror->settings).interval_s,
-    .error = catalog != NULL ? json_string_value (catalog->error) : NULL,
-  });
+  return report;
 }
 
 bool
 catalog_save (const struct mirror *mirror)
 {
-  json_auto_t *report = catalog_report (mirror);
+  AUTO (mirror_report, report) = catalog_report (mirror);
 
-  if (mirror->settings != NULL)
-    entry_set_value (&mirror->catalog->settings,
-                     json_incref (mirror->settings));
-  return disk_save_catalog (mirror) && mirror_save_report (mirror, report);
+  if (mirror->settings.exists)
+    mirror_settings_set (&mirror->catalog->settings, &mirror->settings);
+  return disk_save_catalog (mirror) && mirror_save_report (mirror, &report);
 }
 
 /* ---------------------------------------------------------------- volumes */
@@ -176,11 +176,11 @@ catalog_save (const struct mirror *mirror)
 struct entry *
 catalog_add_entry (const struct mirror *mirror, const char *copy)
 {
-  struct entry *entry = entry_new (NULL);
+  struct entry *entry = entry_new ();
 
   entry_set_text (entry->copy, copy);
   entry->added = (uint64_t) time (NULL);
-  entry_list_add (&mirror->catalog->entries, entry);
+  vector_add (&mirror->catalog->entries, entry);
   return entry;
 }
 
@@ -191,10 +191,10 @@ catalog_add_volume (const struct mirror *mirror, const char *volume)
   char copy[CONF_VOLUME];
 
   if (catalog->entries.count >= MIRROR_VOLUMES_MAX) {
-    entry_set_value (
+    lists_set_text (
       &catalog->error,
-      json_sprintf ("a mirror has at most %d volumes: use --volumes",
-                    MIRROR_VOLUMES_MAX));
+      files_text ("a mirror has at most %d volumes: use --volumes",
+                  MIRROR_VOLUMES_MAX));
     return NULL;
   }
   do
@@ -239,22 +239,27 @@ note_volume (const struct mirror *mirror, struct message_volume volume)
   entry_set_text (entry->only_on,
                   strlen (volume.only_on) < CONF_HOST ? volume.only_on : "");
   entry->is_written = volume.is_written;
-  if (volume.settings != NULL &&
-      json_dumpb (volume.settings, NULL, 0, JSON_COMPACT) <= SETTINGS_MAX)
-    entry_set_value (&entry->settings, json_incref (volume.settings));
+  if (volume.has_settings &&
+      schema_dump_size (AS (pairs, &volume.settings)) <= SETTINGS_MAX) {
+    pairs_set (&entry->settings, &volume.settings);
+    entry->has_settings = true;
+  }
   life_apply (entry, LIFE_LISTED);
 }
 
 /* A volume whose node is stopped has no id in the list. */
 static bool
-is_listed (const struct entry *entry, const json_t *volumes)
+is_listed (const struct entry *entry, struct message_volumes volumes)
 {
+  const struct message_volume *named = vector_find (volumes, name,
+                                                    entry->volume);
+
   return message_find_id (volumes, entry->id) != NULL ||
-    message_volume_of (message_find_name (volumes, entry->volume)).is_stopped;
+    (named != NULL && message_is_stopped (named));
 }
 
 bool
-catalog_check_pair (const struct mirror *mirror, const json_t *volumes)
+catalog_check_pair (const struct mirror *mirror, struct message_volumes volumes)
 {
   bool has_states = false, is_known = false;
 
@@ -262,8 +267,8 @@ catalog_check_pair (const struct mirror *mirror, const json_t *volumes)
     has_states |= catalog_is_mirrored (one) && catalog_newest (one) != 0;
     is_known |= is_listed (one, volumes);
   }
-  list_foreach (one, volumes)
-    is_known |= find_entry (mirror, message_volume_of (one)) != NULL;
+  vector_foreach (one, volumes)
+    is_known |= find_entry (mirror, *one) != NULL;
   if (has_states && !is_known)
     complain ("%s: the mirror has the states of another pair.  Choose another "
               "name.  To let these states expire instead, remove the mirror "
@@ -273,16 +278,16 @@ catalog_check_pair (const struct mirror *mirror, const json_t *volumes)
 }
 
 void
-catalog_update (const struct mirror *mirror, const json_t *volumes,
+catalog_update (const struct mirror *mirror, struct message_volumes volumes,
                 const char *peer)
 {
   advance_run_time (mirror);
-  list_foreach (one, volumes)
-    if (is_valid (message_volume_of (one)))
-      note_volume (mirror, message_volume_of (one));
+  vector_foreach (one, volumes)
+    if (is_valid (*one))
+      note_volume (mirror, *one);
   /* A reinstalled host has no volumes, although nobody has deleted them. */
   catalog_foreach (mirror, one)
-    if (json_array_size (volumes) > 0 && !is_listed (one, volumes) &&
+    if (volumes.count > 0 && !is_listed (one, volumes) &&
         !catalog_is_only_on (one, peer) && life_apply (one, LIFE_UNLISTED))
       one->deleted = (uint64_t) time (NULL);
 }
@@ -296,10 +301,10 @@ free_name (const struct entry_list *group, uint64_t time)
   for (size_t i = 0; i < group->count;) {
     const struct entry *entry = group->at[i];
     uint64_t free = retain_free_name (entry->used, time);
-    bool is_kept = list_has_number (entry->states, free);
+    bool is_kept = lists_has_number (entry->states, free);
 
-    list_foreach (segment, entry->segments)
-      is_kept |= list_has_number (segment, free);
+    vector_foreach (segment, entry->segments)
+      is_kept |= segment->time == free;
     i = free + is_kept == time ? i + 1 : 0;
     time = free + is_kept;
   }
@@ -319,7 +324,7 @@ catalog_name_state (const struct mirror *mirror, const struct entry_list *group,
       free_name (group, pair_time) == pair_time)
     name = pair_time;
   entry_foreach (entry, group)
-    retain_use_name (entry->used, name, gap_s (mirror));
+    retain_use_name (&entry->used, name, gap_s (mirror));
   return name;
 }
 
@@ -328,33 +333,33 @@ catalog_name_state (const struct mirror *mirror, const struct entry_list *group,
  */
 bool
 catalog_add_state (const struct mirror *mirror, const struct entry_list *group,
-                   uint64_t time, const json_t *taken)
+                   uint64_t time, struct message_snapshots taken)
 {
   const char *name = mirror_time_text (time);
 
   entry_foreach (entry, group)
-    json_array_insert_new (entry->dropped, 0, number_json (time));
+    vector_add (&entry->dropped, time);
   if (!disk_save_catalog (mirror))
     return false;
   entry_foreach (entry, group) {
-    const json_t *guest = message_snapshot_of (taken, entry->id).guest;
+    struct message_snapshot sent = message_snapshot_of (taken, entry->id);
 
-    entry_set_value (
-      &entry->warning,
-      json_is_string (guest)
-        ? text_json (files_text ("%.300s", json_string_value (guest)))
-        : NULL);
+    lists_set_text (&entry->warning,
+                    sent.why_no_guest != NULL
+                      ? files_text ("%.300s", sent.why_no_guest)
+                      : NULL);
     if (!mirror_snapshot (entry->copy, "create", name) ||
-        (json_is_object (guest) &&
-         !disk_write (mirror, entry, time, DISK_GUEST, guest)))
+        (sent.guest.exists &&
+         !disk_write (mirror, entry, time, DISK_GUEST,
+                      AS (message_guest, &sent.guest))))
       return false;
   }
   entry_foreach (entry, group) {
-    json_array_remove (entry->dropped, 0);
-    json_array_append_new (entry->states, number_json (time));
-    set_number (entry->born, name, catalog_run_s (mirror));
+    entry->dropped.count--;
+    vector_add (&entry->states, time);
+    *lists_count (&entry->born, name, 0) = catalog_run_s (mirror);
     if (entry->compares)
-      json_array_append_new (entry->compared, number_json (time));
+      vector_add (&entry->compared, time);
     entry->compares = entry->is_writing = false;
   }
   return true;

@@ -11,19 +11,19 @@
 #include "entry.h"
 #include "line.h"
 
-/* The catalog owns its entries and its JSON values, which may be NULL. */
 struct catalog {
+  uint64_t format;
   struct entry_list entries;
   uint64_t number; /* of the newest copy */
-  struct {
+  struct catalog_clock {
     uint64_t run_ms;      /* the run time (retain.h) */
     uint64_t up_ms, time; /* the uptime and the date at its last advance */
   } clock;
   bool is_unconfirmed; /* the next survey must check the pair; see setup.c */
-  json_t *settings;    /* a copy of the mirror's */
-  json_t *record;      /* see sender.h */
-  json_t *error;       /* why the last connection has failed */
-  json_t *stored;      /* keeps the keys that this release does not know */
+  struct mirror_settings settings; /* a copy of the mirror's */
+  struct sender record;
+  const char *error;   /* NULL, or why the last connection has failed */
+  const char *unknown; /* keeps the keys that this release does not know */
   const char *via;     /* on the pair, in a return: how it reaches its peer */
 };
 
@@ -50,15 +50,19 @@ enum disk_file { DISK_GUEST, DISK_SUM, DISK_HELD, DISK_DAMAGED, DISK_FILES };
 
 /* A file of the kind DISK_SUM.  With it, adopt.c can rebuild the catalog. */
 struct disk_sum {
-  bool is_valid;
-  uint64_t value;
-  /* These fields of the entry at that time.  A value may be NULL. */
-  const char *id, *volume, *group;
-  json_t *settings, *used;
+  const char *value; /* as for id_text */
+  /* These fields of the entry at that time. */
+  struct spans used;
+  struct disk_origin {
+    const char *id, *volume, *group;
+    struct pairs settings;
+    bool has_settings;
+  } origin;
 };
 
-/* Parses STORED.  If that is NULL, the catalog is empty. */
-struct catalog *disk_new_catalog (json_t *stored);
+SCHEMA_DECLARE (disk_sum);
+
+struct catalog *disk_new_catalog (void);
 void disk_free_catalog (struct catalog *catalog);
 /* Reads mirror->catalog, which stays NULL on the pair.  A catalog that is
  * missing or damaged is replaced by an empty one, which adopt.c fills.
@@ -69,20 +73,20 @@ bool disk_save_catalog (const struct mirror *mirror);
  * the system disk.
  */
 bool disk_save_role (const struct mirror *mirror);
-/* Returns an array with the names of the copies on the data disk. */
-json_t *disk_copies (const char *name);
+/* Returns the names of the copies on the data disk. */
+struct strings disk_copies (const char *name);
 
 /* In these functions, ENTRY and TIME select a state. */
 bool disk_has (const struct mirror *mirror, const struct entry *entry,
                uint64_t time, enum disk_file file);
-/* Returns NULL without a message if the file cannot be read. */
-json_t *disk_read (const struct mirror *mirror, const struct entry *entry,
-                   uint64_t time, enum disk_file file);
-/* If CONTENT is NULL, deletes the file. */
+/* Like schema_take.  Prints no error. */
+bool disk_read (const struct mirror *mirror, const struct entry *entry,
+                uint64_t time, enum disk_file file, struct schema_ref content);
+/* If CONTENT is NO_STRUCT, deletes the file. */
 bool disk_write (const struct mirror *mirror, const struct entry *entry,
-                 uint64_t time, enum disk_file file, const json_t *content);
-/* The result borrows its pointers from FILE, which may be NULL. */
-struct disk_sum disk_sum_of (const json_t *file);
+                 uint64_t time, enum disk_file file, struct schema_ref content);
+/* The content of a file that only marks a state. */
+extern const struct schema_ref disk_mark;
 bool disk_write_sum (const struct mirror *mirror, const struct entry *entry,
                      uint64_t time, uint64_t value);
 /* Deletes an entry of the catalog, and the files of all its states. */
@@ -100,20 +104,21 @@ bool disk_make_room (const struct mirror *mirror, bool is_command);
 /* Saves the catalog, and the report for this machine. */
 bool catalog_save (const struct mirror *mirror);
 /* Returns the report that health/mirrors.c reads. */
-json_t *catalog_report (const struct mirror *mirror);
+struct mirror_report catalog_report (const struct mirror *mirror);
 /* Returns the settings, also after "mirror remove" or on a new machine. */
-const json_t *catalog_settings (const struct mirror *mirror);
+const struct mirror_settings *catalog_settings (const struct mirror *mirror);
 uint64_t catalog_run_s (const struct mirror *mirror);
 
 /* VOLUMES is the answer to "survey".  Returns false after printing an error if
  * the mirror has states, and none of them belongs to these volumes.
  */
-bool catalog_check_pair (const struct mirror *mirror, const json_t *volumes);
+bool catalog_check_pair (const struct mirror *mirror,
+                         struct message_volumes volumes);
 /* Follows new, renamed and deleted volumes, and advances the run time.  PEER is
  * the other host of the one that has listed VOLUMES, or empty.
  */
-void catalog_update (const struct mirror *mirror, const json_t *volumes,
-                     const char *peer);
+void catalog_update (const struct mirror *mirror,
+                     struct message_volumes volumes, const char *peer);
 struct entry *catalog_add_entry (const struct mirror *mirror, const char *copy);
 /* The same with a new name for the copy of VOLUME.  Fails without a message. */
 struct entry *catalog_add_volume (const struct mirror *mirror,
@@ -133,9 +138,10 @@ uint64_t catalog_made (const struct entry *entry);
 /* Counts the states that have FILE. */
 uint64_t catalog_count (const struct mirror *mirror, const struct entry *entry,
                         enum disk_file file);
-/* Returns what the administrator must know about ENTRY's states, or NULL. */
-json_t *catalog_warning (const struct mirror *mirror,
-                         const struct entry *entry);
+/* Returns what the administrator must know about ENTRY's states, or NULL.  The
+ * caller frees the text.
+ */
+char *catalog_warning (const struct mirror *mirror, const struct entry *entry);
 
 /* Returns a name for the next state of GROUP.  This is the present time,
  * unless an earlier state had that name.  PAIR_TIME may be 0.
@@ -148,7 +154,7 @@ uint64_t catalog_name_state (const struct mirror *mirror,
  */
 bool catalog_add_state (const struct mirror *mirror,
                         const struct entry_list *group, uint64_t time,
-                        const json_t *taken);
+                        struct message_snapshots taken);
 
 /* ----------------------------------------------------------------- adopt.c */
 
@@ -170,8 +176,9 @@ bool adopt_states (const struct mirror *mirror, struct entry *entry);
 /* Returns the unreadable ranges of the state TIME.  SNAPSHOT is NULL, or the
  * node's description of that state, which may have more ranges.
  */
-json_t *damage_ranges (const struct mirror *mirror, const struct entry *entry,
-                       uint64_t time, const json_t *snapshot);
+struct byte_ranges damage_ranges (const struct mirror *mirror,
+                                  const struct entry *entry, uint64_t time,
+                                  const struct snapshot_item *snapshot);
 /* Marks the state TIME as damaged, with these pieces, which may be none.  This
  * function and the next one return true if they have changed a file.
  */
@@ -179,18 +186,19 @@ bool damage_mark (const struct mirror *mirror, const struct entry *entry,
                   uint64_t time, const struct piece_set *unreadable);
 /* Marks the states that are damaged according to the node's SNAPSHOTS. */
 bool damage_adopt (const struct mirror *mirror, const struct entry *entry,
-                   const json_t *snapshots);
+                   struct snapshot_items snapshots);
 /* Returns what follows the word "damaged" in a message: the first MOST RANGES,
  * or "".  The text is valid until the next call.
  */
-const char *damage_text (const json_t *ranges, size_t most);
-/* Names the damaged states of ENTRY and their ranges.  NULL: there are none. */
-json_t *damage_warning (const struct mirror *mirror, const struct entry *entry);
+const char *damage_text (struct byte_ranges ranges, size_t most);
+/* Like catalog_warning, for the damaged states and their ranges. */
+char *damage_warning (const struct mirror *mirror, const struct entry *entry);
 
 /* ---------------------------------------------------------------- expire.c */
 
 /* Counts the states that would expire because of these new SETTINGS. */
-size_t expire_count (const struct mirror *mirror, const json_t *settings);
+size_t expire_count (const struct mirror *mirror,
+                     const struct mirror_settings *settings);
 /* Moves the expired states of GROUP to "dropped".  The caller saves the
  * catalog, and then calls expire_delete_dropped.
  */

@@ -24,14 +24,13 @@ static bool
 describe_node (char text[PATH_MAX], const char *more)
 {
   const char *path = key_path ();
-  json_auto_t *key = shared_files_new_key ("duet");
+  CLEANUP_FREE char *key = schema_take_text (shared_files_new_key ("duet"));
   char host[CONF_HOST];
 
   conf_this_node (&(struct volume_conf){ .node_count = 0 }, host);
   files_format (text, "node=%s 127.0.0.1\nnbd-tls-psk=%s\n%s", host, path,
                 more);
-  return files_exists (path) ||
-    conf_files_write (path, json_string_value (key));
+  return files_exists (path) || conf_files_write (path, key);
 }
 
 static struct volume_conf *
@@ -77,11 +76,10 @@ copy_configure (const char *name, uint64_t size, bool is_copy)
 bool
 copy_start (const char *name, uint64_t size)
 {
-  json_auto_t *status = volume_ask_status (name, NULL);
+  bool runs = schema_take (NO_STRUCT, volume_ask_status (name, NULL));
 
-  return mirror_this_node (name) == -1
-    ? copy_configure (name, size, true)
-    : status != NULL || units_start (name) == EXIT_OK;
+  return mirror_this_node (name) == -1 ? copy_configure (name, size, true)
+                                       : runs || units_start (name) == EXIT_OK;
 }
 
 bool
@@ -96,11 +94,11 @@ copy_check_peer (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   const struct conf_node *peer = volume_other_node (conf);
-  json_auto_t *status = volume_ask_status (name, conf);
+  struct snapshot_node status = snapshot_node_take (
+    volume_ask_status (name, conf));
 
   if (peer == NULL ||
-      (node_state_of (status).is_in_sync &&
-       node_state_of (status).single_snapshots == 0) ||
+      (status.state.is_in_sync && status.state.single_snapshots == 0) ||
       !volume_is_on_peer (mirror_via (), peer, name, true))
     return true;
   return fail_with (false,

@@ -5,7 +5,6 @@
  * as after a wrong checksum, the file has the value true.
  */
 #include "catalog.h"
-#include "duetctl/backup/snapshot.h"
 #include "source.h"
 
 enum {
@@ -13,43 +12,60 @@ enum {
   SHOWN_RANGES = 4,     /* in a warning */
 };
 
-static void
-add_ranges (struct piece_set *set, const json_t *ranges)
-{
-  list_foreach (range, ranges) {
-    uint64_t offset = list_number_at (range, 0);
+struct damage {
+  struct byte_ranges ranges;
+  bool is_anywhere;
+};
 
-    piece_set_add_range (set, offset / PIECE,
-                         (offset + list_number_at (range, 1) + PIECE - 1) /
-                           PIECE);
-  }
+SCHEMA_DECLARE (damage);
+
+#define SELF damage
+SCHEMA_STRUCT (damage, EITHER, FIELD_OF (byte_ranges, ranges, NULL),
+               FIELD (is_anywhere, NULL));
+#undef SELF
+
+static void
+add_ranges (struct piece_set *set, struct byte_ranges ranges)
+{
+  vector_foreach (range, ranges)
+    piece_set_add_range (set, range->offset / PIECE,
+                         (range->offset + range->length + PIECE - 1) / PIECE);
 }
 
-static json_t *
+static void
+add_stored (struct piece_set *set, const struct mirror *mirror,
+            const struct entry *entry, uint64_t time)
+{
+  AUTO (damage, stored) = {};
+
+  disk_read (mirror, entry, time, DISK_DAMAGED, AS (damage, &stored));
+  add_ranges (set, stored.ranges);
+}
+
+static struct byte_ranges
 ranges_of (const struct piece_set *set)
 {
-  json_t *ranges = json_array ();
+  struct byte_ranges ranges = {};
 
-  for (uint64_t first, end = 0; json_array_size (ranges) < STORED_RANGES &&
+  for (uint64_t first, end = 0; ranges.count < STORED_RANGES &&
        (first = piece_set_next (set, end)) != NO_PIECE;) {
     end = piece_set_next_gap (set, first, NO_PIECE);
-    json_array_append_new (ranges,
-                           json_pack ("[o, o]", number_json (first * PIECE),
-                                      number_json ((end - first) * PIECE)));
+    vector_add (&ranges,
+                (struct byte_range){ first * PIECE, (end - first) * PIECE });
   }
   return ranges;
 }
 
-json_t *
+struct byte_ranges
 damage_ranges (const struct mirror *mirror, const struct entry *entry,
-               uint64_t time, const json_t *snapshot)
+               uint64_t time, const struct snapshot_item *snapshot)
 {
-  json_auto_t *stored = disk_read (mirror, entry, time, DISK_DAMAGED);
   struct piece_set set = { 0 };
 
-  add_ranges (&set, stored);
-  add_ranges (&set, listed_snapshot (snapshot).damaged);
-  json_t *ranges = ranges_of (&set);
+  add_stored (&set, mirror, entry, time);
+  if (snapshot != NULL)
+    add_ranges (&set, snapshot->damaged);
+  struct byte_ranges ranges = ranges_of (&set);
 
   piece_set_clear (&set);
   return ranges;
@@ -57,38 +73,38 @@ damage_ranges (const struct mirror *mirror, const struct entry *entry,
 
 static bool
 store (const struct mirror *mirror, const struct entry *entry, uint64_t time,
-       const json_t *ranges)
+       struct byte_ranges ranges)
 {
-  json_auto_t *stored = disk_read (mirror, entry, time, DISK_DAMAGED);
-  const json_t *content = json_array_size (ranges) > 0 ? ranges : json_true ();
+  const struct damage content = { ranges, ranges.count == 0 };
+  AUTO (damage, stored) = {};
 
-  return !json_equal (stored, content) &&
-    disk_write (mirror, entry, time, DISK_DAMAGED, content);
+  disk_read (mirror, entry, time, DISK_DAMAGED, AS (damage, &stored));
+  return !schema_equal (AS (damage, &stored), AS (damage, &content)) &&
+    disk_write (mirror, entry, time, DISK_DAMAGED, AS (damage, &content));
 }
 
 bool
 damage_mark (const struct mirror *mirror, const struct entry *entry,
              uint64_t time, const struct piece_set *unreadable)
 {
-  json_auto_t *ranges = ranges_of (unreadable);
+  AUTO (byte_ranges, ranges) = ranges_of (unreadable);
 
   return store (mirror, entry, time, ranges);
 }
 
 bool
 damage_adopt (const struct mirror *mirror, const struct entry *entry,
-              const json_t *snapshots)
+              struct snapshot_items snapshots)
 {
   bool has_changed = false;
 
-  list_foreach (one, snapshots) {
-    uint64_t time = mirror_time_of (listed_snapshot (one).name);
+  vector_foreach (one, snapshots) {
+    uint64_t time = mirror_time_of (one->name);
 
-    if (!list_has_number (entry->states, time) ||
-        (strcmp (listed_snapshot (one).state, "kept") == 0 &&
-         json_array_size (listed_snapshot (one).damaged) == 0))
+    if (!lists_has_number (entry->states, time) ||
+        (strcmp (one->state, "kept") == 0 && one->damaged.count == 0))
       continue;
-    json_auto_t *ranges = damage_ranges (mirror, entry, time, one);
+    AUTO (byte_ranges, ranges) = damage_ranges (mirror, entry, time, one);
 
     has_changed |= store (mirror, entry, time, ranges);
   }
@@ -96,41 +112,38 @@ damage_adopt (const struct mirror *mirror, const struct entry *entry,
 }
 
 const char *
-damage_text (const json_t *ranges, size_t most)
+damage_text (struct byte_ranges ranges, size_t most)
 {
   CLEANUP_FREE char *text = snapshot_ranges_text (ranges, most);
   static char *last;
 
   free (last);
-  last = json_array_size (ranges) > 0
-    ? format_text (": %s cannot be read", text)
-    : format_text ("%s", "");
+  last = ranges.count > 0 ? format_text (": %s cannot be read", text)
+                          : format_text ("%s", "");
   return last;
 }
 
-json_t *
+char *
 damage_warning (const struct mirror *mirror, const struct entry *entry)
 {
   struct piece_set set = { 0 };
   uint64_t first = 0, last = 0, count = 0;
 
-  list_foreach (state, entry->states) {
-    uint64_t time = (uint64_t) json_integer_value (state);
+  vector_foreach (state, entry->states) {
+    uint64_t time = *state;
 
     if (!disk_has (mirror, entry, time, DISK_DAMAGED))
       continue;
-    json_auto_t *stored = disk_read (mirror, entry, time, DISK_DAMAGED);
-
-    add_ranges (&set, stored);
+    add_stored (&set, mirror, entry, time);
     first = count++ == 0 ? time : first;
     last = time;
   }
-  json_auto_t *ranges = ranges_of (&set);
+  AUTO (byte_ranges, ranges) = ranges_of (&set);
 
   piece_set_clear (&set);
   if (count == 0)
     return NULL;
-  return json_sprintf (
+  return format_text (
     "%s damaged%s.  Check the disks of the mirror, and see there: duetctl "
     "mirror states %s",
     count == 1 ? files_text ("the state %s is", mirror_time_text (first))

@@ -20,22 +20,73 @@ enum { RESERVE_BYTES = 2 * 1024 * 1024 };
 static const char *const folders[DISK_FILES] = { "guests", "sums", "held",
                                                  "damaged" };
 
-json_t *
+#define SELF catalog_clock
+static SCHEMA_STRUCT (catalog_clock, OBJECT,
+                      FIELD (run_ms, "run_ms", .always = true),
+                      FIELD (up_ms, "up_ms", .always = true),
+                      FIELD (time, "time", .always = true));
+#undef SELF
+
+/* The user duet can replace the catalog, and root uses its names in paths.  So
+ * one invalid entry makes the whole catalog count as damaged.
+ */
+#define SELF catalog
+static SCHEMA_STRUCT (catalog, OBJECT, FIELD (format, "format"),
+                      FIELD_OF (entry_list, entries, "volumes", .always = true,
+                                .is_needed = true),
+                      FIELD (number, "number", .always = true),
+                      FIELD (is_unconfirmed, "unconfirmed"),
+                      FIELD_OF (mirror_settings, settings, "settings"),
+                      FIELD_OF (sender, record, "record"),
+                      FIELD (error, "error", .keeps_null = true),
+                      FIELD_OF (catalog_clock, clock, "clock"),
+                      FIELD_UNKNOWN (unknown));
+
+/* The part that the system disk has. */
+static const struct schema role_schema = {
+  .kind = SCHEMA_OBJECT,
+  .fields = (const struct schema_field[]){ FIELD (format, "format"),
+                                           FIELD_OF (entry_list, entries,
+                                                     "volumes", .always = true),
+                                           FIELD_OF (sender, record, "record"),
+                                           { .type = NULL } },
+};
+#undef SELF
+
+#define SELF disk_origin
+static SCHEMA_STRUCT (disk_origin, OBJECT, FIELD (id, "id", .always = true),
+                      FIELD (volume, "volume", .always = true),
+                      FIELD (group, "group", .always = true),
+                      FIELD_OF (pairs, settings, "settings",
+                                KNOWN_IF (has_settings), .or_null = true));
+#undef SELF
+
+#define SELF disk_sum
+SCHEMA_STRUCT (disk_sum, OBJECT, FIELD (value, "sum"),
+               FIELD_OF (spans, used, "used", .always = true),
+               FIELD_OF (disk_origin, origin, "origin"));
+#undef SELF
+
+const struct schema_ref disk_mark = {
+  &(const struct schema){ .kind = SCHEMA_FLAG }, &(bool){ true }
+};
+
+struct strings
 disk_copies (const char *name)
 {
-  json_auto_t *paths = files_glob (
-    files_text (DATA_FOLDER "/%s.*.[0-9]*.img", name));
-  json_t *copies = json_array ();
+  AUTO (strings, paths) = strings_take (
+    files_glob (files_text (DATA_FOLDER "/%s.*.[0-9]*.img", name)));
+  struct strings copies = {};
 
-  list_foreach (path, paths) {
-    char *copy = files_text ("%s", basename (json_string_value (path)));
+  vector_foreach (path, paths) {
+    char *copy = files_text ("%s", basename (*path));
 
     *strrchr (copy, '.') = '\0';
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (copy);
 
     if (conf_is_volume (copy) &&
         (conf == NULL || conf_find (conf, "proxy-snapshots-only") != NULL))
-      json_array_append_new (copies, json_string (copy));
+      lists_add_text (&copies, "%s", copy);
   }
   return copies;
 }
@@ -44,88 +95,30 @@ disk_copies (const char *name)
 static bool
 has_states (const char *name)
 {
-  json_auto_t *copies = disk_copies (name);
+  AUTO (strings, copies) = disk_copies (name);
 
-  list_foreach (copy, copies)
-    if (files_exists (files_text (DATA_FOLDER "/%s.img.snapshots",
-                                  json_string_value (copy))))
+  vector_foreach (copy, copies)
+    if (files_exists (files_text (DATA_FOLDER "/%s.img.snapshots", *copy)))
       return true;
   return false;
 }
 
-/* The user duet can replace the catalog, and root uses its names in paths. */
-static bool
-is_whole (const json_t *stored)
-{
-  const json_t *entries = json_object_get (stored, "volumes");
-  bool whole = json_is_array (entries);
-
-  list_foreach (entry, entries)
-    whole &= entry_is_valid (entry);
-  return whole;
-}
-
 struct catalog *
-disk_new_catalog (json_t *stored)
+disk_new_catalog (void)
 {
-  struct catalog *catalog = malloc (sizeof *catalog);
-  const json_t *clock = json_object_get (stored, "clock");
+  struct catalog *catalog = calloc (1, sizeof *catalog);
 
   if (catalog == NULL)
     abort ();
-  *catalog = (struct catalog){
-    .number = number_at (stored, "number"),
-    .clock = { number_at (clock, "run_ms"), number_at (clock, "up_ms"),
-               number_at (clock, "time") },
-    .is_unconfirmed = is_true (stored, "unconfirmed"),
-    .settings = json_incref (json_object_get (stored, "settings")),
-    .record = json_incref (json_object_get (stored, "record")),
-    .error = json_incref (json_object_get (stored, "error")),
-    .stored = stored != NULL ? json_incref (stored) : json_object (),
-  };
-  list_foreach (entry, json_object_get (stored, "volumes"))
-    entry_list_add (&catalog->entries, entry_new (entry));
   return catalog;
 }
 
 void
 disk_free_catalog (struct catalog *catalog)
 {
-  if (catalog == NULL)
-    return;
-  entry_foreach (entry, &catalog->entries)
-    entry_free (entry);
-  entry_list_clear (&catalog->entries);
-  json_decref (catalog->settings);
-  json_decref (catalog->record);
-  json_decref (catalog->error);
-  json_decref (catalog->stored);
+  if (catalog != NULL)
+    schema_clear (AS (catalog, catalog));
   free (catalog);
-}
-
-/* The reverse of disk_new_catalog.  The catalog owns the result. */
-static json_t *
-catalog_json (const struct catalog *catalog)
-{
-  json_t *stored = catalog->stored, *entries = json_array ();
-
-  entry_foreach (entry, &catalog->entries)
-    json_array_append (entries, entry_json (entry));
-  json_object_del (stored, "unconfirmed");
-  json_object_del (stored, "error");
-  json_object_update_new (
-    stored,
-    json_pack ("{s:o, s:i, s:o, s:o*, s:O*, s:O*, s:O*}", "volumes", entries,
-               "format", MIRROR_FORMAT, "number", number_json (catalog->number),
-               "unconfirmed", catalog->is_unconfirmed ? json_true () : NULL,
-               "settings", catalog->settings, "record", catalog->record,
-               "error", catalog->error));
-  json_t *clock = child_at (stored, "clock", json_object ());
-
-  set_number (clock, "run_ms", catalog->clock.run_ms);
-  set_number (clock, "up_ms", catalog->clock.up_ms);
-  set_number (clock, "time", catalog->clock.time);
-  return stored;
 }
 
 bool
@@ -133,22 +126,26 @@ disk_load_catalog (struct mirror *mirror)
 {
   const char *path = data_path (mirror, MIRRORS_CATALOG);
   const char *role_path = mirror_path (mirror->name, MIRRORS_CATALOG);
-  json_auto_t *role = files_load (role_path);
-  json_auto_t *catalog = files_load (path);
+  struct catalog *catalog = disk_new_catalog ();
+  bool is_whole = schema_take (AS (catalog, catalog), files_load (path));
   bool has_role = files_exists (role_path);
   bool has_disk = files_exists (data_path (mirror, "")) ||
-    ((has_role || mirror->settings == NULL) && has_states (mirror->name));
+    ((has_role || !mirror->settings.exists) && has_states (mirror->name));
 
-  if (number_at (catalog, "format") > MIRROR_FORMAT)
+  if (catalog->format > MIRROR_FORMAT) {
+    disk_free_catalog (catalog);
     return fail_with (
       false, "%s is from a newer version of duet.  Install that version.",
       path);
+  }
   mirror->lacks_disk = has_role && !has_disk;
   disk_free_catalog (mirror->catalog);
-  mirror->catalog = is_whole (catalog) ? disk_new_catalog (catalog)
-    : is_whole (role)                  ? disk_new_catalog (role)
-    : has_role || has_disk             ? disk_new_catalog (NULL)
-                                       : NULL;
+  if (!is_whole &&
+      !schema_take (AS (catalog, catalog), files_load (role_path))) {
+    disk_free_catalog (catalog);
+    catalog = has_role || has_disk ? disk_new_catalog () : NULL;
+  }
+  mirror->catalog = catalog;
   return true;
 }
 
@@ -156,22 +153,24 @@ bool
 disk_save_catalog (const struct mirror *mirror)
 {
   disk_make_room (mirror, false);
-  return files_save (data_path (mirror, MIRRORS_CATALOG),
-                     catalog_json (mirror->catalog));
+  mirror->catalog->format = MIRROR_FORMAT;
+  return structs_save (data_path (mirror, MIRRORS_CATALOG),
+                       AS (catalog, mirror->catalog));
 }
 
 bool
 disk_save_role (const struct mirror *mirror)
 {
-  json_t *promoted = json_array ();
-  json_auto_t *role = json_pack ("{s:i, s:o, s:O*}", "format", MIRROR_FORMAT,
-                                 "volumes", promoted, "record",
-                                 mirror->catalog->record);
+  entry_list_auto_t promoted = {};
 
   catalog_foreach (mirror, entry)
     if (entry_is_promoted (entry))
-      json_array_append (promoted, entry_json (entry));
-  return files_save (mirror_path (mirror->name, MIRRORS_CATALOG), role);
+      vector_add (&promoted, entry);
+  struct catalog role = { MIRROR_FORMAT, promoted,
+                          .record = mirror->catalog->record };
+
+  return structs_save (mirror_path (mirror->name, MIRRORS_CATALOG),
+                       (struct schema_ref){ &role_schema, &role });
 }
 
 /* ----------------------------------------------------------------- states */
@@ -183,50 +182,37 @@ disk_has (const struct mirror *mirror, const struct entry *entry, uint64_t time,
   return files_exists (state_path (mirror, entry, time, file));
 }
 
-json_t *
+bool
 disk_read (const struct mirror *mirror, const struct entry *entry,
-           uint64_t time, enum disk_file file)
+           uint64_t time, enum disk_file file, struct schema_ref content)
 {
-  return files_load (state_path (mirror, entry, time, file));
+  return schema_take (content,
+                      files_load (state_path (mirror, entry, time, file)));
 }
 
 bool
 disk_write (const struct mirror *mirror, const struct entry *entry,
-            uint64_t time, enum disk_file file, const json_t *content)
+            uint64_t time, enum disk_file file, struct schema_ref content)
 {
   const char *path = state_path (mirror, entry, time, file);
 
   disk_make_room (mirror, false);
-  return (content == NULL && !files_exists (path)) ||
-    files_save (path, content);
-}
-
-struct disk_sum
-disk_sum_of (const json_t *file)
-{
-  const json_t *origin = json_object_get (file, "origin");
-
-  return (struct disk_sum){
-    .is_valid = strlen (text_at (file, "sum")) == ID_TEXT - 1,
-    .value = id_at (file, "sum"),
-    .id = text_at (origin, "id"),
-    .volume = text_at (origin, "volume"),
-    .group = text_at (origin, "group"),
-    .settings = json_object_get (origin, "settings"),
-    .used = json_object_get (file, "used"),
-  };
+  return (content.type == NULL && !files_exists (path)) ||
+    structs_save (path, content);
 }
 
 bool
 disk_write_sum (const struct mirror *mirror, const struct entry *entry,
                 uint64_t time, uint64_t value)
 {
-  json_auto_t *file = json_pack (
-    "{s:o, s:O, s:{s:s, s:s, s:s, s:O*}}", "sum", id_json (value), "used",
-    entry->used, "origin", "id", entry->id, "volume", entry->volume, "group",
-    entry->group, "settings", entry->settings);
+  const struct disk_sum sum = {
+    id_text (value, (char[ID_TEXT]){ "" }),
+    entry->used,
+    { entry->id, entry->volume, entry->group, entry->settings,
+      entry->has_settings },
+  };
 
-  return disk_write (mirror, entry, time, DISK_SUM, file);
+  return disk_write (mirror, entry, time, DISK_SUM, AS (disk_sum, &sum));
 }
 
 bool
@@ -238,8 +224,7 @@ disk_remove_entry (const struct mirror *mirror, size_t index)
     files_remove (data_path (
       mirror, files_text ("%s/%s", folders[file], list->at[index]->copy)));
   entry_free (list->at[index]);
-  for (list->count--; index < list->count; index++)
-    list->at[index] = list->at[index + 1];
+  vector_remove (list, index);
   return true;
 }
 

@@ -8,10 +8,10 @@
 
 enum { NOTICE_S = 3 * 24 * 3600 };
 
-static const json_t *
+static const struct mirror_rules *
 rules_of (const struct mirror *mirror)
 {
-  return mirror_file_settings (catalog_settings (mirror)).retain;
+  return &catalog_settings (mirror)->retain;
 }
 
 /* Returns the run time at which the state TIME was created.  For an adopted
@@ -24,62 +24,66 @@ born_s (const struct mirror *mirror, struct entry *entry, uint64_t time,
   uint64_t newest = catalog_newest (entry), run_s = catalog_run_s (mirror);
   uint64_t age_s = is_wrong ? 0 : least (newest - least (time, newest), run_s);
 
-  return (uint64_t) json_integer_value (child_at (
-    entry->born, mirror_time_text (time), number_json (run_s - age_s)));
+  return *lists_count (&entry->born, mirror_time_text (time), run_s - age_s);
 }
 
-/* Appends the states of ENTRY that RULES keep at RUN_S to the array KEPT. */
-static void
-choose (const struct mirror *mirror, struct entry *entry, const json_t *rules,
-        uint64_t run_s, json_t *kept)
+/* Returns the states of ENTRY that RULES keep at RUN_S.  If the rules do not
+ * exist, all stay.
+ */
+static struct numbers
+choose (const struct mirror *mirror, struct entry *entry,
+        const struct mirror_rules *rules, uint64_t run_s)
 {
-  const json_t *times = entry->states;
-  size_t count = json_array_size (times);
+  struct numbers times = entry->states, kept = {};
+  size_t count = times.count;
   uint64_t latest = 0;
   CLEANUP_FREE struct retain_state *states = calloc (count + 1, sizeof *states);
 
   if (states == NULL)
     abort ();
   for (size_t i = 0; i < count; i++) {
-    uint64_t time = list_number_at (times, i);
+    uint64_t time = times.at[i];
 
     latest = time > latest ? time : latest;
     states[i] = (struct retain_state){
       time, born_s (mirror, entry, time, time < latest),
-      rules == NULL || disk_has (mirror, entry, time, DISK_HELD)
+      !rules->exists || disk_has (mirror, entry, time, DISK_HELD)
     };
   }
   retain_choose (rules, states, count, run_s);
   for (size_t i = 0; i < count; i++)
     if (states[i].stays)
-      json_array_append (kept, json_array_get (times, i));
+      vector_add (&kept, times.at[i]);
+  return kept;
 }
 
 size_t
-expire_count (const struct mirror *mirror, const json_t *settings)
+expire_count (const struct mirror *mirror,
+              const struct mirror_settings *settings)
 {
-  const json_t *rules = mirror_file_settings (settings).retain;
-  const json_t *volumes = mirror_file_settings (settings).volumes;
-  bool selects = volumes != NULL &&
-    !json_equal (volumes,
-                 mirror_file_settings (catalog_settings (mirror)).volumes);
+  const struct mirror_rules *rules = &settings->retain, none = {};
+  const struct mirror_settings *old = catalog_settings (mirror);
+  bool selects = settings->selects &&
+    !(old->selects &&
+      schema_equal (AS (strings, &settings->volumes),
+                    AS (strings, &old->volumes)));
   size_t count = 0;
 
   catalog_foreach (mirror, entry) {
     bool is_mirrored = catalog_is_mirrored (entry);
-    json_auto_t *before = json_array (), *after = json_array ();
+    AUTO (numbers, before) = choose (
+      mirror, entry, is_mirrored ? &old->retain : &none, INT64_MAX);
+    AUTO (numbers, after) = {};
 
-    choose (mirror, entry, is_mirrored ? rules_of (mirror) : NULL, INT64_MAX,
-            before);
     if (!is_mirrored &&
-        retain_longest_s (rules) >= retain_longest_s (rules_of (mirror)))
+        retain_longest_s (rules) >= retain_longest_s (&old->retain))
       continue;
     if (entry->deleted == 0 &&
-        (!selects || list_has_text (volumes, entry->volume)))
-      choose (mirror, entry, rules, INT64_MAX, after);
-    for (size_t k = 0; k < json_array_size (before); k++)
-      count += !list_has_number (after, list_number_at (before, k)) &&
-        !disk_has (mirror, entry, list_number_at (before, k), DISK_HELD);
+        (!selects || lists_has_text (settings->volumes, entry->volume)))
+      after = choose (mirror, entry, rules, INT64_MAX);
+    vector_foreach (time, before)
+      count += !lists_has_number (after, *time) &&
+        !disk_has (mirror, entry, *time, DISK_HELD);
   }
   return count;
 }
@@ -88,20 +92,20 @@ expire_count (const struct mirror *mirror, const json_t *settings)
  * forgets its own notes for these, so two volumes never wait for each other.
  */
 static void
-note_keeper (const struct entry_list *group, const struct entry *keeper,
-             const json_t *chosen)
+note_keeper (const struct entry_list *group, struct entry *keeper,
+             struct numbers chosen)
 {
-  list_foreach (one, chosen) {
-    uint64_t time = (uint64_t) json_integer_value (one);
+  vector_foreach (one, chosen) {
+    uint64_t time = *one;
     const char *name = mirror_time_text (time);
 
     /* The newest state is chosen only until the next one exists. */
-    if (time == catalog_newest (keeper) && one_i > 0)
+    if (time == catalog_newest (keeper) && one > chosen.at)
       continue;
-    json_object_del (keeper->kept_for, name);
+    lists_set (&keeper->kept_for, name, NULL);
     entry_foreach (entry, group)
-      if (entry != keeper && list_has_number (entry->states, time))
-        json_object_set_new (entry->kept_for, name, json_string (keeper->copy));
+      if (entry != keeper && lists_has_number (entry->states, time))
+        lists_set (&entry->kept_for, name, keeper->copy);
   }
 }
 
@@ -112,11 +116,12 @@ static bool
 is_kept_for_former (const struct mirror *mirror, const struct entry_list *group,
                     const struct entry *entry, uint64_t time)
 {
-  const char *copy = text_at (entry->kept_for, mirror_time_text (time));
-  const struct entry *keeper = catalog_find (mirror, copy, copy);
+  const char *copy = lists_get (entry->kept_for, mirror_time_text (time));
+  const struct entry *keeper = copy != NULL ? catalog_find (mirror, copy, copy)
+                                            : NULL;
 
   return keeper != NULL && entry_find (group, copy, copy) == NULL &&
-    list_has_number (keeper->states, time);
+    lists_has_number (keeper->states, time);
 }
 
 /* A volume also keeps the states that the others of its group keep.  Otherwise
@@ -125,56 +130,54 @@ is_kept_for_former (const struct mirror *mirror, const struct entry_list *group,
 void
 expire_states (const struct mirror *mirror, const struct entry_list *group)
 {
-  json_auto_t *kept = json_array ();
+  AUTO (numbers, kept) = {};
 
   entry_foreach (entry, group) {
-    json_auto_t *chosen = json_array ();
+    AUTO (numbers, chosen) = choose (mirror, entry, rules_of (mirror),
+                                     catalog_run_s (mirror));
 
-    choose (mirror, entry, rules_of (mirror), catalog_run_s (mirror), chosen);
     note_keeper (group, entry, chosen);
-    json_array_extend (kept, chosen);
+    vector_foreach (time, chosen)
+      vector_add (&kept, *time);
     /* sums.c still needs these. */
-    json_array_append_new (kept, number_json (entry->summing.time));
-    json_array_append_new (kept, number_json (entry->summing.base));
-    json_array_extend (kept, entry->compared);
+    vector_add (&kept, entry->summing.time);
+    vector_add (&kept, entry->summing.base);
+    vector_foreach (time, entry->compared)
+      vector_add (&kept, *time);
   }
-  entry_foreach (entry, group) {
-    json_t *states = entry->states;
+  entry_foreach (entry, group)
+    for (size_t k = entry->states.count; k-- > 0;) {
+      uint64_t time = entry->states.at[k];
 
-    for (size_t k = json_array_size (states); k-- > 0;) {
-      uint64_t time = list_number_at (states, k);
-
-      if (!list_has_number (kept, time) &&
+      if (!lists_has_number (kept, time) &&
           !is_kept_for_former (mirror, group, entry, time)) {
-        json_object_del (entry->kept_for, mirror_time_text (time));
-        json_array_append (entry->dropped, json_array_get (states, k));
-        json_array_remove (states, k);
+        lists_set (&entry->kept_for, mirror_time_text (time), NULL);
+        vector_add (&entry->dropped, time);
+        vector_remove (&entry->states, k);
       }
     }
-  }
 }
 
 /* A snapshot that is being read stays until a later round. */
 void
 expire_delete_dropped (const struct mirror *mirror, struct entry *entry)
 {
-  json_t *dropped = entry->dropped;
-  json_auto_t *snapshots = NULL;
+  AUTO (snapshot_list, snapshots) = {};
   const char *copy = entry->copy;
 
   complain_silence (true);
-  if (json_array_size (dropped) > 0)
+  if (entry->dropped.count > 0)
     snapshots = mirror_snapshots (copy);
-  for (size_t i = json_array_size (dropped); snapshots != NULL && i-- > 0;) {
-    uint64_t time = list_number_at (dropped, i);
+  for (size_t i = entry->dropped.count; snapshots.exists && i-- > 0;) {
+    uint64_t time = entry->dropped.at[i];
     const char *name = mirror_time_text (time);
 
-    if (listed_find_snapshot (snapshots, name) == NULL ||
+    if (vector_find (snapshots.items, name, name) == NULL ||
         mirror_snapshot (copy, "delete", name)) {
       for (enum disk_file file = 0; file < DISK_FILES; file++)
-        disk_write (mirror, entry, time, file, NULL);
-      json_object_del (entry->born, name);
-      json_array_remove (dropped, i);
+        disk_write (mirror, entry, time, file, NO_STRUCT);
+      lists_remove_count (&entry->born, name);
+      vector_remove (&entry->dropped, i);
     }
   }
   complain_silence (false);

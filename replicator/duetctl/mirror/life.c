@@ -46,12 +46,24 @@ static const unsigned char table[LIFE_PHASES][LIFE_COMMANDS] = {
 };
 /* clang-format on */
 
+/* The catalog stores these names.  Another phase has no step. */
+static const char step_names[LIFE_PHASES][16] = {
+  [LIFE_ROLLBACK] = "rollback",       [LIFE_RENAME] = "rename",
+  [LIFE_ORDINARY] = "ordinary",       [LIFE_COPY] = "copy",
+  [LIFE_RENAME_BACK] = "rename-back", [LIFE_SAVE] = "save",
+  [LIFE_UNDO_ROLLBACK] = "abort",     [LIFE_UNDO_RENAME] = "abort-rename",
+  [LIFE_UNDO_COPY] = "undo",          [LIFE_UNDO_RENAME_BACK] = "undo-rename",
+};
+
 enum life_phase
 life_phase (const struct entry *entry)
 {
   if (!entry_is_promoted (entry))
     return entry->deleted != 0 ? LIFE_DELETED : LIFE_MIRRORED;
-  return entry->step != LIFE_NO_STEP ? entry->step : LIFE_PROMOTED;
+  for (enum life_phase step = LIFE_ROLLBACK; step < LIFE_PHASES; step++)
+    if (strcmp (entry->step, step_names[step]) == 0)
+      return step;
+  return LIFE_PROMOTED;
 }
 
 enum life_phase
@@ -78,7 +90,7 @@ life_apply (struct entry *entry, enum life_command command)
     entry->deleted = entry->deleted_run_s = entry->expires_run_s = 0;
   if (!changes)
     return false;
-  entry->step = next > LIFE_PROMOTED ? next : LIFE_NO_STEP;
+  memcpy (entry->step, step_names[next], sizeof step_names[next]);
   entry->is_written = entry->is_returning = false;
   if (next == LIFE_DELETED)
     entry->deleted = 1;

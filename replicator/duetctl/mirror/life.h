@@ -29,8 +29,7 @@ enum life_phase {
   LIFE_UNDO_RENAME,   /* finish the rename */
   LIFE_UNDO_COPY,
   LIFE_UNDO_RENAME_BACK,
-  LIFE_PHASES,
-  LIFE_NO_STEP = LIFE_REFUSED /* only in the field "step" of an entry */
+  LIFE_PHASES
 };
 
 /* "hold", "states" and the checksums work in all phases, and change none. */

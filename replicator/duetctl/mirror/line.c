@@ -320,15 +320,14 @@ write_all (struct line *line, const void *buffer, size_t length)
 /* --------------------------------------------------------------- messages */
 
 bool
-line_send (struct line *line, json_t *message,
+line_send (struct line *line, struct schema_ref message,
            const struct line_payload *payload)
 {
-  CLEANUP_FREE char *text = json_dumps (message, JSON_COMPACT);
+  CLEANUP_FREE char *text = schema_dump (message);
   uint8_t head[HEAD] = { 1 };
   size_t packed = 0;
   bool sent;
 
-  json_decref (message);
   if (payload != NULL && payload->length > 0)
     packed = ZSTD_compress (line->packed, PACKED_MAX, payload->bytes,
                             payload->length, PACKED_LEVEL);
@@ -360,62 +359,68 @@ read_head (struct line *line, uint8_t head[HEAD])
     line_refuse (line, "unexpected bytes");
 }
 
-json_t *
-line_receive (struct line *line, struct line_payload *payload)
+bool
+line_receive (struct line *line, struct schema_ref message,
+              struct line_payload *payload)
 {
-  json_auto_t *message = NULL, *error = NULL;
+  AUTO (message_error, error) = {};
   uint8_t head[HEAD];
 
+  schema_take (message, NULL);
   line->until_ms = clock_ms () + MESSAGE_MS;
   if (!read_head (line, head) ||
       !read_all (line, line->text, get_u32 (head + 1)) ||
       !read_all (line, line->packed, get_u32 (head + 5)))
-    return NULL;
+    return false;
   size_t length = ZSTD_decompress (line->payload, LINE_PAYLOAD, line->packed,
                                    get_u32 (head + 5));
 
-  if (!ZSTD_isError (length))
-    message = json_loadb (line->text, get_u32 (head + 1), 0, NULL);
-  if (message == NULL)
-    line_refuse (line, "a damaged message");
-  else if (payload != NULL)
+  if (ZSTD_isError (length) ||
+      !schema_load (message, AS (message_error, &error), line->text,
+                    get_u32 (head + 1)))
+    return line_refuse (line, "a damaged message");
+  if (payload != NULL)
     *payload = (struct line_payload){ line->payload, length };
-  if (!has_key (message, "error"))
-    return json_incref (message);
-  error = text_json (text_at (message, "error"));
-  return fail_with (NULL, "%s", json_string_value (error));
+  if (error.text == NULL)
+    return true;
+  schema_take (message, NULL);
+  lists_set_text (&error.text, error.text); /* makes it printable */
+  return fail_with (false, "%s", error.text);
 }
 
-json_t *
-line_call (struct line *line, json_t *request)
+bool
+line_call (struct line *line, const struct message_request *request,
+           struct schema_ref answer)
 {
-  return line_send (line, request, NULL) ? line_receive (line, NULL) : NULL;
+  line_send (line, AS (message_request, request), NULL);
+  /* After a failure the line is lost, so this only empties the answer. */
+  return line_receive (line, answer, NULL);
 }
 
 bool
 line_send_error (struct line *line, const char *text)
 {
-  return line_send (line, json_pack ("{s:s}", "error", text), NULL);
+  return line_send (line, AS (message_error, &(struct message_error){ text }),
+                    NULL);
 }
 
 bool
 line_send_handshake (struct line *line, enum round_mode mode)
 {
-  return line_send (
-    line,
-    json_pack ("{s:i, s:i}", "duet-mirror", ROUND_PROTOCOL, "mode", (int) mode),
-    NULL);
+  const struct message_hello hello = { ROUND_PROTOCOL, mode };
+
+  return line_send (line, AS (message_hello, &hello), NULL);
 }
 
 enum round_mode
 line_receive_handshake (struct line *line)
 {
-  json_auto_t *hello = line_receive (line, NULL);
-  uint64_t mode = number_at (hello, "mode");
-  bool is_known = number_at (hello, "duet-mirror") == ROUND_PROTOCOL &&
-    mode < ROUND_MODES;
+  struct message_hello hello = {};
 
-  if (hello != NULL && !is_known)
-    line_refuse (line, "an unknown handshake");
-  return is_known ? (enum round_mode) mode : ROUND_MODES;
+  if (!line_receive (line, AS (message_hello, &hello), NULL))
+    return ROUND_MODES;
+  if (hello.protocol == ROUND_PROTOCOL && hello.mode < ROUND_MODES)
+    return (enum round_mode) hello.mode;
+  line_refuse (line, "an unknown handshake");
+  return ROUND_MODES;
 }

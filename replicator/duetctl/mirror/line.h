@@ -52,18 +52,21 @@ bool line_is_lost (const struct line *line);
 /* Ends the line, because the other side has broken the protocol. */
 bool line_refuse (struct line *line, const char *what);
 
-/* Sends MESSAGE, and frees it.  PAYLOAD may be NULL. */
-bool line_send (struct line *line, json_t *message,
+/* PAYLOAD may be NULL. */
+bool line_send (struct line *line, struct schema_ref message,
                 const struct line_payload *payload);
-/* Waits for a message.  PAYLOAD may be NULL, and is valid until the next call.
- * A message with the key "error" is a failure that leaves the line usable.
+/* Waits for a message, and parses it like schema_take.  PAYLOAD may be NULL,
+ * and is valid until the next call.  A refusal is a failure that leaves the
+ * line usable.  After any failure, MESSAGE is empty.
  */
-json_t *line_receive (struct line *line, struct line_payload *payload);
-/* Sends REQUEST, frees it, and returns the answer. */
-json_t *line_call (struct line *line, json_t *request);
-/* The same with the fields of a struct message_request. */
-#define line_ask(line, ...) \
-  line_call (line, message_request ((struct message_request){ __VA_ARGS__ }))
+bool line_receive (struct line *line, struct schema_ref message,
+                   struct line_payload *payload);
+/* Sends REQUEST, and receives the ANSWER, which may be NO_STRUCT. */
+bool line_call (struct line *line, const struct message_request *request,
+                struct schema_ref answer);
+/* The same with the fields of the request. */
+#define line_ask(line, answer, ...) \
+  line_call (line, &(struct message_request){ __VA_ARGS__ }, answer)
 /* Refuses the last request. */
 bool line_send_error (struct line *line, const char *text);
 bool line_send_handshake (struct line *line, enum round_mode mode);
@@ -72,26 +75,28 @@ enum round_mode line_receive_handshake (struct line *line);
 
 /* ---------------------------------------------------------------- access.c */
 
-/* Returns the private key of the mirror NAME, and sets *PUBLIC_KEY.  Creates
- * the key if there is none.  With RENEWS, returns a new one for access_save.
+/* Returns the private key of the mirror NAME, and sets *PUBLIC_KEY.  The caller
+ * frees both.  Creates the key if there is none.  With RENEWS, returns a new
+ * one for access_save.
  */
-json_t *access_key (const char *name, bool renews, json_t **public_key);
+char *access_key (const char *name, bool renews, const char **public_key);
 /* Returns the id of the host that was retired last, or "". */
 const char *access_last_retired (char id[ID_TEXT]);
 /* Can a retired host of this source have the private key of the mirror NAME? */
-bool access_is_exposed (const char *name, const json_t *settings);
+bool access_is_exposed (const char *name,
+                        const struct mirror_settings *settings);
 /* Lets PUBLIC_KEY log in to this machine.  NULL removes the mirror's key. */
 bool access_authorize (const char *name, const char *public_key);
-/* Returns an array with the ssh host keys of this machine. */
-json_t *access_host_keys (void);
-/* Saves the private KEY, and an array with the host keys of each host. */
-bool access_save (const char *name, const json_t *key, const json_t *host_keys);
+/* Returns the ssh host keys of this machine. */
+struct strings access_host_keys (void);
+VECTOR (access_keys, struct strings); /* those of each host */
+bool access_save (const char *name, const char *private_key,
+                  struct access_keys host_keys);
 /* Removes the key from this machine, whichever side it is. */
 bool access_remove (const char *name);
 
 bool access_check_host (const char *host);
-#define access_count_hosts(mirror) \
-  json_array_size (mirror_file_settings ((mirror)->settings).hosts)
+#define access_count_hosts(mirror) ((mirror)->settings.hosts.count)
 /* Connects to host number I of the mirror's settings. */
 struct line *access_connect (const struct mirror *mirror, size_t i);
 

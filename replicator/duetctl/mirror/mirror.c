@@ -33,8 +33,7 @@ mirror_read (struct mirror *mirror, const char *name)
   if (!mirror_check_name (name))
     return false;
   mirror->name = name;
-  json_decref (mirror->settings);
-  mirror->settings = files_load (path);
+  schema_take (AS (mirror_settings, &mirror->settings), files_load (path));
   if (access (path, R_OK) == 0 || errno == ENOENT)
     return old_mirror_convert (name) && disk_load_catalog (mirror);
   return fail_with (false, "%s cannot be read: %s", path, strerror (errno));
@@ -68,16 +67,32 @@ mirror_open_catalog (struct mirror *mirror, const char *name)
 void
 mirror_close (struct mirror *mirror)
 {
-  json_decref (mirror->settings);
+  mirror_settings_clear (&mirror->settings);
   disk_free_catalog (mirror->catalog);
   mirror_unlock (mirror);
 }
 
 bool
-mirror_save_report (const struct mirror *mirror, const json_t *report)
+mirror_save_report (const struct mirror *mirror,
+                    const struct mirror_report *report)
 {
   return !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)) ||
-    files_publish (mirror_path (mirror->name, MIRRORS_REPORT), report);
+    structs_publish (mirror_path (mirror->name, MIRRORS_REPORT),
+                     AS (mirror_report, report));
+}
+
+struct mirror_report
+mirror_read_report (const struct mirror *mirror)
+{
+  return mirror_report_take (
+    files_load (mirror_path (mirror->name, MIRRORS_REPORT)));
+}
+
+bool
+mirror_save_settings (const struct mirror *mirror)
+{
+  return structs_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
+                          AS (mirror_settings, &mirror->settings));
 }
 
 /* ------------------------------------------------------------------- lock */

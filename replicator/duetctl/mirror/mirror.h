@@ -12,9 +12,8 @@
 #include "base/clock.h"
 #include "health/mirror-files.h"
 #include "health/mirrors.h"
-#include "duetctl/host/host.h"
-#include "duetctl/host/files.h"
-#include "duetctl/host/nbd-reader.h"
+#include "duetctl/backup/snapshot.h"
+#include "duetctl/host/structs.h"
 
 enum {
   MIRROR_NAME = 25,  /* longest name, with its zero byte */
@@ -32,19 +31,22 @@ enum {
 /* A mirror, as one machine knows it. */
 struct mirror {
   const char *name;
-  json_t *settings;        /* for mirror_file_settings; NULL: it was removed */
-  struct catalog *catalog; /* NULL on the pair */
-  FILE *lock;              /* NULL unless this process has the lock */
-  bool lacks_disk;         /* the data disk is new, or is not mounted */
+  struct mirror_settings settings; /* do not exist if it was removed */
+  struct catalog *catalog;         /* NULL on the pair */
+  FILE *lock;                      /* NULL unless this process has the lock */
+  bool lacks_disk;                 /* the data disk is new, or is not mounted */
 };
 
-/* Like json_auto_t, this type is released at the end of its scope. */
+/* This type is released at the end of its scope. */
 #define mirror_auto_t struct mirror __attribute__ ((cleanup (mirror_close)))
 
 /* ---------------------------------------------------------------- mirror.c */
 
 /* The path of FILE in the mirror's folder on the system disk. */
 #define mirror_path(name, file) files_text (MIRRORS_FOLDER "/%s/%s", name, file)
+
+/* Like complain_take.  The caller frees the text. */
+#define mirror_take_error() schema_take_text (complain_take ())
 
 bool mirror_check_name (const char *name);
 /* For mirror_read, the mirror need not exist.  For mirror_open_catalog, this
@@ -55,7 +57,10 @@ bool mirror_open (struct mirror *mirror, const char *name);
 bool mirror_open_catalog (struct mirror *mirror, const char *name);
 void mirror_close (struct mirror *mirror);
 /* Does nothing if the mirror was removed, even during this command. */
-bool mirror_save_report (const struct mirror *mirror, const json_t *report);
+bool mirror_save_report (const struct mirror *mirror,
+                         const struct mirror_report *report);
+struct mirror_report mirror_read_report (const struct mirror *mirror);
+bool mirror_save_settings (const struct mirror *mirror);
 
 /* One process at a time works on a mirror.  With WAIT, asks a running round to
  * stop, and waits for it.  Reads the files again.  If another process has the
@@ -107,17 +112,20 @@ void mirror_disconnect (struct nbd_handle *nbd);
 /* Returns ranges that include all changes between the snapshots OLD and NEW,
  * from BEGIN to END.  The parts between them need no request of NBD.
  */
-json_t *mirror_changes (const char *volume, const char *old, const char *new,
-                        uint64_t begin, uint64_t end);
+struct byte_ranges mirror_changes (const char *volume, const char *old,
+                                   const char *new, uint64_t begin,
+                                   uint64_t end);
 /* Returns the first offset from AT on that is in CHANGES, at most END.  If
  * CHANGES is NULL, that is AT.
  */
-uint64_t mirror_next_change (const json_t *changes, uint64_t at, uint64_t end);
+uint64_t mirror_next_change (const struct byte_ranges *changes, uint64_t at,
+                             uint64_t end);
 /* Replaces PLAN by one for the range from BEGIN to END.  If NBD is an export of
  * changes, CHANGES comes from mirror_changes.  With NULL, all data is planned.
  */
 bool mirror_plan (struct plan *plan, struct nbd_handle *nbd,
-                  const json_t *changes, uint64_t begin, uint64_t end);
+                  const struct byte_ranges *changes, uint64_t begin,
+                  uint64_t end);
 /* Returns the first planned range from AT on.  At the end, its length is 0. */
 struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
 /* Reads the id of VOLUME, also if no node runs.  Returns "" if that fails. */
@@ -138,9 +146,10 @@ uint64_t mirror_changed_bytes (const char *volume, const char *snapshot,
                                uint64_t end);
 #define mirror_is_unchanged(volume, snapshot) \
   (mirror_changed_bytes (volume, snapshot, UINT64_MAX) == 0)
-json_t *mirror_status (const char *volume);
-/* Returns the array that "duetctl snapshot list --json" prints. */
-json_t *mirror_snapshots (const char *volume);
+struct snapshot_node mirror_status (const char *volume);
+/* The same without a message, and from any node (find_node_status). */
+#define mirror_any_status(volume) snapshot_node_take (find_node_status (volume))
+struct snapshot_list mirror_snapshots (const char *volume);
 /* WHAT is "create", "delete" or "release". */
 bool mirror_snapshot (const char *volume, const char *what, const char *name);
 /* Begins a rollback to the snapshot NAME, or ends it if NAME is "".  Unless
@@ -158,5 +167,32 @@ bool mirror_set_rollback (const char *volume, const char *name, uint64_t size);
  * a template of Proxmox VE.
  */
 void mirror_restore_template (const char *volume);
+
+/* ------------------------------------------------------------ host-facts.c */
+
+/* A pool on one host.  Its free space may be unknown. */
+struct mirror_pool {
+  char name[CONF_VOLUME], host[CONF_HOST];
+  uint64_t free_bytes, total_bytes;
+  bool is_known;
+};
+
+VECTOR (mirror_pools, struct mirror_pool);
+
+/* Runs "duetctl pool list" at HOST without a message, or here if HOST is NULL.
+ * Appends the result to POOLS.
+ */
+bool mirror_add_pools (struct mirror_pools *pools, const char *via,
+                       const struct conf_node *host);
+/* Returns the number of the guest that uses each of the VOLUMES, or 0. */
+struct numbers mirror_guests (const char *const *volumes, size_t count);
+/* Like root_keys_write_lines and root_keys_revoke. */
+bool mirror_write_logins (struct strings lines);
+bool mirror_revoke_logins (struct pairs keys);
+/* Applies old_mirror_rescue to the stored form of ENTRY. */
+void mirror_rescue (struct schema_ref entry);
+/* Sets request->settings to LINES, and frees the earlier ones. */
+struct volume_request;
+void mirror_set_lines (struct volume_request *request, struct pairs lines);
 
 #endif /* DUET_DUETCTL_MIRROR_H */

@@ -2,7 +2,6 @@
 /*
  * node.c: requests to the node of a volume, which is given by its name.
  */
-#include "duetctl/backup/snapshot.h"
 #include "duetctl/host/location.h"
 #include "duetctl/status/clients.h"
 #include "duetctl/volume/create.h"
@@ -69,9 +68,10 @@ mirror_connect (const char *volume, const char *export)
   struct nbd_reader_backup_options nodes = { .name = NULL };
   struct nbd_handle *nbd = NULL;
   CLEANUP_LOCATION struct location location = location_find (volume);
-  json_auto_t *status = location.is_in_cluster ? find_node_status (volume)
-                                               : NULL;
-  int copy = location_copy_of (&location, status);
+  struct snapshot_node node = location.is_in_cluster
+    ? mirror_any_status (volume)
+    : (struct snapshot_node){};
+  int copy = snapshot_copy_of (&location, &node);
 
   if (copy != -1 && nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK)
     nbd = snapshot_open_at (nodes.from[location_index (&location, copy)], "",
@@ -88,62 +88,53 @@ mirror_disconnect (struct nbd_handle *nbd)
   nbd_close (nbd);
 }
 
-static void
-append_rest (json_t *ranges, uint64_t begin, uint64_t end)
-{
-  if (begin < end)
-    json_array_append_new (
-      ranges,
-      json_pack ("[o, o]", number_json (begin), number_json (end - begin)));
-}
-
 /* The node lists only its first ranges.  Those are so many that the rest can be
  * searched window by window.
  */
-json_t *
+struct byte_ranges
 mirror_changes (const char *volume, const char *old, const char *new,
                 uint64_t begin, uint64_t end)
 {
-  json_auto_t *answer = NULL;
-  json_t *ranges = json_array ();
+  struct snapshot_changes listed = {};
 
   if (begin + MIRROR_WINDOW < end) {
     complain_silence (true);
-    answer = ask_volume_current (volume,
-                                 snapshot_changes_request (old, new, begin));
+    listed = snapshot_changes_take (
+      ask_volume_current (volume, snapshot_changes_request (old, new, begin)));
     complain_silence (false);
   }
-  struct snapshot_changes listed = snapshot_parse_changes (answer);
+  uint64_t rest = !listed.exists ? begin : listed.next != 0 ? listed.next : end;
 
-  if (json_array_extend (ranges, listed.ranges) == -1)
-    append_rest (ranges, begin, end);
-  else if (listed.next != 0)
-    append_rest (ranges, listed.next, end);
-  return ranges;
+  if (rest < end)
+    vector_add (&listed.ranges, (struct byte_range){ rest, end - rest });
+  return listed.ranges;
 }
 
 uint64_t
-mirror_next_change (const json_t *changes, uint64_t at, uint64_t end)
+mirror_next_change (const struct byte_ranges *changes, uint64_t at,
+                    uint64_t end)
 {
-  uint64_t next = changes != NULL ? end : at;
+  if (changes == NULL)
+    return least (at, end);
+  uint64_t next = end;
 
-  for (size_t low = 0, high = json_array_size (changes); low < high;) {
+  for (size_t low = 0, high = changes->count; low < high;) {
     size_t middle = (low + high) / 2;
-    const json_t *range = json_array_get (changes, middle);
+    const struct byte_range *range = &changes->at[middle];
 
-    if (list_number_at (range, 0) + list_number_at (range, 1) <= at)
+    if (range->offset + range->length <= at)
       low = middle + 1;
     else {
       high = middle;
-      next = list_number_at (range, 0);
+      next = range->offset;
     }
   }
   return least (next > at ? next : at, end);
 }
 
 bool
-mirror_plan (struct plan *plan, struct nbd_handle *nbd, const json_t *changes,
-             uint64_t begin, uint64_t end)
+mirror_plan (struct plan *plan, struct nbd_handle *nbd,
+             const struct byte_ranges *changes, uint64_t begin, uint64_t end)
 {
   free (plan->list);
   *plan = (struct plan){ .size = least (begin, end) };
@@ -176,41 +167,35 @@ mirror_next_extent (const struct plan *plan, uint64_t at)
   return (struct extent){ next.offset + done, next.length - done, next.zero };
 }
 
-json_t *
+struct snapshot_node
 mirror_status (const char *volume)
 {
-  return ask_volume_current (volume, json_pack ("{s:s}", "command", "status"));
+  return snapshot_node_take (
+    ask_volume_current (volume, snapshot_command ("status")));
 }
 
-json_t *
+struct snapshot_list
 mirror_snapshots (const char *volume)
 {
-  json_auto_t *answer = ask_volume_current (
-    volume, json_pack ("{s:s}", "command", "snapshots"));
-
-  return json_incref (listed_snapshots (answer));
+  return snapshot_list_take (
+    ask_volume_current (volume, snapshot_command ("snapshots")));
 }
 
 bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
   WATCHDOG (volume);
-  json_auto_t *answer = ask_volume_current (volume,
-                                            snapshot_request (what, name));
-
-  return answer != NULL;
+  return schema_take (
+    NO_STRUCT, ask_volume_current (volume, snapshot_request (what, name)));
 }
 
 bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
   WATCHDOG (volume);
-  json_auto_t *answer = ask_volume_current (
-    volume,
-    json_pack ("{s:s, s:s, s:s, s:o}", "command", "snapshot", "do", "rollback",
-               "name", name, "size", number_json (size)));
-
-  return answer != NULL;
+  return schema_take (
+    NO_STRUCT,
+    ask_volume_current (volume, snapshot_rollback_request (name, size)));
 }
 
 uint64_t
@@ -221,15 +206,14 @@ mirror_changed_bytes (const char *volume, const char *snapshot, uint64_t end)
   complain_silence (true);
   CLEANUP_FREE char *socket = find_node_current (volume,
                                                  (char[CONF_VOLUME]){ "" });
-  json_auto_t *changes = socket != NULL
+  AUTO (snapshot_changes, changes) = socket != NULL
     ? snapshot_ask_changes (socket, snapshot, NULL, &(int){ 0 })
-    : NULL;
+    : (struct snapshot_changes){};
 
   complain_silence (false);
-  list_foreach (range, snapshot_parse_changes (changes).ranges)
-    bytes += least (list_number_at (range, 1),
-                    end - least (end, list_number_at (range, 0)));
-  return changes != NULL ? bytes : UINT64_MAX;
+  vector_foreach (range, changes.ranges)
+    bytes += least (range->length, end - least (end, range->offset));
+  return changes.exists ? bytes : UINT64_MAX;
 }
 
 void

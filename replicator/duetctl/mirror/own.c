@@ -12,9 +12,9 @@ enum { ABANDONED_S = 60 };
 
 /* Returns 0 if SNAPSHOT does not belong to MIRROR. */
 static uint64_t
-time_of (const struct mirror *mirror, const json_t *snapshot)
+time_of (const struct mirror *mirror, const struct snapshot_item *snapshot)
 {
-  const char *name = listed_snapshot (snapshot).name;
+  const char *name = snapshot->name;
   const char *start = files_text ("mirror.%s.", mirror->name);
   const char *rest = name + strlen (start);
 
@@ -31,39 +31,39 @@ uint64_t
 own_newest (const struct mirror *mirror, const char *volume,
             char name[OWN_NAME])
 {
-  json_auto_t *snapshots = mirror_snapshots (volume);
-  const json_t *newest = NULL;
+  AUTO (snapshot_list, snapshots) = mirror_snapshots (volume);
+  const struct snapshot_item *newest = NULL;
 
-  list_foreach (snapshot, snapshots)
+  vector_foreach (snapshot, snapshots.items)
     if (time_of (mirror, snapshot) != 0)
       newest = snapshot;
-  snprintf (name, OWN_NAME, "%s", listed_snapshot (newest).name);
+  snprintf (name, OWN_NAME, "%s", newest != NULL ? newest->name : "");
   return newest != NULL ? time_of (mirror, newest) : 0;
 }
 
 static bool
-has_state (const json_t *snapshot, const char *state)
+has_state (const struct snapshot_item *snapshot, const char *state)
 {
-  return strcmp (listed_snapshot (snapshot).state, state) == 0 ||
-    strcmp (listed_snapshot (snapshot).peer_state, state) == 0;
+  return strcmp (snapshot->state, state) == 0 ||
+    strcmp (snapshot->peer_state, state) == 0;
 }
 
 bool
-own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
-          uint64_t spared)
+own_tidy (const struct mirror *mirror, const char *volume,
+          const struct numbers *keep, uint64_t spared)
 {
-  json_auto_t *snapshots = mirror_snapshots (volume);
-  bool done = snapshots != NULL;
+  AUTO (snapshot_list, snapshots) = mirror_snapshots (volume);
+  bool done = snapshots.exists;
 
-  list_foreach (snapshot, snapshots) {
-    const char *id = listed_snapshot (snapshot).id;
+  vector_foreach (snapshot, snapshots.items) {
+    const char *id = snapshot->id;
     uint64_t time = time_of (mirror, snapshot);
-    uint64_t made = listed_snapshot (snapshot).time_ms / 1000;
+    uint64_t made = snapshot->time_ms / 1000;
 
     if (time == 0 ||
         (made + ABANDONED_S > spared && made < spared + ABANDONED_S))
       continue;
-    if (keep != NULL && !list_has_number (keep, time))
+    if (keep != NULL && !lists_has_number (*keep, time))
       done &= mirror_snapshot (volume, "delete", id);
     else if (has_state (snapshot, "kept"))
       done &= mirror_snapshot (
@@ -73,7 +73,8 @@ own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
 }
 
 bool
-own_tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
+own_tidy_all (const struct mirror *mirror, const struct numbers *keep,
+              uint64_t spared)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool done = volumes_list (&volumes);

@@ -12,16 +12,23 @@ enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, SPANS_MAX = 64 };
 static const struct period {
   const char *name;
   uint64_t seconds;
+  size_t offset; /* of its count in the rules */
 } periods[] = {
-  { "minutely", 60 },      { "hourly", HOUR_S },      { "daily", DAY_S },
-  { "weekly", 7 * DAY_S }, { "monthly", 30 * DAY_S },
+  { "minutely", 60, offsetof (struct mirror_rules, minutely) },
+  { "hourly", HOUR_S, offsetof (struct mirror_rules, hourly) },
+  { "daily", DAY_S, offsetof (struct mirror_rules, daily) },
+  { "weekly", 7 * DAY_S, offsetof (struct mirror_rules, weekly) },
+  { "monthly", 30 * DAY_S, offsetof (struct mirror_rules, monthly) },
 };
+
+#define count_in(rules, period) \
+  (*(uint64_t *) ((char *) (rules) + (period)->offset))
 
 enum { PERIODS = sizeof periods / sizeof periods[0] };
 
 /* Adds a rule such as "hourly=24".  Returns its count, or 0 if it is wrong. */
 static uint64_t
-add_rule (json_t *rules, const char *text)
+add_rule (struct mirror_rules *rules, const char *text)
 {
   char name[16], rest;
   unsigned count;
@@ -29,32 +36,30 @@ add_rule (json_t *rules, const char *text)
   if (sscanf (text, "%15[a-z] = %4u %c", name, &count, &rest) != 2)
     return 0;
   for (size_t i = 0; i < PERIODS; i++)
-    if (strcmp (name, periods[i].name) == 0) {
-      json_object_set_new (rules, name, json_integer (count));
-      return count;
-    }
+    if (strcmp (name, periods[i].name) == 0)
+      return count_in (rules, &periods[i]) = count;
   return 0;
 }
 
-json_t *
+struct mirror_rules
 retain_parse (const char *text)
 {
-  json_auto_t *words = list_split (text);
-  json_auto_t *rules = json_object ();
+  AUTO (strings, words) = strings_take (list_split (text));
+  struct mirror_rules rules = {};
   uint64_t total = 0;
 
-  list_foreach (word, words) {
-    uint64_t count = add_rule (rules, json_string_value (word));
+  vector_foreach (word, words) {
+    uint64_t count = add_rule (&rules, *word);
 
     total += count != 0 ? count : MIRROR_STATES_MAX + 1;
   }
-  if (total <= MIRROR_STATES_MAX)
-    return json_incref (rules);
-  return fail_with (
-    NULL,
-    "--retain=%s: give counts for minutely, hourly, daily, weekly or "
-    "monthly,\nsuch as hourly=24,daily=14.  Their sum can be at most %d.",
-    text, MIRROR_STATES_MAX);
+  rules.exists = total <= MIRROR_STATES_MAX;
+  if (!rules.exists)
+    complain (
+      "--retain=%s: give counts for minutely, hourly, daily, weekly or "
+      "monthly,\nsuch as hourly=24,daily=14.  Their sum can be at most %d.",
+      text, MIRROR_STATES_MAX);
+  return rules;
 }
 
 /* Is the later STATE in the period that FIRST has begun?  If the clock was set
@@ -69,8 +74,8 @@ is_covered (const struct retain_state *state, const struct retain_state *first,
 }
 
 void
-retain_choose (const json_t *rules, struct retain_state *states, size_t count,
-               uint64_t run_s)
+retain_choose (const struct mirror_rules *rules, struct retain_state *states,
+               size_t count, uint64_t run_s)
 {
   CLEANUP_FREE size_t *firsts = calloc (count + 1, sizeof *firsts);
 
@@ -78,7 +83,7 @@ retain_choose (const json_t *rules, struct retain_state *states, size_t count,
     abort ();
   for (const struct period *period = periods; period < periods + PERIODS;
        period++) {
-    uint64_t wanted = number_at (rules, period->name);
+    uint64_t wanted = count_in (rules, period);
     size_t found = 0, k;
 
     for (size_t i = 0; i < count && wanted > 0; i++) {
@@ -97,12 +102,12 @@ retain_choose (const json_t *rules, struct retain_state *states, size_t count,
 }
 
 uint64_t
-retain_longest_s (const json_t *rules)
+retain_longest_s (const struct mirror_rules *rules)
 {
   uint64_t longest = 0;
 
   for (size_t i = 0; i < PERIODS; i++) {
-    uint64_t seconds = number_at (rules, periods[i].name) * periods[i].seconds;
+    uint64_t seconds = count_in (rules, &periods[i]) * periods[i].seconds;
 
     longest = seconds > longest ? seconds : longest;
   }
@@ -110,25 +115,23 @@ retain_longest_s (const json_t *rules)
 }
 
 uint64_t
-retain_free_name (const json_t *used, uint64_t time)
+retain_free_name (struct spans used, uint64_t time)
 {
-  list_foreach (span, used)
-    if (list_number_at (span, 0) <= time && time <= list_number_at (span, 1))
-      return retain_free_name (used, list_number_at (span, 1) + 1);
+  vector_foreach (span, used)
+    if (span->first <= time && time <= span->last)
+      return retain_free_name (used, span->last + 1);
   return time;
 }
 
 void
-retain_use_name (json_t *used, uint64_t time, uint64_t gap_s)
+retain_use_name (struct spans *used, uint64_t time, uint64_t gap_s)
 {
-  list_foreach (span, used)
-    if (list_number_at (span, 1) < time &&
-        time <= list_number_at (span, 1) + gap_s) {
-      json_array_set_new (span, 1, number_json (time));
+  vector_foreach (span, *used)
+    if (span->last < time && time <= span->last + gap_s) {
+      span->last = time;
       return;
     }
-  while (json_array_size (used) >= SPANS_MAX)
-    json_array_remove (used, 0);
-  json_array_append_new (
-    used, json_pack ("[o, o]", number_json (time), number_json (time)));
+  while (used->count >= SPANS_MAX)
+    vector_remove (used, 0);
+  vector_add (used, (struct span){ time, time });
 }

@@ -98,69 +98,61 @@ gets_copy (const struct entry *entry, const char *host)
 
     return location_copy_on (&location, host) != -1;
   }
-  json_auto_t *hosts = list_split (entry->arrival.hosts);
+  AUTO (strings, hosts) = strings_take (list_split (entry->arrival.hosts));
 
-  list_foreach (one, hosts)
-    if (names_is_host (json_string_value (one), host))
+  vector_foreach (one, hosts)
+    if (names_is_host (*one, host))
       return true;
   return entry->arrival.hosts[0] == '\0';
 }
 
-/* HOST is from "duetctl pool list".  If its free space is unknown, it passes.
- */
+/* If the free space of POOL is unknown, it passes. */
 static bool
-check_host (const struct entry_list *entries, const char *pool,
-            const json_t *host)
+check_host (const struct entry_list *entries, const struct mirror_pool *pool)
 {
   uint64_t bytes = 0;
 
   entry_foreach (entry, entries)
-    if (strcmp (entry->arrival.pool, pool) == 0 &&
-        gets_copy (entry, listed_pool (host).host))
+    if (strcmp (entry->arrival.pool, pool->name) == 0 &&
+        gets_copy (entry, pool->host))
       bytes += entry->arrival.needed_bytes;
-  if (bytes <= listed_pool (host).free_bytes || !listed_pool (host).is_known)
+  if (bytes <= pool->free_bytes || !pool->is_known)
     return true;
   return fail_with (false,
                     "the volumes need %s in the pool %s, and %s has room "
                     "for %s.  Mount the pool, or make room in it.",
-                    SIZE_OF (bytes), pool, listed_pool (host).host,
-                    SIZE_OF (listed_pool (host).free_bytes));
+                    SIZE_OF (bytes), pool->name, pool->host,
+                    SIZE_OF (pool->free_bytes));
 }
 
 /* The default pool may be too small, or may lack the encryption. */
 static bool
-check_pool_exists (const json_t *pools, const struct entry *entry)
+check_pool_exists (struct mirror_pools pools, const struct entry *entry)
 {
   const char *name = entry->copy, *pool = entry->arrival.pool;
 
-  if (entry->arrival.found[0] != '\0' || listed_find_pool (pools, pool) != NULL)
-    return true;
-  return fail_with (false,
-                    "%s was in the pool %s, which the pair lacks.  Add "
-                    "that pool, or first run on the pair: duetctl create %s 1M",
-                    name, pool, name);
+  vector_foreach (one, pools)
+    if (strcmp (one->name, pool) == 0)
+      return true;
+  return entry->arrival.found[0] != '\0' ||
+    fail_with (false,
+               "%s was in the pool %s, which the pair lacks.  Add "
+               "that pool, or first run on the pair: duetctl create %s 1M",
+               name, pool, name);
 }
 
 bool
 room_check (const struct entry_list *entries, const char *via)
 {
-  json_auto_t *pools = is_volume (PAIR_NAME)
-    ? run_for_json (WORDS ("/proc/self/exe", "pool", "list", "--json",
-                           files_text ("--peer-via=%s", via)))
-    : NULL;
+  CLEANUP_VECTOR struct mirror_pools pools = {};
+  bool is_known = is_volume (PAIR_NAME) && mirror_add_pools (&pools, via, NULL);
   bool fits = true;
 
   entry_foreach (entry, entries)
-    fits &= pools == NULL || check_pool_exists (pools, entry);
+    fits &= !is_known || check_pool_exists (pools, entry);
   if (cluster_exists () && (!fits || !choose_hosts (entries)))
     return false;
-  entry_foreach (entry, entries) {
-    const char *pool = entry->arrival.pool;
-
-    /* Each pool is checked once. */
-    if (entry_find (entries, arrival.pool, pool) == entry)
-      list_foreach (host, listed_find_pool (pools, pool))
-        fits &= check_host (entries, pool, host);
-  }
+  vector_foreach (pool, pools)
+    fits &= check_host (entries, pool);
   return fits;
 }

@@ -24,10 +24,16 @@ enum { REPORT_MS = 60 * 1000, REPORT_AWAY_MS = 10 * REPORT_MS };
 bool
 round_is_due (const struct mirror *mirror, uint64_t newest)
 {
-  uint64_t interval_s = mirror_file_settings (mirror->settings).interval_s;
+  uint64_t interval_s = mirror->settings.interval_s;
 
   return interval_s == 0 ||
     newest / interval_s != (uint64_t) time (NULL) / interval_s;
+}
+
+static bool
+is_done (const struct round *round, const struct entry *entry)
+{
+  return lists_get (round->done, entry->copy) != NULL;
 }
 
 static bool
@@ -40,19 +46,20 @@ save (struct round *round)
 /* ---------------------------------------------------------------- one job */
 
 /* Sends a request that names the snapshots which the source must keep. */
-static json_t *
-ask_to_keep (struct line *line, const struct job *job, enum message_kind kind)
+static bool
+ask_to_keep (struct line *line, const struct job *job, enum message_kind kind,
+             struct schema_ref answer)
 {
-  json_auto_t *keep = json_object ();
+  AUTO (message_request, request) = { kind, .time = job->time };
 
   entry_foreach (entry, &job->entries) {
-    json_t *times = json_array ();
+    struct message_keep keep = { .id = lists_copy_text (entry->id) };
 
-    list_foreach (segment, entry->segments)
-      json_array_append (times, json_array_get (segment, 1));
-    json_object_set_new (keep, entry->id, times);
+    vector_foreach (segment, entry->segments)
+      vector_add (&keep.times, segment->time);
+    vector_add (&request.keep, keep);
   }
-  return line_ask (line, kind, .time = job->time, .keep = keep);
+  return line_call (line, &request, answer);
 }
 
 bool
@@ -60,41 +67,41 @@ round_take_snapshots (struct round *round, struct job *job)
 {
   job->made = (uint64_t) time (NULL);
   job->began_ms = clock_ms ();
-  job->taken = ask_to_keep (round->line, job, DO_SNAPSHOT);
-  return job->taken != NULL;
+  job->has_snapshots = ask_to_keep (round->line, job, DO_SNAPSHOT,
+                                    AS (message_snapshots, &job->taken));
+  return job->has_snapshots;
 }
 
 /* The source may have lost writes that an interrupted round has copied, for
  * example by a forced promotion.  Then it has lost that round's snapshot too.
  */
 static bool
-check_segments (struct round *round, const struct entry *entry,
-                json_t *segments)
+check_segments (struct round *round, struct entry *entry)
 {
-  if (json_array_size (segments) < 2)
-    return true;
-  json_auto_t *plan = line_ask (
-    round->line, DO_PLAN, entry->id,
-    .since = list_number_at (json_array_get (segments, 0), 1));
+  struct message_plan plan = {};
 
-  if (message_plan_of (plan).compares)
-    json_array_clear (segments);
-  return plan != NULL;
+  if (entry->segments.count < 2)
+    return true;
+  if (!line_ask (round->line, AS (message_plan, &plan), DO_PLAN, entry->id,
+                 .since = entry->segments.at[0].time))
+    return false;
+  if (plan.compares)
+    entry->segments.count = 0;
+  return true;
 }
 
 static bool
 begin_copy (struct round *round, struct job *job, struct entry *entry)
 {
   uint64_t size = job_size (job, entry);
-  json_t *segments = entry->segments;
 
   if (!copy_start (entry->copy, size) || !adopt_states (round->mirror, entry) ||
-      !check_segments (round, entry, segments))
+      !check_segments (round, entry))
     return false;
-  if (json_array_size (segments) == 0 || job->verifies)
+  if (entry->segments.count == 0 || job->verifies)
     life_forget_content (entry);
   else
-    transfer_set_segment (segments, 0, job->time);
+    transfer_set_segment (&entry->segments, 0, job->time);
   entry->is_writing = true;
   return save (round);
 }
@@ -116,7 +123,7 @@ step_volume (struct round *round, struct job *job)
                                                      : NULL,
       .time = job->time,
       .size = job_size (job, entry),
-      .segments = job->verifies ? NULL : entry->segments,
+      .segments = job->verifies ? NULL : &entry->segments,
     };
   }
   enum transfer_result result = transfer_step (transfer);
@@ -146,8 +153,7 @@ commit (struct round *round, struct job *job)
     entry->made = job->made;
     entry->took_s = counts ? (clock_ms () - job->began_ms) / 1000 : 0;
     entry->has_duration = true;
-    if (!list_has_text (round->done, entry->copy))
-      json_array_append_new (round->done, json_string (entry->copy));
+    lists_set (&round->done, entry->copy, "");
   }
   return true;
 }
@@ -158,7 +164,7 @@ step_job (struct round *round, struct job *job)
   enum transfer_result result = TRANSFER_DONE;
 
   /* A return has taken all its snapshots before. */
-  if (job->taken == NULL) {
+  if (!job->has_snapshots) {
     job->time = catalog_name_state (round->mirror, &job->entries,
                                     round->pair_time);
     if (!disk_reserve (round->mirror) || !round_take_snapshots (round, job))
@@ -173,11 +179,11 @@ step_job (struct round *round, struct job *job)
 static void
 note_damage (const struct round *round, struct entry *entry)
 {
-  json_auto_t *snapshots = catalog_newest (entry) != 0
+  AUTO (snapshot_list, snapshots) = catalog_newest (entry) != 0
     ? mirror_snapshots (entry->copy)
-    : NULL;
+    : (struct snapshot_list){};
 
-  if (damage_adopt (round->mirror, entry, snapshots))
+  if (damage_adopt (round->mirror, entry, snapshots.items))
     adopt_states (round->mirror, entry);
 }
 
@@ -201,24 +207,24 @@ static void
 end_copies (struct round *round, struct job *job, bool is_complete)
 {
   bool has_state = is_complete && commit (round, job);
-  json_auto_t *error = complain_take ();
+  CLEANUP_FREE char *error = mirror_take_error ();
 
   entry_foreach (entry, &job->entries) {
     entry->left_bytes = 0;
     if (has_state)
-      entry_set_value (&entry->error, NULL);
-    else if (json_string_length (error) > 0)
-      entry_set_value (&entry->error, json_incref (error));
+      lists_set_text (&entry->error, NULL);
+    else if (error[0] != '\0')
+      lists_set_text (&entry->error, error);
   }
   /* The source may drop a snapshot only if the saved catalog does not need it.
    */
   if (save (round)) {
-    json_decref (ask_to_keep (round->line, job, DO_TIDY));
+    ask_to_keep (round->line, job, DO_TIDY, NO_STRUCT);
     thin_out (round, &job->entries);
   }
   /* The next job repeats a "tidy" that has failed. */
   if (!round->has_failed && (has_state || !line_is_lost (round->line)))
-    json_decref (complain_take ());
+    free (mirror_take_error ());
 }
 
 static void
@@ -230,7 +236,7 @@ end_job (struct round *round, struct job **at, bool is_complete)
   round->receiver->end (round, job, is_complete);
   *at = job->next;
   entry_list_clear (&job->entries);
-  json_decref (job->taken);
+  message_snapshots_clear (&job->taken);
   free (job);
 }
 
@@ -263,15 +269,15 @@ is_available (const struct round *round, const struct entry *entry)
 static bool
 is_due (const struct round *round, const struct entry *entry)
 {
-  uint64_t tried = number_at (round->tried, entry->group);
+  const struct count *tried = vector_find (round->tried, key, entry->group);
 
   if (!is_available (round, entry))
     return false;
-  if (tried != 0)
-    return round_is_due (round->mirror, tried);
+  if (tried != NULL)
+    return round_is_due (round->mirror, tried->value);
   return round->mode == ROUND_SCHEDULED
     ? round_is_due (round->mirror, catalog_made (entry))
-    : !list_has_text (round->done, entry->copy);
+    : !is_done (round, entry);
 }
 
 static void
@@ -282,23 +288,14 @@ add_job (struct round *round, const char *group)
   if (job == NULL)
     abort ();
   entry_set_text (job->group, group);
-  job->is_first = !has_key (round->tried, group);
+  job->is_first = vector_find (round->tried, key, group) == NULL;
   catalog_foreach (round->mirror, entry)
     if (is_available (round, entry) && strcmp (entry->group, group) == 0)
-      entry_list_add (&job->entries, entry);
-  set_number (round->tried, group, (uint64_t) time (NULL));
+      vector_add (&job->entries, entry);
+  *lists_count (&round->tried, group, 0) = (uint64_t) time (NULL);
   while (*last != NULL)
     last = &(*last)->next;
   *last = job;
-}
-
-/* Returns a request with the report. */
-static json_t *
-with_report (const struct round *round, enum message_kind kind)
-{
-  json_auto_t *report = catalog_report (round->mirror);
-
-  return message_request ((struct message_request){ kind, .report = report });
 }
 
 /* If a node is stopped, only the other host knows the id. */
@@ -306,38 +303,38 @@ static void
 note_listed (struct round *round, struct message_volume volume)
 {
   if (conf_is_volume (volume.name) &&
-      json_object_size (round->listed) < 2 * MIRROR_VOLUMES_MAX &&
-      (volume.id[0] != '\0' || !has_key (round->listed, volume.name)))
-    json_object_set_new (round->listed, volume.name, json_string (volume.id));
+      round->listed.count < 2 * MIRROR_VOLUMES_MAX &&
+      (volume.id[0] != '\0' || lists_get (round->listed, volume.name) == NULL))
+    lists_set (&round->listed, volume.name, volume.id);
 }
 
 static bool
 survey (struct round *round)
 {
-  json_auto_t *message = line_call (round->line,
-                                    with_report (round, DO_SURVEY));
-  struct message_survey answer = message_survey_of (message);
+  AUTO (message_request,
+        request) = { DO_SURVEY, .report = catalog_report (round->mirror) };
+  AUTO (message_survey, answer) = {};
+  AUTO (sender, record) = {};
   struct catalog *catalog = round->mirror->catalog;
 
-  if (message == NULL ||
+  if (!line_call (round->line, &request, AS (message_survey, &answer)) ||
       (catalog->is_unconfirmed &&
        !catalog_check_pair (round->mirror, answer.volumes)))
     return false;
-  json_auto_t *record = json_deep_copy (catalog->record);
-
+  sender_set (&record, &catalog->record);
   source_login_note (round->mirror->name, answer.root_keys);
-  round->is_retired = !sender_admit (&catalog->record, answer.sender);
-  round->has_id = answer.sender != NULL;
+  round->is_retired = !sender_admit (&catalog->record, &answer.sender);
+  round->has_id = answer.sender.exists;
   if (round->is_retired)
     return false;
-  if (catalog->record != NULL && !json_equal (record, catalog->record))
+  if (!schema_equal (AS (sender, &record), AS (sender, &catalog->record)))
     disk_save_role (round->mirror);
   catalog->is_unconfirmed = false;
-  entry_set_value (&catalog->error, NULL);
+  lists_set_text (&catalog->error, NULL);
   snprintf (round->peer, sizeof round->peer, "%s", answer.peer);
   catalog_update (round->mirror, answer.volumes, round->peer);
-  list_foreach (one, answer.volumes)
-    note_listed (round, message_volume_of (one));
+  vector_foreach (one, answer.volumes)
+    note_listed (round, *one);
   round->pair_time = answer.time;
   return save (round);
 }
@@ -389,7 +386,10 @@ report_to_others (struct round *round, size_t end)
 
       line_set_guard (line, delays_command, round->mirror);
       is_away |= line_receive_handshake (line) == ROUND_MODES;
-      line_send (line, with_report (round, DO_END), NULL);
+      AUTO (message_request,
+            last) = { DO_END, .report = catalog_report (round->mirror) };
+
+      line_send (line, AS (message_request, &last), NULL);
     }
   complain_silence (false);
   round->report_ms = clock_ms () + (is_away ? REPORT_AWAY_MS : REPORT_MS);
@@ -440,17 +440,22 @@ round_end_jobs (struct round *round)
     end_job (round, &round->jobs, false);
 }
 
+void
+round_clear (struct round *round)
+{
+  pairs_clear (&round->done);
+  pairs_clear (&round->listed);
+  counts_clear (&round->tried);
+}
+
 /* Does what the host at LINE can do.  The catalog records all errors. */
 static void
 run_line (struct round *round, struct line *line)
 {
-  json_auto_t *tried = json_object ();
-  struct mirror_settings settings = mirror_file_settings (
-    round->mirror->settings);
   bool is_listed;
 
   round->line = line;
-  round->tried = tried;
+  counts_clear (&round->tried);
   round->has_failed = round->is_retired = false;
   line_set_guard (line, delays_command, round->mirror);
   complain_collect (true);
@@ -461,11 +466,14 @@ run_line (struct round *round, struct line *line)
     round_add_jobs (round);
   is_listed = is_listed && round_run_jobs (round);
   if (!round->is_retired &&
-      (!is_listed || round->has_failed || line_is_lost (line)))
-    entry_set_value (&round->mirror->catalog->error, complain_take ());
+      (!is_listed || round->has_failed || line_is_lost (line))) {
+    CLEANUP_FREE char *error = mirror_take_error ();
+
+    lists_set_text (&round->mirror->catalog->error, error);
+  }
   round_end_jobs (round);
   /* Missing checksums get at most one interval of each round. */
-  uint64_t until_ms = clock_ms () + 1000 * settings.interval_s;
+  uint64_t until_ms = clock_ms () + 1000 * round->mirror->settings.interval_s;
 
   catalog_foreach (round->mirror, entry)
     while (is_listed && round->mode != ROUND_SURVEY &&
@@ -501,83 +509,79 @@ why_left_out (const struct mirror *mirror, const char *name, const char *id)
  * true if ERRORS has only these afterwards.
  */
 static bool
-add_elsewhere (const struct round *round, json_t *errors)
+add_elsewhere (const struct round *round, struct strings *errors)
 {
-  size_t count = json_array_size (errors);
+  size_t count = errors->count;
 
   catalog_foreach (round->mirror, entry)
     if (!round->connects && round->mode >= ROUND_NOW &&
         catalog_is_mirrored (entry) && is_elsewhere (round, entry))
-      json_array_append_new (
-        errors,
-        json_sprintf ("%s: no new state: only %s has it.  Run the command "
+      lists_add_text (errors,
+                      "%s: no new state: only %s has it.  Run the command "
                       "there too.",
-                      entry->volume, round->peer));
-  return count == 0 && json_array_size (errors) > 0;
+                      entry->volume, round->peer);
+  return count == 0 && errors->count > 0;
 }
 
-static json_t *
+static struct message_request
 result_of (const struct round *round)
 {
   const struct mirror *mirror = round->mirror;
-  json_auto_t *errors = json_array (), *report = catalog_report (mirror);
-  json_t *general = mirror->catalog->error;
+  const char *general = mirror->catalog->error;
+  struct strings errors = {};
 
   catalog_foreach (mirror, entry) {
     if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
         (!round->connects && is_elsewhere (round, entry)) ||
-        list_has_text (round->done, entry->copy) ||
+        is_done (round, entry) ||
         (round->mode == ROUND_SCHEDULED &&
          !round_is_due (mirror, catalog_made (entry))))
       continue;
-    json_array_append_new (
-      errors,
-      json_sprintf ("%s: no new state: %s", entry->volume,
-                    entry->error != NULL ? json_string_value (entry->error)
-                      : general != NULL  ? json_string_value (general)
+    lists_add_text (&errors, "%s: no new state: %s", entry->volume,
+                    entry->error != NULL ? entry->error
+                      : general != NULL  ? general
                       : mirror_is_wanted (mirror)
                       ? "another command has stopped the round."
-                      : "the pair did not have it when the round began."));
+                      : "the pair did not have it when the round began.");
   }
-  object_foreach (name, id, round->mode >= ROUND_NOW ? round->listed : NULL) {
-    const char *why = why_left_out (mirror, name, json_string_value (id));
+  vector_foreach (one, round->listed) {
+    const char *why = why_left_out (mirror, one->key, one->value);
 
-    if (why != NULL)
-      json_array_append_new (errors,
-                             json_sprintf ("%s: no new state: %s", name, why));
+    if (why != NULL && round->mode >= ROUND_NOW)
+      lists_add_text (&errors, "%s: no new state: %s", one->key, why);
   }
   if (round->has_failed)
-    json_array_append_new (
-      errors,
-      json_string ("the mirror cannot save its catalog, so new states may be "
-                   "lost.  Check its disks."));
-  if (json_array_size (errors) == 0 && json_array_size (round->done) == 0)
-    json_array_append (errors, general);
-  bool is_left = add_elsewhere (round, errors) && round->mode == ROUND_VERIFY;
+    lists_add_text (&errors,
+                    "the mirror cannot save its catalog, so new states may be "
+                    "lost.  Check its disks.");
+  if (errors.count == 0 && round->done.count == 0 && general != NULL)
+    lists_add_text (&errors, "%s", general);
+  bool is_left = add_elsewhere (round, &errors) && round->mode == ROUND_VERIFY;
 
-  return message_end ((struct message_end){
-    .report = report,
+  return (struct message_request){
+    .kind = DO_END,
+    .report = catalog_report (mirror),
     .errors = errors,
     .different_bytes = round->different_bytes,
-    .is_idle = json_array_size (round->done) == 0,
+    .is_idle = round->done.count == 0,
     .is_busy = is_left,
-  });
+  };
 }
 
-static json_t *
+static struct message_request
 result_for_sender (const struct round *round)
 {
+  struct message_request end = { DO_END, .is_retired = round->has_id };
+
   if (!round->is_retired)
     return result_of (round);
-  json_auto_t *errors = json_pack (
-    "[s]",
-    round->has_id ? RECORD_RETIRED
-                  : "this host has sent no id, and may be retired.  If it "
-                    "is a member, install duet 0.8 or "
-                    "later, and run: duetctl apply");
-
-  return message_end (
-    (struct message_end){ .errors = errors, .is_retired = round->has_id });
+  lists_add_text (&end.errors, "%s",
+                  round->has_id
+                    ? RECORD_RETIRED
+                    : "this host has sent no id, and may be retired.  If it "
+                      "is a member, install duet 0.8 or "
+                      "later, and run: duetctl apply");
+  return end;
 }
 
 /* Asks each host in turn.  Usually the first one has all volumes, and the other
@@ -592,25 +596,24 @@ fetch_all (struct round *round)
   for (;
        round->host < access_count_hosts (mirror) && !mirror_is_wanted (mirror);
        round->host++) {
-    size_t count = json_array_size (round->done);
+    size_t count = round->done.count;
     line_auto_t *line = access_connect (mirror, round->host);
 
     run_line (round, line);
-    line_send (line, result_for_sender (round), NULL);
-    if (json_array_size (round->done) > count)
+    AUTO (message_request, end) = result_for_sender (round);
+
+    line_send (line, AS (message_request, &end), NULL);
+    if (round->done.count > count)
       newest = round->host;
   }
   report_to_others (round, newest);
 }
 
-json_t *
+struct message_request
 round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
   static const struct receiver copies = { begin_copy, end_copies, checkpoint };
-  json_auto_t *done = json_array (), *listed = json_object ();
-  struct round round = { mirror,       mode,
-                         &copies,      .connects = line == NULL,
-                         .done = done, .listed = listed };
+  round_auto_t round = { mirror, mode, &copies, .connects = line == NULL };
 
   /* A round that was killed has left its progress. */
   catalog_foreach (mirror, entry)

@@ -12,12 +12,12 @@
 struct job {
   struct job *next;
   char group[ENTRY_TEXT];
-  struct entry_list entries;     /* its volumes in the catalog */
-  json_t *taken;                 /* the answer to "snapshot" */
-  uint64_t time, made, began_ms; /* "made" is what the clock showed */
+  struct entry_list entries;      /* its volumes in the catalog */
+  struct message_snapshots taken; /* the answer to "snapshot" */
+  uint64_t time, made, began_ms;  /* "made" is what the clock showed */
   bool is_first; /* the first job of this group on this connection */
   size_t index;  /* of the volume that is being transferred */
-  bool verifies;
+  bool has_snapshots, verifies;
   struct transfer transfer;
 };
 
@@ -30,16 +30,19 @@ struct round {
   struct mirror *mirror;
   enum round_mode mode;
   const struct receiver *receiver;
-  bool connects;            /* the mirror opens the connections */
-  json_t *done;             /* the receiver's record of the complete volumes */
-  json_t *listed;           /* the volumes of the pair, by name */
+  bool connects; /* the mirror opens the connections */
+  /* The complete volumes.  The mirror names their copies.  In a return, the
+   * pair maps their ids at the mirror to its own.
+   */
+  struct pairs done;
+  struct pairs listed;      /* the ids of the pair's volumes, by name */
   uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
   uint64_t report_ms;       /* when the other hosts get the next report */
   /* The current connection. */
   size_t host;
   struct line *line;
   struct job *jobs;
-  json_t *tried;        /* for each group, the time of its last job */
+  struct counts tried;  /* for each group, the time of its last job */
   uint64_t pair_time;   /* from the last survey */
   char peer[CONF_HOST]; /* the same: the pair's other host, or empty */
   bool is_retired;      /* the host has no right to speak for the pair */
@@ -65,13 +68,17 @@ bool round_run_jobs (struct round *round);
 /* Ends the jobs that are left, as failed. */
 void round_end_jobs (struct round *round);
 
+/* Frees what ROUND owns. */
+void round_clear (struct round *round);
+#define round_auto_t struct round __attribute__ ((cleanup (round_clear)))
+
 /* Is a volume due whose newest state has this time? */
 bool round_is_due (const struct mirror *mirror, uint64_t newest);
 /* Runs a round at the mirror, and returns the request "end" with its result.
  * LINE is that of a host that has connected.  If it is NULL, the mirror
  * connects to the hosts.  The caller holds the lock.
  */
-json_t *round_run (struct mirror *mirror, enum round_mode mode,
-                   struct line *line);
+struct message_request round_run (struct mirror *mirror, enum round_mode mode,
+                                  struct line *line);
 
 #endif /* DUET_DUETCTL_ROUND_H */

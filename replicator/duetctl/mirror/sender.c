@@ -4,89 +4,78 @@
  */
 #include "sender.h"
 
-#include "base/json-lists.h"
+#include "base/json-values.h"
 #include "duetctl/record/record.h"
 
-/* What a sender describes, or what the catalog has kept of that. */
-struct known {
-  const char *host, *pair;
-  uint64_t revision;
-  json_t *hosts, *retired;
-};
+#define SELF sender
+SCHEMA_STRUCT (sender, OBJECT, FIELD_EXISTS (exists), FIELD (host, "host"),
+               FIELD (pair, "pair"),
+               FIELD (revision, "revision", .always = true),
+               FIELD_OF (strings, hosts, "hosts", .always = true),
+               FIELD_OF (strings, retired, "retired", .always = true),
+               FIELD_UNKNOWN (unknown));
+#undef SELF
 
-static struct known
-known_of (const json_t *json)
+static char *
+copy_id (uint64_t id)
 {
-  return (struct known){
-    .host = text_at (json, "host"),
-    .pair = text_at (json, "pair"),
-    .revision = number_at (json, "revision"),
-    .hosts = json_object_get (json, "hosts"),
-    .retired = json_object_get (json, "retired"),
-  };
+  return lists_copy_text (id_text (id, (char[ID_TEXT]){ "" }));
 }
 
-json_t *
+struct sender
 sender_describe (void)
 {
   const struct record *record = record_stored ();
 
   if (record->id == 0 || record_own_id () == 0)
-    return NULL;
-  json_t *hosts = json_array (), *retired = json_array ();
+    return (struct sender){};
+  struct sender sender = { true, copy_id (record_own_id ()),
+                           copy_id (record->id), .revision = record->revision };
 
   for (size_t i = 0; i < record->host_count; i++)
-    json_array_append_new (hosts, id_json (record->hosts[i].id));
+    vector_add (&sender.hosts, copy_id (record->hosts[i].id));
   for (size_t i = 0; i < record->retired_count; i++)
-    json_array_append_new (retired, id_json (record->retired[i].id));
-  return json_pack ("{s:o, s:o, s:o, s:o, s:o}", "host",
-                    id_json (record_own_id ()), "pair", id_json (record->id),
-                    "revision", number_json (record->revision), "hosts", hosts,
-                    "retired", retired);
+    vector_add (&sender.retired, copy_id (record->retired[i].id));
+  return sender;
 }
 
 /* The other site chooses the input, so this keeps only as much as is valid. */
-static json_t *
-copy_ids (const json_t *ids)
+static struct strings
+copy_ids (struct strings ids)
 {
-  json_t *copy = json_array ();
+  struct strings copy = {};
 
-  list_foreach (id, ids)
-    if (id_i < RETIRED_MAX && json_is_string (id))
-      json_array_append_new (
-        copy, id_json (strtoull (json_string_value (id), NULL, 16)));
+  vector_foreach (id, ids)
+    if (copy.count < RETIRED_MAX && (*id)[0] != '\0')
+      vector_add (&copy, copy_id (strtoull (*id, NULL, 16)));
   return copy;
 }
 
 bool
-sender_admit (json_t **known, const json_t *sender)
+sender_admit (struct sender *known, const struct sender *sender)
 {
-  struct known old = known_of (*known), sent = known_of (sender);
-
-  if (sender == NULL)
-    return json_array_size (old.retired) == 0;
-  if (strcmp (old.pair, sent.pair) != 0 || sent.revision > old.revision) {
-    json_decref (*known);
-    *known = json_pack (
-      "{s:o, s:o, s:o, s:o}", "pair", id_json (strtoull (sent.pair, NULL, 16)),
-      "revision", number_json (sent.revision), "hosts", copy_ids (sent.hosts),
-      "retired", copy_ids (sent.retired));
+  if (!sender->exists)
+    return known->retired.count == 0;
+  if (!known->exists || strcmp (known->pair, sender->pair) != 0 ||
+      sender->revision > known->revision) {
+    sender_clear (known);
+    *known = (struct sender){
+      .exists = true,
+      .pair = copy_id (strtoull (sender->pair, NULL, 16)),
+      .revision = sender->revision,
+      .hosts = copy_ids (sender->hosts),
+      .retired = copy_ids (sender->retired),
+    };
   }
-  return !list_has_text (sender_retired (*known), sent.host);
-}
-
-json_t *
-sender_retired (const json_t *known)
-{
-  return known_of (known).retired;
+  return !lists_has_text (known->retired, sender->host);
 }
 
 bool
-sender_must_report (const json_t *reported)
+sender_must_report (const struct mirror_report *report)
 {
   const struct record *record = record_stored ();
 
-  return record->retired_count > 0 && reported != NULL &&
-    !list_has_text (reported,
-                    id_text (record->retired[0].id, (char[ID_TEXT]){ "" }));
+  return record->retired_count > 0 && report->has_retired &&
+    !lists_has_text (report->retired,
+                     id_text (record->retired[0].id, (char[ID_TEXT]){ "" }));
 }

@@ -1,29 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * sender.h: only the members of a pair or cluster speak for it.  A retired host
- * may not know that it is retired, so the catalog keeps a record of its own:
- * the newest "pair", "revision", "hosts" and "retired" that a sender has named.
+ * may not know that it is retired, so the catalog keeps the newest record
+ * that a sender has named.
  */
 #ifndef DUET_DUETCTL_MIRROR_SENDER_H
 #define DUET_DUETCTL_MIRROR_SENDER_H
 
-#include <jansson.h>
+#include "health/mirror-files.h"
 
-/* Returns what this host knows: its "host" id, the id of its "pair", the
- * "revision" of the record, and the ids of its "hosts" and of the "retired"
- * ones.  NULL: it has no record.
- */
-json_t *sender_describe (void);
-/* Returns false if a newer record has retired SENDER.  Otherwise, *KNOWN
- * becomes the newest record.  It is NULL at first.
+/* What a host knows of its pair.  The texts are ids. */
+struct sender {
+  bool exists;      /* false: the host has no record */
+  const char *host; /* the sender itself; the catalog does not keep it */
+  const char *pair;
+  uint64_t revision; /* of the record */
+  struct strings hosts, retired;
+  const char *unknown;
+};
+
+SCHEMA_DECLARE (sender);
+
+struct sender sender_describe (void);
+/* Returns false if a newer record has retired SENDER.  Otherwise, KNOWN becomes
+ * the newest record.  It does not exist at first.
  *
- * SENDER is NULL for a host without a record.  If a host is retired, it may be
- * that one.
+ * If a host is retired, a sender without a record may be that one.
  */
-bool sender_admit (json_t **known, const json_t *sender);
-/* Returns the ids of the retired hosts, or NULL.  The mirror reports them. */
-json_t *sender_retired (const json_t *known);
-/* Has this host retired a host that is not among these REPORTED ids yet? */
-bool sender_must_report (const json_t *reported);
+bool sender_admit (struct sender *known, const struct sender *sender);
+/* Has this host retired a host that the mirror's REPORT does not name yet? */
+bool sender_must_report (const struct mirror_report *report);
 
 #endif /* DUET_DUETCTL_MIRROR_SENDER_H */

@@ -23,13 +23,14 @@ sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset, const uint8_t *bytes,
 }
 
 struct sending *
-sending_open (const char *volume, const char *snapshot, const json_t *status)
+sending_open (const char *volume, const char *snapshot,
+              const struct snapshot_node *status)
 {
   WATCHDOG (volume);
   struct sending *sending = calloc (1, sizeof *sending);
   CLEANUP_LOCATION struct location location = location_find (volume);
   const struct volume_conf *conf = location.conf;
-  int copy = location_copy_of (&location, status);
+  int copy = snapshot_copy_of (&location, status);
   int asked = copy != -1 ? location_index (&location, copy) : -1;
 
   if (sending == NULL)
@@ -37,12 +38,12 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
   snprintf (sending->pool, POOL_NAME, "%s", pools_of_volume (conf));
   pools_data_folder (conf, sending->pool, sending->folder);
   sending->is_elsewhere = conf_is_elsewhere (conf);
-  snprintf (sending->id, ID_TEXT, "%s", node_details_of (status).volume_id);
+  snprintf (sending->id, ID_TEXT, "%s", status->volume_id);
   snprintf (sending->volume, CONF_VOLUME, "%s", volume);
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
   nbd_reader_find_nodes (&sending->nodes, NULL, volume);
   /* Each attempt to reach a host without power would take seconds. */
-  if (!node_state_of (status).is_connected && asked != -1 &&
+  if (!status->state.is_connected && asked != -1 &&
       sending->nodes.from_count == CONF_NODES)
     sending->nodes.from[1 - asked] = sending->nodes.from[asked];
   sending->source.nodes = &sending->nodes;
@@ -71,9 +72,9 @@ sending_close (struct sending **at)
   free (sending);
 }
 
-json_t *
+bool
 sending_plan (struct sending *sending, const struct message_request *request,
-              const char *since)
+              const char *since, struct message_plan *plan)
 {
   WATCHDOG (sending->volume);
   struct snapshot_source changes = { .nodes = &sending->nodes };
@@ -82,23 +83,24 @@ sending_plan (struct sending *sending, const struct message_request *request,
 
   snapshot_source_name (&changes, sending->snapshot, since);
   known = since != NULL && snapshot_source_open (&changes);
-  json_auto_t *ranges = known
+  AUTO (byte_ranges, ranges) = known
     ? mirror_changes (sending->volume, since, sending->snapshot,
                       request->offset, end)
-    : NULL;
+    : (struct byte_ranges){};
 
   /* The connection is old, and its node may have been restarted. */
   planned = (known ||
              snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0)) &&
     mirror_plan (&sending->plan, known ? changes.nbd : sending->source.nbd,
-                 ranges, request->offset, end);
+                 known ? &ranges : NULL, request->offset, end);
   snapshot_source_close (&changes);
   if (!planned)
-    return NULL;
+    return false;
   for (size_t i = 0; i < sending->plan.count; i++)
     bytes += sending->plan.list[i].zero ? 0 : sending->plan.list[i].length;
   sending->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
-  return message_plan ((struct message_plan){ !known, bytes });
+  *plan = (struct message_plan){ !known, bytes };
+  return true;
 }
 
 /* ------------------------------------------------------------ one answer */
@@ -115,8 +117,8 @@ struct stream {
   uint64_t at, end;
   bool compares;
   /* The message that is being filled. */
-  json_t *ranges;
-  size_t length;
+  struct extent ranges[RANGES_MAX];
+  size_t count, length;
   uint8_t payload[MESSAGE_DATA];
 };
 
@@ -125,16 +127,16 @@ send_ranges (struct stream *stream)
 {
   const struct line_payload payload = { stream->payload, stream->length };
   char sum[ID_TEXT];
-  json_t *message;
 
-  if (json_array_size (stream->ranges) == 0)
+  if (stream->count == 0)
     return true;
   id_text (XXH3_64bits (payload.bytes, payload.length), sum);
-  message = message_data ((struct message_data){ stream->ranges, .sum = sum });
-  json_decref (stream->ranges);
-  stream->ranges = json_array ();
-  stream->length = 0;
-  return line_send (stream->line, message, &payload);
+  const struct message_data data = { true,
+                                     { stream->ranges, stream->count },
+                                     .sum = sum };
+
+  stream->count = stream->length = 0;
+  return line_send (stream->line, AS (message_data, &data), &payload);
 }
 
 /* BYTES is NULL for zeros. */
@@ -142,13 +144,12 @@ static bool
 add_range (struct stream *stream, uint64_t offset, uint64_t length,
            const uint8_t *bytes)
 {
-  if ((json_array_size (stream->ranges) == RANGES_MAX ||
+  if ((stream->count == RANGES_MAX ||
        (bytes != NULL && stream->length + length > MESSAGE_DATA)) &&
       !send_ranges (stream))
     return false;
-  json_array_append_new (stream->ranges,
-                         json_pack ("[o, o, b]", number_json (offset),
-                                    number_json (length), bytes == NULL));
+  stream->ranges[stream->count++] = (struct extent){ offset, length,
+                                                     bytes == NULL };
   if (bytes != NULL) {
     memcpy (stream->payload + stream->length, bytes, length);
     stream->length += length;
@@ -233,7 +234,7 @@ advance (struct stream *stream, uint64_t until_ms)
   return added;
 }
 
-json_t *
+bool
 sending_read (struct sending *sending, struct line *line,
               const struct message_request *request, struct line_payload hashes)
 {
@@ -243,18 +244,17 @@ sending_read (struct sending *sending, struct line *line,
                            hashes,
                            request->offset,
                            least (request->end, sending->plan.size),
-                           request->compares,
-                           .ranges = json_array () };
+                           .compares = request->compares };
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
   bool sent = true;
 
   while (sent && stream.at < stream.end && clock_ms () < until_ms)
     sent = advance (&stream, until_ms);
   sent = sent && send_ranges (&stream);
-  json_decref (stream.ranges);
   progress_show (&sending->progress, files_text ("%.20s ", sending->volume));
-  return sent
-    ? message_data ((struct message_data){
-        .next = stream.at, .left_bytes = sending->progress.left_bytes })
-    : NULL;
+  const struct message_data last = {
+    .next = stream.at, .left_bytes = sending->progress.left_bytes
+  };
+
+  return sent && line_send (line, AS (message_data, &last), NULL);
 }

@@ -9,6 +9,7 @@
 #include "duetctl/cluster/cluster.h"
 #include "duetctl/host/task.h"
 #include "duetctl/volume/create.h"
+#include "entry.h"
 #include "source.h"
 
 /* "duetctl create" chooses these again. */
@@ -19,53 +20,63 @@
   "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \
   "cache,same-host,proxy-connections,proxy-timeout,proxy-give-up"
 
-json_t *
+/* For step_run_on_nodes. */
+struct conf_step {
+  const char *step, *volume, *text;
+};
+
+#define SELF conf_step
+static SCHEMA_STRUCT (conf_step, OBJECT, FIELD (step, "step"),
+                      FIELD (volume, "volume"), FIELD (text, "text"));
+#undef SELF
+
+struct pairs
 settings_of (const struct volume_conf *conf, bool all)
 {
-  json_auto_t *skipped = all ? NULL : list_split (CHOSEN);
-  json_t *lines = json_object ();
+  AUTO (strings, chosen) = strings_take (list_split (CHOSEN));
+  struct pairs lines = {};
 
   for (const struct conf_line *line = conf->lines;
        line < conf->lines + conf->count; line++)
-    if (line->path == conf->path && !list_has_text (skipped, line->key))
-      json_object_set_new (lines, line->key, text_json (line->value));
+    if (line->path == conf->path &&
+        (all || !lists_has_text (chosen, line->key)))
+      lists_set (&lines, line->key, line->value);
   return lines;
 }
 
-/* Returns those of the mirror's SETTINGS that the pair accepts. */
-static json_t *
-restorable (const json_t *settings)
+/* Adds those of the mirror's SETTINGS that the pair accepts to LINES. */
+static void
+add_restorable (struct pairs *lines, struct pairs settings)
 {
-  json_auto_t *keys = list_split (RESTORED);
-  json_t *lines = json_object ();
+  AUTO (strings, keys) = strings_take (list_split (RESTORED));
 
-  list_foreach (key, keys) {
-    const char *value = text_at (settings, json_string_value (key));
+  vector_foreach (key, keys) {
+    CLEANUP_FREE char *value = lists_copy_text (lists_get (settings, *key));
 
-    if (value[0] != '\0' && strlen (value) < VALUES_TEXT &&
+    if (value != NULL && value[0] != '\0' && strlen (value) < VALUES_TEXT &&
         strchr (value, '\n') == NULL)
-      json_object_set_new (lines, json_string_value (key), text_json (value));
+      lists_set (lines, *key, value);
   }
-  return lines;
 }
 
 /* Gives both nodes a VOLUME.conf with LINES.  Both stop first, because some
  * settings must be equal.  PEER is NULL for a volume with one node.
  */
 static bool
-configure (const char *name, json_t *lines, const struct conf_node *peer,
+configure (const char *name, struct pairs lines, const struct conf_node *peer,
            const char *via)
 {
   static const char *const steps[] = { "stop", "conf", "start", "reload" };
   CLEANUP_FREE char *text = format_text ("%s", INHERIT_COMMENT);
 
-  object_foreach (key, value, lines)
-    format_append (&text, "%s=%s\n", key, json_string_value (value));
-  for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
-    if (!step_run_on_nodes (via, peer,
-                            json_pack ("{s:s, s:s, s:s}", "step", steps[i],
-                                       "volume", name, "text", text)))
+  vector_foreach (line, lines)
+    format_append (&text, "%s=%s\n", line->key, line->value);
+  for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+    const struct conf_step step = { steps[i], name, text };
+
+    if (!step_run_on_nodes (via, peer, schema_render (AS (conf_step, &step))))
       return false;
+  }
   return mirror_duetctl ("wait", peer != NULL ? "insync" : "serving", name,
                          "--timeout=60");
 }
@@ -74,25 +85,27 @@ configure (const char *name, json_t *lines, const struct conf_node *peer,
  * a volume whose other host is away.
  */
 static bool
-restore (const char *name, json_t *settings, const char *via)
+restore (const char *name, struct pairs settings, const char *via)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   const struct conf_node *peer = volume_other_node (conf);
-  json_auto_t *old = conf != NULL ? settings_of (conf, true) : NULL;
-  json_auto_t *new = json_copy (old), *restored = restorable (settings);
+  if (conf == NULL)
+    return true;
+  AUTO (pairs, old) = settings_of (conf, true);
+  AUTO (pairs, new) = settings_of (conf, true);
 
-  json_object_update (new, restored);
-  return conf == NULL || json_equal (old, new) ||
+  add_restorable (&new, settings);
+  return schema_equal (AS (pairs, &old), AS (pairs, &new)) ||
     task_exists (name, TASK_CREATE) || configure (name, new, peer, via) ||
     configure (name, old, peer, via);
 }
 
 const char *
-settings_pool (const json_t *settings)
+settings_pool (struct pairs settings)
 {
-  const char *pool = text_at (settings, "in-pool");
+  const char *pool = lists_get (settings, "in-pool");
 
-  return conf_is_volume (pool) ? pool : POOL_DEFAULT;
+  return pool != NULL && conf_is_volume (pool) ? pool : POOL_DEFAULT;
 }
 
 /* A host cannot remove a volume whose VOLUME.conf is invalid. */
@@ -114,21 +127,22 @@ is_valid (const struct volume_request *request)
 
 /* The record gets the SETTINGS with the volume, so that all hosts have them. */
 static bool
-create_in_cluster (struct volume_request *request, const json_t *settings)
+create_in_cluster (struct volume_request *request, struct pairs settings)
 {
-  json_auto_t *lines = restorable (settings);
+  AUTO (pairs, lines) = {};
 
-  request->settings = lines;
-  bool is_created = json_object_size (lines) > 0 && is_valid (request) &&
+  add_restorable (&lines, settings);
+  mirror_set_lines (request, lines);
+  bool is_created = lines.count > 0 && is_valid (request) &&
     cluster_change_volume (request) == EXIT_OK;
 
   /* If the nodes refuse the settings, the volume gets the defaults. */
-  request->settings = NULL;
+  mirror_set_lines (request, (struct pairs){});
   return is_created || cluster_change_volume (request) == EXIT_OK;
 }
 
 bool
-settings_create (const char *name, uint64_t size, json_t *settings,
+settings_create (const char *name, uint64_t size, struct pairs settings,
                  const char *hosts, const char *via)
 {
   const char *pool = settings_pool (settings);
@@ -150,19 +164,19 @@ settings_create (const char *name, uint64_t size, json_t *settings,
 }
 
 void
-settings_show_missing (const char *name, json_t *settings)
+settings_show_missing (const char *name, const struct entry *entry)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
 
-  if (!json_is_object (settings))
+  if (!entry->has_settings)
     printf ("%s: the mirror does not know its earlier pool and settings\n",
             name);
-  object_foreach (key, value, settings) {
-    const char *now = conf != NULL ? conf_value (conf, key) : NULL;
-    char *line = files_text ("%s=%s", key, text_at (settings, key));
+  vector_foreach (one, entry->settings) {
+    const char *now = conf != NULL ? conf_value (conf, one->key) : NULL;
+    char *line = files_text ("%s=%s", one->key, one->value);
 
     textfile_make_printable (line);
-    if (now == NULL || strcmp (now, text_at (settings, key)) != 0)
+    if (now == NULL || strcmp (now, one->value) != 0)
       printf ("%s: this setting was not restored: %s\n", name, line);
   }
 }

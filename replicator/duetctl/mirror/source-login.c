@@ -15,70 +15,75 @@
 
 enum { SSHD_MS = 10000, HOST_TEXT = 64 };
 
-json_t *
+struct pairs
 source_login_describe (void)
 {
-  json_auto_t *own = root_keys_own ();
-  json_t *keys = json_object ();
+  AUTO (strings, own) = strings_take (root_keys_own ());
+  struct pairs keys = {};
   char host[CONF_HOST];
 
   conf_this_node (&(struct volume_conf){ .node_count = 0 }, host);
-  list_foreach (key, own)
-    json_object_set_new (keys, json_string_value (key), text_json (host));
+  vector_foreach (key, own)
+    lists_set (&keys, *key, host);
   return keys;
 }
 
 /* Returns the stored keys and the DESCRIBED ones, as far as they can log in. */
-static json_t *
-find_open (const json_t *stored, const json_t *described)
+static struct pairs
+find_open (struct pairs stored, struct pairs described)
 {
-  json_auto_t *authorized = root_keys_authorized ();
-  json_t *open = json_object ();
+  AUTO (pairs, authorized) = pairs_take (root_keys_authorized ());
+  struct pairs open = {};
 
-  object_foreach (key, comment, authorized) {
-    const char *host = string_at (has_key (stored, key) ? stored : described,
-                                  key);
+  vector_foreach (one, authorized) {
+    const char *host = lists_get (stored, one->key);
 
-    if (host != NULL)
-      json_object_set_new (open, key,
-                           text_json (files_text ("%.*s", HOST_TEXT, host)));
+    if (host == NULL && (host = lists_get (described, one->key)) == NULL)
+      continue;
+    char *shown = files_text ("%.*s", HOST_TEXT, host);
+
+    textfile_make_printable (shown);
+    lists_set (&open, one->key, shown);
   }
   return open;
 }
 
-static json_t *
+static struct pairs
 load_open (const char *name)
 {
-  json_auto_t *stored = files_load (mirror_path (name, KEYS_FILE));
+  AUTO (pairs,
+        stored) = pairs_take (files_load (mirror_path (name, KEYS_FILE)));
 
-  return stored != NULL ? find_open (stored, NULL) : json_object ();
+  return stored.count > 0 ? find_open (stored, (struct pairs){})
+                          : (struct pairs){};
 }
 
 void
-source_login_note (const char *name, const json_t *keys)
+source_login_note (const char *name, struct pairs keys)
 {
   const char *path = mirror_path (name, KEYS_FILE);
-  json_auto_t *stored = files_load (path), *open = find_open (stored, keys);
+  AUTO (pairs, stored) = pairs_take (files_load (path));
+  AUTO (pairs, open) = find_open (stored, keys);
 
-  if (json_object_size (open) > 0 && !json_equal (open, stored))
-    files_save (path, open);
+  if (open.count > 0 && !schema_equal (AS (pairs, &open), AS (pairs, &stored)))
+    structs_save (path, AS (pairs, &open));
 }
 
-static json_t *
-hosts_of (json_t *keys)
+static struct strings
+hosts_of (struct pairs keys)
 {
-  json_t *hosts = json_array ();
+  struct strings hosts = {};
 
-  object_foreach (key, host, keys)
-    if (!list_has_text (hosts, json_string_value (host)))
-      json_array_append (hosts, host);
+  vector_foreach (one, keys)
+    if (!lists_has_text (hosts, one->value))
+      lists_add_text (&hosts, "%s", one->value);
   return hosts;
 }
 
-json_t *
+struct strings
 source_login_list (const char *name)
 {
-  json_auto_t *open = load_open (name);
+  AUTO (pairs, open) = load_open (name);
 
   return hosts_of (open);
 }
@@ -86,12 +91,13 @@ source_login_list (const char *name)
 /* -------------------------------------------------------------- revocation */
 
 static bool
-has_other_key (const json_t *open)
+has_other_key (struct pairs open)
 {
-  json_auto_t *authorized = root_keys_authorized (), *own = root_keys_own ();
+  AUTO (pairs, authorized) = pairs_take (root_keys_authorized ());
+  AUTO (strings, own) = strings_take (root_keys_own ());
 
-  object_foreach (key, host, authorized)
-    if (!has_key (open, key) && !list_has_text (own, key))
+  vector_foreach (one, authorized)
+    if (lists_get (open, one->key) == NULL && !lists_has_text (own, one->key))
       return true;
   return false;
 }
@@ -120,20 +126,20 @@ has_sudoer (void)
 static bool
 is_witness (void)
 {
-  json_auto_t *all = files_glob ("/var/lib/duet-witness/*/");
-  json_auto_t *members = files_glob (
-    "/var/lib/duet-witness/*/member-of-cluster");
+  AUTO (strings, all) = strings_take (files_glob ("/var/lib/duet-witness/*/"));
+  AUTO (strings, members) = strings_take (
+    files_glob ("/var/lib/duet-witness/*/member-of-cluster"));
 
-  return json_array_size (all) > json_array_size (members);
+  return all.count > members.count;
 }
 
 static bool
-is_partner (const json_t *hosts)
+is_partner (struct strings hosts)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
 
-  list_foreach (one, hosts) {
-    const char *host = json_string_value (one);
+  vector_foreach (one, hosts) {
+    const char *host = *one;
 
     if (volume_find_node (pair, host) != NULL ||
         (root_keys_are_shared () &&
@@ -145,7 +151,7 @@ is_partner (const json_t *hosts)
 }
 
 static const char *
-why_needed (const json_t *open, const json_t *hosts)
+why_needed (struct pairs open, struct strings hosts)
 {
   CLEANUP_FREE char *sshd = run_capture (WORDS ("/usr/sbin/sshd", "-T"), "",
                                          true, SSHD_MS);
@@ -162,26 +168,26 @@ why_needed (const json_t *open, const json_t *hosts)
   });
 }
 
-json_t *
+char *
 source_login_revoke (const char *name)
 {
-  json_auto_t *open = load_open (name), *hosts = hosts_of (open);
+  AUTO (pairs, open) = load_open (name);
+  AUTO (strings, hosts) = hosts_of (open);
   CLEANUP_FREE char *names = NULL;
 
-  if (json_object_size (open) == 0)
-    return json_string ("");
-  list_foreach (host, hosts)
-    format_append (&names, "%s%s", host_i > 0 ? ", " : "",
-                   json_string_value (host));
+  if (open.count == 0)
+    return lists_copy_text ("");
+  vector_foreach (host, hosts)
+    format_append (&names, "%s%s", names != NULL ? ", " : "", *host);
   const char *why = why_needed (open, hosts);
 
   if (why != NULL)
-    return json_sprintf (
+    return format_text (
       "root of %s keeps its login at the mirror, because %s.  It can "
       "erase the states, so duetctl health reports that.  See \"Root's "
       "login\" in docs/mirror.md.",
       names, why);
-  return root_keys_revoke (open)
-    ? json_sprintf ("root of %s can no longer log in at the mirror.", names)
+  return mirror_revoke_logins (open)
+    ? format_text ("root of %s can no longer log in at the mirror.", names)
     : NULL;
 }

@@ -10,19 +10,19 @@
 
 #include "mirror.h"
 
-/* On the source: returns an object that maps root's keys to this host's name.
- */
-json_t *source_login_describe (void);
+/* On the source: maps each key of root to this host's name. */
+struct pairs source_login_describe (void);
 
 /* The other functions run at the mirror NAME. */
 
-/* Remembers those of the described KEYS that can log in.  KEYS may be NULL. */
-void source_login_note (const char *name, const json_t *keys);
-/* Returns an array with the hosts whose keys can still log in. */
-json_t *source_login_list (const char *name);
+/* Remembers those of the described KEYS that can log in.  */
+void source_login_note (const char *name, struct pairs keys);
+/* Returns the hosts whose keys can still log in. */
+struct strings source_login_list (const char *name);
 /* Revokes these keys, unless they are needed.  Returns a sentence about the
- * result, which is empty if there was no login.  Returns NULL after an error.
+ * result, which is empty if there was no login.  The caller frees it.  Returns
+ * NULL after an error.
  */
-json_t *source_login_revoke (const char *name);
+char *source_login_revoke (const char *name);
 
 #endif /* DUET_DUETCTL_MIRROR_SOURCE_LOGIN_H */

@@ -3,7 +3,6 @@
  * source.c: answers the requests of the receiving side.  README.md lists them.
  * No request can write to a volume, or name a snapshot of a user.
  */
-#include "duetctl/backup/snapshot.h"
 #include "duetctl/host/thin-status.h"
 #include "duetctl/record/record.h"
 #include "catalog.h"
@@ -26,115 +25,120 @@ only_host (const struct volume_conf *conf, const struct volume_conf *pair)
 
   if (peer == NULL || conf_is_cluster (conf) ||
       (other != NULL && names_is_host (other->name, peer->name)))
-    return NULL;
+    return "";
   return pair->nodes[peer == pair->nodes].name;
 }
 
-static json_t *
-source_volume (const char *name, const char *group, unsigned guest)
+static struct message_volume
+source_volume (const char *name, bool all, uint64_t guest)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *status = find_node_status (name);
-  json_auto_t *settings = conf != NULL ? settings_of (conf, false) : NULL;
+  struct snapshot_node status = mirror_any_status (name);
 
-  return message_volume ((struct message_volume){
-    .name = name,
-    .id = node_details_of (status).volume_id,
-    .group = group != NULL ? group
-      : guest != 0         ? files_text ("guest %u", guest)
-                           : files_text ("volume %s", name),
-    .only_on = only_host (conf, pair),
-    .settings = settings,
-  });
+  return (struct message_volume){
+    .name = lists_copy_text (name),
+    .id = lists_copy_text (status.volume_id),
+    .group = !all  ? lists_copy_text ("all")
+      : guest != 0 ? format_text ("guest %" PRIu64, guest)
+                   : format_text ("volume %s", name),
+    .only_on = lists_copy_text (only_host (conf, pair)),
+    .settings = conf != NULL ? settings_of (conf, false) : (struct pairs){},
+    .has_settings = conf != NULL,
+  };
 }
 
 /* With --volumes, the ids of the volumes are remembered, so that the mirror
  * follows a rename.
  */
 static bool
-is_chosen (struct mirror *mirror, struct message_volume volume)
+is_chosen (struct mirror *mirror, const struct message_volume *volume)
 {
-  struct mirror_settings settings = mirror_file_settings (mirror->settings);
+  struct mirror_settings *settings = &mirror->settings;
 
-  if (list_has_text (settings.ids, volume.id))
+  if (lists_has_text (settings->ids, volume->id))
     return true;
-  if (!list_has_text (settings.volumes, volume.name))
+  if (!lists_has_text (settings->volumes, volume->name))
     return false;
-  if (!volume.is_stopped) {
-    json_array_append_new (settings.ids, json_string (volume.id));
-    files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
-                   mirror->settings);
+  if (!message_is_stopped (volume)) {
+    lists_add_text (&settings->ids, "%s", volume->id);
+    settings->has_ids = true;
+    mirror_save_settings (mirror);
   }
   return true;
 }
 
-json_t *
-source_list_pair (struct mirror *mirror)
+bool
+source_list_pair (struct mirror *mirror, struct message_volumes *list)
 {
-  bool all = mirror_file_settings (mirror->settings).volumes == NULL;
+  bool all = !mirror->settings.selects;
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_t *list;
+  AUTO (strings, names) = {};
 
-  if (mirror->settings != NULL &&
+  if (mirror->settings.exists &&
       !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)))
-    return fail_with (NULL, "the pair has removed this mirror.");
+    return fail_with (false, "the pair has removed this mirror.");
   if (!volumes_list (&volumes))
-    return NULL;
-  json_auto_t *guests = guests_read ();
-
-  list = json_array ();
+    return false;
   for (size_t i = 0; i < volumes.count; i++)
-    if (mirrors_can_cover (volumes.list[i].conf)) {
-      json_auto_t *volume = source_volume (
-        volumes.list[i].name, all ? NULL : "all",
-        guests_user_of (guests, volumes.list[i].name));
+    if (mirrors_can_cover (volumes.list[i].conf))
+      lists_add_text (&names, "%s", volumes.list[i].name);
+  AUTO (numbers, guests) = mirror_guests (names.at, names.count);
 
-      if (all || is_chosen (mirror, message_volume_of (volume)))
-        json_array_append (list, volume);
-    }
-  return list;
+  for (size_t i = 0; i < names.count; i++) {
+    struct message_volume volume = source_volume (names.at[i], all,
+                                                  guests.at[i]);
+
+    if (all || is_chosen (mirror, &volume))
+      vector_add (list, volume);
+    else
+      message_volume_clear (&volume);
+  }
+  return true;
 }
 
-/* Returns the configuration of the guest that uses VOLUME, or NULL.
- * If it cannot be sent, returns a string with the reason.
+/* Adds the configuration of the guest that uses VOLUME to SNAPSHOT, or the
+ * reason why it cannot be sent.
  */
-static json_t *
-guest_json (const char *volume)
+static void
+add_guest (struct message_snapshot *snapshot, const char *volume)
 {
-  json_auto_t *guests = guests_read ();
-  unsigned number = guests_user_of (guests, volume);
-  json_auto_t *paths = files_glob (
-    files_text (GUESTS_FOLDERS "/%u.conf", number));
-  const char *path = json_string_value (json_array_get (paths, 0));
+  AUTO (numbers, guests) = mirror_guests (&volume, 1);
+  uint64_t number = guests.at[0];
+  AUTO (strings, paths) = strings_take (
+    files_glob (files_text (GUESTS_FOLDERS "/%" PRIu64 ".conf", number)));
   struct textfile file = { .text = NULL };
-  json_t *guest;
 
-  if (number == 0 || path == NULL)
-    return NULL;
-  const char *error = textfile_read (path, &file);
+  if (number == 0 || paths.count == 0)
+    return;
+  const char *path = paths.at[0], *error = textfile_read (path, &file);
 
   if (error != NULL || file.length > GUEST_MAX)
-    guest = text_json (files_text (
+    snapshot->why_no_guest = format_text (
       "%s is not mirrored: %s", path,
-      error != NULL ? error : "it is larger than 256 KiB.  Shorten it"));
+      error != NULL ? error : "it is larger than 256 KiB.  Shorten it");
   else
-    guest = message_guest ((struct message_guest){
-      number, strstr (path, "/lxc/") != NULL, file.text });
+    snapshot->guest = (struct message_guest){ true, number,
+                                              strstr (path, "/lxc/") != NULL,
+                                              lists_copy_text (file.text) };
   textfile_free (&file);
-  return guest;
 }
 
 /* ------------------------------------------------------------- free space */
 
-/* Notes the pool of SENDING in POOLS, if it is the fullest one so far. */
+/* Notes the pool of SENDING on HOST, if it is the fullest one so far. */
 static void
-note_pool (struct sending *sending, const char *host, const json_t *pools)
+note_pool (struct sending *sending, const char *host, struct mirror_pools pools)
 {
-  const json_t *pool = json_array_get (listed_find_pool (pools, sending->pool),
-                                       0);
-  uint64_t left = listed_pool (pool).free_bytes;
-  uint64_t total = listed_pool (pool).total_bytes;
+  const struct mirror_pool *pool = NULL;
+
+  vector_foreach (one, pools)
+    if (pool == NULL && strcmp (one->name, sending->pool) == 0 &&
+        strcmp (one->host, host) == 0)
+      pool = one;
+  if (pool == NULL)
+    return;
+  uint64_t left = pool->free_bytes, total = pool->total_bytes;
 
   if (total == 0 ||
       (sending->there.total_bytes > 0 && sending->there.free_bytes <= left))
@@ -153,7 +157,8 @@ note_pool (struct sending *sending, const char *host, const json_t *pools)
 static void
 query_other_hosts (struct source *source)
 {
-  json_auto_t *answers = json_object ();
+  CLEANUP_VECTOR struct mirror_pools pools = {};
+  AUTO (strings, asked) = {};
   uint64_t pause_ms = QUERY_MAX_MS;
 
   for (struct sending *one = source->sendings; one != NULL; one = one->next) {
@@ -166,14 +171,11 @@ query_other_hosts (struct source *source)
 
       if (i == me || strcmp (mirror_via (), "none") == 0)
         continue;
-      if (!has_key (answers, node->name))
-        json_object_set_new (
-          answers, node->name,
-          json_pack ("[o*]",
-                     remote_ask_quietly (mirror_via (), node,
-                                         WORDS ("pool", "list", "--json"))));
-      note_pool (one, node->name,
-                 json_array_get (json_object_get (answers, node->name), 0));
+      if (!lists_has_text (asked, node->name)) {
+        lists_add_text (&asked, "%s", node->name);
+        mirror_add_pools (&pools, mirror_via (), node);
+      }
+      note_pool (one, node->name, pools);
     }
     if (one->there.total_bytes > 0)
       pause_ms = least (pause_ms, one->there.free_bytes / FASTEST_BYTES_PER_MS);
@@ -206,10 +208,11 @@ fills_disk (const struct source *source, bool is_here)
          (one->is_elsewhere || !free_space_of_path (one->folder, &disk))) ||
         disk.used_percent < 90)
       continue;
-    json_auto_t *all = mirror_snapshots (one->volume);
+    AUTO (snapshot_list, all) = mirror_snapshots (one->volume);
+    const struct snapshot_item *own = vector_find (all.items, name,
+                                                   one->snapshot);
 
-    bytes += listed_snapshot (listed_find_snapshot (all, one->snapshot))
-               .disk_bytes;
+    bytes += own != NULL ? own->disk_bytes : 0;
     if (bytes > disk.free_bytes)
       return fail_for_room (
         true,
@@ -230,10 +233,10 @@ fills_host (void *source)
 static const char *
 name_of (const struct source *source, const char *id)
 {
-  json_t *volume = message_find_id (source->volumes, id);
+  const struct message_volume *volume = message_find_id (source->volumes, id);
 
   if (volume != NULL)
-    return message_volume_of (volume).name;
+    return volume->name;
   return fail_with (
     NULL, "the volume was deleted, or its node was stopped, during the round.");
 }
@@ -250,118 +253,117 @@ find_sending (struct source *source, const char *id)
 }
 
 static void
-save_report (const struct source *source, json_t *report)
+save_report (const struct source *source, struct mirror_report report)
 {
-  const struct mirror_report changes = { .received = (uint64_t) time (NULL) };
-
-  if (source->mirror->catalog == NULL &&
-      mirror_file_amend_report (report, changes) &&
-      json_dumpb (report, NULL, 0, JSON_COMPACT) <= REPORT_MAX)
-    mirror_save_report (source->mirror, report);
+  report.received = (uint64_t) time (NULL);
+  if (source->mirror->catalog == NULL && report.exists &&
+      schema_dump_size (AS (mirror_report, &report)) <= REPORT_MAX)
+    mirror_save_report (source->mirror, &report);
 }
 
 /* Has the mirror promoted VOLUME, and has this side written it too? */
 static bool
 is_written (const struct source *source, struct message_volume volume,
-            const json_t *report)
+            const struct mirror_report *report)
 {
-  const json_t *reported = mirror_file_find_id (
-    mirror_file_report (report).volumes, volume.id);
+  const struct mirror_volume *reported = vector_find (report->volumes, id,
+                                                      volume.id);
   char last[OWN_NAME];
 
-  return mirror_file_volume (reported).is_promoted &&
+  return !message_is_stopped (&volume) && reported != NULL &&
+    reported->is_promoted &&
     (own_newest (source->mirror, volume.name, last) == 0 ||
      !mirror_is_unchanged (volume.name, last));
 }
 
-static json_t *
+/* Each function answer_NAME returns false if it has sent no answer. */
+static bool
 answer_survey (struct source *source, const struct message_request *request)
 {
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const struct conf_node *peer = volume_other_node (pair);
 
-  if (source->begin_return != NULL && request->sender != NULL &&
-      !sender_admit (&source->mirror->catalog->record, request->sender))
-    return fail_with (NULL, RECORD_RETIRED);
-  json_decref (source->volumes);
-  source->volumes = source->list (source->mirror);
-  if (source->volumes == NULL)
-    return NULL;
-  list_foreach (one, source->volumes) {
-    struct message_volume volume = message_volume_of (one);
-
-    volume.is_written = is_written (source, volume, request->report);
-    json_array_set_new (source->volumes, one_i, message_volume (volume));
+  if (source->begin_return != NULL && request->sender.exists &&
+      !sender_admit (&source->mirror->catalog->record, &request->sender))
+    return fail_with (false, RECORD_RETIRED);
+  message_volumes_clear (&source->volumes);
+  if (!source->list (source->mirror, &source->volumes)) {
+    message_volumes_clear (&source->volumes);
+    return false;
   }
+  vector_foreach (volume, source->volumes)
+    volume->is_written = is_written (source, *volume, &request->report);
   save_report (source, request->report);
   /* For fills_host.  A survey follows each checkpoint. */
   thin_status_renew ();
   if (source->sendings != NULL && clock_ms () >= source->query_ms)
     query_other_hosts (source);
-  json_auto_t *sender = sender_describe (), *keys = source_login_describe ();
+  AUTO (sender, sender) = sender_describe ();
+  AUTO (pairs, keys) = source_login_describe ();
+  const struct message_survey answer = { source->volumes, sender,
+                                         peer != NULL ? peer->name : NULL,
+                                         (uint64_t) time (NULL), keys };
 
-  return message_survey ((struct message_survey){
-    source->volumes, sender, peer != NULL ? peer->name : NULL,
-    (uint64_t) time (NULL), keys });
+  return line_send (source->line, AS (message_survey, &answer), NULL);
 }
 
 /* A snapshot that cannot be released or deleted does not stop the rounds.  For
  * example, a host that has lost its power counts as a reader for a minute.
  */
-static json_t *
-answer_tidy (struct source *source, const struct message_request *request)
+static bool
+tidy (struct source *source, struct message_keeps keep)
 {
-  object_foreach (id, times, request->keep) {
-    sending_close (find_sending (source, id));
-    if (!json_is_array (times) || json_array_size (times) > MIRROR_SEGMENTS)
-      return NULL;
-    const char *volume = name_of (source, id);
+  vector_foreach (one, keep) {
+    sending_close (find_sending (source, one->id));
+    if (one->times.count > MIRROR_SEGMENTS)
+      return false;
+    const char *volume = name_of (source, one->id);
 
     if (volume != NULL)
-      own_tidy (source->mirror, volume, times, 0);
+      own_tidy (source->mirror, volume, &one->times, 0);
   }
-  json_decref (complain_take ());
-  return json_object ();
+  free (mirror_take_error ());
+  return true;
 }
 
-/* Returns the status of the volume ID, if a snapshot of it is a valid state. */
-static json_t *
-check_volume (const struct source *source, const char *id)
+/* Checks that a snapshot of the volume ID is a valid state.  Sets *STATUS. */
+static bool
+check_volume (const struct source *source, const char *id,
+              struct snapshot_node *status)
 {
   const char *volume = name_of (source, id);
-  json_auto_t *status = volume != NULL ? mirror_status (volume) : NULL;
 
-  if (status == NULL)
-    return NULL;
-  if (strcmp (node_details_of (status).volume_id, id) != 0)
-    return fail_with (NULL, "%s was replaced by another volume.", volume);
-  if (node_state_of (status).is_rolling_back)
-    return fail_with (NULL,
+  if (volume == NULL || !(*status = mirror_status (volume)).has_answered)
+    return false;
+  if (strcmp (status->volume_id, id) != 0)
+    return fail_with (false, "%s was replaced by another volume.", volume);
+  if (status->state.is_rolling_back)
+    return fail_with (false,
                       "%s: a rollback is not finished: see duetctl status %s.",
                       volume, volume);
-  return json_incref (status);
+  return true;
 }
 
-/* Creates the snapshot NAME of the volumes whose ids are the keys of KEEP. */
+/* Creates the snapshot NAME of the volumes that KEEP names. */
 static bool
-create_snapshots (const struct source *source, json_t *keep, const char *name)
+create_snapshots (const struct source *source, struct message_keeps keep,
+                  const char *name)
 {
-  json_auto_t *result = NULL;
+  AUTO (snapshot_created, result) = {};
   CLEANUP_FREE char *names = NULL;
-  bool are_valid = json_object_size (keep) > 0;
+  bool are_valid = keep.count > 0;
+  struct snapshot_node status;
 
-  object_foreach (id, times, keep) {
-    json_auto_t *node = check_volume (source, id);
-
-    are_valid &= node != NULL;
-    if (node != NULL)
+  vector_foreach (one, keep)
+    if (check_volume (source, one->id, &status))
       format_append (&names, names != NULL ? ",%s" : "%s",
-                     name_of (source, id));
-  }
+                     name_of (source, one->id));
+    else
+      are_valid = false;
   WATCHDOG (names);
   if (are_valid)
     result = snapshot_group_create (names, name, &(int){ 0 });
-  return result != NULL;
+  return result.exists;
 }
 
 /* A return must not begin if it cannot read all data.  The node knows the
@@ -370,17 +372,18 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
 static bool
 check_readable (struct sending *sending)
 {
-  json_auto_t *all = mirror_snapshots (sending->volume);
-  const json_t *ranges =
-    listed_snapshot (listed_find_snapshot (all, sending->snapshot)).damaged;
+  AUTO (snapshot_list, all) = mirror_snapshots (sending->volume);
+  const struct snapshot_item *own = vector_find (all.items, name,
+                                                 sending->snapshot);
+  struct byte_ranges ranges = own != NULL ? own->damaged
+                                          : (struct byte_ranges){};
   CLEANUP_FREE char *text = snapshot_ranges_text (ranges, SIZE_MAX);
   static uint8_t piece[PIECE];
 
-  list_foreach (range, ranges)
+  vector_foreach (range, ranges)
     if (!snapshot_source_read (&sending->source, piece,
-                               least (PIECE, list_number_at (range, 1)),
-                               list_number_at (range, 0))) {
-      json_decref (complain_take ());
+                               least (PIECE, range->length), range->offset)) {
+      free (mirror_take_error ());
       return fail_with (false,
                         "%s is damaged at the mirror: %s.  First overwrite "
                         "these ranges: see \"A bad sector\" in docs/mirror.md.",
@@ -389,125 +392,129 @@ check_readable (struct sending *sending)
   return true;
 }
 
-/* Opens the new snapshot NAME of the volume ID, and describes it. */
-static json_t *
-open_snapshot (struct source *source, const char *id, const char *name)
+/* Opens the new snapshot NAME of the volume ID, and adds it to TAKEN. */
+static bool
+open_snapshot (struct source *source, const char *id, const char *name,
+               struct message_snapshots *taken)
 {
+  struct snapshot_node status;
   /* A rollback may have begun just before the snapshot. */
-  json_auto_t *status = check_volume (source, id);
-  struct sending *sending = status != NULL
-    ? sending_open (name_of (source, id), name, status)
+  struct sending *sending = check_volume (source, id, &status)
+    ? sending_open (name_of (source, id), name, &status)
     : NULL;
 
   if (sending == NULL)
-    return NULL;
+    return false;
   *find_sending (source, id) = sending;
   if (source->begin_return != NULL && !check_readable (sending))
-    return NULL;
-  json_auto_t *guest = guest_json (sending->volume);
+    return false;
+  struct message_taken one = { lists_copy_text (id),
+                               { .size = sending->size } };
 
-  return message_snapshot ((struct message_snapshot){ sending->size, guest });
+  add_guest (&one.snapshot, sending->volume);
+  vector_add (taken, one);
+  return true;
 }
 
-static json_t *
+static bool
 answer_snapshot (struct source *source, const struct message_request *request)
 {
-  json_t *keep = request->keep;
-  json_auto_t *answer = answer_tidy (source, request);
+  AUTO (message_snapshots, taken) = {};
   uint64_t time = request->time;
   const char *name = own_name (source->mirror, time);
   /* own.c must recognize the name. */
-  bool done = answer != NULL && time != 0 &&
+  bool done = tidy (source, request->keep) && time != 0 &&
     mirror_time_of (mirror_time_text (time)) == time &&
-    create_snapshots (source, keep, name);
+    create_snapshots (source, request->keep, name);
 
-  object_foreach (id, times, keep)
-    done = done &&
-      json_object_set_new (answer, id, open_snapshot (source, id, name)) == 0;
-  return done ? json_incref (answer) : NULL;
+  vector_foreach (one, request->keep)
+    done = done && open_snapshot (source, one->id, name, &taken);
+  return done && line_send (source->line, AS (message_snapshots, &taken), NULL);
 }
 
-static json_t *
+static bool
 answer_read (struct source *source, struct sending *sending,
              const struct message_request *request, struct line_payload hashes)
 {
-  json_t *answer = sending_read (sending, source->line, request, hashes);
+  if (sending_read (sending, source->line, request, hashes))
+    return true;
+  if (line_is_lost (source->line))
+    return false;
+  AUTO (snapshot_list, all) = mirror_snapshots (sending->volume);
+  const struct snapshot_item *own = vector_find (all.items, name,
+                                                 sending->snapshot);
 
-  if (answer != NULL || line_is_lost (source->line))
-    return answer;
-  json_auto_t *all = mirror_snapshots (sending->volume);
-  const json_t *snapshot = listed_find_snapshot (all, sending->snapshot);
-
-  if (all == NULL ||
-      (snapshot != NULL &&
-       strcmp (listed_snapshot (snapshot).state, "released") != 0))
-    return NULL;
+  if (!all.exists || (own != NULL && strcmp (own->state, "released") != 0))
+    return false;
   /* While the snapshot is open, only a node that lacks room gives it up. */
-  json_decref (complain_take ());
-  fail_for_room (
+  free (mirror_take_error ());
+  return fail_for_room (
     false,
     files_text ("the pool %s on a host of %s", sending->pool, sending->volume));
-  return NULL;
 }
 
-static json_t *
+static bool
+answer_empty (const struct source *source)
+{
+  return line_send (source->line, AS (pairs, &(struct pairs){}), NULL);
+}
+
+static bool
 answer_request (struct source *source, const struct message_request *request,
                 struct line_payload payload)
 {
   enum message_kind kind = request->kind;
   struct sending *sending = *find_sending (source, request->id);
   uint64_t since = request->since;
+  struct message_plan plan;
 
   if (kind == DO_SURVEY)
     return answer_survey (source, request);
   if (kind == DO_SNAPSHOT)
     return answer_snapshot (source, request);
   if (kind == DO_TIDY)
-    return answer_tidy (source, request);
+    return tidy (source, request->keep) && answer_empty (source);
   if (kind == DO_PLAN && sending != NULL)
     return sending_plan (sending, request,
-                         since != 0 ? own_name (source->mirror, since) : NULL);
+                         since != 0 ? own_name (source->mirror, since) : NULL,
+                         &plan) &&
+      line_send (source->line, AS (message_plan, &plan), NULL);
   bool begins = kind == DO_BEGIN, reads = kind == DO_READ;
 
   if ((begins || reads) && sending != NULL && source->begin_return != NULL &&
       !source->begin_return (source, sending->volume, begins))
-    return NULL;
+    return false;
   if (begins && sending != NULL)
-    return json_object ();
+    return answer_empty (source);
   if (reads && sending != NULL)
     return answer_read (source, sending, request, payload);
-  return fail_with (NULL, "this request is not allowed.");
+  return fail_with (false, "this request is not allowed.");
 }
 
-json_t *
+struct message_request
 source_serve (struct source *source, enum round_mode mode)
 {
   struct line_payload payload;
-  json_t *message;
+  struct message_request request = {};
 
   line_send_handshake (source->line, mode);
   line_set_guard (source->line, fills_host, source);
-  while ((message = line_receive (source->line, &payload)) != NULL) {
-    struct message_request request = message_request_of (message);
-
-    if (request.kind == DO_END)
-      break;
+  while (
+    line_receive (source->line, AS (message_request, &request), &payload) &&
+    request.kind != DO_END) {
     complain_collect (true);
-    json_t *answer = answer_request (source, &request, payload);
-    json_auto_t *error = answer == NULL ? complain_take () : json_string ("");
+    bool is_answered = answer_request (source, &request, payload);
+    CLEANUP_FREE char *error = mirror_take_error ();
 
     complain_collect (false);
     if (line_is_lost (source->line))
-      complain ("%s", json_string_value (error));
-    if (answer != NULL)
-      line_send (source->line, answer, NULL);
-    else
-      line_send_error (source->line, json_string_value (error));
-    json_decref (message);
+      complain ("%s", error);
+    else if (!is_answered)
+      line_send_error (source->line, error);
   }
   line_set_guard (source->line, NULL, NULL);
-  save_report (source, message_end_of (message).report);
-  return message;
+  save_report (source, request.report);
+  return request;
 }
 
 void
@@ -520,5 +527,5 @@ source_end (struct source *source)
     sending_close (&source->sendings);
     own_tidy (source->mirror, volume, NULL, 0);
   }
-  json_decref (source->volumes);
+  message_volumes_clear (&source->volumes);
 }

@@ -14,46 +14,47 @@
 struct source {
   struct mirror *mirror;
   struct line *line;
-  /* Returns the volumes that the other side may read. */
-  json_t *(*list) (struct mirror *mirror);
-  json_t *volumes; /* the last result of "list" */
+  /* Adds the volumes that the other side may read. */
+  bool (*list) (struct mirror *mirror, struct message_volumes *volumes);
+  struct message_volumes volumes; /* the last result of "list" */
   /* Only a return has this.  It is called before each "begin" or "read". */
   bool (*begin_return) (struct source *source, const char *volume, bool begins);
   struct sending *sendings;
   uint64_t query_ms; /* when the other hosts are next asked for their space */
 };
 
-/* Answers requests.  Returns the last one, "end", or NULL if the line is lost.
- * The snapshots that were being read stay until source_end.
+/* Answers requests.  Returns the last one.  If the line is lost, that is not
+ * DO_END.  The snapshots that were being read stay until source_end.
  */
-json_t *source_serve (struct source *source, enum round_mode mode);
+struct message_request source_serve (struct source *source,
+                                     enum round_mode mode);
 void source_end (struct source *source);
 
-/* Lists the volumes that a mirror covers, for message_volume_of.  If MIRROR
- * has no settings, lists all, and the disks of a guest of Proxmox VE form a
- * group.
+/* Adds the volumes that a mirror covers to LIST.  If MIRROR has no settings,
+ * adds all, and the disks of a guest of Proxmox VE form a group.
  */
-json_t *source_list_pair (struct mirror *mirror);
+bool source_list_pair (struct mirror *mirror, struct message_volumes *list);
 
 /* -------------------------------------------------------------- settings.c */
 
-/* Returns an object with a volume's own settings; with ALL, also its ports. */
-json_t *settings_of (const struct volume_conf *conf, bool all);
+/* Returns a volume's own settings; with ALL, also its ports. */
+struct pairs settings_of (const struct volume_conf *conf, bool all);
 /* Returns the pool that these SETTINGS name. */
-const char *settings_pool (const json_t *settings);
+const char *settings_pool (struct pairs settings);
 /* Creates a volume on the pair, with the pool and the SETTINGS that it had.  In
  * a cluster, HOSTS get its copies.  Otherwise, HOSTS is NULL.
  */
-bool settings_create (const char *name, uint64_t size, json_t *settings,
+bool settings_create (const char *name, uint64_t size, struct pairs settings,
                       const char *hosts, const char *via);
-/* Prints each of these SETTINGS that the volume does not have. */
-void settings_show_missing (const char *name, json_t *settings);
+/* Prints each setting of ENTRY that the volume NAME does not have. */
+struct entry;
+void settings_show_missing (const char *name, const struct entry *entry);
 
 /* ------------------------------------------------------------------- own.c */
 
 /* The snapshots that a mirror creates at the source. */
 enum { OWN_NAME = 64, OWN_ID = 8 };
-#define OWN_NONE json_null () /* for KEEP */
+#define OWN_NONE (&(const struct numbers){}) /* for KEEP */
 #define own_name(mirror, time) \
   files_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
 /* On the pair: the content that a return has fetched from the volume ID. */
@@ -65,14 +66,14 @@ enum { OWN_NAME = 64, OWN_ID = 8 };
  */
 uint64_t own_newest (const struct mirror *mirror, const char *volume,
                      char name[OWN_NAME]);
-/* Releases the snapshots of VOLUME whose times are in the array KEEP, and
+/* Releases the snapshots of VOLUME whose times are in KEEP, and
  * deletes the others.  If KEEP is NULL, releases all.  Skips those that were
  * made within a minute of the time SPARED, which may be 0.
  */
 bool own_tidy (const struct mirror *mirror, const char *volume,
-               const json_t *keep, uint64_t spared);
+               const struct numbers *keep, uint64_t spared);
 /* The same for all volumes. */
-bool own_tidy_all (const struct mirror *mirror, const json_t *keep,
+bool own_tidy_all (const struct mirror *mirror, const struct numbers *keep,
                    uint64_t spared);
 
 /* --------------------------------------------------------------- sending.c */
@@ -105,15 +106,16 @@ struct sending {
 
 /* STATUS is from mirror_status. */
 struct sending *sending_open (const char *volume, const char *snapshot,
-                              const json_t *status);
+                              const struct snapshot_node *status);
 /* Frees *AT, unless it is NULL, and removes it from its list. */
 void sending_close (struct sending **at);
 /* Answers "plan".  SINCE is the name of an older snapshot, or NULL. */
-json_t *sending_plan (struct sending *sending,
-                      const struct message_request *request, const char *since);
-/* Sends the data for "read", and returns the final answer. */
-json_t *sending_read (struct sending *sending, struct line *line,
-                      const struct message_request *request,
-                      struct line_payload hashes);
+bool sending_plan (struct sending *sending,
+                   const struct message_request *request, const char *since,
+                   struct message_plan *plan);
+/* Sends the data for "read", and the final answer. */
+bool sending_read (struct sending *sending, struct line *line,
+                   const struct message_request *request,
+                   struct line_payload hashes);
 
 #endif /* DUET_DUETCTL_SOURCE_H */

@@ -59,7 +59,7 @@ replace_piece (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
 
 static enum sum_result
 add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
-            const json_t *changes, uint64_t until_ms)
+            const struct byte_ranges *changes, uint64_t until_ms)
 {
   uint64_t size = (uint64_t) nbd_get_size (new);
   struct plan plan = { .list = NULL };
@@ -100,15 +100,16 @@ advance (struct sum *sum, const char *volume)
     (sum->base == 0 ||
      (old != NULL && nbd_get_size (old) == nbd_get_size (new)));
   enum sum_result result = is_open ? SUM_CONTINUES : SUM_FAILED;
-  json_auto_t *changes = is_open && old != NULL
+  AUTO (byte_ranges, changes) = is_open && old != NULL
     ? mirror_changes (volume, mirror_time_text (sum->base),
                       mirror_time_text (sum->time), sum->offset,
                       (uint64_t) nbd_get_size (new))
-    : NULL;
+    : (struct byte_ranges){};
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
 
   while (result == SUM_CONTINUES && clock_ms () < until_ms)
-    result = add_window (sum, new, old, changes, until_ms);
+    result = add_window (sum, new, old, old != NULL ? &changes : NULL,
+                         until_ms);
   mirror_disconnect (new);
   mirror_disconnect (old);
   if (result >= SUM_CONTINUES || sum->base == 0)
@@ -124,10 +125,11 @@ static bool
 load_sum (const struct mirror *mirror, const struct entry *entry, uint64_t time,
           uint64_t *value)
 {
-  json_auto_t *file = disk_read (mirror, entry, time, DISK_SUM);
+  AUTO (disk_sum, file) = {};
 
-  *value = disk_sum_of (file).value;
-  return disk_sum_of (file).is_valid;
+  disk_read (mirror, entry, time, DISK_SUM, AS (disk_sum, &file));
+  *value = strtoull (file.value, NULL, 16);
+  return strlen (file.value) == ID_TEXT - 1;
 }
 
 /* ------------------------------------------------------------- new states */
@@ -138,11 +140,11 @@ load_sum (const struct mirror *mirror, const struct entry *entry, uint64_t time,
 static struct sum
 next_sum (const struct mirror *mirror, const struct entry *entry)
 {
-  const json_t *states = entry->states;
+  const struct numbers states = entry->states;
   struct sum sum = { .time = 0 };
 
-  for (size_t i = 0; i < json_array_size (states) && sum.time == 0; i++) {
-    uint64_t time = list_number_at (states, i);
+  for (size_t i = 0; i < states.count && sum.time == 0; i++) {
+    uint64_t time = states.at[i];
 
     if (disk_has (mirror, entry, time, DISK_DAMAGED))
       sum.base = 0;
@@ -151,7 +153,7 @@ next_sum (const struct mirror *mirror, const struct entry *entry)
     else
       sum.time = time;
   }
-  if (list_has_number (entry->compared, sum.time) ||
+  if (lists_has_number (entry->compared, sum.time) ||
       !load_sum (mirror, entry, sum.base, &sum.value))
     sum = (struct sum){ .time = sum.time };
   return sum;
@@ -166,10 +168,10 @@ sums_step (const struct mirror *mirror, struct entry *entry)
   enum sum_result result;
 
   memset (&entry->summing, 0, sizeof entry->summing);
-  if (!list_has_number (entry->states, sum.time))
+  if (!lists_has_number (entry->states, sum.time))
     sum = next_sum (mirror, entry);
   if (sum.time == 0) {
-    json_array_clear (entry->compared);
+    entry->compared.count = 0;
     return false;
   }
   sum.unreadable = &unreadable;
@@ -190,7 +192,7 @@ sums_step (const struct mirror *mirror, struct entry *entry)
       !disk_write_sum (mirror, entry, sum.time, sum.value))
     return result == SUM_CONTINUES;
   if (sum.time == catalog_newest (entry))
-    json_array_clear (entry->compared);
+    entry->compared.count = 0;
   return sum.time != catalog_newest (entry);
 }
 
@@ -222,7 +224,7 @@ read_state (struct check *check, const struct entry *entry, uint64_t time)
            SUM_CONTINUES &&
          !run_was_interrupted ())
     if (check->line != NULL) /* a request restarts the other side's limit */
-      json_decref (line_ask (check->line, .kind = DO_TIDY));
+      line_ask (check->line, NO_STRUCT, .kind = DO_TIDY);
   check->last = result == SUM_DONE ? sum : (struct sum){ .time = 0 };
   return result;
 }
@@ -246,9 +248,10 @@ check_state (struct check *check, const struct entry *entry, uint64_t time)
   if (is_damaged && is_read)
     check->has_changed |= damage_mark (mirror, entry, time, &check->unreadable);
   else if (!is_damaged && was_damaged)
-    check->has_changed |= disk_write (mirror, entry, time, DISK_DAMAGED, NULL);
+    check->has_changed |= disk_write (mirror, entry, time, DISK_DAMAGED,
+                                      NO_STRUCT);
   check->good += !is_damaged && is_read && has_sum;
-  json_auto_t *ranges = damage_ranges (mirror, entry, time, NULL);
+  AUTO (byte_ranges, ranges) = damage_ranges (mirror, entry, time, NULL);
 
   if (is_damaged)
     check->status = fail_with (
@@ -283,10 +286,10 @@ sums_verify (struct mirror *mirror, struct line *line)
     return EXIT_REFUSED;
   catalog_foreach (mirror, entry) {
     check.last = (struct sum){ .time = 0 };
-    count += json_array_size (entry->states);
-    list_foreach (state, entry->states)
+    count += entry->states.count;
+    vector_foreach (state, entry->states)
       if (!run_was_interrupted ())
-        check_state (&check, entry, (uint64_t) json_integer_value (state));
+        check_state (&check, entry, *state);
   }
   piece_set_clear (&check.unreadable);
   if (check.has_changed)

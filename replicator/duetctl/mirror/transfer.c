@@ -46,14 +46,14 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
 static bool
 open_volume (struct transfer *transfer)
 {
-  json_auto_t *status = mirror_status (transfer->volume);
-  uint64_t size = node_details_of (status).size_bytes;
+  struct snapshot_node status = mirror_status (transfer->volume);
+  uint64_t size = status.size_bytes;
   const char *export = transfer->rollback != NULL
     ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
     : "";
 
   transfer->shrinks = size > transfer->size;
-  return status != NULL &&
+  return status.has_answered &&
     mirror_enlarge (transfer->volume, size, transfer->size) &&
     ((transfer->nbd = mirror_connect (transfer->volume, export)) != NULL ||
      complain_of_volume (transfer, ENOTCONN)) &&
@@ -72,7 +72,7 @@ transfer_end (struct transfer *transfer)
 /* -------------------------------------------------------------- one batch */
 
 struct batch {
-  json_t *ranges;
+  struct extents ranges;
   uint64_t at; /* the end of the last range that has arrived */
   size_t length;
   uint8_t data[LINE_PAYLOAD];
@@ -82,23 +82,21 @@ struct batch {
  * message must advance *AT, so that every answer has an end.
  */
 static bool
-is_valid (const struct transfer *transfer, const json_t *ranges, size_t length,
+is_valid (const struct transfer *transfer, struct extents ranges, size_t length,
           uint64_t *at)
 {
   uint64_t data = 0;
 
-  list_foreach (range, ranges) {
-    uint64_t offset = list_number_at (range, 0),
-             bytes = list_number_at (range, 1);
+  vector_foreach (range, ranges) {
+    uint64_t offset = range->offset, bytes = range->length;
 
     if (offset < *at || offset >= transfer->end || bytes == 0 ||
         bytes > least (ZEROS_MAX, transfer->end - offset))
       return false;
     *at = offset + bytes;
-    data += json_is_true (json_array_get (range, 2)) ? 0 : bytes;
+    data += range->zero ? 0 : bytes;
   }
-  return data == length && json_array_size (ranges) > 0 &&
-    json_array_size (ranges) <= RANGES_MAX;
+  return data == length && ranges.count > 0 && ranges.count <= RANGES_MAX;
 }
 
 static int
@@ -113,7 +111,7 @@ note_error (void *first_error, int *error)
  * WRITES is true, reads the data ranges into DATA instead.
  */
 static bool
-run_ranges (struct transfer *transfer, const json_t *ranges, uint8_t *data,
+run_ranges (struct transfer *transfer, struct extents ranges, uint8_t *data,
             bool writes)
 {
   static int error; /* libnbd may call note_error until nbd_close */
@@ -123,10 +121,9 @@ run_ranges (struct transfer *transfer, const json_t *ranges, uint8_t *data,
   int64_t r = 0;
 
   error = 0;
-  list_foreach (range, ranges) {
-    uint64_t offset = list_number_at (range, 0),
-             length = list_number_at (range, 1);
-    bool zero = json_is_true (json_array_get (range, 2));
+  vector_foreach (range, ranges) {
+    uint64_t offset = range->offset, length = range->length;
+    bool zero = range->zero;
 
     if (r == -1 || (zero && !writes))
       continue;
@@ -142,13 +139,13 @@ run_ranges (struct transfer *transfer, const json_t *ranges, uint8_t *data,
 }
 
 static bool
-complain_of_memory (const struct transfer *transfer, const json_t *ranges)
+complain_of_memory (const struct transfer *transfer, struct extents ranges)
 {
-  return fail_with (
-    false,
-    "%s: the data at offset %" PRIu64 " has a wrong checksum.  If this "
-    "repeats, test the memory of both machines.",
-    transfer->volume, list_number_at (json_array_get (ranges, 0), 0));
+  return fail_with (false,
+                    "%s: the data at offset %" PRIu64
+                    " has a wrong checksum.  If this "
+                    "repeats, test the memory of both machines.",
+                    transfer->volume, ranges.at[0].offset);
 }
 
 /* Writes the batch, verifies it, and empties it. */
@@ -161,7 +158,7 @@ write_batch (struct transfer *transfer, struct batch *batch)
     (memcmp (stored, batch->data, batch->length) == 0 ||
      complain_of_memory (transfer, batch->ranges));
 
-  json_array_clear (batch->ranges);
+  batch->ranges.count = 0;
   batch->length = 0;
   return written;
 }
@@ -170,7 +167,7 @@ static bool
 add_message (struct transfer *transfer, struct batch *batch,
              struct message_data data, struct line_payload payload)
 {
-  json_t *ranges = data.ranges;
+  struct extents ranges = data.ranges;
   char sum[ID_TEXT];
 
   if (!is_valid (transfer, ranges, payload.length, &batch->at))
@@ -178,11 +175,12 @@ add_message (struct transfer *transfer, struct batch *batch,
   if (strcmp (id_text (XXH3_64bits (payload.bytes, payload.length), sum),
               data.sum) != 0)
     return complain_of_memory (transfer, ranges);
-  if ((json_array_size (batch->ranges) >= RANGES_MAX ||
+  if ((batch->ranges.count >= RANGES_MAX ||
        batch->length + payload.length > sizeof batch->data) &&
       !write_batch (transfer, batch))
     return false;
-  json_array_extend (batch->ranges, ranges);
+  vector_foreach (range, ranges)
+    vector_add (&batch->ranges, *range);
   memcpy (batch->data + batch->length, payload.bytes, payload.length);
   batch->length += payload.length;
   return true;
@@ -222,13 +220,14 @@ list_hashes (struct transfer *transfer, struct line_payload *hashes,
   return true;
 }
 
-static json_t *
+static struct message_request
 request_for (const struct transfer *transfer, enum message_kind kind,
              uint64_t end, uint64_t since)
 {
-  return message_request (
-    (struct message_request){ kind, transfer->id, transfer->offset, end,
-                              .since = since, .compares = transfer->compares });
+  return (struct message_request){
+    kind, transfer->id,   transfer->offset,
+    end,  .since = since, .compares = transfer->compares
+  };
 }
 
 /* After an error, the rest of the answer is dropped, so that the line stays
@@ -239,33 +238,30 @@ read_next (struct transfer *transfer)
 {
   static struct batch batch;
   struct line_payload payload = { NULL, 0 };
-  uint64_t end = transfer->end, next;
-  bool applied = true;
-  json_t *message;
+  uint64_t end = transfer->end;
+  AUTO (message_data, data) = {};
+  bool applied = true, is_received;
 
-  if ((transfer->compares && !list_hashes (transfer, &payload, &end)) ||
-      !line_send (transfer->line, request_for (transfer, DO_READ, end, 0),
-                  &payload))
+  if (transfer->compares && !list_hashes (transfer, &payload, &end))
     return false;
-  batch.ranges = json_array ();
+  const struct message_request request = request_for (transfer, DO_READ, end,
+                                                      0);
+
+  if (!line_send (transfer->line, AS (message_request, &request), &payload))
+    return false;
   batch.at = transfer->offset;
-  batch.length = 0;
-  while ((message = line_receive (transfer->line, &payload)) != NULL &&
-         message_data_of (message).ranges != NULL) {
-    applied = applied &&
-      add_message (transfer, &batch, message_data_of (message), payload);
-    json_decref (message);
-  }
+  batch.ranges.count = batch.length = 0;
+  while ((is_received = line_receive (transfer->line, AS (message_data, &data),
+                                      &payload)) &&
+         data.has_ranges)
+    applied = applied && add_message (transfer, &batch, data, payload);
   applied = applied && write_batch (transfer, &batch);
-  json_decref (batch.ranges);
-  next = message_data_of (message).next;
-  transfer->progress.left_bytes = message_data_of (message).left_bytes;
-  json_decref (message);
-  if (message == NULL || !applied)
+  transfer->progress.left_bytes = data.left_bytes;
+  if (!is_received || !applied)
     return false;
-  if (next <= transfer->offset || next > end)
+  if (data.next <= transfer->offset || data.next > end)
     return line_refuse (transfer->line, "a wrong offset");
-  transfer->offset = next;
+  transfer->offset = data.next;
   return true;
 }
 
@@ -275,39 +271,42 @@ read_next (struct transfer *transfer)
 static bool
 begin_segment (struct transfer *transfer)
 {
-  const json_t *segment = NULL;
-  json_auto_t *answer = NULL;
+  struct segment segment = { .end = transfer->size };
+  struct message_plan plan = {};
 
-  list_foreach (one, transfer->segments)
-    if (segment == NULL && list_number_at (one, 0) > transfer->offset)
-      segment = one;
-  transfer->end = segment != NULL
-    ? least (list_number_at (segment, 0), transfer->size)
-    : transfer->size;
-  answer = line_call (transfer->line,
-                      request_for (transfer, DO_PLAN, transfer->end,
-                                   list_number_at (segment, 1)));
-  transfer->compares = message_plan_of (answer).compares;
-  uint64_t bytes = message_plan_of (answer).bytes;
+  for (size_t i = transfer->segments != NULL ? transfer->segments->count : 0;
+       i-- > 0;)
+    if (transfer->segments->at[i].end > transfer->offset)
+      segment = transfer->segments->at[i];
+  transfer->end = least (segment.end, transfer->size);
+  const struct message_request request = request_for (
+    transfer, DO_PLAN, transfer->end, segment.time);
+  bool is_planned = line_call (transfer->line, &request,
+                               AS (message_plan, &plan));
 
-  transfer->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
-  return answer != NULL &&
+  transfer->compares = plan.compares;
+  transfer->progress = (struct progress){ plan.bytes, plan.bytes, clock_ms (),
+                                          0, 0 };
+  return is_planned &&
     (!transfer->compares ||
      mirror_plan (&transfer->data, transfer->nbd, NULL, transfer->offset,
                   transfer->end));
 }
 
 void
-transfer_set_segment (json_t *segments, uint64_t end, uint64_t time)
+transfer_set_segment (struct segments *segments, uint64_t end, uint64_t time)
 {
-  while (json_array_size (segments) > 0 &&
-         list_number_at (json_array_get (segments, 0), 0) <= end)
-    json_array_remove (segments, 0);
+  if (segments == NULL)
+    return;
+  while (segments->count > 0 && segments->at[0].end <= end)
+    vector_remove (segments, 0);
   /* The next segment has an older snapshot, so it can take over the range. */
-  if (json_array_size (segments) == MIRROR_SEGMENTS)
-    json_array_remove (segments, 0);
-  json_array_insert_new (
-    segments, 0, json_pack ("[o, o]", number_json (end), number_json (time)));
+  if (segments->count == MIRROR_SEGMENTS)
+    vector_remove (segments, 0);
+  vector_add (segments, (struct segment){});
+  for (size_t i = segments->count - 1; i > 0; i--)
+    segments->at[i] = segments->at[i - 1];
+  segments->at[0] = (struct segment){ end, time };
 }
 
 static bool

@@ -13,6 +13,7 @@
 #ifndef DUET_DUETCTL_TRANSFER_H
 #define DUET_DUETCTL_TRANSFER_H
 
+#include "entry.h"
 #include "line.h"
 
 struct transfer {
@@ -22,8 +23,8 @@ struct transfer {
   const char *volume; /* the volume on this machine */
   /* NULL, or the snapshot of a rollback that the caller begins and ends. */
   const char *rollback;
-  uint64_t time, size; /* of the snapshot at the source */
-  json_t *segments;    /* or NULL; is updated when the data is durable */
+  uint64_t time, size;       /* of the snapshot at the source */
+  struct segments *segments; /* or NULL; is updated when data is durable */
 
   uint64_t written_bytes;
   struct progress progress;
@@ -40,7 +41,8 @@ enum transfer_result { TRANSFER_FAILED, TRANSFER_CONTINUES, TRANSFER_DONE };
 /* Works for about MIRROR_STEP_MS. */
 enum transfer_result transfer_step (struct transfer *transfer);
 /* Records that the volume equals the snapshot TIME up to END. */
-void transfer_set_segment (json_t *segments, uint64_t end, uint64_t time);
+void transfer_set_segment (struct segments *segments, uint64_t end,
+                           uint64_t time);
 /* Sets all fields to zero. */
 void transfer_end (struct transfer *transfer);
 

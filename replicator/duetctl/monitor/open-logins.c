@@ -16,21 +16,21 @@
 static void
 check_mirror (struct findings *findings, const char *name)
 {
-  json_auto_t *settings = files_load (mirror_path (name, MIRRORS_SETTINGS));
-  json_auto_t *report = files_load (mirror_path (name, MIRRORS_REPORT));
+  AUTO (mirror_settings, settings) = mirror_settings_take (
+    files_load (mirror_path (name, MIRRORS_SETTINGS)));
+  AUTO (mirror_report, report) = mirror_report_take (
+    files_load (mirror_path (name, MIRRORS_REPORT)));
   bool is_mirror = files_exists (mirror_path (name, MIRRORS_CATALOG));
-  json_auto_t *hosts = is_mirror
-    ? source_login_list (name)
-    : json_incref (mirror_file_report (report).logins);
+  AUTO (strings, present) = is_mirror ? source_login_list (name)
+                                      : (struct strings){};
+  struct strings hosts = is_mirror ? present : report.logins;
   CLEANUP_FREE char *names = NULL;
 
-  list_foreach (host, hosts)
-    if (host_i < HOSTS_MAX && json_is_string (host))
-      format_append (&names, "%s%.64s", names != NULL ? ", " : "",
-                     json_string_value (host));
+  for (size_t i = 0; i < least (hosts.count, HOSTS_MAX); i++)
+    format_append (&names, "%s%.64s", i > 0 ? ", " : "", hosts.at[i]);
   if (names != NULL)
     findings_note (findings, FINDING_LOGIN_AT_MIRROR, name, names);
-  if (!is_mirror && access_is_exposed (name, settings))
+  if (!is_mirror && access_is_exposed (name, &settings))
     findings_note (findings, FINDING_MIRROR_KEY_EXPOSED, name,
                    record_stored ()->retired[0].name);
 }

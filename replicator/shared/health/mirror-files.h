@@ -1,36 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * mirror-files.h: the files in a mirror's folder (mirrors.h) as structs.  A
- * struct borrows its pointers from the file's content, which may be NULL.  If a
- * key is missing, a field is 0, false or NULL.  A text is "", unless it says
- * NULL.
+ * mirror-files.h: the files in a mirror's folder (mirrors.h) as structs.  The
+ * field "exists" is false if a file is missing or cannot be read.
  */
 #ifndef DUET_MIRROR_FILES_H
 #define DUET_MIRROR_FILES_H
 
-#include <jansson.h>
-#include <stdint.h>
+#include "base/lists.h"
 
-/* MIRRORS_SETTINGS.  "duetctl mirror add" writes it. */
-struct mirror_settings {
-  bool is_valid;
-  uint64_t interval_s, rate;
-  json_t *retain;  /* see duetctl/mirror/retain.h */
-  json_t *volumes; /* the names that --volumes has chosen; NULL: all volumes */
-  json_t *ids;     /* the ids that these names have had */
-  json_t *hosts;   /* only on the side that connects */
-  const char *key_after; /* the last retired host that cannot have the key */
+/* How many states of each period stay; see duetctl/mirror/retain.c. */
+struct mirror_rules {
+  bool exists;
+  uint64_t minutely, hourly, daily, weekly, monthly;
 };
 
-/* MIRRORS_REPORT.  Its times are those of the mirror's clock. */
-struct mirror_report {
-  json_t *volumes; /* for mirror_file_volume; NULL: the file is damaged */
-  json_t *retired; /* ids of hosts */
-  json_t *logins;  /* the hosts of the source that can log in as root */
-  uint64_t time, interval_s;
-  uint64_t received;   /* by the clock of the pair; 0 at the mirror */
-  const char *error;   /* of the last connection */
-  const char *warning; /* NULL, or one for all volumes */
+/* MIRRORS_SETTINGS.  "duetctl mirror add" writes it.  That command also uses
+ * the struct for its options, so each setting can be missing.
+ */
+struct mirror_settings {
+  bool exists;
+  bool has_interval; /* false: the file is damaged */
+  bool has_rate, has_ids;
+  bool selects, takes_all; /* --volumes has names, or is empty */
+  uint64_t interval_s, rate;
+  struct mirror_rules retain;
+  struct strings volumes; /* the names that --volumes has chosen */
+  struct strings ids;     /* the ids that these names have had */
+  struct strings hosts;   /* only on the side that connects */
+  const char *key_after; /* NULL, or the last retired host that lacks the key */
+  const char *unknown;
 };
 
 struct mirror_volume {
@@ -41,27 +39,32 @@ struct mirror_volume {
   bool is_deleted, is_promoted;
 };
 
+VECTOR (mirror_volumes, struct mirror_volume);
+
+/* MIRRORS_REPORT.  Its times are those of the mirror's clock. */
+struct mirror_report {
+  bool exists;
+  bool has_volumes; /* false: the file is damaged */
+  bool has_retired; /* the mirror has got a record */
+  struct mirror_volumes volumes;
+  struct strings retired; /* ids of hosts */
+  struct strings logins;  /* the hosts of the source that can log in as root */
+  uint64_t time, interval_s;
+  uint64_t received;   /* by the clock of the pair; 0 at the mirror */
+  const char *error;   /* of the last connection */
+  const char *warning; /* NULL, or one for all volumes */
+  const char *unknown;
+};
+
 /* MIRRORS_VERIFIED. */
 struct mirror_verified {
   uint64_t time;       /* 0: the comparison did not finish */
   const char *problem; /* or NULL */
 };
 
-struct mirror_settings mirror_file_settings (const json_t *content);
-struct mirror_report mirror_file_report (const json_t *content);
-struct mirror_volume mirror_file_volume (const json_t *volume);
-struct mirror_verified mirror_file_verified (const json_t *content);
-/* Return one of the VOLUMES of a report, or NULL.  "" matches nothing. */
-json_t *mirror_file_find_id (const json_t *volumes, const char *id);
-json_t *mirror_file_find_copy (const json_t *volumes, const char *copy);
-
-/* The reverse.  An error or a warning may be NULL. */
-json_t *mirror_file_pack_report (struct mirror_report report);
-json_t *mirror_file_pack_volume (struct mirror_volume volume);
-json_t *mirror_file_pack_verified (struct mirror_verified verified);
-/* Sets "received", "error" and "warning" in the report CONTENT, if CHANGES has
- * them.  Returns false if CONTENT is no object.
- */
-bool mirror_file_amend_report (json_t *content, struct mirror_report changes);
+SCHEMA_DECLARE (mirror_rules);
+SCHEMA_DECLARE (mirror_settings);
+SCHEMA_DECLARE (mirror_report);
+SCHEMA_DECLARE (mirror_verified);
 
 #endif /* DUET_MIRROR_FILES_H */

@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/json-lists.h"
+#include "base/json-values.h"
 #include "base/values.h"
 #include "mirror-files.h"
 #include "mirrors.h"
@@ -31,10 +31,25 @@ enum {
   VOLUMES_MAX = 256, /* in one report */
 };
 
+#define SELF mirror_row
+static SCHEMA_STRUCT (mirror_row, OBJECT,
+                      FIELD (mirror, "mirror", .always = true),
+                      FIELD (volume, "volume", .always = true),
+                      FIELD (time, "time", .or_null = true),
+                      FIELD (age_s, "age_s", .always = true),
+                      FIELD (interval_s, "interval_s", .always = true),
+                      FIELD (left_bytes, "left_bytes", .always = true),
+                      FIELD (is_late, "late", .always = true),
+                      FIELD (is_slow, "too_slow", .always = true),
+                      FIELD (has_warning, "warning", .always = true),
+                      FIELD (text, "text", .always = true));
+#undef SELF
+
+SCHEMA_VECTOR (mirror_rows, LIST, mirror_row);
+
 /* The files of one mirror. */
 struct files {
   const char *name;
-  json_t *settings_file, *report_file; /* either may be NULL */
   struct mirror_settings settings;
   struct mirror_report report;
   bool is_mirror;       /* this machine has the states */
@@ -66,8 +81,8 @@ view_of (const struct files *files, struct mirror_report report,
   struct view view = {
     volume,
     report.error,
-    .interval_s = files->settings.is_valid ? files->settings.interval_s
-                                           : report.interval_s,
+    .interval_s = files->settings.has_interval ? files->settings.interval_s
+                                               : report.interval_s,
     .has_state = volume.made != 0,
     .warning = report.warning != NULL ? report.warning : volume.warning,
   };
@@ -122,7 +137,7 @@ reason_of (const struct view *view)
          "that connects";
 }
 
-static json_t *
+static char *
 describe (const struct view *view)
 {
   char text[TEXT_MAX] = "", size[VALUES_TEXT];
@@ -130,7 +145,7 @@ describe (const struct view *view)
   const char *reason = reason_of (view);
 
   if (out == NULL)
-    return json_string ("");
+    return lists_copy_text ("");
   if (view->has_state)
     print_time (out, view->age_s);
   fprintf (out, "%s%s", view->has_state ? " old" : "no state yet",
@@ -151,20 +166,7 @@ describe (const struct view *view)
   if (view->warning[0] != '\0')
     fprintf (out, "; %s", view->warning);
   fclose (out);
-  return text_json (text);
-}
-
-static json_t *
-view_json (const char *mirror, const struct view *view)
-{
-  return json_pack (
-    "{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}", "mirror",
-    text_json (mirror), "volume", text_json (view->volume.name), "time",
-    view->has_state ? number_json (view->volume.made) : json_null (), "age_s",
-    number_json (view->age_s), "interval_s", number_json (view->interval_s),
-    "left_bytes", number_json (view->left_bytes), "late", view->is_late,
-    "too_slow", view->is_slow, "warning", view->warning[0] != '\0', "text",
-    describe (view));
+  return lists_copy_text (text);
 }
 
 /* ------------------------------------------------------------------ files */
@@ -207,13 +209,11 @@ read_files (struct files *files)
   if (!has_report && !has_file (files, MIRRORS_SETTINGS))
     return false;
   files->is_mirror = has_file (files, MIRRORS_CATALOG);
-  files->report_file = load (files, MIRRORS_REPORT);
-  files->report = mirror_file_report (files->report_file);
-  files->settings_file = load (files, MIRRORS_SETTINGS);
-  files->settings = mirror_file_settings (files->settings_file);
-  if (files->report.volumes == NULL && (has_report || files->is_mirror))
+  files->report = mirror_report_take (load (files, MIRRORS_REPORT));
+  files->settings = mirror_settings_take (load (files, MIRRORS_SETTINGS));
+  if (!files->report.has_volumes && (has_report || files->is_mirror))
     note_unreadable (files, MIRRORS_REPORT);
-  if (!files->settings.is_valid)
+  if (!files->settings.has_interval)
     note_unreadable (files, MIRRORS_SETTINGS);
   return true;
 }
@@ -241,10 +241,9 @@ mirrors_can_cover (const struct volume_conf *conf)
 static bool
 is_expected (const struct files *files, const char *name)
 {
-  const json_t *chosen = files->settings.volumes;
-
-  if (files->is_mirror || !files->settings.is_valid ||
-      (chosen != NULL && !list_has_text (chosen, name)))
+  if (files->is_mirror || !files->settings.has_interval ||
+      (files->settings.selects &&
+       !lists_has_text (files->settings.volumes, name)))
     return false;
   char error[CONF_ERROR], *path = conf_path (name);
   struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
@@ -255,127 +254,135 @@ is_expected (const struct files *files, const char *name)
   return expected;
 }
 
-static json_t *
+static struct mirror_row
 reported_row (const struct files *files, struct mirror_report report,
               struct mirror_volume volume)
 {
   struct view view = view_of (files, report, volume);
 
-  return view_json (files->name, &view);
+  return (struct mirror_row){
+    .mirror = lists_copy_text (files->name),
+    .volume = lists_copy_text (volume.name),
+    .text = describe (&view),
+    .time = volume.made,
+    .age_s = view.age_s,
+    .interval_s = view.interval_s,
+    .left_bytes = view.left_bytes,
+    .is_late = view.is_late,
+    .is_slow = view.is_slow,
+    .has_warning = view.warning[0] != '\0',
+  };
 }
 
 /* The report lacks the volume NAME.  Its age counts from the last change of its
  * configuration, or of the mirror's settings.
  */
-static json_t *
+static struct mirror_row
 missing_row (const struct files *files, const char *name)
 {
   char *path = conf_path (name), settings[PATH_MAX];
   uint64_t created = time_of_change (path);
   uint64_t set_up = time_of_change (
     path_of (files, MIRRORS_SETTINGS, settings));
-  struct mirror_volume volume = mirror_file_volume (NULL);
+  struct mirror_volume volume = { .name = name, .error = "", .warning = "" };
   const struct mirror_report report = { .time = (uint64_t) time (NULL),
                                         .error = files->report.error };
 
-  volume.name = name;
   volume.added = created > set_up ? created : set_up;
   free (path);
   return reported_row (files, report, volume);
 }
 
-static json_t *
+static struct mirror_row
 error_row (const struct files *files, const char *name)
 {
-  json_t *row = missing_row (files, name);
+  struct mirror_row row = missing_row (files, name);
 
-  json_object_set_new (row, "late", json_true ());
-  json_object_set_new (row, "text", text_json (files->error));
+  row.is_late = true;
+  lists_set_text (&row.text, files->error);
   return row;
 }
 
-/* Returns NULL unless the last monthly verify has had a problem. */
-static json_t *
-verify_row (const struct files *files)
+/* Adds a row if the last monthly verify has had a problem. */
+static void
+add_verify (struct mirror_rows *rows, const struct files *files)
 {
   char text[TEXT_MAX];
-  json_auto_t *last = load (files, MIRRORS_VERIFIED);
-  const char *problem = mirror_file_verified (last).problem;
+  AUTO (mirror_verified,
+        last) = mirror_verified_take (load (files, MIRRORS_VERIFIED));
 
-  if (problem == NULL)
-    return NULL;
-  json_t *row = missing_row (files, "*");
+  if (last.problem == NULL)
+    return;
+  struct mirror_row row = missing_row (files, "*");
 
   snprintf (text, sizeof text,
             "the monthly verify %.100s: journalctl -u duet-verify shows more.  "
             "Fix the cause, and run here: duetctl mirror verify %.100s",
-            problem, files->name);
-  json_object_update_new (row,
-                          json_pack ("{s:b, s:b, s:o}", "late", false,
-                                     "warning", true, "text",
-                                     text_json (text)));
-  return row;
+            last.problem, files->name);
+  row.is_late = false;
+  row.has_warning = true;
+  lists_set_text (&row.text, text);
+  vector_add (rows, row);
 }
 
 static void
-add_all (json_t *list, const struct files *files)
+add_all (struct mirror_rows *rows, const struct files *files)
 {
-  json_auto_t *reported = json_array ();
+  AUTO (strings, reported) = {};
   struct volumes volumes = { .count = 0 };
   char error[CONF_ERROR];
 
   if (files->error[0] != '\0')
-    json_array_append_new (list, error_row (files, "*"));
-  json_array_append_new (list, verify_row (files));
-  list_foreach (one, files->report.volumes) {
-    struct mirror_volume volume = mirror_file_volume (one);
-
-    if (one_i == VOLUMES_MAX)
+    vector_add (rows, error_row (files, "*"));
+  add_verify (rows, files);
+  vector_foreach (volume, files->report.volumes) {
+    if (volume - files->report.volumes.at == VOLUMES_MAX)
       break;
-    json_array_append_new (list, reported_row (files, files->report, volume));
-    if (!volume.is_deleted)
-      json_array_append_new (reported, json_string (volume.name));
+    vector_add (rows, reported_row (files, files->report, *volume));
+    if (!volume->is_deleted)
+      lists_add_text (&reported, "%s", volume->name);
   }
   if (files->error[0] != '\0' || !volumes_read (&volumes, error))
     return;
   for (size_t i = 0; i < volumes.count; i++)
-    if (!list_has_text (reported, volumes.list[i].name) &&
+    if (!lists_has_text (reported, volumes.list[i].name) &&
         is_expected (files, volumes.list[i].name))
-      json_array_append_new (list, missing_row (files, volumes.list[i].name));
+      vector_add (rows, missing_row (files, volumes.list[i].name));
   volumes_free (&volumes);
 }
 
-/* Returns the row of the volume with this ID or of the copy NAME, or NULL.  A
- * report that repeats a volume must not inflate the node's status.
+/* Adds the row of the volume with this ID or of the copy NAME, if it has one.
+ * A report that repeats a volume must not inflate the node's status.
  */
-static json_t *
-one_row (const struct files *files, const char *id, const char *name)
+static void
+add_one (struct mirror_rows *rows, const struct files *files, const char *id,
+         const char *name)
 {
-  const json_t *volumes = files->report.volumes;
-  const json_t *found = files->is_mirror ? mirror_file_find_copy (volumes, name)
-                                         : mirror_file_find_id (volumes, id);
-  struct mirror_volume volume = mirror_file_volume (found);
+  const struct mirror_volume *found = files->is_mirror
+    ? vector_find (files->report.volumes, copy, name)
+    : vector_find (files->report.volumes, id, id);
 
   if (files->error[0] != '\0')
-    return error_row (files, name);
-  if ((found == NULL || volume.is_deleted) && is_expected (files, name))
-    return missing_row (files, name);
-  return found != NULL ? reported_row (files, files->report, volume) : NULL;
+    vector_add (rows, error_row (files, name));
+  else if ((found == NULL || found->is_deleted) && is_expected (files, name))
+    vector_add (rows, missing_row (files, name));
+  else if (found != NULL)
+    vector_add (rows, reported_row (files, files->report, *found));
 }
 
 /* If NAME is NULL, lists all volumes. */
-static json_t *
+static struct mirror_rows
 list_matching (const char *id, const char *name)
 {
-  json_t *list = json_array ();
+  struct mirror_rows rows = {};
   glob_t found = { 0 };
 
   if (glob (MIRRORS_FOLDER "/*/", GLOB_ERR, NULL, &found) == GLOB_ABORTED &&
       errno != ENOENT && geteuid () == 0) {
-    const struct files all = { "*", .report = mirror_file_report (NULL),
+    const struct files all = { "*", .report.error = "",
                                .error = MIRRORS_FOLDER " cannot be read" };
 
-    json_array_append_new (list, error_row (&all, "*"));
+    vector_add (&rows, error_row (&all, "*"));
   }
   for (size_t i = 0; i < found.gl_pathc; i++) {
     struct files files = { .name = basename (found.gl_pathv[i]) };
@@ -383,27 +390,36 @@ list_matching (const char *id, const char *name)
     if (!read_files (&files))
       continue;
     if (name == NULL)
-      add_all (list, &files);
+      add_all (&rows, &files);
     else
-      json_array_append_new (list, one_row (&files, id, name));
-    json_decref (files.settings_file);
-    json_decref (files.report_file);
+      add_one (&rows, &files, id, name);
+    mirror_settings_clear (&files.settings);
+    mirror_report_clear (&files.report);
   }
   globfree (&found);
-  return list;
+  return rows;
 }
 
-json_t *
-mirrors_list (void)
+struct mirror_rows
+mirrors_rows (void)
 {
   return list_matching (NULL, NULL);
 }
 
 json_t *
+mirrors_list (void)
+{
+  AUTO (mirror_rows, rows) = mirrors_rows ();
+
+  return schema_render (AS (mirror_rows, &rows));
+}
+
+json_t *
 mirrors_of_volume (uint64_t id, const char *name)
 {
-  char text[ID_TEXT];
+  AUTO (mirror_rows, rows) = {};
 
-  return name != NULL ? list_matching (id_text (id, text), name)
-                      : json_array ();
+  if (name != NULL)
+    rows = list_matching (id_text (id, (char[ID_TEXT]){ "" }), name);
+  return schema_render (AS (mirror_rows, &rows));
 }

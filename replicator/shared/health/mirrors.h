@@ -7,9 +7,7 @@
 #ifndef DUET_MIRRORS_H
 #define DUET_MIRRORS_H
 
-#include <jansson.h>
-#include <stdint.h>
-
+#include "base/schema.h"
 #include "conf/conf.h"
 
 /* Each mirror has a folder of its name in this folder. */
@@ -22,11 +20,23 @@
 /* Can a volume with CONF be mirrored from this host?  CONF may be NULL. */
 bool mirrors_can_cover (const struct volume_conf *conf);
 
-/* Returns an array with an object for each volume of each mirror.  duetctl(1)
- * lists its keys.  A volume that a report should have and lacks is listed too.
- * If a file of a mirror cannot be read, the volume "*" is late.  If the monthly
- * verify has failed, that volume has a warning.
+/* One volume at one mirror.  duetctl(1) explains the fields. */
+struct mirror_row {
+  const char *mirror, *volume, *text;
+  uint64_t time, age_s, interval_s, left_bytes;
+  bool is_late, is_slow, has_warning;
+};
+
+VECTOR (mirror_rows, struct mirror_row);
+SCHEMA_DECLARE (mirror_rows);
+
+/* Returns a row for each volume of each mirror.  A volume that a report should
+ * have and lacks is listed too.  If a file of a mirror cannot be read, the
+ * volume "*" is late.  If the monthly verify has failed, that volume has a
+ * warning.
  */
+struct mirror_rows mirrors_rows (void);
+/* The same, rendered as an array. */
 json_t *mirrors_list (void);
 /* The same for one volume.  NAME is NULL if the volume has no configuration
  * file; such a volume has no mirror.

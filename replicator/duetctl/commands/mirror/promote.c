@@ -7,19 +7,19 @@
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/mirror/source.h"
-#include "duetctl/migrate/migrate.h"
 
 #define RECOVERED "recovered"
 
 bool
 promote_save (const struct mirror *mirror)
 {
-  json_auto_t *task = json_object ();
+  const struct pairs task = {};
   bool has_step = false;
 
   catalog_foreach (mirror, entry)
     has_step |= life_allows (entry, LIFE_STEP);
-  if ((has_step && !task_write (mirror->name, TASK_PROMOTE, task)) ||
+  if ((has_step &&
+       !structs_write_task (mirror->name, TASK_PROMOTE, AS (pairs, &task))) ||
       !catalog_save (mirror) || !disk_save_role (mirror))
     return false;
   if (!has_step)
@@ -42,17 +42,18 @@ static bool
 save_guest (const struct mirror *mirror, const struct entry *entry,
             uint64_t time)
 {
-  json_auto_t *stored = disk_read (mirror, entry, time, DISK_GUEST);
-  struct message_guest guest = message_guest_of (stored);
+  AUTO (message_guest, guest) = {};
+
+  disk_read (mirror, entry, time, DISK_GUEST, AS (message_guest, &guest));
   const char *file = files_text (RECOVERED "/%s/%" PRIu64 ".conf",
                                  guest.is_container ? "lxc" : "qemu-server",
                                  guest.number);
 
-  if (stored == NULL && disk_has (mirror, entry, time, DISK_GUEST))
+  if (!guest.exists && disk_has (mirror, entry, time, DISK_GUEST))
     complain ("%s: the configuration of its guest cannot be read.  Take that "
               "of another state from " DATA_FOLDER "/%s" DISK_END "/guests.",
               entry->volume, mirror->name);
-  return stored == NULL ||
+  return !guest.exists ||
     files_save_text (mirror_path (mirror->name, file), guest.text, 0600);
 }
 
@@ -139,7 +140,7 @@ static bool
 save_group (const struct mirror *mirror, const struct entry *first)
 {
   entry_list_auto_t group = { .count = 0 };
-  json_auto_t *taken = json_object ();
+  AUTO (message_snapshots, taken) = {};
   bool is_late = false;
 
   catalog_foreach (mirror, entry) {
@@ -148,14 +149,13 @@ save_group (const struct mirror *mirror, const struct entry *first)
       continue;
     if (life_phase (entry) != LIFE_SAVE || !copy_start (entry->copy, 0))
       return false;
-    json_auto_t *guest = disk_read (mirror, entry, entry->step_state,
-                                    DISK_GUEST);
+    struct message_taken one = { .id = lists_copy_text (entry->id) };
 
-    entry_list_add (&group, entry);
+    disk_read (mirror, entry, entry->step_state, DISK_GUEST,
+               AS (message_guest, &one.snapshot.guest));
+    vector_add (&taken, one);
+    vector_add (&group, entry);
     is_late |= entry->is_late;
-    json_object_set_new (
-      taken, entry->id,
-      message_snapshot ((struct message_snapshot){ .guest = guest }));
   }
   disk_make_room (mirror, true);
   uint64_t state = catalog_name_state (mirror, &group, 0);
@@ -163,9 +163,9 @@ save_group (const struct mirror *mirror, const struct entry *first)
 
   entry_foreach (entry, &group)
     is_marked &= (!is_late ||
-                  disk_write (mirror, entry, state, DISK_HELD, json_true ())) &&
+                  disk_write (mirror, entry, state, DISK_HELD, disk_mark)) &&
       (!entry->is_doubtful ||
-       disk_write (mirror, entry, state, DISK_DAMAGED, json_true ()));
+       disk_write (mirror, entry, state, DISK_DAMAGED, disk_mark));
   if (!is_marked || !catalog_add_state (mirror, &group, state, taken))
     return fail_with (false,
                       "%s: its returned content is not a state yet.  Fix the "
@@ -191,8 +191,7 @@ promote_finish (const struct mirror *mirror, bool all)
   bool done = true;
 
   catalog_foreach (mirror, entry)
-    if (old_mirror_rescue (entry_json (entry)))
-      entry_reload (entry);
+    mirror_rescue (AS (entry, entry));
   catalog_foreach (mirror, entry)
     if (life_allows (entry, LIFE_STEP) && (all || life_goes_back (entry)))
       done &= run_steps (mirror, entry);
@@ -212,8 +211,8 @@ state_until (const struct entry *entry, uint64_t until)
 {
   uint64_t found = 0;
 
-  list_foreach (state, entry->states) {
-    uint64_t time = (uint64_t) json_integer_value (state);
+  vector_foreach (state, entry->states) {
+    uint64_t time = *state;
 
     found = time <= until && time > found ? time : found;
   }
@@ -235,8 +234,8 @@ held_state (const struct mirror *mirror, const struct entry *entry,
 {
   uint64_t found = 0;
 
-  list_foreach (state, entry->states) {
-    uint64_t time = (uint64_t) json_integer_value (state);
+  vector_foreach (state, entry->states) {
+    uint64_t time = *state;
 
     if (disk_has (mirror, entry, time, DISK_HELD) &&
         (until == UINT64_MAX || time == state_until (entry, until)))
@@ -257,7 +256,7 @@ find_named (const struct mirror *mirror, const char *name, uint64_t until)
     if ((strcmp (entry->volume, name) == 0 || strcmp (entry->copy, name) == 0 ||
          strcmp (entry->promoted, name) == 0) &&
         state_until (entry, until) != 0)
-      entry_list_add (&found, entry);
+      vector_add (&found, entry);
   if (found.count == 1)
     return found.at[0];
   if (found.count == 0)
@@ -280,23 +279,24 @@ static bool
 choose_entries (const struct mirror *mirror, const char *volumes,
                 uint64_t until, struct entry_list *chosen)
 {
-  json_auto_t *names = volumes != NULL ? list_split (volumes) : NULL;
+  AUTO (strings,
+        names) = strings_take (volumes != NULL ? list_split (volumes) : NULL);
   bool found = true;
 
-  list_foreach (name, names) {
-    struct entry *entry = find_named (mirror, json_string_value (name), until);
+  vector_foreach (name, names) {
+    struct entry *entry = find_named (mirror, *name, until);
 
     found &= entry != NULL;
     if (entry != NULL)
-      entry_list_add (chosen, entry);
+      vector_add (chosen, entry);
   }
   catalog_foreach (mirror, one)
-    if (names == NULL && has_existed (one, until))
-      entry_list_add (chosen, one);
-    else if (names == NULL && state_until (one, until) != 0)
+    if (volumes == NULL && has_existed (one, until))
+      vector_add (chosen, one);
+    else if (volumes == NULL && state_until (one, until) != 0)
       printf ("%s: left out: deleted; use --volumes=%s\n", one->volume,
               one->copy);
-    else if (names == NULL)
+    else if (volumes == NULL)
       printf ("%s: left out: it has no such state\n", one->volume);
   if (found && chosen->count == 0)
     return fail_with (
@@ -328,8 +328,8 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
   bool is_taken = is_volume (name) ||
     entry_find (chosen, volume, name) != entry;
   bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
-  json_auto_t *ranges = damage_ranges (mirror, entry, time, NULL);
-  json_auto_t *warning = catalog_warning (mirror, entry);
+  AUTO (byte_ranges, ranges) = damage_ranges (mirror, entry, time, NULL);
+  CLEANUP_FREE char *warning = catalog_warning (mirror, entry);
   const char *state = mirror_time_text (time);
 
   if (first != NULL && state_until (first, until) != time)
@@ -349,7 +349,7 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
                 ? ""
                 : "  Select another with --state, or use --force.");
   else if (warning != NULL)
-    complain ("%s: %s.", name, json_string_value (warning));
+    complain ("%s: %s.", name, warning);
   return !is_taken && (!is_damaged || is_given (line, OPTION_FORCE));
 }
 
@@ -368,7 +368,7 @@ begin_promotions (const struct mirror *mirror, const struct entry_list *chosen,
   entry_foreach (entry, chosen)
     if (life_apply (entry, LIFE_PROMOTE)) {
       entry->step_state = state_until (entry, until);
-      json_array_clear (entry->segments);
+      entry->segments.count = 0;
     }
     else if (!is_volume (entry->promoted))
       life_apply (entry, LIFE_REINSTALL);
@@ -417,7 +417,7 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
       continue;
     }
     if (!disk_write (mirror, entry, time, DISK_HELD,
-                     holds ? json_true () : NULL))
+                     holds ? disk_mark : NO_STRUCT))
       return false;
     entry->expires_run_s = 0;
     printf ("%s: the state %s %s\n", entry->volume, mirror_time_text (time),
@@ -426,16 +426,16 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
   return catalog_save (mirror);
 }
 
-/* Returns the line that reports the undo, or NULL if it is not possible. */
-static json_t *
-check_undo (const struct entry *entry)
+/* Checks that the undo is possible, and adds the line that reports it. */
+static bool
+check_undo (const struct entry *entry, struct strings *lines)
 {
   const char *name = entry->promoted;
   const char *state = mirror_time_text (entry->step_state);
 
   if (is_volume (name) &&
       (!mirror_check_idle (name, mirror_via ()) || !copy_check_peer (name)))
-    return NULL;
+    return false;
   if (entry->is_returning)
     complain ("%s: its return is unfinished.  After the undo, duetctl list on "
               "the pair shows how to go back to the old content.",
@@ -443,13 +443,15 @@ check_undo (const struct entry *entry)
   uint64_t bytes = mirror_changed_bytes (catalog_local_name (entry), state,
                                          UINT64_MAX);
 
-  return json_sprintf (
+  lists_add_text (
+    lines,
     "%s: a part of the mirror again; %s that were written after the state %s "
     "are discarded",
     name,
     bytes != UINT64_MAX ? files_text ("up to %s", SIZE_OF (bytes))
                         : "all bytes",
     state);
+  return true;
 }
 
 /* The next round compares all data, and overwrites what was written here.  If
@@ -458,13 +460,12 @@ check_undo (const struct entry *entry)
 static bool
 undo_chosen (const struct mirror *mirror, const struct entry_list *chosen)
 {
-  json_auto_t *lines = json_array ();
+  AUTO (strings, lines) = {};
   bool done = true;
 
   entry_foreach (entry, chosen)
     done &= check_phase (mirror, entry, LIFE_UNDO) &&
-      (!life_changes (entry, LIFE_UNDO) ||
-       json_array_append_new (lines, check_undo (entry)) == 0);
+      (!life_changes (entry, LIFE_UNDO) || check_undo (entry, &lines));
   if (!done)
     return false;
   disk_make_room (mirror, true);
@@ -472,8 +473,8 @@ undo_chosen (const struct mirror *mirror, const struct entry_list *chosen)
     life_apply (entry, LIFE_UNDO);
   if (!promote_finish (mirror, false))
     return false;
-  list_foreach (text, lines)
-    puts (json_string_value (text));
+  vector_foreach (text, lines)
+    puts (*text);
   return true;
 }
 

@@ -29,63 +29,61 @@
 /* ------------------------------------------------------------- the mirror */
 
 /* Adds to VOLUME what the pair needs. */
-static json_t *
-describe_promoted (const struct mirror *mirror, struct message_volume volume)
+static void
+describe_promoted (const struct mirror *mirror, struct message_volume *volume)
 {
-  volume.origin = "none";
+  lists_set_text (&volume->origin, "none");
   catalog_foreach (mirror, entry)
-    if (strcmp (entry->promoted, volume.name) == 0 &&
+    if (strcmp (entry->promoted, volume->name) == 0 &&
         life_changes (entry, LIFE_RETURN)) {
-      volume.origin = entry->id;
-      volume.settings = entry->settings != NULL ? entry->settings
-                                                : json_null ();
-      volume.changed_bytes = mirror_changed_bytes (
-        volume.name, mirror_time_text (entry->step_state), UINT64_MAX);
+      lists_set_text (&volume->origin, entry->id);
+      pairs_set (&volume->settings, &entry->settings);
+      volume->has_settings = entry->has_settings;
+      volume->changed_bytes = mirror_changed_bytes (
+        volume->name, mirror_time_text (entry->step_state), UINT64_MAX);
     }
-  return message_volume (volume);
 }
 
 /* Lists the promoted volumes, and the disks that their guests have got here. */
-static json_t *
-list_promoted (struct mirror *mirror)
+static bool
+list_promoted (struct mirror *mirror, struct message_volumes *list)
 {
-  json_auto_t *all = source_list_pair (
-    &(struct mirror){ .name = mirror->name });
-  json_auto_t *list = json_array (), *groups = json_object ();
+  AUTO (message_volumes, all) = {};
+  AUTO (pairs, groups) = {};
 
+  source_list_pair (&(struct mirror){ .name = mirror->name }, &all);
   catalog_foreach (mirror, entry) {
     const char *name = entry->promoted;
-    const json_t *found = message_find_name (all, name);
-    const char *group = message_volume_of (found).group;
+    const struct message_volume *found = vector_find (all, name, name);
 
     if (!life_allows (entry, LIFE_RETURN))
-      return fail_with (NULL,
+      return fail_with (false,
                         "%s is not promoted yet.  First run at the mirror: "
                         "duetctl finish %s",
                         name, mirror->name);
     if (life_changes (entry, LIFE_RETURN) && found == NULL)
       printf ("%s: left out: it is no volume of the mirror's machine\n", name);
     else if (life_changes (entry, LIFE_RETURN))
-      json_object_set_new (
-        groups, group,
-        json_string (strcmp (entry->group, "all") == 0 ? "all" : group));
+      lists_set (&groups, found->group,
+                 strcmp (entry->group, "all") == 0 ? "all" : found->group);
   }
-  list_foreach (one, all) {
-    struct message_volume volume = message_volume_of (one);
-
-    volume.group = string_at (groups, volume.group);
-    if (volume.group == NULL)
-      printf ("%s: left out: it does not come from this mirror\n", volume.name);
-    else if (volume.is_stopped)
-      return fail_with (NULL, "%s: its node does not answer.  Start it.",
-                        volume.name);
-    else
-      json_array_append_new (list, describe_promoted (mirror, volume));
+  vector_foreach (volume, all) {
+    lists_set_text (&volume->group, lists_get (groups, volume->group));
+    if (volume->group == NULL)
+      printf ("%s: left out: it does not come from this mirror\n",
+              volume->name);
+    else if (message_is_stopped (volume))
+      return fail_with (false, "%s: its node does not answer.  Start it.",
+                        volume->name);
+    else {
+      describe_promoted (mirror, volume);
+      vector_add (list, *volume);
+      *volume = (struct message_volume){};
+    }
   }
-  if (json_array_size (list) > 0)
-    return json_incref (list);
-  return fail_with (
-    NULL, "%s has no promoted volume.  See: duetctl mirror list", mirror->name);
+  return list->count > 0 ||
+    fail_with (false, "%s has no promoted volume.  See: duetctl mirror list",
+               mirror->name);
 }
 
 /* The pair reads VOLUME.  With BEGINS, it announces that it will overwrite its
@@ -164,37 +162,37 @@ note_return (const struct mirror *mirror, struct entry *entry,
  * group stays promoted, all of them stay.  Adds their names to STAYING.
  */
 static bool
-note_returns (const struct source *source, const json_t *returned,
-              json_t *staying)
+note_returns (const struct source *source, struct pairs returned,
+              struct strings *staying)
 {
-  json_auto_t *groups = json_object (); /* that stay */
+  AUTO (strings, groups) = {}; /* that stay */
   bool done = true;
 
-  list_foreach (one, source->volumes) {
-    struct message_volume volume = message_volume_of (one);
+  vector_foreach (one, source->volumes) {
+    struct message_volume volume = *one;
     const struct sending *sending = source->sendings;
 
     while (sending != NULL && strcmp (sending->id, volume.id) != 0)
       sending = sending->next;
-    if (sending != NULL && string_at (returned, volume.id) != NULL &&
+    if (sending != NULL && lists_get (returned, volume.id) != NULL &&
         is_final (sending)) {
       if (copy_check_peer (sending->volume))
         continue;
       done = false;
     }
-    json_object_set (groups, volume.group, json_true ());
+    lists_add_text (&groups, "%s", volume.group);
   }
-  list_foreach (one, source->volumes) {
-    struct message_volume volume = message_volume_of (one);
-    const char *id = string_at (returned, volume.id);
-    bool stays = has_key (groups, volume.group);
+  vector_foreach (one, source->volumes) {
+    struct message_volume volume = *one;
+    const char *id = lists_get (returned, volume.id);
+    bool stays = lists_has_text (groups, volume.group);
     struct entry *entry = entry_of (source->mirror, volume.name, !stays);
 
     if (entry != NULL && id != NULL)
       note_return (source->mirror, entry, volume, id);
     if (stays) {
       printf ("%s: stays promoted, as all of its group\n", volume.name);
-      json_array_append_new (staying, json_string (volume.name));
+      lists_add_text (staying, "%s", volume.name);
     }
     else if (entry != NULL)
       life_apply (entry, LIFE_RETURN);
@@ -207,25 +205,23 @@ send_volumes (struct mirror *mirror, struct line *line)
 {
   struct source source = { mirror, line, list_promoted,
                            .begin_return = begin_return };
-  json_auto_t *staying = json_array ();
+  AUTO (message_returned, answer) = {};
 
   disk_make_room (mirror, true);
-  json_auto_t *result = source_serve (&source, ROUND_NOW);
+  AUTO (message_request, result) = source_serve (&source, ROUND_NOW);
 
   disk_make_room (mirror, true);
   terminal_clear_line ();
-  bool done = note_returns (&source, message_end_of (result).returned, staying);
+  bool done = note_returns (&source, result.returned, &answer.staying);
 
   source_end (&source);
-  if (result == NULL)
+  if (result.kind != DO_END)
     complain ("the return is unfinished.  Run the same command again.  If the "
               "host of the pair is lost, use another one.");
-  done &= promote_finish (mirror, false) && message_end_of (result).is_complete;
+  done &= promote_finish (mirror, false) && result.is_complete;
   fflush (stdout);
-  line_send (line,
-             message_end (
-               (struct message_end){ .is_complete = done, .staying = staying }),
-             NULL);
+  answer.is_complete = done;
+  line_send (line, AS (message_returned, &answer), NULL);
   return done;
 }
 
@@ -236,19 +232,17 @@ send_volumes (struct mirror *mirror, struct line *line)
  * is down does not matter then.
  */
 static bool
-check_idle (const char *name, const json_t *status, const char *via)
+check_idle (const char *name, const struct snapshot_node *node, const char *via)
 {
-  struct node_state node = node_state_of (status);
-
-  if (!node.is_in_charge && !node.is_connected)
+  if (!node->state.is_in_charge && !node->state.is_connected)
     return fail_with (
       false,
       "%s: its node waits for the other host.  Start that host.  "
       "If it stays off, first run on the remaining one: duetctl "
       "%s %s %s",
-      name, node_details_of (status).is_exclusive ? "take" : "promote", name,
-      node_details_of (status).is_exclusive ? "--fence" : "--force");
-  return snapshot_is_of_return (node_details_of (status).rollback) ||
+      name, node->is_exclusive ? "take" : "promote", name,
+      node->is_exclusive ? "--fence" : "--force");
+  return snapshot_is_of_return (node->rollback) ||
     mirror_check_idle (name, via);
 }
 
@@ -261,12 +255,11 @@ describe_found (const struct mirror *mirror, struct entry *entry,
 {
   WATCHDOG (found);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (found);
-  json_auto_t *status = mirror_status (found);
-  struct node_details node = node_details_of (status);
+  struct snapshot_node node = mirror_status (found);
   struct arrival *arrival = &entry->arrival;
   char last[OWN_NAME];
 
-  if (status == NULL || !check_idle (found, status, mirror->catalog->via))
+  if (!node.has_answered || !check_idle (found, &node, mirror->catalog->via))
     return false;
   uint64_t time = own_newest (mirror, found, last);
 
@@ -283,7 +276,7 @@ describe_found (const struct mirror *mirror, struct entry *entry,
     return true;
   *now = MAX (*now, time + 1);
   entry_set_text (arrival->last, last);
-  transfer_set_segment (entry->segments, INT64_MAX, time);
+  transfer_set_segment (&entry->segments, INT64_MAX, time);
   return true;
 }
 
@@ -292,9 +285,9 @@ static bool
 is_empty (const char *name)
 {
   CLEANUP_LOCATION struct location location = location_find (name);
-  json_auto_t *status = find_node_status (name);
+  struct snapshot_node status = mirror_any_status (name);
 
-  return location_is_empty (&location, location_copy_of (&location, status));
+  return location_is_empty (&location, snapshot_copy_of (&location, &status));
 }
 
 /* Adds an entry for VOLUME, which the mirror has listed.  The pair's volume is
@@ -318,7 +311,8 @@ add_arrival (const struct mirror *mirror, struct message_volume volume,
 
   entry_set_text (entry->id, volume.id);
   entry_set_text (entry->group, volume.group);
-  entry->settings = json_incref (volume.settings);
+  pairs_set (&entry->settings, &volume.settings);
+  entry->has_settings = volume.has_settings;
   entry_set_text (entry->arrival.pool, settings_pool (volume.settings));
   entry->arrival.changed_bytes = volume.changed_bytes;
   if (!is_volume (found))
@@ -341,16 +335,17 @@ add_arrival (const struct mirror *mirror, struct message_volume volume,
 static uint64_t
 needed_bytes (struct line *line, const struct entry *entry)
 {
-  const json_t *segment = json_array_get (entry->segments, 0);
-  json_auto_t *plan = line_ask (line, DO_PLAN, entry->id, .end = INT64_MAX,
-                                .since = list_number_at (segment, 1));
-  uint64_t bytes = message_plan_of (plan).bytes;
+  struct message_plan plan = {};
+
+  line_ask (
+    line, AS (message_plan, &plan), DO_PLAN, entry->id, .end = INT64_MAX,
+    .since = entry->segments.count > 0 ? entry->segments.at[0].time : 0);
+  uint64_t bytes = plan.bytes;
   uint64_t changed = entry->arrival.resumes ? 0 : entry->arrival.changed_bytes;
 
-  return message_plan_of (plan).compares
-    ? MAX (bytes - least (bytes, entry->arrival.used_bytes),
-           least (bytes, changed))
-    : bytes;
+  return plan.compares ? MAX (bytes - least (bytes, entry->arrival.used_bytes),
+                              least (bytes, changed))
+                       : bytes;
 }
 
 static bool
@@ -392,11 +387,11 @@ static bool
 take_over (const char *name, const char *via)
 {
   WATCHDOG (name);
-  json_auto_t *status = mirror_status (name);
-  struct node_state node = node_state_of (status);
-  const char *host = node_details_of (status).name;
+  struct snapshot_node status = mirror_status (name);
+  struct node_state node = status.state;
+  const char *host = status.name;
 
-  if (status == NULL || !check_idle (name, status, via))
+  if (!status.has_answered || !check_idle (name, &status, via))
     return false;
   /* After an interrupted creation, the nodes wait for their first client. */
   if (node.state == STATE_BACKUP && node.peer_state == STATE_BACKUP)
@@ -434,7 +429,7 @@ begin_arrival (const struct mirror *mirror, const struct job *job,
       !mirror_set_rollback (name, old, MAX (old_size, size)))
     return false;
   if (mirror_changed_bytes (name, entry->arrival.last, old_size) != 0)
-    json_array_clear (entry->segments);
+    entry->segments.count = 0;
   return true;
 }
 
@@ -443,15 +438,12 @@ begin_group (struct round *round, struct job *job, struct entry *next)
 {
   if (next != job->entries.at[0])
     return true;
-  entry_foreach (entry, &job->entries) {
-    json_auto_t *answer = line_ask (round->line, DO_BEGIN, .id = entry->id);
-
-    if (answer == NULL)
+  entry_foreach (entry, &job->entries)
+    if (!line_ask (round->line, NO_STRUCT, DO_BEGIN, .id = entry->id))
       return fail_with (
         false,
         "%s: the mirror has not begun the return.  It needs duet 0.8 or later.",
         entry->copy);
-  }
   entry_foreach (entry, &job->entries)
     if (!begin_arrival (round->mirror, job, entry))
       return false;
@@ -465,16 +457,16 @@ end_arrival (const struct mirror *mirror, const struct job *job,
 {
   const char *name = entry->copy, *old = entry->arrival.rollback;
   uint64_t size = job_size (job, entry);
-  json_auto_t *keep = json_pack ("[o]", number_json (job->time));
+  const struct numbers keep = { (uint64_t[]){ job->time }, 1 };
 
   mirror_snapshot (name, "create",
                    own_return_name (mirror, entry->id, job->time));
   if (!mirror_set_rollback (name, "", size))
     return false;
-  own_tidy (mirror, name, keep, 0);
+  own_tidy (mirror, name, &keep, 0);
   printf ("%s: returned; %s were written\n", name,
           SIZE_OF (entry->written_bytes));
-  settings_show_missing (name, entry->settings);
+  settings_show_missing (name, entry);
   if (entry->arrival.found[0] != '\0' &&
       (entry->written_bytes > 0 || entry->arrival.resumes ||
        entry->arrival.old_size > size))
@@ -494,8 +486,7 @@ end_group (struct round *round, struct job *job, bool is_complete)
     is_complete = is_complete && end_arrival (round->mirror, job, entry);
   entry_foreach (entry, &job->entries)
     if (is_complete)
-      json_object_set_new (round->done, entry->id,
-                           json_string (mirror_id_of (entry->copy)));
+      lists_set (&round->done, entry->id, mirror_id_of (entry->copy));
     else if (entry->arrival.rollback[0] != '\0')
       complain ("%s may refuse clients until its return is finished.",
                 entry->copy);
@@ -506,15 +497,15 @@ static bool
 prepare_jobs (struct round *round)
 {
   uint64_t now = (uint64_t) time (NULL);
-  json_auto_t *sender = sender_describe ();
-  json_auto_t *survey = line_receive_handshake (round->line) != ROUND_MODES
-    ? line_ask (round->line, DO_SURVEY, .sender = sender)
-    : NULL;
-  bool is_possible = survey != NULL && room_refresh ();
+  AUTO (sender, sender) = sender_describe ();
+  AUTO (message_survey, survey) = {};
+  bool is_possible = line_receive_handshake (round->line) != ROUND_MODES &&
+    line_ask (round->line, AS (message_survey, &survey), DO_SURVEY,
+              .sender = sender) &&
+    room_refresh ();
 
-  list_foreach (volume, message_survey_of (survey).volumes)
-    is_possible &= add_arrival (round->mirror, message_volume_of (volume),
-                                &now);
+  vector_foreach (volume, survey.volumes)
+    is_possible &= add_arrival (round->mirror, *volume, &now);
   round_add_jobs (round);
   for (struct job *job = round->jobs; job != NULL; job = job->next) {
     job->time = now;
@@ -527,32 +518,31 @@ static bool
 receive_volumes (struct mirror *mirror, struct line *line, const char *via)
 {
   static const struct receiver pair = { begin_group, end_group, NULL };
-  json_auto_t *ids = json_object ();
-  struct round round = { mirror, ROUND_NOW, &pair, .line = line, .done = ids };
+  round_auto_t round = { mirror, ROUND_NOW, &pair, .line = line };
+  AUTO (message_returned, answer) = {};
   /* An earlier return may not have noticed yet that its line is lost. */
   CLEANUP_CLOSE int lock = task_lock (files_text ("%s.return", mirror->name),
                                       true);
 
-  mirror->catalog = disk_new_catalog (NULL);
+  mirror->catalog = disk_new_catalog ();
   mirror->catalog->via = via;
   bool done = lock != -1 && prepare_jobs (&round) && round_run_jobs (&round) &&
-    json_object_size (ids) == catalog_entries (mirror)->count;
+    round.done.count == catalog_entries (mirror)->count;
 
   round_end_jobs (&round);
   if (!done)
     complain ("%s returned.  Fix the error, and run the same command again.",
-              json_object_size (ids) == 0 ? "no volume was"
-                                          : "not all volumes were");
-  json_auto_t *answer = line_call (
-    line,
-    message_end ((struct message_end){ .is_complete = done, .returned = ids }));
-
+              round.done.count == 0 ? "no volume was" : "not all volumes were");
+  if (!line_ask (line, AS (message_returned, &answer), DO_END,
+                 .is_complete = done, .is_return = true,
+                 .returned = round.done))
+    return false;
   /* A list costs time for each write, so it stays only for the next return. */
   catalog_foreach (mirror, entry)
-    if (answer != NULL && has_key (ids, entry->id) &&
-        !list_has_text (message_end_of (answer).staying, entry->copy))
+    if (lists_get (round.done, entry->id) != NULL &&
+        !lists_has_text (answer.staying, entry->copy))
       own_tidy (mirror, entry->copy, OWN_NONE, 0);
-  return message_end_of (answer).is_complete;
+  return answer.is_complete;
 }
 
 /* ------------------------------------------------------------ the command */

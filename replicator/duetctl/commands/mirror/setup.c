@@ -22,59 +22,85 @@
 #include "duetctl/mirror/source.h"
 
 #define service_of(name) files_text ("duet-mirror@%s.service", name)
-#define node_of(host) \
-  (&(struct conf_node){ json_string_value (host), json_string_value (host), 0 })
+#define node_of(host)    (&(struct conf_node){ host, host, 0 })
 
 enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
 enum { ATTEMPTS_MAX = 45 }; /* of duetctl finish, which pauses for 20 s */
 
-/* The pointers are borrowed from the JSON value, and may be NULL. */
 struct order {
-  bool is_mirror, has_yes; /* the machine's role; the option --yes */
-  json_t *changes;         /* the settings that the command line gives */
-  json_t *settings;        /* all settings, for a machine that has none yet */
-  json_t *pair;            /* all volumes of the pair, which identify it */
-  json_t *key, *host_keys; /* for the side that connects */
-  const char *public_key;  /* for the other side */
-  json_t *root_keys;       /* of the source's hosts; see source-login.h */
+  bool exists;
+  bool is_mirror, has_yes;         /* the machine's role; the option --yes */
+  struct mirror_settings changes;  /* those that the command line gives */
+  struct mirror_settings settings; /* all, for a machine that has none yet */
+  struct message_volumes pair; /* all volumes of the pair, which identify it */
+  const char *key;             /* NULL, or that of the side that connects */
+  struct access_keys host_keys;
+  const char *public_key; /* NULL, or the key that the other side accepts */
+  struct pairs root_keys; /* of the source's hosts; see source-login.h */
+  bool has_pair, has_root_keys;
 };
+
+/* The last item of an answer is an order, and each other one a host key. */
+struct answer_item {
+  const char *host_key;
+  struct order order;
+};
+
+VECTOR (answer, struct answer_item);
 
 /* The task is stored before the first change, so that the next boot repeats an
  * interrupted command.
  */
 struct add_task {
-  json_t *order, *hosts;
+  struct order order;
+  struct strings hosts;
   const char *peer_via; /* NULL: only this host of the pair is set up */
   uint64_t attempts;
 };
 
-/* Also parses the object at the end of an answer. */
-static struct order
-order_of (const json_t *order)
-{
-  return (struct order){
-    .is_mirror = is_true (order, "is_mirror"),
-    .has_yes = is_true (order, "yes"),
-    .changes = json_object_get (order, "changes"),
-    .settings = json_object_get (order, "settings"),
-    .pair = json_object_get (order, "pair"),
-    .key = json_object_get (order, "key"),
-    .host_keys = json_object_get (order, "host_keys"),
-    .public_key = string_at (order, "public_key"),
-    .root_keys = json_object_get (order, "root_keys"),
-  };
-}
+/* The answer to the last order. */
+struct revocation {
+  const char *text; /* for the user; NULL after an error */
+};
 
-static struct add_task
-add_task_of (const json_t *task)
-{
-  return (struct add_task){
-    .order = json_object_get (task, "order"),
-    .hosts = json_object_get (task, "hosts"),
-    .peer_via = string_at (task, "peer_via"),
-    .attempts = number_at (task, "attempts"),
-  };
-}
+SCHEMA_DECLARE (order);
+SCHEMA_DECLARE (answer);
+SCHEMA_DECLARE (add_task);
+SCHEMA_DECLARE (revocation);
+
+static SCHEMA_VECTOR (access_keys, LIST, strings);
+
+#define SELF order
+SCHEMA_STRUCT (order, OBJECT, FIELD_EXISTS (exists),
+               FIELD_OF (mirror_settings, changes, "changes"),
+               FIELD_OF (mirror_settings, settings, "settings"),
+               FIELD (is_mirror, "is_mirror", .always = true),
+               FIELD (has_yes, "yes", .always = true),
+               FIELD_OF (message_volumes, pair, "pair", KNOWN_IF (has_pair)),
+               FIELD (key, "key", .keeps_null = true),
+               FIELD_OF (access_keys, host_keys, "host_keys"),
+               FIELD (public_key, "public_key", .keeps_null = true),
+               FIELD_OF (pairs, root_keys, "root_keys",
+                         KNOWN_IF (has_root_keys)));
+#undef SELF
+
+#define SELF answer_item
+static SCHEMA_STRUCT (answer_item, EITHER, FIELD (host_key, NULL),
+                      FIELD_OF (order, order, NULL));
+#undef SELF
+
+SCHEMA_VECTOR (answer, LIST, answer_item);
+
+#define SELF add_task
+SCHEMA_STRUCT (add_task, OBJECT, FIELD_OF (order, order, "order"),
+               FIELD_OF (strings, hosts, "hosts"),
+               FIELD (peer_via, "peer_via", .keeps_null = true),
+               FIELD (attempts, "attempts"));
+#undef SELF
+
+#define SELF revocation
+SCHEMA_STRUCT (revocation, OBJECT, FIELD (text, "text", .keeps_null = true));
+#undef SELF
 
 /* "add" and "remove" also work with a new data disk. */
 static bool
@@ -113,65 +139,76 @@ find_hosts (void)
 
 /* -------------------------------------------------------------------- add */
 
-/* Returns the settings that the command line gives. */
-static json_t *
-read_changes (const struct command_line *line)
+/* Sets CHANGES to the settings that the command line gives. */
+static bool
+read_changes (const struct command_line *line, struct mirror_settings *changes)
 {
   const char *interval = line->options[OPTION_INTERVAL];
   const char *retain = line->options[OPTION_RETAIN];
   const char *volumes = line->options[OPTION_VOLUMES];
-  json_t *rules = NULL;
-  uint64_t ms;
+  uint64_t ms = 0;
 
   if (interval != NULL &&
       (values_time (interval, 1000, &ms) != NULL || ms % 60000 != 0 ||
        ms / 1000 < INTERVAL_MIN_S || ms / 1000 > INTERVAL_MAX_S))
     return fail_with (
-      NULL,
+      false,
       "--interval=%s: give whole minutes from 1min to 7d, such as 15min or 1h.",
       interval);
-  if (retain != NULL && (rules = retain_parse (retain)) == NULL)
-    return NULL;
-  return json_pack ("{s:o*, s:o*, s:o*, s:o*}", "interval_s",
-                    interval != NULL ? number_json (ms / 1000) : NULL, "rate",
-                    is_given (line, OPTION_RATE) ? number_json (line->rate)
-                                                 : NULL,
-                    "retain", rules, "volumes",
-                    volumes == NULL        ? NULL
-                      : volumes[0] == '\0' ? json_null ()
-                                           : list_split (volumes));
+  *changes = (struct mirror_settings){
+    .exists = true,
+    .has_interval = interval != NULL,
+    .has_rate = is_given (line, OPTION_RATE),
+    .selects = volumes != NULL && volumes[0] != '\0',
+    .takes_all = volumes != NULL && volumes[0] == '\0',
+    .interval_s = ms / 1000,
+    .rate = line->rate,
+  };
+  if (changes->selects)
+    changes->volumes = strings_take (list_split (volumes));
+  if (retain != NULL)
+    changes->retain = retain_parse (retain);
+  return retain == NULL || changes->retain.exists;
 }
 
-/* Copies the settings that all machines share from FROM, which may be NULL. */
+/* Copies the settings that all machines share, as far as FROM has them. */
 static void
-update_settings (json_t *settings, const json_t *from)
+update_settings (struct mirror_settings *to, const struct mirror_settings *from)
 {
-  static const char *const keys[] = { "interval_s", "rate", "retain",
-                                      "volumes" };
-
-  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-    json_object_set (settings, keys[i], json_object_get (from, keys[i]));
+  if (!from->exists)
+    return;
+  to->interval_s = from->has_interval ? from->interval_s : to->interval_s;
+  to->has_interval |= from->has_interval;
+  to->rate = from->has_rate ? from->rate : to->rate;
+  to->has_rate |= from->has_rate;
+  to->retain = from->retain.exists ? from->retain : to->retain;
+  if (!from->selects && !from->takes_all)
+    return;
+  strings_set (&to->volumes, &from->volumes);
+  to->selects = from->selects;
+  to->takes_all = from->takes_all;
 }
 
 /* A volume that an existing mirror names may have been renamed or deleted. */
 static bool
-check_on_pair (const struct mirror *mirror, json_t *settings)
+check_on_pair (const struct mirror *mirror, struct mirror_settings *settings)
 {
-  struct mirror_settings old = mirror_file_settings (mirror->settings);
-  const json_t *volumes = mirror_file_settings (settings).volumes;
+  const struct mirror_settings *old = &mirror->settings;
 
-  if (old.is_valid &&
-      (volumes == old.volumes || json_equal (volumes, old.volumes)))
-    json_object_set (settings, "ids", old.ids);
+  if (old->has_interval && settings->selects == old->selects &&
+      schema_equal (AS (strings, &settings->volumes),
+                    AS (strings, &old->volumes)))
+    strings_set (&settings->ids, &old->ids);
   else
-    list_foreach (volume, volumes)
-      if (!volume_check_exists (json_string_value (volume)))
+    vector_foreach (volume, settings->volumes)
+      if (!volume_check_exists (*volume))
         return false;
   return true;
 }
 
 static bool
-check_expiry (const struct mirror *mirror, const json_t *settings, bool has_yes)
+check_expiry (const struct mirror *mirror,
+              const struct mirror_settings *settings, bool has_yes)
 {
   size_t count = expire_count (mirror, settings);
 
@@ -193,41 +230,42 @@ refuse_retention (const char *name)
 }
 
 static bool
-check_at_mirror (const struct mirror *mirror, struct order order)
+check_at_mirror (const struct mirror *mirror, const struct order *order)
 {
-  const json_t *pair = order.pair;
-  const json_t *old = mirror_file_settings (mirror->settings).retain;
-  bool is_released = mirror->settings == NULL && order.has_yes;
-  bool is_from_source = order.public_key != NULL;
+  const struct mirror_rules *old = &mirror->settings.retain;
+  bool is_released = !mirror->settings.exists && order->has_yes;
+  bool is_from_source = order->public_key != NULL;
 
   if (!pool_check_mounted (NULL, POOL_DEFAULT) ||
-      (pair != NULL && !is_released && !catalog_check_pair (mirror, pair)))
+      (order->has_pair && !is_released &&
+       !catalog_check_pair (mirror, order->pair)))
     return false;
-  if (is_from_source && old != NULL &&
-      !json_equal (old, mirror_file_settings (order.settings).retain))
+  if (is_from_source && old->exists &&
+      !schema_equal (AS (mirror_rules, old),
+                     AS (mirror_rules, &order->settings.retain)))
     return refuse_retention (mirror->name);
   if (mirror->catalog != NULL)
-    mirror->catalog->is_unconfirmed = pair == NULL && !is_released;
-  return check_expiry (mirror, order.settings, order.has_yes);
+    mirror->catalog->is_unconfirmed = !order->has_pair && !is_released;
+  return check_expiry (mirror, &order->settings, order->has_yes);
 }
 
 /* Completes the settings in ORDER, and checks that this machine can take it. */
 static bool
-check_order (const struct mirror *mirror, struct order order)
+check_order (const struct mirror *mirror, struct order *order)
 {
-  json_t *settings = order.settings;
+  struct mirror_settings *settings = &order->settings;
 
-  if (order.changes != NULL)
+  if (order->changes.exists)
     update_settings (settings, catalog_settings (mirror));
-  update_settings (settings, order.changes);
-  if (order.is_mirror ? mirror->catalog == NULL && mirror->settings != NULL
-                      : mirror->catalog != NULL)
+  update_settings (settings, &order->changes);
+  if (order->is_mirror ? mirror->catalog == NULL && mirror->settings.exists
+                       : mirror->catalog != NULL)
     return fail_with (false,
                       "%s: this machine is the other side of a mirror of "
                       "this name.  Choose another name.",
                       mirror->name);
-  return order.is_mirror ? check_at_mirror (mirror, order)
-                         : check_on_pair (mirror, settings);
+  return order->is_mirror ? check_at_mirror (mirror, order)
+                          : check_on_pair (mirror, settings);
 }
 
 /* The administrator has read the reports of the mirror. */
@@ -243,187 +281,186 @@ accept_changes (const struct mirror *mirror)
 }
 
 static bool
-save_order (struct mirror *mirror, struct order order)
+save_order (struct mirror *mirror, const struct order *order)
 {
-  json_decref (mirror->settings);
-  mirror->settings = json_incref (order.settings);
-  if (order.is_mirror && mirror->catalog == NULL)
-    mirror->catalog = disk_new_catalog (NULL);
+  mirror_settings_set (&mirror->settings, &order->settings);
+  if (order->is_mirror && mirror->catalog == NULL)
+    mirror->catalog = disk_new_catalog ();
   accept_changes (mirror);
   return (mirror->catalog == NULL ||
           (disk_save_catalog (mirror) && disk_save_role (mirror))) &&
-    (order.key == NULL ||
-     access_save (mirror->name, order.key, order.host_keys)) &&
-    access_authorize (mirror->name, order.public_key) &&
-    sync_set_timer (mirror->name, true) &&
-    files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
-                   mirror->settings) &&
+    (order->key == NULL ||
+     access_save (mirror->name, order->key, order->host_keys)) &&
+    access_authorize (mirror->name, order->public_key) &&
+    sync_set_timer (mirror->name, true) && mirror_save_settings (mirror) &&
     (mirror->catalog == NULL || catalog_save (mirror));
 }
 
 /* Sets up this machine.  Unless SAVES is true, only checks ORDER. */
 static bool
-install (const char *name, const json_t *order, bool saves)
+install (const char *name, struct order *order, bool saves)
 {
   mirror_auto_t mirror = { .name = NULL };
 
   return mirror_read (&mirror, name) &&
     (mirror.catalog == NULL || lock_any_disk (&mirror)) &&
-    check_order (&mirror, order_of (order)) &&
-    (!saves || save_order (&mirror, order_of (order)));
+    check_order (&mirror, order) && (!saves || save_order (&mirror, order));
 }
 
-/* Returns the answer of HOST. */
-static json_t *
+/* Sets ANSWER, and adds the keys that it names to ROOT_KEYS. */
+static bool
 install_at (const char *name, const char *via, const struct conf_node *host,
-            const json_t *order)
+            const struct order *order, struct answer *answer,
+            struct pairs *root_keys)
 {
   const char *words[] = { "mirror", "add", name, "--second", NULL };
-  json_t *keys = remote_send (via, host, words, order);
+  bool done = structs_send (via, host, words, AS (order, order),
+                            AS (answer, answer));
 
-  if (keys == NULL)
+  vector_foreach (item, *answer)
+    vector_foreach (key, item->order.root_keys)
+      lists_set (root_keys, key->key, key->value);
+  if (!done)
     complain ("%s: not set up on %s.  If no reason is shown, check that \"%s "
               "%s duetctl --version\" works as root, and prints this version.  "
               "A password or a forwarded agent is enough for that login.  "
               "Then run the same command again.",
               name, host->name, via, reach_address (host));
-  return keys;
+  return done;
 }
 
-/* Revokes root's login of the source on this machine.  KEYS may be NULL.
- * Returns an object with a "text" for the user, or NULL.
- */
-static json_t *
-revoke_here (const char *name, const json_t *keys)
+/* Revokes root's login of the source on this machine. */
+static struct revocation
+revoke_here (const char *name, struct pairs keys)
 {
   mirror_auto_t mirror = { .name = NULL };
+  struct revocation result = {};
 
   if (!mirror_open_catalog (&mirror, name) || !adopt_lock (&mirror, true))
-    return NULL;
+    return result;
   source_login_note (name, keys);
-  json_auto_t *text = source_login_revoke (name);
-
-  return text != NULL && catalog_save (&mirror)
-    ? json_pack ("{s:O}", "text", text)
-    : NULL;
+  result.text = source_login_revoke (name);
+  if (result.text != NULL && !catalog_save (&mirror))
+    revocation_clear (&result);
+  return result;
 }
 
 static bool
-show_revocation (const char *name, const json_t *result)
+show_revocation (const char *name, struct revocation result)
 {
-  if (text_at (result, "text")[0] != '\0')
-    printf ("%s: %s\n", name, text_at (result, "text"));
-  return result != NULL;
+  if (result.text != NULL && result.text[0] != '\0')
+    printf ("%s: %s\n", name, result.text);
+  return result.text != NULL;
 }
 
 static int
 add_second (const char *name)
 {
-  json_auto_t *order = json_loadf (stdin, 0, NULL);
+  AUTO (order, order) = {};
+  AUTO (answer, answer) = {};
 
-  if (order_of (order).settings == NULL && order_of (order).root_keys != NULL) {
-    json_auto_t *result = revoke_here (name, order_of (order).root_keys);
+  structs_read_input (AS (order, &order));
+  if (!order.settings.exists && order.has_root_keys) {
+    AUTO (revocation, result) = revoke_here (name, order.root_keys);
 
-    if (result != NULL)
-      terminal_show_json (result);
-    return result != NULL ? EXIT_OK : EXIT_REFUSED;
+    if (result.text != NULL)
+      structs_show (AS (revocation, &result));
+    return result.text != NULL ? EXIT_OK : EXIT_REFUSED;
   }
-  json_auto_t *keys = access_host_keys ();
-  bool installed = json_is_object (order_of (order).settings) &&
-    install (name, order, true);
+  if (!order.settings.exists || !install (name, &order, true))
+    return EXIT_REFUSED;
+  AUTO (strings, keys) = access_host_keys ();
+  struct order own = { .exists = true, .has_root_keys = !order.is_mirror };
 
-  json_array_append_new (
-    keys,
-    json_pack ("{s:o*, s:O?, s:o*}", "root_keys",
-               order_of (order).is_mirror ? NULL : source_login_describe (),
-               "settings", order_of (order).settings, "pair",
-               order_of (order).is_mirror
-                 ? NULL
-                 : source_list_pair (&(struct mirror){ .name = name })));
-  if (installed)
-    terminal_show_json (keys);
-  return installed ? EXIT_OK : EXIT_REFUSED;
+  mirror_settings_set (&own.settings, &order.settings);
+  if (!order.is_mirror) {
+    own.root_keys = source_login_describe ();
+    own.has_pair = source_list_pair (&(struct mirror){ .name = name },
+                                     &own.pair);
+  }
+  vector_foreach (key, keys)
+    vector_add (&answer,
+                (struct answer_item){ .host_key = lists_copy_text (*key) });
+  vector_add (&answer, (struct answer_item){ .order = own });
+  structs_show (AS (answer, &answer));
+  return EXIT_OK;
 }
 
-static struct order
-answer_of (const json_t *keys)
-{
-  return order_of (json_array_get (keys, json_array_size (keys) - 1));
-}
-
-/* Adds to ORDER what another machine knows.  The mirror's settings win. */
+/* Moves what another machine knows to ORDER.  The mirror's settings win. */
 static void
-note_answer (json_t *order, const json_t *keys)
+note_answer (struct order *order, struct answer answer)
 {
-  struct order answer = answer_of (keys);
-  struct order own = order_of (order);
+  struct strings keys = {};
 
-  update_settings (own.is_mirror ? own.settings : own.changes, answer.settings);
-  if (answer.pair != NULL)
-    json_array_extend (child_at (order, "pair", json_array ()), answer.pair);
+  vector_foreach (item, answer) {
+    if (!item->order.exists)
+      lists_add_text (&keys, "%s", item->host_key);
+    update_settings (order->is_mirror ? &order->settings : &order->changes,
+                     &item->order.settings);
+    order->has_pair |= item->order.has_pair;
+    vector_foreach (volume, item->order.pair)
+      vector_add (&order->pair, *volume);
+    item->order.pair.count = 0;
+  }
+  vector_add (&order->host_keys, keys);
 }
 
 /* Sets up the HOSTS to which this machine connects, and then this machine.
  * Completes ORDER, which is the order for this machine, and ROOT_KEYS.
  */
 static bool
-install_all (const char *name, json_t *hosts, json_t *order, json_t *root_keys)
+install_all (const char *name, struct strings hosts, struct order *order,
+             struct pairs *root_keys)
 {
   mirror_auto_t old = { .name = NULL };
   bool renews = mirror_read (&old, name) && old.catalog == NULL &&
-    access_is_exposed (name, old.settings);
-  json_t *settings = order_of (order).settings, *public_key;
-  json_t *host_keys = json_array (),
-         *key = access_key (name, renews, &public_key);
-  json_auto_t *theirs = json_deep_copy (order);
-  bool done = json_object_set_new (order, "key", key) == 0;
+    access_is_exposed (name, &old.settings);
+  AUTO (order, theirs) = {};
 
-  json_object_set_new (theirs, "is_mirror",
-                       json_boolean (!order_of (order).is_mirror));
-  json_object_set_new (theirs, "public_key", public_key);
-  list_foreach (host, hosts) {
-    json_t *keys = done ? install_at (name, "ssh", node_of (host), theirs)
-                        : NULL;
+  order_set (&theirs, order);
+  theirs.is_mirror = !order->is_mirror;
+  order->key = access_key (name, renews, &theirs.public_key);
+  if (order->key == NULL)
+    return false;
+  vector_foreach (host, hosts) {
+    AUTO (answer, answer) = {};
 
-    done = json_array_append_new (host_keys, keys) == 0;
-    note_answer (order, keys);
-    json_object_update (root_keys, answer_of (keys).root_keys);
+    if (!install_at (name, "ssh", node_of (*host), &theirs, &answer, root_keys))
+      return false;
+    note_answer (order, answer);
   }
-  json_object_set_new (order, "host_keys", host_keys);
-  json_object_set (settings, "hosts", hosts);
-  json_object_set_new (
-    settings, "key_after",
-    json_string (access_last_retired ((char[ID_TEXT]){ "" })));
-  return done && install (name, order, true);
+  strings_set (&order->settings.hosts, &hosts);
+  lists_set_text (&order->settings.key_after,
+                  access_last_retired ((char[ID_TEXT]){ "" }));
+  return install (name, order, true);
 }
 
-/* Returns the hosts to which this machine connects, and sets *IS_MIRROR.
- * Stored names are checked too, because the user duet can replace the catalog.
+/* Sets the hosts of TASK, to which this machine connects, and its role.  Stored
+ * names are checked too, because the user duet can replace the catalog.
  */
-static json_t *
-read_hosts (const struct command_line *line, bool *is_mirror)
+static bool
+read_hosts (const struct command_line *line, struct add_task *task)
 {
   bool sends = is_given (line, OPTION_TO);
   mirror_auto_t old = { .name = NULL };
-  json_auto_t *hosts = json_pack ("[s*]", line->options[OPTION_TO]);
 
-  *is_mirror = !sends;
+  task->order.is_mirror = !sends;
+  if (sends)
+    lists_add_text (&task->hosts, "%s", line->options[OPTION_TO]);
   for (unsigned i = 0; i < line->from_count; i++)
-    json_array_append_new (hosts, text_json (line->from[i]));
+    vector_add (&task->hosts, lists_copy_text (line->from[i]));
   if (!sends && line->from_count == 0 && mirror_read (&old, line->words[0])) {
-    *is_mirror = old.catalog != NULL;
-    json_array_extend (hosts,
-                       mirror_file_settings (catalog_settings (&old)).hosts);
+    task->order.is_mirror = old.catalog != NULL;
+    strings_set (&task->hosts, &catalog_settings (&old)->hosts);
   }
-  bool valid = json_array_size (hosts) > 0 && !(sends && line->from_count > 0);
+  bool valid = task->hosts.count > 0 && !(sends && line->from_count > 0);
 
   if (!valid)
     complain ("give --to=MIRROR on a host of the pair, or --from=HOST for each "
               "host of the pair at the mirror.");
-  list_foreach (host, hosts)
-    valid &= json_is_string (host) &&
-      access_check_host (json_string_value (host));
-  return valid ? json_incref (hosts) : NULL;
+  vector_foreach (host, task->hosts)
+    valid &= access_check_host (*host);
+  return valid;
 }
 
 /* Runs a round that only lists the volumes, and renews the reports. */
@@ -438,14 +475,18 @@ survey (const char *name)
 
 /* MIRROR is NULL on its own machine. */
 static bool
-revoke_login (const char *name, const json_t *mirror, json_t *root_keys)
+revoke_login (const char *name, const char *mirror, struct pairs root_keys)
 {
-  json_auto_t *order = json_pack ("{s:O}", "root_keys", root_keys);
-  json_auto_t *result = mirror == NULL
-    ? revoke_here (name, root_keys)
-    : remote_send ("ssh", node_of (mirror),
-                   WORDS ("mirror", "add", name, "--second"), order);
+  const struct order order = { true, .root_keys = root_keys,
+                               .has_root_keys = true };
+  AUTO (revocation, result) = {};
 
+  if (mirror == NULL)
+    result = revoke_here (name, root_keys);
+  else
+    structs_send ("ssh", node_of (mirror),
+                  WORDS ("mirror", "add", name, "--second"), AS (order, &order),
+                  AS (revocation, &result));
   return show_revocation (name, result) ||
     fail_with (
            false,
@@ -457,7 +498,7 @@ revoke_login (const char *name, const json_t *mirror, json_t *root_keys)
 
 /* Root's login is revoked only after the new key has worked. */
 static int
-start_mirror (const char *name, const json_t *mirror, json_t *root_keys)
+start_mirror (const char *name, const char *mirror, struct pairs root_keys)
 {
   int status = survey (name);
 
@@ -473,29 +514,30 @@ start_mirror (const char *name, const json_t *mirror, json_t *root_keys)
 
 /* Adds the keys of the source's other hosts to ROOT_KEYS. */
 static int
-run_task (const char *name, const json_t *stored, json_t *root_keys)
+run_task (const char *name, const struct add_task *task,
+          struct pairs *root_keys)
 {
-  struct add_task task = add_task_of (stored);
-  json_auto_t *order = json_deep_copy (task.order);
+  AUTO (order, order) = {};
   int status = EXIT_OK;
-  bool is_mirror = order_of (order).is_mirror;
-  CLEANUP_CONF struct volume_conf *conf = is_mirror || task.peer_via == NULL
+  CLEANUP_CONF struct volume_conf *conf = task->order.is_mirror ||
+      task->peer_via == NULL
     ? NULL
     : find_hosts ();
 
-  if (!is_mirror)
-    json_object_set_new (order, "pair",
-                         source_list_pair (&(struct mirror){ .name = name }));
-  if (!task_write (name, TASK_MIRROR, stored) ||
-      !install (name, order, false) ||
-      !install_all (name, task.hosts, order, root_keys))
+  order_set (&order, &task->order);
+  if (!order.is_mirror)
+    order.has_pair = source_list_pair (&(struct mirror){ .name = name },
+                                       &order.pair);
+  if (!structs_write_task (name, TASK_MIRROR, AS (add_task, task)) ||
+      !install (name, &order, false) ||
+      !install_all (name, task->hosts, &order, root_keys))
     return EXIT_REFUSED;
   /* Each host connects to the mirror, so that any can fail. */
   volume_foreach_other (peer, conf) {
-    json_auto_t *answer = install_at (name, task.peer_via, peer, order);
+    AUTO (answer, answer) = {};
 
-    json_object_update (root_keys, answer_of (answer).root_keys);
-    status = answer != NULL ? status : EXIT_UNREACHABLE;
+    if (!install_at (name, task->peer_via, peer, &order, &answer, root_keys))
+      status = EXIT_UNREACHABLE;
   }
   return status;
 }
@@ -507,39 +549,39 @@ int
 mirror_finish_add (const char *name)
 {
   CLEANUP_CLOSE int lock = task_lock (name, true);
-  json_auto_t *task = task_read (name, TASK_MIRROR), *keys = json_object ();
-  uint64_t attempts = add_task_of (task).attempts + 1;
+  AUTO (add_task, task) = add_task_take (task_read (name, TASK_MIRROR));
+  AUTO (pairs, keys) = {};
 
   if (lock == -1)
     return EXIT_REFUSED;
-  set_number (task, "attempts", attempts);
-  int status = add_task_of (task).order != NULL ? run_task (name, task, keys)
-                                                : EXIT_OK;
+  task.attempts++;
+  int status = task.order.exists ? run_task (name, &task, &keys) : EXIT_OK;
 
-  if (status == EXIT_OK || attempts >= ATTEMPTS_MAX)
+  if (status == EXIT_OK || task.attempts >= ATTEMPTS_MAX)
     task_end (name, TASK_MIRROR);
   return status;
 }
 
 /* Makes CHANGES, which have at most the retention, on the mirror's machine. */
 static bool
-change_at_mirror (struct mirror *mirror, const json_t *changes, bool has_yes)
+change_at_mirror (struct mirror *mirror, const struct mirror_settings *changes,
+                  bool has_yes)
 {
+  AUTO (mirror_settings, settings) = {};
+
   if (!pool_check_mounted (NULL, POOL_DEFAULT) || !adopt_lock (mirror, true))
     return false;
-  json_auto_t *settings = json_deep_copy (mirror->settings);
-
-  update_settings (settings, changes);
-  if (!check_expiry (mirror, settings, has_yes))
+  mirror_settings_set (&settings, &mirror->settings);
+  update_settings (&settings, changes);
+  if (!check_expiry (mirror, &settings, has_yes))
     return false;
-  entry_set_value (&mirror->settings, json_incref (settings));
+  mirror_settings_set (&mirror->settings, &settings);
   accept_changes (mirror);
-  if (!disk_save_role (mirror) ||
-      !files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS), settings) ||
+  if (!disk_save_role (mirror) || !mirror_save_settings (mirror) ||
       !catalog_save (mirror))
     return false;
   mirror_unlock (mirror);
-  json_auto_t *result = revoke_here (mirror->name, NULL);
+  AUTO (revocation, result) = revoke_here (mirror->name, (struct pairs){});
 
   return show_revocation (mirror->name, result);
 }
@@ -554,16 +596,17 @@ add_locally (const struct command_line *line)
   bool sets_retention = is_given (line, OPTION_RETAIN);
 
   if (is_given (line, OPTION_TO) || line->from_count > 0 ||
-      !mirror_read (&mirror, line->words[0]) || mirror.settings == NULL)
+      !mirror_read (&mirror, line->words[0]) || !mirror.settings.exists)
     return -1;
   if (mirror.catalog == NULL)
     return sets_retention && !refuse_retention (mirror.name) ? EXIT_REFUSED
                                                              : -1;
-  json_auto_t *changes = read_changes (line);
-  bool concerns_source = json_object_size (changes) > sets_retention;
+  AUTO (mirror_settings, changes) = {};
 
-  if (changes == NULL)
+  if (!read_changes (line, &changes))
     return EXIT_USAGE;
+  bool concerns_source = changes.has_interval || changes.has_rate ||
+    changes.selects || changes.takes_all;
   if (access_count_hosts (&mirror) > 0 && (concerns_source || !sets_retention))
     return -1;
   if (concerns_source)
@@ -572,7 +615,7 @@ add_locally (const struct command_line *line)
       "%s: only --retain is changed here.  For the other settings, run "
       "the command on the source.",
       mirror.name);
-  if (!change_at_mirror (&mirror, changes, is_given (line, OPTION_YES)))
+  if (!change_at_mirror (&mirror, &changes, is_given (line, OPTION_YES)))
     return EXIT_REFUSED;
   printf ("%s: the settings are saved.\n", mirror.name);
   return EXIT_OK;
@@ -582,8 +625,18 @@ int
 run_mirror_add (const struct command_line *line)
 {
   const char *name = line->words[0];
-  json_auto_t *hosts = NULL, *order = NULL, *task = NULL;
-  bool is_mirror;
+  AUTO (add_task, task) = {
+    .order.exists = true,
+    .order.has_yes = is_given (line, OPTION_YES),
+    .order.settings = { .exists = true,
+                        .has_interval = true,
+                        .has_rate = true,
+                        .has_ids = true,
+                        .takes_all = true,
+                        .interval_s = 300,
+                        .retain = { true, .hourly = 24, .daily = 14 } },
+    .peer_via = lists_copy_text (peer_via (line)),
+  };
   int lock, status;
 
   if (!mirror_check_name (name))
@@ -592,27 +645,20 @@ run_mirror_add (const struct command_line *line)
     return add_second (name);
   if ((status = add_locally (line)) != -1)
     return status;
-  hosts = read_hosts (line, &is_mirror);
-  order = json_pack (
-    "{s:o, s:{s:i, s:i, s:o, s:n, s:[]}, s:b, s:b}", "changes",
-    hosts != NULL ? read_changes (line) : NULL, "settings", "interval_s", 300,
-    "rate", 0, "retain", retain_parse ("hourly=24,daily=14"), "volumes", "ids",
-    "is_mirror", is_mirror, "yes", is_given (line, OPTION_YES));
-  if (order == NULL)
+  if (!read_hosts (line, &task) || !read_changes (line, &task.order.changes))
     return EXIT_USAGE;
-  task = json_pack ("{s:O, s:O, s:s*}", "order", order, "hosts", hosts,
-                    "peer_via", peer_via (line));
   if ((lock = task_lock (name, true)) == -1)
     return EXIT_REFUSED;
-  json_auto_t *root_keys = is_mirror ? json_object ()
-                                     : source_login_describe ();
+  bool is_mirror = task.order.is_mirror;
+  AUTO (pairs, root_keys) = {};
 
-  status = run_task (name, task, root_keys);
+  if (!is_mirror)
+    root_keys = source_login_describe ();
+  status = run_task (name, &task, &root_keys);
   task_end (name, TASK_MIRROR);
   close (lock);
   return status == EXIT_OK
-    ? start_mirror (name, is_mirror ? NULL : json_array_get (hosts, 0),
-                    root_keys)
+    ? start_mirror (name, is_mirror ? NULL : task.hosts.at[0], root_keys)
     : status;
 }
 
@@ -659,12 +705,14 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
 static bool
 remove_at_mirror (struct mirror *mirror, bool with_data)
 {
-  json_auto_t *hosts = json_incref (
-    mirror_file_settings (mirror->settings).hosts);
+  AUTO (strings, hosts) = {};
+
+  /* The lock reads the settings again, and their file is deleted by now. */
+  strings_set (&hosts, &mirror->settings.hosts);
   bool done = lock_any_disk (mirror), deleted = done;
 
-  list_foreach (host, hosts)
-    done &= remove_at (mirror->name, "ssh", node_of (host));
+  vector_foreach (host, hosts)
+    done &= remove_at (mirror->name, "ssh", node_of (*host));
   catalog_foreach (mirror, one)
     deleted = deleted && with_data && copy_delete (one->copy);
   if (with_data)

@@ -6,98 +6,121 @@
 #include "duetctl/mirror/catalog.h"
 #include "duetctl/commands.h"
 
+static void
+show_ages (struct mirror_rows rows)
+{
+  g_autoptr (GPtrArray) table = table_new ("MIRROR,VOLUME,NEWEST STATE");
+
+  vector_foreach (row, rows)
+    table_add_row (table, WORDS (row->mirror, row->volume, row->text));
+  if (rows.count > 0)
+    table_print (stdout, table, "lll", 0);
+}
+
 void
 mirror_show_ages (void)
 {
-  json_auto_t *list = mirrors_list ();
-  g_autoptr (GPtrArray) table = table_new ("MIRROR,VOLUME,NEWEST STATE");
+  AUTO (mirror_rows, rows) = mirrors_rows ();
 
-  list_foreach (row, list)
-    table_add_row (table,
-                   WORDS (text_at (row, "mirror"), text_at (row, "volume"),
-                          text_at (row, "text")));
-  if (json_array_size (list) > 0)
-    table_print (stdout, table, "lll", 0);
+  show_ages (rows);
 }
 
 int
 run_mirror_list (const struct command_line *line)
 {
-  json_auto_t *list = mirrors_list ();
+  AUTO (mirror_rows, rows) = mirrors_rows ();
 
   if (is_given (line, OPTION_JSON))
-    terminal_show_json (list);
-  else if (json_array_size (list) == 0)
+    structs_show (AS (mirror_rows, &rows));
+  else if (rows.count == 0)
     printf ("No volume has a mirror: duetctl mirror add --help\n"
             "For the disk of an earlier mirror: duetctl mirror states NAME\n");
   else
-    mirror_show_ages ();
+    show_ages (rows);
   return EXIT_OK;
 }
 
 /* ----------------------------------------------------------------- states */
 
+struct state_row {
+  const char *volume, *state, *copy, *uri;
+  uint64_t size_bytes;
+  bool is_held, is_damaged;
+  struct byte_ranges ranges; /* that cannot be read */
+};
+
+VECTOR (state_rows, struct state_row);
+SCHEMA_DECLARE (state_rows);
+
+#define SELF state_row
+static SCHEMA_STRUCT (
+  state_row, OBJECT, FIELD (volume, "volume", .always = true),
+  FIELD (state, "state"), FIELD (size_bytes, "size_bytes", .always = true),
+  FIELD (is_held, "held", .always = true),
+  FIELD (is_damaged, "damaged", .always = true),
+  FIELD_OF (byte_ranges, ranges, "damaged_ranges", .always = true),
+  FIELD (copy, "copy"), FIELD (uri, "uri"));
+#undef SELF
+
+SCHEMA_VECTOR (state_rows, LIST, state_row);
+
 /* Adds the states of ENTRY that its node has. */
 static bool
-add_states (const struct mirror *mirror, json_t *list,
+add_states (const struct mirror *mirror, struct state_rows *rows,
             const struct entry *entry)
 {
   const char *local = catalog_local_name (entry);
-  json_auto_t *snapshots = mirror_snapshots (local);
+  AUTO (snapshot_list, snapshots) = mirror_snapshots (local);
 
-  list_foreach (snapshot, snapshots) {
-    const char *name = listed_snapshot (snapshot).name;
-    uint64_t time = mirror_time_of (name);
+  vector_foreach (snapshot, snapshots.items) {
+    uint64_t time = mirror_time_of (snapshot->name);
 
-    if (!list_has_number (entry->states, time))
+    if (!lists_has_number (entry->states, time))
       continue;
-    json_t *ranges = damage_ranges (mirror, entry, time, snapshot);
+    struct state_row row = {
+      .volume = lists_copy_text (entry->volume),
+      .state = lists_copy_text (snapshot->name),
+      .copy = lists_copy_text (local),
+      .uri = format_text ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
+                          snapshot->name, local),
+      .size_bytes = snapshot->size_bytes,
+      .is_held = disk_has (mirror, entry, time, DISK_HELD),
+      .ranges = damage_ranges (mirror, entry, time, snapshot),
+    };
 
-    json_array_append_new (
-      list,
-      json_pack ("{s:s, s:s, s:O, s:b, s:b, s:o, s:s, s:o}", "volume",
-                 entry->volume, "state", name, "size_bytes",
-                 json_object_get (snapshot, "size_bytes"), "held",
-                 disk_has (mirror, entry, time, DISK_HELD), "damaged",
-                 disk_has (mirror, entry, time, DISK_DAMAGED) ||
-                   strcmp (listed_snapshot (snapshot).state, "kept") != 0 ||
-                   json_array_size (ranges) > 0,
-                 "damaged_ranges", ranges, "copy", local, "uri",
-                 json_sprintf ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
-                               name, local)));
+    row.is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED) ||
+      strcmp (snapshot->state, "kept") != 0 || row.ranges.count > 0;
+    vector_add (rows, row);
   }
-  return snapshots != NULL;
+  return snapshots.exists;
 }
 
 static void
-show_states (const json_t *list)
+show_states (struct state_rows rows)
 {
   g_autoptr (GPtrArray) table = table_new ("VOLUME,STATE,SIZE,NOTE,URI");
 
-  list_foreach (row, list)
+  vector_foreach (row, rows)
     table_add_row (table,
-                   WORDS (text_at (row, "volume"), text_at (row, "state"),
-                          SIZE_AT (row, "size_bytes"),
-                          is_true (row, "damaged")  ? "damaged"
-                            : is_true (row, "held") ? "held"
-                                                    : "-",
-                          text_at (row, "uri")));
+                   WORDS (row->volume, row->state, SIZE_OF (row->size_bytes),
+                          row->is_damaged  ? "damaged"
+                            : row->is_held ? "held"
+                                           : "-",
+                          row->uri));
   table_print (stdout, table, "llrll", 0);
-  list_foreach (row, list) {
-    const json_t *ranges = json_object_get (row, "damaged_ranges");
-
-    if (json_array_size (ranges) > 0)
-      complain ("%s: the state %s is damaged%s.", text_at (row, "volume"),
-                text_at (row, "state"), damage_text (ranges, SIZE_MAX));
-  }
+  vector_foreach (row, rows)
+    if (row->ranges.count > 0)
+      complain ("%s: the state %s is damaged%s.", row->volume, row->state,
+                damage_text (row->ranges, SIZE_MAX));
 }
 
 int
 run_mirror_states (const struct command_line *line)
 {
   const char *volumes = line->options[OPTION_VOLUMES];
-  json_auto_t *names = volumes != NULL ? list_split (volumes) : NULL;
-  json_auto_t *list = json_array ();
+  AUTO (strings,
+        names) = strings_take (volumes != NULL ? list_split (volumes) : NULL);
+  AUTO (state_rows, rows) = {};
   mirror_auto_t mirror = { .name = NULL };
   bool done;
 
@@ -106,13 +129,13 @@ run_mirror_states (const struct command_line *line)
   done = adopt_for_reading (&mirror, false);
   catalog_foreach (&mirror, entry)
     if (catalog_newest (entry) != 0 &&
-        (names == NULL || list_has_text (names, entry->volume) ||
-         list_has_text (names, entry->copy)))
-      done &= add_states (&mirror, list, entry);
+        (volumes == NULL || lists_has_text (names, entry->volume) ||
+         lists_has_text (names, entry->copy)))
+      done &= add_states (&mirror, &rows, entry);
   if (is_given (line, OPTION_JSON))
-    terminal_show_json (list);
-  else if (json_array_size (list) > 0)
-    show_states (list);
+    structs_show (AS (state_rows, &rows));
+  else if (rows.count > 0)
+    show_states (rows);
   else
     printf ("There is no such state yet: duetctl mirror list\n");
   return done ? EXIT_OK : EXIT_REFUSED;

@@ -27,22 +27,22 @@ sync_set_timer (const char *name, bool on)
 
 /* Prints the RESULT of a round, and frees it.  Returns the exit status. */
 static int
-show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
+show_result (const struct mirror *mirror, enum round_mode mode,
+             struct message_request result)
 {
-  struct message_end end = message_end_of (result);
+  AUTO (message_request, end) = result;
   uint64_t different = end.different_bytes;
-  int status = result == NULL          ? EXIT_UNREACHABLE
-    : end.is_damaged || different > 0  ? EXIT_DIFFERENT
-    : end.is_busy                      ? EXIT_TAKEN
-    : json_array_size (end.errors) > 0 ? EXIT_REFUSED
-                                       : EXIT_OK;
+  int status = end.kind != DO_END     ? EXIT_UNREACHABLE
+    : end.is_damaged || different > 0 ? EXIT_DIFFERENT
+    : end.is_busy                     ? EXIT_TAKEN
+    : end.errors.count > 0            ? EXIT_REFUSED
+                                      : EXIT_OK;
 
   terminal_clear_line ();
-  list_foreach (error, end.errors) {
-    json_auto_t *text = text_json (
-      json_is_string (error) ? json_string_value (error) : "");
+  vector_foreach (error, end.errors) {
+    CLEANUP_FREE char *text = lists_copy_text (*error);
 
-    complain ("%s: %s", mirror->name, json_string_value (text));
+    complain ("%s: %s", mirror->name, text);
   }
   if (different > 0)
     complain ("%s: %s differed from the pair.  The new state is repaired, but "
@@ -53,7 +53,6 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
   else if (status == EXIT_OK && mode >= ROUND_NOW)
     printf ("%s: the mirror has a new state%s\n", mirror->name,
             mode == ROUND_VERIFY ? ", and all its data equals the pair's" : "");
-  json_decref (result);
   return status;
 }
 
@@ -63,55 +62,57 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 static bool
 is_any_due (const struct mirror *mirror)
 {
-  json_auto_t *file = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
-  struct mirror_report report = mirror_file_report (file);
+  AUTO (mirror_report, report) = mirror_read_report (mirror);
   bool due = round_is_due (mirror, report.time) ||
-    (mirror->catalog == NULL && sender_must_report (report.retired));
+    (mirror->catalog == NULL && sender_must_report (&report));
 
-  list_foreach (one, report.volumes) {
-    struct mirror_volume volume = mirror_file_volume (one);
-
-    due |= !volume.is_deleted && !volume.is_promoted &&
-      round_is_due (mirror, volume.made);
-  }
+  vector_foreach (volume, report.volumes)
+    due |= !volume->is_deleted && !volume->is_promoted &&
+      round_is_due (mirror, volume->made);
   return due;
 }
 
-/* Adds CHANGES to the last report, because no round can write a new one. */
+/* Sets the ERROR or the WARNING of the last report, because no round can write
+ * a new one.  The other one is NULL.
+ */
 static void
-amend_report (const struct mirror *mirror, struct mirror_report changes)
+amend_report (const struct mirror *mirror, const char *error,
+              const char *warning)
 {
-  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
-  json_auto_t *report = files_exists (path) ? files_load (path)
-                                            : json_pack ("{s:[]}", "volumes");
+  AUTO (mirror_report, report) = mirror_read_report (mirror);
 
-  if (mirror_file_amend_report (report, changes))
-    mirror_save_report (mirror, report);
+  if (!files_exists (mirror_path (mirror->name, MIRRORS_REPORT)))
+    report.exists = report.has_volumes = true;
+  if (error != NULL)
+    lists_set_text (&report.error, error);
+  else
+    lists_set_text (&report.warning, warning);
+  if (report.exists)
+    mirror_save_report (mirror, &report);
 }
 
 /* Like round_run.  If another process has the lock, skips a scheduled round. */
-static json_t *
+static struct message_request
 lock_and_run (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
   complain_collect (true);
   bool is_locked = adopt_lock (mirror, mode != ROUND_SCHEDULED);
-  json_auto_t *error = complain_take ();
+  CLEANUP_FREE char *error = mirror_take_error ();
 
   complain_collect (false);
   if (is_locked) {
     promote_finish (mirror, false);
     return round_run (mirror, mode, line);
   }
-  if (json_string_length (error) == 0) {
-    json_auto_t *report = catalog_report (mirror);
+  struct message_request end = { .kind = DO_END };
 
-    return message_end ((struct message_end){ .report = report });
+  if (error[0] == '\0')
+    end.report = catalog_report (mirror);
+  else {
+    lists_add_text (&end.errors, "%s", error);
+    amend_report (mirror, NULL, error);
   }
-  json_auto_t *errors = json_pack ("[O]", error);
-
-  amend_report (mirror,
-                (struct mirror_report){ .warning = json_string_value (error) });
-  return message_end ((struct message_end){ .errors = errors });
+  return end;
 }
 
 /* A mirror that lies can stop only its own rounds, and the monitor reports
@@ -121,20 +122,20 @@ static void
 stop_as_retired (const struct mirror *mirror)
 {
   sync_set_timer (mirror->name, false);
-  amend_report (mirror, (struct mirror_report){ .warning = RECORD_RETIRED });
+  amend_report (mirror, NULL, RECORD_RETIRED);
 }
 
-/* Returns the result of the round, or NULL if the line is lost. */
-static json_t *
+/* Returns like source_serve. */
+static struct message_request
 serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
 {
-  struct source source = { mirror, line, source_list_pair, .volumes = NULL };
-  json_t *result;
+  struct source source = { mirror, line, .list = source_list_pair };
 
-  line_set_rate (line, mirror_file_settings (mirror->settings).rate);
-  result = source_serve (&source, mode);
+  line_set_rate (line, mirror->settings.rate);
+  struct message_request result = source_serve (&source, mode);
+
   source_end (&source);
-  if (message_end_of (result).is_retired)
+  if (result.is_retired)
     stop_as_retired (mirror);
   return result;
 }
@@ -145,13 +146,13 @@ sync_mirror (struct mirror *mirror, enum round_mode mode)
   if (mirror->catalog != NULL)
     return show_result (mirror, mode, lock_and_run (mirror, mode, NULL));
   line_auto_t *line = access_connect (mirror, 0);
-  json_t *result = serve_mirror (mirror, line, mode);
+  struct message_request result = serve_mirror (mirror, line, mode);
   const char *error = files_text (
     "no connection to the mirror: journalctl -u duet-mirror@%s shows why",
     mirror->name);
 
-  if (result == NULL)
-    amend_report (mirror, (struct mirror_report){ .error = error });
+  if (result.kind != DO_END)
+    amend_report (mirror, error, NULL);
   return show_result (mirror, mode, result);
 }
 
@@ -167,35 +168,32 @@ serve_pair (struct mirror *mirror, struct line *line)
   if (mode == ROUND_VERIFY &&
       files_lock (mirror_path (mirror->name, "verify"), LOCK_EX | LOCK_NB) ==
         NULL) {
-    json_auto_t *errors = json_pack (
-      "[s]", "another verify runs.  Wait for its result.");
+    const char *why = "another verify runs.  Wait for its result.";
+    const struct message_request end = { DO_END, .errors = { &why, 1 },
+                                         .is_busy = true };
 
-    line_send (
-      line,
-      message_end ((struct message_end){ .errors = errors, .is_busy = true }),
-      NULL);
+    line_send (line, AS (message_request, &end), NULL);
     return;
   }
   complain_collect (true);
   int status = mode == ROUND_VERIFY ? sums_verify (mirror, line) : EXIT_OK;
-  json_auto_t *error = complain_take ();
+  CLEANUP_FREE char *error = mirror_take_error ();
 
   complain_collect (false);
-  json_auto_t *result = lock_and_run (mirror, mode, line);
-  struct message_end end = message_end_of (result);
+  AUTO (message_request, end) = lock_and_run (mirror, mode, line);
 
   if (status != EXIT_OK) {
-    json_array_append (end.errors, error);
+    lists_add_text (&end.errors, "%s", error);
     end.is_busy = false;
   }
   end.is_damaged = status == EXIT_DIFFERENT;
-  line_send (line, message_end (end), NULL);
+  line_send (line, AS (message_request, &end), NULL);
 }
 
 static int
 sync_opened (struct mirror *mirror, bool is_second, enum round_mode mode)
 {
-  if (mirror->settings == NULL)
+  if (!mirror->settings.exists)
     return fail_with (EXIT_REFUSED,
                       "%s is not set up here.  See: duetctl mirror add --help",
                       mirror->name);
@@ -205,11 +203,12 @@ sync_opened (struct mirror *mirror, bool is_second, enum round_mode mode)
   }
   if (is_second) {
     line_auto_t *other = line_accept ();
+    AUTO (message_request, result) = {};
 
     if (mirror->catalog != NULL)
       serve_pair (mirror, other);
     else
-      json_decref (serve_mirror (mirror, other, ROUND_SCHEDULED));
+      result = serve_mirror (mirror, other, ROUND_SCHEDULED);
     return EXIT_OK;
   }
   /* Cleans up after a killed round.  The snapshots of a running one stay. */
@@ -258,11 +257,11 @@ static int
 compare (struct mirror *mirror, bool is_scheduled)
 {
   const char *path = mirror_path (mirror->name, MIRRORS_VERIFIED);
-  json_auto_t *last = files_load (path);
+  AUTO (mirror_verified, last) = mirror_verified_take (files_load (path));
   struct mirror_verified verified = { .time = 0 };
   uint64_t now = (uint64_t) time (NULL);
 
-  if (is_scheduled && now - mirror_file_verified (last).time < RECENT_S)
+  if (is_scheduled && now - last.time < RECENT_S)
     return EXIT_OK;
   int status = sync_opened (mirror, false, ROUND_VERIFY);
 
@@ -274,10 +273,8 @@ compare (struct mirror *mirror, bool is_scheduled)
     verified.problem = status == EXIT_DIFFERENT
       ? "has found a difference or a damage"
       : "could not compare with the pair";
-  json_auto_t *record = mirror_file_pack_verified (verified);
-
   if (status == EXIT_OK || (is_scheduled && !run_was_interrupted ()))
-    files_publish (path, record);
+    structs_publish (path, AS (mirror_verified, &verified));
   return status;
 }
 
@@ -307,19 +304,18 @@ run_mirror_verify (const struct command_line *line)
 int
 mirror_verify_all (bool is_scheduled)
 {
-  json_auto_t *names = json_object ();
-  json_auto_t *paths = files_glob ("{" DATA_FOLDER "/*" DISK_END
-                                   "," MIRRORS_FOLDER "/*}");
+  AUTO (strings, names) = {};
+  AUTO (strings, paths) = strings_take (
+    files_glob ("{" DATA_FOLDER "/*" DISK_END "," MIRRORS_FOLDER "/*}"));
   int status = EXIT_OK;
 
-  list_foreach (path, paths) {
-    const char *name = basename (json_string_value (path));
+  vector_foreach (path, paths) {
+    char *name = files_text ("%s", basename (*path));
 
-    json_object_set_new (names,
-                         files_text ("%.*s", (int) strcspn (name, "."), name),
-                         json_true ());
-  }
-  object_foreach (name, value, names) {
+    name[strcspn (name, ".")] = '\0';
+    if (lists_has_text (names, name))
+      continue;
+    lists_add_text (&names, "%s", name);
     int one = run_was_interrupted () || !conf_is_volume (name)
       ? EXIT_OK
       : verify (name, true, is_scheduled);
