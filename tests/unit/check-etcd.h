@@ -44,11 +44,12 @@ static struct {
   bool no_etcd;   /* arbiter=client */
   bool shares_etcd;
   bool is_quick;
-  bool flush;     /* durability=flush */
-  bool hold_sync; /* no ACT_SYNC_STORE ends */
-  int sync_error; /* of each ACT_SYNC_STORE */
-  uint64_t boots; /* added to the id of the process */
-  uint64_t held;  /* version of one that waits */
+  bool write_back; /* with clients=one */
+  bool flush;      /* durability=flush */
+  bool hold_sync;  /* no ACT_SYNC_STORE ends */
+  int sync_error;  /* of each ACT_SYNC_STORE */
+  uint64_t boots;  /* added to the id of the process */
+  uint64_t held;   /* version of one that waits */
 
   /* the newest of each, since it was looked at */
   bool connect, read, swap, hello, bye, pong, complete, opened, told;
@@ -256,6 +257,10 @@ boot (const struct gen_record *record, enum core_takeover takeover)
     config.primary = PRIMARY_HOLDER;
     config.primary_delay_ms = PRIMARY_DELAY;
     strcpy (config.host, "here");
+  }
+  if (w.write_back) {
+    config.clients = CLIENTS_ONE;
+    config.write_back = true;
   }
   if (w.core != NULL)
     core_free (w.core);

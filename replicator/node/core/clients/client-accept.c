@@ -139,11 +139,14 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
  * the second client can be accepted.  The reserved generation would not be
  * safe: it is discarded if the first client moves to the peer before this node
  * answers any of its requests (generation.c).  The second client's writes would
- * then be lost.
+ * then be lost.  The new one cannot be discarded, so it must not come while the
+ * second client has to wait for the first one anyway.
  */
 static struct open_answer
 open_to_others (struct core *core, struct conn *conn)
 {
+  if (grant_delays (core, &conn->open))
+    return ANSWER (OPEN_WAIT, REASON_BACKLOG);
   bool answered = core->record.answered;
   struct open_answer answer = open_by_new_generation (core, conn, false);
 
