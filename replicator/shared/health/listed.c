@@ -90,9 +90,3 @@ listed_find_pool (const json_t *list, const char *name)
 {
   return json_object_get (list_find (list, "pool", name), "hosts");
 }
-
-bool
-listed_snapshot_is (const json_t *snapshot, const char *word)
-{
-  return text_is (snapshot, "name", word) || text_is (snapshot, "id", word);
-}

@@ -64,7 +64,4 @@ json_t *listed_find_snapshot (const json_t *list, const char *name);
 /* LIST is from "duetctl pool list".  Returns the hosts of the pool NAME. */
 json_t *listed_find_pool (const json_t *list, const char *name);
 
-/* Is WORD the name or the id of SNAPSHOT? */
-bool listed_snapshot_is (const json_t *snapshot, const char *word);
-
 #endif /* DUET_LISTED_H */
