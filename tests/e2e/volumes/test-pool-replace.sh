@@ -73,7 +73,8 @@ on_machine beta umount /var/lib/duet
 mount_pool beta /var/lib/duet $((${#volumes[@]} * 6 + 32))
 # This copy gets its room first.
 on_machine beta systemctl start duet@vm1
-does alpha vm1 'read 0 4k'
+await beta vm1 '.reason | test("blank")'
+succeeds alpha promote --force vm1
 succeeds beta wait insync vm1 --snapshots --timeout=60
 refused_at 1 'the new disk is full' beta pool replace default
 said 'seems too small'
