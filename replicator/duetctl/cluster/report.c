@@ -69,8 +69,8 @@ add_arrivals (json_t *report, const char *folder)
                   (uint64_t) file.st_blocks * 512);
 }
 
-/* Until add_copies runs, all data in the pool counts as other data.  A file that
- * this host could not delete or rename has lost its name all the same.
+/* Until add_copies runs, all data in the pool counts as other data.  A file
+ * that this host could not delete or rename has lost its name all the same.
  */
 static void
 add_pool (const struct cluster *cluster, json_t *report, const char *pool)

@@ -41,8 +41,8 @@ struct pool_copy pool_copies_parse (const json_t *copy);
  * after printing an error.
  */
 json_t *pool_copies_describe (const struct volume_conf *pair, const char *pool);
-/* Returns by how many bytes the copies below MOUNT are smaller than those on the
- * other hosts.
+/* Returns by how many bytes the copies below MOUNT are smaller than those on
+ * the other hosts.
  */
 uint64_t pool_copies_count_missing (const struct volumes *volumes,
                                     const char *pool, const char *mount);
