@@ -819,9 +819,11 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
   if (record->holder.host[0] == '\0' && record->history[0].client == 0 &&
       !gen_id_equal (nbd->open.shown, gen_current (record)))
     sim->may_split = true;
+  /* A proxy that is killed remembers only what its file has. */
   for (i = 0; i < sim->client_count; i++)
     if (sim->clients[i].id == record->holder.client &&
-        gen_knows (peer, sim->clients[i].last_served.generation))
+        (gen_knows (peer, sim->clients[i].last_served.generation) ||
+         gen_knows (peer, sim->clients[i].saved)))
       sim->may_split = true;
 }
 

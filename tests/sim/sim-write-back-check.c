@@ -217,7 +217,9 @@ note_flush (struct sim *sim, const struct node *node, const struct slot *slot)
 
   flush->early.missed = 0;
   for (int n = 0; n < SIM_NODES; n++) {
-    if (!flush_counts_on (sim, node, slot, n))
+    /* A restored or cloned peer gets the write when the nodes compare. */
+    if (!flush_counts_on (sim, node, slot, n) ||
+        (sim->spoilt && n != node->index))
       continue;
     FOR_OPS (write, sim)
     if (op_writes (write) && write->early.flushed == 0 &&
