@@ -22,6 +22,7 @@ clean_up (void)
 {
   verdict_free (&verdict);
   findings_free (&world.of_cluster);
+  findings_free (&world.of_this_host);
   for (size_t i = 0; i < world.volume_count; i++)
     findings_free (&volumes[i].findings);
   verdict = (struct verdict){ .status = SEVERITY_OK };
@@ -381,6 +382,22 @@ START_TEST (each_cause_is_named_once)
 }
 END_TEST
 
+/* The reports do not have the failure yet, or no longer. */
+START_TEST (only_a_fresh_check_of_a_pool_is_newer_than_the_reports)
+{
+  struct finding finding = { .kind = PROBLEM_POOL,
+                             .subject = "pool default on alpha",
+                             .text = "text" };
+
+  make_world ("yyy", "nyyy");
+  add_finding (PROBLEM_DEGRADED, "vm1");
+  findings_add (&world.of_this_host, &finding, "");
+  expect ("degraded vm1;");
+  world.is_checked_now = true;
+  expect ("pool failed pool default on alpha+vm1;");
+}
+END_TEST
+
 START_TEST (a_stop_is_not_explained_by_an_old_report)
 {
   make_world ("nny", "yyyy");
@@ -586,6 +603,8 @@ main (void)
                        the_state_of_a_volume_is_that_of_its_worst_problem, 0,
                        2 * COUNT (states));
   tcase_add_test (tests, a_stopped_volume_explains_its_waiting_requests);
+  tcase_add_test (tests,
+                  only_a_fresh_check_of_a_pool_is_newer_than_the_reports);
   tcase_add_test (tests, a_stop_is_not_explained_by_an_old_report);
   tcase_add_test (tests,
                   a_report_from_before_the_end_of_a_restart_raises_nothing);

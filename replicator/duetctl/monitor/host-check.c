@@ -370,6 +370,7 @@ host_check (struct world_sources *sources, const struct settings *settings,
   for (size_t i = 0; i < volumes->count; i++)
     if (task_is_locked (volumes->list[i].name))
       g_hash_table_add (locked, volumes->list[i].name);
+  sources->is_checked_now = true;
   sources->volumes = rows_ask (volumes, -1);
   proxy_stalls_add (&sources->volumes);
   thin_status_renew ();

@@ -241,13 +241,15 @@ verdict_is_current (const char *kind)
 }
 
 /* The result of a monitor can be a minute old.  The reports of a cluster have
- * newer facts about the pools.
+ * newer facts about the pools, unless FINDING IS_FRESH.
  */
 static bool
-has_newer_source (const struct world *world, const struct finding *finding)
+has_newer_source (const struct world *world, const struct finding *finding,
+                  bool is_fresh)
 {
   return verdict_is_current (finding->kind) ||
-    (world->is_cluster && strcmp (finding->kind, PROBLEM_POOL) == 0);
+    (world->is_cluster && !is_fresh &&
+     strcmp (finding->kind, PROBLEM_POOL) == 0);
 }
 
 /* A path gets the name of this host, as the other hosts show it. */
@@ -276,11 +278,11 @@ static void
 check_monitors (struct verdict *verdict, const struct world *world)
 {
   findings_foreach (one, &world->of_this_host)
-    if (!has_newer_source (world, one))
+    if (!has_newer_source (world, one, world->is_checked_now))
       add_problem (verdict, add_own (&verdict->findings, world, one),
                    SOURCE_HERE);
   findings_foreach (one, &world->of_other_hosts)
-    if (!has_newer_source (world, one))
+    if (!has_newer_source (world, one, false))
       add_problem (verdict, findings_add (&verdict->findings, one, ""),
                    SOURCE_MONITOR);
 }

@@ -347,6 +347,7 @@ world_parse (struct world *world, const struct world_sources *sources)
     .has_view = sources->view != NULL,
     .knows_volumes = sources->volumes.list != NULL,
     .volumes = allocate (sources->volumes.count, sizeof *world->volumes),
+    .is_checked_now = sources->is_checked_now,
     .of_cluster = findings_json_parse (view.problems),
     .of_other_hosts = findings_json_parse (view.monitor),
   };

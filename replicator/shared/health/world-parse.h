@@ -22,6 +22,7 @@ struct world_sources {
   /* Of a cluster: another host sends the mails, or its monitor has findings. */
   bool mails_elsewhere, others_have_findings;
   struct findings findings; /* of the check of this host */
+  bool is_checked_now;      /* else these are from the monitor's last run */
 };
 
 /* These add parts of the world's file to the SOURCES, which have their pair.

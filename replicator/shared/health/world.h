@@ -124,6 +124,7 @@ struct world {
    * the other hosts have found.
    */
   struct findings of_cluster, of_this_host, of_other_hosts;
+  bool is_checked_now; /* of_this_host is from this run, and not a saved one */
 };
 
 /* Returns a word such as "move", which appears in JSON and in metrics. */
