@@ -891,8 +891,13 @@ hosts_check_open (struct sim *sim, struct node *node, struct nbd *nbd,
   if (action->error == 0 && nbd->open.take)
     sim->clients[nbd->client].host.is_taking = false;
   /* A take can also have its effect after the proxy has given up on it. */
-  if (nbd->open.take && core_record (node->core)->holder.turn > sim->hosts.sent)
-    sim->hosts.sent = core_record (node->core)->holder.turn;
+  const struct gen_holder *holder = &core_record (node->core)->holder;
+
+  if (nbd->open.take && holder->turn > sim->hosts.sent)
+    sim->hosts.sent = holder->turn;
+  if (nbd->open.take && holder->turn == sim->hosts.sent &&
+      holder->client == nbd->open.client)
+    sim->hosts.senders |= 1u << nbd->client;
   if (action->error != 0)
     return;
   check_not_promoted (sim, node, nbd);
