@@ -384,6 +384,12 @@ do_fail_syncs (struct sim *sim, const struct step_arguments *arguments)
 }
 
 static void
+do_fail_metadata (struct sim *sim, const struct step_arguments *arguments)
+{
+  break_disk (sim, arguments)->fail_meta = true;
+}
+
+static void
 do_fill (struct sim *sim, const struct step_arguments *arguments)
 {
   struct disk *disk = break_disk (sim, arguments);
@@ -423,7 +429,7 @@ do_repair (struct sim *sim, const struct step_arguments *arguments)
 {
   struct disk *disk = &sim->nodes[arguments->node].disk;
 
-  disk->fail_read = disk->fail_write = false;
+  disk->fail_read = disk->fail_write = disk->fail_meta = false;
   disk->fail_space = disk->fail_sync = disk->thin = false;
   disk->slow_us = 0;
   if (sim->nodes[arguments->node].alive)
@@ -698,6 +704,7 @@ static const struct step steps[] = {
   { "NODE's data file is changed", do_change_file, false },
   { "another program changes block N on NODE", do_change_block, false },
   { "NODE's disk is full", do_fill, false },
+  { "NODE's metadata cannot be written", do_fail_metadata, false },
   { "NODE's thin pool is full", do_fill_pool, false },
   { "NODE's disk is slow", do_slow, false },
   { "NODE's disk hangs", do_hang, false },

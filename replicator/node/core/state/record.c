@@ -445,6 +445,9 @@ ends_idle (const struct core *core)
  * With clients=one, a generation is idle until its first write.  Proxies on
  * both hosts may read while the volume has no holder, so every generation is
  * counted.
+ *
+ * A failed peer may have lost unflushed writes, and may forget its failure if
+ * it cannot save that.  Then a mere flush makes this copy the only good one.
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -452,7 +455,9 @@ note_idle (struct core *core, enum gen_kind kind)
   struct gen_record *record = writable (&core->record);
   uint32_t idle = core->previous.idle;
   bool alone = kind == GEN_SOLO || kind == GEN_TAKEOVER;
-  bool begins = alone && core->previous.both &&
+  bool may_have_more = core->peer.failed &&
+    core->config.durability == DURABILITY_FLUSH;
+  bool begins = alone && core->previous.both && !may_have_more &&
     (record->history[0].client == 0 || core->config.clients == CLIENTS_ONE);
 
   if (ends_idle (core) || (!alone && kind != GEN_JOIN))
