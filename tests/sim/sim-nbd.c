@@ -196,6 +196,7 @@ serve_request (struct sim *sim, struct node *node, struct nbd *nbd,
   if (op->kind == OP_READ && nbd->open.proxied)
     node->reader = nbd;
   if (reads_freely (sim, node, nbd, op)) {
+    node->slots[slot].skips_core = true;
     shell_read_freely (sim, node, slot);
     return;
   }

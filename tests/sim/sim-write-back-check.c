@@ -273,7 +273,7 @@ check_complete (struct sim *sim, struct node *node, const struct slot *slot,
   const struct op *op = &sim->ops[slot->op];
 
   if (is_holders (node, slot->nbd) && slot->nbd->open.writing &&
-      !slot->nbd->ended)
+      !slot->nbd->ended && !slot->skips_core)
     node->write_back.heard_us = sim->now_us;
   if (error != 0 || slot->nbd->client_gone)
     return;

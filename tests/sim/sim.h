@@ -254,6 +254,7 @@ struct pipe {
 struct nbd;
 
 struct slot {
+  bool skips_core; /* a read, as on the fast path */
   bool used;
   struct nbd *nbd;
   uint32_t op;
