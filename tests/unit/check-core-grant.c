@@ -6,6 +6,7 @@
  */
 #include "check-etcd.h"
 #include "check-suite.h"
+#include "proxy/core/route.h"
 
 enum { HOLDER = 33, OTHER = 44, SILENCE = DEAD + 3000, STEP = 50 };
 
@@ -33,10 +34,9 @@ open_other (uint32_t slot)
 
 #define is_reserved() (core_record (w.core)->history[0].client == HOLDER)
 
-/* The holder's proxy may not know this generation, and go to the peer.  Only a
- * generation that is reserved for it can be discarded then.
- */
-START_TEST (a_waiting_client_causes_no_generation)
+/* The holder's proxy does not connect. */
+static void
+boot_solo (void)
 {
   struct gen_record record = solo_primary ();
 
@@ -48,13 +48,35 @@ START_TEST (a_waiting_client_causes_no_generation)
   w.now = 1000000;
   w.no_etcd = w.flush = w.write_back = true;
   boot (&record, TAKEOVER_PROXY);
+  pass_alone (DEAD);
+}
+
+/* The holder's proxy may not know this generation, and go to the peer.  Only a
+ * generation that is reserved for it can be discarded then.
+ */
+START_TEST (a_waiting_client_causes_no_generation)
+{
+  boot_solo ();
   open_other (0);
-  pass_alone (SILENCE - 10 * STEP);
+  pass_alone (SILENCE / 4);
   ck_assert (is_reserved ());
   pass_alone (SILENCE);
   open_other (1);
   pass_alone (DEAD);
   ck_assert (!is_reserved ());
+  end ();
+}
+END_TEST
+
+/* A proxy takes a node that does not answer for unreachable. */
+START_TEST (a_waiting_proxy_is_refused_before_its_timeout)
+{
+  boot_solo ();
+  open_other (0);
+  ck_assert (!w.opened);
+  pass (ROUTE_OPEN_MS - STEP);
+  ck_assert (w.opened);
+  ck_assert_int_ne (w.open_error, 0);
   end ();
 }
 END_TEST
@@ -66,6 +88,7 @@ main (void)
   TCase *tests = tcase_create ("core-grant");
 
   tcase_add_test (tests, a_waiting_client_causes_no_generation);
+  tcase_add_test (tests, a_waiting_proxy_is_refused_before_its_timeout);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -61,10 +61,8 @@
 #include "client-requests.h"
 #include "flush.h"
 
-/* A request to take or release the volume is answered before the proxy's
- * ROUTE_OPEN_MS, so that the proxy learns whether it may still take effect.
- */
-enum { CLAIM_ANSWER_MS = 2500 };
+/* Less than the proxy's ROUTE_OPEN_MS. */
+enum { PROXY_ANSWER_MS = 2500 };
 
 enum open_verdict { OPEN_NO, OPEN_WAIT, OPEN_YES };
 
@@ -433,6 +431,13 @@ accept_conn (struct core *core, uint32_t slot)
                                                  : writer_rival (core, conn));
 }
 
+static void
+answer_before_timeout (struct conn *conn)
+{
+  if (conn->deadline_ms > conn->began_ms + PROXY_ANSWER_MS)
+    conn->deadline_ms = conn->began_ms + PROXY_ANSWER_MS;
+}
+
 /* Accepts or refuses each waiting client for which a decision is now possible.
  */
 void
@@ -447,6 +452,11 @@ client_accept_advance (struct core *core)
     if (!action_has_room (core))
       return;
     answer = open_unless_rollback (core, conns_get (core, i));
+    /* Without an answer, the proxy would ask the backup for a switchover.  The
+     * new primary would begin the wait for a silent holder again.
+     */
+    if (answer.reason == REASON_BACKLOG && core->conns.list[i].open.proxied)
+      answer_before_timeout (conns_get (core, i));
     if (answer.verdict == OPEN_WAIT &&
         core->now_ms >= core->conns.list[i].deadline_ms)
       answer.verdict = OPEN_NO;
@@ -468,9 +478,9 @@ client_accept_on_open (struct core *core, const struct core_event *event)
 
   /* With clients=any, the proxy reports that the volume cannot be taken. */
   conn->open.fence &= core->config.clients == CLIENTS_ONE;
-  if ((conn->open.take || conn->open.release) &&
-      conn->deadline_ms > core->now_ms + CLAIM_ANSWER_MS)
-    conn->deadline_ms = core->now_ms + CLAIM_ANSWER_MS;
+  /* The proxy must learn whether such a request may still take effect. */
+  if (conn->open.take || conn->open.release)
+    answer_before_timeout (conn);
   if (!event->open.proxied)
     return;
   reason = client_sessions_note (core, &event->open, &conn->newest);

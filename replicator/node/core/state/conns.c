@@ -30,6 +30,7 @@ conns_add (struct core *core, uint32_t slot, const struct core_open *open,
   *conn = (struct conn){
     .state = CONN_OPENING,
     .open = *open,
+    .began_ms = core->now_ms,
     .deadline_ms = deadline_ms,
   };
   own (core)->used++;

@@ -15,6 +15,7 @@ struct conn {
   struct core_open open;
   uint32_t requests;    /* number of requests in progress */
   uint32_t writes;      /* how many of them change data */
+  uint64_t began_ms;    /* when the client has connected */
   uint64_t deadline_ms; /* OPENING: the client is refused at this time */
   /* Before it is accepted, a client may have to wait for an operation.  The
    * next three fields identify such operations by their sequence numbers.
