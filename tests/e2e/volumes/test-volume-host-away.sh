@@ -75,6 +75,9 @@ refused_at 1 'gone is not yet deleted on both' alpha rename kept gone
 # duetctl finish is repeated until beta is back.  It must not reload systemd
 # each time, but it enables a unit that is not enabled yet.
 reloads () { on_machine alpha systemctl show -P UnitsLoadTimestampMonotonic; }
+# The reload for the new volumes would come a minute after the first one.
+on_machine alpha sh -c '! systemctl is-active duet-reload ||
+  systemctl stop duet-reload'
 before=$(reloads)
 refused_at 3 'beta cannot be reached' alpha finish new
 [ "$(reloads)" = "$before" ] || fail 'systemd was reloaded'
