@@ -184,6 +184,7 @@ START_TEST (status_has_the_keys_and_values)
     "  \"turn\": 3, \"fenced\": null},"
     " \"active_clients\": [\"192.0.2.7\"], \"idle_connections\": 0,"
     " \"direct_connections\": 0,"
+    " \"write_back\": false, \"write_back_active\": false,"
     " \"written_alone\": false, \"overrules\": false,"
     " \"unconfirmed\": false, \"missing_file\": null,"
     " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0,"
