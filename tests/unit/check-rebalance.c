@@ -380,6 +380,27 @@ START_TEST (a_rebuild_counts_more_than_a_local_copy)
 }
 END_TEST
 
+/* Host 0 is full, and has only a part of the second volume. */
+START_TEST (a_resync_counts_more_than_a_local_copy)
+{
+  begin_scene (&scene, 3);
+  add_volume (&scene, 0, 0, 1, TOTAL * 4 / 10)->is_wanted[0] = true;
+  struct place_volume *outdated = add_volume (&scene, 0, 0, 1, TOTAL / 2);
+
+  outdated->is_in_sync = false;
+  outdated->source = 1;
+  outdated->bytes[0] = TOTAL * 4 / 10;
+  scene.view.hosts[0].total_bytes[0] = TOTAL * 8 / 10;
+  scene.view.hosts[0].free_bytes[0] = 0;
+  struct rebalance_plan plan = rebalance_plan (&scene.view);
+
+  ck_assert_uint_eq (plan.count, 1);
+  ck_assert_int_eq (plan.moves[0].from, 0);
+  ck_assert_int_eq (plan.moves[0].reason, REBALANCE_REBUILD);
+  free (plan.moves);
+}
+END_TEST
+
 /* -------------------------------------------------------------- the optimum */
 
 /* Can the copies of LOST from the volume FIRST on be given to other hosts? */
@@ -527,6 +548,7 @@ main (void)
   tcase_add_test (plans, the_disks_of_a_guest_follow_it_together);
   tcase_add_test (plans, other_copies_make_room_for_a_guest);
   tcase_add_test (plans, a_rebuild_counts_more_than_a_local_copy);
+  tcase_add_test (plans, a_resync_counts_more_than_a_local_copy);
   tcase_add_test (plans, small_plans_are_near_the_optimum);
   suite_add_tcase (suite, plans);
 

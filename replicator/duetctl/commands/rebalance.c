@@ -271,7 +271,7 @@ show_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 {
   static const char *const reasons[REBALANCE_REASONS] = {
     [REBALANCE_EMPTY] = "empties the host",
-    [REBALANCE_REBUILD] = "makes room for a rebuild",
+    [REBALANCE_REBUILD] = "makes room for a rebuild or resync",
     [REBALANCE_GUEST] = "its guest runs there",
     [REBALANCE_TOGETHER] = "keeps the disks of its guest together",
     [REBALANCE_ROOM] = "makes room for the disk of a guest",

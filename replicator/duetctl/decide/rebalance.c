@@ -210,7 +210,7 @@ note_shortages (struct planner *planner)
 /* --------------------------------------------------------------- the search */
 
 /* What a search lowers: the shortage of HOST, the room that HOST lacks for
- * VOLUME, or the imbalance.
+ * VOLUME or for its resyncs, or the imbalance.
  */
 struct goal {
   enum rebalance_reason reason;
@@ -219,6 +219,7 @@ struct goal {
   const struct place_volume *volume;
   const struct group *spared; /* its disks stay */
   bool harms_guests;          /* single disks move, also from their guest */
+  bool is_for_resyncs;
 };
 
 /* The copies of DISKS leave the host FROM together. */
@@ -235,6 +236,8 @@ measure (const struct planner *planner, const struct goal *goal)
 {
   const struct ledger *ledger = ledger_of (planner, goal->pool);
 
+  if (goal->is_for_resyncs)
+    return (double) MAX (-ledger->hosts[goal->host].free_bytes, 0);
   if (goal->reason == REBALANCE_REBUILD)
     return (double) ledger_shortage (ledger, goal->host);
   if (goal->reason == REBALANCE_ROOM)
@@ -391,7 +394,7 @@ take (struct planner *planner, const struct goal *goal,
   if (add_steps (planner, goal, candidate, to) &&
       (goal->harms_guests || count_flaws (candidate->guest) <= flaws) &&
       (!is_for_fill || sum_imbalances (planner) < imbalance) &&
-      keeps_rebuilds (planner, first))
+      (goal->is_for_resyncs || keeps_rebuilds (planner, first)))
     return true;
   draft_undo (planner->draft, first);
   return false;
@@ -450,22 +453,45 @@ is_hopeless (const struct ledger *ledger, int lost)
   return room < 0;
 }
 
-/* A smaller shortage is no gain, so the steps stay only if none is left. */
+/* A smaller lack is no gain, so the steps stay only if none is left. */
 static void
-make_rebuilds_fit (struct planner *planner, unsigned pool, int host)
+pursue_fully (struct planner *planner, struct goal goal)
 {
-  struct goal goal = { REBALANCE_REBUILD, pool, host, NULL, NULL, false };
   size_t first = planner->draft->count;
 
-  if ((planner->shortages[pool] >> host & 1) == 0 ||
-      is_hopeless (ledger_of (planner, pool), host))
-    return;
   if (!pursue (planner, &goal)) {
     goal.harms_guests = true;
     if (!pursue (planner, &goal))
       draft_undo (planner->draft, first);
   }
   note_shortages (planner);
+}
+
+static void
+make_rebuilds_fit (struct planner *planner, unsigned pool, int host)
+{
+  if ((planner->shortages[pool] >> host & 1) != 0 &&
+      !is_hopeless (ledger_of (planner, pool), host))
+    pursue_fully (
+      planner,
+      (struct goal){ .reason = REBALANCE_REBUILD, .pool = pool, .host = host });
+}
+
+/* The ledger counts each outdated copy with the size that it will have. */
+static void
+make_resyncs_fit (struct planner *planner)
+{
+  view_foreach (volume, planner->view) {
+    int host = volume->source != NO_HOST ? place_peer (volume, volume->source)
+                                         : NO_HOST;
+
+    if (host != NO_HOST)
+      pursue_fully (planner,
+                    (struct goal){ .reason = REBALANCE_REBUILD,
+                                   .pool = volume->pool,
+                                   .host = host,
+                                   .is_for_resyncs = true });
+  }
 }
 
 /* ------------------------------------------------------------------- guests */
@@ -480,9 +506,11 @@ static bool
 add_with_room (struct planner *planner, const struct group *guest,
                struct rebalance_move move, struct limits *limits)
 {
-  const struct goal goal = { REBALANCE_ROOM, move.volume->pool,
-                             move.to,        move.volume,
-                             guest,          false };
+  const struct goal goal = { .reason = REBALANCE_ROOM,
+                             .pool = move.volume->pool,
+                             .host = move.to,
+                             .volume = move.volume,
+                             .spared = guest };
   int64_t *limit = &limits->bytes[goal.pool][move.to];
   int64_t size = ledger_size (move.volume);
 
@@ -608,8 +636,9 @@ level_pool (struct planner *planner, unsigned pool)
 
   if (measure_spread (ledger) * 100 <= (double) REBALANCE_SPREAD_PERCENT)
     return;
-  pursue (planner,
-          &(struct goal){ REBALANCE_FILL, pool, NO_HOST, NULL, NULL, false });
+  pursue (
+    planner,
+    &(struct goal){ .reason = REBALANCE_FILL, .pool = pool, .host = NO_HOST });
   for (int i = 0; i < ledger->host_count; i++)
     if (ledger->hosts[i].takes_copies)
       change = MAX (change,
@@ -681,6 +710,7 @@ rebalance_plan (struct place_view *view)
 
   find_groups (&planner);
   note_shortages (&planner);
+  make_resyncs_fit (&planner);
   do {
     before = planner.draft->count;
     serve_guests (&planner);

@@ -16,7 +16,7 @@ enum {
 
 enum rebalance_reason {
   REBALANCE_EMPTY,    /* the user empties the host that the copy leaves */
-  REBALANCE_REBUILD,  /* a host could not be rebuilt */
+  REBALANCE_REBUILD,  /* a rebuild or a resync would not fit */
   REBALANCE_GUEST,    /* the guest runs on the new host */
   REBALANCE_TOGETHER, /* the guest's other disks are there */
   REBALANCE_ROOM,     /* the disk of a guest needs the room */
@@ -52,7 +52,8 @@ bool rebalance_has_all_hosts (const struct place_view *view);
 /* Both functions leave VIEW as it will be after the plan.  The first one has
  * these aims, and gives up none of them for a later one:
  *
- *   1. The copies of each host can be rebuilt.
+ *   1. Each outdated copy has room for its resync, and the copies of each host
+ *      can be rebuilt.
  *   2. Each guest has a copy of its disks on its own host.
  *   3. The disks of a guest share their hosts.
  *   4. The pools are about equally full.
