@@ -326,6 +326,8 @@ struct proxy {
 
   bool stopping;
   struct unflushed *unflushed;
+  /* Flushed writes that stay in the ring for a moment, the oldest one first. */
+  STAILQ_HEAD (, unflushed_data) flushed;
   bool needs_flush; /* the node of the live session has durability=flush */
   struct resend resend[PROXY_RESEND_MAX];
   uint32_t resends_inflight; /* writes that are being sent again */
@@ -606,6 +608,11 @@ void unflushed_abandoned_locked (struct proxy *proxy);
 /* Sends unflushed writes again, and flushes if it is time. */
 void unflushed_step (struct proxy *proxy);
 
+/* Frees the flushed writes whose generation is durable in the state file.  Call
+ * this before an answer is passed on.
+ */
+void unflushed_saved (struct proxy *proxy);
+bool unflushed_has_copies (const struct proxy *proxy);
 /* Drops the copies of all unflushed writes, so they will never be resent. */
 void unflushed_forget (struct proxy *proxy);
 

@@ -162,6 +162,7 @@ end (struct proxy_request *request, int error)
 static void
 end_when_saved (struct proxy *proxy, struct proxy_request *request)
 {
+  unflushed_saved (proxy);
   if (last_served_is_durable (&proxy->last_served, request->change)) {
     end (request, request->error);
     return;
@@ -800,6 +801,7 @@ requests_saved (struct proxy *proxy)
 {
   struct proxy_request *request, *next;
 
+  unflushed_saved (proxy);
   for (request = TAILQ_FIRST (&proxy->unsaved); request != NULL;
        request = next) {
     next = TAILQ_NEXT (request, queue);

@@ -44,6 +44,8 @@ struct unflushed_data {
   bool is_in_ring;     /* the ring has it instead */
   uint64_t number;     /* in the ring */
   int store_error;     /* of the last attempt to send it again */
+  uint64_t change;     /* of last_served, when it was flushed */
+  STAILQ_ENTRY (unflushed_data) next;
   uint8_t bytes[];
 };
 
@@ -54,6 +56,7 @@ unflushed_init (struct proxy *proxy)
 {
   uint32_t i;
 
+  STAILQ_INIT (&proxy->flushed);
   proxy->unflushed = unflushed_new (UNFLUSHED_WRITES, UNFLUSHED_BYTES);
   proxy->resend_ms = UINT64_MAX;
   proxy->flush_every_ms = UNFLUSHED_FLUSH_MS;
@@ -102,14 +105,42 @@ free_copy (struct proxy *proxy, struct unflushed_data *data)
   free (data);
 }
 
-/* Frees the writes up to NUMBER, which a flush has made durable. */
+static void
+free_flushed (struct proxy *proxy, bool all)
+{
+  struct unflushed_data *data;
+
+  while ((data = STAILQ_FIRST (&proxy->flushed)) != NULL &&
+         (all || last_served_is_durable (&proxy->last_served, data->change))) {
+    STAILQ_REMOVE_HEAD (&proxy->flushed, next);
+    free_copy (proxy, data);
+  }
+}
+
+void
+unflushed_saved (struct proxy *proxy)
+{
+  free_flushed (proxy, false);
+}
+
+/* Frees the writes up to NUMBER, which a flush has made durable.  Until the
+ * state file names the flush's generation, the proxy's next process could go to
+ * the other node, which may lack them.  So long, they stay in the ring.
+ */
 static void
 drop (struct proxy *proxy, uint64_t number)
 {
   struct unflushed_write write;
 
-  while (unflushed_flushed (proxy->unflushed, number, &write))
-    free_copy (proxy, write.data);
+  while (unflushed_flushed (proxy->unflushed, number, &write)) {
+    struct unflushed_data *data = write.data;
+
+    data->change = data->is_in_ring ? proxy->last_served.change : 0;
+    STAILQ_INSERT_TAIL (&proxy->flushed, data, next);
+  }
+  unflushed_saved (proxy);
+  if (!STAILQ_EMPTY (&proxy->flushed))
+    sem_post (&proxy->writer_wake);
 }
 
 void
@@ -117,6 +148,7 @@ unflushed_forget (struct proxy *proxy)
 {
   struct unflushed_write write;
 
+  free_flushed (proxy, true);
   unflushed_lost (proxy->unflushed);
   while (unflushed_give_up (proxy->unflushed, &write))
     free_copy (proxy, write.data);
@@ -470,7 +502,14 @@ proxy_flush_soon (struct proxy *proxy)
 }
 
 bool
+unflushed_has_copies (const struct proxy *proxy)
+{
+  return unflushed_count (proxy->unflushed) > 0 ||
+    !STAILQ_EMPTY (&proxy->flushed);
+}
+
+bool
 proxy_is_flushed (const struct proxy *proxy)
 {
-  return unflushed_count (proxy->unflushed) == 0 && proxy_backlog (proxy) == 0;
+  return !unflushed_has_copies (proxy) && proxy_backlog (proxy) == 0;
 }

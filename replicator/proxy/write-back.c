@@ -373,10 +373,9 @@ write_back_step (struct proxy *proxy)
   if (state->refusals_due)
     requests_refuse (proxy);
   state->refusals_due = false;
-  turns_owe (
-    &proxy->turns,
-    state->backlog.writes > 0 ||
-      (write_back_uses_ring (proxy) && unflushed_count (proxy->unflushed) > 0));
+  turns_owe (&proxy->turns,
+             state->backlog.writes > 0 ||
+               (write_back_uses_ring (proxy) && unflushed_has_copies (proxy)));
   if (proxy->turns.owes && !proxy->turns.writing)
     proxy_flush_soon (proxy);
 }

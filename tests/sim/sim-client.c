@@ -171,6 +171,32 @@ op_of (struct sim *sim, struct unflushed_write write)
   return &sim->ops[(uintptr_t) write.data];
 }
 
+/* As free_flushed of the proxy. */
+static void
+free_flushed (struct sim *sim, struct client *client, bool all)
+{
+  for (struct flushed_op *first; (first = client->keeper.flushed) != NULL &&
+       (all || last_served_is_durable (&client->last_served, first->change));) {
+    client->keeper.flushed = first->next;
+    write_back_free (sim, client, first->op);
+  }
+}
+
+/* As drop of the proxy, for one write. */
+static void
+drop (struct sim *sim, struct client *client, struct op *op)
+{
+  struct flushed_op **last = &client->keeper.flushed;
+
+  if (!sim->model->write_back)
+    return;
+  while (*last != NULL)
+    last = &(*last)->next;
+  *last = sim_alloc (sim, sizeof **last);
+  **last = (struct flushed_op){ op, client->last_served.change, NULL };
+  free_flushed (sim, client, false);
+}
+
 /* As unflushed_adopted_locked of the proxy. */
 static void
 begin_unflushed (struct sim *sim, struct client *client, const struct nbd *nbd)
@@ -181,7 +207,7 @@ begin_unflushed (struct sim *sim, struct client *client, const struct nbd *nbd)
 
   while (unflushed_flushed (unflushed, flushed, &write)) {
     sim_trace (sim, "the switchover has flushed a write of the proxy");
-    write_back_free (sim, client, op_of (sim, write));
+    drop (sim, client, op_of (sim, write));
   }
   unflushed_session (unflushed, nbd->boot);
   if (!unflushed_all_sent (unflushed))
@@ -479,6 +505,7 @@ on_saved (struct sim *sim, const struct sim_event *event)
   client->saved = then->generation;
   client->saving = false;
   last_served_saved (&client->last_served, then->change);
+  free_flushed (sim, client, false);
   while (client->late != NULL &&
          last_served_is_durable (&client->last_served, client->late->change)) {
     pass_on (sim, client, client->late);
@@ -533,10 +560,11 @@ keep (struct sim *sim, struct client *client, struct op *op, uint32_t slot,
   if (op->fua)
     unflushed_release (client->keeper.unflushed, op->count);
   if (op_flushes (op)) {
+    last_served_update (&client->last_served, client->served, 0);
     while (message->error == 0 &&
            unflushed_flushed (client->keeper.unflushed,
                               client->keeper.mark[slot], &write))
-      write_back_free (sim, client, op_of (sim, write));
+      drop (sim, client, op_of (sim, write));
     return;
   }
   if (op->kind == OP_READ)
@@ -562,6 +590,7 @@ proxy_give_up (struct sim *sim, struct client *client)
 
   if (client->keeper.unflushed == NULL)
     return;
+  free_flushed (sim, client, true);
   unflushed_lost (client->keeper.unflushed);
   client->keeper.again_count = 0;
   while (unflushed_give_up (client->keeper.unflushed, &write))
@@ -824,6 +853,7 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
   client->table = inflight_new (SIM_OUTSTANDING);
   assert (client->table != NULL);
   client->keeper.again_count = 0;
+  client->keeper.flushed = NULL;
   if (flush_mode (sim)) {
     /* Not in the call: compilers evaluate arguments in different orders. */
     uint64_t bytes = 1000 + sim_below (sim, 20000);

@@ -26,6 +26,11 @@ struct keeper {
     uint64_t number;
   } again[FLUSH_AGAIN]; /* sent again, not answered */
   uint32_t again_count;
+  struct flushed_op {
+    struct op *op;
+    uint64_t change;
+    struct flushed_op *next;
+  } * flushed;       /* as in struct proxy */
   uint64_t again_ms; /* when one of these was last sent, or answered */
 };
 

@@ -61,6 +61,28 @@ for victims in first 'first second' 'proxy first' 'proxy first second' \
   has_everywhere 2 "older-$text"
 done
 
+# The state file cannot be saved, so the proxy's next process knows nothing of
+# the node that has flushed alone.  It must still have the write.
+await_grant guest
+wait_primary
+does guest "write(1, 'unsaved')"
+does guest 'get(1)' unsaved
+rm -f "$dir/proxy.state.new"
+mkdir "$dir/proxy.state.new"
+flushes=$(node_status "$first" .requests.flush.count)
+kill_node "$second"
+wait_for 30 '(($(node_status "$first" .requests.flush.count) > flushes))' ||
+  fail 'the proxy does not flush'
+sleep 0.5
+kill_nbdkit proxy
+rmdir "$dir/proxy.state.new"
+: > "$dir/proxy.log"
+start_write_back_proxy
+grep 'last process are sent again' "$dir/proxy.log" || fail 'the ring is empty'
+start "$second"
+does guest "connect('$proxy_uri')"
+has_everywhere 1 unsaved
+
 # A reload is refused, and a stop waits.
 writes_early guest 1 stop
 ! "$DUETPROXY" --reload="${pid[proxy]}" || fail 'a reload ignores the backlog'
