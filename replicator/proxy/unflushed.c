@@ -215,7 +215,7 @@ copy_to_ring (struct ring_file *file, const struct upstream_call *call)
     .offset = call->offset,
     .length = call->length,
     .at = write_ring_room (file->ring, bytes_of (call)),
-    .command = upstream_command (call->kind),
+    .command = (uint16_t) upstream_command (call->kind),
     .flags = (uint16_t) (call->flags & NBD_CMD_FLAG_NO_HOLE),
   };
 
