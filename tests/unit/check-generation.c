@@ -556,6 +556,9 @@ START_TEST (failed_after_a_switch)
   advance (&a, GEN_SWITCH, CLIENT, 2);
   a.data = DATA_FAILED;
   ck_assert_int_eq (decide (&a, &b), GEN_TARGET);
+  /* Then B had adopted the switchover, and was restored or cloned. */
+  a.answered = true;
+  ck_assert_int_eq (decide (&a, &b), GEN_REFUSE_STALE);
   advance (&a, GEN_SOLO, CLIENT, 3);
   ck_assert_int_eq (decide (&a, &b), GEN_REFUSE_STALE);
 }

@@ -91,7 +91,7 @@ check_counts (const struct core *core)
 static void
 check_requests (const struct core *core)
 {
-  uint32_t i, local = 0, writes = 0;
+  uint32_t i, local = 0, writes = 0, flushes = 0;
 
   for (i = 0; i < CORE_REQUESTS_MAX; i++) {
     const struct request *r = &core->requests.list[i];
@@ -101,9 +101,11 @@ check_requests (const struct core *core)
     check_request (core, i);
     local += r->local_busy;
     writes += r->kind != REQ_READ && r->kind != REQ_FLUSH;
+    flushes += r->kind == REQ_FLUSH;
   }
   assert (local == core->requests.local);
   assert (writes == core->requests.writes);
+  assert (flushes == core->requests.flushes);
 }
 
 static void

@@ -506,8 +506,8 @@ not_adopted (const struct gen_record *newer, const struct gen_record *older)
 /* NEWER descends from OLDER's generation, so NEWER is normally the source.  If
  * OLDER has missed only switchovers, both copies are current, and the
  * switchover is sent again.  If NEWER has failed, OLDER is the source, provided
- * that it has all acknowledged writes.  A flush leaves a generation idle, but
- * may have covered writes that OLDER has lost with its cache.
+ * that it has all acknowledged writes.  A new primary answers only when its peer
+ * has recorded the switchover.  If it has answered, OLDER is an old copy.
  */
 static enum gen_verdict
 decide_descendant (bool mine, const struct gen_record *newer,
@@ -519,9 +519,9 @@ decide_descendant (bool mine, const struct gen_record *newer,
     return mine ? GEN_ADOPT_MINE : GEN_ADOPT_PEER;
   if (newer->data == DATA_CURRENT)
     return resync_from (mine, newer);
-  bool has_all = only_idle (newer, older) && !older->possibly_outdated;
+  bool has_all = (switched && !newer->answered) || only_idle (newer, older);
 
-  return switched || has_all ? resync_from (!mine, older) : GEN_REFUSE_STALE;
+  return has_all ? resync_from (!mine, older) : GEN_REFUSE_STALE;
 }
 
 /* Decides whether two copies with the same generation need a resync, and in

@@ -170,6 +170,7 @@ finish (struct core *core, uint32_t slot, int error)
   r->state = R_FREE;
   own (core)->used--;
   own (core)->writes -= is_write (r);
+  own (core)->flushes -= r->kind == REQ_FLUSH;
   conns_count_request (core, r->conn, is_write (r), false);
   writer_on_request (core, &core->conns.list[r->conn]);
   action = action_emit (core, ACT_COMPLETE);
@@ -420,6 +421,7 @@ client_requests_on_request (struct core *core, const struct core_event *event)
   };
   own (core)->used++;
   own (core)->writes += is_write (r);
+  own (core)->flushes += r->kind == REQ_FLUSH;
   conns_count_request (core, r->conn, is_write (r), true);
   list_add (core, R_HELD, event->slot);
 }

@@ -84,7 +84,7 @@ struct request_list {
 struct requests {
   struct request list[CORE_REQUESTS_MAX];
   struct request_list lists[R_STATES];
-  uint32_t used, writes;
+  uint32_t used, writes, flushes;
   uint64_t arrivals;
   uint32_t local;    /* requests whose local I/O is in progress */
   uint64_t local_ms; /* none of those I/Os began before this time */

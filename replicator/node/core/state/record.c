@@ -421,12 +421,18 @@ record_recover (struct core *core, bool chosen)
 
 /* ---------------------------------------------------------- generations */
 
-/* Is a request in progress after which a generation is not idle? */
+/* Is a request in progress after which a generation is not idle?  A flush may
+ * cover earlier writes of the holder, which the peer has lost with its cache.
+ */
 static bool
 ends_idle (const struct core *core)
 {
-  return core->config.clients == CLIENTS_ONE ? core->requests.writes > 0
-                                             : core->requests.used > 0;
+  if (core->config.clients != CLIENTS_ONE)
+    return core->requests.used > 0;
+  return core->requests.writes > 0 ||
+    (core->requests.flushes > 0 &&
+     core->config.durability == DURABILITY_FLUSH &&
+     core->record.holder.host[0] != '\0');
 }
 
 /* Counts the new generation in record->idle, the number of recent generations
@@ -442,12 +448,8 @@ ends_idle (const struct core *core)
  * from this node.  The session numbers reveal such a move (is_abandoned in
  * generation.c).
  *
- * With clients=one, a generation is idle until its first write.  Proxies on
- * both hosts may read while the volume has no holder, so every generation is
- * counted.
- *
- * A failed peer may have lost unflushed writes, and may forget its failure if
- * it cannot save that.  Then a mere flush makes this copy the only good one.
+ * With clients=one, reads leave a generation idle.  Proxies on both hosts may
+ * read while the volume has no holder, so every generation is counted.
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -455,9 +457,7 @@ note_idle (struct core *core, enum gen_kind kind)
   struct gen_record *record = writable (&core->record);
   uint32_t idle = core->previous.idle;
   bool alone = kind == GEN_SOLO || kind == GEN_TAKEOVER;
-  bool may_have_more = core->peer.failed &&
-    core->config.durability == DURABILITY_FLUSH;
-  bool begins = alone && core->previous.both && !may_have_more &&
+  bool begins = alone && core->previous.both &&
     (record->history[0].client == 0 || core->config.clients == CLIENTS_ONE);
 
   if (ends_idle (core) || (!alone && kind != GEN_JOIN))
