@@ -193,12 +193,14 @@ resize_fits (struct sim *sim, struct client *client, const struct nbd *nbd)
 {
   if (nbd->cells >= client->cells)
     return true;
+  bool may_split = sim->model->split || sim->may_split;
+
   /* After a split, even a client that got no answer may have a request that
    * only the other copy can take.
    */
   if (!client->bound)
-    return !sim->model->split || !asks_behind (sim, client, nbd->cells);
-  if (!sim->model->split && !sim->may_split)
+    return !may_split || !asks_behind (sim, client, nbd->cells);
+  if (!may_split)
     sim_fail (sim, "the volume shrinks for client %d: %u cells, it had %u",
               client->index, nbd->cells, client->cells);
   return false;

@@ -18,6 +18,8 @@ enum {
   POLL_MS = 20,
   HEAL_LIMIT_MS = 90000, /* to be whole again after the last fault */
   READ_LIMIT_MS = 60000,
+  /* A reader waits so long for the backlog of a killed proxy (writer.c). */
+  RECONNECT_MS = 60000,
   RUN_LIMIT_MS = 60000, /* of requests and faults */
   QUIET_MS = 14000,     /* longer than CORE_REGION_IDLE_MS */
 };
@@ -424,7 +426,8 @@ poll (struct sim *sim, const struct sim_event *event)
       }
       enter (sim, blackout_begin (sim) ? PHASE_HEAL : PHASE_DONE);
     }
-    else if (elapsed_ms > READ_LIMIT_MS)
+    else if (elapsed_ms >
+             READ_LIMIT_MS + (sim->model->write_back ? RECONNECT_MS : 0))
       sim_fail (sim,
                 snapshot_settled (sim)
                   ? "liveness: the last reads are not answered"

@@ -630,6 +630,8 @@ write_back_crash_host (struct sim *sim, struct client *client)
     return;
   sim_trace (sim, "client %d: its ring is lost", client->index);
   client->write_back.ring = NULL;
+  /* A program that returns with a restored host is in its earlier state. */
+  client->write_back.lost_pid = 0;
   client->write_back.epoch++;
 }
 

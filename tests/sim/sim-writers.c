@@ -208,7 +208,9 @@ writers_check_holder (struct sim *sim, struct node *node)
 
     if (sim->clients[i].id != before || record->primary != record->node)
       continue;
+    /* A node cannot hear a writer that has moved to the peer's branch. */
     if (sim->now_us < host->runs_until && !sim->may_split &&
+        gen_holds (record, sim->clients[i].last_served.generation) &&
         has_deferring_conn (sim, node, node->holder) && !is_deposed (sim, node))
       sim_fail (sim, "clients=one: %c replaces the running writer of client %d",
                 'A' + node->index, i);
