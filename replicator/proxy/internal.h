@@ -44,6 +44,7 @@
 #include "private-fd.h"
 #include "proxy.h"
 #include "proxy/core/backlog.h"
+#include "proxy/core/flushed.h"
 #include "proxy/core/unflushed.h"
 #include "proxy/core/last-served.h"
 #include "proxy/core/inflight.h"
@@ -326,8 +327,7 @@ struct proxy {
 
   bool stopping;
   struct unflushed *unflushed;
-  /* Flushed writes that stay in the ring for a moment, the oldest one first. */
-  STAILQ_HEAD (, unflushed_data) flushed;
+  struct flushed flushed;
   bool needs_flush; /* the node of the live session has durability=flush */
   struct resend resend[PROXY_RESEND_MAX];
   uint32_t resends_inflight; /* writes that are being sent again */

@@ -44,8 +44,7 @@ struct unflushed_data {
   bool is_in_ring;     /* the ring has it instead */
   uint64_t number;     /* in the ring */
   int store_error;     /* of the last attempt to send it again */
-  uint64_t change;     /* of last_served, when it was flushed */
-  STAILQ_ENTRY (unflushed_data) next;
+  struct flushed_write flushed;
   uint8_t bytes[];
 };
 
@@ -70,16 +69,10 @@ unflushed_init (struct proxy *proxy)
   return proxy->unflushed != NULL;
 }
 
-static uint32_t
-bytes_of (const struct upstream_call *call)
-{
-  return call->kind == UPSTREAM_PWRITE ? call->length : 0;
-}
-
 static uint64_t
 cost (const struct upstream_call *call)
 {
-  return UNFLUSHED_COST + (uint64_t) bytes_of (call);
+  return UNFLUSHED_COST + (uint64_t) upstream_payload_bytes (call);
 }
 
 static void
@@ -105,28 +98,17 @@ free_copy (struct proxy *proxy, struct unflushed_data *data)
   free (data);
 }
 
-static void
-free_flushed (struct proxy *proxy, bool all)
-{
-  struct unflushed_data *data;
-
-  while ((data = STAILQ_FIRST (&proxy->flushed)) != NULL &&
-         (all || last_served_is_durable (&proxy->last_served, data->change))) {
-    STAILQ_REMOVE_HEAD (&proxy->flushed, next);
-    free_copy (proxy, data);
-  }
-}
-
 void
 unflushed_saved (struct proxy *proxy)
 {
-  free_flushed (proxy, false);
+  struct unflushed_data *data;
+
+  while ((data = flushed_take_saved (&proxy->flushed, &proxy->last_served)) !=
+         NULL)
+    free_copy (proxy, data);
 }
 
-/* Frees the writes up to NUMBER, which a flush has made durable.  Until the
- * state file names the flush's generation, the proxy's next process could go to
- * the other node, which may lack them.  So long, they stay in the ring.
- */
+/* Frees the writes up to NUMBER, which a flush has made durable. */
 static void
 drop (struct proxy *proxy, uint64_t number)
 {
@@ -135,8 +117,10 @@ drop (struct proxy *proxy, uint64_t number)
   while (unflushed_flushed (proxy->unflushed, number, &write)) {
     struct unflushed_data *data = write.data;
 
-    data->change = data->is_in_ring ? proxy->last_served.change : 0;
-    STAILQ_INSERT_TAIL (&proxy->flushed, data, next);
+    if (data->is_in_ring)
+      flushed_add (&proxy->flushed, &data->flushed, data, &proxy->last_served);
+    else
+      free_copy (proxy, data);
   }
   unflushed_saved (proxy);
   if (!STAILQ_EMPTY (&proxy->flushed))
@@ -148,7 +132,8 @@ unflushed_forget (struct proxy *proxy)
 {
   struct unflushed_write write;
 
-  free_flushed (proxy, true);
+  while ((write.data = flushed_take (&proxy->flushed)) != NULL)
+    free_copy (proxy, write.data);
   unflushed_lost (proxy->unflushed);
   while (unflushed_give_up (proxy->unflushed, &write))
     free_copy (proxy, write.data);
@@ -214,12 +199,12 @@ copy_to_ring (struct ring_file *file, const struct upstream_call *call)
   const struct ring_write write = {
     .offset = call->offset,
     .length = call->length,
-    .at = write_ring_room (file->ring, bytes_of (call)),
+    .at = write_ring_room (file->ring, upstream_payload_bytes (call)),
     .command = (uint16_t) upstream_command (call->kind),
     .flags = (uint16_t) (call->flags & NBD_CMD_FLAG_NO_HOLE),
   };
 
-  if (!ring_file_allocate (file, write.at, bytes_of (call)))
+  if (!ring_file_allocate (file, write.at, upstream_payload_bytes (call)))
     return NULL;
 
   const uint64_t number = write_ring_add (file->ring, &write, call->out);
@@ -235,7 +220,7 @@ needs_copy (const struct proxy *proxy, const struct upstream_call *call)
 {
   return proxy->needs_flush && upstream_is_write (call->kind) &&
     !upstream_flushes (call) &&
-    bytes_of (call) <= proxy->info.payload_max_bytes;
+    upstream_payload_bytes (call) <= proxy->info.payload_max_bytes;
 }
 
 bool

@@ -197,6 +197,12 @@ upstream_flushes (const struct upstream_call *call)
   return call->kind == UPSTREAM_FLUSH || (call->flags & NBD_CMD_FLAG_FUA) != 0;
 }
 
+static inline uint32_t
+upstream_payload_bytes (const struct upstream_call *call)
+{
+  return call->kind == UPSTREAM_PWRITE ? call->length : 0;
+}
+
 /* Adds an extent.  If the list has reached its limit, ignores the extent.
  * Returns -1 if there is no memory.
  */

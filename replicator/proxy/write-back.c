@@ -24,12 +24,6 @@ enum {
   LOSS_MS = 60 * 60000, /* how long a loss is a problem */
 };
 
-static uint32_t
-bytes_of (const struct upstream_call *call)
-{
-  return call->kind == UPSTREAM_PWRITE ? call->length : 0;
-}
-
 static void
 release_tail (struct proxy *proxy)
 {
@@ -49,7 +43,8 @@ on_ended (struct proxy_request *request, int error)
   release_tail (proxy);
   backlog_attempted (&proxy->write_back.backlog, &request->store_error, 0,
                      now_ms);
-  backlog_remove (&proxy->write_back.backlog, bytes_of (&request->call),
+  backlog_remove (&proxy->write_back.backlog,
+                  upstream_payload_bytes (&request->call),
                   now_ms - request->began_us / 1000);
   buffer_chunk_unref (request->payload);
   free (request);

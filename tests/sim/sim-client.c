@@ -171,30 +171,27 @@ op_of (struct sim *sim, struct unflushed_write write)
   return &sim->ops[(uintptr_t) write.data];
 }
 
-/* As free_flushed of the proxy. */
+/* As unflushed_saved of the proxy. */
 static void
-free_flushed (struct sim *sim, struct client *client, bool all)
+free_flushed (struct sim *sim, struct client *client)
 {
-  for (struct flushed_op *first; (first = client->keeper.flushed) != NULL &&
-       (all || last_served_is_durable (&client->last_served, first->change));) {
-    client->keeper.flushed = first->next;
-    write_back_free (sim, client, first->op);
-  }
+  struct op *op;
+
+  while ((op = flushed_take_saved (&client->keeper.flushed,
+                                   &client->last_served)) != NULL)
+    write_back_free (sim, client, op);
 }
 
 /* As drop of the proxy, for one write. */
 static void
 drop (struct sim *sim, struct client *client, struct op *op)
 {
-  struct flushed_op **last = &client->keeper.flushed;
-
   if (!sim->model->write_back)
     return;
-  while (*last != NULL)
-    last = &(*last)->next;
-  *last = sim_alloc (sim, sizeof **last);
-  **last = (struct flushed_op){ op, client->last_served.change, NULL };
-  free_flushed (sim, client, false);
+  flushed_add (&client->keeper.flushed,
+               sim_alloc (sim, sizeof (struct flushed_write)), op,
+               &client->last_served);
+  free_flushed (sim, client);
 }
 
 /* As unflushed_adopted_locked of the proxy. */
@@ -505,7 +502,7 @@ on_saved (struct sim *sim, const struct sim_event *event)
   client->saved = then->generation;
   client->saving = false;
   last_served_saved (&client->last_served, then->change);
-  free_flushed (sim, client, false);
+  free_flushed (sim, client);
   while (client->late != NULL &&
          last_served_is_durable (&client->last_served, client->late->change)) {
     pass_on (sim, client, client->late);
@@ -590,7 +587,8 @@ proxy_give_up (struct sim *sim, struct client *client)
 
   if (client->keeper.unflushed == NULL)
     return;
-  free_flushed (sim, client, true);
+  while ((write.data = flushed_take (&client->keeper.flushed)) != NULL)
+    write_back_free (sim, client, write.data);
   unflushed_lost (client->keeper.unflushed);
   client->keeper.again_count = 0;
   while (unflushed_give_up (client->keeper.unflushed, &write))
@@ -853,7 +851,7 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
   client->table = inflight_new (SIM_OUTSTANDING);
   assert (client->table != NULL);
   client->keeper.again_count = 0;
-  client->keeper.flushed = NULL;
+  STAILQ_INIT (&client->keeper.flushed);
   if (flush_mode (sim)) {
     /* Not in the call: compilers evaluate arguments in different orders. */
     uint64_t bytes = 1000 + sim_below (sim, 20000);

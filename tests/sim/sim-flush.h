@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proxy/core/flushed.h"
 #include "proxy/core/unflushed.h"
 
 enum {
@@ -26,11 +27,7 @@ struct keeper {
     uint64_t number;
   } again[FLUSH_AGAIN]; /* sent again, not answered */
   uint32_t again_count;
-  struct flushed_op {
-    struct op *op;
-    uint64_t change;
-    struct flushed_op *next;
-  } * flushed;       /* as in struct proxy */
+  struct flushed flushed;
   uint64_t again_ms; /* when one of these was last sent, or answered */
 };
 

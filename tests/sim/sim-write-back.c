@@ -584,7 +584,7 @@ write_back_step (struct sim *sim, struct client *client)
   resume_recovered (sim, client);
   turns_owe (&host->turns,
              proxy_of (client)->backlog.writes > 0 ||
-               client->keeper.flushed != NULL ||
+               !STAILQ_EMPTY (&client->keeper.flushed) ||
                unflushed_count (client->keeper.unflushed) > 0);
   hosts_release_if_due (client);
   renew_if_due (sim, client);

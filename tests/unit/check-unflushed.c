@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/core/flushed.h"
 #include "proxy/core/unflushed.h"
 #include "splitmix.h"
 #include "check-suite.h"
@@ -100,6 +101,24 @@ START_TEST (a_flush_covers_what_was_answered_before_it)
   ck_assert_uint_eq (let_go (newest), 0);
   ck_assert_uint_eq (unflushed_count (unflushed), 1);
   ck_assert_uint_eq (let_go (unflushed_newest (unflushed)), 1);
+}
+END_TEST
+
+START_TEST (a_flushed_write_waits_for_its_generation)
+{
+  struct flushed flushed = STAILQ_HEAD_INITIALIZER (flushed);
+  struct last_served last = { .change = 1 };
+  struct flushed_write writes[2];
+
+  flushed_add (&flushed, &writes[0], &writes[0], &last);
+  last.change = 2;
+  flushed_add (&flushed, &writes[1], &writes[1], &last);
+  ck_assert_ptr_null (flushed_take_saved (&flushed, &last));
+  last_served_saved (&last, 1);
+  ck_assert_ptr_eq (flushed_take_saved (&flushed, &last), &writes[0]);
+  ck_assert_ptr_null (flushed_take_saved (&flushed, &last));
+  ck_assert_ptr_eq (flushed_take (&flushed), &writes[1]);
+  ck_assert_ptr_null (flushed_take (&flushed));
 }
 END_TEST
 
@@ -292,6 +311,7 @@ main (void)
   tcase_add_test (tcase, room_ends);
   tcase_add_test (tcase, half_wants_a_flush);
   tcase_add_test (tcase, a_flush_covers_what_was_answered_before_it);
+  tcase_add_test (tcase, a_flushed_write_waits_for_its_generation);
   tcase_add_test (tcase, the_same_process_needs_nothing);
   tcase_add_test (tcase, another_gets_all_in_order);
   tcase_add_test (tcase, lost_again);
