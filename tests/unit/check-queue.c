@@ -117,6 +117,12 @@ START_TEST (a_repair_does_not_wait_for_itself)
   view.hosts[0].free_bytes[0] = BYTES / 2;
   expect (0, QUEUE_READY);
   expect (3, QUEUE_REBUILD);
+  /* Either copy alone would fit. */
+  volumes[1].bytes[0] = 0;
+  volumes[2] = volumes[1];
+  view.hosts[0].total_bytes[0] = 4 * BYTES;
+  view.hosts[0].free_bytes[0] = BYTES * 3 / 2;
+  expect (0, QUEUE_READY);
   /* The room of another pool is of no use. */
   volumes[0].pool = 1;
   expect (0, QUEUE_REBUILD);

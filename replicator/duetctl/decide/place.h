@@ -77,6 +77,17 @@ enum place_refusal {
   ((volume)->hosts[0] == (host) || (volume)->hosts[1] == (host))
 #define place_peer(volume, host) ((volume)->hosts[(volume)->hosts[0] == (host)])
 
+/* Does HOST have a copy in POOL that must catch up with its peer? */
+static inline bool
+place_has_outdated (const struct place_view *view, unsigned pool, int host)
+{
+  view_foreach (volume, view)
+    if (volume->pool == pool && volume->source != NO_HOST &&
+        volume->source != host && place_has_copy (volume, host))
+      return true;
+  return false;
+}
+
 /* Returns the room that a further copy of VOLUME needs. */
 static inline uint64_t
 place_size (const struct place_volume *volume)

@@ -5,6 +5,8 @@
  */
 #include "queue.h"
 
+#include "ledger.h"
+
 /* The jobs that run, or are about to. */
 struct load {
   unsigned jobs[HOSTS_MAX];
@@ -94,20 +96,18 @@ awaits_copy (const struct place_view *view, const struct queue *queue,
     place_choose (view, volume) != NO_HOST;
 }
 
-/* Does MOVE free room that the outdated copy of VOLUME needs to catch up? */
+/* Does MOVE free room that an outdated copy needs to catch up? */
 static bool
-makes_room_for (const struct place_view *view, const struct queue_move *move,
-                const struct place_volume *volume)
+makes_room (const struct place_view *view, const struct queue_move *move)
 {
-  if (volume->source == NO_HOST || volume->source == move->from ||
-      !place_has_copy (volume, move->from) ||
-      volume->pool != move->volume->pool)
-    return false;
-  const struct place_host *host = &view->hosts[move->from];
+  struct ledger ledger;
 
-  return host->free_bytes[volume->pool] + volume->bytes[move->from] <
-    place_size (volume) +
-    host->total_bytes[volume->pool] / 100 * PLACE_RESERVE_PERCENT;
+  if (!place_has_outdated (view, move->volume->pool, move->from))
+    return false;
+  ledger_open (&ledger, view, move->volume->pool, NULL);
+  const struct ledger_host *host = &ledger.hosts[move->from];
+
+  return host->free_bytes < host->total_bytes / 100 * PLACE_RESERVE_PERCENT;
 }
 
 /* Returns a volume whose second copy goes before MOVE, or NULL.  A move that
@@ -117,9 +117,8 @@ static const struct place_volume *
 find_repair (const struct place_view *view, const struct queue *queue,
              const struct queue_move *move)
 {
-  view_foreach (volume, view)
-    if (makes_room_for (view, move, volume))
-      return NULL;
+  if (makes_room (view, move))
+    return NULL;
   view_foreach (volume, view)
     if (awaits_copy (view, queue, volume))
       return volume;

@@ -481,17 +481,15 @@ make_rebuilds_fit (struct planner *planner, unsigned pool, int host)
 static void
 make_resyncs_fit (struct planner *planner)
 {
-  view_foreach (volume, planner->view) {
-    int host = volume->source != NO_HOST ? place_peer (volume, volume->source)
-                                         : NO_HOST;
-
-    if (host != NO_HOST)
-      pursue_fully (planner,
-                    (struct goal){ .reason = REBALANCE_REBUILD,
-                                   .pool = volume->pool,
-                                   .host = host,
-                                   .is_for_resyncs = true });
-  }
+  for (unsigned pool = 0; pool < PLACE_POOLS; pool++)
+    for (int host = 0; host < planner->view->host_count; host++)
+      if (ledger_of (planner, pool)->hosts[host].free_bytes < 0 &&
+          place_has_outdated (planner->view, pool, host))
+        pursue_fully (planner,
+                      (struct goal){ .reason = REBALANCE_REBUILD,
+                                     .pool = pool,
+                                     .host = host,
+                                     .is_for_resyncs = true });
 }
 
 /* ------------------------------------------------------------------- guests */
