@@ -772,16 +772,18 @@ has_opened_after_write (const struct gen_record *record)
     record->history[1].client == record->holder.client;
 }
 
-/* Has the holder that RECORD has replaced moved on to the peer's branch? */
+/* Has the holder that RECORD has replaced moved on to the peer's branch?  If
+ * its host is on, it can also do that later, having missed this node's answer.
+ */
 static bool
 has_fenced_too_late (const struct sim *sim, const struct gen_record *record,
-                     const struct gen_record *peer)
+                     const struct gen_record *peer, bool is_off)
 {
   for (int i = 0; i < sim->client_count; i++) {
     struct gen_id served = sim->clients[i].last_served.generation;
 
     if (record->holder.fenced[0] == 'a' + i && gen_knows (peer, served) &&
-        !gen_knows (record, served))
+        (!gen_knows (record, served) || (!is_off && record->answered)))
       return true;
   }
   return false;
@@ -810,7 +812,7 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
     sim->may_split = true;
   /* A take has made the other client the holder already. */
   if (nbd->open.take && !record->both && sim->model->arbiter != ARBITER_ETCD &&
-      has_fenced_too_late (sim, record, peer))
+      has_fenced_too_late (sim, record, peer, nbd->open.fence))
     sim->may_split = true;
   if (record->both || sim->model->arbiter == ARBITER_ETCD ||
       (never_writes && !has_opened_after_write (record)) ||
