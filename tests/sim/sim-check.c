@@ -653,12 +653,14 @@ check_local (struct sim *sim, struct node *node,
  * the one case in which that may be wrong.
  */
 static void
-check_restore_report (struct sim *sim, const struct node *node)
+check_restore_report (struct sim *sim, struct node *node)
 {
-  bool is_excused = node->disk.count.own == 0 &&
-    sim->nodes[1 - node->index].said_failed;
+  bool is_repeated = node->was_excused &&
+    core_record (node->core)->possibly_outdated;
 
-  if (!sim->spoilt && !is_excused)
+  node->was_excused = is_repeated ||
+    (node->disk.count.own == 0 && sim->nodes[1 - node->index].said_failed);
+  if (!sim->spoilt && !node->was_excused)
     sim_fail (sim, "%c reports a restore, but no copy was restored or changed",
               'A' + node->index);
 }

@@ -368,10 +368,11 @@ struct node {
   uint32_t dial_number;
   uint32_t data_before; /* the record's, before this step */
   struct gen_id gen_before;
-  uint64_t size;       /* that counted after the last step */
-  bool hello_out;      /* sent, decision not seen yet */
-  bool said_failed;    /* a hello has described a failed, but intact copy */
-  bool accuses;        /* its last BYE: the peer breaks the protocol */
+  uint64_t size;    /* that counted after the last step */
+  bool hello_out;   /* sent, decision not seen yet */
+  bool said_failed; /* a hello has described a failed, but intact copy */
+  bool was_excused; /* its last report of a restore was allowed to be wrong */
+  bool accuses;     /* its last BYE: the peer breaks the protocol */
   struct packet *held; /* data frames not named yet */
   struct job *jobs, *jobs_tail;
   bool job_busy;           /* the worker is at it */
