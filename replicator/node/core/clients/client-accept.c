@@ -176,7 +176,8 @@ open_solo (struct core *core, struct conn *conn)
   struct gen_id shown = conn->open.shown;
 
   if (alone_searching (core))
-    return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
+    return core->alone.is_restored ? ANSWER (OPEN_NO, REASON_DIVERGED)
+                                   : ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
   if (reboot_refuses (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_REBOOTED);
   reboot_confirm (core);

@@ -18,13 +18,15 @@
  * generation without the client's knowledge.
  *
  * If the peer's copy is newer, this node does not serve, even if the peer
- * cannot resync it now.
+ * cannot resync it now.  If both copies are kept because this one was restored,
+ * the search lasts until one is discarded, or the peer is gone again.
  */
 #include "core/internal.h"
 #include "alone.h"
 #include "etcd-key.h"
 #include "holder.h"
 #include "reconnect.h"
+#include "write-counter.h"
 
 static struct alone *
 own (struct core *core)
@@ -73,11 +75,30 @@ alone_peer_absent (struct core *core)
     own (core)->search_until_ms = 0;
 }
 
+/* Has the handshake shown that this copy has lost writes which the peer has? */
+static bool
+is_restored (const struct core *core)
+{
+  struct freshness_copy me = write_counter_describe (core, true);
+  struct freshness_copy peer = write_counter_describe (core, false);
+
+  return core->peering.relation == REL_DIVERGED &&
+    core->peering.freshness == FRESHNESS_KEEP_BOTH &&
+    !core->record.doubt.changed && freshness_is_doubtful (&me, &peer);
+}
+
 void
 alone_advance (struct core *core)
 {
-  if (core->peer.identified || core->peer.failed || etcd_key_confirms (core) ||
-      core->now_ms >= core->alone.search_until_ms)
+  if (!alone_searching (core))
+    return;
+  if (core->phase == LINK_DECIDED)
+    own (core)->is_restored = !core_uses_etcd (core) && is_restored (core);
+  if (core->alone.is_restored && core->phase == LINK_DECIDED)
+    own (core)->search_until_ms = core->now_ms + core->config.dead_ms;
+  else if ((core->peer.identified && !core->alone.is_restored) ||
+           core->peer.failed || etcd_key_confirms (core) ||
+           core->now_ms >= core->alone.search_until_ms)
     own (core)->search_until_ms = 0;
 }
 

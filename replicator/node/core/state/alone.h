@@ -12,6 +12,7 @@ struct alone {
    * does not serve meanwhile.  0: the node is not searching.
    */
   uint64_t search_until_ms;
+  bool is_restored; /* the search has found that, and both copies are kept */
   /* Reasons for this node to serve alone after the link was lost: */
   bool consent;   /* the peer has reported that it cannot serve */
   bool for_plain; /* clients without a proxy are connected */
