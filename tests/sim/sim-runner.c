@@ -75,8 +75,14 @@ run_seeds (const struct sim_options *options, uint64_t count)
   for (i = 0; i < count; i++) {
     one.seed = options->seed + i;
     sim_report->seed = one.seed;
-    limit_time (RUN_SECONDS);
-    sim_run (&one);
+    one.kill = options->tries_each_kill ? 1 : options->kill;
+    do {
+      sim_report->kill = one.kill;
+      sim_report->has_killed = false;
+      limit_time (RUN_SECONDS);
+      sim_run (&one);
+      one.kill++;
+    } while (options->tries_each_kill && sim_report->has_killed);
   }
   limit_time (0);
 }
@@ -155,6 +161,7 @@ note_failure (struct runner *runner, const struct sim_report *report)
   if (totals->failed > 1 && report->seed > totals->first_failed)
     return;
   totals->first_failed = report->seed;
+  totals->kill = report->kill;
   memcpy (totals->rule, report->rule, sizeof totals->rule);
 }
 

@@ -567,6 +567,8 @@ sim_run (const struct sim_options *options)
       sim_fail (&sim, "liveness: more than %llu events",
                 (unsigned long long) options->max_events);
     dispatch (&sim, &event);
+    if (options->kill != 0)
+      write_back_kill_if_due (&sim);
     if (script != NULL)
       script->after (&sim);
   }

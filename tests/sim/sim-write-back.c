@@ -67,6 +67,16 @@ restart (struct sim *sim, const struct sim_event *event)
 }
 
 static void
+kill_for_a_moment (struct sim *sim, struct client *client)
+{
+  load_crash (sim, client);
+  sim->repairs++;
+  sim_after (sim, sim_delay (sim, 20 * SIM_MS),
+             (struct sim_event){
+               .run = restart, .node = -1, .a = (uint32_t) client->index });
+}
+
+static void
 kill_proxy (struct sim *sim, const struct sim_event *event)
 {
   struct client *client = &sim->clients[event->a];
@@ -76,12 +86,41 @@ kill_proxy (struct sim *sim, const struct sim_event *event)
   for (int n = 0; n < SIM_NODES; n++)
     if (sim_chance (sim, 4))
       fault_kill (sim, n);
-  if (sim_chance (sim, 5))
+  if (!sim_chance (sim, 5))
+    kill_for_a_moment (sim, client);
+}
+
+static struct client *
+find_ring_with_writes (struct sim *sim)
+{
+  for (int i = 0; i < sim->client_count; i++)
+    if (sim->clients[i].alive && sim->clients[i].write_back.ring != NULL &&
+        !write_ring_is_empty (sim->clients[i].write_back.ring))
+      return &sim->clients[i];
+  return NULL;
+}
+
+/* Called after each event.  The option "kill" counts through the events after
+ * which a ring has writes, and for each one through the sets of processes.
+ */
+void
+write_back_kill_if_due (struct sim *sim)
+{
+  enum { PROXY = 1 << SIM_NODES, SETS = 2 * PROXY - 1 };
+  const uint32_t step = (sim->options.kill - 1) / SETS;
+  const uint32_t set = (sim->options.kill - 1) % SETS + 1;
+  struct client *client = find_ring_with_writes (sim);
+
+  if (sim->phase != PHASE_RUN || client == NULL ||
+      sim->steps_with_ring++ != step)
     return;
-  load_crash (sim, client);
-  sim->repairs++;
-  sim_after (sim, sim_delay (sim, 20 * SIM_MS),
-             (struct sim_event){ .run = restart, .node = -1, .a = event->a });
+  sim_trace (sim, "the kill number %u", sim->options.kill);
+  sim_report->has_killed = true;
+  for (int n = 0; n < SIM_NODES; n++)
+    if ((set >> n & 1) != 0)
+      fault_kill (sim, n);
+  if ((set & PROXY) != 0)
+    kill_for_a_moment (sim, client);
 }
 
 /* Called after each change of the ring, and each new session.  In two runs of

@@ -63,6 +63,7 @@ struct op;
 
 /* sim-write-back.c */
 void write_back_start (struct sim *sim, struct client *client, bool has_ring);
+void write_back_kill_if_due (struct sim *sim);
 void write_back_crash_host (struct sim *sim, struct client *client);
 void write_back_fenced (struct sim *sim, struct client *client);
 void write_back_drop_requests (struct sim *sim, struct client *client);

@@ -80,13 +80,13 @@ show_failure (const struct sim_options *options, const char *rule)
           " with %u faults and at most %u requests\n"
           "  the fault model: %s\n"
           "  again: sim --seed %" PRIu64 " --mode %s --faults %u --skip 0x%x"
-          " --requests %u --trace\n",
+          " --requests %u --kill %u --trace\n",
           report.rule, report.events, report.virtual_us / 1000,
           report.virtual_us % 1000,
           small.faults - (uint32_t) __builtin_popcount (small.skip),
           small.requests, sim_models[small.mode].text, small.seed,
-          sim_models[small.mode].name, small.faults, small.skip,
-          small.requests);
+          sim_models[small.mode].name, small.faults, small.skip, small.requests,
+          small.kill);
 }
 
 /* --- one mode ----------------------------------------------------------- */
@@ -110,6 +110,8 @@ run_mode (const struct settings *settings, enum sim_mode mode, uint64_t seeds)
           totals.hash);
   if (totals.failed > 0 && settings->policy == RUN_EXPLAIN) {
     options.seed = totals.first_failed;
+    options.kill = totals.kill;
+    options.tries_each_kill = false;
     show_failure (&options, totals.rule);
   }
   fflush (stdout);
@@ -136,6 +138,9 @@ help (FILE *to)
            "  --faults N      the first N faults of the plan only\n"
            "  --skip MASK     without the faults of these bits\n"
            "  --requests N    at most N requests of clients\n"
+           "  --kills         with write-back: repeat each seed with a kill at"
+           " each step\n"
+           "  --kill N        only the Nth of these kills\n"
            "  --check N       core_check after every Nth step (as the seed"
            " says)\n"
            "  --max-events N  a run that takes more does not end (2000000)\n"
@@ -171,6 +176,8 @@ set_flag (struct settings *settings, const char *name)
     settings->options.trace = settings->options.follow = true;
   else if (strcmp (name, "--all") == 0)
     settings->policy = RUN_ALL;
+  else if (strcmp (name, "--kills") == 0)
+    settings->options.tries_each_kill = true;
   else if (strcmp (name, "--brief") == 0)
     settings->policy = RUN_BRIEF;
   else
@@ -202,6 +209,8 @@ set (struct settings *settings, const char *name, const char *value)
     settings->options.check_every = (uint32_t) number;
   else if (strcmp (name, "--faults") == 0)
     settings->options.faults = (uint32_t) number;
+  else if (strcmp (name, "--kill") == 0)
+    settings->options.kill = (uint32_t) number;
   else if (strcmp (name, "--skip") == 0)
     settings->options.skip = (uint32_t) number;
   else if (strcmp (name, "--requests") == 0)

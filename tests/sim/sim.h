@@ -703,6 +703,8 @@ struct sim_options {
   uint32_t skip;     /* bits of those that are left out */
   uint32_t requests; /* at most; 0: as the seed says */
   uint64_t max_events;
+  uint32_t kill;        /* see write_back_kill_if_due; 0: none */
+  bool tries_each_kill; /* repeats each seed with each value of "kill" */
   bool trace;           /* keep the last lines */
   bool follow;          /* and print all of them at once */
   uint32_t check_every; /* core_check at every so many steps, 0: never */
@@ -730,7 +732,8 @@ struct sim {
   uint64_t now_us;
   uint32_t order; /* counts invocations and answers */
   uint64_t events, steps;
-  uint64_t hash; /* of the whole trace */
+  uint32_t steps_with_ring; /* events after which a write ring had writes */
+  uint64_t hash;            /* of the whole trace */
   struct arena *arena;
 
   struct sim_event *queue;
@@ -846,6 +849,8 @@ struct sim {
  */
 struct sim_report {
   uint64_t seed;
+  uint32_t kill;   /* of the options */
+  bool has_killed; /* the run has reached that step */
   bool failed;
   char rule[512];
   char lines[SIM_TRACE_LINES][SIM_TRACE_WIDTH];
@@ -863,6 +868,7 @@ enum run_policy {
 struct run_totals {
   uint64_t runs, requests, events, hash;
   uint64_t failed, first_failed;
+  uint32_t kill;  /* of first_failed */
   char rule[512]; /* of first_failed */
 };
 void runner_run (const struct sim_options *options, uint64_t seeds,
