@@ -506,8 +506,8 @@ not_adopted (const struct gen_record *newer, const struct gen_record *older)
 /* NEWER descends from OLDER's generation, so NEWER is normally the source.  If
  * OLDER has missed only switchovers, both copies are current, and the
  * switchover is sent again.  If NEWER has failed, OLDER is the source, provided
- * that it has all acknowledged writes.  A new primary answers only when its peer
- * has recorded the switchover.  If it has answered, OLDER is an old copy.
+ * that it has all acknowledged writes.  A new primary answers only when its
+ * peer has recorded the switchover.  If it has answered, OLDER is an old copy.
  */
 static enum gen_verdict
 decide_descendant (bool mine, const struct gen_record *newer,
