@@ -35,7 +35,9 @@ patience=$((patience * 4))
 # read-only unless root_disk and guest_words say otherwise.  It has
 # $guest_cpus processors (2).  Returns when it listens, or with `incoming` set
 # at once, because the machine comes from elsewhere.  That the timer
-# interrupts is not checked at boot: on a busy host it does so too late.
+# interrupts is not checked at boot: on a busy host it does so too late.  The
+# default memory is no multiple of 256 KiB, because QEMU 7.2 could then lose
+# changed pages when it migrates an emulated processor.
 boot_guest ()
 {
   local start_ms line
@@ -46,7 +48,7 @@ boot_guest ()
   exec {to_guest}<> "$dir/guest.in" {from_guest}<> "$dir/guest.out"
   "${run_in[@]}" qemu-system-x86_64 -accel tcg,thread=multi -cpu max \
     -smp "${guest_cpus:-2}" \
-    -m "${guest_mib:-512}" -nodefaults -no-reboot -display none \
+    -m "${guest_mib:-524280K}" -nodefaults -no-reboot -display none \
     -kernel "$GUEST/vmlinux" -initrd "$GUEST/initrd" \
     -append "console=ttyS0 quiet loglevel=4 panic=-1 nokaslr tsc=reliable \
 mitigations=off no_timer_check ${guest_words:-}" \
