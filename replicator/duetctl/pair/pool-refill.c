@@ -11,7 +11,8 @@
 
 enum {
   POLL_MS = 500,
-  CONNECT_MS = 60000, /* the longest wait for a node without a link */
+  STALL_MS = 60000,     /* the longest wait for a node that receives nothing */
+  FULL_STALL_MS = 5000, /* the same for snapshots, once the disk was full */
 };
 
 bool
@@ -34,7 +35,7 @@ pool_refill_start (const struct volumes *volumes)
 
 struct refill {
   const json_t *lost;
-  json_t *linked_ms; /* by name: when the node last had a link */
+  json_t *active_ms; /* by name: when the node was last receiving */
   json_t *ended;     /* by name: true if the copy is complete */
   bool lacks_room;
   struct progress progress;
@@ -59,6 +60,10 @@ end_volume (struct refill *refill, const char *name, const json_t *status,
   terminal_clear_line ();
   if (is_complete)
     printf ("%s: both copies are in sync, with all snapshots\n", name);
+  else if (node_state_of (status).is_in_sync)
+    complain ("%s is not refilled: some snapshots do not arrive (%s).  For the "
+              "cause, run: duetctl status %s",
+              name, node_details_snapshots (status).single_names, name);
   else
     complain ("%s is not refilled: %s.", name,
               status != NULL ? node_details_of (status).reason
@@ -84,9 +89,11 @@ poll_volume (struct refill *refill, const struct volume *volume)
 {
   const char *name = volume->name;
   json_auto_t *status = volume_ask_status (name, volume->conf);
-  bool is_linked = node_state_of (status).is_in_sync ||
-    (node_state_of (status).state == STATE_SYNCING &&
-     node_state_of (status).is_connected);
+  const struct node_state node = node_state_of (status);
+  bool is_active = node_details_snapshots (status).is_receiving ||
+    (node.state == STATE_SYNCING && node.is_connected);
+  uint64_t stall_ms = node.is_in_sync && refill->lacks_room ? FULL_STALL_MS
+                                                            : STALL_MS;
   bool lacks_room = format_has_reason (status, REASON_DATA_NO_SPACE) ||
     format_has_reason (status, REASON_METADATA_FULL);
 
@@ -94,16 +101,15 @@ poll_volume (struct refill *refill, const struct volume *volume)
   if (has_key (refill->ended, name))
     return;
   refill->progress.left_bytes += bytes_left (status);
-  if (is_linked || !has_key (refill->linked_ms, name))
-    set_number (refill->linked_ms, name, clock_ms ());
+  if (is_active || !has_key (refill->active_ms, name))
+    set_number (refill->active_ms, name, clock_ms ());
   if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN) &&
       conf_find (volume->conf, "etcd") == NULL)
     promote_peer (volume);
-  if (node_state_of (status).is_in_sync &&
-      node_state_of (status).single_snapshots == 0)
+  if (node.is_in_sync && node.single_snapshots == 0)
     end_volume (refill, name, status, true);
   else if (lacks_room || format_has_reason (status, REASON_VOLUME_LOST) ||
-           clock_ms () > number_at (refill->linked_ms, name) + CONNECT_MS) {
+           clock_ms () > number_at (refill->active_ms, name) + stall_ms) {
     refill->lacks_room |= lacks_room;
     end_volume (refill, name, status, false);
   }
@@ -143,9 +149,9 @@ int
 pool_refill_await (const struct volume_conf *pair, const char *pool,
                    const json_t *lost)
 {
-  json_auto_t *linked_ms = json_object (), *ended = json_object ();
+  json_auto_t *active_ms = json_object (), *ended = json_object ();
   struct refill refill = { .lost = lost,
-                           .linked_ms = linked_ms,
+                           .active_ms = active_ms,
                            .ended = ended };
   int status;
 

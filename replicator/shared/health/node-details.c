@@ -99,6 +99,7 @@ node_details_snapshots (const json_t *status)
     .disk_bytes = number_at (all, "disk_bytes"),
     .single = number_at (all, "one_copy"),
     .single_names = text_at (all, "one_copy_names"),
+    .is_receiving = string_at (all, "receiving") != NULL,
     .is_known = json_is_object (all),
     .awaits_peer = is_true (all, "awaits_peer"),
   };

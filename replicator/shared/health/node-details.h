@@ -54,7 +54,7 @@ struct node_snapshots {
   uint64_t lost, damaged, disk_bytes;
   uint64_t single; /* with one copy */
   const char *single_names;
-  bool is_known, awaits_peer;
+  bool is_known, awaits_peer, is_receiving;
 };
 
 /* The host that may write to a volume with clients=one. */

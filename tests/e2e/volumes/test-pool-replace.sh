@@ -68,16 +68,26 @@ have_two_copies /var/lib/duet
 echo 'The new disk is too small, and is exchanged again'
 succeeds alpha create large 64M
 does alpha large 'write -P 9 0 64M'
+# The data of this volume fits, but its snapshot does not.
+small_mib=$((${#volumes[@]} * 6 + 32))
+succeeds alpha create emptied ${small_mib}M
+does alpha emptied "write -P 9 0 ${small_mib}M"
+succeeds alpha snapshot create filled emptied
+does alpha emptied "discard 0 ${small_mib}M"
 succeeds beta pool replace default
 on_machine beta umount /var/lib/duet
-mount_pool beta /var/lib/duet $((${#volumes[@]} * 6 + 32))
-# This copy gets its room first.
-on_machine beta systemctl start duet@vm1
-await beta vm1 '.reason | test("blank")'
-succeeds alpha promote --force vm1
+mount_pool beta /var/lib/duet $small_mib
+# These copies get their room first.
+for name in emptied vm1; do
+  on_machine beta systemctl start duet@$name
+  await beta $name '.reason | test("blank")'
+  succeeds alpha promote --force $name
+  succeeds beta wait insync $name --timeout=60
+done
 succeeds beta wait insync vm1 --snapshots --timeout=60
 refused_at 1 'the new disk is full' beta pool replace default
 said 'seems too small'
+said 'emptied is not refilled: some snapshots do not arrive .filled'
 refused_at 1 'the new disk is full' beta pool replace default
 succeeds beta wait insync vm1 --timeout=0
 succeeds beta pool replace default --stop
@@ -87,6 +97,7 @@ mount_new_disk beta /var/lib/duet ext4
 succeeds beta pool replace default
 said 'the replacement is complete'
 succeeds alpha delete large --data --yes
+succeeds alpha delete emptied --data --yes
 
 echo 'Both hosts get a new disk'
 succeeds alpha rename vm2 renamed
