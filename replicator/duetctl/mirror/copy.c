@@ -9,6 +9,7 @@
 
 #include "catalog.h"
 #include "duetctl/apply/apply.h"
+#include "duetctl/host/await.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
 
@@ -97,8 +98,7 @@ copy_check_peer (const char *name)
   struct snapshot_node status = snapshot_node_take (
     volume_ask_status (name, conf));
 
-  if (peer == NULL ||
-      (status.state.is_in_sync && status.state.single_snapshots == 0) ||
+  if (peer == NULL || await_two_copies (&status.state) ||
       !volume_is_on_peer (mirror_via (), peer, name, true))
     return true;
   return fail_with (false,

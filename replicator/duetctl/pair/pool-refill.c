@@ -5,6 +5,7 @@
 #include "pool-refill.h"
 
 #include "base/clock.h"
+#include "duetctl/host/await.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/pool.h"
 #include "pool-copies.h"
@@ -106,7 +107,7 @@ poll_volume (struct refill *refill, const struct volume *volume)
   if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN) &&
       conf_find (volume->conf, "etcd") == NULL)
     promote_peer (volume);
-  if (node.is_in_sync && node.single_snapshots == 0)
+  if (await_two_copies (&node))
     end_volume (refill, name, status, true);
   else if (lacks_room || format_has_reason (status, REASON_VOLUME_LOST) ||
            clock_ms () > number_at (refill->active_ms, name) + stall_ms) {
