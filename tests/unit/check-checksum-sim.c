@@ -832,6 +832,38 @@ START_TEST (a_page_that_was_too_new_stays_invalid)
 }
 END_TEST
 
+/* A backup has a page of checksums that a power cut then takes, with its data.
+ * After the mark is cleared, only that file is restored.
+ */
+START_TEST (a_page_that_a_power_cut_took_stays_invalid)
+{
+  struct node *node = &nodes[0];
+  struct faulty_file *sums = &node->files.of[FILE_SUMS];
+  const uint8_t data[BLOCK] = { 1 };
+  static struct faulty_file old_data, old_sums;
+
+  begin_run (0);
+  faulty_copy (&old_data, &node->files.of[FILE_DATA]);
+  faulty_copy (&old_sums, sums);
+  rewrite (0, 0, data);
+  checksums_write_out (node->checksums);
+  node_copy_files (&node->backup, &node->files);
+  checksums_free (node->checksums);
+  faulty_copy (&node->files.of[FILE_DATA], &old_data);
+  faulty_copy (sums, &old_sums);
+  start (0);
+  while (checksums_may_fill (node->checksums))
+    checksums_fill (node->checksums);
+  checksums_stop (node->checksums);
+  checksums_free (node->checksums);
+  faulty_copy (sums, &node->backup.of[FILE_SUMS]);
+  start (0);
+  check_node (0, 0, false);
+  checksums_free (nodes[0].checksums);
+  checksums_free (nodes[1].checksums);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -841,6 +873,7 @@ main (void)
   tcase_set_timeout (tcase, 0);
   tcase_add_test (tcase, no_wrong_data_and_no_false_alarm);
   tcase_add_test (tcase, a_page_that_was_too_new_stays_invalid);
+  tcase_add_test (tcase, a_page_that_a_power_cut_took_stays_invalid);
   suite_add_tcase (suite, tcase);
   return run_suite (suite);
 }

@@ -319,6 +319,9 @@ end_sync (struct checksums *checksums, bool has_failed)
   checksums->has_failed = has_failed;
 }
 
+/* The first call of a run syncs even without a change.  A backup may have pages
+ * that a power cut has taken, and only a higher counter makes them invalid.
+ */
 int
 table_sync (struct checksums *checksums)
 {
@@ -326,7 +329,8 @@ table_sync (struct checksums *checksums)
 
   pthread_mutex_lock (&checksums->syncing);
   if (take_unsynced (checksums) || checksums->has_failed ||
-      checksums->durable_syncs == 0) {
+      checksums->durable_syncs == 0 ||
+      checksums->durable_syncs != checksums->syncs) {
     r = update_header (checksums, ++checksums->syncs) == 0
       ? checksums->io->sync (checksums->opaque, FILE_SUMS)
       : -1;
