@@ -17,6 +17,7 @@
  */
 #include "check-suite.h"
 #include "checksum-node.h"
+#include "format/zeros.h"
 
 enum { BLOCK = CHECKSUM_BLOCK, PLACE = 3, STEPS = 50 };
 
@@ -41,6 +42,8 @@ static bool is_traced;
 static struct model {
   uint8_t content[BLOCK], earlier[BLOCK];
   bool is_covered[2], is_damaged[2];
+  /* Damaged zeros were trimmed.  That sets no mark, and may not be synced. */
+  bool hides_damage[2];
   /* Damage has met a crash, so nothing is promised until it is written. */
   bool is_unsure;
 } blocks[BLOCKS];
@@ -150,7 +153,7 @@ rewrite (unsigned n, unsigned block, const uint8_t *content)
     EXPECT (nodes[n].is_dead, "a whole block cannot be written", block);
     return;
   }
-  blocks[block].is_damaged[n] = false;
+  blocks[block].is_damaged[n] = blocks[block].hides_damage[n] = false;
   blocks[block].is_covered[n] = !run.is_shaky[n];
 }
 
@@ -211,10 +214,33 @@ covers (const struct checksums_change *change, unsigned block)
     offset_of (block) + length_of (block) <= change->offset + change->length;
 }
 
+static bool
+has_sum_of_zeros (unsigned n, unsigned block)
+{
+  uint32_t sum;
+
+  return checksums_of_block (nodes[n].checksums, offset_of (block), &sum) &&
+    sum == CHECKSUM_OF_ZEROS;
+}
+
+static void
+note_hidden_damage (unsigned n, const struct checksums_change *change)
+{
+  for (unsigned block = 0; block < BLOCKS; block++) {
+    struct model *model = &blocks[block];
+
+    if (touches (change, block) && change->data != NULL)
+      model->hides_damage[n] = false;
+    else if (covers (change, block) && model->is_damaged[n])
+      model->hides_damage[n] = has_sum_of_zeros (n, block);
+  }
+}
+
 /* Returns false if a block that WRITING changes in part has no good copy. */
 static bool
 write_to_node (unsigned n, const struct writing *writing)
 {
+  note_hidden_damage (n, &writing->change);
   int r = change (n, *writing);
 
   if (r == -1 && errno == CHECKSUMS_MISMATCH) {
@@ -496,6 +522,21 @@ start (unsigned n)
   node->calls_left = 0;
 }
 
+/* Node N has lost unsynced data.  A lost trim brings the old bytes back. */
+static void
+uncover_damage (unsigned n)
+{
+  for (unsigned block = 0; block < BLOCKS; block++) {
+    uint8_t data[BLOCK];
+
+    if (!blocks[block].hides_damage[n])
+      continue;
+    faulty_read (&nodes[n].files.of[FILE_DATA], data, offset_of (block), BLOCK);
+    blocks[block].is_damaged[n] = !is_zeros (data, BLOCK);
+    blocks[block].hides_damage[n] = !blocks[block].is_damaged[n];
+  }
+}
+
 static void
 crash (unsigned n)
 {
@@ -504,6 +545,7 @@ crash (unsigned n)
   checksums_free (nodes[n].checksums);
   for (unsigned i = 0; i < 3 && cuts_power; i++)
     faulty_cut_power (&nodes[n].files.of[i], &run.random);
+  uncover_damage (n);
   if (!run.is_rested[n])
     lose_all_coverage (n);
   for (unsigned block = 0; block < BLOCKS; block++)
@@ -537,15 +579,17 @@ step_error (unsigned n)
 {
   struct node *node = &nodes[n];
 
-  lose_all_coverage (n);
   run.is_rested[n] = false;
   if (below (3) == 0) {
     /* The store fails, and resumes without its unsynced writes. */
     faulty_cut_power (&node->files.of[FILE_DATA], &run.random);
+    uncover_damage (n);
+    lose_all_coverage (n);
     checksums_doubt_recent (node->checksums);
     run.may_differ = true;
     return;
   }
+  lose_all_coverage (n);
   run.is_shaky[n] = true;
   if (below (2) == 0)
     node->is_full = true;
@@ -864,6 +908,33 @@ START_TEST (a_page_that_a_power_cut_took_stays_invalid)
 }
 END_TEST
 
+/* Zeros over zeros set no mark, so the checksum outlasts the lost trim. */
+START_TEST (damage_under_a_lost_trim_is_found_and_repaired)
+{
+  struct faulty_file *file = &nodes[0].files.of[FILE_DATA];
+  const uint8_t zeros[BLOCK] = { 0 };
+
+  begin_run (0);
+  for (unsigned n = 0; n < 2; n++) {
+    rewrite (n, 0, zeros);
+    step_rest (n);
+  }
+  damage (0, 0, 0);
+  write_to_both ((struct writing){ .change = { .offset = offset_of (0),
+                                               .length = BLOCK,
+                                               .leaves_holes = true } });
+  ck_assert (inspect (0, 0).state == BLOCK_GOOD);
+  faulty_lose (faulty_page (file, offset_of (0) / BLOCK));
+  checksums_free (nodes[0].checksums);
+  start (0);
+  ck_assert (inspect (0, 0).state == BLOCK_MISMATCH);
+  ck_assert (repair (0, 0));
+  ck_assert (is_zeros (inspect (0, 0).data, BLOCK));
+  checksums_free (nodes[0].checksums);
+  checksums_free (nodes[1].checksums);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -874,6 +945,7 @@ main (void)
   tcase_add_test (tcase, no_wrong_data_and_no_false_alarm);
   tcase_add_test (tcase, a_page_that_was_too_new_stays_invalid);
   tcase_add_test (tcase, a_page_that_a_power_cut_took_stays_invalid);
+  tcase_add_test (tcase, damage_under_a_lost_trim_is_found_and_repaired);
   suite_add_tcase (suite, tcase);
   return run_suite (suite);
 }
