@@ -265,6 +265,28 @@ WRAP (bool, files_publish, const char *path, const json_t *content)
   return true;
 }
 
+WRAP (bool, files_load_typed, const char *path, struct schema_ref content)
+{
+  json_auto_t *json = files_load (path);
+
+  schema_parse (content, json);
+  return json != NULL;
+}
+
+WRAP (bool, files_save_typed, const char *path, struct schema_ref content)
+{
+  json_auto_t *json = schema_render (content);
+
+  return files_save (path, json);
+}
+
+WRAP (bool, files_publish_typed, const char *path, struct schema_ref content)
+{
+  json_auto_t *json = schema_render (content);
+
+  return files_publish (path, json);
+}
+
 /* -------------------------------------------------------------------- texts */
 
 /* Most formats have only %s and %c.  Returns the length of the whole result. */

@@ -51,24 +51,32 @@ conf_files_check_places (const struct volume_conf *conf)
                place);
 }
 
-json_t *
-conf_files_text (const char *path)
+char *
+conf_files_text_typed (const char *path)
 {
   struct textfile file;
-  json_t *text;
 
   if (textfile_read (path, &file) != NULL)
     return NULL;
-  text = json_string (file.text);
+  char *text = format_text ("%s", file.text);
+
   textfile_free (&file);
   return text;
+}
+
+json_t *
+conf_files_text (const char *path)
+{
+  CLEANUP_FREE char *text = conf_files_text_typed (path);
+
+  return json_string (text);
 }
 
 bool
 conf_files_write (const char *path, const char *text)
 {
-  json_auto_t *old = conf_files_text (path);
-  bool same = old != NULL && strcmp (json_string_value (old), text) == 0;
+  CLEANUP_FREE char *old = conf_files_text_typed (path);
+  bool same = old != NULL && strcmp (old, text) == 0;
   struct stat folder;
 
   /* With the group of the configuration, nodes and proxies can read it. */

@@ -26,17 +26,25 @@ files_format (char text[PATH_MAX], const char *format, ...)
   return text;
 }
 
-json_t *
-files_glob (const char *pattern)
+struct strings
+files_glob_typed (const char *pattern)
 {
-  json_t *paths = json_array ();
+  struct strings paths = {};
   glob_t found = { 0 };
 
   glob (pattern, GLOB_BRACE, NULL, &found);
   for (size_t i = 0; i < found.gl_pathc; i++)
-    json_array_append_new (paths, json_string (found.gl_pathv[i]));
+    lists_add_text (&paths, "%s", found.gl_pathv[i]);
   globfree (&found);
   return paths;
+}
+
+json_t *
+files_glob (const char *pattern)
+{
+  AUTO (strings, paths) = files_glob_typed (pattern);
+
+  return schema_render (AS (strings, &paths));
 }
 
 bool
@@ -109,6 +117,31 @@ files_load (const char *path)
     fclose (file);
   }
   return content;
+}
+
+bool
+files_load_typed (const char *path, struct schema_ref content)
+{
+  json_auto_t *json = files_load (path);
+
+  schema_parse (content, json);
+  return json != NULL;
+}
+
+bool
+files_save_typed (const char *path, struct schema_ref content)
+{
+  json_auto_t *json = schema_render (content);
+
+  return files_save (path, json);
+}
+
+bool
+files_publish_typed (const char *path, struct schema_ref content)
+{
+  json_auto_t *json = schema_render (content);
+
+  return files_publish (path, json);
 }
 
 bool

@@ -35,6 +35,12 @@ char *files_format (char text[PATH_MAX], const char *format, ...)
 bool files_exists (const char *path);
 /* Is PATH below DATA_FOLDER? */
 bool files_is_in_pool (const char *path);
+/* Returns the paths that match PATTERN. */
+struct strings files_glob_typed (const char *pattern);
+/* Returns false without a message if the file cannot be read, or is no JSON. */
+bool files_load_typed (const char *path, struct schema_ref content);
+bool files_save_typed (const char *path, struct schema_ref content);
+bool files_publish_typed (const char *path, struct schema_ref content);
 /* Returns an array with the paths that match PATTERN. */
 json_t *files_glob (const char *pattern);
 /* Returns NULL without a message if the file cannot be read. */

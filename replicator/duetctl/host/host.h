@@ -98,6 +98,7 @@ struct volume_conf *conf_files_read_pair (void);
 bool conf_files_check_places (const struct volume_conf *conf);
 /* Returns the text of the file PATH, or NULL if it cannot be read. */
 json_t *conf_files_text (const char *path);
+char *conf_files_text_typed (const char *path);
 /* Gives the file PATH the content TEXT, durably.  A file that has this content
  * keeps its timestamp.  Returns false after printing an error.
  */

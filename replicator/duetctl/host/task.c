@@ -57,6 +57,25 @@ task_read (const char *volume, enum task_kind kind)
 }
 
 bool
+task_read_typed (const char *volume, enum task_kind kind,
+                 struct schema_ref task)
+{
+  if (files_load_typed (task_path (volume, kind), task))
+    return true;
+  return task_exists (volume, kind) && schema_read (task, "{}");
+}
+
+bool
+task_write_typed (const char *volume, enum task_kind kind,
+                  struct schema_ref task)
+{
+  CLEANUP_FREE char *text = schema_dump_lines (task, 1);
+
+  return files_save_text (task_path (volume, kind), text != NULL ? text : "{}",
+                          0640);
+}
+
+bool
 task_exists (const char *volume, enum task_kind kind)
 {
   return files_exists (task_path (volume, kind));
@@ -81,15 +100,23 @@ task_end (const char *volume, enum task_kind kind)
 json_t *
 task_list (enum task_kind kind)
 {
-  json_auto_t *paths = files_glob (task_path ("*", kind));
-  json_t *names = json_array ();
+  AUTO (strings, names) = task_list_typed (kind);
 
-  list_foreach (path, paths) {
-    char *name = files_text ("%s", basename (json_string_value (path)));
+  return schema_render (AS (strings, &names));
+}
+
+struct strings
+task_list_typed (enum task_kind kind)
+{
+  AUTO (strings, paths) = files_glob_typed (task_path ("*", kind));
+  struct strings names = {};
+
+  vector_foreach (path, paths) {
+    char *name = files_text ("%s", basename (*path));
 
     *strrchr (name, '.') = '\0';
     if (conf_is_volume (name))
-      json_array_append_new (names, json_string (name));
+      lists_add_text (&names, "%s", name);
   }
   return names;
 }
@@ -149,13 +176,13 @@ task_is_locked_on (const char *via, const struct conf_node *node,
                    const char *volume)
 {
   struct remote_target target = { .via = via, .node = node, .is_quiet = true };
-  json_auto_t *output = reach_has_ssh (node)
-    ? remote_script (&target,
-                     "[ ! -e \"$1\" ] || flock -ns \"$1\" true || echo locked",
-                     WORDS (lock_path (volume)), SECOND_MS)
+  CLEANUP_FREE char *output = reach_has_ssh (node)
+    ? remote_script_typed (
+        &target, "[ ! -e \"$1\" ] || flock -ns \"$1\" true || echo locked",
+        WORDS (lock_path (volume)), SECOND_MS)
     : NULL;
 
-  return json_string_length (output) > 0;
+  return output != NULL && output[0] != '\0';
 }
 
 /* ----------------------------------------------------------- duetctl finish */

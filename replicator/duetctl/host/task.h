@@ -15,6 +15,7 @@
 
 #include <jansson.h>
 
+#include "base/lists.h"
 #include "conf/conf.h"
 #include "task-content.h"
 
@@ -44,6 +45,12 @@ const char *task_describe (enum task_kind kind);
  * an empty object.
  */
 json_t *task_read (const char *volume, enum task_kind kind);
+/* Returns false if there is no task.  An invalid file is an empty task. */
+bool task_read_typed (const char *volume, enum task_kind kind,
+                      struct schema_ref task);
+bool task_write_typed (const char *volume, enum task_kind kind,
+                       struct schema_ref task);
+struct strings task_list_typed (enum task_kind kind);
 bool task_exists (const char *volume, enum task_kind kind);
 /* Writes the task file durably.  The caller keeps TASK.  Returns false after
  * printing an error.

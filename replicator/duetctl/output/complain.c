@@ -73,12 +73,27 @@ complain_stop_collecting (void)
 json_t *
 complain_take (void)
 {
+  CLEANUP_FREE char *text = complain_take_typed ();
+
+  return json_string (text);
+}
+
+char *
+complain_take_advised_typed (struct advice **advice)
+{
+  advice_extend (advice, present_level ()->advice);
+  return complain_take_typed ();
+}
+
+char *
+complain_take_typed (void)
+{
   struct level *level = present_level ();
-  json_t *text;
+  char *text;
 
   for (char *at = level->text; (at = strchr (at, '\n')) != NULL;)
     *at = ' ';
-  text = text_json (textfile_trim (level->text));
+  text = lists_copy_text (textfile_trim (level->text));
   level->text[0] = '\0';
   advice_free (&level->advice);
   return text;

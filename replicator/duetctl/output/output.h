@@ -10,6 +10,7 @@
 
 #include "base/json-lists.h"
 #include "base/json-values.h"
+#include "base/lists.h"
 #include "duetctl/cleanup.h"
 #include "format/reasons.h"
 #include "health/findings-json.h"
@@ -62,6 +63,8 @@ void complain_stop_collecting (void);
 json_t *complain_take (void);
 /* The same, and sets *ADVICE to that of these messages. */
 json_t *complain_take_advised (struct advice **advice);
+char *complain_take_typed (void);
+char *complain_take_advised_typed (struct advice **advice);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 
@@ -103,6 +106,7 @@ const char *format_holder (struct node_holder holder, char buffer[HOLDER_TEXT]);
 
 /* Prints an answer as --json does. */
 void terminal_show_json (const json_t *answer);
+void terminal_show_json_typed (struct schema_ref answer);
 /* Asks the user to confirm by typing "yes". */
 bool terminal_confirm (const char *question);
 /* The same for a plan that deletes no data; "y" is enough. */

@@ -20,6 +20,14 @@ terminal_show_json (const json_t *answer)
 }
 
 void
+terminal_show_json_typed (struct schema_ref answer)
+{
+  CLEANUP_FREE char *text = schema_dump_lines (answer, 2);
+
+  printf ("%s\n", text != NULL ? text : "");
+}
+
+void
 terminal_before_question (void (*prepare) (void *), void *argument)
 {
   question_hook = prepare;

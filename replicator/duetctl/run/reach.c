@@ -45,20 +45,20 @@ reach_ssh_port (const struct record_host *host)
 /* Returns the addresses at which ssh may reach NODE, the best one first.  If
  * pair.conf lacks the recorded address, the user may have changed it.
  */
-static json_t *
+static struct strings
 list_addresses (const struct conf_node *node, const struct record_host *host)
 {
   const char *recorded = host != NULL ? host->ssh_address : "";
-  json_t *list = list_split (node->address);
+  AUTO (strings, named) = lists_split (node->address);
+  struct strings list = {};
 
-  list_foreach (one, list)
-    if (strcmp (json_string_value (one), recorded) == 0) {
-      json_array_remove (list, one_i);
-      json_array_insert_new (list, 0, json_string (recorded));
-      return list;
-    }
-  if (recorded[0] != '\0')
-    json_array_append_new (list, json_string (recorded));
+  if (lists_has_text (named, recorded))
+    lists_add_text (&list, "%s", recorded);
+  vector_foreach (one, named)
+    if (strcmp (*one, recorded) != 0)
+      lists_add_text (&list, "%s", *one);
+  if (recorded[0] != '\0' && !lists_has_text (named, recorded))
+    lists_add_text (&list, "%s", recorded);
   return list;
 }
 
@@ -68,26 +68,26 @@ reach_address (const struct conf_node *node)
   static char *tested, *found;
   static uint64_t until_ms;
   const struct record_host *host = record_find_name (node->name);
-  json_auto_t *list = list_addresses (node, host);
+  AUTO (strings, list) = list_addresses (node, host);
   enum probe_answer best = PROBE_SILENT;
-  size_t chosen = 0;
+  const char *chosen = list.at[0];
 
-  if (json_array_size (list) == 1)
+  if (list.count == 1)
     return node->address;
   if (clock_ms () < until_ms && strcmp (tested, node->address) == 0)
     return found;
-  list_foreach (one, list) {
+  vector_foreach (one, list) {
     enum probe_answer answer = best != PROBE_OPEN
-      ? probe (json_string_value (one), reach_ssh_port (host))
+      ? probe (*one, reach_ssh_port (host))
       : PROBE_SILENT;
 
-    chosen = answer > best ? one_i : chosen;
+    chosen = answer > best ? *one : chosen;
     best = answer > best ? answer : best;
   }
   free (tested);
   free (found);
   tested = format_text ("%s", node->address);
-  found = format_text ("%s", json_string_value (json_array_get (list, chosen)));
+  found = format_text ("%s", chosen);
   until_ms = clock_ms () + REMEMBER_MS;
   return found;
 }
@@ -127,16 +127,15 @@ reach_is_hung (const char *name)
 bool
 reach_has_ssh (const struct conf_node *node)
 {
-  static json_t *silent_until_ms;
+  static struct counts silent_until_ms;
 
   if (node == NULL || reach_is_hung (node->name) ||
-      clock_ms () < number_at (silent_until_ms, node->name))
+      clock_ms () < lists_get_count (silent_until_ms, node->name))
     return false;
   if (reach_is_open (reach_address (node),
                      reach_ssh_port (record_find_name (node->name))))
     return true;
-  if (silent_until_ms == NULL)
-    silent_until_ms = json_object ();
-  set_number (silent_until_ms, node->name, clock_ms () + REMEMBER_MS / 4);
+  *lists_count (&silent_until_ms, node->name, 0) = clock_ms () +
+    REMEMBER_MS / 4;
   return false;
 }

@@ -36,11 +36,19 @@ enum {
   NOT_FOUND = 127, /* exit status of a shell if the program does not exist */
 };
 
+struct running_call {
+  pid_t child;
+  char host[CONF_HOST];
+  uint64_t began_ms;
+};
+
+VECTOR (running_calls, struct running_call);
+
 static struct {
   const char *destination; /* of all nodes, or NULL */
   bool skips_id, shares_logins, retries, finds_keys_by_name;
-  json_t *answers; /* the results of remote_reach, by address */
-  json_t *running; /* the host and the start of each call, by process id */
+  struct counts answers; /* the results of remote_reach, by address */
+  struct running_calls running;
 } calls;
 
 bool
@@ -359,26 +367,6 @@ remote_forward (const char *peer_via, const struct conf_node *node,
   return run_there (peer_via, node, words, RUN_ALL, 0);
 }
 
-/* Returns the last JSON object, array or "false" in TEXT, or NULL.  Login
- * scripts can print anything before it.
- */
-static json_t *
-find_answer (const char *text)
-{
-  json_t *answer = NULL, *next;
-  json_error_t end;
-
-  while (text != NULL && (text = strpbrk (text, "{[f")) != NULL) {
-    next = json_loads (text, JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, &end);
-    text += next != NULL ? end.position : 1;
-    if (next != NULL) {
-      json_decref (answer);
-      answer = next;
-    }
-  }
-  return answer;
-}
-
 static struct run_capture
 start_there (const char *peer_via, const struct conf_node *node,
              const char *const *words, const char *input, bool is_quiet)
@@ -386,21 +374,73 @@ start_there (const char *peer_via, const struct conf_node *node,
   const char *const *command = !reach_is_hung (node->name)
     ? remote_command (peer_via, node, words)
     : NULL;
-  json_int_t began_ms = (json_int_t) clock_ms ();
+  struct running_call running = { .began_ms = clock_ms () };
 
   if (command == NULL)
     return (struct run_capture){ .child = 0 };
   struct run_capture call = run_capture_start (
     command, input, is_quiet,
     input[0] != '\0' ? command_limit_ms () : LIMIT_SSH_LOGIN_MS);
-  CLEANUP_FREE char *id = format_text ("%d", call.child);
 
-  if (calls.running == NULL)
-    calls.running = json_object ();
-  json_object_set_new (
-    calls.running, id,
-    json_pack ("{s:s, s:I}", "host", node->name, "began_ms", began_ms));
+  running.child = call.child;
+  snprintf (running.host, sizeof running.host, "%s", node->name);
+  vector_add (&calls.running, running);
   return call;
+}
+
+bool
+remote_ask_typed (const char *peer_via, const struct conf_node *node,
+                  const char *const *words, struct schema_ref answer)
+{
+  return remote_send_end_typed (start_there (peer_via, node, words, "", false),
+                                answer);
+}
+
+bool
+remote_ask_quietly_typed (const char *peer_via, const struct conf_node *node,
+                          const char *const *words, struct schema_ref answer)
+{
+  return remote_send_end_typed (start_there (peer_via, node, words, "", true),
+                                answer);
+}
+
+bool
+remote_send_typed (const char *peer_via, const struct conf_node *node,
+                   const char *const *words, struct schema_ref input,
+                   struct schema_ref answer)
+{
+  CLEANUP_FREE char *text = schema_dump (input);
+
+  if (text != NULL)
+    return remote_send_end_typed (
+      remote_send_start (peer_via, node, words, text), answer);
+  complain ("the request to %s cannot be encoded.", node->name);
+  return schema_read (answer, NULL);
+}
+
+bool
+remote_read_input (struct schema_ref input)
+{
+  CLEANUP_FREE char *text = NULL;
+
+  return schema_read (
+    input, getdelim (&text, &(size_t){ 0 }, '\0', stdin) > 0 ? text : NULL);
+}
+
+/* Login scripts can print anything before the answer. */
+bool
+remote_send_end_typed (struct run_capture call, struct schema_ref answer)
+{
+  CLEANUP_FREE char *text = run_capture_end (call);
+
+  vector_foreach (one, calls.running)
+    if (one->child == call.child) {
+      if (text == NULL)
+        note_failure (one->host, one->began_ms);
+      vector_remove (&calls.running, (size_t) (one - calls.running.at));
+      break;
+    }
+  return schema_read_last (answer, text);
 }
 
 static json_t *
@@ -445,14 +485,13 @@ remote_send_start (const char *peer_via, const struct conf_node *node,
 json_t *
 remote_send_end (struct run_capture call)
 {
-  CLEANUP_FREE char *text = run_capture_end (call);
-  CLEANUP_FREE char *id = format_text ("%d", call.child);
-  const json_t *running = json_object_get (calls.running, id);
+  static const struct schema raw = { .kind = SCHEMA_RAW,
+                                     .size = sizeof (char *) };
+  CLEANUP_FREE char *text = NULL;
+  const struct schema_ref answer = { &raw, &text };
 
-  if (text == NULL && running != NULL)
-    note_failure (text_at (running, "host"), number_at (running, "began_ms"));
-  json_object_del (calls.running, id);
-  return find_answer (text);
+  remote_send_end_typed (call, answer);
+  return schema_render (answer);
 }
 
 pid_t
@@ -530,11 +569,9 @@ try_login (const char *peer_via, const struct conf_node *node)
 enum peer_answer
 remote_reach (const char *peer_via, const struct conf_node *node)
 {
-  if (calls.answers == NULL)
-    calls.answers = json_object ();
-  if (!has_key (calls.answers, node->address))
-    set_number (calls.answers, node->address, try_login (peer_via, node));
-  return (enum peer_answer) number_at (calls.answers, node->address);
+  if (vector_find (calls.answers, key, node->address) == NULL)
+    lists_count (&calls.answers, node->address, try_login (peer_via, node));
+  return (enum peer_answer) lists_get_count (calls.answers, node->address);
 }
 
 /* ------------------------------------------------------------- other hosts */
@@ -569,13 +606,21 @@ remote_script_start (const struct remote_target *target, const char *script,
     : (struct run_capture){ .child = 0 };
 }
 
-json_t *
-remote_script_end (struct run_capture script)
+char *
+remote_script_end_typed (struct run_capture script)
 {
   CLEANUP_FREE char *text = run_capture_end (script);
   const char *begin = text != NULL ? strstr (text, BEGIN) : NULL;
 
-  return begin != NULL ? text_json (begin + strlen (BEGIN)) : NULL;
+  return begin != NULL ? lists_copy_text (begin + strlen (BEGIN)) : NULL;
+}
+
+json_t *
+remote_script_end (struct run_capture script)
+{
+  CLEANUP_FREE char *text = remote_script_end_typed (script);
+
+  return json_string (text);
 }
 
 pid_t

@@ -397,6 +397,24 @@ run_for_json (const char *const *words)
   return run_for_json_limited (words, 0);
 }
 
+bool
+run_for_struct (const char *const *words, uint64_t limit_ms,
+                struct schema_ref output)
+{
+  CLEANUP_FREE char *text = run_capture (words, "", false, limit_ms);
+
+  return schema_read (output, text);
+}
+
+char *
+run_for_text_typed (const char *const *words, const char *input,
+                    uint64_t limit_ms)
+{
+  CLEANUP_FREE char *text = run_capture (words, input, false, limit_ms);
+
+  return lists_copy_text (text);
+}
+
 json_t *
 run_for_text (const char *const *words, const char *input, uint64_t limit_ms)
 {

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/lists.h"
+
 enum {
   RUN_FAILED = 254,   /* the program did not start, or a signal has ended it */
   RUN_TIMEOUT = 253,  /* the program was ended at its time limit */
@@ -51,6 +53,11 @@ pid_t run_start (const char *const *words, int socket, int errors);
 /* Run a program and parse its output as JSON.  Return NULL after an error. */
 json_t *run_for_json (const char *const *words);
 json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
+/* Runs a program, and parses its OUTPUT.  A LIMIT_MS of 0 is none.  Returns false
+ * if it has failed, or has printed no JSON.
+ */
+bool run_for_struct (const char *const *words, uint64_t limit_ms,
+                     struct schema_ref output);
 /* Runs a program with the standard input INPUT.  Returns its output, which the
  * caller frees, or NULL after an error.  IS_QUIET discards its error messages.
  */
@@ -69,6 +76,9 @@ char *run_capture_end (struct run_capture capture);
 /* Like run_capture, but returns a JSON string. */
 json_t *run_for_text (const char *const *words, const char *input,
                       uint64_t limit_ms);
+/* Like run_capture, but the output is made printable. */
+char *run_for_text_typed (const char *const *words, const char *input,
+                          uint64_t limit_ms);
 
 /* From now on, ctrl-C, SIGTERM and SIGHUP end the child process, but not
  * duetctl.

@@ -195,26 +195,22 @@ char *
 tunnel_open (const char *peer_via, const struct conf_node *node,
              const char *path)
 {
-  static json_t *forwarding_hosts, *relays;
+  static struct strings forwarding_hosts, relays;
   CLEANUP_FREE char *relay = remote_tunnel_path (node, path, "-relay");
   char *local;
 
-  if (relays == NULL) {
-    relays = json_object ();
-    forwarding_hosts = json_object ();
-  }
-  if (has_key (relays, relay))
+  if (lists_has_text (relays, relay))
     return reach_has_ssh (node) ? format_text ("%s", relay) : NULL;
   local = remote_tunnel (peer_via, node, path);
-  if (local == NULL || has_key (forwarding_hosts, node->name))
+  if (local == NULL || lists_has_text (forwarding_hosts, node->name))
     return local;
   if (is_forwarded (local)) {
-    json_object_set_new (forwarding_hosts, node->name, json_true ());
+    lists_add_text (&forwarding_hosts, "%s", node->name);
     return local;
   }
   if (!start_relay (peer_via, node, path, relay))
     return local;
   free (local);
-  json_object_set_new (relays, relay, json_true ());
+  lists_add_text (&relays, "%s", relay);
   return format_text ("%s", relay);
 }

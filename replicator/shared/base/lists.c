@@ -88,6 +88,37 @@ lists_add_text (struct strings *list, const char *format, ...)
   vector_add (list, text);
 }
 
+struct strings
+lists_split (const char *text)
+{
+  struct strings words = {};
+  char *copy = duplicate (text), *rest = copy;
+
+  while (rest != NULL) {
+    char *word = lists_copy_text (textfile_trim (strsep (&rest, ",")));
+
+    vector_add (&words, word);
+  }
+  free (copy);
+  return words;
+}
+
+char *
+lists_join (struct strings list, const char *separator)
+{
+  size_t size = 1;
+
+  vector_foreach (text, list)
+    size += strlen (separator) + strlen (*text);
+  char *all = calloc (1, size), *end = all;
+
+  if (all == NULL)
+    abort ();
+  vector_foreach (text, list)
+    end = stpcpy (stpcpy (end, text != list.at ? separator : ""), *text);
+  return all;
+}
+
 const char *
 lists_get (struct pairs list, const char *key)
 {
@@ -112,6 +143,14 @@ lists_set (struct pairs *list, const char *key, const char *value)
     free ((char *) found->key);
     vector_remove (list, (size_t) (found - list->at));
   }
+}
+
+uint64_t
+lists_get_count (struct counts list, const char *key)
+{
+  const struct count *found = vector_find (list, key, key);
+
+  return found != NULL ? found->value : 0;
 }
 
 uint64_t *

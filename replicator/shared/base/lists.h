@@ -43,11 +43,17 @@ bool lists_has_number (struct numbers list, uint64_t number);
 bool lists_has_text (struct strings list, const char *text);
 void lists_add_text (struct strings *list, const char *format, ...)
   __attribute__ ((format (printf, 2, 3)));
+/* Returns the words of a TEXT with commas, without blanks at their ends. */
+struct strings lists_split (const char *text);
+/* Returns the texts with SEPARATOR between them.  The caller frees that. */
+char *lists_join (struct strings list, const char *separator);
 
 /* Returns NULL if LIST lacks KEY. */
 const char *lists_get (struct pairs list, const char *key);
 /* If VALUE is NULL, removes KEY. */
 void lists_set (struct pairs *list, const char *key, const char *value);
+/* Returns 0 if LIST lacks KEY. */
+uint64_t lists_get_count (struct counts list, const char *key);
 /* Returns the value of KEY.  If LIST lacks KEY, adds it with the value FRESH.
  */
 uint64_t *lists_count (struct counts *list, const char *key, uint64_t fresh);

@@ -19,19 +19,33 @@
 enum schema_kind {
   SCHEMA_FLAG,    /* bool */
   SCHEMA_NULL,    /* bool: the value is null */
-  SCHEMA_NUMBER,  /* uint64_t, up to INT64_MAX */
-  SCHEMA_BITS,    /* any uint64_t, stored as a signed number */
+  SCHEMA_NUMBER,  /* unsigned, or uint64_t up to INT64_MAX */
+  SCHEMA_BITS,    /* int64_t, or any uint64_t stored as a signed number */
+  SCHEMA_ID,      /* uint64_t, stored as 16 hexadecimal digits; 0 is empty */
   SCHEMA_CHOICE,  /* an enum, stored by name; 0 has no name */
   SCHEMA_CHARS,   /* an array of char; a longer text is cut */
   SCHEMA_TEXT,    /* const char * */
+  SCHEMA_CONTENT, /* the same for a file: its control characters stay */
+  SCHEMA_RAW,     /* const char *: any value as text, to pass on; or NULL */
+  SCHEMA_SOURCE,  /* the same for the enclosing object, which is rendered so */
   SCHEMA_EXISTS,  /* bool: the enclosing object exists */
   SCHEMA_UNKNOWN, /* const char *: the other keys of that object, as text */
   SCHEMA_OBJECT,  /* a struct, with a key for each field */
   SCHEMA_TUPLE,   /* a struct, stored as an array of its fields */
   SCHEMA_EITHER,  /* a struct, stored as its first field that is not empty */
   SCHEMA_LIST,    /* a vector */
-  SCHEMA_MAP,     /* a vector of tuples (text, value), stored as an object */
+  /* A vector that is stored as an object.  Its items are tuples (text, value),
+   * or objects that begin with a FIELD_KEY.
+   */
+  SCHEMA_MAP,
   SCHEMA_POINTER, /* to an item on the heap */
+  SCHEMA_CUSTOM,  /* see struct schema_codec */
+};
+
+struct schema_codec {
+  void (*parse) (void *at, const json_t *json);
+  json_t *(*render) (const void *at);
+  void (*clear) (void *at);
 };
 
 struct schema {
@@ -40,6 +54,9 @@ struct schema {
   const struct schema_field *fields; /* the last one has no type */
   const struct schema *item;
   const char *const *names; /* of the choices from 1 on; ends with NULL */
+  const struct schema_codec *codec;
+  /* Sets the members that follow from the parsed ones.  They own nothing. */
+  void (*derive) (void *at);
 };
 
 struct schema_field {
@@ -49,6 +66,7 @@ struct schema_field {
   /* An empty value is left out, unless one of these two is set. */
   bool always, or_null;
   bool keeps_null; /* a missing text is NULL, and "" does not count as empty */
+  bool is_inline;  /* see FIELD_INLINE */
   size_t flag;     /* see KNOWN_IF */
   /* The input is invalid without this field, or if its text fails the check. */
   bool is_needed;
@@ -76,10 +94,22 @@ bool schema_take (struct schema_ref to, json_t *json);
 /* Parses a message into both structs.  Returns false if it is no JSON. */
 bool schema_load (struct schema_ref to, struct schema_ref also,
                   const char *text, size_t length);
+/* Like schema_parse, for TEXT, which may be NULL.  Returns false only if that is
+ * no JSON.
+ */
+bool schema_read (struct schema_ref to, const char *text);
+/* The same for the content of a file. */
+bool schema_read_file (struct schema_ref to, const char *path);
+/* The same for the last object, array or "false" among other TEXT. */
+bool schema_read_last (struct schema_ref to, const char *text);
+/* Replaces TO by a copy of FROM, or by the fields that have the same keys. */
+void schema_copy (struct schema_ref to, struct schema_ref from);
 /* Returns NULL for an object that does not exist. */
 json_t *schema_render (struct schema_ref from);
 /* The same as compact text, which the caller frees. */
 char *schema_dump (struct schema_ref from);
+/* The same for people, with lines that INDENT spaces begin. */
+char *schema_dump_lines (struct schema_ref from, unsigned indent);
 size_t schema_dump_size (struct schema_ref from);
 bool schema_equal (struct schema_ref a, struct schema_ref b);
 /* Frees and zeroes the fields that the table names. */
@@ -104,7 +134,7 @@ char *schema_take_text (json_t *json);
   [[maybe_unused]] static inline void name##_set (struct name *to,         \
                                                   const struct name *from) \
   {                                                                        \
-    schema_take (AS (name, to), schema_render (AS (name, from)));          \
+    schema_copy (AS (name, to), AS (name, from));                          \
   }                                                                        \
   [[maybe_unused]] static inline void name##_clear (struct name *at)       \
   {                                                                        \
@@ -127,6 +157,14 @@ char *schema_take_text (json_t *json);
     .size = sizeof (struct name),                                             \
     .fields = (const struct schema_field[]){ __VA_ARGS__, { .type = NULL } }, \
   }
+/* An OBJECT with the function "derive". */
+#define SCHEMA_DERIVED(name, function, ...)                                   \
+  const struct schema name##_schema = {                                       \
+    .kind = SCHEMA_OBJECT,                                                    \
+    .size = sizeof (struct name),                                             \
+    .fields = (const struct schema_field[]){ __VA_ARGS__, { .type = NULL } }, \
+    .derive = function,                                                       \
+  }
 #define SCHEMA_VECTOR(name, how, of)                                  \
   const struct schema name##_schema = { .kind = SCHEMA_##how,         \
                                         .size = sizeof (struct name), \
@@ -148,6 +186,8 @@ char *schema_take_text (json_t *json);
 #define FIELD(member, text, ...)                                        \
   FIELD_AS (_Generic (&SCHEMA_MEMBER (member),                          \
                       bool *: SCHEMA_FLAG, uint64_t *: SCHEMA_NUMBER,   \
+                      unsigned *: SCHEMA_NUMBER,                        \
+                      int64_t *: SCHEMA_BITS,                           \
                       const char **: SCHEMA_TEXT,                       \
                       char (*)[]: SCHEMA_CHARS),                        \
             member, text, __VA_ARGS__)
@@ -157,6 +197,16 @@ char *schema_take_text (json_t *json);
     .type = _Generic (SCHEMA_MEMBER (member), struct name: &name##_schema), \
     __VA_ARGS__ }
 /* clang-format on */
+#define FIELD_ID(member, ...)  FIELD_AS (SCHEMA_ID, member, __VA_ARGS__)
+#define FIELD_RAW(member, ...) FIELD_AS (SCHEMA_RAW, member, __VA_ARGS__)
+#define FIELD_CONTENT(member, ...) \
+  FIELD_AS (SCHEMA_CONTENT, member, __VA_ARGS__)
+/* A struct NAME whose keys are in the enclosing object. */
+#define FIELD_INLINE(name, member) \
+  FIELD_OF (name, member, NULL, .is_inline = true)
+/* The key of an item of a MAP: a text, or an array of char. */
+#define FIELD_KEY(member)     FIELD (member, NULL)
+#define FIELD_SOURCE(member)  FIELD_AS (SCHEMA_SOURCE, member, NULL)
 #define FIELD_EXISTS(member)  FIELD_AS (SCHEMA_EXISTS, member, NULL)
 #define FIELD_UNKNOWN(member) FIELD_AS (SCHEMA_UNKNOWN, member, NULL)
 /* The bool MEMBER tells whether the field has a value, even an empty one. */
