@@ -132,9 +132,9 @@ interrupt_removal (struct node *node)
   host->is_unwanted = wanted == ADVICE_CONTINUE_REMOVAL;
   struct process *removal = command (other, "host remove %s --yes", host->name);
 
-  while (
-    !typed_host (json_object_get (typed_record (world.record).hosts, host->id))
-       .is_leaving)
+  while (!is_true (
+    json_object_get (json_object_get (world.record, "hosts"), host->id),
+    "leaving"))
     process_sleep (1);
   process_kill (removal);
   return from_health (other);
@@ -232,11 +232,11 @@ change_address (struct node *node)
 static json_t *
 lose_etcd_during_creation (struct node *node)
 {
-  uint64_t revision = typed_record (world.record).revision;
+  uint64_t revision = number_at (world.record, "revision");
   struct process *creation = command (node->host, "create new 1M");
 
   while (creation->job->added == 0 ||
-         typed_record (world.record).revision == revision)
+         number_at (world.record, "revision") == revision)
     process_sleep (1);
   world.etcd_down_until_ms = world.now_ms + FOREVER_MS;
   json_t *step = from_refusal (creation);

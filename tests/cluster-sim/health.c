@@ -188,13 +188,13 @@ health_find_phase (struct host *host)
   record_forget ();
   CLEANUP_CLUSTER struct cluster cluster = {
     .pair = volume_read_conf (PAIR_NAME),
-    .record = etcd == world.etcd && is_recorded_host (host)
-      ? json_incref (world.record)
-      : NULL,
+
   };
   struct phase_view view = { .has_record = false };
 
   strcpy (cluster.me, host->id);
+  if (etcd == world.etcd && is_recorded_host (host))
+    schema_parse (AS (cluster_record, &cluster.record), world.record);
   if (cluster.pair != NULL)
     view = host_change_view (&cluster);
   running->host = NULL;

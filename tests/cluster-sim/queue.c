@@ -24,6 +24,11 @@ static struct {
 #define unit_of(host)    units[(host) -world.hosts]
 #define state_of(volume) states[(volume) -model_volumes.list]
 #define volume_of(key)   rules_volume (strtoull (key, NULL, 16))
+#define queue_of(record) json_object_get (record, "queue")
+#define moves_of(record) json_object_get (queue_of (record), "moves")
+#define count_of(record, list) \
+  json_array_size (json_object_get (queue_of (record), list))
+#define has_moves(record) (count_of (record, "moves") > 0)
 #define has_copy(volume, host) \
   has_key (entry_hosts (entry_of (volume)), (host)->id)
 
@@ -48,33 +53,36 @@ queue_count_direct_clients (const struct node *node)
 /* -------------------------------------------------------------------- rules */
 
 static bool
-is_claimed (const json_t *record, uint64_t id, const struct typed_move *move)
+is_claimed (const json_t *record, uint64_t id, const json_t *move)
 {
-  list_foreach (one, queue_record_of (record).moves)
-    if (queue_record_of (record).id == id &&
-        queue_record_move_of (one).number == move->number)
-      return queue_record_move_of (one).attempts == move->attempts;
+  list_foreach (one, moves_of (record))
+    if (number_at (queue_of (record), "id") == id &&
+        number_at (one, "number") == number_at (move, "number"))
+      return number_at (one, "attempts") == number_at (move, "attempts");
   return false;
 }
 
 static void
 check_claims (const json_t *before, const json_t *after)
 {
-  struct typed_queue queue = queue_record_of (after);
+  AUTO (maintenance, maintenance) = {};
 
-  list_foreach (one, queue.moves) {
-    struct typed_move move = queue_record_move_of (one);
+  schema_parse (AS (maintenance, &maintenance),
+                json_object_get (after, "maintenance"));
+  list_foreach (move, moves_of (after)) {
+    const struct model_volume *volume = volume_of (text_at (move, "key"));
+    unsigned attempts = (unsigned) number_at (move, "attempts");
 
-    state_of (volume_of (move.key)).was_queued = true;
-    if (move.began_s == 0 || is_claimed (before, queue.id, &move))
+    state_of (volume).was_queued = true;
+    if (number_at (move, "began_s") == 0 ||
+        is_claimed (before, number_at (queue_of (after), "id"), move))
       continue;
-    trace ("CLAIM of %s, attempt %u", volume_of (move.key)->name,
-           move.attempts);
-    require (!queue.is_paused, "queue: a move begins during a pause");
-    require (!maintenance_is_active (maintenance_of (after)),
+    trace ("CLAIM of %s, attempt %u", volume->name, attempts);
+    require (!is_true (queue_of (after), "paused"),
+             "queue: a move begins during a pause");
+    require (!maintenance_is_active (&maintenance),
              "queue: a move begins during a maintenance");
-    require (move.attempts <= QUEUE_ATTEMPTS,
-             "queue: a move is tried too often");
+    require (attempts <= QUEUE_ATTEMPTS, "queue: a move is tried too often");
   }
 }
 
@@ -82,14 +90,14 @@ check_claims (const json_t *before, const json_t *after)
 static void
 check_new_moves (const json_t *before, const json_t *after)
 {
-  object_foreach (key, entry, typed_record (after).volumes) {
-    struct typed_next next = typed_next (entry);
+  object_foreach (key, entry, json_object_get (after, "volumes")) {
+    const json_t *next = entry_next (entry);
     const struct model_volume *volume = volume_of (key);
-    bool is_move = is_word (next.owner, next.from);
+    bool is_move = is_word (text_at (next, "owner"), text_at (next, "from"));
 
-    if (next.serial != typed_record (after).revision ||
+    if (number_at (next, "serial") != number_at (after, "revision") ||
         json_equal (entry,
-                    json_object_get (typed_record (before).volumes, key)))
+                    json_object_get (json_object_get (before, "volumes"), key)))
       continue;
     require (!is_move || state_of (volume).was_queued,
              "queue: %s moves without a command", volume->name);
@@ -100,40 +108,42 @@ check_new_moves (const json_t *before, const json_t *after)
   }
 }
 
+static uint64_t
+count_all (const json_t *record)
+{
+  return number_at (queue_of (record), "done") +
+    number_at (queue_of (record), "skipped") + count_of (record, "failed") +
+    count_of (record, "moves");
+}
+
 static void
 check_done (const json_t *before, const json_t *after)
 {
-  struct typed_queue old = queue_record_of (before),
-                     new = queue_record_of (after);
+  const json_t *old = queue_of (before), *new = queue_of (after);
   uint64_t arrived = 0;
 
-  if (old.id != new.id)
+  if (number_at (old, "id") != number_at (new, "id"))
     return;
-  list_foreach (one, old.moves) {
-    struct typed_move move = queue_record_move_of (one);
-    const json_t *hosts = entry_hosts (entry_of (volume_of (move.key)));
+  list_foreach (move, moves_of (before)) {
+    const json_t *hosts = entry_hosts (
+      entry_of (volume_of (text_at (move, "key"))));
 
-    arrived += has_key (hosts, move.to) && !has_key (hosts, move.from);
+    arrived += has_key (hosts, text_at (move, "to")) &&
+      !has_key (hosts, text_at (move, "from"));
   }
-  require (new.done <= old.done + arrived,
+  require (number_at (new, "done") <= number_at (old, "done") + arrived,
            "queue: a move counts as done without its copy");
-  require (old.done + old.skipped + json_array_size (old.failed) +
-               json_array_size (old.moves) ==
-             new.done + new.skipped + json_array_size (new.failed) +
-               json_array_size (new.moves),
-           "queue: a move disappears");
+  require (count_all (before) == count_all (after), "queue: a move disappears");
 }
 
 void
 queue_check_transaction (const struct job *job, const json_t *before,
                          const json_t *after)
 {
-  struct typed_queue old = queue_record_of (before);
-
-  require (old.id == queue_record_of (after).id ||
-             (job != NULL && is_word (job->verb, "rebalance") &&
-              json_array_size (old.moves) == 0),
-           "queue: the plan is replaced");
+  require (
+    number_at (queue_of (before), "id") == number_at (queue_of (after), "id") ||
+      (job != NULL && is_word (job->verb, "rebalance") && !has_moves (before)),
+    "queue: the plan is replaced");
   check_claims (before, after);
   check_done (before, after);
   if (job == NULL)
@@ -199,7 +209,7 @@ queue_act (void)
   static const char *const verbs[] = { "pause",  "resume", "resume",
                                        "cancel", "status", "status --json" };
 
-  if (!queue_is_active (world.record) || pick (12) == 0)
+  if (!has_moves (world.record) || pick (12) == 0)
     start_plan ();
   else if (pick (3) == 0) {
     const char *verb = verbs[pick (sizeof verbs / sizeof verbs[0])];
@@ -230,7 +240,7 @@ is_busy (void)
   host_foreach (host)
     if (unit_of (host) != NULL && !unit_of (host)->is_done)
       return true;
-  return queue_is_active (world.record);
+  return has_moves (world.record);
 }
 
 /* Such a volume needs a decision of the administrator, and its move waits. */
@@ -250,8 +260,8 @@ queue_await_end (void)
 
   while (is_busy ()) {
     require (world.now_ms < until_ms, "recovery: the queue does not end");
-    if (queue_is_active (world.record) &&
-        (has_stuck_volume () || queue_record_of (world.record).is_paused))
+    if (has_moves (world.record) &&
+        (has_stuck_volume () || is_true (queue_of (world.record), "paused")))
       command_await (command (any_running_host (), "rebalance %s",
                               has_stuck_volume () ? "cancel" : "resume"));
     process_sleep (10 * SECOND);
@@ -279,7 +289,7 @@ queue_plan (struct host *host)
 {
   struct process *process = command (host, "rebalance --yes");
 
-  while (!queue_is_active (world.record)) {
+  while (!has_moves (world.record)) {
     require (!process->is_done, "status: rebalance queues nothing: %s",
              process->job->output.bytes);
     process_sleep (1);
@@ -326,11 +336,11 @@ rebalance_without_its_host (struct node *node)
 static void
 expect_no_move (const struct model_volume *volume, const char *obstacle)
 {
-  uint64_t serial = typed_entry (entry_of (volume)).serial;
+  uint64_t serial = number_at (entry_of (volume), "serial");
 
   process_sleep (100 * SECOND);
-  require (typed_entry (entry_of (volume)).serial == serial &&
-             queue_is_active (world.record),
+  require (number_at (entry_of (volume), "serial") == serial &&
+             has_moves (world.record),
            "queue: the move of %s does not wait for %s", volume->name,
            obstacle);
 }
@@ -407,8 +417,7 @@ give_up_queued_move (struct node *node)
 
   guest->trouble_ends_ms[POOL_FULL] = world.now_ms + QUEUE_MS;
   require (command_await (plan) == EXIT_REFUSED &&
-             json_array_size (queue_record_of (world.record).failed) > 0 &&
-             !has_copy (volume, guest),
+             count_of (world.record, "failed") > 0 && !has_copy (volume, guest),
            "status: a move into a full pool is not given up");
   queue_stop_guests ();
   recovery_end_faults ();

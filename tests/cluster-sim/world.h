@@ -530,6 +530,9 @@ extern struct model_volumes {
   for (struct model_volume *volume = model_volumes.list; \
        volume < model_volumes.list + model_volumes.count; volume++)
 
+/* The rules read the record as etcd stores it, without duetctl's parser. */
+#define entry_hosts(entry) json_object_get (entry, "hosts")
+#define entry_next(entry)  json_object_get (entry, "next")
 #define entry_of(volume)                                      \
   json_object_get (json_object_get (world.record, "volumes"), \
                    id_text ((volume)->key, (char[ID_TEXT]){ "" }))

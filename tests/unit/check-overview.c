@@ -87,12 +87,14 @@ START_TEST (the_record_and_the_reports_give_the_jobs)
     "{'name': 'gamma'}}, 'volumes': {'k': {'name': 'vm', 'serial': 1, "
     "'hosts': {'a': 1, 'b': 0}%s}}}",
     jobs[_i].entry));
+  AUTO (cluster_record, recorded) = {};
+  schema_parse (AS (cluster_record, &recorded), record);
   json_auto_t *reports = parse (
     files_text ("{'b': {'revision': 5, 'copies': {'k': {%s}}}, "
                 "'c': {'arrived': {'k-6.incoming': 70, 'k-7.incoming': 30}}}",
                 jobs[_i].copy));
   json_auto_t *found = job_list_build (
-    &(struct cluster){ .record = record, .reports = reports });
+    &(struct cluster){ .record = recorded, .reports = reports });
 
   expect (found, jobs[_i].jobs);
 }

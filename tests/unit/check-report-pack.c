@@ -30,23 +30,24 @@ static json_t *
 stored_report (const char *host, char kind)
 {
   json_auto_t *report = new_report (host), *none = json_object ();
-  json_auto_t *away = json_pack ("{s:{}}", "away");
-  json_auto_t *value = kind == 'o'
-    ? json_incref (report)
-    : report_pack_encode (report, kind == 'c' ? none : away, none);
+  struct cluster_hosts away = { &(struct cluster_host){ .id = "away" },
+                                kind == 'c' ? 0 : 1 };
+  json_auto_t *value = kind == 'o' ? json_incref (report)
+                                   : report_pack_encode (report, away, none);
 
   return kind != '-' ? report_pack_decode (value) : NULL;
 }
 
 START_TEST (a_report_is_packed_only_if_all_hosts_can_read_it)
 {
-  json_auto_t *hosts = json_object (), *reports = json_object ();
+  AUTO (cluster_hosts, hosts) = {};
+  json_auto_t *reports = json_object ();
   json_auto_t *report = new_report ("a");
 
   for (int i = 0; clusters[_i].hosts[i] != '\0'; i++) {
     const char id[] = { (char) ('a' + i), '\0' };
 
-    json_object_set_new (hosts, id, json_object ());
+    vector_add (&hosts, (struct cluster_host){ .id = strdup (id) });
     json_object_set_new (reports, id,
                          stored_report (id, clusters[_i].hosts[i]));
   }
@@ -61,7 +62,8 @@ END_TEST
 START_TEST (a_cut_report_is_no_report)
 {
   json_auto_t *report = new_report ("a"), *none = json_object ();
-  json_auto_t *value = report_pack_encode (report, none, none);
+  json_auto_t *value = report_pack_encode (report, (struct cluster_hosts){},
+                                           none);
   const char *text = text_at (value, "zstd");
 
   ck_assert_uint_gt (strlen (text), 0);

@@ -104,16 +104,16 @@ calls_sync_all (struct cluster *cluster, const char *key)
   bool good;
 
   /* After a change of hosts, the new etcd has no reports yet. */
-  object_foreach (host, value, cluster_hosts (cluster)) {
-    const struct conf_node *node = calls_node (cluster, host);
+  vector_foreach (host, cluster->record.hosts) {
+    const struct conf_node *node = calls_node (cluster, host->id);
 
-    if (node == NULL || strcmp (host, cluster->me) == 0 ||
-        record_has_retired (strtoull (host, NULL, 16)) ||
-        (key[0] != '\0' && !has_key (cluster->reports, host)) ||
+    if (node == NULL || strcmp (host->id, cluster->me) == 0 ||
+        record_has_retired (strtoull (host->id, NULL, 16)) ||
+        (key[0] != '\0' && !has_key (cluster->reports, host->id)) ||
         !reach_has_ssh (node))
       continue;
     has_part[node - pair->nodes] = key[0] == '\0' ||
-      has_key (entry_hosts (cluster_entry (cluster, key)), host);
+      entry_has_host (cluster_entry (cluster, key), host->id);
     calls[node - pair->nodes] = remote_send_start (volume_via (pair), node,
                                                    COMMAND, request);
   }
@@ -152,8 +152,7 @@ bool
 calls_await_spares (struct cluster *cluster, const char *key)
 {
   enum { ROUNDS = 8 };
-  const char *name = files_text (
-    "%s", typed_entry (cluster_entry (cluster, key)).name);
+  const char *name = files_text ("%s", cluster_entry (cluster, key)->name);
   json_auto_t *status = NULL;
 
   for (int round = 0; round < ROUNDS; round++) {
@@ -182,27 +181,24 @@ calls_await_spares (struct cluster *cluster, const char *key)
 void
 calls_confirm_names (const struct cluster *cluster)
 {
-  json_auto_t *newest = NULL;
+  AUTO (cluster_record, newest) = {};
 
   volume_foreach_other (node, cluster->pair) {
     json_auto_t *request = json_pack ("{s:s}", "step", "record");
-    json_auto_t *record = reach_has_ssh (node)
-      ? remote_send (volume_via (cluster->pair), node, COMMAND, request)
-      : NULL;
+    AUTO (cluster_record, record) = cluster_record_take (
+      reach_has_ssh (node)
+        ? remote_send (volume_via (cluster->pair), node, COMMAND, request)
+        : NULL);
 
-    if (typed_record (record).revision > typed_record (newest).revision) {
-      json_decref (newest);
-      newest = json_incref (record);
-    }
+    if (record.revision > newest.revision)
+      cluster_record_set (&newest, &record);
   }
   int lock = sync_lock ();
-  json_auto_t *own = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, own) = cluster_record_load ();
 
-  if (newest == NULL)
+  if (!newest.exists)
     known_names_expire ();
   else
-    known_names_save (
-      typed_record (own).revision > typed_record (newest).revision ? own
-                                                                   : newest);
+    known_names_save (own.revision > newest.revision ? &own : &newest);
   cleanup_close (&lock);
 }

@@ -16,8 +16,9 @@
 
 /* What another host has answered. */
 struct offer {
-  json_t *record, *host_list, *files; /* NULL: it has nothing newer */
-  const char *ca, *urls;              /* of its etcd */
+  struct cluster_record record;
+  json_t *host_list, *files; /* NULL: it has nothing newer */
+  const char *ca, *urls;     /* of its etcd */
   uint64_t cluster_id;
 };
 
@@ -27,7 +28,8 @@ parse_offer (const json_t *answer)
   const json_t *etcd = json_object_get (answer, "etcd");
   json_t *host_list = json_object_get (answer, "hosts");
 
-  return (struct offer){ .record = json_object_get (answer, "record"),
+  return (struct offer){ .record = cluster_record_take (
+                           json_incref (json_object_get (answer, "record"))),
                          .host_list = host_list,
                          .files = json_object_get (answer, "files"),
                          .ca = text_at (etcd, "ca"),
@@ -72,10 +74,11 @@ has_missed (const struct volume_conf *pair, const char *name)
 }
 
 bool
-catch_up_lacks_host (const struct volume_conf *pair, const json_t *record)
+catch_up_lacks_host (const struct volume_conf *pair,
+                     const struct cluster_record *record)
 {
-  object_foreach (id, host, typed_record (record).hosts)
-    if (has_missed (pair, typed_host (host).name))
+  vector_foreach (host, record->hosts)
+    if (has_missed (pair, host->name))
       return true;
   return false;
 }
@@ -108,8 +111,8 @@ find_record (struct cluster *cluster, uint64_t revision)
   complain_silence (false);
   if (is_read)
     return true;
-  cluster->record = files_load (CLUSTER_COPY);
-  struct etcd_move move = etcd_move_parse (cluster->record, cluster->pair);
+  cluster->record = cluster_record_load ();
+  struct etcd_move move = etcd_move_parse (&cluster->record, cluster->pair);
 
   return move.is_current && move.revision > revision;
 }
@@ -153,14 +156,14 @@ catch_up_answer (struct cluster *cluster, const json_t *request)
   if (json_equal (etcd, question.etcd) &&
       question.host_count >= (uint64_t) cluster->pair->node_count)
     return json_object ();
-  if (!find_record (cluster, question.revision) ||
-      typed_record (cluster->record).is_frozen ||
+  if (!find_record (cluster, question.revision) || cluster->record.is_frozen ||
       record_has_retired (strtoull (question.host, NULL, 16)) ||
-      !has_key (cluster_hosts (cluster), question.host))
+      !cluster_record_has_host (&cluster->record, question.host))
     return json_object ();
-  return json_pack ("{s:O, s:O, s:o, s:o}", "etcd", etcd, "record",
-                    cluster->record, "hosts", record_json (record_stored ()),
-                    "files", read_applied_files (cluster->pair));
+  return json_pack ("{s:O, s:o, s:o, s:o}", "etcd", etcd, "record",
+                    schema_render (AS (cluster_record, &cluster->record)),
+                    "hosts", record_json (record_stored ()), "files",
+                    read_applied_files (cluster->pair));
 }
 
 /* ---------------------------------------------------------------- this host */
@@ -187,41 +190,38 @@ check_placements (const struct cluster *cluster)
 /* This host has begun these changes before it was restored.  It can cancel them
  * only when it has the present etcd.
  */
-static json_t *
-copy_without_own_changes (const json_t *record, const char *me)
+static void
+drop_own_changes (struct cluster *cluster)
 {
-  json_t *copy = json_deep_copy (record);
-
-  object_foreach (key, entry, typed_record (copy).volumes)
-    if (strcmp (typed_next (entry).owner, me) == 0)
-      json_object_del (entry, "next");
-  return copy;
+  vector_foreach (entry, cluster->record.volumes)
+    if (strcmp (entry->next.owner, cluster->me) == 0)
+      cluster_next_clear (&entry->next);
 }
 
 /* No VOLUME.conf may name a host that the new pair.conf lacks.  A node with
  * other hosts stops first, because it may be unable to restart until then.
  */
 static bool
-follow_record (struct cluster *cluster, json_t *record)
+follow_record (struct cluster *cluster, const struct cluster_record *record)
 {
-  object_foreach (key, entry, typed_record (record).volumes) {
-    const char *name = typed_entry (entry).name;
+  vector_foreach (entry, record->volumes) {
+    const char *name = entry->name;
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
 
     if (conf != NULL && !conf_is_elsewhere (conf) &&
-        conf->serial != typed_entry (entry).serial &&
-        !units_run_job ("stop", "duet", name))
+        conf->serial != entry->serial && !units_run_job ("stop", "duet", name))
       return false;
   }
   /* The next run repeats what has failed for a volume. */
-  cluster->record = copy_without_own_changes (record, cluster->me);
+  cluster_record_set (&cluster->record, record);
+  drop_own_changes (cluster);
   json_auto_t *errors = sync_volumes (cluster);
 
   object_foreach (key, text, errors)
     complain ("%s", json_string_value (text));
   bool fits = check_placements (cluster);
 
-  json_decrefp (&cluster->record);
+  cluster_record_clear (&cluster->record);
   return fits;
 }
 
@@ -235,14 +235,15 @@ store_files (const struct offer *offer)
 
 /* The move is over for the other hosts, so the previous etcd is of no use. */
 static void
-leave_previous_etcd (const struct cluster *cluster, const json_t *record)
+leave_previous_etcd (const struct cluster *cluster,
+                     const struct cluster_record *record)
 {
   struct instance previous;
   bool is_done = true;
 
-  object_foreach (key, entry, typed_record (record).volumes)
-    if (has_key (entry_hosts (entry), cluster->me))
-      is_done &= etcd_move_restart (typed_entry (entry).name);
+  vector_foreach (entry, record->volumes)
+    if (entry_has_host (entry, cluster->me))
+      is_done &= etcd_move_restart (entry->name);
   if (is_done &&
       instance_read (conf_value (cluster->pair, "etcd-ca"), &previous))
     instance_delete_file (previous.id);
@@ -259,10 +260,10 @@ adopt (struct cluster *cluster, const char *source, const struct offer *offer)
     return false;
   CLEANUP_CLOSE int lock = sync_lock ();
   CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, stored) = cluster_record_load ();
 
   if (lock == -1 || !catch_up_has_same_etcd (pair, cluster->pair) ||
-      typed_record (offer->record).revision < typed_record (stored).revision)
+      offer->record.revision < stored.revision)
     return false;
   /* A removed host must lose its login here before the new keys arrive. */
   if (!change_adopt_record (offer->host_list))
@@ -274,13 +275,13 @@ adopt (struct cluster *cluster, const char *source, const struct offer *offer)
   task_end (PAIR_NAME, TASK_APPLY);
   if (has_etcd (cluster->pair, offer->ca))
     return store_files (offer);
-  if (!follow_record (cluster, offer->record) || !store_files (offer))
+  if (!follow_record (cluster, &offer->record) || !store_files (offer))
     return false;
   CLEANUP_CONF struct volume_conf *next = conf_files_read_pair ();
-  struct etcd_move move = etcd_move_parse (offer->record, next);
+  struct etcd_move move = etcd_move_parse (&offer->record, next);
 
   if (next != NULL && etcd_move_part (&move, cluster->me) == PHASE_PART_NONE)
-    leave_previous_etcd (cluster, offer->record);
+    leave_previous_etcd (cluster, &offer->record);
   return true;
 }
 
@@ -290,10 +291,10 @@ adopt (struct cluster *cluster, const char *source, const struct offer *offer)
 static uint64_t
 find_known_revision (const struct volume_conf *pair)
 {
-  json_auto_t *stored = files_load (CLUSTER_COPY);
-  struct etcd_move move = etcd_move_parse (stored, pair);
+  AUTO (cluster_record, stored) = cluster_record_load ();
+  struct etcd_move move = etcd_move_parse (&stored, pair);
 
-  return move.revision == 0 || move.is_current ? typed_record (stored).revision
+  return move.revision == 0 || move.is_current ? stored.revision
                                                : move.revision - 1;
 }
 
@@ -318,6 +319,7 @@ catch_up_fetch (void)
                      request)
       : NULL;
     struct offer offer = parse_offer (answer);
+    AUTO (cluster_record, owned) = offer.record;
 
     if (offer.files == NULL || offer.cluster_id != record_stored ()->id)
       continue;
@@ -336,9 +338,9 @@ catch_up_fetch (void)
 static const char *
 find_unlisted_host (const struct cluster *cluster)
 {
-  object_foreach (id, host, cluster_hosts (cluster))
-    if (calls_node (cluster, id) == NULL)
-      return typed_host (host).name;
+  vector_foreach (host, cluster->record.hosts)
+    if (calls_node (cluster, host->id) == NULL)
+      return host->name;
   return NULL;
 }
 
@@ -348,8 +350,8 @@ lacks_login (const struct cluster *cluster)
 {
   json_auto_t *known = files_load (CLUSTER_LOGINS);
 
-  object_foreach (id, host, cluster_hosts (cluster))
-    if (known != NULL && !has_key (known, id))
+  vector_foreach (host, cluster->record.hosts)
+    if (known != NULL && !has_key (known, host->id))
       return true;
   return false;
 }

@@ -11,7 +11,8 @@
 /* Does the cluster's RECORD have a host whose line in PAIR this host has
  * missed?  A line that the user has deleted does not count.
  */
-bool catch_up_lacks_host (const struct volume_conf *pair, const json_t *record);
+bool catch_up_lacks_host (const struct volume_conf *pair,
+                          const struct cluster_record *record);
 /* A may be NULL. */
 bool catch_up_has_same_etcd (const struct volume_conf *a,
                              const struct volume_conf *b);

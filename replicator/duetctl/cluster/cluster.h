@@ -14,6 +14,7 @@
 
 #include "duetctl/decide/place.h"
 #include "duetctl/host/files.h"
+#include "duetctl/record/cluster-record.h"
 #include "duetctl/record/typed.h"
 #include "duetctl/volume/volumes.h"
 
@@ -21,37 +22,33 @@ struct cluster {
   struct volume_conf *pair;
   struct etcd *etcd;
   char me[ID_TEXT];
-  json_t *record;
-  json_t *reports;        /* by host; a host without one is away */
-  json_t *revision;       /* of the record's key in etcd */
-  json_t *lease;          /* of this host's report in etcd, or NULL */
-  struct place_view view; /* see view_build */
-  json_t *changed;        /* see sync_changes */
-  json_t *advice;         /* for the errors of sync_volumes, by volume */
-  json_t *members;        /* of etcd, if members.c has listed them */
-  json_t *logins;         /* by host: the result of calls_confirm_host */
+  struct cluster_record record; /* it does not exist if a read has failed */
+  unsigned reads;               /* counts how often that was replaced */
+  json_t *reports;              /* by host; a host without one is away */
+  json_t *revision;             /* of the record's key in etcd */
+  json_t *lease;                /* of this host's report in etcd, or NULL */
+  struct place_view view;       /* see view_build */
+  json_t *changed;              /* see sync_changes */
+  json_t *advice;               /* for the errors of sync_volumes, by volume */
+  json_t *members;              /* of etcd, if members.c has listed them */
+  json_t *logins;               /* by host: the result of calls_confirm_host */
 };
 
 #define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))
 
-#define cluster_hosts(cluster)   json_object_get ((cluster)->record, "hosts")
-#define cluster_volumes(cluster) json_object_get ((cluster)->record, "volumes")
 #define cluster_entry(cluster, key) \
-  json_object_get (cluster_volumes (cluster), key)
-#define cluster_host_name(cluster, host) \
-  text_at (json_object_get (cluster_hosts (cluster), host), "name")
+  cluster_record_entry (&(cluster)->record, key)
+/* For a change.  Returns NULL if there is no such volume. */
+#define cluster_find_entry(cluster, text) \
+  ((struct cluster_entry *) vector_find ((cluster)->record.volumes, key, text))
+#define cluster_host(cluster, id)      cluster_record_host (&(cluster)->record, id)
+#define cluster_host_name(cluster, id) (cluster_host (cluster, id)->name)
 #define cluster_report_of(cluster, host) \
   typed_report (json_object_get ((cluster)->reports, host))
-/* An object: for each host, the serial at which it got its copy. */
-#define entry_hosts(entry) json_object_get (entry, "hosts")
-/* The id in its metadata; 0: the volume is not complete yet. */
-#define entry_id(entry)    strtoull (typed_entry (entry).id, NULL, 16)
 /* Does the present sync leave out the volume KEY? */
 #define cluster_skips(cluster, key) \
   ((cluster)->changed != NULL && !has_key ((cluster)->changed, key))
 enum { FIRST_SERIAL = 1 }; /* of a new volume */
-/* The change of hosts that has begun, or NULL. */
-#define entry_next(entry) json_object_get (entry, "next")
 
 /* ------------------------------------------------------------------ store.c */
 
@@ -84,7 +81,8 @@ struct advice *cluster_advise_unfinished (const struct cluster *cluster);
  */
 void cluster_repeat_freeze (struct cluster *cluster);
 /* Stores the first RECORD in a new etcd. */
-bool cluster_seed (struct cluster *cluster, const json_t *record);
+bool cluster_seed (struct cluster *cluster,
+                   const struct cluster_record *record);
 /* Stores this host's REPORT, which expires unless it is renewed. */
 bool cluster_report (struct cluster *cluster, json_t *report);
 /* Sets what the key of the volume with this metadata ID says. */
@@ -157,9 +155,10 @@ void report_failure (const struct findings *findings);
 void report_publish (const struct cluster *cluster);
 /* The same with new reports, if this is a cluster.  Prints no error. */
 void report_refresh (void);
-/* Returns the record from etcd, or else this host's copy, or NULL in a pair.
- * Prints no error.
+/* Returns the record from etcd, or else this host's copy.  In a pair, it does
+ * not exist.  Prints no error.
  */
+struct cluster_record report_newest_record_typed (void);
 json_t *report_newest_record (void);
 /* Returns the name, id, state and number of copies of each host. */
 json_t *report_hosts (const struct cluster *cluster);
@@ -224,7 +223,7 @@ void calls_confirm_names (const struct cluster *cluster);
 /* ------------------------------------------------------------ known-names.c */
 
 /* Lets the proxies start that have the same name in RECORD. */
-void known_names_save (const json_t *record);
+void known_names_save (const struct cluster_record *record);
 /* Lets new clients wait for the next known_names_save. */
 void known_names_expire (void);
 /* Waits until a new client may use the volume that has this NAME here. */
@@ -266,11 +265,10 @@ json_t *restart_applied_text (const char *name);
  * COPY_NEW is in files.h.
  */
 #define COPY_SUPERSEDED "superseded"
-#define copy_spare_path(pair, entry, key, serial, kind)         \
-  files_text ("%s/%s-%" PRIu64 "." kind,                        \
-              pools_data_folder (pair, text_at (entry, "pool"), \
-                                 (char[POOL_PATH]){ "" }),      \
-              key, serial)
+#define copy_spare_path(pair, pool, key, serial, kind)                      \
+  files_text ("%s/%s-%" PRIu64 "." kind,                                    \
+              pools_data_folder (pair, pool, (char[POOL_PATH]){ "" }), key, \
+              serial)
 
 /* Renames the data file FROM with its metadata and snapshots, if they exist. */
 bool copy_files_rename (const char *from, const char *to);
@@ -309,12 +307,12 @@ void sync_note_error (const struct cluster *cluster, json_t *errors,
                       const char *key);
 /* Writes NAME.conf for KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
-                      const char *name, json_t *hosts, uint64_t serial);
+                      const char *name, struct counts hosts, uint64_t serial);
 /* Returns the VOLUME.conf of NAME without that line. */
 json_t *sync_read_settings (const char *name);
 /* Calls restart_prepare for the file that sync_write_conf would write. */
 bool sync_prepare_restart (const struct cluster *cluster, const char *key,
-                           json_t *hosts, uint64_t serial);
+                           struct counts hosts, uint64_t serial);
 /* Takes the lock, reads the record, follows it, and reports.  Returns like
  * sync_volumes, or NULL.
  */
@@ -360,7 +358,7 @@ bool move_copy (struct cluster *cluster, const char *name, const char *from,
 
 /* A queued move goes on only while IS_WANTED is true for the newest record. */
 struct move_guard {
-  bool (*is_wanted) (const json_t *record, const void *argument);
+  bool (*is_wanted) (const struct cluster_record *record, const void *argument);
   const void *argument;
 };
 
@@ -422,8 +420,9 @@ struct apply;
 int etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up);
 /* Returns the newest record that etcd or a host of APPLY has.  For a pair, it
  * is made from the survey.  Refuses volumes that could not move to a new etcd.
+ * The record then does not exist.
  */
-json_t *etcd_hosts_find_record (struct apply *apply);
+struct cluster_record etcd_hosts_find_record (struct apply *apply);
 bool etcd_hosts_is_member (const struct cluster *cluster, const char *host);
 /* Is HOST a member of etcd that answers? */
 bool etcd_hosts_is_working (const struct cluster *cluster, const char *host);

@@ -93,7 +93,7 @@ check_member (const struct cluster *cluster, const json_t *member,
     return MEMBER_UNREACHABLE;
   }
   /* If no member has sent the record, further reads would only take long. */
-  if (cluster->record != NULL && answers (lists[0]))
+  if (cluster->record.exists && answers (lists[0]))
     return MEMBER_UP;
   findings_note (findings, FINDING_MEMBER_SILENT, name);
   return MEMBER_WITHOUT_QUORUM;

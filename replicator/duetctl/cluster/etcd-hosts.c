@@ -71,8 +71,8 @@ etcd_hosts_check (const struct cluster *cluster, struct findings *findings)
 {
   size_t members = 0;
 
-  object_foreach (id, host, cluster_hosts (cluster))
-    members += etcd_hosts_is_member (cluster, id);
+  vector_foreach (host, cluster->record.hosts)
+    members += etcd_hosts_is_member (cluster, host->id);
   if (cluster->pair->node_count < INSTANCE_MEMBERS)
     findings_note (findings, FINDING_FEW_HOSTS);
   else if (members < INSTANCE_MEMBERS)
@@ -100,7 +100,7 @@ can_keep_etcd (const struct apply *apply)
   bool is_open = cluster_open (&cluster);
 
   complain_silence (false);
-  if (!is_open || typed_record (cluster.record).is_frozen)
+  if (!is_open || cluster.record.is_frozen)
     return false;
   return !refuses_writes (&cluster) &&
     members_can_serve (&cluster, apply->pair);
@@ -108,105 +108,103 @@ can_keep_etcd (const struct apply *apply)
 
 /* --------------------------------------------------------------- the record */
 
-static json_t *
-list_hosts (const struct apply *apply)
+static void
+list_hosts (const struct apply *apply, struct cluster_hosts *hosts)
 {
   const struct record *record = &apply->change->plan.record;
-  json_t *hosts = json_object ();
-  char id[ID_TEXT];
 
+  cluster_hosts_clear (hosts);
   for (size_t i = 0; i < record->host_count; i++)
-    json_object_set_new (hosts, id_text (record->hosts[i].id, id),
-                         json_pack ("{s:s}", "name", record->hosts[i].name));
-  return hosts;
+    cluster_record_add_host (hosts, record->hosts[i].id, record->hosts[i].name);
 }
 
-/* Returns the entry for a volume of the pair, from its VOLUME in the survey. */
-static json_t *
-adopt_volume (const struct apply *apply, const char *name, const json_t *volume)
+/* Adds a volume of the pair to RECORD, from its VOLUME in the survey. */
+static bool
+adopt_volume (const struct apply *apply, struct cluster_record *record,
+              const char *key, const char *name, const json_t *volume)
 {
   static const char *const fixed[] = { "file",    "meta",       "control",
                                        "arbiter", "etcd",       "etcd-prefix",
                                        "tls-psk", "nbd-tls-psk" };
   const uint64_t *ids = apply->change->plan.ids;
-  char error[CONF_ERROR], first[ID_TEXT], second[ID_TEXT];
+  char error[CONF_ERROR], id[ID_TEXT];
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
     path, surveyed_volume (volume).text, NULL, error);
 
   if (conf == NULL || surveyed_volume (volume).id == 0)
-    return fail_with (NULL, "%s has no copy here.  First run: duetctl apply",
+    return fail_with (false, "%s has no copy here.  First run: duetctl apply",
                       name);
   for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
     const struct conf_line *line = conf_find (conf, fixed[i]);
 
     if (line != NULL && line->path == conf->path)
-      return fail_with (NULL,
+      return fail_with (false,
                         "%s has its own %s=, so it could not move to another "
                         "host.  Remove that line, or copy the volume: duetctl "
                         "create --from",
                         path, fixed[i]);
   }
-  return json_pack ("{s:s, s:s, s:s, s:s, s:i, s:{s:i, s:i}}", "name", name,
-                    "id", surveyed_volume (volume).id_text, "pool",
-                    pools_of_volume (conf), "text",
-                    surveyed_volume (volume).text, "serial", 0, "hosts",
-                    id_text (ids[0], first), 0, id_text (ids[1], second), 0);
+  struct cluster_entry entry = {
+    .exists = true,
+    .key = format_text ("%s", key),
+    .name = format_text ("%s", name),
+    .pool = format_text ("%s", pools_of_volume (conf)),
+    .text = format_text ("%s", surveyed_volume (volume).text),
+    .has_id = true,
+  };
+
+  id_text (surveyed_volume (volume).id, entry.id);
+  for (int i = 0; i < CONF_NODES; i++)
+    lists_count (&entry.hosts, id_text (ids[i], id), 0);
+  vector_add (&record->volumes, entry);
+  return true;
 }
 
-static json_t *
-record_of_pair (struct apply *apply)
+static bool
+record_of_pair (struct apply *apply, struct cluster_record *record)
 {
   json_auto_t *names = step_survey (apply, NULL) ? plan_volumes (apply) : NULL;
-  json_auto_t *volumes = json_object ();
 
   apply_foreach (host, apply)
     object_foreach (name, volume, surveyed_host (host->survey).volumes)
       if (surveyed_volume (volume).skipped != NULL &&
           strcmp (surveyed_volume (volume).skipped, SURVEY_FOREIGN) != 0)
-        return fail_with (NULL, "%s: %s.  First run on %s: duetctl finish",
+        return fail_with (false, "%s: %s.  First run on %s: duetctl finish",
                           name, surveyed_volume (volume).skipped,
                           host->node->name);
   object_foreach (name, id, names)
-    if (json_object_set_new (
-          volumes, json_string_value (id),
-          adopt_volume (apply, name,
-                        survey_volume (apply->hosts[0].survey, name))) != 0)
-      return NULL;
-  return names != NULL ? json_pack ("{s:i, s:i, s:O}", "format", 1, "revision",
-                                    1, "volumes", volumes)
-                       : NULL;
+    if (!adopt_volume (apply, record, json_string_value (id), name,
+                       survey_volume (apply->hosts[0].survey, name)))
+      return false;
+  record->format = record->revision = 1;
+  return record->exists = names != NULL;
 }
 
 /* If etcd does not answer, the copies have all that these hosts have acted on.
  */
-static json_t *
-newest_record (struct apply *apply)
+static bool
+newest_record (struct apply *apply, struct cluster_record *newest)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
   waiting_set_step ("reading the cluster's record from etcd and the hosts");
   complain_silence (true);
-  json_auto_t *newest = cluster_open (&cluster) ? json_incref (cluster.record)
-                                                : NULL;
-
+  if (cluster_open (&cluster))
+    cluster_record_set (newest, &cluster.record);
   complain_silence (false);
   apply_foreach (host, apply) {
-    json_auto_t *copy = calls_ask (apply->pair, host->node,
-                                   json_pack ("{s:s}", "step", "record"));
+    AUTO (cluster_record, copy) = cluster_record_take (calls_ask (
+      apply->pair, host->node, json_pack ("{s:s}", "step", "record")));
 
-    if (copy == NULL)
-      return NULL;
-    if (typed_record (copy).revision > typed_record (newest).revision) {
-      json_decref (newest);
-      newest = json_incref (copy);
-    }
+    if (!copy.exists)
+      return false;
+    if (copy.revision > newest->revision)
+      cluster_record_set (newest, &copy);
   }
-  apply->has_lost_etcd = cluster.record == NULL ||
-    typed_record (newest).is_frozen;
-  return newest != NULL
-    ? json_incref (newest)
-    : fail_with (NULL, "neither etcd nor a host has the cluster's record.");
+  apply->has_lost_etcd = !cluster.record.exists || newest->is_frozen;
+  return newest->exists ||
+    fail_with (false, "neither etcd nor a host has the cluster's record.");
 }
 
 static bool
@@ -217,11 +215,10 @@ is_connected (const struct node_state *node)
 
 /* The survey is some seconds old, and a node may have just restarted. */
 static bool
-connects_soon (const json_t *entry)
+connects_soon (const struct cluster_entry *entry)
 {
-  json_auto_t *status = AWAIT (.volume = typed_entry (entry).name,
-                               .is_on_any_host = true, .is_over = is_connected,
-                               .limit_ms = CONNECT_MS);
+  json_auto_t *status = AWAIT (.volume = entry->name, .is_on_any_host = true,
+                               .is_over = is_connected, .limit_ms = CONNECT_MS);
 
   return node_state_of (status).is_connected;
 }
@@ -231,7 +228,7 @@ connects_soon (const json_t *entry)
  * node of a move or a rebuild connects by itself.
  */
 static bool
-check_connected (const struct apply *apply, const json_t *entry)
+check_connected (const struct apply *apply, const struct cluster_entry *entry)
 {
   const struct change *change = apply->change;
   unsigned staying = 0, connected = 0;
@@ -239,20 +236,20 @@ check_connected (const struct apply *apply, const json_t *entry)
   char id[ID_TEXT];
 
   for (size_t i = 0; i < change->facts.count; i++)
-    if (has_key (entry_hosts (entry), id_text (change->plan.ids[i], id))) {
+    if (entry_has_host (entry, id_text (change->plan.ids[i], id))) {
       const struct volume_copy *copy = decide_find_copy (
-        &change->facts.machines[i], entry_id (entry), typed_entry (entry).name);
+        &change->facts.machines[i], entry_id (entry), entry->name);
 
       staying++;
       connected += copy != NULL && copy->is_connected;
       is_served |= copy != NULL && copy->is_ready;
     }
   return staying < CONF_NODES || connected == staying || !is_served ||
-    typed_entry (entry).is_filling || connects_soon (entry) ||
+    entry->is_filling || connects_soon (entry) ||
     fail_with (false,
                "%s: its nodes are not connected.  Repair that first: duetctl "
                "status %s",
-               typed_entry (entry).name, typed_entry (entry).name);
+               entry->name, entry->name);
 }
 
 static bool
@@ -269,69 +266,71 @@ only_removes_lost_hosts (const struct change *change)
  * that restores these must not wait for that repair.
  */
 static bool
-check_all_connected (const struct apply *apply, const json_t *record)
+check_all_connected (const struct apply *apply,
+                     const struct cluster_record *record)
 {
   if (apply->task != NULL || apply->has_new_addresses || apply->has_lost_etcd ||
       only_removes_lost_hosts (apply->change))
     return true;
-  object_foreach (key, entry, typed_record (record).volumes)
+  vector_foreach (entry, record->volumes)
     if (!check_connected (apply, entry))
       return false;
   return true;
 }
 
-json_t *
+struct cluster_record
 etcd_hosts_find_record (struct apply *apply)
 {
-  json_auto_t *record = cluster_exists () ? newest_record (apply)
-                                          : record_of_pair (apply);
+  struct cluster_record record = {};
+
+  if (!(cluster_exists () ? newest_record : record_of_pair) (apply, &record))
+    cluster_record_clear (&record);
   complain_silence (true);
-  bool is_connected = check_all_connected (apply, record);
+  bool is_connected = check_all_connected (apply, &record);
 
   complain_silence (false);
   /* Unconnected nodes may need this repair, or a new host for a rebuild. */
-  if (is_connected || (cluster_exists () && can_keep_etcd (apply)))
-    return json_incref (record);
-  return check_all_connected (apply, record) ? json_incref (record) : NULL;
+  if (!is_connected && !(cluster_exists () && can_keep_etcd (apply)) &&
+      !check_all_connected (apply, &record))
+    cluster_record_clear (&record);
+  return record;
 }
 
 /* Gives RECORD the hosts of APPLY, and drops the copies on all others. */
 static bool
-keep_hosts (const struct apply *apply, json_t *record, bool gives_up,
-            bool is_intact)
+keep_hosts (const struct apply *apply, struct cluster_record *record,
+            bool gives_up, bool is_intact)
 {
-  json_auto_t *volumes = json_copy (typed_record (record).volumes);
-  json_auto_t *before = json_incref (typed_record (record).hosts);
-  uint64_t revision = typed_record (record).revision + REVISION_STEP;
+  AUTO (cluster_record, before) = {};
 
-  set_number (record, "revision", revision);
-  json_object_set_new (record, "hosts", list_hosts (apply));
-  object_foreach (key, entry, volumes) {
-    json_auto_t *hosts = json_copy (entry_hosts (entry));
+  cluster_record_set (&before, record);
+  record->revision += REVISION_STEP;
+  list_hosts (apply, &record->hosts);
+  vector_foreach (old, before.volumes) {
+    struct cluster_entry *entry = vector_find (record->volumes, key, old->key);
     const char *removed = "";
     size_t leaving = 0;
 
-    json_object_del (entry, "next");
-    object_foreach (host, since, hosts)
-      if (!has_key (typed_record (record).hosts, host)) {
-        removed = typed_host (json_object_get (before, host)).name;
-        json_object_del (entry_hosts (entry), host);
+    cluster_next_clear (&entry->next);
+    vector_foreach (host, old->hosts)
+      if (!cluster_record_has_host (record, host->key)) {
+        removed = cluster_record_host (&before, host->key)->name;
+        lists_remove_count (&entry->hosts, host->key);
         leaving++;
       }
-    enum place_fate fate = place_after_removal (json_object_size (hosts),
-                                                leaving, gives_up);
+    enum place_fate fate = place_after_removal (old->hosts.count, leaving,
+                                                gives_up);
 
     if (fate == PLACE_MUST_MOVE)
       return fail_advising (false, ADVISE ({ ADVICE_GIVE_UP, removed }),
-                            "%s has a copy on a removed host.",
-                            typed_entry (entry).name);
+                            "%s has a copy on a removed host.", entry->name);
     /* The record may lack a move, whose snapshots sync.c then deletes. */
     if (fate == PLACE_UNTOUCHED && !is_intact)
-      json_object_set_new (entry, "filling", json_true ());
+      entry->is_filling = true;
     if (fate == PLACE_LOSES_COPY)
-      set_number (entry, "serial", revision);
+      entry->serial = record->revision;
     if (fate == PLACE_FORGOTTEN)
-      json_object_del (typed_record (record).volumes, key);
+      cluster_record_remove_entry (record, old->key);
   }
   return true;
 }
@@ -342,7 +341,8 @@ static bool
 freeze (struct cluster *cluster, void *unused)
 {
   (void) unused;
-  return json_object_set_new (cluster->record, "frozen", json_true ()) == 0;
+  cluster->record.is_frozen = true;
+  return true;
 }
 
 /* Frees REQUEST. */
@@ -368,8 +368,11 @@ join_all (const struct apply *apply)
 {
   json_t *request = json_pack ("{s:s}", "step", "join");
 
+  AUTO (cluster_hosts, logins) = {};
+  list_hosts (apply, &logins);
   if (apply->change->request.kind == REQUEST_SETUP)
-    json_object_set_new (request, "logins", list_hosts (apply));
+    json_object_set_new (request, "logins",
+                         schema_render (AS (cluster_hosts, &logins)));
   return ask_all (apply, request);
 }
 
@@ -377,7 +380,8 @@ join_all (const struct apply *apply)
  * over with the etcd of PAIR when its peer restarts without it.
  */
 static bool
-fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
+fence_dropped_copies (const struct volume_conf *pair,
+                      const struct cluster_record *record)
 {
   char error[CONF_ERROR];
   struct arbiter *arbiter = survey_open_etcd (pair, error, sizeof error);
@@ -385,79 +389,77 @@ fence_dropped_copies (const struct volume_conf *pair, const json_t *record)
 
   if (arbiter == NULL)
     return fail_with (false, "%s", error);
-  object_foreach (key, entry, typed_record (record).volumes)
-    if (unfenced == NULL && json_object_size (entry_hosts (entry)) == 1 &&
-        entry_id (entry) != 0 &&
+  vector_foreach (entry, record->volumes)
+    if (unfenced == NULL && entry->hosts.count == 1 && entry_id (entry) != 0 &&
         !etcd_move_close_key (arbiter, entry_id (entry)))
-      unfenced = typed_entry (entry).name;
+      unfenced = entry->name;
   arbiter_free (arbiter);
   return unfenced == NULL ||
     fail_with (false, "%s: etcd has not fenced its copy on the removed host.",
                unfenced);
 }
 
-/* Ends all changes in the previous etcd, and returns the record for the next.
+/* Ends all changes in the previous etcd, and sets the RECORD for the next.
  * Each host follows it first, because no VOLUME.conf may name a removed host.
  * Sets *IS_INTACT if that etcd takes writes, and has lost no data.
  */
-static json_t *
-close_record (struct apply *apply, bool gives_up, bool *is_intact)
+static bool
+close_record (struct apply *apply, struct cluster_record *record, bool gives_up,
+              bool *is_intact)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
   /* Such a task would bring back an etcd with an older record. */
   if (!step_survey (apply, PAIR_NAME) || !step_replace_tasks (apply))
-    return NULL;
+    return false;
   waiting_set_step ("closing the record in the previous etcd");
   complain_silence (true);
   if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
     cluster_update (&cluster, freeze, NULL);
   complain_silence (false);
-  json_auto_t *record = newest_record (apply);
-
+  if (!newest_record (apply, record))
+    return false;
   /* An earlier command may have frozen the record, before an alarm began. */
-  *is_intact = typed_record (cluster.record).is_frozen &&
-    typed_record (cluster.record).revision == typed_record (record).revision &&
-    !refuses_writes (&cluster);
-  json_object_set_new (record, "frozen", json_true ());
-  if (record == NULL || !keep_hosts (apply, record, gives_up, *is_intact))
-    return NULL;
+  *is_intact = cluster.record.is_frozen &&
+    cluster.record.revision == record->revision && !refuses_writes (&cluster);
+  record->is_frozen = true;
+  if (!keep_hosts (apply, record, gives_up, *is_intact))
+    return false;
   if (gives_up && *is_intact && !fence_dropped_copies (cluster.pair, record))
-    return NULL;
+    return false;
   if (!ask_all (apply,
-                json_pack ("{s:s, s:O}", "step", "follow", "record", record)))
-    return NULL;
-  json_object_del (record, "frozen");
-  set_number (record, "revision", typed_record (record).revision + 1);
-  return json_incref (record);
+                json_pack ("{s:s, s:o}", "step", "follow", "record",
+                           schema_render (AS (cluster_record, record)))))
+    return false;
+  record->is_frozen = false;
+  record->revision++;
+  return true;
 }
 
-/* PAIR_RECORD is NULL if this is a cluster already. */
+/* RECORD is that of a pair, or empty if this is a cluster already. */
 static int
-move_to_new_etcd (struct apply *apply, json_t *pair_record, bool gives_up)
+move_to_new_etcd (struct apply *apply, struct cluster_record *record,
+                  bool gives_up)
 {
   CLEANUP_CLUSTER struct cluster next = { .pair = NULL };
   struct instance instance = { .path = "" }, previous;
-  bool has_previous = pair_record == NULL &&
+  bool has_previous = !record->exists &&
     instance_read (conf_value (apply->pair, "etcd-ca"), &previous);
-  json_auto_t *record = NULL;
   int status = EXIT_REFUSED;
   bool is_intact = false;
 
   if (instance_install_on_hosts (apply, &instance) &&
-      instance_use (apply, &instance))
-    record = pair_record != NULL ? json_incref (pair_record)
-                                 : close_record (apply, gives_up, &is_intact);
-  if (record != NULL) {
-    json_object_set_new (record, "hosts", list_hosts (apply));
+      instance_use (apply, &instance) &&
+      (record->exists || close_record (apply, record, gives_up, &is_intact))) {
+    list_hosts (apply, &record->hosts);
     etcd_move_begin (record, has_previous ? previous.id : NULL, instance.id,
                      is_intact);
+    if (cluster_connect (&next,
+                         edit_parse (text_at (apply->files, apply->pair->path)),
+                         NULL) &&
+        cluster_seed (&next, record))
+      status = apply_execute (apply);
   }
-  if (record != NULL &&
-      cluster_connect (
-        &next, edit_parse (text_at (apply->files, apply->pair->path)), NULL) &&
-      cluster_seed (&next, record))
-    status = apply_execute (apply);
   if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
     task_finish_later ();
   return status;
@@ -498,14 +500,14 @@ prepare_successors (const struct apply *apply, const struct cluster *cluster)
 static bool
 set_hosts (struct cluster *cluster, void *apply)
 {
-  return json_object_set_new (cluster->record, "hosts", list_hosts (apply)) ==
-    0;
+  list_hosts (apply, &cluster->record.hosts);
+  return true;
 }
 
 static bool
 end_change (struct cluster *cluster, void *apply)
 {
-  etcd_move_end (cluster->record);
+  etcd_move_end (&cluster->record);
   return set_hosts (cluster, apply);
 }
 
@@ -517,10 +519,10 @@ check_new_members (const struct cluster *cluster)
   bool all_work = true;
 
   waiting_set_step ("testing the members of etcd");
-  object_foreach (id, host, cluster_hosts (cluster)) {
-    bool works = !etcd_hosts_is_member (cluster, id);
+  vector_foreach (host, cluster->record.hosts) {
+    bool works = !etcd_hosts_is_member (cluster, host->id);
 
-    while (!works && !(works = etcd_hosts_is_working (cluster, id)) &&
+    while (!works && !(works = etcd_hosts_is_working (cluster, host->id)) &&
            clock_ms () < until_ms)
       run_sleep_ms (RETRY_MS);
     if (!works)
@@ -528,7 +530,7 @@ check_new_members (const struct cluster *cluster)
         false,
         "the member of etcd on %s does not answer.  There, check the TCP ports "
         "2390 to 2419, and see journalctl -u 'duet-witness-*'.",
-        typed_host (host).name);
+        host->name);
   }
   return all_work;
 }
@@ -536,26 +538,26 @@ check_new_members (const struct cluster *cluster)
 int
 etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
 {
-  json_auto_t *pair_record = cluster_exists () ? NULL : record_of_pair (apply);
+  AUTO (cluster_record, record) = {};
+  bool is_pair = !cluster_exists () && record_of_pair (apply, &record);
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   int status;
 
   record_forget ();
-  if ((pair_record == NULL && !cluster_exists ()) ||
-      !apply_use_pair (apply, text) || !join_all (apply))
+  if ((!is_pair && !cluster_exists ()) || !apply_use_pair (apply, text) ||
+      !join_all (apply))
     return EXIT_REFUSED;
   apply->changes_witness = true;
   apply->leave_etcd = etcd_move_key;
   bool keeps_etcd = can_keep_etcd (apply);
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, stored) = cluster_record_load ();
 
   /* etcd_hosts_find_record may have expected to keep this etcd. */
-  if (!keeps_etcd && pair_record == NULL &&
-      !apply->change->plan.needs_witness &&
-      !check_all_connected (apply, stored))
+  if (!keeps_etcd && !is_pair && !apply->change->plan.needs_witness &&
+      !check_all_connected (apply, &stored))
     return EXIT_REFUSED;
   status = keeps_etcd ? keep_etcd (apply)
-                      : move_to_new_etcd (apply, pair_record, gives_up);
+                      : move_to_new_etcd (apply, &record, gives_up);
   /* A broken volume must not keep the others from a host or a member. */
   if (status != EXIT_OK &&
       (!keeps_etcd || !apply->has_stored_files || apply->peer_is_lost))
@@ -570,9 +572,9 @@ etcd_hosts_apply (struct apply *apply, const char *text, bool gives_up)
   waiting_set_step ("waiting for the reports of the hosts");
   if (!calls_sync_all (&cluster, ""))
     return EXIT_REFUSED;
-  object_foreach (id, host, cluster_hosts (&cluster))
-    if (!has_key (cluster.reports, id))
+  vector_foreach (host, cluster.record.hosts)
+    if (!has_key (cluster.reports, host->id))
       status = fail_with (EXIT_REFUSED, "%s does not report to the cluster.",
-                          typed_host (host).name);
+                          host->name);
   return keeps_etcd || check_new_members (&cluster) ? status : EXIT_REFUSED;
 }

@@ -22,9 +22,6 @@
 #include "duetctl/volume/create.h"
 #include "etcd-move.h"
 
-#define move_of(record)  json_object_get (record, "etcd_move")
-#define hosts_of(record) json_object_get (move_of (record), "hosts")
-
 enum { ATTEMPTS = 2 }; /* the second one outlasts the election of a leader */
 
 /* What a host has yet to move. */
@@ -45,61 +42,59 @@ struct work {
 
 /* A record may still have the entry of a move to an earlier etcd. */
 struct etcd_move
-etcd_move_parse (const json_t *record, const struct volume_conf *pair)
+etcd_move_parse (const struct cluster_record *record,
+                 const struct volume_conf *pair)
 {
-  const json_t *move = move_of (record);
+  const struct cluster_etcd_move *move = &record->etcd_move;
   struct instance current;
 
   return (struct etcd_move){
-    .from = text_at (move, "from"),
-    .revision = number_at (move, "revision"),
-    .has_keys = is_true (move, "has_keys"),
-    .is_current = move != NULL &&
+    .from = move->from != NULL ? move->from : "",
+    .revision = move->revision,
+    .has_keys = move->has_keys,
+    .is_current = move->exists &&
       instance_read (conf_value (pair, "etcd-ca"), &current) &&
-      text_is (move, "to", current.id),
-    .parts = hosts_of (record),
+      strcmp (move->to, current.id) == 0,
+    .parts = move->parts,
   };
 }
 
 enum phase_part
 etcd_move_part (const struct etcd_move *move, const char *host)
 {
-  if (!move->is_current || !has_key (move->parts, host))
+  const char *part = lists_get (move->parts, host);
+
+  if (!move->is_current || part == NULL)
     return PHASE_PART_NONE;
-  return text_is (move->parts, host, KEYS) ? PHASE_PART_KEYS : PHASE_PART_NODES;
+  return strcmp (part, KEYS) == 0 ? PHASE_PART_KEYS : PHASE_PART_NODES;
 }
 
 void
-etcd_move_begin (json_t *record, const char *from, const char *to,
-                 bool has_keys)
+etcd_move_begin (struct cluster_record *record, const char *from,
+                 const char *to, bool has_keys)
 {
-  json_t *hosts = json_object ();
-
-  object_foreach (id, host, typed_record (record).hosts)
-    json_object_set_new (hosts, id, json_string (NODES));
-  json_object_set_new (record, "etcd_move",
-                       json_pack ("{s:s*, s:s, s:b, s:O, s:o}", "from", from,
-                                  "to", to, "has_keys", has_keys, "revision",
-                                  json_object_get (record, "revision"), "hosts",
-                                  hosts));
+  cluster_etcd_move_set (&record->etcd_move,
+                         &(struct cluster_etcd_move){ true, from, to,
+                                                      record->revision,
+                                                      .has_keys = has_keys });
+  vector_foreach (host, record->hosts)
+    lists_set (&record->etcd_move.parts, host->id, NODES);
 }
 
 void
-etcd_move_end (json_t *record)
+etcd_move_end (struct cluster_record *record)
 {
-  json_object_clear (hosts_of (record));
+  pairs_clear (&record->etcd_move.parts);
 }
 
 static bool
 note_progress (struct cluster *cluster, void *argument)
 {
   const struct work *work = argument;
+  struct pairs *parts = &cluster->record.etcd_move.parts;
 
-  if (!work->has_keys)
-    json_object_del (hosts_of (cluster->record), cluster->me);
-  else if (has_key (hosts_of (cluster->record), cluster->me))
-    json_object_set_new (hosts_of (cluster->record), cluster->me,
-                         json_string (KEYS));
+  if (lists_get (*parts, cluster->me) != NULL)
+    lists_set (parts, cluster->me, work->has_keys ? KEYS : NULL);
   return true;
 }
 
@@ -222,11 +217,11 @@ etcd_move_close_key (struct arbiter *previous, uint64_t id)
 }
 
 static const char *
-find_peer (const struct cluster *cluster, const json_t *entry)
+find_peer (const struct cluster *cluster, const struct cluster_entry *entry)
 {
-  object_foreach (host, since, entry_hosts (entry))
-    if (strcmp (host, cluster->me) != 0)
-      return host;
+  vector_foreach (host, entry->hosts)
+    if (strcmp (host->key, cluster->me) != 0)
+      return host->key;
   return NULL;
 }
 
@@ -234,10 +229,10 @@ find_peer (const struct cluster *cluster, const json_t *entry)
  * 0 if this host's copy has none either.
  */
 static uint64_t
-find_id (const struct cluster *cluster, const json_t *entry)
+find_id (const struct cluster *cluster, const struct cluster_entry *entry)
 {
-  CLEANUP_FREE char *file = volume_file_in_pool (
-    typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
+  CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
+                                                 entry->pool);
   char id[ID_TEXT];
 
   if (entry_id (entry) != 0)
@@ -249,10 +244,11 @@ find_id (const struct cluster *cluster, const json_t *entry)
  * the key in the previous etcd is outdated.
  */
 static enum arbiter_transfer
-transfer_key (const struct work *work, const json_t *entry, uint64_t id)
+transfer_key (const struct work *work, const struct cluster_entry *entry,
+              uint64_t id)
 {
-  bool is_unchanged = typed_entry (entry).serial < work->move.revision &&
-    json_object_size (entry_hosts (entry)) == CONF_NODES;
+  bool is_unchanged = entry->serial < work->move.revision &&
+    entry->hosts.count == CONF_NODES;
 
   return arbiter_transfer (work->next, is_unchanged ? work->previous : NULL,
                            id);
@@ -288,7 +284,7 @@ etcd_move_key (struct apply *apply, const char *name, uint64_t id,
 
   if (!cluster_open (&cluster))
     return false;
-  work.move = etcd_move_parse (cluster.record, cluster.pair);
+  work.move = etcd_move_parse (&cluster.record, cluster.pair);
   *has_left = work.move.is_current &&
     instance_read_id (work.move.from, &previous);
   if (!*has_left || id == 0)
@@ -323,11 +319,11 @@ restart_for_move (struct work *work, const char *name)
 }
 
 static void
-move_volume (struct work *work, const json_t *entry, uint64_t id,
+move_volume (struct work *work, const struct cluster_entry *entry, uint64_t id,
              const char *peer)
 {
   const struct cluster *cluster = work->cluster;
-  const char *name = typed_entry (entry).name;
+  const char *name = entry->name;
   enum arbiter_transfer result = transfer_key (work, entry, id);
   struct etcd_volume volume = {
     .has_key = result == KEY_TRANSFER_DONE,
@@ -360,10 +356,10 @@ move_volumes (struct work *work)
 {
   struct cluster *cluster = work->cluster;
 
-  object_foreach (key, entry, cluster_volumes (cluster)) {
+  vector_foreach (entry, cluster->record.volumes) {
     const char *peer = find_peer (cluster, entry);
 
-    if (!has_key (entry_hosts (entry), cluster->me))
+    if (!entry_has_host (entry, cluster->me))
       continue;
     /* A reserved key would hold back the rebuild. */
     if (peer == NULL) {
@@ -371,13 +367,13 @@ move_volumes (struct work *work)
       continue;
     }
     /* A node that fails to start is reported as down. */
-    start_stopped_node (typed_entry (entry).name);
+    start_stopped_node (entry->name);
     uint64_t id = find_id (cluster, entry);
 
     if (id != 0)
       move_volume (work, entry, id, peer);
     else
-      work->has_nodes |= !etcd_move_restart (typed_entry (entry).name);
+      work->has_nodes |= !etcd_move_restart (entry->name);
   }
   if (!work->has_nodes &&
       !(work->has_keys &&
@@ -391,7 +387,7 @@ etcd_move_volumes (struct cluster *cluster, struct findings *findings)
   CLEANUP_CLOSE int lock = sync_lock ();
   CLEANUP_WORK struct work work = {
     .cluster = cluster,
-    .move = etcd_move_parse (cluster->record, cluster->pair),
+    .move = etcd_move_parse (&cluster->record, cluster->pair),
     .findings = findings,
   };
 

@@ -12,23 +12,22 @@ struct arbiter;
 
 /* The last move of a record to another etcd.  It points into the record. */
 struct etcd_move {
-  const char *from;  /* the id of the previous instance, or "" */
-  uint64_t revision; /* of the first record in the new one; 0: no move */
-  bool has_keys;     /* the previous keys of the volumes are valid */
-  bool is_current;   /* pair.conf names the new instance */
-  json_t *parts;     /* for etcd_move_part */
+  const char *from;   /* the id of the previous instance, or "" */
+  uint64_t revision;  /* of the first record in the new one; 0: no move */
+  bool has_keys;      /* the previous keys of the volumes are valid */
+  bool is_current;    /* pair.conf names the new instance */
+  struct pairs parts; /* for etcd_move_part */
 };
 
-/* RECORD may be NULL. */
-struct etcd_move etcd_move_parse (const json_t *record,
+struct etcd_move etcd_move_parse (const struct cluster_record *record,
                                   const struct volume_conf *pair);
 enum phase_part etcd_move_part (const struct etcd_move *move, const char *host);
 
 /* Notes the move in the first RECORD of the instance TO.  FROM may be NULL. */
-void etcd_move_begin (json_t *record, const char *from, const char *to,
-                      bool has_keys);
+void etcd_move_begin (struct cluster_record *record, const char *from,
+                      const char *to, bool has_keys);
 /* Notes in RECORD that all nodes and keys have moved. */
-void etcd_move_end (json_t *record);
+void etcd_move_end (struct cluster_record *record);
 
 /* The step of a host for its own volumes.  Adds to FINDINGS what it has to wait
  * for.  The caller has the pair's lock.

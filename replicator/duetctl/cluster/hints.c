@@ -29,14 +29,14 @@ hints_describe_guests (const struct cluster *cluster, const json_t *last)
   CLEANUP_FREE char *used = proxy_ask_connections ();
   json_t *guests = json_object ();
 
-  object_foreach (key, entry, cluster_volumes (cluster)) {
+  vector_foreach (entry, cluster->record.volumes) {
     struct typed_guest guest = { .clock_ms = 0 };
 
-    if (proxy_ask_count_clients (used, typed_entry (entry).name) == 0)
+    if (proxy_ask_count_clients (used, entry->name) == 0)
       continue;
-    if (!has_key (entry_hosts (entry), cluster->me))
-      guest = follow_remote_guest (last, key, typed_entry (entry).name);
-    json_object_set_new (guests, key, queue_record_guest (&guest));
+    if (!entry_has_host (entry, cluster->me))
+      guest = follow_remote_guest (last, entry->key, entry->name);
+    json_object_set_new (guests, entry->key, queue_record_guest (&guest));
   }
   return guests;
 }
@@ -84,7 +84,7 @@ add_hints (const struct cluster *cluster, const struct rebalance_plan *plan,
       continue;
     arriving++;
     if (is_remote_and_busy (cluster, key, host) && remote++ == 0)
-      name = typed_entry (cluster_entry (cluster, key)).name;
+      name = cluster_entry (cluster, key)->name;
   }
   if (is_empty && arriving > 0)
     json_array_append_new (
@@ -109,7 +109,7 @@ hints_list (const struct cluster *cluster)
   json_t *hints = json_array ();
   unsigned empty;
 
-  if (queue_is_active (own.record) || !rebalance_has_all_hosts (view) ||
+  if (queue_is_active (&own.record) || !rebalance_has_all_hosts (view) ||
       !find_candidates (&own, &empty))
     return hints;
   struct rebalance_plan plan = rebalance_plan (view);

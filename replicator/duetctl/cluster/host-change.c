@@ -36,16 +36,16 @@ list_differs (const struct volume_conf *pair)
 static bool
 is_in_record (const struct cluster *cluster, const struct record_host *host)
 {
-  return has_key (cluster_hosts (cluster),
-                  id_text (host->id, (char[ID_TEXT]){ "" }));
+  return cluster_record_has_host (&cluster->record,
+                                  id_text (host->id, (char[ID_TEXT]){ "" }));
 }
 
 struct phase_view
 host_change_view (const struct cluster *cluster)
 {
-  json_auto_t *copy = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, copy) = cluster_record_load ();
   CLEANUP_CONF struct volume_conf *applied = applied_conf (cluster->pair);
-  struct etcd_move move = etcd_move_parse (cluster->record, cluster->pair);
+  struct etcd_move move = etcd_move_parse (&cluster->record, cluster->pair);
   const struct record *list = record_stored ();
   struct instance previous;
   struct phase_view view = {
@@ -53,19 +53,19 @@ host_change_view (const struct cluster *cluster)
     .has_install_task = task_exists (PAIR_NAME, TASK_WITNESS),
     .has_apply_task = task_exists (PAIR_NAME, TASK_APPLY),
     .list_differs = list_differs (applied != NULL ? applied : cluster->pair),
-    .is_copy_frozen = typed_record (copy).is_frozen,
-    .has_record = cluster->record != NULL,
-    .is_frozen = typed_record (cluster->record).is_frozen,
-    .conf_lacks_host = catch_up_lacks_host (cluster->pair, cluster->record),
+    .is_copy_frozen = copy.is_frozen,
+    .has_record = cluster->record.exists,
+    .is_frozen = cluster->record.is_frozen,
+    .conf_lacks_host = catch_up_lacks_host (cluster->pair, &cluster->record),
     .part = etcd_move_part (&move, cluster->me),
     .has_previous = move.is_current && instance_read_id (move.from, &previous),
     .previous_has_keys = move.has_keys,
   };
 
-  object_foreach (id, host, cluster_hosts (cluster)) {
-    view.has_leaving_host |= typed_host (host).is_leaving;
-    view.others_have_parts |= strcmp (id, cluster->me) != 0 &&
-      etcd_move_part (&move, id) != PHASE_PART_NONE;
+  vector_foreach (host, cluster->record.hosts) {
+    view.has_leaving_host |= host->is_leaving;
+    view.others_have_parts |= strcmp (host->id, cluster->me) != 0 &&
+      etcd_move_part (&move, host->id) != PHASE_PART_NONE;
   }
   for (size_t i = 0; i < list->host_count; i++)
     view.record_lacks_host |= !is_in_record (cluster, &list->hosts[i]);
@@ -80,9 +80,7 @@ add_host (struct cluster *cluster, void *argument)
   const struct record_host *host = argument;
 
   if (!is_in_record (cluster, host))
-    json_object_set_new (cluster_hosts (cluster),
-                         id_text (host->id, (char[ID_TEXT]){ "" }),
-                         json_pack ("{s:s}", "name", host->name));
+    cluster_record_add_host (&cluster->record.hosts, host->id, host->name);
   return true;
 }
 
@@ -105,7 +103,7 @@ admit_hosts (struct cluster *cluster)
 {
   const struct record *list = record_stored ();
 
-  for (size_t i = 0; i < list->host_count && cluster->record != NULL; i++) {
+  for (size_t i = 0; i < list->host_count && cluster->record.exists; i++) {
     struct record_host host = list->hosts[i];
 
     if (!is_in_record (cluster, &host) && has_files (cluster->pair, &host))
@@ -128,7 +126,7 @@ take_locked_step (struct cluster *cluster, enum phase_step step, unsigned done,
       !cluster_read (cluster))
     return;
   struct phase_view view = host_change_view (cluster);
-  struct etcd_move move = etcd_move_parse (cluster->record, cluster->pair);
+  struct etcd_move move = etcd_move_parse (&cluster->record, cluster->pair);
 
   view.is_locked = false;
   if (phase_next_step (&view, done | 1u << PHASE_STEP_RESUME) != step)
@@ -243,15 +241,15 @@ advance (const struct volume_conf *pair, const struct conf_node *node)
 static void
 await_service (void)
 {
-  json_auto_t *record = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, record) = cluster_record_load ();
   uint64_t until_ms = clock_ms () + SERVICE_MS;
 
-  object_foreach (key, entry, typed_record (record).volumes) {
+  vector_foreach (entry, record.volumes) {
     uint64_t now_ms = clock_ms ();
 
     if (now_ms < until_ms)
-      json_decref (AWAIT (.volume = typed_entry (entry).name,
-                          .is_on_any_host = true, .is_over = await_current,
+      json_decref (AWAIT (.volume = entry->name, .is_on_any_host = true,
+                          .is_over = await_current,
                           .limit_ms = until_ms - now_ms));
   }
 }

@@ -10,20 +10,20 @@
 enum { STUCK_MS = 60000 };
 
 static json_t *
-new_job (const struct cluster *cluster, const json_t *entry, const char *kind,
-         const char *from, const char *to)
+new_job (const struct cluster *cluster, const struct cluster_entry *entry,
+         const char *kind, const char *from, const char *to)
 {
-  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", typed_entry (entry).name,
-                    "kind", kind, "from", cluster_host_name (cluster, from),
-                    "to", cluster_host_name (cluster, to));
+  return json_pack ("{s:s, s:s, s:s, s:s}", "volume", entry->name, "kind", kind,
+                    "from", cluster_host_name (cluster, from), "to",
+                    cluster_host_name (cluster, to));
 }
 
 /* The record names the next host of the volume KEY, which has no node yet. */
 static json_t *
 describe_next (const struct cluster *cluster, const char *key)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  struct typed_next next = typed_next (entry);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  struct cluster_next next = entry->next;
   uint64_t done = number_at (
     cluster_report_of (cluster, next.to).arrived,
     files_text ("%s-%" PRIu64 "." COPY_NEW, key, next.serial));
@@ -42,23 +42,22 @@ describe_next (const struct cluster *cluster, const char *key)
 
 /* Has this host's VOLUME.conf yet to follow ENTRY? */
 static bool
-lags_behind (const json_t *entry)
+lags_behind (const struct cluster_entry *entry)
 {
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    typed_entry (entry).name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (entry->name);
 
-  return conf != NULL && conf->serial != typed_entry (entry).serial;
+  return conf != NULL && conf->serial != entry->serial;
 }
 
 /* For this host, a job lasts until its facts are newer than the job's end. */
 static bool
 is_filling (const struct cluster *cluster, const char *key, const char *source)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  uint64_t end = typed_entry (entry).filled;
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  uint64_t end = entry->filled;
 
-  if (typed_entry (entry).is_filling || end == 0)
-    return typed_entry (entry).is_filling;
+  if (entry->is_filling || end == 0)
+    return entry->is_filling;
   return (cluster_report_of (cluster, source).revision < end &&
           source[0] != '\0' &&
           !typed_copy (view_copy (cluster, key, source)).is_in_sync) ||
@@ -68,20 +67,20 @@ is_filling (const struct cluster *cluster, const char *key, const char *source)
 
 /* Returns the host that has got its copy last. */
 static const char *
-find_newest (const json_t *entry)
+find_newest (const struct cluster_entry *entry)
 {
-  object_foreach (host, since, entry_hosts (entry))
-    if (number_at (entry_hosts (entry), host) == typed_entry (entry).serial)
-      return host;
+  vector_foreach (host, entry->hosts)
+    if (host->value == entry->serial)
+      return host->key;
   return "";
 }
 
 static const char *
-find_other (const json_t *entry, const char *host)
+find_other (const struct cluster_entry *entry, const char *host)
 {
-  object_foreach (one, since, entry_hosts (entry))
-    if (strcmp (one, host) != 0)
-      return one;
+  vector_foreach (one, entry->hosts)
+    if (strcmp (one->key, host) != 0)
+      return one->key;
   return "";
 }
 
@@ -90,14 +89,14 @@ static json_t *
 describe_filling (const struct cluster *cluster, const char *key,
                   const char *source)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  struct typed_entry volume = typed_entry (entry);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+
   const json_t *copy = view_copy (cluster, key, source);
 
-  if (volume.moved_from != NULL)
-    return new_job (cluster, entry, "move", volume.moved_from,
+  if (entry->moved.exists && entry->moved.serial == entry->serial)
+    return new_job (cluster, entry, "move", entry->moved.from,
                     find_newest (entry));
-  if (volume.first_size != 0 && volume.serial == FIRST_SERIAL) {
+  if (entry->first_size != 0 && entry->serial == FIRST_SERIAL) {
     const char *from = source[0] != '\0' ? source : find_other (entry, "");
 
     return new_job (cluster, entry, "create", from, find_other (entry, from));
@@ -108,7 +107,7 @@ describe_filling (const struct cluster *cluster, const char *key,
 
   /* The nodes may not have connected yet, or not have reported again. */
   return listed_volume (copy).resync != NULL ||
-      (volume.has_id && node.state != STATE_PRIMARY &&
+      (entry->has_id && node.state != STATE_PRIMARY &&
        node.state != STATE_BACKUP)
     ? new_job (cluster, entry, "rebuild", find_other (entry, to), to)
     : NULL;
@@ -120,14 +119,13 @@ describe_filling (const struct cluster *cluster, const char *key,
 static json_t *
 describe_resync (const struct cluster *cluster, const char *key)
 {
-  const json_t *entry = cluster_entry (cluster, key);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
   const char *source = report_best_host (cluster, key);
   const json_t *resync = listed_volume (view_copy (cluster, key, source))
                            .resync;
   json_t *job = NULL;
 
-  if (json_object_size (entry_hosts (entry)) == CONF_NODES &&
-      is_filling (cluster, key, source))
+  if (entry->hosts.count == CONF_NODES && is_filling (cluster, key, source))
     job = describe_filling (cluster, key, source);
   else if (resync != NULL)
     job = new_job (cluster, entry, "resync", source,
@@ -146,11 +144,11 @@ job_list_build (const struct cluster *cluster)
 {
   json_t *jobs = json_array ();
 
-  object_foreach (key, entry, cluster_volumes (cluster))
+  vector_foreach (entry, cluster->record.volumes)
     json_array_append_new (jobs,
-                           entry_next (entry) != NULL
-                             ? describe_next (cluster, key)
-                             : describe_resync (cluster, key));
+                           entry->next.exists
+                             ? describe_next (cluster, entry->key)
+                             : describe_resync (cluster, entry->key));
   return jobs;
 }
 

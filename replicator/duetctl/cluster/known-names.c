@@ -51,12 +51,12 @@ end_hold (const char *name)
 }
 
 void
-known_names_save (const json_t *record)
+known_names_save (const struct cluster_record *record)
 {
   json_auto_t *names = json_object (), *before = files_load (NAMES_FILE);
 
-  object_foreach (key, entry, typed_record (record).volumes)
-    json_object_set_new (names, typed_entry (entry).name, json_string (key));
+  vector_foreach (entry, record->volumes)
+    json_object_set_new (names, entry->name, json_string (entry->key));
   if (!json_equal (names, before))
     files_publish (NAMES_FILE, names);
   if (files_exists (TRUST_FILE))

@@ -176,10 +176,9 @@ describe_host (const struct members *members, int host)
   return (struct etcd_host){
     .is_up = node != NULL &&
       (members->is_commanded || has_key (cluster->reports, id)),
-    .is_leaving = typed_host (json_object_get (cluster_hosts (cluster), id))
-                    .is_leaving,
-    .is_held = maintenance_has_host (maintenance_of (cluster->record),
-                                     cluster_host_name (cluster, id)),
+    .is_leaving = cluster_host (cluster, id)->is_leaving,
+    .is_held = maintenance_has_host_typed (&cluster->record.maintenance,
+                                           cluster_host_name (cluster, id)),
     .has_failed = clock_ms () <
       number_at (parse_state (members->state).failed, id),
     .is_listed = listed != NULL,
@@ -219,7 +218,7 @@ survey (struct members *members, bool asks_all)
 {
   struct cluster *cluster = members->cluster;
   json_auto_t *list = members_list (cluster->etcd);
-  size_t hosts = json_object_size (cluster_hosts (cluster));
+  size_t hosts = cluster->record.hosts.count;
 
   if (json_array_size (list) == 0 || json_array_size (list) > ETCD_MEMBERS_MAX)
     return false;
@@ -623,7 +622,7 @@ members_watch (struct cluster *cluster, struct findings *findings)
 {
   CLEANUP_MEMBERS struct members members = { .list = NULL };
 
-  if (cluster->record == NULL || !open_members (&members, cluster, false))
+  if (!cluster->record.exists || !open_members (&members, cluster, false))
     return;
   json_auto_t *before = json_deep_copy (members.state);
 
@@ -631,10 +630,9 @@ members_watch (struct cluster *cluster, struct findings *findings)
     return;
   store_voters (&members);
   /* A command changes the members itself, or installs another etcd. */
-  if (!task_is_locked (PAIR_NAME) &&
-      !typed_record (cluster->record).is_frozen) {
+  if (!task_is_locked (PAIR_NAME) && !cluster->record.is_frozen) {
     replace_lost_member (&members);
-    if (cluster->record != NULL)
+    if (cluster->record.exists)
       delete_former_member (&members);
   }
   if (is_complete (&members.view))
@@ -695,7 +693,7 @@ members_repair (struct cluster *cluster)
   if (!survey_again (&members))
     return false;
   take_steps (&members);
-  if (cluster->record != NULL && is_complete (&members.view))
+  if (cluster->record.exists && is_complete (&members.view))
     return true;
   return fail_advising (
     false,

@@ -20,12 +20,12 @@ json_t *
 move_keeper_scan (const struct cluster *cluster, const char *key,
                   uint64_t offset)
 {
-  const json_t *entry = cluster_entry (cluster, key);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
 
-  if (entry == NULL)
+  if (!entry->exists)
     return fail_with (NULL, "the volume has changed meanwhile: duetctl list.");
-  CLEANUP_FREE char *file = volume_file_in_pool (
-    typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
+  CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
+                                                 entry->pool);
 
   if (file == NULL || !copy_files_scan (file, &offset, clock_ms () + PART_MS))
     return NULL;
@@ -61,8 +61,8 @@ move_keeper_repair (const struct cluster *cluster, const char *key,
                     const char *keeper_control,
                     bool (*may_continue) (void *opaque), void *opaque)
 {
-  CLEANUP_FREE char *name = format_text (
-    "%s", typed_entry (cluster_entry (cluster, key)).name);
+  CLEANUP_FREE char *name = format_text ("%s",
+                                         cluster_entry (cluster, key)->name);
 
   printf ("%s: reading the copy that stays on %s\n", name, keeper->name);
   if (reads_all (cluster, key, keeper, may_continue, opaque))

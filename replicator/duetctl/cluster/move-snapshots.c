@@ -14,10 +14,10 @@
 static bool
 mark_incomplete (struct cluster *cluster, void *key)
 {
-  json_t *entry = cluster_entry (cluster, key);
+  struct cluster_entry *entry = cluster_find_entry (cluster, key);
 
   if (entry != NULL)
-    json_object_set_new (entry, "filling", json_true ());
+    entry->is_filling = true;
   return true;
 }
 
@@ -41,18 +41,20 @@ void
 move_snapshots_check (struct cluster *cluster)
 {
   json_auto_t *before = files_load (CHECKED_FILE), *checked = json_object ();
-  json_auto_t *record = json_incref (cluster->record);
+  AUTO (cluster_record, record) = {};
 
-  object_foreach (key, entry, typed_record (record).volumes) {
+  cluster_record_set (&record, &cluster->record);
+
+  vector_foreach (entry, record.volumes) {
     /* A node that is not in sync may hang, and would hold back the timer. */
-    bool is_due = typed_copy (view_copy (cluster, key, cluster->me))
+    bool is_due = typed_copy (view_copy (cluster, entry->key, cluster->me))
                     .is_in_sync &&
-      !typed_entry (entry).is_filling && !typed_record (record).is_frozen;
+      !entry->is_filling && !record.is_frozen;
 
-    if (has_key (before, key) ||
-        (is_due && check_node (cluster, key, typed_entry (entry).name)))
-      json_object_set_new (checked, key, json_true ());
-    if (cluster->record == NULL)
+    if (has_key (before, entry->key) ||
+        (is_due && check_node (cluster, entry->key, entry->name)))
+      json_object_set_new (checked, entry->key, json_true ());
+    if (!cluster->record.exists)
       return;
   }
   if (!json_equal (before, checked))

@@ -47,7 +47,7 @@ struct move {
 
 /* RECORD is the newest one that this host knows. */
 static bool
-check_wanted (struct move *move, const json_t *record)
+check_wanted (struct move *move, const struct cluster_record *record)
 {
   if (move->guard != NULL && !move->is_withdrawn &&
       !move->guard->is_wanted (record, move->guard->argument)) {
@@ -62,9 +62,11 @@ static bool
 is_still_wanted (void *opaque)
 {
   struct move *move = opaque;
-  json_auto_t *record = move->guard != NULL ? files_load (CLUSTER_COPY) : NULL;
+  AUTO (cluster_record, record) = move->guard != NULL
+    ? cluster_record_load ()
+    : (struct cluster_record){};
 
-  return check_wanted (move, record);
+  return check_wanted (move, &record);
 }
 
 /* Both nodes restart, and only a proxy connects again by itself.  STATUS is
@@ -339,18 +341,18 @@ stop_node (struct move *move, json_t **ranges)
   if (lock == -1)
     return false;
   if (!cluster_read (move->cluster) ||
-      !check_wanted (move, move->cluster->record))
+      !check_wanted (move, &move->cluster->record))
     return false;
-  const json_t *entry = cluster_entry (move->cluster, move->change.key);
+  const struct cluster_entry *entry = cluster_entry (move->cluster,
+                                                     move->change.key);
 
-  if (typed_next (entry).serial != move->change.serial)
+  if (entry->next.serial != move->change.serial)
     return fail_with (false, "%s: its move was cancelled.", move->name);
   if (!reach_keeper (move) || (ranges != NULL && !check_source (move)) ||
       !check_both_nodes (move))
     return false;
-  if (!sync_write_conf (move->cluster, move->change.key,
-                        typed_entry (entry).name, entry_hosts (entry),
-                        move->change.serial) ||
+  if (!sync_write_conf (move->cluster, move->change.key, entry->name,
+                        entry->hosts, move->change.serial) ||
       !pause_link (move))
     return false;
   if (ranges != NULL &&

@@ -11,9 +11,9 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 
-#define spare_of(cluster, key, note)                                           \
-  copy_spare_path ((cluster)->pair, note, key, left_files_parse (note).serial, \
-                   COPY_SUPERSEDED)
+#define spare_of(cluster, key, note)                                   \
+  copy_spare_path ((cluster)->pair, left_files_parse (note).pool, key, \
+                   left_files_parse (note).serial, COPY_SUPERSEDED)
 
 bool
 pool_return_must_wait (const struct volume_conf *pair, const char *pool)

@@ -10,47 +10,39 @@
 static bool
 store_plan (struct cluster *cluster, void *moves)
 {
-  json_auto_t *failed = json_array ();
-
-  if (queue_is_active (cluster->record))
+  if (queue_is_active (&cluster->record))
     return fail_with (
       false, "another plan was faster.  See: duetctl rebalance status");
-  queue_record_store (
-    cluster->record,
-    &(struct typed_queue){ .id = typed_record (cluster->record).revision,
-                           .moves = moves,
-                           .failed = failed });
+  cluster_queue_set (
+    &cluster->record.queue,
+    &(struct cluster_queue){ .exists = true,
+                             .id = cluster->record.revision,
+                             .moves = *(struct queued_moves *) moves });
   return true;
 }
 
 bool
-queue_edit_begin (struct cluster *cluster, json_t *moves)
+queue_edit_begin (struct cluster *cluster, struct queued_moves moves)
 {
-  if (!cluster_update (cluster, store_plan, moves))
+  if (!cluster_update (cluster, store_plan, &moves))
     return false;
   history_note (KIND_MOVE, NULL, "rebalance: a plan with %zu move%s is queued",
-                json_array_size (moves),
-                json_array_size (moves) == 1 ? "" : "s");
+                moves.count, moves.count == 1 ? "" : "s");
   return true;
 }
 
 static bool
 check_active (const struct cluster *cluster)
 {
-  return queue_is_active (cluster->record) ||
+  return queue_is_active (&cluster->record) ||
     fail_with (false, "the queue has no moves.  See: duetctl rebalance status");
 }
 
 static bool
 store_pause (struct cluster *cluster, void *pauses)
 {
-  struct typed_queue queue = queue_record_of (cluster->record);
-
-  if (!check_active (cluster))
-    return false;
-  queue.is_paused = *(bool *) pauses;
-  queue_record_store (cluster->record, &queue);
-  return true;
+  cluster->record.queue.is_paused = *(bool *) pauses;
+  return check_active (cluster);
 }
 
 bool
@@ -62,34 +54,35 @@ queue_edit_pause (struct cluster *cluster, bool pauses)
 static bool
 store_cancellation (struct cluster *cluster, void *moves)
 {
-  struct typed_queue queue = queue_record_of (cluster->record);
+  struct cluster_queue *queue = &cluster->record.queue;
 
   if (!check_active (cluster))
     return false;
-  queue.is_cancelled = true;
-  queue.skipped += json_array_size (queue.moves);
-  json_array_clear (moves);
-  json_array_extend (moves, queue.moves);
-  json_array_clear (queue.moves);
-  queue_record_store (cluster->record, &queue);
+  queue->is_cancelled = true;
+  queue->skipped += queue->moves.count;
+  queued_moves_set (moves, &queue->moves);
+  queued_moves_clear (&queue->moves);
   return true;
 }
 
 bool
-queue_edit_cancel (struct cluster *cluster, json_t *moves)
+queue_edit_cancel (struct cluster *cluster, struct queued_moves *moves)
 {
   return cluster_update (cluster, store_cancellation, moves);
 }
 
 /* ----------------------------------------------------------- ends of moves */
 
-/* Counts the move that has ended in QUEUE.  Returns its event. */
-static json_t *
-count_move (const struct cluster *cluster, struct typed_queue *queue,
-            const struct queue_move *move, const struct typed_move *stored)
+/* Counts the move that has ended.  Adds the name of its volume and a text to
+ * EVENTS.
+ */
+static void
+count_move (struct cluster *cluster, struct strings *events,
+            const struct queue_move *move, const struct queued_move *stored)
 {
+  struct cluster_queue *queue = &cluster->record.queue;
   CLEANUP_FREE char *why = queue_view_explain (cluster, move, stored);
-  const char *name = typed_entry (cluster_entry (cluster, stored->key)).name;
+  const char *name = cluster_entry (cluster, stored->key)->name;
   const char *from = cluster_host_name (cluster, stored->from);
   const char *to = cluster_host_name (cluster, stored->to);
   const char *result = "skipped, because ";
@@ -101,16 +94,18 @@ count_move (const struct cluster *cluster, struct typed_queue *queue,
     why[0] = '\0';
   }
   else if (move->verdict == QUEUE_NO_PLACE || move->verdict == QUEUE_FAILED) {
-    json_array_append_new (queue->failed,
-                           json_pack ("{s:s, s:s, s:s, s:s}", "volume", name,
-                                      "from", from, "to", to, "error", why));
+    vector_add (&queue->failed,
+                (struct failed_move){ .volume = lists_copy_text (name),
+                                      .from = lists_copy_text (from),
+                                      .to = lists_copy_text (to),
+                                      .error = lists_copy_text (why) });
     result = "given up, because ";
   }
   else
     queue->skipped++;
-  return json_pack ("{s:o, s:o}", "volume", text_or_null_json (name), "text",
-                    json_sprintf ("rebalance: the move from %s to %s is %s%s",
-                                  from, to, result, why));
+  lists_add_text (events, "%s", name);
+  lists_add_text (events, "the move from %s to %s is %s%s", from, to, result,
+                  why);
 }
 
 /* EVENTS is for the history, once the transaction has succeeded. */
@@ -118,64 +113,53 @@ static bool
 remove_ended (struct cluster *cluster, void *events)
 {
   CLEANUP_QUEUE struct queue judged = queue_view_judge (cluster);
-  struct typed_queue queue = queue_record_of (cluster->record);
-  json_auto_t *left = json_array ();
+  struct cluster_queue *queue = &cluster->record.queue;
+  size_t left = 0;
 
-  json_array_clear (events);
-  list_foreach (one, queue.moves) {
-    struct typed_move stored = queue_record_move_of (one);
+  strings_clear (events);
+  for (size_t i = 0; i < judged.count; i++) {
+    struct queued_move *stored = &queue->moves.at[i];
 
-    if (queue_has_ended (judged.moves[one_i].verdict))
-      json_array_append_new (
-        events, count_move (cluster, &queue, &judged.moves[one_i], &stored));
+    if (queue_has_ended (judged.moves[i].verdict)) {
+      count_move (cluster, events, &judged.moves[i], stored);
+      queued_move_clear (stored);
+    }
     else
-      json_array_append (left, one);
+      queue->moves.at[left++] = *stored;
   }
-  if (json_array_size (events) == 0)
-    return false;
-  if (json_array_size (left) == 0)
-    json_array_append_new (
-      events,
-      json_pack ("{s:o}", "text",
-                 json_sprintf ("rebalance: the queue has finished: %" PRIu64
-                               " done, %" PRIu64 " skipped, %zu given up",
-                               queue.done, queue.skipped,
-                               json_array_size (queue.failed))));
-  queue.moves = left;
-  queue_record_store (cluster->record, &queue);
-  return true;
+  queue->moves.count = left;
+  if (left == 0) {
+    lists_add_text (events, "%s", "");
+    lists_add_text (events,
+                    "the queue has finished: %" PRIu64 " done, %" PRIu64
+                    " skipped, %zu given up",
+                    queue->done, queue->skipped, queue->failed.count);
+  }
+  return left < judged.count;
 }
 
 bool
 queue_edit_prune (struct cluster *cluster)
 {
-  json_auto_t *events = json_array ();
+  AUTO (strings, events) = {};
 
-  if (!cluster_update (cluster, remove_ended, events))
+  if (!cluster_update (cluster, remove_ended, &events))
     return false;
-  list_foreach (event, events)
-    history_note (KIND_MOVE, string_at (event, "volume"), "%s",
-                  text_at (event, "text"));
+  for (size_t i = 0; i < events.count; i += 2)
+    history_note (KIND_MOVE, events.at[i][0] != '\0' ? events.at[i] : NULL,
+                  "rebalance: %s", events.at[i + 1]);
   return true;
 }
 
 /* ------------------------------------------------------------------- claims */
 
-static void
-replace_move (json_t *one, const struct typed_move *move)
+struct queued_move *
+queue_edit_find (const struct cluster_record *record,
+                 const struct queue_claim *claim)
 {
-  json_object_update_new (one, queue_record_move (move));
-}
-
-json_t *
-queue_edit_find (const json_t *record, const struct queue_claim *claim)
-{
-  struct typed_queue queue = queue_record_of (record);
-
-  list_foreach (one, queue.moves)
-    if (queue.id == claim->queue &&
-        queue_record_move_of (one).number == claim->number)
-      return one;
+  vector_foreach (move, record->queue.moves)
+    if (record->queue.id == claim->queue && move->number == claim->number)
+      return move;
   return NULL;
 }
 
@@ -187,14 +171,11 @@ drop_claims (struct cluster *cluster)
 {
   bool has_dropped = false;
 
-  list_foreach (one, queue_record_of (cluster->record).moves) {
-    struct typed_move move = queue_record_move_of (one);
-
-    if (move.began_s == 0 || strcmp (move.from, cluster->me) != 0)
+  vector_foreach (move, cluster->record.queue.moves) {
+    if (move->began_s == 0 || strcmp (move->from, cluster->me) != 0)
       continue;
-    move.began_s = 0;
-    move.error = "the move was interrupted";
-    replace_move (one, &move);
+    move->began_s = 0;
+    lists_set_text (&move->error, "the move was interrupted");
     has_dropped = true;
   }
   return has_dropped;
@@ -213,25 +194,23 @@ store_claim (struct cluster *cluster, void *argument)
   struct queue_claim *claim = argument;
   bool has_dropped = drop_claims (cluster);
   CLEANUP_QUEUE struct queue judged = queue_view_judge (cluster);
-  struct typed_queue queue = queue_record_of (cluster->record);
 
   claim->queue = 0;
-  list_foreach (one, queue.moves) {
-    struct typed_move move = queue_record_move_of (one);
+  for (size_t i = 0; i < judged.count; i++) {
+    struct queued_move *move = &cluster->record.queue.moves.at[i];
 
-    if (judged.moves[one_i].verdict != QUEUE_READY ||
-        strcmp (move.from, cluster->me) != 0)
+    if (judged.moves[i].verdict != QUEUE_READY ||
+        strcmp (move->from, cluster->me) != 0)
       continue;
-    claim->queue = queue.id;
-    claim->number = move.number;
-    claim->revision = typed_record (cluster->record).revision;
-    set_name (&claim->name,
-              typed_entry (cluster_entry (cluster, move.key)).name);
-    set_name (&claim->from, cluster_host_name (cluster, move.from));
-    set_name (&claim->to, cluster_host_name (cluster, move.to));
-    move.attempts++;
-    move.began_s = (uint64_t) time (NULL);
-    replace_move (one, &move);
+    claim->queue = cluster->record.queue.id;
+    claim->number = move->number;
+    claim->revision = cluster->record.revision;
+    set_name (&claim->name, cluster_entry (cluster, move->key)->name);
+    set_name (&claim->from, cluster_host_name (cluster, move->from));
+    set_name (&claim->to, cluster_host_name (cluster, move->to));
+    move->was_claimed = true;
+    move->attempts++;
+    move->began_s = (uint64_t) time (NULL);
     return true;
   }
   return has_dropped;
@@ -247,20 +226,16 @@ static bool
 store_result (struct cluster *cluster, void *argument)
 {
   const struct queue_claim *claim = *(const struct queue_claim **) argument;
-  json_t *one = queue_edit_find (cluster->record, claim);
-  struct typed_queue queue = queue_record_of (cluster->record);
-  struct typed_move move = queue_record_move_of (one);
+  struct queued_move *move = queue_edit_find (&cluster->record, claim);
 
-  if (one == NULL)
+  if (move == NULL)
     return false;
   if (claim->error == NULL) {
-    queue.timed_bytes += move.bytes;
-    queue.timed_ms += claim->took_ms;
+    cluster->record.queue.timed_bytes += move->bytes;
+    cluster->record.queue.timed_ms += claim->took_ms;
   }
-  move.began_s = 0;
-  move.error = claim->error != NULL ? claim->error : "";
-  replace_move (one, &move);
-  queue_record_store (cluster->record, &queue);
+  move->began_s = 0;
+  lists_set_text (&move->error, claim->error);
   return true;
 }
 

@@ -20,9 +20,8 @@ enum { RETRY_MS = 60000 };
 static bool
 may_begin_here (const struct cluster *cluster)
 {
-  return !typed_record (cluster->record).is_frozen &&
-    !task_is_locked (PAIR_NAME) && !task_exists (PAIR_NAME, TASK_APPLY) &&
-    !files_exists (SHUTDOWN_FILE);
+  return !cluster->record.is_frozen && !task_is_locked (PAIR_NAME) &&
+    !task_exists (PAIR_NAME, TASK_APPLY) && !files_exists (SHUTDOWN_FILE);
 }
 
 void
@@ -30,7 +29,7 @@ queue_run_watch (struct cluster *cluster)
 {
   bool has_ended = false, has_work = false;
 
-  if (!queue_is_active (cluster->record) || !may_begin_here (cluster))
+  if (!queue_is_active (&cluster->record) || !may_begin_here (cluster))
     return;
   CLEANUP_QUEUE struct queue queue = queue_view_judge (cluster);
   int me = view_index (cluster, cluster->me);
@@ -49,11 +48,11 @@ queue_run_watch (struct cluster *cluster)
 }
 
 static bool
-is_queued (const json_t *record, const void *argument)
+is_queued (const struct cluster_record *record, const void *argument)
 {
   const struct queue_claim *claim = argument;
 
-  return typed_record (record).revision < claim->revision ||
+  return record->revision < claim->revision ||
     queue_edit_find (record, claim) != NULL;
 }
 
@@ -80,7 +79,7 @@ attempt (struct cluster *cluster, struct queue_claim claim)
   if (queue_edit_release (cluster, &claim))
     queue_edit_prune (cluster);
   return done ||
-    (cluster->record != NULL && !is_queued (cluster->record, &claim));
+    (cluster->record.exists && !is_queued (&cluster->record, &claim));
 }
 
 /* A process runs one move, because duetctl tests each host only once. */

@@ -10,27 +10,24 @@ struct queue
 queue_view_judge (struct cluster *cluster)
 {
   const struct place_view *view = view_build (cluster);
-  struct typed_queue stored = queue_record_of (cluster->record);
+  struct cluster_queue stored = cluster->record.queue;
   struct queue queue = {
-    .moves = calloc (json_array_size (stored.moves) + 1, sizeof *queue.moves),
+    .moves = calloc (stored.moves.count + 1, sizeof *queue.moves),
     .is_paused = stored.is_paused,
     .has_rebuilds = view_rebuild_after_ms (cluster) != 0,
   };
 
   if (queue.moves == NULL)
     abort ();
-  list_foreach (one, stored.moves) {
-    struct typed_move move = queue_record_move_of (one);
-
+  vector_foreach (move, stored.moves)
     queue.moves[queue.count++] = (struct queue_move){
-      .volume = view_find_key (view, move.key),
-      .from = view_index (cluster, move.from),
-      .to = view_index (cluster, move.to),
-      .reason = move.reason,
-      .attempts = move.attempts,
-      .is_claimed = move.began_s != 0,
+      .volume = view_find_key (view, move->key),
+      .from = view_index (cluster, move->from),
+      .to = view_index (cluster, move->to),
+      .reason = cluster_record_reason (move),
+      .attempts = (unsigned) move->attempts,
+      .is_claimed = move->began_s != 0,
     };
-  }
   queue_judge (view, &queue);
   return queue;
 }
@@ -44,7 +41,7 @@ queue_view_free (struct queue *queue)
 char *
 queue_view_explain (const struct cluster *cluster,
                     const struct queue_move *move,
-                    const struct typed_move *stored)
+                    const struct queued_move *stored)
 {
   static const char *const of_host[QUEUE_VERDICTS] = {
     [QUEUE_MAINTENANCE] = "is in maintenance",
@@ -67,7 +64,7 @@ queue_view_explain (const struct cluster *cluster,
   };
 
   if (move->verdict == QUEUE_FAILED)
-    return format_text ("%u attempts have failed: %s", stored->attempts,
+    return format_text ("%u attempts have failed: %s", move->attempts,
                         stored->error);
   if (move->verdict == QUEUE_NO_PLACE && move->to != NO_HOST)
     return format_text ("%s %s", view_name (cluster, move->to),
@@ -75,7 +72,7 @@ queue_view_explain (const struct cluster *cluster,
   if (move->verdict == QUEUE_REBUILD)
     return format_text (
       "%s needs its second copy first",
-      typed_entry (cluster_entry (cluster, move->awaited_volume->key)).name);
+      cluster_entry (cluster, move->awaited_volume->key)->name);
   if (of_host[move->verdict] != NULL)
     return format_text ("%s %s", view_name (cluster, move->awaited_host),
                         of_host[move->verdict]);
@@ -90,21 +87,21 @@ struct totals {
 };
 
 static uint64_t
-count_sent_bytes (const struct cluster *cluster, const struct typed_move *move)
+count_sent_bytes (const struct cluster *cluster, const struct queued_move *move)
 {
-  const json_t *entry = cluster_entry (cluster, move->key);
+  const struct cluster_entry *entry = cluster_entry (cluster, move->key);
 
-  if (has_key (entry_hosts (entry), move->to))
+  if (entry_has_host (entry, move->to))
     return move->bytes;
   return MIN (
     queue_record_arrived_bytes (json_object_get (cluster->reports, move->to),
-                                move->key, typed_next (entry).serial),
+                                move->key, entry->next.serial),
     move->bytes);
 }
 
 static json_t *
 describe_move (const struct cluster *cluster, const struct queue_move *move,
-               const struct typed_move *stored, struct totals *totals)
+               const struct queued_move *stored, struct totals *totals)
 {
   CLEANUP_FREE char *why = queue_view_explain (cluster, move, stored);
   bool runs = move->verdict == QUEUE_RUNS;
@@ -122,16 +119,16 @@ describe_move (const struct cluster *cluster, const struct queue_move *move,
   }
   return json_pack (
     "{s:s, s:s, s:s, s:s, s:o, s:o, s:b, s:s?, s:o}", "volume",
-    typed_entry (cluster_entry (cluster, stored->key)).name, "from",
+    cluster_entry (cluster, stored->key)->name, "from",
     cluster_host_name (cluster, stored->from), "to",
     cluster_host_name (cluster, stored->to), "reason",
-    queue_record_reason (stored->reason), "done_bytes", number_json (sent),
+    cluster_record_reason_word (move->reason), "done_bytes", number_json (sent),
     "total_bytes", number_json (stored->bytes), "running", runs, "waits",
     runs ? NULL : why, "error", text_or_null_json (stored->error));
 }
 
 static const char *
-name_state (const struct typed_queue *stored, const struct queue *queue)
+name_state (const struct cluster_queue *stored, const struct queue *queue)
 {
   if (queue->count == 0)
     return stored->is_cancelled ? "cancelled" : "finished";
@@ -187,7 +184,7 @@ summarize (const json_t *queue)
 json_t *
 queue_view_describe (const struct cluster *cluster)
 {
-  struct typed_queue stored = queue_record_of (cluster->record);
+  struct cluster_queue stored = cluster->record.queue;
 
   if (stored.id == 0)
     return NULL;
@@ -198,21 +195,20 @@ queue_view_describe (const struct cluster *cluster)
                            .timed_ms = stored.timed_ms };
   json_t *moves = json_array ();
 
-  list_foreach (one, stored.moves) {
-    struct typed_move move = queue_record_move_of (one);
-
+  for (size_t i = 0; i < queue.count; i++)
     json_array_append_new (
-      moves, describe_move (&own, &queue.moves[one_i], &move, &totals));
-  }
+      moves,
+      describe_move (&own, &queue.moves[i], &stored.moves.at[i], &totals));
   json_t *result = json_pack (
-    "{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:O}", "state",
+    "{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "state",
     name_state (&stored, &queue), "done_moves", number_json (stored.done),
     "skipped_moves", number_json (stored.skipped), "total_moves",
     number_json (stored.done + stored.skipped + queue.count +
-                 json_array_size (stored.failed)),
+                 stored.failed.count),
     "done_bytes", number_json (totals.done_bytes), "total_bytes",
     number_json (totals.done_bytes + totals.left_bytes), "seconds_left",
-    estimate_seconds (&totals), "moves", moves, "failed", stored.failed);
+    estimate_seconds (&totals), "moves", moves, "failed",
+    schema_render (AS (failed_moves, &stored.failed)));
 
   json_object_set_new (result, "text", summarize (result));
   return result;

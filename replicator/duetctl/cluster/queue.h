@@ -13,9 +13,6 @@
 
 #define QUEUE_UNIT "duet-rebalance.service"
 
-#define queue_is_active(record) \
-  (json_array_size (queue_record_of (record).moves) > 0)
-
 /* ------------------------------------------------------------- queue-view.c */
 
 #define CLEANUP_QUEUE __attribute__ ((cleanup (queue_view_free)))
@@ -27,7 +24,7 @@ void queue_view_free (struct queue *queue);
 /* Says why MOVE waits, or has ended.  The caller frees the text. */
 char *queue_view_explain (const struct cluster *cluster,
                           const struct queue_move *move,
-                          const struct typed_move *stored);
+                          const struct queued_move *stored);
 /* Returns what "duetctl rebalance status --json" prints, or NULL if the record
  * has no queue.
  */
@@ -35,11 +32,11 @@ json_t *queue_view_describe (const struct cluster *cluster);
 
 /* ------------------------------------------------------------- queue-edit.c */
 
-/* MOVES are from queue_record_move.  Refuses if the queue has moves. */
-bool queue_edit_begin (struct cluster *cluster, json_t *moves);
+/* Refuses if the queue has moves. */
+bool queue_edit_begin (struct cluster *cluster, struct queued_moves moves);
 bool queue_edit_pause (struct cluster *cluster, bool pauses);
-/* Fills the array MOVES with those that it has removed. */
-bool queue_edit_cancel (struct cluster *cluster, json_t *moves);
+/* Sets MOVES to those that it has removed. */
+bool queue_edit_cancel (struct cluster *cluster, struct queued_moves *moves);
 /* Removes the moves that have ended.  Returns false if there is none. */
 bool queue_edit_prune (struct cluster *cluster);
 
@@ -60,7 +57,8 @@ bool queue_edit_claim (struct cluster *cluster, struct queue_claim *claim);
 bool queue_edit_release (struct cluster *cluster,
                          const struct queue_claim *claim);
 /* Returns the move of CLAIM in RECORD, or NULL. */
-json_t *queue_edit_find (const json_t *record, const struct queue_claim *claim);
+struct queued_move *queue_edit_find (const struct cluster_record *record,
+                                     const struct queue_claim *claim);
 
 /* -------------------------------------------------------------- queue-run.c */
 

@@ -25,11 +25,11 @@ static bool
 scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
              bool *is_done)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  CLEANUP_FREE char *file = volume_file_in_pool (
-    typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
+                                                 entry->pool);
   json_auto_t *saved = files_load (SCAN_FILE (key));
-  uint64_t serial = typed_entry (entry).serial;
+  uint64_t serial = entry->serial;
   uint64_t offset = number_at (saved, "serial") == serial
     ? number_at (saved, "offset")
     : 0;
@@ -57,7 +57,7 @@ note_eviction (struct cluster *cluster, const struct place_volume *volume,
   if (!scan_source (cluster, change->key, 0, &is_done) || !is_done)
     return fail_with (false, "%s has too little room now.  Try again.",
                       view_name (cluster, change->to));
-  set_number (cluster_entry (cluster, change->key), "evicts", change->serial);
+  cluster_find_entry (cluster, change->key)->evicts = change->serial;
   return true;
 }
 
@@ -66,7 +66,7 @@ reserve (struct cluster *cluster, void *argument)
 {
   struct replacement *change = argument;
   const struct place_volume *volume = view_volume (cluster, change->key);
-  json_t *entry = cluster_entry (cluster, change->key);
+  struct cluster_entry *entry = cluster_find_entry (cluster, change->key);
   int me = view_index (cluster, cluster->me);
 
   if (volume == NULL || !place_has_copy (volume, me) ||
@@ -74,7 +74,7 @@ reserve (struct cluster *cluster, void *argument)
       !view_has_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   /* A rebuild takes the place of a move whose host is lost. */
-  if (change->from == me && entry_next (entry) != NULL)
+  if (change->from == me && entry->next.exists)
     return fail_with (false, "one of its copies is being moved.  Try later.");
   /* A maintenance may have begun since the command has asked the gate.  If its
    * host is down already, the gate names another obstacle first.
@@ -86,14 +86,15 @@ reserve (struct cluster *cluster, void *argument)
       !view_check_move (cluster, volume, me))
     return false;
   change->to = view_choose (cluster, volume, change->to);
-  change->serial = typed_record (cluster->record).revision;
-  json_object_update_new (
-    entry,
-    json_pack ("{s:b, s:o, s:{s:s, s:s, s:s, s:o}}", "filling", true, "bytes",
-               number_json (volume->bytes[me]), "next", "owner", cluster->me,
-               "from", view_host (cluster, change->from), "to",
-               view_host (cluster, change->to), "serial",
-               number_json (change->serial)));
+  change->serial = cluster->record.revision;
+  entry->is_filling = true;
+  entry->filling_bytes = volume->bytes[me];
+  cluster_next_clear (&entry->next);
+  entry->next = (struct cluster_next){ .exists = true,
+                                       .serial = change->serial };
+  strcpy (entry->next.owner, cluster->me);
+  snprintf (entry->next.from, ID_TEXT, "%s", view_host (cluster, change->from));
+  snprintf (entry->next.to, ID_TEXT, "%s", view_host (cluster, change->to));
   return change->to != NO_HOST && note_eviction (cluster, volume, change);
 }
 
@@ -102,68 +103,92 @@ replace_begin (struct cluster *cluster, struct replacement *change)
 {
   if (!cluster_update (cluster, reserve, change))
     return false;
-  const json_t *entry = cluster_entry (cluster, change->key);
-  const char *from = typed_next (entry).from;
+  const struct cluster_entry *entry = cluster_entry (cluster, change->key);
+  const char *from = entry->next.from;
 
   history_note (strcmp (from, cluster->me) == 0 ? KIND_MOVE : KIND_REBUILD,
-                typed_entry (entry).name, "begun: a new copy on %s%s%s",
-                cluster_host_name (cluster, typed_next (entry).to),
+                entry->name, "begun: a new copy on %s%s%s",
+                cluster_host_name (cluster, entry->next.to),
                 from[0] != '\0' ? " replaces the one on " : "",
                 from[0] != '\0' ? cluster_host_name (cluster, from) : "");
   return true;
 }
 
-/* Returns the hosts after CHANGE, unless it was cancelled. */
-static json_t *
+/* Returns the hosts after CHANGE, or none if it was cancelled. */
+static struct counts
 next_hosts (const struct cluster *cluster, const struct replacement *change)
 {
-  const json_t *entry = cluster_entry (cluster, change->key);
+  const struct cluster_entry *entry = cluster_entry (cluster, change->key);
+  struct counts hosts = {};
 
-  if (typed_next (entry).serial != change->serial)
-    return fail_with (NULL, "another change of the volume was faster.");
-  return json_pack ("{s:O, s:o}", cluster->me,
-                    json_object_get (entry_hosts (entry), cluster->me),
-                    typed_next (entry).to, number_json (change->serial));
+  if (entry->next.serial != change->serial)
+    complain ("another change of the volume was faster.");
+  else if (entry_has_host (entry, cluster->me)) {
+    lists_count (&hosts, cluster->me, entry_since (entry, cluster->me));
+    lists_count (&hosts, entry->next.to, change->serial);
+  }
+  return hosts;
 }
 
 struct commitment {
   const struct replacement *change;
-  json_t
-    *keeper; /* this node before its restart, for the replaced copy's host */
+  /* This node before its restart, for the replaced copy's host. */
+  struct cluster_keeper keeper;
 };
+
+static void
+note_keeper (struct cluster_keepers *replaced, const char *host,
+             struct cluster_keeper keeper)
+{
+  struct cluster_keeper *old = vector_find (*replaced, host, host);
+
+  keeper.host = lists_copy_text (host);
+  if (old == NULL)
+    vector_add (replaced, keeper);
+  else {
+    cluster_keeper_clear (old);
+    *old = keeper;
+  }
+}
 
 static bool
 commit (struct cluster *cluster, void *argument)
 {
   const struct commitment *commitment = argument;
   const struct replacement *change = commitment->change;
-  json_t *entry = cluster_entry (cluster, change->key);
-  const char *from = typed_next (entry).from;
+  struct cluster_entry *entry = cluster_find_entry (cluster, change->key);
+  AUTO (counts, hosts) = next_hosts (cluster, change);
 
-  if (json_object_set_new (entry, "hosts", next_hosts (cluster, change)) != 0)
+  if (hosts.count == 0)
     return false;
+  const char *from = entry->next.from;
+  const char *text = schema_take_text (restart_applied_text (entry->name));
+
+  counts_set (&entry->hosts, &hosts);
   if (from[0] != '\0')
-    json_object_set (child_at (entry, "replaced", json_object ()), from,
-                     commitment->keeper);
-  if (strcmp (from, typed_next (entry).owner) == 0)
-    json_object_set_new (entry, "moved",
-                         json_pack ("{s:s, s:o}", "from", from, "serial",
-                                    number_json (change->serial)));
-  set_number (entry, "serial", change->serial);
-  json_object_set_new (entry, "text",
-                       restart_applied_text (typed_entry (entry).name));
-  json_object_del (entry, "next");
+    note_keeper (&entry->replaced, from, commitment->keeper);
+  if (strcmp (from, entry->next.owner) == 0) {
+    entry->moved.exists = true;
+    entry->moved.serial = change->serial;
+    strcpy (entry->moved.from, from);
+  }
+  entry->serial = change->serial;
+  if (text != NULL) {
+    free ((char *) entry->text);
+    entry->text = text;
+  }
+  cluster_next_clear (&entry->next);
   return true;
 }
 
 static bool
 await_only_member (struct cluster *cluster, const struct replacement *change)
 {
-  const json_t *entry = cluster_entry (cluster, change->key);
+  const struct cluster_entry *entry = cluster_entry (cluster, change->key);
 
   for (uint64_t until_ms = clock_ms () + SERVE_MS; clock_ms () < until_ms;
        run_sleep_ms (POLL_MS)) {
-    json_auto_t *status = volume_ask_status (typed_entry (entry).name, NULL);
+    json_auto_t *status = volume_ask_status (entry->name, NULL);
     struct node_state node = node_state_of (status);
     struct place_generation now = { .of_node = node.generation,
                                     .is_undecided = node.awaits_generation };
@@ -172,32 +197,30 @@ await_only_member (struct cluster *cluster, const struct replacement *change)
       continue;
     cluster_read_generation (cluster, node_details_of (status).volume_id, &now);
     /* A volume with one host has no key, and no other copy. */
-    if (json_object_size (entry_hosts (entry)) == 1 ||
-        place_may_commit (&now, change->paused))
+    if (entry->hosts.count == 1 || place_may_commit (&now, change->paused))
       return true;
   }
   return fail_with (false,
                     "%s: etcd does not confirm that %s has the only current "
                     "copy.  See: duetctl status %s",
-                    typed_entry (entry).name,
-                    cluster_host_name (cluster, cluster->me),
-                    typed_entry (entry).name);
+                    entry->name, cluster_host_name (cluster, cluster->me),
+                    entry->name);
 }
 
 /* The first test spares the clients a restart that would be undone. */
 bool
 replace_commit (struct cluster *cluster, struct replacement *change)
 {
-  const char *name = typed_entry (cluster_entry (cluster, change->key)).name;
-  json_auto_t *hosts = next_hosts (cluster, change);
+  const char *name = cluster_entry (cluster, change->key)->name;
+  AUTO (counts, hosts) = next_hosts (cluster, change);
 
   if (!view_has_name (cluster, change->key))
     return fail_with (false, "the volume has changed meanwhile: duetctl list.");
-  if (hosts == NULL || !await_only_member (cluster, change))
+  if (hosts.count == 0 || !await_only_member (cluster, change))
     return false;
   if (!sync_prepare_restart (cluster, change->key, hosts, change->serial))
     return false;
-  json_auto_t *keeper = spare_answers_describe_keeper (name);
+  struct cluster_keeper keeper = spare_answers_describe_keeper (name);
   bool restarted = sync_write_conf (cluster, change->key, name, hosts,
                                     change->serial) &&
     units_run_job ("restart", "duet", name);
@@ -238,8 +261,7 @@ check_rebuild (const struct cluster *cluster, const struct place_volume *volume,
 
   *is_ready = false;
   if (to == NO_HOST ||
-      !restart_check (typed_entry (cluster_entry (cluster, volume->key)).name,
-                      NULL))
+      !restart_check (cluster_entry (cluster, volume->key)->name, NULL))
     return false;
   if (place_needs_eviction (&cluster->view, volume, to))
     return scan_source (cluster, volume->key, until_ms, is_ready);
@@ -270,7 +292,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
 
     if (!good)
       findings_advise (findings, FINDING_NOT_REBUILT, advice,
-                       typed_entry (cluster_entry (cluster, volume->key)).name,
+                       cluster_entry (cluster, volume->key)->name,
                        json_string_value (why));
     volume->is_paused = !is_ready;
   }
@@ -302,7 +324,7 @@ rebuild_next (struct cluster *cluster, struct findings *findings,
   snprintf (change.key, ID_TEXT, "%s", volume->key);
   change.from = place_peer (volume, me);
   complain ("%s has lost a copy, and gets a new one on %s.",
-            typed_entry (cluster_entry (cluster, change.key)).name,
+            cluster_entry (cluster, change.key)->name,
             view_name (cluster, change.to));
   if (!replace_rebuild (cluster, &change))
     json_object_set_new (failed, change.key, json_true ());
@@ -322,7 +344,7 @@ report_refused_copies (struct cluster *cluster, struct findings *findings)
 
     if (volume->source != me || peer == NO_HOST || !view->hosts[peer].is_up)
       continue;
-    const char *name = typed_entry (cluster_entry (cluster, volume->key)).name;
+    const char *name = cluster_entry (cluster, volume->key)->name;
     const char *host = view_name (cluster, peer);
     json_auto_t *status = volume_ask_status (name, NULL);
 
@@ -337,8 +359,8 @@ replace_lost_copies (struct cluster *cluster, struct findings *findings)
 {
   json_auto_t *failed = json_object ();
 
-  while (cluster->record != NULL && rebuild_next (cluster, findings, failed))
+  while (cluster->record.exists && rebuild_next (cluster, findings, failed))
     ;
-  if (cluster->record != NULL)
+  if (cluster->record.exists)
     report_refused_copies (cluster, findings);
 }

@@ -16,12 +16,12 @@ enum { REPORT_BYTES_MAX = 16 << 20 };
  * host that is away, only a compressed report shows what was known before.
  */
 static bool
-can_all_unpack (json_t *hosts, json_t *reports)
+can_all_unpack (struct cluster_hosts hosts, json_t *reports)
 {
   bool is_one_away = false, was_known = false;
 
-  object_foreach (id, host, hosts) {
-    const json_t *report = json_object_get (reports, id);
+  vector_foreach (host, hosts) {
+    const json_t *report = json_object_get (reports, host->id);
 
     if (report != NULL && !is_true (report, "unpacks"))
       return false;
@@ -32,7 +32,7 @@ can_all_unpack (json_t *hosts, json_t *reports)
 }
 
 json_t *
-report_pack_encode (json_t *report, json_t *hosts, json_t *reports)
+report_pack_encode (json_t *report, struct cluster_hosts hosts, json_t *reports)
 {
   json_object_set_new (report, "unpacks", json_true ());
   json_object_del (report, "was_packed");

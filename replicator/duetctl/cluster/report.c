@@ -218,10 +218,10 @@ report_send (struct cluster *cluster)
   json_auto_t *last = files_load (LAST_REPORT), *file = world_file_read ();
   const json_t *of_timer = world_file_part (file, WORLD_TIMER);
   json_auto_t *report = json_pack (
-    "{s:s, s:O?, s:{}, s:{}, s:{}, s:o?, s:O*}", "host", cluster->me,
-    "revision", json_object_get (cluster->record, "revision"), "pools",
-    "copies", "other_data", "problems", list_own_findings (cluster, file),
-    "monitor", world_file_monitor (file).findings);
+    "{s:s, s:o, s:{}, s:{}, s:{}, s:o?, s:O*}", "host", cluster->me, "revision",
+    number_json (cluster->record.revision), "pools", "copies", "other_data",
+    "problems", list_own_findings (cluster, file), "monitor",
+    world_file_monitor (file).findings);
   json_auto_t *pools = pool_list (cluster->pair);
 
   json_object_set (report, "checked", json_object_get (of_timer, "checked"));
@@ -285,8 +285,8 @@ report_best_host (const struct cluster *cluster, const char *key)
 {
   const char *best = "";
 
-  object_foreach (host, since, entry_hosts (cluster_entry (cluster, key))) {
-    const json_t *copy = view_copy (cluster, key, host);
+  vector_foreach (host, cluster_entry (cluster, key)->hosts) {
+    const json_t *copy = view_copy (cluster, key, host->key);
     const json_t *other = view_copy (cluster, key, best);
 
     if (copy == NULL)
@@ -294,8 +294,8 @@ report_best_host (const struct cluster *cluster, const char *key)
     if (!listed_volume (other).has_state ||
         (node_state_of (copy).is_in_charge &&
          (!node_state_of (other).is_in_charge ||
-          is_newer (cluster, host, best))))
-      best = host;
+          is_newer (cluster, host->key, best))))
+      best = host->key;
   }
   return best;
 }
@@ -326,7 +326,8 @@ add_half_added_hosts (const struct cluster *cluster, struct findings *findings)
   for (size_t i = 0; i < stored->host_count; i++) {
     const char *name = stored->hosts[i].name;
 
-    if (!has_key (cluster_hosts (cluster), id_text (stored->hosts[i].id, id)))
+    if (!cluster_record_has_host (&cluster->record,
+                                  id_text (stored->hosts[i].id, id)))
       findings_note (findings, FINDING_HOST_HALF_ADDED, name);
   }
 }
@@ -335,14 +336,13 @@ static void
 check_host (const struct cluster *cluster, const char *id,
             struct findings *findings)
 {
-  struct typed_host host = typed_host (
-    json_object_get (cluster_hosts (cluster), id));
+  struct cluster_host host = *cluster_host (cluster, id);
   const json_t *report = json_object_get (cluster->reports, id);
 
   if (record_has_retired (strtoull (id, NULL, 16)))
     findings_note (findings, FINDING_HOST_RETIRED, host.name);
   else if (report == NULL &&
-           maintenance_has_host (maintenance_of (cluster->record), host.name))
+           maintenance_has_host_typed (&cluster->record.maintenance, host.name))
     findings_note (findings, FINDING_HOST_IN_MAINTENANCE, host.name);
   else if (report == NULL)
     findings_note (findings, FINDING_HOST_AWAY, host.name);
@@ -356,25 +356,25 @@ list_findings (const struct cluster *cluster)
 {
   CLEANUP_FINDINGS struct findings findings = { NULL };
 
-  if (typed_record (cluster->record).is_frozen) {
+  if (cluster->record.is_frozen) {
     CLEANUP_ADVICE struct advice *advice = cluster_advise_unfinished (cluster);
 
     findings_advise (&findings, FINDING_RECORD_FROZEN, advice);
   }
   else
     add_half_added_hosts (cluster, &findings);
-  object_foreach (id, host, cluster_hosts (cluster))
-    check_host (cluster, id, &findings);
+  vector_foreach (host, cluster->record.hosts)
+    check_host (cluster, host->id, &findings);
   add_kept_spares (cluster, &findings);
   return findings_json (&findings);
 }
 
 /* Does a report have facts from before the end of HOST's maintenance? */
 static bool
-is_returning (const struct cluster *cluster, const json_t *host)
+is_returning (const struct cluster *cluster, const struct cluster_host *host)
 {
   object_foreach (id, report, cluster->reports)
-    if (typed_report (report).checked < typed_host (host).returned)
+    if (typed_report (report).checked < host->returned)
       return true;
   return false;
 }
@@ -384,21 +384,21 @@ report_hosts (const struct cluster *cluster)
 {
   json_t *list = json_array ();
 
-  object_foreach (id, host, cluster_hosts (cluster)) {
-    const char *state = typed_host (host).is_leaving ? "leaving" : "up";
+  vector_foreach (host, cluster->record.hosts) {
+    const char *state = host->is_leaving ? "leaving" : "up";
     int copies = 0;
 
-    object_foreach (key, entry, cluster_volumes (cluster))
-      copies += has_key (entry_hosts (entry), id);
+    vector_foreach (entry, cluster->record.volumes)
+      copies += entry_has_host (entry, host->id);
     json_array_append_new (
       list,
-      json_pack ("{s:s, s:s, s:s, s:i}", "host", typed_host (host).name, "id",
-                 id, "state", has_key (cluster->reports, id) ? state : "away",
+      json_pack ("{s:s, s:s, s:s, s:i}", "host", host->name, "id", host->id,
+                 "state", has_key (cluster->reports, host->id) ? state : "away",
                  "copies", copies));
-    if (maintenance_has_host (maintenance_of (cluster->record),
-                              typed_host (host).name))
-      json_object_set (json_array_get (list, json_array_size (list) - 1),
-                       "maintenance", maintenance_of (cluster->record));
+    if (maintenance_has_host_typed (&cluster->record.maintenance, host->name))
+      json_object_set_new (
+        json_array_get (list, json_array_size (list) - 1), "maintenance",
+        schema_render (AS (maintenance, &cluster->record.maintenance)));
     else if (is_returning (cluster, host))
       json_object_set_new (json_array_get (list, json_array_size (list) - 1),
                            "returning", json_true ());
@@ -411,16 +411,16 @@ static void
 add_volume (const struct cluster *cluster, json_t *view, const char *key,
             const json_t *seen)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  const char *name = typed_entry (entry).name;
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  const char *name = entry->name;
   const char *best = report_best_host (cluster, key);
   json_t *copy = json_copy (view_copy (cluster, key, best));
 
   json_object_set (copy, "seen_ms", json_object_get (seen, best));
   json_object_set_new (cluster_view_of (view).volumes, name, copy);
-  object_foreach (host, since, entry_hosts (entry))
-    cluster_view_add_node (view, name, cluster_host_name (cluster, host),
-                           view_copy (cluster, key, host));
+  vector_foreach (host, entry->hosts)
+    cluster_view_add_node (view, name, cluster_host_name (cluster, host->key),
+                           view_copy (cluster, key, host->key));
 }
 
 /* Returns the pools of the host ID, each with its "rebuild_margin_bytes". */
@@ -452,31 +452,31 @@ report_publish (const struct cluster *cluster)
   struct cluster borrowed = view_borrow (cluster);
 
   view_build (&borrowed);
-  object_foreach (id, host, cluster_hosts (cluster)) {
-    const json_t *report = json_object_get (cluster->reports, id);
-    bool is_me = strcmp (id, cluster->me) == 0;
+  vector_foreach (host, cluster->record.hosts) {
+    const json_t *report = json_object_get (cluster->reports, host->id);
+    bool is_me = strcmp (host->id, cluster->me) == 0;
 
-    json_object_set_new (cluster_view_of (view).pools, typed_host (host).name,
-                         describe_pools (cluster, &borrowed.view, id));
-    cluster_view_add_system (view, typed_host (host).name, report);
-    set_number (seen, id,
-                cluster_view_stamp (view, before, typed_host (host).name,
+    json_object_set_new (cluster_view_of (view).pools, host->name,
+                         describe_pools (cluster, &borrowed.view, host->id));
+    cluster_view_add_system (view, host->name, report);
+    set_number (seen, host->id,
+                cluster_view_stamp (view, before, host->name,
                                     typed_report (report).stamp));
     if (typed_report (report).sends_mails)
       child_at (view, "mails_elsewhere", json_boolean (!is_me));
     if (!is_me)
       findings_json_merge (&of_others, typed_report (report).monitor,
-                           typed_host (host).name);
+                           host->name);
   }
   view_free (&borrowed);
   json_object_set_new (view, "monitor", findings_json (&of_others));
-  object_foreach (key, entry, cluster_volumes (cluster))
-    add_volume (cluster, view, key, seen);
+  vector_foreach (entry, cluster->record.volumes)
+    add_volume (cluster, view, entry->key, seen);
   json_object_set_new (view, "hosts", report_hosts (cluster));
   json_object_set_new (view, "jobs", job_list_build (cluster));
   job_list_mark_stuck (view, before, clock_ms ());
   json_object_set_new (view, "hints", hints_list (cluster));
-  if (queue_is_active (cluster->record))
+  if (queue_is_active (&cluster->record))
     json_object_set_new (view, "queue", queue_view_describe (cluster));
   json_object_set_new (view, "spares", spares_of_cluster (cluster));
   world_store (WORLD_CLUSTER, view);
@@ -518,13 +518,24 @@ report_refresh (void)
   complain_silence (false);
 }
 
+struct cluster_record
+report_newest_record_typed (void)
+{
+  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  struct cluster_record record = {};
+
+  if (!open_quietly (&cluster))
+    return cluster_record_load ();
+  cluster_record_set (&record, &cluster.record);
+  return record;
+}
+
 json_t *
 report_newest_record (void)
 {
-  CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  AUTO (cluster_record, record) = report_newest_record_typed ();
 
-  return open_quietly (&cluster) ? json_incref (cluster.record)
-                                 : files_load (CLUSTER_COPY);
+  return schema_render (AS (cluster_record, &record));
 }
 
 json_t *

@@ -90,12 +90,13 @@ count_hosts (const struct cluster *cluster)
 {
   struct downtime_hosts hosts = { .running = 0 };
 
-  object_foreach (id, value, cluster_hosts (cluster)) {
-    struct typed_report report = cluster_report_of (cluster, id);
+  vector_foreach (host, cluster->record.hosts) {
+    struct typed_report report = cluster_report_of (cluster, host->id);
 
     if (report.is_shutting_down)
       hosts.stopping_guests += !report.has_stopped_guests;
-    else if (has_key (cluster->reports, id) || is_on (calls_node (cluster, id)))
+    else if (has_key (cluster->reports, host->id) ||
+             is_on (calls_node (cluster, host->id)))
       hosts.running++;
   }
   return hosts;
@@ -136,8 +137,8 @@ shutdown_await_hosts (void)
     return EXIT_OK;
   if (!cluster_open (&cluster))
     return EXIT_UNREACHABLE;
-  bool is_planned = maintenance_has_host (
-    maintenance_of (cluster.record), cluster_host_name (&cluster, cluster.me));
+  bool is_planned = maintenance_has_host_typed (
+    &cluster.record.maintenance, cluster_host_name (&cluster, cluster.me));
 
   printf ("Waiting for the guests of all hosts that shut down.\n");
   do {
@@ -171,26 +172,25 @@ is_leaving (const struct cluster *cluster, const char *host)
 
 /* Does a node of the volume ENTRY lose its peer, and still need etcd? */
 static bool
-is_peer_waiting (struct cluster *cluster, const json_t *entry)
+is_peer_waiting (struct cluster *cluster, const struct cluster_entry *entry)
 {
   struct place_generation key = { .members = 0 };
   const struct conf_node *peer = NULL;
   int leaving = 0;
 
-  object_foreach (host, serial, entry_hosts (entry)) {
-    if (is_leaving (cluster, host))
+  vector_foreach (host, entry->hosts) {
+    if (is_leaving (cluster, host->key))
       leaving++;
     else
-      peer = calls_node (cluster, host);
+      peer = calls_node (cluster, host->key);
   }
   if (leaving == 0 || peer == NULL)
     return false;
-  cluster_read_generation (cluster, typed_entry (entry).id, &key);
+  cluster_read_generation (cluster, entry->id, &key);
   if (key.members != CONF_NODES)
     return false;
 
-  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    typed_entry (entry).name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (entry->name);
   return conf != NULL && reach_is_open (reach_address (peer), conf->nbd_port);
 }
 
@@ -204,14 +204,14 @@ shutdown_await_peers (void)
     return EXIT_OK;
   if (!cluster_open (&cluster))
     return EXIT_UNREACHABLE;
-  object_foreach (key, entry, cluster_volumes (&cluster)) {
+  vector_foreach (entry, cluster.record.volumes) {
     while (clock_ms () < until_ms && is_peer_waiting (&cluster, entry))
       run_sleep_ms (PEERS_POLL_MS);
     if (clock_ms () >= until_ms)
       return fail_with (EXIT_TIMEOUT,
                         "%s: its other host does not serve alone after %d s.  "
                         "etcd stops nevertheless.",
-                        typed_entry (entry).name, OTHERS_MS / 1000);
+                        entry->name, OTHERS_MS / 1000);
   }
   return EXIT_OK;
 }

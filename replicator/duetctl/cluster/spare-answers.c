@@ -43,17 +43,20 @@ describe_node (const struct spare_metadata *meta)
                     "counter", number_json (meta->count.own));
 }
 
-json_t *
+struct cluster_keeper
 spare_answers_describe_keeper (const char *name)
 {
   json_auto_t *status = volume_ask_status (name, NULL);
+  struct cluster_keeper keeper = {
+    .counter = META_UNKNOWN,
+    .is_unconfirmed = node_details_of (status).is_unconfirmed,
+  };
   struct copy_contents contents;
-  json_t *keeper = read_own_copy (name, &contents)
-    ? describe_node (&contents.meta)
-    : json_pack ("{s:o}", "counter", number_json (META_UNKNOWN));
 
-  if (node_details_of (status).is_unconfirmed)
-    json_object_set_new (keeper, "unconfirmed", json_true ());
+  if (read_own_copy (name, &contents)) {
+    keeper.node = contents.meta.record.node;
+    keeper.counter = contents.meta.count.own;
+  }
   return keeper;
 }
 
@@ -130,7 +133,7 @@ spare_answers_add (const struct cluster *cluster, json_t *copies,
                    const json_t *spares)
 {
   object_foreach (key, copy, copies) {
-    const char *name = typed_entry (cluster_entry (cluster, key)).name;
+    const char *name = cluster_entry (cluster, key)->name;
 
     if (list_find (spares, "key", key) != NULL && view_has_name (cluster, key))
       json_object_set_new (copy, "answer", answer_for (key, name, spares));
@@ -164,11 +167,12 @@ spare_answers_compare (const struct cluster *cluster, const json_t *spares)
   json_auto_t *names = json_object ();
 
   list_foreach (spare, spares) {
-    const json_t *entry = cluster_entry (cluster, typed_spare (spare).key);
+    const struct cluster_entry *entry = cluster_entry (cluster,
+                                                       typed_spare (spare).key);
 
-    if (typed_spare (spare).waits && entry_next (entry) == NULL &&
-        has_key (entry_hosts (entry), cluster->me))
-      json_object_set_new (names, typed_entry (entry).name, json_true ());
+    if (typed_spare (spare).waits && !entry->next.exists &&
+        entry_has_host (entry, cluster->me))
+      json_object_set_new (names, entry->name, json_true ());
   }
   object_foreach (name, value, names)
     if (has_comparison (name, "running"))

@@ -85,13 +85,13 @@ is_users (const struct snapshot_label *label)
 }
 
 static bool
-is_ahead_of (const struct spare *spare, const json_t *node)
+is_ahead_of (const struct spare *spare, const struct cluster_keeper *node)
 {
-  struct typed_answer answer = typed_answer (node);
-  struct spare_keeper keeper = { answer.node, answer.counter,
-                                 answer.is_unconfirmed };
-
-  return node != NULL && spare_is_ahead (&spare->contents.meta, &keeper);
+  return node != NULL &&
+    spare_is_ahead (&spare->contents.meta,
+                    &(struct spare_keeper){ node->node,
+                                            (uint32_t) node->counter,
+                                            node->is_unconfirmed });
 }
 
 bool
@@ -154,19 +154,19 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
   struct spare_facts *facts = &spare->facts;
   json_auto_t *answers = json_array ();
 
-  object_foreach (host, since,
-                  entry_hosts (cluster_entry (cluster, spare->key))) {
+  vector_foreach (host, cluster_entry (cluster, spare->key)->hosts) {
     const json_t *copy = json_object_get (
-      cluster_report_of (cluster, host).copies, spare->key);
+      cluster_report_of (cluster, host->key).copies, spare->key);
     json_t *answer = typed_copy (copy).answer;
     const char *comparison = typed_answer (answer).comparison;
 
     if (answer == NULL ||
         !(node_state_of (copy).is_ready || typed_copy (copy).is_in_sync) ||
-        typed_copy (copy).serial < (uint64_t) json_integer_value (since))
+        typed_copy (copy).serial < host->value)
       continue;
     json_array_append (answers, answer);
-    facts->has_own_writes |= is_ahead_of (spare, answer) ||
+    AUTO (cluster_keeper, keeper) = cluster_keeper_take (json_incref (answer));
+    facts->has_own_writes |= is_ahead_of (spare, &keeper) ||
       (facts->kind == SPARE_INCOMING &&
        spare_misses_promotion (&spare->contents.meta.record,
                                typed_answer (answer).forced)) ||
@@ -176,7 +176,7 @@ weigh_answers (const struct cluster *cluster, struct spare *spare)
       facts->comparison = SPARE_DIFFERENT;
     else if (strcmp (comparison, "equal") == 0 &&
              facts->comparison != SPARE_DIFFERENT &&
-             view_copy (cluster, spare->key, host) != NULL)
+             view_copy (cluster, spare->key, host->key) != NULL)
       facts->comparison = SPARE_EQUAL;
   }
   facts->is_answered = json_array_size (answers) >=
@@ -192,8 +192,7 @@ has_two_copies (struct cluster *cluster, const char *key)
 
   if (volume == NULL || !volume->is_in_sync)
     return false;
-  cluster_read_generation (cluster,
-                           typed_entry (cluster_entry (cluster, key)).id, &now);
+  cluster_read_generation (cluster, cluster_entry (cluster, key)->id, &now);
   return place_has_two_copies (volume, now.members);
 }
 
@@ -208,18 +207,18 @@ lacks_source (struct cluster *cluster, const char *key)
 static bool
 is_erased (const struct cluster *cluster, const char *key)
 {
-  return cluster_entry (cluster, key) == NULL &&
-    has_key (typed_record (cluster->record).erased, key);
+  return !cluster_entry (cluster, key)->exists &&
+    vector_find (cluster->record.erased, key, key) != NULL;
 }
 
 /* IS_LOCKED was tested before the record was read. */
 static enum spare_verdict
 judge (struct cluster *cluster, struct spare *spare, bool is_locked)
 {
-  const json_t *entry = cluster_entry (cluster, spare->key);
-  const json_t *keeper = json_object_get (typed_entry (entry).replaced,
-                                          cluster->me);
-  uint64_t since = number_at (entry_hosts (entry), cluster->me);
+  const struct cluster_entry *entry = cluster_entry (cluster, spare->key);
+  const struct cluster_keeper *keeper = vector_find (entry->replaced, host,
+                                                     cluster->me);
+  uint64_t since = entry_since (entry, cluster->me);
   struct spare_facts *facts = &spare->facts;
   json_auto_t *left = left_files_load ();
 
@@ -227,13 +226,12 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
   facts->is_empty = !files_exists (spare->file) ||
     existing_data_use (NULL, spare->file) == USE_NONE;
   facts->is_expected = is_locked || since == spare->serial ||
-    typed_next (entry).serial == spare->serial;
+    entry->next.serial == spare->serial;
   facts->is_import = spare->serial == FIRST_SERIAL;
   facts->has_metadata = copy_files_read (spare->file, &spare->contents);
-  facts->is_in_record = entry != NULL;
+  facts->is_in_record = entry->exists;
   facts->is_erased = is_erased (cluster, spare->key);
-  facts->is_in_the_way = since > spare->serial &&
-    typed_entry (entry).evicts == since;
+  facts->is_in_the_way = since > spare->serial && entry->evicts == since;
   facts->has_two_copies = has_two_copies (cluster, spare->key);
   facts->lacks_source = lacks_source (cluster, spare->key);
   if (facts->has_metadata) {
@@ -280,7 +278,7 @@ spares_may_erase (const struct cluster *cluster, const char *key,
   struct spare_facts facts = {
     .kind = SPARE_NAMED,
     .is_empty = existing_data_use (conf, file) == USE_NONE,
-    .is_in_record = cluster_entry (cluster, key) != NULL,
+    .is_in_record = cluster_entry (cluster, key)->exists,
     .is_erased = is_erased (cluster, key),
   };
 
@@ -351,12 +349,14 @@ describe (const struct cluster *cluster, const struct spare *spare,
 
   json_object_update_new (
     item,
-    json_pack ("{s:s, s:s?, s:b, s:[], s:b, s:b, s:s}", "key", spare->key,
-               "name", string_at (cluster_entry (cluster, spare->key), "name"),
-               "whole",
-               record->history_count > 0 && record->data != DATA_SYNCING,
-               "snapshots", "waits", verdict < SPARE_VOLUME_GONE, "redundant",
-               verdict == SPARE_AWAITS_COPIES, "reason", reasons[verdict]));
+    json_pack (
+      "{s:s, s:s?, s:b, s:[], s:b, s:b, s:s}", "key", spare->key, "name",
+      cluster_entry (cluster, spare->key)->exists
+        ? cluster_entry (cluster, spare->key)->name
+        : NULL,
+      "whole", record->history_count > 0 && record->data != DATA_SYNCING,
+      "snapshots", "waits", verdict < SPARE_VOLUME_GONE, "redundant",
+      verdict == SPARE_AWAITS_COPIES, "reason", reasons[verdict]));
   for (uint32_t i = 0; i < snapshots->kept_count; i++)
     if (is_users (&snapshots->kept[i]))
       json_array_append_new (typed_spare (item).snapshots,
@@ -425,11 +425,11 @@ spares_of_cluster (const struct cluster *cluster)
 {
   json_t *list = json_array ();
 
-  object_foreach (id, host, cluster_hosts (cluster))
-    list_foreach (spare, cluster_report_of (cluster, id).spares) {
+  vector_foreach (host, cluster->record.hosts)
+    list_foreach (spare, cluster_report_of (cluster, host->id).spares) {
       json_t *item = json_copy (spare);
 
-      json_object_set_new (item, "host", json_string (typed_host (host).name));
+      json_object_set_new (item, "host", json_string (host->name));
       json_array_append_new (list, item);
     }
   return list;

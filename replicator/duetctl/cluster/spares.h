@@ -69,7 +69,7 @@ char *spares_format (const json_t *spare);
 /* ---------------------------------------------------------- spare-answers.c */
 
 /* Describes this host's copy of NAME for struct spare_keeper. */
-json_t *spare_answers_describe_keeper (const char *name);
+struct cluster_keeper spare_answers_describe_keeper (const char *name);
 /* Adds "answer" to those COPIES in a report whose volumes have SPARES. */
 void spare_answers_add (const struct cluster *cluster, json_t *copies,
                         const json_t *spares);

@@ -80,7 +80,7 @@ cluster_close (struct cluster *cluster)
 {
   conf_free (cluster->pair);
   etcd_free (cluster->etcd);
-  json_decref (cluster->record);
+  cluster_record_clear (&cluster->record);
   json_decref (cluster->reports);
   json_decref (cluster->revision);
   json_decref (cluster->lease);
@@ -133,19 +133,20 @@ cluster_advise_unfinished (const struct cluster *cluster)
 
 /* STORED is this host's copy from before the read. */
 static bool
-check_record (const struct cluster *cluster, const json_t *stored)
+check_record (const struct cluster *cluster,
+              const struct cluster_record *stored)
 {
-  uint64_t revision = typed_record (cluster->record).revision;
-  bool is_old = revision == 0 || revision < typed_record (stored).revision;
+  uint64_t revision = cluster->record.revision;
+  bool is_old = revision == 0 || revision < stored->revision;
 
-  if (is_old && typed_record (stored).is_frozen)
+  if (is_old && stored->is_frozen)
     complain_advise (cluster_advise_unfinished (cluster), UNFINISHED);
   else if (is_old)
     complain_advise (ADVISE ({ ADVICE_REPAIR, "" }),
                      "etcd has lost the cluster's record, or has an old one.");
-  else if (typed_record (cluster->record).format != 1)
+  else if (cluster->record.format != 1)
     complain ("the cluster's record needs a newer duet.  Upgrade this host.");
-  else if (!has_key (cluster_hosts (cluster), cluster->me))
+  else if (!cluster_record_has_host (&cluster->record, cluster->me))
     complain ("this machine is not among the cluster's hosts.  See \"Replace a "
               "host\" in docs/cluster.md.");
   else
@@ -177,7 +178,8 @@ read_unchecked (struct cluster *cluster, const char *first)
                                          etcd_encode (FOLDER_END)));
 
   /* No caller may act on an edit that was not stored. */
-  json_decrefp (&cluster->record);
+  cluster_record_clear (&cluster->record);
+  cluster->reads++;
   json_decref (cluster->reports);
   json_decrefp (&cluster->lease);
   cluster->reports = json_object ();
@@ -187,9 +189,8 @@ read_unchecked (struct cluster *cluster, const char *first)
     if (has_key (value, "host"))
       take_report (cluster, pair, value);
     else {
-      json_decref (cluster->record);
       json_decref (cluster->revision);
-      cluster->record = value;
+      schema_take (AS (cluster_record, &cluster->record), value);
       cluster->revision = json_string (text_at (pair, "mod_revision"));
     }
   }
@@ -199,11 +200,11 @@ read_unchecked (struct cluster *cluster, const char *first)
 static bool
 read_from (struct cluster *cluster, const char *first)
 {
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, stored) = cluster_record_load ();
 
-  if (!read_unchecked (cluster, first) || !check_record (cluster, stored))
-    json_decrefp (&cluster->record);
-  return cluster->record != NULL;
+  if (!read_unchecked (cluster, first) || !check_record (cluster, &stored))
+    cluster_record_clear (&cluster->record);
+  return cluster->record.exists;
 }
 
 bool
@@ -227,8 +228,11 @@ cluster_answers_at (const char *urls)
 }
 
 static json_t *
-swap (const struct cluster *cluster, const char *revision, const json_t *record)
+swap (const struct cluster *cluster, const char *revision,
+      const struct cluster_record *next)
 {
+  json_auto_t *record = schema_render (AS (cluster_record, next));
+
   return call (cluster, "/v3/kv/txn",
                json_pack ("{s:[{s:o, s:s, s:s, s:s}], s:[{s:{s:o, s:o}}]}",
                           "compare", "key", etcd_encode (RECORD_KEY), "target",
@@ -237,24 +241,30 @@ swap (const struct cluster *cluster, const char *revision, const json_t *record)
                           etcd_encode (RECORD_KEY), "value", encode (record)));
 }
 
-/* Returns the next record, with the id CHANGE, and keeps the present one. */
-static json_t *
+/* Sets NEXT to the next record, with the id CHANGE.  Keeps the present one. */
+static bool
 edit_copy (struct cluster *cluster, const char *change,
-           bool (*edit) (struct cluster *, void *), void *argument)
+           bool (*edit) (struct cluster *, void *), void *argument,
+           struct cluster_record *next)
 {
-  json_t *present = cluster->record, *next = json_deep_copy (present);
-  json_t *changes = child_at (next, "changes", json_array ());
+  struct cluster_record present = cluster->record;
 
-  set_number (next, "revision", typed_record (present).revision + 1);
-  json_array_insert_new (changes, 0, json_string (change));
-  json_array_remove (changes, LAST_CHANGES);
-  cluster->record = next;
-  if (typed_record (present).is_frozen
-        ? fail_advising (true, cluster_advise_unfinished (cluster), UNFINISHED)
-        : !edit (cluster, argument))
-    json_decrefp (&next);
+  if (present.is_frozen)
+    return fail_advising (false, cluster_advise_unfinished (cluster),
+                          UNFINISHED);
+  cluster_record_set (next, &present);
+  next->revision++;
+  strings_clear (&next->changes);
+  lists_add_text (&next->changes, "%s", change);
+  vector_foreach (id, present.changes)
+    if (next->changes.count < LAST_CHANGES)
+      lists_add_text (&next->changes, "%s", *id);
+  cluster->record = *next;
+  bool is_edited = edit (cluster, argument);
+
+  *next = cluster->record;
   cluster->record = present;
-  return next;
+  return is_edited;
 }
 
 /* A transaction that was sent twice conflicts with itself.  The id of the
@@ -268,20 +278,21 @@ cluster_update (struct cluster *cluster,
 
   id_text ((uint64_t) arc4random () << 32 | arc4random (), change);
   for (int i = 0; i < CONFLICTS; i++) {
-    json_auto_t *next = NULL, *answer = NULL;
+    AUTO (cluster_record, next) = {};
+    json_auto_t *answer = NULL;
 
     if (!cluster_read (cluster))
       return i > 0 &&
         fail_with (false,
                    "the change may still take effect: see duetctl list.");
-    if (list_has_text (typed_record (cluster->record).changes, change))
+    if (lists_has_text (cluster->record.changes, change))
       return true;
-    if ((next = edit_copy (cluster, change, edit, argument)) == NULL)
+    if (!edit_copy (cluster, change, edit, argument, &next))
       return false;
-    answer = swap (cluster, json_string_value (cluster->revision), next);
+    answer = swap (cluster, json_string_value (cluster->revision), &next);
     if (is_true (answer, "succeeded")) {
-      json_decref (cluster->record);
-      cluster->record = json_incref (next);
+      /* An edit may have left texts that are NULL. */
+      cluster_record_set (&cluster->record, &next);
       return true;
     }
     i += answer == NULL ? CONFLICTS / 3 : 0;
@@ -295,24 +306,22 @@ cluster_update (struct cluster *cluster,
 void
 cluster_repeat_freeze (struct cluster *cluster)
 {
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, stored) = cluster_record_load ();
 
-  if (!typed_record (stored).is_frozen || !read_unchecked (cluster, RECORD_KEY))
+  if (!stored.is_frozen || !read_unchecked (cluster, RECORD_KEY))
     return;
-  json_auto_t *record = cluster->record;
-  uint64_t revision = typed_record (record).revision;
+  AUTO (cluster_record, record) = cluster->record;
 
-  cluster->record = NULL;
-  if (record == NULL || typed_record (record).is_frozen ||
-      revision >= typed_record (stored).revision)
+  cluster->record = (struct cluster_record){};
+  if (!record.exists || record.is_frozen || record.revision >= stored.revision)
     return;
-  set_number (record, "revision", revision + 1);
-  json_object_set_new (record, "frozen", json_true ());
-  json_decref (swap (cluster, json_string_value (cluster->revision), record));
+  record.revision++;
+  record.is_frozen = true;
+  json_decref (swap (cluster, json_string_value (cluster->revision), &record));
 }
 
 bool
-cluster_seed (struct cluster *cluster, const json_t *record)
+cluster_seed (struct cluster *cluster, const struct cluster_record *record)
 {
   json_auto_t *answer = swap (cluster, "0", record);
 
@@ -347,7 +356,7 @@ renew_report (const struct cluster *cluster, const json_t *report)
 bool
 cluster_report (struct cluster *cluster, json_t *report)
 {
-  json_auto_t *value = report_pack_encode (report, cluster_hosts (cluster),
+  json_auto_t *value = report_pack_encode (report, cluster->record.hosts,
                                            cluster->reports);
 
   json_object_set (cluster->reports, cluster->me, report);

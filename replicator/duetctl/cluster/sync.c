@@ -61,20 +61,20 @@ sync_read_settings (const char *name)
 /* Only a new file gets the record's text.  volume-text.c updates the others. */
 static char *
 format_conf (const struct cluster *cluster, const char *key, const char *name,
-             json_t *hosts, uint64_t serial)
+             struct counts hosts, uint64_t serial)
 {
-  const json_t *entry = cluster_entry (cluster, key);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
   const char *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *own = conf != NULL ? sync_read_settings (name) : NULL;
-  const char *lines = own != NULL ? json_string_value (own)
-                                  : typed_entry (entry).text;
+  const char *lines = own != NULL ? json_string_value (own) : entry->text;
   char *text = format_text ("%s", lines != NULL ? lines : "");
 
   if (text[0] != '\0' && text[strlen (text) - 1] != '\n')
     format_append (&text, "\n");
-  object_foreach (host, since, hosts) {
-    format_append (&text, "%s%s", before, cluster_host_name (cluster, host));
+  vector_foreach (host, hosts) {
+    format_append (&text, "%s%s", before,
+                   cluster_host_name (cluster, host->key));
     before = ",";
   }
   format_append (&text, "/%s.%" PRIu64 "\n", key, serial);
@@ -83,7 +83,7 @@ format_conf (const struct cluster *cluster, const char *key, const char *name,
 
 bool
 sync_write_conf (const struct cluster *cluster, const char *key,
-                 const char *name, json_t *hosts, uint64_t serial)
+                 const char *name, struct counts hosts, uint64_t serial)
 {
   json_auto_t *task = json_object ();
   CLEANUP_FREE char *path = conf_path (name);
@@ -95,9 +95,9 @@ sync_write_conf (const struct cluster *cluster, const char *key,
 
 bool
 sync_prepare_restart (const struct cluster *cluster, const char *key,
-                      json_t *hosts, uint64_t serial)
+                      struct counts hosts, uint64_t serial)
 {
-  const char *name = typed_entry (cluster_entry (cluster, key)).name;
+  const char *name = cluster_entry (cluster, key)->name;
   CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
   return restart_prepare (name, name, text);
@@ -108,7 +108,7 @@ sync_prepare_restart (const struct cluster *cluster, const char *key,
 struct own {
   struct cluster *cluster;
   const char *key, *name, *file;
-  const json_t *entry;
+  const struct cluster_entry *entry;
   struct place_local local;
 };
 
@@ -136,11 +136,11 @@ static bool
 take_arrived_files (const struct cluster *cluster, const char *key,
                     const char *file)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  uint64_t since = number_at (entry_hosts (entry), cluster->me);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  uint64_t since = entry_since (entry, cluster->me);
 
   return copy_files_rename (
-    copy_spare_path (cluster->pair, entry, key, since, COPY_NEW), file);
+    copy_spare_path (cluster->pair, entry->pool, key, since, COPY_NEW), file);
 }
 
 bool
@@ -148,11 +148,12 @@ sync_awaits_files (const char *name, const struct volume_conf *conf)
 {
   if (conf->key == 0 || !task_exists (name, TASK_PLACE))
     return false;
-  json_auto_t *entry = json_pack ("{s:s}", "pool", pools_of_volume (conf));
+
   char key[ID_TEXT];
 
-  return copy_files_exist (copy_spare_path (
-    conf, entry, id_text (conf->key, key), conf->serial, COPY_NEW));
+  return copy_files_exist (copy_spare_path (conf, pools_of_volume (conf),
+                                            id_text (conf->key, key),
+                                            conf->serial, COPY_NEW));
 }
 
 /* Can this host not reach the files of the volume with CONF? */
@@ -186,8 +187,9 @@ static bool
 set_aside (const struct own *own)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (own->name);
-  const char *spare = copy_spare_path (own->cluster->pair, own->entry, own->key,
-                                       own->local.conf_serial, COPY_SUPERSEDED);
+  const char *spare = copy_spare_path (own->cluster->pair, own->entry->pool,
+                                       own->key, own->local.conf_serial,
+                                       COPY_SUPERSEDED);
 
   if (conf != NULL && must_leave_files (conf))
     return left_files_note (own->name, conf, false);
@@ -201,7 +203,7 @@ has_own_files (const struct own *own)
   char id[ID_TEXT];
 
   return existing_volume_id (NULL, own->file, id) &&
-    strcmp (typed_entry (own->entry).id, id) == 0;
+    strcmp (own->entry->id, id) == 0;
 }
 
 static bool
@@ -209,8 +211,7 @@ check_pool (const struct own *own)
 {
   char why[POOL_WHY];
 
-  return !pool_health_is_down (own->cluster->pair,
-                               typed_entry (own->entry).pool, why) ||
+  return !pool_health_is_down (own->cluster->pair, own->entry->pool, why) ||
     fail_with (false, "%s.", why);
 }
 
@@ -248,10 +249,10 @@ confirm_only_copy (const struct own *own)
 
 /* Was ENTRY created with one host, whose node has yet to report its id? */
 static bool
-begins_alone (const json_t *entry)
+begins_alone (const struct cluster_entry *entry)
 {
-  return json_object_size (entry_hosts (entry)) == 1 &&
-    typed_entry (entry).serial == FIRST_SERIAL && !typed_entry (entry).has_id;
+  return entry->hosts.count == 1 && entry->serial == FIRST_SERIAL &&
+    !entry->has_id;
 }
 
 /* The record gets the id of a new volume only when its copies are in sync.  But
@@ -260,7 +261,7 @@ begins_alone (const json_t *entry)
 static bool
 has_last_copy (const struct own *own)
 {
-  if (typed_entry (own->entry).has_id)
+  if (own->entry->has_id)
     return has_own_files (own);
   return existing_volume_id (NULL, own->file, (char[ID_TEXT]){ "" });
 }
@@ -268,8 +269,7 @@ has_last_copy (const struct own *own)
 static bool
 start_units (const struct own *own)
 {
-  bool is_single = json_object_size (entry_hosts (own->entry)) == 1 &&
-    !begins_alone (own->entry);
+  bool is_single = own->entry->hosts.count == 1 && !begins_alone (own->entry);
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (own->name);
 
   /* An invalid file does not show whether this host needs a node. */
@@ -304,9 +304,9 @@ start_units (const struct own *own)
 static const char *
 find_unlisted_host (const struct own *own)
 {
-  object_foreach (host, since, entry_hosts (own->entry))
-    if (calls_node (own->cluster, host) == NULL)
-      return cluster_host_name (own->cluster, host);
+  vector_foreach (host, own->entry->hosts)
+    if (calls_node (own->cluster, host->key) == NULL)
+      return cluster_host_name (own->cluster, host->key);
   return NULL;
 }
 
@@ -316,8 +316,7 @@ find_unlisted_host (const struct own *own)
 static bool
 awaits_pair_conf (const struct own *own)
 {
-  return typed_record (own->cluster->record).is_frozen &&
-    find_unlisted_host (own) != NULL;
+  return own->cluster->record.is_frozen && find_unlisted_host (own) != NULL;
 }
 
 /* A VOLUME.conf with an unlisted host is invalid, and cannot follow any further
@@ -356,7 +355,7 @@ carry_out (const struct own *own, unsigned steps)
       !leave_staying_copy (own->name))
     return false;
   if (steps == (PLACE_STOP | PLACE_CONFIGURE) && !awaits_pair_conf (own) &&
-      !sync_prepare_restart (own->cluster, own->key, entry_hosts (own->entry),
+      !sync_prepare_restart (own->cluster, own->key, own->entry->hosts,
                              own->local.serial))
     return false;
   if ((steps & PLACE_STOP) != 0 && !units_stop_node (own->name))
@@ -367,38 +366,38 @@ carry_out (const struct own *own, unsigned steps)
     return false;
   if ((steps & PLACE_CONFIGURE) != 0 &&
       (!check_place (own) ||
-       !sync_write_conf (own->cluster, own->key, own->name,
-                         entry_hosts (own->entry), own->local.serial)))
+       !sync_write_conf (own->cluster, own->key, own->name, own->entry->hosts,
+                         own->local.serial)))
     return false;
   /* The units of a former name must not start. */
-  if (own->local.is_moving ||
-      strcmp (typed_entry (own->entry).name, own->name) != 0)
+  if (own->local.is_moving || strcmp (own->entry->name, own->name) != 0)
     return true;
   return !task_exists (own->name, TASK_PLACE) || start_units (own);
 }
 
+/* Each change has a serial of its own. */
 static bool
 cancel_change (struct cluster *cluster, void *argument)
 {
   const struct own *own = argument;
-  json_t *entry = cluster_entry (cluster, own->key);
+  struct cluster_entry *entry = cluster_find_entry (cluster, own->key);
 
-  if (json_equal (entry_next (entry), entry_next (own->entry)))
-    json_object_del (entry, "next");
+  if (entry != NULL && entry->next.serial == own->local.next_serial)
+    cluster_next_clear (&entry->next);
   return true;
 }
 
 static struct place_local
 describe (const struct own *own, const struct volume_conf *conf)
 {
-  struct typed_next next = typed_next (own->entry);
+  struct cluster_next next = own->entry->next;
   const char *me = own->cluster->me;
   bool is_owner = strcmp (next.owner, me) == 0;
 
   return (struct place_local){
-    .is_host = has_key (entry_hosts (own->entry), me),
-    .serial = typed_entry (own->entry).serial,
-    .since = number_at (entry_hosts (own->entry), me),
+    .is_host = entry_has_host (own->entry, me),
+    .serial = own->entry->serial,
+    .since = entry_since (own->entry, me),
     .has_conf = conf != NULL,
     .is_node = conf != NULL && !conf_is_elsewhere (conf),
     .has_stray_files = conf != NULL && conf_is_elsewhere (conf) &&
@@ -411,22 +410,21 @@ describe (const struct own *own, const struct volume_conf *conf)
   };
 }
 
+/* May read the record again, so KEY must not point into it. */
 static bool
 follow_volume (struct cluster *cluster, const char *key)
 {
-  json_auto_t *entry = json_incref (cluster_entry (cluster, key));
-  const char *name = typed_entry (entry).name;
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  const char *name = entry->name;
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   CLEANUP_FREE char *file = volume_file_in_pool (name, cluster->pair,
-                                                 typed_entry (entry).pool);
+                                                 entry->pool);
   struct own own = { cluster, key, name, file, entry, { .serial = 0 } };
   /* A volume of the pair that has grown gets its line here. */
   bool is_adopted = conf != NULL && conf->key == 0 && conf->pair != NULL &&
     has_own_files (&own);
   unsigned steps;
 
-  if (entry == NULL)
-    return true;
   if (is_volume (name) && !is_adopted &&
       (conf == NULL || conf->key != strtoull (key, NULL, 16)))
     return fail_with (false,
@@ -442,7 +440,7 @@ follow_volume (struct cluster *cluster, const char *key)
   if (steps != PLACE_CANCEL)
     return carry_out (&own, is_adopted ? steps | PLACE_CONFIGURE : steps);
   /* An interrupted move may have paused the link. */
-  if (strcmp (typed_next (entry).from, cluster->me) == 0)
+  if (strcmp (entry->next.from, cluster->me) == 0)
     json_decref (ask_volume (name, json_pack ("{s:s}", "command", "resume")));
   /* Another host may have renamed or moved the volume meanwhile. */
   return cluster_update (cluster, cancel_change, &own);
@@ -537,8 +535,8 @@ static bool
 finish_arrival (const struct cluster *cluster, const struct volume *volume,
                 const char *key)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  uint64_t since = number_at (entry_hosts (entry), cluster->me);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  uint64_t since = entry_since (entry, cluster->me);
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
 
   if (!task_exists (volume->name, TASK_PLACE) ||
@@ -583,7 +581,7 @@ give_up_superseded (struct cluster *cluster, struct volume *volume,
 static bool
 follow_name (struct cluster *cluster, struct volume *volume, const char *key)
 {
-  const char *name = typed_entry (cluster_entry (cluster, key)).name;
+  const char *name = cluster_entry (cluster, key)->name;
   struct volume_request request = {
     .name = volume->name,
     .new_name = is_volume (name) && strcmp (volume->name, key) != 0 ? key
@@ -591,7 +589,7 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
     .second = true,
   };
 
-  if (cluster_entry (cluster, key) == NULL)
+  if (!cluster_entry (cluster, key)->exists)
     return remove_volume (cluster, volume, key);
   if (!give_up_superseded (cluster, volume, key))
     return false;
@@ -609,7 +607,7 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
   if (!task_write (volume->name, TASK_PLACE, task) ||
       !drop_waiting_clients (volume->name))
     return false;
-  if (has_key (entry_hosts (cluster_entry (cluster, key)), cluster->me) &&
+  if (entry_has_host (cluster_entry (cluster, key), cluster->me) &&
       !restart_prepare (volume->name, request.new_name, NULL))
     return false;
   int status = rename_volume (&request);
@@ -681,14 +679,15 @@ hold_back_rename (const struct cluster *cluster, const char *name,
 
   if (text == NULL)
     return;
-  object_foreach (key, entry, cluster_volumes (cluster)) {
-    if (is_volume (typed_entry (entry).name) ||
-        strstr (json_string_value (text), files_text ("/%s.", key)) == NULL)
+  vector_foreach (entry, cluster->record.volumes) {
+    if (is_volume (entry->name) ||
+        strstr (json_string_value (text), files_text ("/%s.", entry->key)) ==
+          NULL)
       continue;
     complain ("%s cannot get its new name %s, because %s is invalid.  See: "
               "duetctl check %s",
-              name, typed_entry (entry).name, path, name);
-    sync_note_error (cluster, errors, key);
+              name, entry->name, path, name);
+    sync_note_error (cluster, errors, entry->key);
   }
 }
 
@@ -708,8 +707,7 @@ follow_names (struct cluster *cluster, json_t *errors)
       hold_back_rename (cluster, volume->name, errors);
     if (volume->conf == NULL || volume->conf->key == 0 ||
         has_key (errors, id_text (volume->conf->key, key)) ||
-        strcmp (typed_entry (cluster_entry (cluster, key)).name,
-                volume->name) == 0)
+        strcmp (cluster_entry (cluster, key)->name, volume->name) == 0)
       continue;
     any = true;
     if (!follow_name (cluster, volume, key))
@@ -721,34 +719,37 @@ follow_names (struct cluster *cluster, json_t *errors)
 /* -------------------------------------------------------------- all volumes */
 
 static void
-note_changes (struct cluster *cluster, const json_t *stored)
+note_changes (struct cluster *cluster, const struct cluster_record *stored)
 {
-  const json_t *before = typed_record (stored).volumes;
-
-  object_foreach (key, entry, cluster_volumes (cluster))
-    if (!json_equal (entry, json_object_get (before, key)))
-      json_object_set_new (cluster->changed, key, json_true ());
+  vector_foreach (entry, cluster->record.volumes)
+    if (!schema_equal (
+          AS (cluster_entry, entry),
+          AS (cluster_entry, cluster_record_entry (stored, entry->key))))
+      json_object_set_new (cluster->changed, entry->key, json_true ());
 }
 
 /* Returns false if the record has changed meanwhile. */
 static bool
 follow_record (struct cluster *cluster, json_t *errors)
 {
-  json_auto_t *record = json_incref (cluster->record);
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  const struct cluster_record *record = &cluster->record;
+
+  const unsigned reads = cluster->reads;
+  AUTO (cluster_record, stored) = cluster_record_load ();
 
   if (cluster->changed != NULL)
-    note_changes (cluster, stored);
+    note_changes (cluster, &stored);
   known_names_save (record);
   /* A recovery without etcd must know all that a host has acted on. */
-  if (!json_equal (stored, record) &&
-      (!volume_text_follow (cluster, stored) ||
-       !files_save (CLUSTER_COPY, record))) {
-    object_foreach (key, entry, cluster_volumes (cluster)) {
+  if (!schema_equal (AS (cluster_record, &stored),
+                     AS (cluster_record, record)) &&
+      (!volume_text_follow (cluster, &stored) ||
+       !files_save_typed (CLUSTER_COPY, AS (cluster_record, record)))) {
+    vector_foreach (entry, cluster->record.volumes) {
       json_decref (complain_take ());
       complain_advise (ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
                        "%s cannot be saved.", CLUSTER_COPY);
-      sync_note_error (cluster, errors, key);
+      sync_note_error (cluster, errors, entry->key);
     }
     return true;
   }
@@ -759,13 +760,15 @@ follow_record (struct cluster *cluster, json_t *errors)
   /* The proxies of lost names have stopped now. */
   known_names_save (record);
   end_orphaned_tasks ();
-  object_foreach (key, entry, typed_record (record).volumes) {
+  vector_foreach (entry, record->volumes) {
+    const char *key = files_text ("%s", entry->key);
+
     if (cluster_skips (cluster, key))
       continue;
     json_decref (complain_take ());
     if (!has_key (errors, key) && !follow_volume (cluster, key))
       sync_note_error (cluster, errors, key);
-    if (cluster->record != record)
+    if (cluster->reads != reads)
       return false;
   }
   return true;
@@ -779,7 +782,7 @@ sync_volumes (struct cluster *cluster)
   json_decref (cluster->advice);
   cluster->advice = json_object ();
   complain_collect (true);
-  while (cluster->record != NULL && !follow_record (cluster, errors))
+  while (cluster->record.exists && !follow_record (cluster, errors))
     ;
   complain_collect (false);
   return errors;
@@ -821,20 +824,28 @@ delete_snapshots (const char *name,
   return complete (&node);
 }
 
-/* IDS has the id in the metadata for each volume that is complete. */
-static bool
-note_complete (struct cluster *cluster, void *ids)
-{
-  object_foreach (key, seen, (json_t *) ids) {
-    json_t *entry = cluster_entry (cluster, key);
+/* A volume whose copies are complete, with the id in its metadata. */
+struct completion {
+  char key[ID_TEXT], id[ID_TEXT];
+  uint64_t serial;
+};
 
-    if (entry_next (entry) == NULL &&
-        typed_entry (entry).serial == typed_entry (seen).serial) {
-      json_object_update (entry, seen);
-      set_number (entry, "filled", typed_record (cluster->record).revision);
-      json_object_del (entry, "filling");
-      json_object_del (entry, "bytes");
-      json_object_del (entry, "evicts");
+VECTOR (completions, struct completion);
+
+static bool
+note_complete (struct cluster *cluster, void *argument)
+{
+  const struct completions *completions = argument;
+
+  vector_foreach (seen, *completions) {
+    struct cluster_entry *entry = cluster_find_entry (cluster, seen->key);
+
+    if (entry != NULL && !entry->next.exists && entry->serial == seen->serial) {
+      strcpy (entry->id, seen->id);
+      entry->has_id = true;
+      entry->filled = cluster->record.revision;
+      entry->is_filling = false;
+      entry->filling_bytes = entry->evicts = 0;
     }
   }
   return true;
@@ -846,38 +857,35 @@ static void
 complete_volumes (struct cluster *cluster)
 {
   uint64_t until_ms = clock_ms () + CONNECT_MS;
-  json_auto_t *ids = json_object ();
+  CLEANUP_VECTOR struct completions completions = {};
 
-  object_foreach (key, entry, cluster_volumes (cluster)) {
-    const char *name = typed_entry (entry).name;
+  vector_foreach (entry, cluster->record.volumes) {
+    const char *name = entry->name;
     bool (*complete) (const struct node_state *) = begins_alone (entry)
       ? is_solo
       : await_in_sync;
 
-    if (!typed_entry (entry).is_filling || entry_next (entry) != NULL ||
-        !has_key (entry_hosts (entry), cluster->me) ||
-        cluster_skips (cluster, key))
+    if (!entry->is_filling || entry->next.exists ||
+        !entry_has_host (entry, cluster->me) ||
+        cluster_skips (cluster, entry->key))
       continue;
     uint64_t now_ms = clock_ms ();
     json_auto_t *status = AWAIT (.volume = name, .is_over = complete,
-                                 .limit_ms = typed_entry (entry).has_id ||
-                                     now_ms > until_ms
+                                 .limit_ms = entry->has_id || now_ms > until_ms
                                    ? 0
                                    : until_ms - now_ms);
     struct node_state node = node_state_of (status);
-    const char *id = node_details_of (status).volume_id;
+    struct completion seen = { .serial = entry->serial };
 
-    if (complete (&node) && id[0] != '\0' &&
-        strcmp (json_object_iter_key (json_object_iter (entry_hosts (entry))),
-                cluster->me) == 0 &&
+    snprintf (seen.key, ID_TEXT, "%s", entry->key);
+    snprintf (seen.id, ID_TEXT, "%s", node_details_of (status).volume_id);
+    if (complete (&node) && seen.id[0] != '\0' &&
+        strcmp (entry->hosts.at[0].key, cluster->me) == 0 &&
         delete_snapshots (name, complete))
-      json_object_set_new (
-        ids, key,
-        json_pack ("{s:s, s:o}", "id", id, "serial",
-                   number_json (typed_entry (entry).serial)));
+      vector_add (&completions, seen);
   }
-  if (json_object_size (ids) > 0)
-    cluster_update (cluster, note_complete, ids);
+  if (completions.count > 0)
+    cluster_update (cluster, note_complete, &completions);
 }
 
 json_t *
@@ -891,13 +899,13 @@ sync_host (struct cluster *cluster)
   spares_collect (cluster);
   json_auto_t *errors = sync_volumes (cluster);
 
-  if (cluster->record == NULL)
+  if (!cluster->record.exists)
     return fail_advising (NULL, ADVISE ({ ADVICE_START_HOSTS, "" }),
                           "the cluster's record can no longer be read.  See: "
                           "duetctl list.");
   complete_volumes (cluster);
-  return cluster->record != NULL && report_send (cluster) ? json_incref (errors)
-                                                          : NULL;
+  return cluster->record.exists && report_send (cluster) ? json_incref (errors)
+                                                         : NULL;
 }
 
 json_t *

@@ -73,7 +73,7 @@ act_as_node (bool on)
 struct transfer *
 transfer_open (const struct cluster *cluster, const struct replacement *change)
 {
-  const char *name = typed_entry (cluster_entry (cluster, change->key)).name;
+  const char *name = cluster_entry (cluster, change->key)->name;
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct transfer *transfer = calloc (1, sizeof *transfer);
   const struct timeval limit = { .tv_sec = LIMIT_SILENT_MS / 1000 };

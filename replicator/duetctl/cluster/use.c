@@ -19,17 +19,18 @@ static void
 catch_up (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, stored) = cluster_record_load ();
   /* The caller's standard output is for its result. */
   CLEANUP_CLOSE int output = dup (STDOUT_FILENO);
 
   dup2 (STDERR_FILENO, STDOUT_FILENO);
   if (!cluster_open (&cluster))
     calls_confirm_names (&cluster);
-  else if (!json_equal (stored, cluster.record))
+  else if (!schema_equal (AS (cluster_record, &stored),
+                          AS (cluster_record, &cluster.record)))
     json_decref (sync_host (&cluster));
   else
-    known_names_save (cluster.record);
+    known_names_save (&cluster.record);
   fflush (stdout);
   dup2 (output, STDOUT_FILENO);
 }

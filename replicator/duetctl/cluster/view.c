@@ -12,31 +12,28 @@ enum { START_MS = 30000 }; /* for a new node to connect */
 int
 view_index (const struct cluster *cluster, const char *host)
 {
-  int index = 0;
+  const struct cluster_hosts hosts = cluster->record.hosts;
 
-  object_foreach (id, value, cluster_hosts (cluster)) {
-    if (strcmp (id, host) == 0 && index < HOSTS_MAX)
-      return index;
-    index++;
-  }
+  for (size_t i = 0; i < hosts.count && i < HOSTS_MAX; i++)
+    if (strcmp (hosts.at[i].id, host) == 0)
+      return (int) i;
   return NO_HOST;
 }
 
 const char *
 view_host (const struct cluster *cluster, int index)
 {
-  object_foreach (id, value, cluster_hosts (cluster))
-    if (index-- == 0)
-      return id;
-  return "";
+  const struct cluster_hosts hosts = cluster->record.hosts;
+
+  return (size_t) index < hosts.count ? hosts.at[index].id : "";
 }
 
 static int
 find_host (const struct cluster *cluster, const char *name)
 {
-  object_foreach (id, host, cluster_hosts (cluster))
-    if (names_is_host (typed_host (host).name, name))
-      return view_index (cluster, id);
+  vector_foreach (host, cluster->record.hosts)
+    if (names_is_host (host->name, name))
+      return view_index (cluster, host->id);
   return NO_HOST;
 }
 
@@ -66,7 +63,7 @@ bool
 view_has_name (const struct cluster *cluster, const char *key)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
-    typed_entry (cluster_entry (cluster, key)).name);
+    cluster_entry (cluster, key)->name);
 
   return conf != NULL && conf->key == strtoull (key, NULL, 16);
 }
@@ -75,9 +72,9 @@ bool
 view_find_volume (const struct cluster *cluster, const char *name,
                   char key[ID_TEXT])
 {
-  object_foreach (one, entry, cluster_volumes (cluster))
-    if (strcmp (typed_entry (entry).name, name) == 0)
-      return snprintf (key, ID_TEXT, "%s", one) > 0;
+  vector_foreach (entry, cluster->record.volumes)
+    if (strcmp (entry->name, name) == 0)
+      return snprintf (key, ID_TEXT, "%s", entry->key) > 0;
   return false;
 }
 
@@ -87,8 +84,7 @@ view_copy (const struct cluster *cluster, const char *key, const char *host)
   const json_t *report = json_object_get (cluster->reports, host);
   json_t *copy = json_object_get (typed_report (report).copies, key);
 
-  return typed_copy (copy).serial ==
-      typed_entry (cluster_entry (cluster, key)).serial
+  return typed_copy (copy).serial == cluster_entry (cluster, key)->serial
     ? copy
     : NULL;
 }
@@ -165,25 +161,25 @@ add_copy (struct place_volume *volume, int host, const json_t *copy)
 static struct place_volume
 describe_volume (struct cluster *cluster, const char *key)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  struct typed_entry recorded = typed_entry (entry);
-  struct place_volume volume = view_new_volume (cluster, recorded.name,
-                                                recorded.pool);
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+
+  struct place_volume volume = view_new_volume (cluster, entry->name,
+                                                entry->pool);
   int count = 0;
 
   volume.key = key;
-  volume.size_bytes = recorded.first_size;
-  volume.target = view_index (cluster, typed_next (entry).to);
-  volume.is_in_sync = json_object_size (entry_hosts (entry)) == CONF_NODES;
+  volume.size_bytes = entry->first_size;
+  volume.target = view_index (cluster, entry->next.to);
+  volume.is_in_sync = entry->hosts.count == CONF_NODES;
   volume.has_two_members = volume.is_in_sync;
-  object_foreach (host, since, entry_hosts (entry)) {
-    int index = view_index (cluster, host);
+  vector_foreach (host, entry->hosts) {
+    int index = view_index (cluster, host->key);
 
     if (index != NO_HOST && count < CONF_NODES) {
       volume.hosts[count++] = index;
       volume.is_paused |= cluster->view.hosts[index].is_in_maintenance &&
-        node_state_of (view_copy (cluster, key, host)).state != STATE_SOLO;
-      add_copy (&volume, index, view_copy (cluster, key, host));
+        node_state_of (view_copy (cluster, key, host->key)).state != STATE_SOLO;
+      add_copy (&volume, index, view_copy (cluster, key, host->key));
     }
   }
   for (int i = 0; i < cluster->view.host_count; i++) {
@@ -197,9 +193,9 @@ describe_volume (struct cluster *cluster, const char *key)
         volume.spare_bytes[i] += typed_spare (spare).bytes;
   }
   /* Just after a change of hosts, no report has the size. */
-  if (recorded.is_filling && count > 0 && volume.bytes[volume.hosts[0]] == 0)
-    volume.bytes[volume.hosts[0]] = recorded.filling_bytes;
-  volume.is_filling = recorded.is_filling && volume.source != NO_HOST &&
+  if (entry->is_filling && count > 0 && volume.bytes[volume.hosts[0]] == 0)
+    volume.bytes[volume.hosts[0]] = entry->filling_bytes;
+  volume.is_filling = entry->is_filling && volume.source != NO_HOST &&
     volume.alone_ms < START_MS;
   return volume;
 }
@@ -207,16 +203,15 @@ describe_volume (struct cluster *cluster, const char *key)
 static void
 add_queue (struct cluster *cluster)
 {
-  list_foreach (one, queue_record_of (cluster->record).moves) {
-    struct typed_move move = queue_record_move_of (one);
-    struct place_volume *volume = view_find_key (&cluster->view, move.key);
-    int from = view_index (cluster, move.from);
-    int to = view_index (cluster, move.to);
+  vector_foreach (move, cluster->record.queue.moves) {
+    struct place_volume *volume = view_find_key (&cluster->view, move->key);
+    int from = view_index (cluster, move->from);
+    int to = view_index (cluster, move->to);
 
     if (volume == NULL || from == NO_HOST || to == NO_HOST)
       continue;
     volume->is_queued_for[to] = true;
-    if (move.reason == REBALANCE_EMPTY)
+    if (cluster_record_reason (move) == REBALANCE_EMPTY)
       cluster->view.hosts[from].is_draining[volume->pool] = true;
   }
 }
@@ -228,22 +223,22 @@ view_build (struct cluster *cluster)
 
   free (view->volumes);
   *view = (struct place_view){
-    .volumes = calloc (json_object_size (cluster_volumes (cluster)) + 1,
+    .volumes = calloc (cluster->record.volumes.count + 1,
                        sizeof *view->volumes),
   };
   if (view->volumes == NULL)
     abort ();
-  object_foreach (id, value, cluster_hosts (cluster)) {
-    const json_t *report = json_object_get (cluster->reports, id);
+  vector_foreach (recorded, cluster->record.hosts) {
+    const json_t *report = json_object_get (cluster->reports, recorded->id);
 
     if (view->host_count == HOSTS_MAX)
       break;
     struct place_host *host = &view->hosts[view->host_count++];
 
     host->is_up = report != NULL;
-    host->is_leaving = typed_host (value).is_leaving;
-    host->is_in_maintenance = maintenance_has_host (
-      maintenance_of (cluster->record), typed_host (value).name);
+    host->is_leaving = recorded->is_leaving;
+    host->is_in_maintenance = maintenance_has_host_typed (
+      &cluster->record.maintenance, recorded->name);
     object_foreach (name, pool, typed_report (report).pools) {
       unsigned index = view_pool_index (cluster, name);
 
@@ -254,8 +249,8 @@ view_build (struct cluster *cluster)
       host->total_bytes[index] = index > 0 ? listed_pool (pool).total_bytes : 0;
     }
   }
-  object_foreach (key, entry, cluster_volumes (cluster))
-    view->volumes[view->count++] = describe_volume (cluster, key);
+  vector_foreach (entry, cluster->record.volumes)
+    view->volumes[view->count++] = describe_volume (cluster, entry->key);
   add_queue (cluster);
   return view;
 }
@@ -294,7 +289,7 @@ bool
 view_check_move (const struct cluster *cluster,
                  const struct place_volume *volume, int from)
 {
-  const char *name = typed_entry (cluster_entry (cluster, volume->key)).name;
+  const char *name = cluster_entry (cluster, volume->key)->name;
   enum gate_answer answer = place_ask_gate (&cluster->view, volume, from);
 
   if (answer == GATE_OTHER_IN_MAINTENANCE)
@@ -340,14 +335,14 @@ static struct advice *
 advise_place (const struct cluster *cluster, const struct place_volume *volume,
               int wanted)
 {
-  const json_t *entry = cluster_entry (cluster, volume->key);
+  const struct cluster_entry *entry = cluster_entry (cluster, volume->key);
 
-  for (int i = 0; entry != NULL && i < cluster->view.host_count; i++) {
+  for (int i = 0; entry->exists && i < cluster->view.host_count; i++) {
     if ((wanted != NO_HOST && i != wanted) ||
         place_check (&cluster->view, volume, i) != PLACE_BLOCKED)
       continue;
-    CLEANUP_FREE char *file = volume_file_in_pool (
-      typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
+    CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
+                                                   entry->pool);
 
     return ADVISE ({ ADVICE_MOVE_LEFTOVER,
                      files_text ("%s:%s", view_name (cluster, i), file) });

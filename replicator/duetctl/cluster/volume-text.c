@@ -93,17 +93,18 @@ volume_text_merge (const char *path, const char *own, const char *before,
  * cannot be merged stays as it is.
  */
 static bool
-follow_volume (const struct cluster *cluster, const json_t *stored,
+follow_volume (const struct cluster *cluster,
+               const struct cluster_record *stored,
                const struct volume_conf *conf)
 {
   char key[ID_TEXT];
-  const json_t *entry = cluster_entry (cluster, id_text (conf->key, key));
-  const char *after = typed_entry (entry).text;
-  const char *before =
-    typed_entry (json_object_get (typed_record (stored).volumes, key)).text;
+  const struct cluster_entry *entry = cluster_entry (cluster,
+                                                     id_text (conf->key, key));
+  const char *after = entry->text;
+  const char *before = cluster_record_entry (stored, key)->text;
   bool keeps_copy = !conf_is_elsewhere (conf) &&
-    has_key (entry_hosts (entry), cluster->me) &&
-    number_at (entry_hosts (entry), cluster->me) <= conf->serial;
+    entry_has_host (entry, cluster->me) &&
+    entry_since (entry, cluster->me) <= conf->serial;
 
   if (before == NULL || after == NULL || strcmp (before, after) == 0 ||
       keeps_copy)
@@ -117,7 +118,8 @@ follow_volume (const struct cluster *cluster, const json_t *stored,
 }
 
 bool
-volume_text_follow (const struct cluster *cluster, const json_t *stored)
+volume_text_follow (const struct cluster *cluster,
+                    const struct cluster_record *stored)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 

@@ -16,6 +16,7 @@ char *volume_text_merge (const char *path, const char *own, const char *before,
 /* Merges the changes between the records STORED and cluster->record into each
  * VOLUME.conf.  Call it before STORED is replaced; it can be repeated.
  */
-bool volume_text_follow (const struct cluster *cluster, const json_t *stored);
+bool volume_text_follow (const struct cluster *cluster,
+                         const struct cluster_record *stored);
 
 #endif /* DUET_DUETCTL_VOLUME_TEXT_H */

@@ -49,8 +49,8 @@ static bool
 is_gone_everywhere (const struct cluster *cluster, const char *key,
                     uint64_t revision)
 {
-  object_foreach (host, value, cluster_hosts (cluster)) {
-    const json_t *report = json_object_get (cluster->reports, host);
+  vector_foreach (host, cluster->record.hosts) {
+    const json_t *report = json_object_get (cluster->reports, host->id);
 
     if (typed_report (report).revision < revision ||
         has_key (typed_report (report).copies, key))
@@ -63,16 +63,14 @@ static bool
 remove_entry (struct cluster *cluster, void *argument)
 {
   const struct work *work = argument;
-  json_t *before = typed_record (cluster->record).erased;
-  json_t *erased = json_object ();
+  struct counts *erased = &cluster->record.erased;
 
-  object_foreach (key, revision, before)
-    if (!is_gone_everywhere (cluster, key, number_at (before, key)))
-      json_object_set (erased, key, revision);
-  if (json_object_del (cluster_volumes (cluster), work->key) == 0 &&
-      work->erases)
-    set_number (erased, work->key, typed_record (cluster->record).revision);
-  return json_object_set_new (cluster->record, "erased", erased) == 0;
+  for (size_t i = erased->count; i-- > 0;)
+    if (is_gone_everywhere (cluster, erased->at[i].key, erased->at[i].value))
+      lists_remove_count (erased, erased->at[i].key);
+  if (cluster_record_remove_entry (&cluster->record, work->key) && work->erases)
+    *lists_count (erased, work->key, 0) = cluster->record.revision;
+  return true;
 }
 
 /* This host's list may lack what another host has just changed. */
@@ -81,24 +79,24 @@ delete_entry (struct cluster *cluster, void *argument)
 {
   const struct work *work = argument;
   const char *name = work->request->name;
-  const json_t *own = cluster_entry (cluster, work->key);
+  const struct cluster_entry *own = cluster_entry (cluster, work->key);
 
-  if (own == NULL)
+  if (!own->exists)
     return fail_with (false,
                       "%s: another command has deleted the volume meanwhile.  "
                       "duetctl list shows any data that is left.",
                       name);
-  if (strcmp (typed_entry (own).name, name) != 0)
+  if (strcmp (own->name, name) != 0)
     return fail_with (false,
                       "%s: the volume was renamed to %s meanwhile.  Nothing "
                       "was changed.",
-                      name, typed_entry (own).name);
-  object_foreach (key, entry, cluster_volumes (cluster))
-    if (is_clone_of (typed_entry (entry).name, name))
+                      name, own->name);
+  vector_foreach (entry, cluster->record.volumes)
+    if (is_clone_of (entry->name, name))
       return fail_with (false,
                         "%s is the template of the linked clone %s.  Delete "
                         "the clone first.",
-                        name, typed_entry (entry).name);
+                        name, entry->name);
   return remove_entry (cluster, argument);
 }
 
@@ -112,17 +110,17 @@ change_everywhere (struct cluster *cluster, struct work *work,
 {
   if (!cluster_update (cluster, edit, work))
     return false;
-  uint64_t revision = typed_record (cluster->record).revision;
+  uint64_t revision = cluster->record.revision;
 
   if (!calls_sync_all (cluster, work->key))
     complain ("%s: the change is recorded, and each host follows when the "
               "cause is fixed.",
               work->request->name);
-  object_foreach (id, host, cluster_hosts (cluster))
-    if (typed_report (json_object_get (cluster->reports, id)).revision <
+  vector_foreach (host, cluster->record.hosts)
+    if (typed_report (json_object_get (cluster->reports, host->id)).revision <
         revision)
       printf ("%s: %s cannot be reached.  It follows when it is back.\n",
-              work->request->name, typed_host (host).name);
+              work->request->name, host->name);
   return true;
 }
 
@@ -172,25 +170,26 @@ rename_entry (struct cluster *cluster, void *argument)
 {
   const struct work *work = argument;
   const char *name = work->request->new_name;
-  json_t *entry = cluster_entry (cluster, work->key);
+  struct cluster_entry *entry = cluster_find_entry (cluster, work->key);
 
-  if (strcmp (typed_entry (entry).name, work->request->name) != 0 ||
-      entry_next (entry) != NULL)
+  if (entry == NULL || strcmp (entry->name, work->request->name) != 0 ||
+      entry->next.exists)
     return fail_with (false, "%s: another command changes it.  Try later.",
                       work->request->name);
   view_build (cluster);
-  struct place_volume next = view_new_volume (cluster, name,
-                                              typed_entry (entry).pool);
+  struct place_volume next = view_new_volume (cluster, name, entry->pool);
 
-  object_foreach (host, since, entry_hosts (entry))
-    if (next.is_blocked[view_index (cluster, host)])
+  vector_foreach (host, entry->hosts)
+    if (next.is_blocked[view_index (cluster, host->key)])
       return fail_with (
         false,
         "%s has the data of a deleted volume %s, or of one whose file is "
         "invalid.  See duetctl list there, or choose another name.",
-        cluster_host_name (cluster, host), name);
-  return check_free (cluster, name) &&
-    json_object_set_new (entry, "name", json_string (name)) == 0;
+        cluster_host_name (cluster, host->key), name);
+  if (!check_free (cluster, name))
+    return false;
+  lists_set_text (&entry->name, name);
+  return true;
 }
 
 static bool
@@ -223,19 +222,21 @@ static bool
 choose_number (struct cluster *cluster, struct creation *creation)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  uint64_t first = typed_record (cluster->record).next_number;
+  uint64_t first = cluster->record.next_number;
   bool is_taken[NUMBER_MAX + 1] = { false };
 
-  object_foreach (key, entry, cluster_volumes (cluster))
-    if (typed_entry (entry).has_number)
-      is_taken[typed_entry (entry).number % (NUMBER_MAX + 1)] = true;
+  vector_foreach (entry, cluster->record.volumes)
+    if (entry->has_number)
+      is_taken[entry->number % (NUMBER_MAX + 1)] = true;
   if (!volumes_list (&volumes))
     return false;
   for (uint64_t i = first; i <= first + NUMBER_MAX; i++) {
     creation->number = (long) (i % (NUMBER_MAX + 1));
     if (!is_taken[creation->number] &&
-        ports_find_taken (&volumes, "", cluster->pair, creation->number) == 0)
-      return set_number (cluster->record, "next_number", i + 1) == 0;
+        ports_find_taken (&volumes, "", cluster->pair, creation->number) == 0) {
+      cluster->record.next_number = i + 1;
+      return true;
+    }
   }
   return fail_with (false,
                     "no ports are free: a cluster has at most %d volumes.",
@@ -263,16 +264,16 @@ choose_host (struct cluster *cluster, struct place_volume *volume,
 static bool
 has_absent_host (const struct cluster *cluster, const char *pool)
 {
-  object_foreach (id, host, cluster_hosts (cluster)) {
-    const json_t *report = json_object_get (cluster->reports, id);
+  vector_foreach (host, cluster->record.hosts) {
+    const json_t *report = json_object_get (cluster->reports, host->id);
     const json_t *state = json_object_get (typed_report (report).pools, pool);
 
-    if (cluster->view.hosts[view_index (cluster, id)].is_up ||
-        typed_host (host).is_leaving)
+    if (cluster->view.hosts[view_index (cluster, host->id)].is_up ||
+        host->is_leaving)
       continue;
     if (report != NULL ? listed_pool (state).is_mounted
                        : strcmp (pool, POOL_DEFAULT) == 0 ||
-            pools_mount_point_on (cluster->pair, pool, typed_host (host).name,
+            pools_mount_point_on (cluster->pair, pool, host->name,
                                   (char[POOL_PATH]){ "" }))
       return true;
   }
@@ -299,16 +300,15 @@ must_begin_alone (struct cluster *cluster, const struct place_volume *volume,
  */
 static bool
 check_kept_copies (const struct cluster *cluster, const char *name,
-                   const struct place_volume *volume, const json_t *names)
+                   const struct place_volume *volume, struct strings names)
 {
   int left_out = NO_HOST, kept = 0;
 
   for (int i = 0; i < cluster->view.host_count; i++) {
     bool is_named = false;
 
-    list_foreach (one, names)
-      is_named |= names_is_host (json_string_value (one),
-                                 view_name (cluster, i));
+    vector_foreach (one, names)
+      is_named |= names_is_host (*one, view_name (cluster, i));
     if (volume->is_blocked[i] && !is_named)
       left_out = i;
     kept += volume->is_blocked[i] && is_named;
@@ -324,55 +324,56 @@ check_kept_copies (const struct cluster *cluster, const char *name,
 }
 
 /* With --keep, the hosts that have the old data get the volume. */
-static json_t *
+static bool
 wanted_hosts (const struct cluster *cluster, const struct work *work,
-              struct place_volume *volume)
+              struct place_volume *volume, struct strings *names)
 {
   const struct volume_request *request = work->request;
-  json_auto_t *names = request->hosts != NULL ? list_split (request->hosts)
-                                              : json_array ();
+
+  if (request->hosts != NULL)
+    *names = strings_take (list_split (request->hosts));
 
   if (request->keep && request->hosts != NULL &&
-      !check_kept_copies (cluster, request->name, volume, names))
-    return NULL;
+      !check_kept_copies (cluster, request->name, volume, *names))
+    return false;
   for (int i = 0; i < cluster->view.host_count; i++) {
     if (volume->is_blocked[i] && !request->keep)
-      return fail_with (NULL,
+      return fail_with (false,
                         "%s.img is left from a deleted volume on %s.  Use "
                         "--keep to continue with it, or delete the file.",
                         request->name, view_name (cluster, i));
     if (volume->is_blocked[i] && request->hosts == NULL)
-      json_array_append_new (names, json_string (view_name (cluster, i)));
+      lists_add_text (names, "%s", view_name (cluster, i));
     volume->is_blocked[i] = false;
   }
-  if (json_array_size (names) == CONF_NODES ||
-      (request->hosts == NULL && !request->keep))
-    return json_incref (names);
-  return fail_with (NULL, "name the two hosts of %s with --to=HOST,HOST.",
+  if (names->count == CONF_NODES || (request->hosts == NULL && !request->keep))
+    return true;
+  return fail_with (false, "name the two hosts of %s with --to=HOST,HOST.",
                     request->name);
 }
 
-static json_t *
-choose_hosts (struct cluster *cluster, const struct work *work)
+static bool
+choose_hosts (struct cluster *cluster, const struct work *work,
+              struct counts *hosts)
 {
   const struct volume_request *request = work->request;
 
   view_build (cluster);
   struct place_volume volume = view_new_volume (cluster, request->name,
                                                 work->creation.pool);
-  json_auto_t *names = wanted_hosts (cluster, work, &volume);
-  json_auto_t *hosts = json_object ();
+  AUTO (strings, names) = {};
   int me = view_index (cluster, cluster->me);
 
+  if (!wanted_hosts (cluster, work, &volume, &names))
+    return false;
   /* This host has stored the image already. */
   volume.bytes[me] = work->bytes;
   cluster->view.hosts[me].free_bytes[volume.pool] += work->bytes;
   volume.is_wanted[me] = true;
   values_size (request->size, &volume.full_bytes);
-  if (names == NULL)
-    return NULL;
+
   for (size_t i = 0; i < CONF_NODES; i++) {
-    const char *wanted = json_string_value (json_array_get (names, i));
+    const char *wanted = i < names.count ? names.at[i] : NULL;
 
     if (i == 0 && wanted == NULL && request->from != NULL &&
         place_check (&cluster->view, &volume, me) == PLACE_OK)
@@ -382,16 +383,15 @@ choose_hosts (struct cluster *cluster, const struct work *work)
       break;
     volume.hosts[i] = choose_host (cluster, &volume, wanted);
     if (volume.hosts[i] == NO_HOST)
-      return NULL;
-    set_number (hosts, view_host (cluster, volume.hosts[i]),
-                request->keep ? 0 : FIRST_SERIAL);
+      return false;
+    lists_count (hosts, view_host (cluster, volume.hosts[i]),
+                 request->keep ? 0 : FIRST_SERIAL);
   }
-  if (has_key (hosts, cluster->me) && !create_check_size (&work->creation))
-    return NULL;
-  if (request->from != NULL && !has_key (hosts, cluster->me))
-    return fail_with (NULL, "--from: run the command on %s, which gets a copy.",
-                      view_name (cluster, volume.hosts[0]));
-  return json_incref (hosts);
+  if (vector_find (*hosts, key, cluster->me) != NULL)
+    return create_check_size (&work->creation);
+  return request->from == NULL ||
+    fail_with (false, "--from: run the command on %s, which gets a copy.",
+               view_name (cluster, volume.hosts[0]));
 }
 
 static bool
@@ -399,23 +399,28 @@ add_entry (struct cluster *cluster, void *argument)
 {
   struct work *work = argument;
   const char *name = work->request->name;
-  json_auto_t *hosts = check_free (cluster, name) ? choose_hosts (cluster, work)
-                                                  : NULL;
+  AUTO (counts, hosts) = {};
 
-  if (hosts == NULL || !choose_number (cluster, &work->creation))
+  if (!check_free (cluster, name) || !choose_hosts (cluster, work, &hosts) ||
+      !choose_number (cluster, &work->creation))
     return false;
-  CLEANUP_FREE char *text = new_conf_text (&work->creation);
-  uint64_t size = 0;
+  struct cluster_entry entry = {
+    .exists = true,
+    .key = lists_copy_text (work->key),
+    .name = lists_copy_text (name),
+    .pool = lists_copy_text (work->creation.pool),
+    .text = new_conf_text (&work->creation),
+    .number = (uint64_t) work->creation.number,
+    .has_number = true,
+    .serial = FIRST_SERIAL,
+    .is_filling = true,
+  };
 
+  counts_set (&entry.hosts, &hosts);
   /* The next placement may come before the first report. */
-  values_size (work->request->size, &size);
-  return json_object_set_new (
-           cluster_volumes (cluster), work->key,
-           json_pack ("{s:s, s:s, s:s, s:i, s:i, s:O, s:b, s:o}", "name", name,
-                      "pool", work->creation.pool, "text", text, "number",
-                      (int) work->creation.number, "serial", FIRST_SERIAL,
-                      "hosts", hosts, "filling", true, "first_size",
-                      number_json (size))) == 0;
+  values_size (work->request->size, &entry.first_size);
+  vector_add (&cluster->record.volumes, entry);
+  return true;
 }
 
 /* The image is complete and durable before the record names the volume. */
@@ -423,16 +428,15 @@ static bool
 import_image (struct cluster *cluster, struct work *work)
 {
   struct creation *creation = &work->creation;
-  json_auto_t *entry = json_pack ("{s:s}", "pool", creation->pool);
-  json_auto_t *hosts = check_free (cluster, work->request->name)
-    ? choose_hosts (cluster, work)
-    : NULL;
+  AUTO (counts, hosts) = {};
+  bool has_hosts = check_free (cluster, work->request->name) &&
+    choose_hosts (cluster, work, &hosts);
   struct stat file;
   bool done;
 
-  creation->file = copy_spare_path (cluster->pair, entry, work->key,
+  creation->file = copy_spare_path (cluster->pair, creation->pool, work->key,
                                     (uint64_t) FIRST_SERIAL, COPY_NEW);
-  done = hosts != NULL && pool_prepare_folder (cluster->pair, creation->pool) &&
+  done = has_hosts && pool_prepare_folder (cluster->pair, creation->pool) &&
     create_import (creation) && stat (creation->file, &file) == 0;
   work->bytes = done ? (uint64_t) file.st_blocks * 512 : 0;
   creation->file = NULL;
@@ -463,13 +467,14 @@ start_volume (struct cluster *cluster, const struct work *work)
 }
 
 static void
-show_creation (const char *name, const struct cluster *cluster, json_t *hosts)
+show_creation (const char *name, const struct cluster *cluster,
+               struct counts hosts)
 {
   printf ("%s: created on", name);
-  object_foreach (host, since, hosts)
-    printf (" %s", cluster_host_name (cluster, host));
+  vector_foreach (host, hosts)
+    printf (" %s", cluster_host_name (cluster, host->key));
   printf ("\n");
-  if (json_object_size (hosts) == 1)
+  if (hosts.count == 1)
     printf ("%s: it has one copy, because a host is away.  It gets the second "
             "one when a host can take it.\n",
             name);
@@ -498,7 +503,7 @@ create_in_cluster (struct cluster *cluster, struct work *work)
     return EXIT_REFUSED;
   if (start_volume (cluster, work)) {
     show_creation (request->name, cluster,
-                   entry_hosts (cluster_entry (cluster, work->key)));
+                   cluster_entry (cluster, work->key)->hosts);
     return EXIT_OK;
   }
   int status = run_timed_out () ? EXIT_TIMEOUT : EXIT_REFUSED;
@@ -555,12 +560,11 @@ cluster_change_volume (const struct volume_request *request)
   work.gate = &gate;
   if (gate == -1 || !cluster_open (&cluster))
     return fail_with (EXIT_UNREACHABLE, "nothing was changed.");
-  json_auto_t *stored = files_load (CLUSTER_COPY);
+  AUTO (cluster_record, stored) = cluster_record_load ();
 
   /* This host may have just started. */
   if (!has_key (cluster.reports, cluster.me) ||
-      typed_record (stored).revision + 1 <
-        typed_record (cluster.record).revision ||
+      stored.revision + 1 < cluster.record.revision ||
       is_volume (request->name) !=
         view_find_volume (&cluster, request->name, work.key))
     json_decref (sync_host (&cluster));

@@ -15,9 +15,9 @@ enum { LOGIN_MS = 120000, PORTS_S = 30 };
 
 struct addition {
   struct setup setup;
-  char *networks, *text; /* the text is the next pair.conf */
-  const char *network;   /* --network, or empty */
-  json_t *record;        /* this host's copy; it has the next texts */
+  char *networks, *text;        /* the text is the next pair.conf */
+  const char *network;          /* --network, or empty */
+  struct cluster_record record; /* this host's copy; it has the next texts */
   const char *recorded[HOSTS_MAX];
   const char *edited; /* for "duetctl apply": the file that it applies */
 };
@@ -114,12 +114,12 @@ list_recorded (struct addition *addition)
 {
   struct texts *names = &addition->setup.change.request.recorded;
 
-  json_decref (addition->record);
-  addition->record = files_load (CLUSTER_COPY);
+  cluster_record_clear (&addition->record);
+  addition->record = cluster_record_load ();
   *names = (struct texts){ addition->recorded, 0 };
-  object_foreach (id, host, typed_record (addition->record).hosts)
+  vector_foreach (host, addition->record.hosts)
     if (names->count < HOSTS_MAX)
-      names->items[names->count++] = typed_host (host).name;
+      names->items[names->count++] = host->name;
 }
 
 static int
@@ -271,9 +271,9 @@ check_hosts (struct setup *setup, const struct volume_conf *next)
   if (!addresses_check_moved (&setup->apply))
     return false;
   /* This comes first, because it finds out whether etcd is lost. */
-  json_auto_t *record = etcd_hosts_find_record (&setup->apply);
+  AUTO (cluster_record, record) = etcd_hosts_find_record (&setup->apply);
 
-  if (record == NULL || apply_check (&setup->apply) != EXIT_OK)
+  if (!record.exists || apply_check (&setup->apply) != EXIT_OK)
     return false;
   return setup->mode == SETUP_CONFIRMED ||
     (change_check_ports (&setup->change, next, PORTS_S) &&
@@ -393,7 +393,7 @@ add_hosts (const struct command_line *line, enum setup_mode mode,
   remote_find_keys_by_name (false);
   free (addition.networks);
   free (addition.text);
-  json_decref (addition.record);
+  cluster_record_clear (&addition.record);
   return status;
 }
 

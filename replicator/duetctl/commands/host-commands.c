@@ -31,7 +31,7 @@ report_no_etcd (const struct cluster *cluster, const char *why,
 {
   CLEANUP_FINDINGS struct findings findings = { NULL }, unused = { NULL };
 
-  if (cluster->record != NULL)
+  if (cluster->record.exists)
     etcd_check_writes (cluster, &findings);
   if (why[0] != '\0')
     findings_advise (&findings, FINDING_NO_ETCD, advice, why);
@@ -41,7 +41,7 @@ report_no_etcd (const struct cluster *cluster, const char *why,
   if (cluster->pair != NULL)
     host_change_check_addresses (cluster->pair, &findings);
   report_failure (&findings);
-  if (cluster->pair != NULL && cluster->record == NULL)
+  if (cluster->pair != NULL && !cluster->record.exists)
     calls_confirm_names (cluster);
   if (cluster->etcd != NULL)
     etcd_check_members (cluster, false, &unused);
@@ -85,7 +85,7 @@ run_once (bool *has_new_files)
       host_change_continue (&cluster, &findings);
     return EXIT_UNREACHABLE;
   }
-  uint64_t revision = typed_record (cluster.record).revision;
+  uint64_t revision = cluster.record.revision;
 
   add_errors (&cluster, errors, &findings);
   host_change_check_addresses (cluster.pair, &findings);
@@ -94,7 +94,7 @@ run_once (bool *has_new_files)
     return EXIT_UNREACHABLE;
   move_snapshots_check (&cluster);
   members_watch (&cluster, &findings);
-  if (cluster.record == NULL)
+  if (!cluster.record.exists)
     return EXIT_UNREACHABLE;
   etcd_hosts_check (&cluster, &findings);
   /* A change of hosts stores pair.conf, and starts and stops members. */
@@ -106,7 +106,7 @@ run_once (bool *has_new_files)
   if (!task_is_locked (PAIR_NAME))
     replace_lost_copies (&cluster, &findings);
   queue_run_watch (&cluster);
-  if (cluster.record == NULL)
+  if (!cluster.record.exists)
     return EXIT_UNREACHABLE;
   report_findings (&cluster, &findings, revision);
   report_publish (&cluster);
@@ -136,7 +136,8 @@ join (const json_t *logins)
 static json_t *
 follow (json_t *record)
 {
-  CLEANUP_CLUSTER struct cluster cluster = { .record = json_incref (record) };
+  CLEANUP_CLUSTER struct cluster cluster = { .record = cluster_record_take (
+                                               json_incref (record)) };
   CLEANUP_CLOSE int lock = sync_lock ();
 
   if (!cluster_exists ())
@@ -159,16 +160,16 @@ list_remains (struct cluster *cluster)
   json_t *incomplete = json_array ();
   struct copy_contents contents;
 
-  cluster->record = files_load (CLUSTER_COPY);
-  object_foreach (key, entry, cluster_volumes (cluster)) {
-    CLEANUP_FREE char *file = volume_file_in_pool (
-      typed_entry (entry).name, cluster->pair, typed_entry (entry).pool);
+  cluster->record = cluster_record_load ();
+  vector_foreach (entry, cluster->record.volumes) {
+    CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
+                                                   entry->pool);
 
-    if (!has_key (entry_hosts (entry), cluster->me))
+    if (!entry_has_host (entry, cluster->me))
       continue;
     copy_files_read (file, &contents);
     if (contents.meta.record.data != DATA_CURRENT)
-      json_array_append_new (incomplete, json_string (key));
+      json_array_append_new (incomplete, json_string (entry->key));
   }
   return json_pack ("{s:o, s:o}", "incomplete", incomplete, "spares",
                     spares_describe (cluster));
@@ -318,22 +319,22 @@ run_host (const struct command_line *line)
                           files_text ("%" PRIu64, number_at (host, "copies")),
                           is_true (host, "etcd") ? "member" : "-"));
   table_print (stdout, table, "llrl", 0);
-  maintenance_print (maintenance_of (cluster.record));
+  maintenance_print (&cluster.record.maintenance);
   return EXIT_OK;
 }
 
 static bool
 receive (const struct cluster *cluster, const char *key, const char *number)
 {
-  const json_t *entry = cluster_entry (cluster, key);
-  uint64_t serial = typed_next (entry).serial;
+  const struct cluster_entry *entry = cluster_entry (cluster, key);
+  uint64_t serial = entry->next.serial;
 
   if (number == NULL || serial != strtoull (number, NULL, 10) ||
-      strcmp (typed_next (entry).to, cluster->me) != 0)
+      strcmp (entry->next.to, cluster->me) != 0)
     return fail_with (false, "the record has no such move to this host.");
-  return pool_prepare_folder (cluster->pair, typed_entry (entry).pool) &&
+  return pool_prepare_folder (cluster->pair, entry->pool) &&
     transfer_receive (
-           copy_spare_path (cluster->pair, entry, key, serial, COPY_NEW));
+           copy_spare_path (cluster->pair, entry->pool, key, serial, COPY_NEW));
 }
 
 int

@@ -184,14 +184,15 @@ check_host (struct removal *removal, const char *name)
 }
 
 static size_t
-count_leaving (const struct removal *removal, const json_t *record,
-               const json_t *entry)
+count_leaving (const struct removal *removal,
+               const struct cluster_record *record,
+               const struct cluster_entry *entry)
 {
   size_t count = 0;
 
-  object_foreach (id, host, typed_record (record).hosts)
-    count += has_key (entry_hosts (entry), id) &&
-      is_leaving (removal, typed_host (host).name);
+  vector_foreach (host, record->hosts)
+    count += entry_has_host (entry, host->id) &&
+      is_leaving (removal, host->name);
   return count;
 }
 
@@ -235,22 +236,21 @@ show_spares (const json_t *spares, const char *key)
 }
 
 static void
-show_losses (const struct removal *removal, const json_t *record)
+show_losses (const struct removal *removal, const struct cluster_record *record)
 {
   json_auto_t *spares = json_array (), *incomplete = json_array ();
 
   ask_for_remains (removal, spares, incomplete);
-  object_foreach (key, entry, typed_record (record).volumes) {
+  vector_foreach (entry, record->volumes) {
     enum place_fate fate = place_after_removal (
-      json_object_size (entry_hosts (entry)),
-      count_leaving (removal, record, entry), true);
-    const char *name = typed_entry (entry).name;
+      entry->hosts.count, count_leaving (removal, record, entry), true);
+    const char *name = entry->name;
 
     if (fate == PLACE_UNTOUCHED)
       continue;
     if (fate == PLACE_FORGOTTEN)
       printf ("  FORGET %s, which has no other current copy\n", name);
-    else if (list_has_text (incomplete, key))
+    else if (list_has_text (incomplete, entry->key))
       printf ("  leave %s WITHOUT SERVICE, because its remaining copy is "
               "incomplete\n",
               name);
@@ -259,16 +259,16 @@ show_losses (const struct removal *removal, const json_t *record)
         "  continue %s with its remaining copy.  If the lost one had newer "
         "writes, these are LOST\n",
         name);
-    show_spares (spares, key);
+    show_spares (spares, entry->key);
   }
 }
 
 static bool
 mark_hosts (struct cluster *cluster, void *removal)
 {
-  object_foreach (id, host, cluster_hosts (cluster))
-    if (is_leaving (removal, typed_host (host).name))
-      json_object_set_new (host, "leaving", json_true ());
+  vector_foreach (host, cluster->record.hosts)
+    if (is_leaving (removal, host->name))
+      host->is_leaving = true;
   return true;
 }
 
@@ -276,7 +276,7 @@ static bool
 has_leaving_copy (const struct removal *removal, const struct cluster *cluster,
                   const struct place_volume *volume)
 {
-  return count_leaving (removal, cluster->record,
+  return count_leaving (removal, &cluster->record,
                         cluster_entry (cluster, volume->key)) > 0;
 }
 
@@ -311,7 +311,7 @@ show_dropped_copies (struct removal *removal, struct cluster *cluster)
     if (has_leaving_copy (removal, cluster, volume))
       printf ("  continue %s with its current copy on %s.  It has ONE COPY "
               "until a host has room\n",
-              typed_entry (cluster_entry (cluster, volume->key)).name,
+              cluster_entry (cluster, volume->key)->name,
               view_name (cluster, volume->source));
   }
   removal->drops_copies = true;
@@ -335,19 +335,19 @@ check_dropped_copies (const struct removal *removal)
  * is true, it must also serve without its peer.
  */
 static bool
-has_current_copy (const struct change *change, const json_t *entry,
-                  bool is_alone)
+has_current_copy (const struct change *change,
+                  const struct cluster_entry *entry, bool is_alone)
 {
   char id[ID_TEXT];
 
   for (size_t i = 0; i < change->facts.count; i++) {
     const struct volume_copy *copy = decide_find_copy (
-      &change->facts.machines[i], entry_id (entry), typed_entry (entry).name);
+      &change->facts.machines[i], entry_id (entry), entry->name);
 
     if (copy != NULL && !copy->is_outdated &&
         (is_alone ? copy->is_ready && !copy->is_connected
                   : copy->is_ready || copy->is_connected) &&
-        has_key (entry_hosts (entry), id_text (change->plan.ids[i], id)))
+        entry_has_host (entry, id_text (change->plan.ids[i], id)))
       return true;
   }
   return false;
@@ -357,11 +357,12 @@ has_current_copy (const struct change *change, const json_t *entry,
  * hosts can be dropped, and are then rebuilt with the next etcd.
  */
 static bool
-drop_outdated_copies (struct removal *removal, const json_t *record)
+drop_outdated_copies (struct removal *removal,
+                      const struct cluster_record *record)
 {
   bool is_outdated = !removal->has_running_host;
 
-  object_foreach (key, entry, typed_record (record).volumes)
+  vector_foreach (entry, record->volumes)
     is_outdated &= count_leaving (removal, record, entry) == 0 ||
       has_current_copy (removal->apply.change, entry, true);
   /* After the question, only what the plan has shown may be dropped. */
@@ -377,33 +378,34 @@ drop_outdated_copies (struct removal *removal, const json_t *record)
 }
 
 static void
-show_rebuilds (const struct removal *removal, const json_t *record)
+show_rebuilds (const struct removal *removal,
+               const struct cluster_record *record)
 {
-  object_foreach (key, entry, typed_record (record).volumes)
+  vector_foreach (entry, record->volumes)
     if (count_leaving (removal, record, entry) > 0)
       printf ("  continue %s with its current copy, and rebuild the other one "
               "afterwards\n",
-              typed_entry (entry).name);
+              entry->name);
 }
 
 /* An interrupted removal has dropped outdated copies from RECORD.  Since then,
  * their host may have returned, and taken over.
  */
 static bool
-check_earlier_drops (const struct removal *removal, const json_t *record)
+check_earlier_drops (const struct removal *removal,
+                     const struct cluster_record *record)
 {
-  if (removal->gives_up || removal->has_running_host ||
-      !typed_record (record).is_frozen)
+  if (removal->gives_up || removal->has_running_host || !record->is_frozen)
     return true;
-  object_foreach (key, entry, typed_record (record).volumes)
-    if (json_object_size (entry_hosts (entry)) == 1 &&
+  vector_foreach (entry, record->volumes)
+    if (entry->hosts.count == 1 &&
         !has_current_copy (removal->apply.change, entry, false))
       return fail_advising (
         false,
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
         "%s: its remaining copy is not known to be current.  If a resync runs, "
         "wait for it.",
-        typed_entry (entry).name);
+        entry->name);
   return true;
 }
 
@@ -442,7 +444,7 @@ show_moves (struct removal *removal)
       return show_dropped_copies (removal, &cluster);
     if (place_ask_gate (view, stuck, i) == GATE_OTHER_IN_MAINTENANCE)
       return view_check_move (&cluster, stuck, i);
-    complain_about (typed_entry (cluster_entry (&cluster, stuck->key)).name);
+    complain_about (cluster_entry (&cluster, stuck->key)->name);
     if (view_choose (&cluster, stuck, NO_HOST) != NO_HOST)
       complain_advise (
         ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_GIVE_UP, removal->words }),
@@ -462,18 +464,18 @@ show_moves (struct removal *removal)
   for (size_t i = 0; i < view->count; i++)
     if (view->volumes[i].target != NO_HOST)
       printf ("  give %s a copy on %s\n",
-              typed_entry (cluster_entry (&cluster, view->volumes[i].key)).name,
+              cluster_entry (&cluster, view->volumes[i].key)->name,
               view_name (&cluster, view->volumes[i].target));
   return true;
 }
 
 static bool
-show_plan (struct removal *removal, const json_t *record)
+show_plan (struct removal *removal, const struct cluster_record *record)
 {
   printf ("The plan:\n");
   if (removal->gives_up)
     show_losses (removal, record);
-  else if (typed_record (record).is_frozen)
+  else if (record->is_frozen)
     show_rebuilds (removal, record);
   else if (removal->needs_moves && !show_moves (removal))
     return false;
@@ -498,16 +500,17 @@ preview (struct change *change)
 
   if (!addresses_check_moved (&removal->apply))
     return EXIT_REFUSED;
-  json_auto_t *record = etcd_hosts_find_record (&removal->apply);
-  bool good = record != NULL;
+  AUTO (cluster_record, found) = etcd_hosts_find_record (&removal->apply);
+  const struct cluster_record *record = &found;
+  bool good = record->exists;
 
   removal->needs_moves = removal->has_running_host = false;
-  object_foreach (key, entry, typed_record (record).volumes)
+  vector_foreach (entry, record->volumes)
     removal->needs_moves |= !removal->gives_up &&
       count_leaving (removal, record, entry) > 0;
   list_foreach (name, removal->names)
     good = good && check_host (removal, json_string_value (name));
-  if (good && !removal->gives_up && !typed_record (record).is_frozen) {
+  if (good && !removal->gives_up && !record->is_frozen) {
     CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
     good = cluster_open (&cluster);
@@ -515,12 +518,12 @@ preview (struct change *change)
       complain_advise (ADVISE ({ ADVICE_GIVE_UP, removal->words }),
                        "no copy can move without etcd.");
   }
-  if (good && removal->needs_moves && typed_record (record).is_frozen)
+  if (good && removal->needs_moves && record->is_frozen)
     good = drop_outdated_copies (removal, record);
   if (good)
     good = check_earlier_drops (removal, record);
   if (good && !change->only_checks && removal->needs_moves &&
-      !typed_record (record).is_frozen)
+      !record->is_frozen)
     good = removal->drops_copies
       ? check_dropped_copies (removal)
       : fail_with (false, "a host that leaves has got a new copy meanwhile.");
@@ -534,7 +537,7 @@ preview (struct change *change)
 static bool
 has_copy (const struct cluster *cluster, const char *key, const char *host)
 {
-  return has_key (entry_hosts (cluster_entry (cluster, key)), host);
+  return entry_has_host (cluster_entry (cluster, key), host);
 }
 
 /* The timers rebuild the copies of a lost host too, and may be faster. */
@@ -542,8 +545,7 @@ static bool
 move_away (const struct removal *removal, struct cluster *cluster,
            const char *key, const char *host)
 {
-  const char *name = files_text (
-    "%s", typed_entry (cluster_entry (cluster, key)).name);
+  const char *name = files_text ("%s", cluster_entry (cluster, key)->name);
   const char *from = files_text ("%s", cluster_host_name (cluster, host));
 
   if (move_copy (cluster, name, from, NULL))
@@ -566,17 +568,19 @@ empty_hosts (struct removal *removal)
     complain_silence (true);
   bool is_marked = cluster_open (&cluster) &&
     cluster_update (&cluster, mark_hosts, removal);
-  json_auto_t *record = json_incref (cluster.record);
+  AUTO (cluster_record, record) = {};
 
   if (!removal->needs_moves)
     complain_silence (false);
   if (!is_marked)
     return !removal->needs_moves;
-  object_foreach (key, entry, typed_record (record).volumes)
-    object_foreach (id, host, typed_record (record).hosts)
-      if (is_leaving (removal, typed_host (host).name) &&
-          has_copy (&cluster, key, id) &&
-          !move_away (removal, &cluster, key, id))
+  /* Each move reads the record again. */
+  cluster_record_set (&record, &cluster.record);
+  vector_foreach (entry, record.volumes)
+    vector_foreach (host, record.hosts)
+      if (is_leaving (removal, host->name) &&
+          has_copy (&cluster, entry->key, host->id) &&
+          !move_away (removal, &cluster, entry->key, host->id))
         return fail_to_move (removal);
   json_auto_t *spares = spares_of_cluster (&cluster);
 

@@ -19,8 +19,7 @@ static void
 request_review (const struct service *service)
 {
   const struct volume_conf *pair = service->cluster.pair;
-  const struct conf_node *node = volume_find_node (
-    pair, maintenance_host (service->state));
+  const struct conf_node *node = volume_find_node (pair, service->state.host);
 
   complain_silence (true);
   if (node == service->me)
@@ -184,10 +183,11 @@ begin_here (struct service *service, const struct command_line *line)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   const char *me = service->me->name;
-  bool is_renewed = maintenance_has_host (service->state, me), good = true;
+  bool is_renewed = maintenance_has_host_typed (&service->state, me),
+       good = true;
 
   /* The other host may be back, and its timer may not have run yet. */
-  if (!is_renewed && maintenance_is_active (service->state))
+  if (!is_renewed && maintenance_is_active (&service->state))
     request_review (service);
   service_ask_hosts (service);
   if (!volumes_list (&volumes) || !check_host (service, &volumes))
@@ -208,7 +208,7 @@ begin_here (struct service *service, const struct command_line *line)
   show_clients (&volumes, me);
   printf ("%s is in maintenance until it has restarted and is in sync, or "
           "until %s.\n",
-          me, maintenance_end (service->state));
+          me, maintenance_end (&service->state));
   return EXIT_OK;
 }
 
@@ -242,8 +242,8 @@ begin_on (const struct service *service, const struct command_line *line,
 static bool
 is_about (const struct service *service, const struct conf_node *named)
 {
-  const struct conf_node *node = volume_find_node (
-    service->cluster.pair, maintenance_host (service->state));
+  const struct conf_node *node = volume_find_node (service->cluster.pair,
+                                                   service->state.host);
 
   return node != NULL && (named == NULL || node == named);
 }
@@ -257,8 +257,7 @@ stop (struct service *service, const struct conf_node *named)
   }
   if (!service_end (service))
     return EXIT_REFUSED;
-  printf ("The maintenance of %s has ended.\n",
-          maintenance_host (service->state));
+  printf ("The maintenance of %s has ended.\n", service->state.host);
   return EXIT_OK;
 }
 
@@ -274,10 +273,11 @@ reload (struct service *service)
   complain_silence (false);
   if (!good)
     return false;
-  json_decref (service->state);
-  service->state = is_cluster
-    ? json_incref (maintenance_of (service->cluster.record))
-    : maintenance_load ();
+  maintenance_clear (&service->state);
+  if (is_cluster)
+    maintenance_set (&service->state, &service->cluster.record.maintenance);
+  else
+    service->state = maintenance_load_typed ();
   return true;
 }
 
@@ -290,17 +290,17 @@ await_end (struct service *service, const struct conf_node *named,
 
   if (is_about (service, named))
     printf ("Waiting until %s has restarted, and is in sync.\n",
-            maintenance_host (service->state));
+            service->state.host);
   for (; is_about (service, named); run_sleep_ms (POLL_MS)) {
     request_review (service);
     if (reload (service) && !is_about (service, named))
       break;
-    if (!maintenance_is_active (service->state) ||
+    if (!maintenance_is_active (&service->state) ||
         (limit_ms != 0 && clock_ms () - began_ms >= limit_ms))
       return fail_with (EXIT_TIMEOUT,
                         "the time is over, and %s is not back and in sync.  "
                         "See: duetctl list",
-                        maintenance_host (service->state));
+                        service->state.host);
   }
   printf ("%s is in maintenance no longer.\n",
           named != NULL ? named->name : "The host");

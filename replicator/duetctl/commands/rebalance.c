@@ -11,8 +11,7 @@
 
 enum { POLL_MS = 2000, SHOW_MS = 10000, UNDO_MS = 60000 };
 
-#define name_of(cluster, volume) \
-  typed_entry (cluster_entry (cluster, (volume)->key)).name
+#define name_of(cluster, volume) cluster_entry (cluster, (volume)->key)->name
 #define fail_to_open(cluster) \
   ((cluster)->etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED)
 
@@ -72,7 +71,7 @@ reopen (struct cluster *cluster)
 static int
 judge_end (const struct cluster *cluster, uint64_t id)
 {
-  struct typed_queue queue = queue_record_of (cluster->record);
+  struct cluster_queue queue = cluster->record.queue;
 
   if (queue.id != id)
     return fail_with (EXIT_REFUSED,
@@ -80,7 +79,7 @@ judge_end (const struct cluster *cluster, uint64_t id)
                       "duetctl rebalance status");
   if (queue.is_cancelled)
     return fail_with (EXIT_REFUSED, "the plan was cancelled.");
-  if (json_array_size (queue.failed) > 0)
+  if (queue.failed.count > 0)
     return fail_advising (EXIT_REFUSED, ADVISE ({ ADVICE_REPEAT, "" }),
                           "some moves were given up.");
   return EXIT_OK;
@@ -90,13 +89,13 @@ judge_end (const struct cluster *cluster, uint64_t id)
 static int
 follow_queue (struct cluster *cluster, const struct command_line *line)
 {
-  uint64_t id = queue_record_of (cluster->record).id;
+  uint64_t id = cluster->record.queue.id;
   uint64_t began_ms = clock_ms (), shown_ms = 0;
   json_auto_t *shown = NULL;
 
-  while (cluster->record == NULL ||
-         (queue_record_of (cluster->record).id == id &&
-          queue_is_active (cluster->record))) {
+  while (
+    !cluster->record.exists ||
+    (cluster->record.queue.id == id && queue_is_active (&cluster->record))) {
     if (line->timeout_ms != 0 && clock_ms () - began_ms >= line->timeout_ms)
       return fail_with (EXIT_TIMEOUT,
                         "the queue has not finished yet, and "
@@ -164,15 +163,14 @@ run_rebalance_pause (const struct command_line *line)
 
 /* Returns a volume whose move in MOVES still sends data, or NULL. */
 static const char *
-find_sending (const struct cluster *cluster, const json_t *moves)
+find_sending (const struct cluster *cluster, struct queued_moves moves)
 {
-  list_foreach (one, moves) {
-    struct typed_move move = queue_record_move_of (one);
-    const json_t *entry = cluster_entry (cluster, move.key);
+  vector_foreach (move, moves) {
+    const struct cluster_entry *entry = cluster_entry (cluster, move->key);
 
-    if (move.began_s != 0 && has_key (cluster->reports, move.from) &&
-        strcmp (typed_next (entry).owner, move.from) == 0)
-      return typed_entry (entry).name;
+    if (move->began_s != 0 && has_key (cluster->reports, move->from) &&
+        strcmp (entry->next.owner, move->from) == 0)
+      return entry->name;
   }
   return NULL;
 }
@@ -182,24 +180,24 @@ int
 run_rebalance_cancel (const struct command_line *line)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *moves = json_array ();
+  AUTO (queued_moves, moves) = {};
   const char *name = NULL;
 
   (void) line;
   if (!cluster_open (&cluster))
     return fail_to_open (&cluster);
-  if (!queue_edit_cancel (&cluster, moves))
+  if (!queue_edit_cancel (&cluster, &moves))
     return EXIT_REFUSED;
   report_publish (&cluster);
-  for (uint64_t until_ms = clock_ms () + UNDO_MS; cluster.record == NULL ||
+  for (uint64_t until_ms = clock_ms () + UNDO_MS; !cluster.record.exists ||
        (name = find_sending (&cluster, moves)) != NULL;
        reopen (&cluster)) {
     if (clock_ms () >= until_ms)
       return fail_with (EXIT_TIMEOUT,
                         "the queue is cancelled, but %s%s may still run.  See: "
                         "duetctl health",
-                        cluster.record != NULL ? "the move of " : "a move",
-                        cluster.record != NULL ? name : "");
+                        cluster.record.exists ? "the move of " : "a move",
+                        cluster.record.exists ? name : "");
     run_sleep_ms (POLL_MS);
   }
   printf ("The queue is cancelled.  Complete moves stay as they are.\n");
@@ -381,29 +379,29 @@ show_remains (const struct cluster *cluster, const struct selection *selection)
   return staying;
 }
 
-static json_t *
+static struct queued_moves
 list_moves (const struct cluster *cluster, const struct rebalance_plan *plan)
 {
-  json_t *moves = json_array ();
+  struct queued_moves moves = {};
 
   for (size_t i = 0; i < plan->count; i++) {
     const struct rebalance_move *move = &plan->moves[i];
+    struct queued_move queued = {
+      .number = i + 1,
+      .bytes = place_size (move->volume),
+      .reason = lists_copy_text (cluster_record_reason_word (move->reason)),
+    };
 
-    json_array_append_new (moves,
-                           queue_record_move (&(struct typed_move){
-                             .number = i + 1,
-                             .key = move->volume->key,
-                             .from = view_host (cluster, move->from),
-                             .to = view_host (cluster, move->to),
-                             .bytes = place_size (move->volume),
-                             .reason = move->reason,
-                           }));
+    snprintf (queued.key, ID_TEXT, "%s", move->volume->key);
+    snprintf (queued.from, ID_TEXT, "%s", view_host (cluster, move->from));
+    snprintf (queued.to, ID_TEXT, "%s", view_host (cluster, move->to));
+    vector_add (&moves, queued);
   }
   return moves;
 }
 
 /* Prints the plan, and returns its moves for the queue. */
-static json_t *
+static struct queued_moves
 make_plan (struct cluster *cluster, const struct selection *selection,
            size_t *staying)
 {
@@ -414,7 +412,7 @@ make_plan (struct cluster *cluster, const struct selection *selection,
                        selection->pool != NULL
                          ? (int) view_pool_index (cluster, selection->pool)
                          : ALL_POOLS);
-  json_t *moves = list_moves (cluster, &plan);
+  struct queued_moves moves = list_moves (cluster, &plan);
 
   if (plan.count > 0)
     show_moves (cluster, &plan);
@@ -435,16 +433,14 @@ check_no_spares (const struct cluster *cluster,
 
   list_foreach (one, typed_report (report).spares) {
     struct typed_spare spare = typed_spare (one);
-    const json_t *entry = cluster_entry (cluster, spare.key);
+    const struct cluster_entry *entry = cluster_entry (cluster, spare.key);
 
-    if (entry != NULL &&
-        (selection->pool == NULL ||
-         strcmp (selection->pool, typed_entry (entry).pool) == 0))
+    if (entry->exists &&
+        (selection->pool == NULL || strcmp (selection->pool, entry->pool) == 0))
       good = fail_with (false,
                         "%s still has the old copy %s of %s, because %s.  "
                         "See: duetctl list",
-                        name, spare.file, typed_entry (entry).name,
-                        spare.reason);
+                        name, spare.file, entry->name, spare.reason);
   }
   return good;
 }
@@ -471,7 +467,7 @@ check_empty (struct cluster *cluster, const struct selection *selection)
 
 static int
 carry_out (struct cluster *cluster, const struct command_line *line,
-           json_t *moves)
+           struct queued_moves moves)
 {
   if (!is_given (line, OPTION_YES) &&
       !terminal_agree ("Each move pauses its guest for a moment.  Continue?"))
@@ -492,13 +488,13 @@ prepare (struct cluster *cluster, const struct command_line *line,
 {
   if (!read_selection (cluster, line, selection))
     return false;
-  if (queue_is_active (cluster->record))
+  if (queue_is_active (&cluster->record))
     return fail_with (false,
                       "an earlier plan is not complete.  See duetctl rebalance "
                       "status, or run: duetctl rebalance cancel");
   /* A volume with an error is not in sync, and so stays where it is. */
   calls_sync_all (cluster, "");
-  if (cluster->record == NULL)
+  if (!cluster->record.exists)
     return false;
   view_build (cluster);
   if (selection->host[0] != '\0' &&
@@ -525,8 +521,8 @@ run_rebalance (const struct command_line *line)
     return fail_to_open (&cluster);
   if (!prepare (&cluster, line, &selection))
     return fail_with (EXIT_REFUSED, "nothing was changed.");
-  json_auto_t *moves = make_plan (&cluster, &selection, &staying);
-  bool has_moves = json_array_size (moves) > 0;
+  AUTO (queued_moves, moves) = make_plan (&cluster, &selection, &staying);
+  bool has_moves = moves.count > 0;
   bool empties = selection.host[0] != '\0';
 
   if (!has_moves && !empties)

@@ -4,9 +4,6 @@
  */
 #include "gate-facts.h"
 
-#include "duetctl/record/typed.h"
-#include "maintenance.h"
-
 struct gate_question
 gate_facts_of_node (enum gate_step step, const struct node_state *node)
 {
@@ -41,17 +38,28 @@ gate_facts_ask_discard (const struct node_state *node)
 }
 
 void
-gate_facts_add_jobs (struct gate_question *question,
-                     const struct volume_conf *conf, const json_t *record)
+gate_facts_add_jobs_typed (struct gate_question *question,
+                           const struct volume_conf *conf,
+                           const struct cluster_record *record)
 {
   const struct conf_node *peer = volume_other_node (conf);
-  json_auto_t *maintenance = record != NULL
-    ? json_incref (maintenance_of (record))
-    : maintenance_load ();
-  const json_t *entry = json_object_get (
-    typed_record (record).volumes, id_text (conf->key, (char[ID_TEXT]){ "" }));
+  AUTO (maintenance, stored) = record->exists ? (struct maintenance){}
+                                              : maintenance_load_typed ();
+  const struct cluster_entry *entry = cluster_record_entry (
+    record, id_text (conf->key, (char[ID_TEXT]){ "" }));
 
-  question->is_moving = typed_next (entry).serial != 0;
+  question->is_moving = entry->next.serial != 0;
   question->other_is_in_maintenance = peer != NULL &&
-    maintenance_has_host (maintenance, peer->name);
+    maintenance_has_host_typed (record->exists ? &record->maintenance : &stored,
+                                peer->name);
+}
+
+void
+gate_facts_add_jobs (struct gate_question *question,
+                     const struct volume_conf *conf, const json_t *json)
+{
+  AUTO (cluster_record, record) = {};
+
+  schema_parse (AS (cluster_record, &record), json);
+  gate_facts_add_jobs_typed (question, conf, &record);
 }

@@ -6,16 +6,19 @@
 #define DUET_DUETCTL_GATE_FACTS_H
 
 #include "duetctl/decide/gate.h"
-#include "host.h"
+#include "duetctl/record/cluster-record.h"
 
 /* Returns what NODE knows about the two copies, and about etcd. */
 struct gate_question gate_facts_of_node (enum gate_step step,
                                          const struct node_state *node);
 /* May NODE give up its copy for that of its peer? */
 enum gate_answer gate_facts_ask_discard (const struct node_state *node);
-/* Adds the moves and the maintenance that concern the volume with CONF.  RECORD
- * is the cluster's, or NULL in a pair.
+/* Adds the moves and the maintenance that concern the volume with CONF.  In a
+ * pair, the cluster's RECORD does not exist.
  */
+void gate_facts_add_jobs_typed (struct gate_question *question,
+                                const struct volume_conf *conf,
+                                const struct cluster_record *record);
 void gate_facts_add_jobs (struct gate_question *question,
                           const struct volume_conf *conf, const json_t *record);
 

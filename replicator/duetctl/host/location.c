@@ -5,7 +5,7 @@
 #include <fcntl.h>
 
 #include "base/free-space.h"
-#include "duetctl/record/typed.h"
+#include "duetctl/record/cluster-record.h"
 #include "duetctl/run/tunnel.h"
 #include "files.h"
 #include "location.h"
@@ -102,16 +102,14 @@ location_choose (const struct location *location, json_t **status)
 static const char *
 recorded_id (uint64_t number)
 {
-  static json_t *volumes;
+  static struct cluster_record record;
   char key[ID_TEXT];
 
-  if (!typed_entry (json_object_get (volumes, id_text (number, key))).has_id) {
-    json_auto_t *record = files_load (CLUSTER_COPY);
-
-    json_decref (volumes);
-    volumes = json_incref (typed_record (record).volumes);
+  if (!cluster_record_entry (&record, id_text (number, key))->has_id) {
+    cluster_record_clear (&record);
+    record = cluster_record_load ();
   }
-  return typed_entry (json_object_get (volumes, key)).id;
+  return cluster_record_entry (&record, key)->id;
 }
 
 bool

@@ -6,62 +6,93 @@
 
 #include <time.h>
 
+#include "duetctl/record/cluster-record.h"
+
+#define SELF maintenance_offset
+static SCHEMA_STRUCT (maintenance_offset, TUPLE, FIELD (host, NULL),
+                      FIELD (seconds, NULL));
+#undef SELF
+
+SCHEMA_VECTOR (maintenance_offsets, MAP, maintenance_offset);
+
+#define SELF maintenance
+SCHEMA_STRUCT (maintenance, OBJECT, FIELD_EXISTS (exists),
+               FIELD (host, "host", .always = true),
+               FIELD (since_s, "since", .always = true),
+               FIELD (until_s, "until", .always = true),
+               FIELD_OF (maintenance_offsets, offsets, "offsets"),
+               FIELD_UNKNOWN (unknown));
+#undef SELF
+
+struct maintenance
+maintenance_load_typed (void)
+{
+  AUTO (cluster_record, record) = cluster_record_load ();
+  struct maintenance state = {};
+
+  if (!record.exists)
+    files_load_typed (MAINTENANCE_FILE, AS (maintenance, &state));
+  else
+    maintenance_set (&state, &record.maintenance);
+  return state;
+}
+
 json_t *
 maintenance_load (void)
 {
-  json_auto_t *record = files_load (
-    files_text ("%s/cluster.json", conf_folder ()));
+  AUTO (maintenance, state) = maintenance_load_typed ();
 
-  return record != NULL ? json_incref (maintenance_of (record))
-                        : files_load (MAINTENANCE_FILE);
+  return schema_render (AS (maintenance, &state));
 }
 
-const char *
-maintenance_host (const json_t *state)
+bool
+maintenance_has_host (const json_t *json, const char *name)
 {
-  return text_at (state, "host");
+  AUTO (maintenance, state) = {};
+
+  schema_parse (AS (maintenance, &state), json);
+  return maintenance_has_host_typed (&state, name);
 }
 
 struct downtime
-maintenance_time (const json_t *state)
+maintenance_time (const struct maintenance *state)
 {
   char here[CONF_HOST];
   uint64_t offset_s = 0;
 
   conf_this_node (&(struct volume_conf){ .node_count = 0 }, here);
-  object_foreach (host, offset, json_object_get (state, "offsets"))
-    if (names_is_host (host, here))
-      offset_s = (uint64_t) json_integer_value (offset);
-  return (struct downtime){ number_at (state, "since") + offset_s,
-                            number_at (state, "until") + offset_s };
+  vector_foreach (offset, state->offsets)
+    if (names_is_host (offset->host, here))
+      offset_s = (uint64_t) offset->seconds;
+  return (struct downtime){ state->since_s + offset_s,
+                            state->until_s + offset_s };
 }
 
 bool
-maintenance_is_active (const json_t *state)
+maintenance_is_active (const struct maintenance *state)
 {
-  return state != NULL &&
+  return state->exists &&
     downtime_is_active (maintenance_time (state), (uint64_t) time (NULL));
 }
 
 bool
-maintenance_has_host (const json_t *state, const char *name)
+maintenance_has_host_typed (const struct maintenance *state, const char *name)
 {
-  return maintenance_is_active (state) &&
-    names_is_host (maintenance_host (state), name);
+  return maintenance_is_active (state) && names_is_host (state->host, name);
 }
 
 void
-maintenance_print (const json_t *state)
+maintenance_print (const struct maintenance *state)
 {
   if (maintenance_is_active (state))
-    printf ("%s is in maintenance until %s.\n", maintenance_host (state),
+    printf ("%s is in maintenance until %s.\n", state->host,
             maintenance_end (state));
 }
 
 void
 maintenance_show (void)
 {
-  json_auto_t *state = maintenance_load ();
+  AUTO (maintenance, state) = maintenance_load_typed ();
 
-  maintenance_print (state);
+  maintenance_print (&state);
 }

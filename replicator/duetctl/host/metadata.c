@@ -7,7 +7,7 @@
 #include <fcntl.h>
 
 #include "base/fileio.h"
-#include "duetctl/record/typed.h"
+#include "duetctl/record/cluster-record.h"
 #include "files.h"
 #include "format/meta.h"
 
@@ -76,12 +76,12 @@ metadata_rename (const char *name, const char *new_name)
 static bool
 is_in_cluster_record (const struct volume_conf *conf)
 {
-  json_auto_t *record = conf->key != 0 ? files_load (CLUSTER_COPY) : NULL;
+  if (conf->key == 0)
+    return false;
+  AUTO (cluster_record, record) = cluster_record_load ();
   char key[ID_TEXT];
 
-  return typed_entry (json_object_get (typed_record (record).volumes,
-                                       id_text (conf->key, key)))
-    .has_id;
+  return cluster_record_entry (&record, id_text (conf->key, key))->has_id;
 }
 
 bool

@@ -51,7 +51,7 @@ service_ask_hosts (struct service *service)
   const char *via = conf_value (pair, "peer-via");
 
   service->unreachable = json_object ();
-  service->offsets = json_object ();
+
   if (via == NULL || strcmp (via, "none") == 0)
     return;
   volume_foreach_other (node, pair) {
@@ -66,8 +66,9 @@ service_ask_hosts (struct service *service)
     json_object_set (service->unreachable, node->name,
                      parse_answer (answer).unreachable);
     if (imaxabs (offset_s) >= LEAST_OFFSET_S)
-      json_object_set_new (service->offsets, node->name,
-                           json_integer (offset_s));
+      vector_add (
+        &service->offsets,
+        (struct maintenance_offset){ lists_copy_text (node->name), offset_s });
   }
 }
 
@@ -98,9 +99,10 @@ service_find_members (const struct service *service)
   struct gate_members members = { .count = 0 };
   const char *ids[GATE_MEMBERS];
 
-  object_foreach (id, host, cluster_hosts (cluster))
-    if (members.count < GATE_MEMBERS && etcd_hosts_is_member (cluster, id))
-      ids[members.count++] = id;
+  vector_foreach (host, cluster->record.hosts)
+    if (members.count < GATE_MEMBERS &&
+        etcd_hosts_is_member (cluster, host->id))
+      ids[members.count++] = host->id;
   for (size_t i = 0; i < members.count; i++) {
     members.stays[i] = strcmp (ids[i], cluster->me) != 0 &&
       etcd_hosts_is_working (cluster, ids[i]);

@@ -24,10 +24,10 @@ service_open (struct service *service)
     cluster->pair = conf_files_read_pair ();
     if (cluster->pair == NULL)
       return EXIT_REFUSED;
-    service->state = maintenance_load ();
+    service->state = maintenance_load_typed ();
   }
   else if (cluster_open (cluster))
-    service->state = json_incref (maintenance_of (cluster->record));
+    maintenance_set (&service->state, &cluster->record.maintenance);
   else
     return cluster->etcd != NULL ? EXIT_UNREACHABLE : EXIT_REFUSED;
   int me = conf_this_node (cluster->pair, host);
@@ -43,46 +43,40 @@ void
 service_close (struct service *service)
 {
   cluster_close (&service->cluster);
-  json_decrefp (&service->state);
+  maintenance_clear (&service->state);
   json_decrefp (&service->unreachable);
-  json_decrefp (&service->offsets);
+  maintenance_offsets_clear (&service->offsets);
 }
 
 /* ---------------------------------------------------------------- the state */
 
 /* The begin, renewal or end of a maintenance. */
 struct service_change {
-  const char *host; /* NULL if the text is invalid */
-  json_t *state;    /* the next one; NULL for an end */
+  const char *host;         /* NULL if the text is invalid */
+  struct maintenance state; /* the next one; it does not exist for an end */
 };
 
-static struct service_change
-parse_change (const json_t *change)
-{
-  return (struct service_change){ .host = string_at (change, "host"),
-                                  .state = json_object_get (change, "state") };
-}
+#define SELF service_change
+SCHEMA_DECLARE (service_change);
+SCHEMA_STRUCT (service_change, OBJECT, FIELD (host, "host", .keeps_null = true),
+               FIELD_OF (maintenance, state, "state"));
+#undef SELF
 
-/* Sets *NEXT to the state that follows PRESENT.  A host that was removed blocks
- * no other one.
- */
+/* A host that was removed blocks no other one. */
 static bool
-apply_change (const struct volume_conf *pair, json_t *present,
-              const json_t *change, json_t **next)
+apply_change (const struct volume_conf *pair, struct maintenance *state,
+              const struct service_change *change)
 {
-  const char *host = maintenance_host (present);
+  bool is_same = names_is_host (state->host, change->host);
 
-  *next = parse_change (change).state;
-  if (names_is_host (host, parse_change (change).host))
-    return true;
-  if (*next == NULL)
-    *next = present;
-  else if (maintenance_is_active (present) &&
-           volume_find_node (pair, host) != NULL)
+  if (!is_same && change->state.exists && maintenance_is_active (state) &&
+      volume_find_node (pair, state->host) != NULL)
     return fail_with (false,
                       "%s is in maintenance until %s, so nothing was changed.  "
                       "To wait for its end: duetctl host maintenance --wait",
-                      host, maintenance_end (present));
+                      state->host, maintenance_end (state));
+  if (is_same || change->state.exists)
+    maintenance_set (state, &change->state);
   return true;
 }
 
@@ -91,17 +85,16 @@ service_check_moves (const struct cluster *cluster)
 {
   bool good = true;
 
-  object_foreach (key, entry, cluster_volumes (cluster)) {
-    bool arrives = strcmp (typed_next (entry).to, cluster->me) == 0;
+  vector_foreach (entry, cluster->record.volumes) {
+    bool arrives = strcmp (entry->next.to, cluster->me) == 0;
     enum gate_answer answer = GATE_ASK (
       GATE_MAINTENANCE,
       .is_moving = arrives ||
-        (entry_next (entry) != NULL &&
-         has_key (entry_hosts (entry), cluster->me)));
+        (entry->next.exists && entry_has_host (entry, cluster->me)));
 
     if (answer != GATE_OPEN)
       good = fail_with (
-        false, "%s: %s.", typed_entry (entry).name,
+        false, "%s: %s.", entry->name,
         arrives
           ? "a copy is on its way to this host.  Wait until the move has ended"
           : gate_explain (answer));
@@ -111,37 +104,33 @@ service_check_moves (const struct cluster *cluster)
 
 /* A move may have begun since the command has checked the record. */
 static bool
-edit_record (struct cluster *cluster, void *change)
+edit_record (struct cluster *cluster, void *argument)
 {
-  json_t *next;
+  const struct service_change *change = argument;
+  struct maintenance *state = &cluster->record.maintenance;
+  bool existed = state->exists;
 
-  if (parse_change (change).state != NULL && !service_check_moves (cluster))
+  if (change->state.exists && !service_check_moves (cluster))
     return false;
-  if (!apply_change (cluster->pair, maintenance_of (cluster->record), change,
-                     &next))
+  if (!apply_change (cluster->pair, state, change))
     return false;
-  if (next != NULL)
-    json_object_set (cluster->record, "maintenance", next);
-  else if (json_object_del (cluster->record, "maintenance") == 0)
-    object_foreach (id, host, cluster_hosts (cluster))
-      if (names_is_host (typed_host (host).name, parse_change (change).host))
-        set_number (host, "returned", typed_record (cluster->record).revision);
+  vector_foreach (host, cluster->record.hosts)
+    if (existed && !state->exists && names_is_host (host->name, change->host))
+      host->returned = cluster->record.revision;
   return true;
 }
 
 static bool
-edit_file (const struct volume_conf *pair, const json_t *change)
+edit_file (const struct volume_conf *pair, const struct service_change *change)
 {
   FILE *lock = files_lock (LOCK_FILE, LOCK_EX);
-  json_auto_t *present = files_load (MAINTENANCE_FILE);
-  json_t *next;
+  AUTO (maintenance, state) = {};
 
   if (lock == NULL)
     return false;
-  bool good = apply_change (pair, present, change, &next);
-
-  if (good)
-    good = files_save (MAINTENANCE_FILE, next);
+  files_load_typed (MAINTENANCE_FILE, AS (maintenance, &state));
+  bool good = apply_change (pair, &state, change) &&
+    files_save_typed (MAINTENANCE_FILE, AS (maintenance, &state));
   fclose (lock);
   return good;
 }
@@ -150,19 +139,21 @@ bool
 service_follow (const char *change)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_auto_t *parsed = json_loads (change, 0, NULL);
+  AUTO (service_change, parsed) = {};
 
-  if (parse_change (parsed).host == NULL)
+  schema_read (AS (service_change, &parsed), change);
+  if (parsed.host == NULL)
     return fail_with (false, "--second is only for calls between the hosts.");
-  return pair != NULL && edit_file (pair, parsed);
+  return pair != NULL && edit_file (pair, &parsed);
 }
 
 static bool
-send_to_peer (const struct volume_conf *pair, const json_t *change)
+send_to_peer (const struct volume_conf *pair,
+              const struct service_change *change)
 {
   const struct conf_node *peer = volume_other_node (pair);
   const char *via = conf_value (pair, "peer-via");
-  CLEANUP_FREE char *text = json_dumps (change, JSON_COMPACT);
+  CLEANUP_FREE char *text = schema_dump (AS (service_change, change));
 
   if (peer == NULL || via == NULL || strcmp (via, "none") == 0)
     return fail_with (false,
@@ -181,7 +172,7 @@ send_to_peer (const struct volume_conf *pair, const json_t *change)
 }
 
 static bool
-store_in_cluster (struct cluster *cluster, json_t *change)
+store_in_cluster (struct cluster *cluster, struct service_change *change)
 {
   if (!cluster_update (cluster, edit_record, change))
     return false;
@@ -195,35 +186,37 @@ service_begin (struct service *service, uint64_t wanted_s)
 {
   const struct volume_conf *pair = service->cluster.pair;
   const char *me = service->me->name;
-  json_t *own = maintenance_has_host (service->state, me) ? service->state
-                                                          : NULL;
-  struct downtime next = downtime_renew (maintenance_time (own), wanted_s,
-                                         (uint64_t) time (NULL));
-  json_auto_t *undo = json_pack ("{s:s, s:O*}", "host", me, "state", own);
-  json_auto_t *change = json_pack (
-    "{s:s, s:{s:s, s:o, s:o}}", "host", me, "state", "host", me, "since",
-    number_json (next.since_s), "until", number_json (next.until_s));
+  const struct service_change undo = {
+    me,
+    maintenance_has_host_typed (&service->state, me) ? service->state
+                                                     : (struct maintenance){}
+  };
+  struct downtime next = downtime_renew (maintenance_time (&undo.state),
+                                         wanted_s, (uint64_t) time (NULL));
+  struct service_change change = { me,
+                                   { .exists = true,
+                                     .since_s = next.since_s,
+                                     .until_s = next.until_s,
+                                     .offsets = service->offsets } };
 
-  if (json_object_size (service->offsets) > 0)
-    json_object_set (parse_change (change).state, "offsets", service->offsets);
+  snprintf (change.state.host, CONF_HOST, "%s", me);
   if (!files_save_text (SAME_BOOT_FILE, "", 0600))
     return false;
   if (conf_is_cluster (pair)) {
-    if (!store_in_cluster (&service->cluster, change))
+    if (!store_in_cluster (&service->cluster, &change))
       return false;
     /* This host may be off before the timers of the others run. */
     complain_silence (true);
     calls_sync_all (&service->cluster, "");
     complain_silence (false);
   }
-  else if (!edit_file (pair, change))
+  else if (!edit_file (pair, &change))
     return false;
-  else if (!send_to_peer (pair, change)) {
-    edit_file (pair, undo);
+  else if (!send_to_peer (pair, &change)) {
+    edit_file (pair, &undo);
     return false;
   }
-  json_decref (service->state);
-  service->state = json_incref (parse_change (change).state);
+  maintenance_set (&service->state, &change.state);
   return true;
 }
 
@@ -231,20 +224,20 @@ bool
 service_end (struct service *service)
 {
   const struct volume_conf *pair = service->cluster.pair;
-  const char *host = maintenance_host (service->state);
-  json_auto_t *change = json_pack ("{s:s}", "host", host);
+  const char *host = service->state.host;
+  struct service_change change = { .host = host };
 
   if (conf_is_cluster (pair))
-    return store_in_cluster (&service->cluster, change);
+    return store_in_cluster (&service->cluster, &change);
   /* The host in maintenance keeps its file until the other one has none, so
    * that it tries again.  If it is off now, it ends its own when it is back.
    */
   if (names_is_host (host, service->me->name))
-    return send_to_peer (pair, change) && edit_file (pair, change);
+    return send_to_peer (pair, &change) && edit_file (pair, &change);
   complain_silence (true);
-  send_to_peer (pair, change);
+  send_to_peer (pair, &change);
   complain_silence (false);
-  return edit_file (pair, change);
+  return edit_file (pair, &change);
 }
 
 /* ------------------------------------------------------------------ the end */
@@ -280,13 +273,13 @@ void
 service_review (void)
 {
   CLEANUP_SERVICE struct service service = { .me = NULL };
-  json_auto_t *stored = maintenance_load ();
+  AUTO (maintenance, stored) = maintenance_load_typed ();
 
-  if (stored == NULL || service_open (&service) != EXIT_OK)
+  if (!stored.exists || service_open (&service) != EXIT_OK)
     return;
-  if (!names_is_host (maintenance_host (service.state), service.me->name))
+  if (!names_is_host (service.state.host, service.me->name))
     return;
-  if (maintenance_is_active (service.state) && files_exists (SAME_BOOT_FILE))
+  if (maintenance_is_active (&service.state) && files_exists (SAME_BOOT_FILE))
     return;
   if (conf_is_cluster (service.cluster.pair) &&
       !etcd_hosts_is_back (&service.cluster))

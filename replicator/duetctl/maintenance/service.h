@@ -13,10 +13,10 @@
 struct service {
   struct cluster cluster; /* for a pair, only its pair.conf is set */
   const struct conf_node *me;
-  json_t *state; /* may be over; NULL: no host is in maintenance */
+  struct maintenance state;
   /* By the names of the hosts that have answered service_ask_hosts: */
   json_t *unreachable; /* members of etcd */
-  json_t *offsets;     /* as in maintenance.h */
+  struct maintenance_offsets offsets;
 };
 
 #define CLEANUP_SERVICE __attribute__ ((cleanup (service_close)))

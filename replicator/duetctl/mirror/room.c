@@ -18,7 +18,7 @@ room_refresh (void)
     return false;
   /* The failure of an unrelated volume is shown, and stops no return. */
   calls_sync_all (&cluster, "");
-  return cluster.record != NULL;
+  return cluster.record.exists;
 }
 
 /* ---------------------------------------------------------------- a cluster */

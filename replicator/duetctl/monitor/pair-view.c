@@ -51,13 +51,15 @@ has_login (const struct volume_conf *pair)
 /* Adds the ANSWER of HOST to VIEW, as if it were a report in a cluster. */
 static void
 add_host (json_t *view, const char *host, const json_t *answer,
-          const json_t *maintenance)
+          const struct maintenance *maintenance)
 {
   json_array_append_new (
     child_at (view, "hosts", json_array ()),
-    json_pack ("{s:s, s:s, s:O*}", "host", host, "state",
+    json_pack ("{s:s, s:s, s:o*}", "host", host, "state",
                answer != NULL ? "up" : "unknown", "maintenance",
-               maintenance_has_host (maintenance, host) ? maintenance : NULL));
+               maintenance_has_host_typed (maintenance, host)
+                 ? schema_render (AS (maintenance, maintenance))
+                 : NULL));
   json_object_set (child_at (view, "pools", json_object ()), host,
                    typed_report (answer).pools);
   cluster_view_add_system (view, host, answer);
@@ -71,13 +73,13 @@ build_view (const struct volume_conf *pair, const json_t *own,
             const json_t *other, const struct silent_hosts *silent)
 {
   const struct conf_node *peer = volume_other_node (pair);
-  json_auto_t *maintenance = maintenance_load ();
+  AUTO (maintenance, maintenance) = maintenance_load_typed ();
   CLEANUP_FINDINGS struct findings of_pair = { NULL }, of_peer = { NULL };
   json_t *view = json_object ();
 
   for (int i = 0; pair != NULL && i < pair->node_count; i++)
     add_host (view, pair->nodes[i].name, &pair->nodes[i] == peer ? other : own,
-              maintenance);
+              &maintenance);
   if (peer == NULL)
     return view;
   findings_json_merge (&of_peer, typed_report (other).problems, peer->name);

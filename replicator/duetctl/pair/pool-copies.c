@@ -273,7 +273,7 @@ describe_loss (enum gate_answer loss, const char *peer)
 static json_t *
 find_loss (const struct volume *volume, const char *pool,
            const char *generation, uint64_t lost_bytes, json_t *answers,
-           const json_t *cluster_record)
+           const struct cluster_record *recorded)
 {
   const struct conf_node *peer = volume_other_node (volume->conf);
   const json_t *other = peer != NULL ? ask_peer (volume, peer, pool, answers)
@@ -293,7 +293,7 @@ find_loss (const struct volume *volume, const char *pool,
     .has_own_blocks = there.unreadable_bytes > lost_bytes,
   };
 
-  gate_facts_add_jobs (&question, volume->conf, cluster_record);
+  gate_facts_add_jobs_typed (&question, volume->conf, recorded);
   return describe_loss (gate_ask (&question), peer != NULL ? peer->name : "");
 }
 
@@ -310,7 +310,7 @@ add_spares (const struct volume_conf *pair, const char *pool, json_t *losses)
       !cluster_connect (&cluster, conf_files_read_pair (), NULL))
     return;
   if (!cluster_read (&cluster))
-    cluster.record = files_load (CLUSTER_COPY);
+    cluster.record = cluster_record_load ();
   json_auto_t *spares = spares_describe (&cluster);
 
   list_foreach (one, spares) {
@@ -331,7 +331,8 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
                          bool ignores_blocks)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *answers = json_object (), *record = report_newest_record ();
+  json_auto_t *answers = json_object ();
+  AUTO (cluster_record, record) = report_newest_record_typed ();
   char mount[POOL_PATH];
 
   if (!pool_copies_list (pair, pool, mount, &volumes))
@@ -349,7 +350,7 @@ pool_copies_find_losses (const struct volume_conf *pair, const char *pool,
       json_object_set_new (losses, name,
                            find_loss (&volumes.list[i], pool,
                                       text_at (progress->generations, name),
-                                      lost_bytes, answers, record));
+                                      lost_bytes, answers, &record));
   }
   return losses;
 }

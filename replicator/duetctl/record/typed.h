@@ -12,39 +12,6 @@
 #include <jansson.h>
 #include <stdint.h>
 
-struct typed_record {
-  uint64_t format, revision, next_number;
-  bool is_frozen;
-  json_t *hosts, *volumes; /* objects, for typed_host and typed_entry */
-  json_t *changes, *erased;
-};
-
-struct typed_host {
-  const char *name;
-  uint64_t returned; /* the revision that has ended its last maintenance */
-  bool is_leaving;
-};
-
-struct typed_entry {
-  const char *name, *pool, *id;
-  const char *text; /* of VOLUME.conf; may be NULL */
-  uint64_t serial, evicts;
-  uint64_t filled; /* the revision at which its newest copy was complete */
-  const char *moved_from; /* NULL unless a move has made the newest copy */
-  uint64_t number;        /* of its ports, if it has one */
-  uint64_t first_size, filling_bytes;
-  bool has_number;
-  bool is_filling;
-  bool has_id;      /* a new volume gets it when its copies are in sync */
-  json_t *replaced; /* by host, for typed_answer */
-};
-
-/* The change of a volume's hosts that has begun.  Each host is an id. */
-struct typed_next {
-  const char *owner, *from, *to;
-  uint64_t serial; /* 0: there is none */
-};
-
 /* What a host tells the others. */
 struct typed_report {
   const char *host;
@@ -105,10 +72,6 @@ struct typed_spare {
   bool waits, is_whole, is_redundant;
 };
 
-struct typed_record typed_record (const json_t *record);
-struct typed_host typed_host (const json_t *host);
-struct typed_entry typed_entry (const json_t *entry);
-struct typed_next typed_next (const json_t *entry);
 struct typed_report typed_report (const json_t *report);
 struct typed_copy typed_copy (const json_t *copy);
 struct typed_resync typed_resync (const json_t *resync);
