@@ -4,7 +4,6 @@
  */
 #include "volume-metrics.h"
 
-#include "base/json-lists.h"
 #include "health/proxy-ask.h"
 
 enum total { TOTAL_COUNT, TOTAL_BYTES, TOTAL_TIME };
@@ -35,7 +34,7 @@ put_requests (struct metrics *m, const struct volume_rows *rows)
   struct proxy_query *queries = proxy_ask_new (count);
 
   rows_foreach (row, rows)
-    queries[row - rows->list].volume = row->name;
+    queries[row - rows->at].volume = row->name;
   proxy_ask_all (queries, count, EXPORTNAME_LOAD);
   metrics_family (m, METRICS_COUNTER, "duet_volume_requests_total",
                   "Successful requests of the guests of this host.");
@@ -58,10 +57,11 @@ put_requests (struct metrics *m, const struct volume_rows *rows)
 }
 
 static void
-put_known (struct metrics *m, const struct volume_row *row, int64_t bytes)
+put_known (struct metrics *m, const struct volume_row *row, bool is_known,
+           uint64_t bytes)
 {
-  if (bytes >= 0)
-    metrics_number (m, (uint64_t) bytes, "name", row->name, NULL);
+  if (is_known)
+    metrics_number (m, bytes, "name", row->name, NULL);
 }
 
 static void
@@ -70,11 +70,11 @@ put_space (struct metrics *m, const struct volume_rows *rows)
   metrics_family (m, METRICS_GAUGE, "duet_volume_size_bytes",
                   "Size of the volume.");
   rows_foreach (row, rows)
-    put_known (m, row, row->facts.size_bytes);
+    put_known (m, row, row->facts.has_size, row->facts.size_bytes);
   metrics_family (m, METRICS_GAUGE, "duet_volume_used_bytes",
                   "Disk space that the data of one copy uses.");
   rows_foreach (row, rows)
-    put_known (m, row, row->facts.used_bytes);
+    put_known (m, row, row->facts.has_used, row->facts.used_bytes);
   metrics_family (m, METRICS_GAUGE, "duet_volume_snapshot_bytes",
                   "Disk space that the snapshots of this host's copy use.");
   rows_foreach (row, rows)
@@ -101,10 +101,9 @@ put_mirrors (struct metrics *m, const struct volume_rows *rows)
   metrics_family (m, METRICS_GAUGE, "duet_volume_mirror_age_seconds",
                   "Age of the newest state at the mirror.");
   rows_foreach (row, rows)
-    list_foreach (mirror, row->status.details.mirrors)
-      if (json_is_integer (json_object_get (mirror, "age_s")))
-        metrics_number (m, number_at (mirror, "age_s"), "name", row->name,
-                        "mirror", text_at (mirror, "mirror"), NULL);
+    vector_foreach (mirror, row->status.mirrors)
+      metrics_number (m, mirror->age_s, "name", row->name, "mirror",
+                      mirror->mirror, NULL);
 }
 
 void

@@ -147,16 +147,15 @@ probe (const struct host *host, int pool)
 }
 
 WRAP (void, pool_probe_all, const struct volume_conf *pair UNUSED,
-      const json_t *pools, struct pool_probe *probes)
+      struct strings pools, struct pool_probe *probes)
 {
   bool waits = true;
 
   for (uint64_t until_ms = world.now_ms + POOL_WAIT_MS; waits;) {
     waits = false;
-    list_foreach (name, pools) {
-      probes[name_i] = probe (running->host,
-                              is_word (json_string_value (name), NAMED_POOL));
-      waits |= !probes[name_i].has_ended && world.now_ms < until_ms;
+    for (size_t i = 0; i < pools.count; i++) {
+      probes[i] = probe (running->host, is_word (pools.at[i], NAMED_POOL));
+      waits |= !probes[i].has_ended && world.now_ms < until_ms;
     }
     if (waits)
       process_sleep (SECOND);

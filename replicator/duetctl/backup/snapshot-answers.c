@@ -8,24 +8,6 @@
 #include "net/control-query.h"
 #include "snapshot.h"
 
-#define SELF snapshot_item
-static SCHEMA_STRUCT (
-  snapshot_item, OBJECT, FIELD (name, "name"), FIELD (id, "id"),
-  FIELD (state, "state"), FIELD (peer_state, "peer"),
-  FIELD_OF (byte_ranges, damaged, "damaged"), FIELD (time_ms, "time_ms"),
-  FIELD (size_bytes, "size_bytes"), FIELD (changed_bytes, "changed_bytes"),
-  FIELD (disk_bytes, "disk_bytes"), FIELD (copies, "copies"),
-  FIELD (is_here, "here"), FIELD (is_void, "void"));
-#undef SELF
-
-SCHEMA_VECTOR (snapshot_items, LIST, snapshot_item);
-
-#define SELF snapshot_list
-SCHEMA_STRUCT (snapshot_list, OBJECT,
-               FIELD_OF (snapshot_items, items, "snapshots",
-                         KNOWN_IF (exists)));
-#undef SELF
-
 #define SELF snapshot_changes
 SCHEMA_STRUCT (snapshot_changes, OBJECT,
                FIELD_OF (byte_ranges, ranges, "ranges", KNOWN_IF (exists)),

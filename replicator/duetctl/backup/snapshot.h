@@ -27,22 +27,7 @@ struct snapshot_node {
   uint64_t size_bytes, used_bytes, snapshot_bytes;
 };
 
-struct snapshot_item {
-  const char *name, *id;
-  const char *state, *peer_state; /* such as "kept"; "": that node lacks it */
-  struct byte_ranges damaged;
-  uint64_t time_ms, size_bytes, changed_bytes, disk_bytes, copies;
-  bool is_here, is_void;
-};
-
-VECTOR (snapshot_items, struct snapshot_item);
-
 /* In these answers, "exists" is false if the request has failed. */
-struct snapshot_list {
-  bool exists;
-  struct snapshot_items items;
-};
-
 struct snapshot_changes {
   bool exists;
   struct byte_ranges ranges;
@@ -58,8 +43,6 @@ struct snapshot_done {
   bool has_times; /* false if only the other host has had the snapshot */
 };
 
-SCHEMA_DECLARE (snapshot_items);
-SCHEMA_DECLARE (snapshot_list);
 SCHEMA_DECLARE (snapshot_changes);
 SCHEMA_DECLARE (snapshot_done);
 

@@ -53,7 +53,7 @@ facts_list_copies (void)
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   CLEANUP_ROWS struct volume_rows rows = volumes_list (&volumes)
     ? rows_ask (&volumes, -1)
-    : (struct volume_rows){ .list = NULL };
+    : (struct volume_rows){};
   json_auto_t *all = rows_json (&rows);
   json_t *copies = all != NULL ? json_array () : NULL;
 

@@ -94,8 +94,8 @@ list_show_json (const struct volume_rows *rows, const struct volumes *volumes,
   list_foreach (volume, list) {
     json_t *warnings = child_at (volume, "warnings", json_array ());
 
-    findings_foreach (one, &rows->list[volume_i].findings)
-      if (!list_is_in_row (&rows->list[volume_i], one->text))
+    findings_foreach (one, &rows->at[volume_i].facts.findings)
+      if (!list_is_in_row (&rows->at[volume_i], one->text))
         json_array_append_new (warnings, text_json (one->text));
     if (list_is_exposed (&volumes->list[volume_i]))
       json_array_append_new (warnings, json_string (LIST_EXPOSURE_WARNING));

@@ -20,34 +20,31 @@ problem_text (const struct volume_row *row)
 {
   if (row->facts.problem != NULL)
     return row->facts.problem;
-  return row->findings.first != NULL ? row->findings.first->kind : "-";
-}
-
-static const char *
-or_dash (const char *text)
-{
-  return text != NULL ? text : "-";
+  return row->facts.findings.first != NULL ? row->facts.findings.first->kind
+                                           : "-";
 }
 
 static void
-add_size (GPtrArray *cells, int64_t bytes)
+add_size (GPtrArray *cells, bool is_known, uint64_t bytes)
 {
-  table_add (cells, "%s", bytes >= 0 ? SIZE_OF ((uint64_t) bytes) : "-");
+  table_add (cells, "%s", is_known ? SIZE_OF (bytes) : "-");
 }
 
 static void
 add_volume (GPtrArray *table, const struct volume_row *row, const char *state)
 {
   GPtrArray *cells = table_new_row (table);
+  const struct strings hosts = row->placement.hosts;
   char holder[HOLDER_TEXT];
 
   table_add (cells, "%s", row->name);
-  table_add (cells, "%s", or_dash (state));
-  add_size (cells, row->facts.size_bytes);
-  add_size (cells, row->facts.used_bytes);
-  if (row->hosts[0] != NULL) {
+  table_add (cells, "%s", format_or_dash (state));
+  add_size (cells, row->facts.has_size, row->facts.size_bytes);
+  add_size (cells, row->facts.has_used, row->facts.used_bytes);
+  if (row->placement.exists) {
     table_set_head (table, 4, "HOSTS");
-    table_add (cells, "%s,%s", row->hosts[0], or_dash (row->hosts[1]));
+    table_add (cells, "%s,%s", hosts.at[0],
+               hosts.count > 1 ? hosts.at[1] : "-");
   }
   else
     table_add (cells, "%s", "");
@@ -55,7 +52,7 @@ add_volume (GPtrArray *table, const struct volume_row *row, const char *state)
     table_add (cells, "%s (%" PRIu64 " s ago)", row->facts.served_by,
                row->report_age_s);
   else
-    table_add (cells, "%s", or_dash (row->facts.served_by));
+    table_add (cells, "%s", format_or_dash (row->facts.served_by));
   table_add (cells, "%s", format_holder (row->facts.holder, holder));
   table_add (cells, "%s", problem_text (row));
 }
@@ -69,16 +66,16 @@ show_volumes (const struct overview *overview)
     table = table_new ("VOLUME,STATE,SIZE,USED,,SERVED BY,HOLDER,PROBLEM");
 
   for (size_t i = 0; i < rows->count; i++)
-    add_volume (table, &rows->list[i],
+    add_volume (table, &rows->at[i],
                 overview->world.is_cluster ? overview->verdict.states[i].name
-                                           : rows->list[i].state);
+                                           : rows->at[i].facts.state_name);
   table_print (stdout, table, "llrrllll", 0);
 }
 
 static bool
 has_subject (const struct volume_row *row, const char *subject)
 {
-  findings_foreach (one, &row->findings)
+  findings_foreach (one, &row->facts.findings)
     if (subject[0] != '\0' && strcmp (one->subject, subject) == 0)
       return true;
   return strcmp (row->name, subject) == 0;
@@ -165,7 +162,7 @@ list_with (const char *peer_via, bool json, bool asks_peer)
   if (!json && judges (sources->pair, asks_peer))
     all_hosts_judge (&overview, &volumes);
   else
-    cluster_view_complete (&sources->volumes, &volumes, sources->view, NULL);
+    cluster_view_complete (&sources->volumes, &volumes, &sources->view, NULL);
   if (json) {
     list_show_json (&sources->volumes, &volumes, peer_via);
     return EXIT_OK;

@@ -35,7 +35,8 @@ report (const struct run *run)
     return EXIT_OK;
   alerts->mail_ms = run->now_ms;
   /* Each host of a cluster keeps all alerts, so any can send the next mail. */
-  bool sent = !run->settings->mails || run->overview->sources.mails_elsewhere ||
+  bool sent = !run->settings->mails ||
+    run->overview->sources.view.mails_elsewhere ||
     mail_send_alerts (run->settings, alerts);
 
   alerts_record_mail (alerts, sent);
@@ -73,8 +74,8 @@ is_verdict_due (const struct run *run, const struct findings *found,
   int64_t judged_ms = run->alerts->judged_ms;
 
   return pair_view_is_outdated (sources->pair) || found->first != NULL ||
-    before->first != NULL || sources->others_have_findings || judged_ms == 0 ||
-    run->now_ms - judged_ms >= INTERVAL_MS;
+    before->first != NULL || sources->view.monitor.first != NULL ||
+    judged_ms == 0 || run->now_ms - judged_ms >= INTERVAL_MS;
 }
 
 static void

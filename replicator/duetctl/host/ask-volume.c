@@ -5,36 +5,37 @@
 #include "host.h"
 
 /* Frees PATH, which is NULL if no node was found. */
-static json_t *
-ask_found (char *path, json_t *request)
+static bool
+ask_found (char *path, const struct node_request *request,
+           struct schema_ref answer)
 {
   CLEANUP_FREE char *found = path;
 
-  if (found != NULL)
-    return ask_and_check (found, request, &(int){ 0 });
-  json_decref (request);
-  return NULL;
+  return found != NULL ? ask_for (found, request, answer) == EXIT_OK
+                       : schema_read (answer, NULL);
 }
 
-json_t *
-ask_volume (const char *volume, json_t *request)
+bool
+ask_volume_typed (const char *volume, const struct node_request *request,
+                  struct schema_ref answer)
 {
-  return ask_found (find_node (volume, (char[CONF_VOLUME]){ "" }), request);
+  return ask_found (find_node (volume, (char[CONF_VOLUME]){ "" }), request,
+                    answer);
 }
 
-json_t *
-ask_volume_current (const char *volume, json_t *request)
+bool
+ask_volume_current_typed (const char *volume,
+                          const struct node_request *request,
+                          struct schema_ref answer)
 {
   return ask_found (find_node_current (volume, (char[CONF_VOLUME]){ "" }),
-                    request);
+                    request, answer);
 }
 
 bool
 ask_volume_promote (const char *volume)
 {
   CLEANUP_FREE char *path = find_node (volume, (char[CONF_VOLUME]){ "" });
-  json_auto_t *answer = path != NULL ? ask_promote (path, false, &(int){ 0 })
-                                     : NULL;
 
-  return answer != NULL;
+  return path != NULL && ask_promote_typed (path, false, NO_STRUCT) == EXIT_OK;
 }

@@ -43,16 +43,13 @@ complain_answer (const char *path, int failed)
 bool
 ask_is_alive (const char *path, uint64_t *answered_ms)
 {
-  json_auto_t *request = json_pack ("{s:s}", "command", "status");
-  json_auto_t *status = NULL;
   struct control_query query;
 
   if (control_query_connect (&query, path, LIMIT_QUERY_S) &&
-      control_query_send (&query, request))
-    status = control_query_receive (&query);
-  control_query_end (&query);
-  if (status != NULL)
+      control_query_put (&query, AS (node_request, REQUEST ("status"))) &&
+      control_query_get (&query, NO_STRUCT, NO_STRUCT))
     *answered_ms = clock_ms ();
+  control_query_end (&query);
   return clock_ms () - *answered_ms < LIMIT_SILENT_MS ||
     fail_with (false,
                "%s: the node has answered nothing for %d s.\n"
@@ -90,47 +87,45 @@ await_answer (const char *path, int fd)
 }
 
 /* Like ask.  If PATIENT is true, it waits as long as the node is alive. */
-static json_t *
-exchange (const char *path, json_t *request, bool patient)
+static struct node_result
+exchange (const char *path, const struct node_request *request,
+          struct schema_ref answer, bool patient)
 {
   struct control_query query = { .fd = -1 };
-  json_t *answer = NULL;
+  struct node_result result = {};
 
-  if (request == NULL)
-    complain ("out of memory");
-  else if (!control_query_connect (&query, path, LIMIT_QUERY_S))
+  if (!control_query_connect (&query, path, LIMIT_QUERY_S))
     complain_connect (path, errno);
-  else if (!control_query_send (&query, request))
+  else if (!control_query_put (&query, AS (node_request, request)))
     complain_answer (path, errno);
   else {
-    if (!patient || await_answer (path, query.fd)) {
-      answer = control_query_receive (&query);
-      if (answer == NULL)
-        complain_answer (path, errno);
-    }
-    if (answer == NULL && patient)
+    if ((!patient || await_answer (path, query.fd)) &&
+        !control_query_get (&query, answer, AS (node_result, &result)))
+      complain_answer (path, errno);
+    if (!result.exists && patient)
       complain ("the result of the command is unknown: see duetctl status.");
   }
   control_query_end (&query);
-  json_decref (request);
-  return answer;
+  if (!result.exists || result.is_refused)
+    schema_read (answer, NULL);
+  return result;
 }
 
 static bool
-is_query (const json_t *request)
+is_query (const struct node_request *request)
 {
   static const char *const queries[] = { "status", "events", "snapshots",
                                          "changes" };
 
   for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++)
-    if (text_is (request, "command", queries[i]))
+    if (strcmp (request->command, queries[i]) == 0)
       return true;
   return false;
 }
 
 /* Has the node stopped waiting for a command that can still take effect? */
 static bool
-is_undecided (const json_t *answer)
+is_undecided (enum reason reason)
 {
   static const enum reason reasons[] = {
     REASON_SWITCH_LINK_LOST,      REASON_SWITCH_FAILED,
@@ -139,44 +134,42 @@ is_undecided (const json_t *answer)
   };
 
   for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
-    if (format_has_reason (answer, reasons[i]))
+    if (reason == reasons[i])
       return true;
   return false;
 }
 
-json_t *
-ask (const char *path, json_t *request)
+struct node_result
+ask_typed (const char *path, const struct node_request *request,
+           struct schema_ref answer)
 {
-  /* The node cancels a pause that fails. */
-  bool cancels = text_is (request, "command", "pause");
-  json_t *status, *answer;
-
   if (is_query (request))
-    return exchange (path, request, false);
+    return exchange (path, request, answer, false);
   /* A request cannot be withdrawn.  A stopped node would carry it out when it
    * continues, so only a node that answers gets the request.
    */
-  status = exchange (path, json_pack ("{s:s}", "command", "status"), false);
-  if (status == NULL) {
-    json_decref (request);
-    return NULL;
-  }
-  json_decref (status);
-  answer = exchange (path, request, true);
-  if (!cancels && is_undecided (answer))
-    json_object_set_new (answer, "undecided", json_true ());
-  return answer;
+  struct node_result result = exchange (path, REQUEST ("status"), NO_STRUCT,
+                                        false);
+
+  if (result.exists)
+    result = exchange (path, request, answer, true);
+  else
+    schema_read (answer, NULL);
+  /* The node cancels a pause that fails. */
+  result.is_undecided = is_undecided (result.reason) &&
+    strcmp (request->command, "pause") != 0;
+  return result;
 }
 
-json_t *
-ask_quietly (const char *path, json_t *request)
+struct node_result
+ask_quietly_typed (const char *path, const struct node_request *request,
+                   struct schema_ref answer)
 {
-  json_t *answer;
-
   complain_silence (true);
-  answer = ask (path, request);
+  struct node_result result = ask_typed (path, request, answer);
+
   complain_silence (false);
-  return answer;
+  return result;
 }
 
 static bool allows_role_change;
@@ -193,89 +186,84 @@ ask_allows_role_change (void)
   return allows_role_change;
 }
 
-json_t *
-ask_check_answer (json_t *answer, int *status)
+int
+ask_check_answer_typed (struct node_result result)
 {
-  *status = EXIT_UNREACHABLE;
-  if (answer == NULL)
-    return NULL;
-
-  const char *refused = node_details_result (answer).error;
-  *status = EXIT_OK;
-  if (refused == NULL)
-    return answer;
-  *status = allows_role_change && format_has_reason (answer, REASON_NOT_PRIMARY)
-    ? ASK_NOT_PRIMARY
-    : fail_with (EXIT_REFUSED, "the node says: %s", refused);
-  if (node_details_result (answer).is_undecided) {
-    complain ("the command has begun, and its result is unknown.");
-    *status = EXIT_TIMEOUT;
-  }
-  json_decref (answer);
-  return NULL;
-}
-
-json_t *
-ask_and_check (const char *path, json_t *request, int *status)
-{
-  return ask_check_answer (ask (path, request), status);
+  if (!result.is_refused)
+    return result.exists ? EXIT_OK : EXIT_UNREACHABLE;
+  if (allows_role_change && result.reason == REASON_NOT_PRIMARY)
+    return ASK_NOT_PRIMARY;
+  complain ("the node says: %s", result.error);
+  return result.is_undecided
+    ? fail_with (EXIT_TIMEOUT,
+                 "the command has begun, and its result is unknown.")
+    : EXIT_REFUSED;
 }
 
 int
-ask_to (const char *path, json_t *request)
+ask_for (const char *path, const struct node_request *request,
+         struct schema_ref answer)
 {
-  int status;
-
-  json_decref (ask_and_check (path, request, &status));
-  return status;
+  return ask_check_answer_typed (ask_typed (path, request, answer));
 }
 
-json_t *
-ask_promote (const char *path, bool any_copy, int *status)
+int
+ask_to_typed (const char *path, const struct node_request *request)
 {
-  return ask_and_check (path,
-                        json_pack ("{s:s, s:b, s:b}", "command", "promote",
-                                   "force", true, "any_copy", any_copy),
-                        status);
+  return ask_for (path, request, NO_STRUCT);
 }
 
-json_t *
-ask_for_status (const char *path, int *status)
+int
+ask_promote_typed (const char *path, bool any_copy, struct schema_ref answer)
 {
-  return ask_and_check (path, json_pack ("{s:s}", "command", "status"), status);
+  return ask_for (
+    path, REQUEST ("promote", .force = true, .any_copy = any_copy), answer);
 }
 
-json_t *
-ask_status_quietly (const char *path)
+struct node_status
+ask_for_status_typed (const char *path, int *status)
 {
-  return ask_quietly (path, json_pack ("{s:s}", "command", "status"));
+  struct node_status node = {};
+
+  *status = ask_for (path, REQUEST ("status"), AS (node_status, &node));
+  return node;
 }
 
-json_t *
-ask_progress (const char *path, int *status)
+struct node_status
+ask_status_quietly_typed (const char *path)
 {
-  return ask_check_answer (
-    exchange (path, json_pack ("{s:s}", "command", "status"), true), status);
+  struct node_status node = {};
+
+  ask_quietly_typed (path, REQUEST ("status"), AS (node_status, &node));
+  return node;
+}
+
+struct node_status
+ask_progress_typed (const char *path, int *status)
+{
+  struct node_status node = {};
+
+  *status = ask_check_answer_typed (
+    exchange (path, REQUEST ("status"), AS (node_status, &node), true));
+  return node;
 }
 
 void
 ask_report_primary (const char *path)
 {
-  json_auto_t *status = ask_status_quietly (path);
-  const json_t *peer = json_object_get (status, "peer");
-  struct node_state node = node_state_of (status);
+  AUTO (node_status, node) = ask_status_quietly_typed (path);
 
-  if (!node.is_ready && node.peer_is_in_charge)
+  if (!node.state.is_ready && node.state.peer_is_in_charge)
     complain ("the node that serves is %s, at %s: run the command there.",
-              format_node_name (status, format_get_text (peer, "node")),
-              format_get_text (peer, "address"));
+              node_status_name_of (&node, node.peer.id),
+              format_or_dash (node.peer.address));
 }
 
-json_t *
-ask_snapshots_quietly (const char *control)
+struct snapshot_list
+ask_snapshots_quietly_typed (const char *path)
 {
-  json_auto_t *answer = ask_quietly (
-    control, json_pack ("{s:s}", "command", "snapshots"));
+  struct snapshot_list list = {};
 
-  return json_incref (listed_snapshots (answer));
+  ask_quietly_typed (path, REQUEST ("snapshots"), AS (snapshot_list, &list));
+  return list;
 }

@@ -9,24 +9,24 @@
 /* Most waits are short, and a guest may wait too. */
 enum { FIRST_POLL_MS = 20, LAST_POLL_MS = 200 };
 
-static json_t *
+static struct node_status
 ask_node (const struct await *wait)
 {
   if (wait->control != NULL)
-    return ask_status_quietly (wait->control);
-  return wait->is_on_any_host ? find_node_status (wait->volume)
-                              : volume_ask_status (wait->volume, NULL);
+    return ask_status_quietly_typed (wait->control);
+  return wait->is_on_any_host ? find_node_status_typed (wait->volume)
+                              : volume_ask_status_typed (wait->volume, NULL);
 }
 
-json_t *
-await_node (const struct await *wait)
+struct node_status
+await_node_typed (const struct await *wait)
 {
   uint64_t until_ms = clock_ms () + wait->limit_ms;
   struct progress progress = { .since_ms = 0 };
 
   for (uint64_t poll_ms = FIRST_POLL_MS;; run_sleep_ms (poll_ms)) {
-    json_t *status = ask_node (wait);
-    struct node_state node = node_state_of (status);
+    struct node_status status = ask_node (wait);
+    struct node_state node = status.state;
 
     if (wait->has_progress != NULL && wait->has_progress (&node))
       until_ms = clock_ms () + wait->limit_ms;
@@ -37,8 +37,8 @@ await_node (const struct await *wait)
       return status;
     }
     if (wait->shows_progress)
-      progress_show_waiting (&progress, status);
-    json_decref (status);
+      progress_show_waiting_typed (&progress, &status);
+    node_status_clear (&status);
     if (poll_ms < LAST_POLL_MS)
       poll_ms += FIRST_POLL_MS / 2;
   }

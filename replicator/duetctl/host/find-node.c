@@ -116,14 +116,14 @@ find_node_on (const char *volume, const struct volume_conf *conf,
   return path;
 }
 
-json_t *
-find_node_status (const char *volume)
+struct node_status
+find_node_status_typed (const char *volume)
 {
   CLEANUP_LOCATION struct location location = location_find (volume);
   json_t *status;
 
   free (location_choose (&location, &status));
-  return status;
+  return node_status_take (status);
 }
 
 /* With PREFERS_OWN, a node of this host is taken in any state. */

@@ -394,15 +394,15 @@ static int
 add_reported (struct nbd_reader_backup_options *options, const char *socket)
 {
   int status;
-  json_auto_t *answer = ask_for_status (socket, &status);
-  const char *volume = node_details_of (answer).volume_name;
+  AUTO (node_status, node) = ask_for_status_typed (socket, &status);
+  const char *volume = node.volume_name;
 
   if (volume[0] != '\0' && is_volume (volume))
     add_configured (options, volume);
   if (options->from_count == 0)
-    list_foreach (uri, node_details_of (answer).nbd_uris)
-      add_node (options, json_string_value (uri));
-  if (answer != NULL && options->from_count == 0)
+    vector_foreach (uri, node.nbd_uris)
+      add_node (options, *uri);
+  if (node.exists && options->from_count == 0)
     complain ("the node on %s does not report where it serves NBD: use\n"
               "--from=URI, such as --from=nbd://192.0.2.1.",
               socket);

@@ -15,45 +15,63 @@ enum {
   ANSWER_MS = 5000,
 };
 
-static json_t *
-add_notice (json_t *before, json_t *request)
-{
-  const char *key = files_text ("%s %s %s", text_at (request, "kind"),
-                                text_at (request, "volume"),
-                                text_at (request, "host"));
-  bool has_ended = text_is (request, "state", "done");
-  json_t *notices = json_object ();
-  uint64_t now_ms = clock_ms ();
+#define SELF notice_request
+SCHEMA_STRUCT (notice_request, OBJECT, FIELD (step, "step"),
+               FIELD (state, "state"), FIELD (kind, "kind"),
+               FIELD (volume, "volume"), FIELD (host, "host"));
+#undef SELF
 
-  object_foreach (other, notice, before)
-    if (now_ms < number_at (notice, "until_ms") && strcmp (other, key) != 0)
-      json_object_set (notices, other, notice);
-  if (!text_is (request, "state", "failed"))
-    json_object_set_new (
-      notices, key,
-      json_pack ("{s:s, s:s, s:s, s:o, s:o*}", "kind",
-                 text_at (request, "kind"), "volume",
-                 text_at (request, "volume"), "host", text_at (request, "host"),
-                 "until_ms",
-                 number_json (now_ms + (has_ended ? ENDED_MS : RUNNING_MS)),
-                 "ended_ms", has_ended ? number_json (now_ms) : NULL));
-  return notices;
+static void
+add_notice (void *value, const void *argument)
+{
+  struct view_notices *notices = value;
+  const struct notice_request *request = argument;
+  CLEANUP_VECTOR struct view_notices next = {};
+  bool has_ended = strcmp (request->state, "done") == 0;
+  uint64_t now_ms = clock_ms ();
+  const struct view_job notice = {
+    .key = files_text ("%s %s %s", request->kind, request->volume,
+                       request->host),
+    .kind = request->kind,
+    .volume = request->volume,
+    .host = request->host,
+    .until_ms = now_ms + (has_ended ? ENDED_MS : RUNNING_MS),
+    .ended_ms = has_ended ? now_ms : 0,
+  };
+
+  vector_foreach (other, *notices)
+    if (now_ms < other->until_ms && strcmp (other->key, notice.key) != 0)
+      vector_add (&next, *other);
+  if (strcmp (request->state, "failed") != 0)
+    vector_add (&next, notice);
+  view_notices_set (notices, &next);
+}
+
+void
+notice_receive_typed (const struct notice_request *request)
+{
+  AUTO (view_notices, notices) = {};
+
+  world_store_edit (WORLD_NOTICES, AS (view_notices, &notices), add_notice,
+                    request);
 }
 
 void
 notice_receive (json_t *request)
 {
-  world_store_edit (WORLD_NOTICES, add_notice, request);
+  AUTO (notice_request, typed) = notice_request_take (json_incref (request));
+
+  notice_receive_typed (&typed);
 }
 
 /* A host that hangs, or has 0.8, delays the command only once. */
 static void
 tell_others (const struct volume_conf *pair, const char *via,
-             const json_t *request)
+             const struct notice_request *request)
 {
   static bool is_deaf[CONF_HOSTS];
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
-  CLEANUP_FREE char *text = json_dumps (request, JSON_COMPACT);
+  CLEANUP_FREE char *text = schema_dump (AS (notice_request, request));
 
   volume_foreach_other (node, pair) {
     const char *const *command = !is_deaf[node - pair->nodes] &&
@@ -82,15 +100,18 @@ tell (const struct notice *notice, const char *state)
   if (pair == NULL || getenv ("DUET_CONF_DIR") != NULL ||
       conf_this_node (pair, here) == -1)
     return;
-  json_auto_t *request = json_pack (
-    "{s:s, s:s, s:s, s:s, s:s}", "step", "notice", "state", state, "kind",
-    world_job_name (notice->kind), "volume", notice->volume, "host",
-    notice->kind == JOB_RESTART ? here : "");
+  const struct notice_request request = { .step = "notice",
+                                          .state = state,
+                                          .kind = world_job_name (notice->kind),
+                                          .volume = notice->volume,
+                                          .host = notice->kind == JOB_RESTART
+                                            ? here
+                                            : "" };
 
   complain_silence (true);
-  notice_receive (request);
+  notice_receive_typed (&request);
   if (notice->via != NULL && strcmp (notice->via, "none") != 0)
-    tell_others (pair, notice->via, request);
+    tell_others (pair, notice->via, &request);
   complain_silence (false);
 }
 

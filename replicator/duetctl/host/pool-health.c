@@ -12,7 +12,7 @@
 /* Returns NULL if the result is no problem.  A pool of a cluster need not be
  * mounted on each host, so its volumes report a missing mount.
  */
-static json_t *
+static char *
 describe_cause (const struct volume_conf *conf, const char *pool,
                 const struct pool_probe *probe)
 {
@@ -25,13 +25,13 @@ describe_cause (const struct volume_conf *conf, const char *pool,
 
   pool_root (conf, pool, mount);
   if (pool_judge (probe) == POOL_IS_HUNG)
-    return json_sprintf ("the disk of %s does not answer", mount);
+    return format_text ("the disk of %s does not answer", mount);
   if (pool_judge (probe) == POOL_IS_FAILED)
-    return json_sprintf ("%s in %s has failed: %s", steps[probe->step], mount,
-                         probe->error == EBADMSG ? "the data is wrong"
-                                                 : strerror (probe->error));
+    return format_text ("%s in %s has failed: %s", steps[probe->step], mount,
+                        probe->error == EBADMSG ? "the data is wrong"
+                                                : strerror (probe->error));
   if (probe->error != 0 && probe->step == POOL_STEP_LABEL)
-    return json_sprintf ("%s has the file system of another pool", mount);
+    return format_text ("%s has the file system of another pool", mount);
   return NULL;
 }
 
@@ -40,29 +40,39 @@ store (const struct volume_conf *conf, const char *pool,
        const struct pool_probe *probe)
 {
   struct pool_result before = pool_state_load (pool);
-  json_auto_t *now = json_pack (
-    "{s:s, s:o, s:o*, s:b}", "state", pool_state_name (pool_judge (probe)),
-    "clock_ms", number_json (clock_ms ()), "cause",
-    describe_cause (conf, pool, probe), "ignores_syncs", probe->ignores_syncs);
-  const char *cause = text_at (now, "cause");
+  struct pool_result now = { .state = pool_judge (probe),
+                             .clock_ms = clock_ms (),
+                             .ignores_syncs = probe->ignores_syncs };
+  CLEANUP_FREE char *cause = describe_cause (conf, pool, probe);
 
-  if (strcmp (cause, before.cause) != 0)
+  snprintf (now.cause, sizeof now.cause, "%s", cause != NULL ? cause : "");
+  if (strcmp (now.cause, before.cause) != 0)
     complain ("pool %s: its new state is %s%s%s.", pool,
-              pool_state_name (pool_judge (probe)),
-              cause[0] != '\0' ? ": " : "", cause);
-  return files_publish (files_text (POOL_STATE_FOLDER "/%s.json", pool), now);
+              pool_state_name (now.state), cause != NULL ? ": " : "",
+              now.cause);
+  return files_publish_typed (files_text (POOL_STATE_FOLDER "/%s.json", pool),
+                              AS (pool_result, &now));
+}
+
+bool
+pool_health_check_typed (const struct volume_conf *conf, struct strings pools,
+                         struct pool_probe *probes)
+{
+  bool done = true;
+
+  pool_probe_all (conf, pools, probes);
+  for (size_t i = 0; i < pools.count; i++)
+    done &= store (conf, pools.at[i], &probes[i]);
+  return done;
 }
 
 bool
 pool_health_check (const struct volume_conf *conf, const json_t *pools,
                    struct pool_probe *probes)
 {
-  bool done = true;
+  AUTO (strings, names) = strings_take (json_incref ((json_t *) pools));
 
-  pool_probe_all (conf, pools, probes);
-  list_foreach (pool, pools)
-    done &= store (conf, json_string_value (pool), &probes[pool_i]);
-  return done;
+  return pool_health_check_typed (conf, names, probes);
 }
 
 bool
@@ -94,13 +104,13 @@ void
 pool_health_add_findings (struct findings *findings,
                           const struct volume_conf *conf)
 {
-  json_auto_t *pools = pool_list (conf);
+  AUTO (strings, pools) = pool_list_typed (conf);
   char host[CONF_HOST];
   int me = conf_this_node (
     conf != NULL ? conf : &(struct volume_conf){ .node_count = 0 }, host);
 
-  list_foreach (one, pools) {
-    const char *pool = json_string_value (one);
+  vector_foreach (one, pools) {
+    const char *pool = *one;
     const char *name = conf != NULL && me != -1 ? conf->nodes[me].name : host;
     struct pool_result stored = pool_state_load (pool);
 

@@ -193,10 +193,10 @@ ignores_syncs (const struct volume_conf *pair, const char *pool)
 }
 
 void
-pool_probe_all (const struct volume_conf *pair, const json_t *pools,
+pool_probe_all (const struct volume_conf *pair, struct strings pools,
                 struct pool_probe *probes)
 {
-  size_t count = json_array_size (pools), size = (count + 1) * sizeof *probes;
+  size_t count = pools.count, size = (count + 1) * sizeof *probes;
   CLEANUP_FREE struct attempt *attempts = calloc (count + 1, sizeof *attempts);
   struct pool_probe *shared = mmap (NULL, size, PROT_READ | PROT_WRITE,
                                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -206,7 +206,7 @@ pool_probe_all (const struct volume_conf *pair, const json_t *pools,
   if (attempts == NULL || shared == MAP_FAILED)
     abort ();
   for (size_t i = 0; i < count; i++) {
-    attempts[i].pool = json_string_value (json_array_get (pools, i));
+    attempts[i].pool = pools.at[i];
     probes[i] = (struct pool_probe){ .has_ended = false };
     prepare (pair, &attempts[i], &probes[i]);
   }

@@ -45,15 +45,16 @@ pool_check_mounted (const struct volume_conf *conf, const char *pool)
   return !pools_is_missing (conf, pool, why) || fail_with (false, "%s.", why);
 }
 
-json_t *
-pool_list (const struct volume_conf *conf)
+struct strings
+pool_list_typed (const struct volume_conf *conf)
 {
-  json_t *names = json_pack ("[s]", POOL_DEFAULT);
+  struct strings names = {};
   char name[POOL_NAME];
 
+  lists_add_text (&names, POOL_DEFAULT);
   for (size_t i = 0; conf != NULL && i < conf->count; i++)
     if (pools_get_name (&conf->lines[i], name))
-      json_array_append_new (names, json_string (name));
+      lists_add_text (&names, "%s", name);
   return names;
 }
 
@@ -123,9 +124,9 @@ pool_is_writable (const struct volume_conf *conf, const char *pool)
     pool_folder_is_writable (pool_root (conf, pool, folder));
 }
 
-json_t *
-pool_measure (const struct volume_conf *conf, const char *pool,
-              const char *host)
+struct pool_facts
+pool_measure_typed (const struct volume_conf *conf, const char *pool,
+                    const char *host)
 {
   bool mounted = !pools_is_missing (conf, pool, NULL), known;
   char folder[POOL_PATH] = DATA_FOLDER;
@@ -136,13 +137,19 @@ pool_measure (const struct volume_conf *conf, const char *pool,
   known = mounted && !has_failed_check (pool) &&
     (free_space_of_path (folder, &space) ||
      (is_default && free_space_of_path ("/var/lib", &space)));
-  return json_pack (
-    "{s:s, s:s, s:b, s:s, s:o?, s:o?}", "host", host, "folder", folder,
-    "mounted", mounted, "state",
-    pool_state_name (mounted ? pool_state_of (pool) : POOL_IS_MISSING),
-    "free_bytes",
-    known ? number_json (space.free_bytes - space.margin_bytes) : NULL,
-    "total_bytes", known ? number_json (space.total_bytes) : NULL);
+  return (struct pool_facts){
+    .name = lists_copy_text (pool),
+    .host = lists_copy_text (host),
+    .folder = lists_copy_text (folder),
+    .state_name = lists_copy_text (
+      pool_state_name (mounted ? pool_state_of (pool) : POOL_IS_MISSING)),
+    .is_known = true,
+    .is_mounted = mounted,
+    .has_free = known,
+    .has_total = known,
+    .free_bytes = known ? space.free_bytes - space.margin_bytes : 0,
+    .total_bytes = known ? space.total_bytes : 0,
+  };
 }
 
 bool
@@ -212,12 +219,12 @@ bool
 pool_has_other_label (const struct volume_conf *conf, const char *pool,
                       char *why)
 {
-  json_auto_t *pools = pool_list (conf);
+  AUTO (strings, pools) = pool_list_typed (conf);
   char mount[POOL_PATH], other[POOL_PATH], label[POOL_NAME];
   struct stat here, there;
 
   if (!read_label (pool_root (conf, pool, mount), label) ||
-      strcmp (label, pool) == 0 || !list_has_text (pools, label) ||
+      strcmp (label, pool) == 0 || !lists_has_text (pools, label) ||
       stat (mount, &here) == -1)
     return false;
   if (stat (pool_root (conf, label, other), &there) == 0 &&
@@ -234,11 +241,11 @@ pool_has_other_label (const struct volume_conf *conf, const char *pool,
 void
 pool_set_label (const struct volume_conf *conf, const char *pool)
 {
-  json_auto_t *pools = pool_list (conf);
+  AUTO (strings, pools) = pool_list_typed (conf);
   char mount[POOL_PATH], label[POOL_NAME];
 
   if (pools_is_mount_point (pool_root (conf, pool, mount)) &&
-      (!read_label (mount, label) || !list_has_text (pools, label)))
+      (!read_label (mount, label) || !lists_has_text (pools, label)))
     setxattr (mount, LABEL, pool, strlen (pool), 0);
 }
 
@@ -339,9 +346,9 @@ format_own_drop_in (const struct volume_conf *conf, const char *mount)
 static bool
 install_drop_in (const char *path, const char *text, const char *mount)
 {
-  json_auto_t *old = conf_files_text (path);
+  CLEANUP_FREE char *old = conf_files_text_typed (path);
 
-  if (old == NULL || strcmp (json_string_value (old), text) != 0)
+  if (old == NULL || strcmp (old, text) != 0)
     return files_save_text (path, text, 0644) && enable_starter (mount);
   return files_exists (starter_link (mount)) || enable_starter (mount);
 }

@@ -17,35 +17,34 @@ enum {
   PROOF_MS = 30000,
 };
 
-static uint64_t
-count_frames (const json_t *node)
+void
+present_confirm_typed (const char *path, struct node_status *node, int *status)
 {
-  return node_details_of (node).frames_received;
-}
+  uint64_t frames = node->link.frames_received,
+           until_ms = clock_ms () + PROOF_MS;
 
-json_t *
-present_confirm (const char *path, json_t *node, int *status)
-{
-  uint64_t frames = count_frames (node), until_ms = clock_ms () + PROOF_MS;
-
-  while (node_state_of (node).is_connected && count_frames (node) == frames) {
-    json_decref (node);
+  while (node->state.is_connected && node->link.frames_received == frames) {
+    node_status_clear (node);
     if (clock_ms () > until_ms) {
-      *status = EXIT_TIMEOUT;
-      return fail_with (NULL,
-                        "the peer has been silent for %d s, but the node has "
-                        "not closed the link yet.  Check duetctl status, and "
-                        "run the command again.",
-                        PROOF_MS / 1000);
+      *node = node_status_none ();
+      *status = fail_with (
+        EXIT_TIMEOUT,
+        "the peer has been silent for %d s, but the node has "
+        "not closed the link yet.  Check duetctl status, and "
+        "run the command again.",
+        PROOF_MS / 1000);
+      return;
     }
     run_sleep_ms (POLL_MS);
-    node = ask_for_status (path, status);
+    *node = ask_for_status_typed (path, status);
   }
-  return node;
 }
 
-json_t *
-present_status (const char *path, int *status)
+struct node_status
+present_status_typed (const char *path, int *status)
 {
-  return present_confirm (path, ask_for_status (path, status), status);
+  struct node_status node = ask_for_status_typed (path, status);
+
+  present_confirm_typed (path, &node, status);
+  return node;
 }

@@ -79,20 +79,21 @@ progress_show (struct progress *progress, const char *name)
 }
 
 void
-progress_show_waiting (struct progress *progress, const json_t *status)
+progress_show_waiting_typed (struct progress *progress,
+                             const struct node_status *status)
 {
   uint64_t done;
 
-  if (format_get_resync (status, &done, &progress->total_bytes)) {
+  if (node_status_resync (status, &done, &progress->total_bytes)) {
     progress->left_bytes = progress->total_bytes - done;
     progress_show (progress, "resync");
     return;
   }
   *progress = (struct progress){ .since_ms = 0 };
   terminal_clear_line ();
-  if (terminal_is_used () && status != NULL)
-    printf ("%s: %.60s", format_get_text (status, "state"),
-            format_get_text (status, "reason"));
+  if (terminal_is_used () && status->exists)
+    printf ("%s: %.60s", format_or_dash (status->state_name),
+            format_or_dash (status->reason_text));
   fflush (stdout);
 }
 
@@ -105,17 +106,16 @@ progress_follow_resync (const char *path)
 
   progress_watch_interrupt ();
   while (!over) {
-    json_auto_t *status = ask_status_quietly (path);
+    AUTO (node_status, status) = ask_status_quietly_typed (path);
 
-    progress_show_waiting (&progress, status);
-    if (node_state_of (status).is_connected)
+    progress_show_waiting_typed (&progress, &status);
+    if (status.state.is_connected)
       linked_ms = clock_ms ();
-    over = node_state_of (status).is_in_sync ||
-      clock_ms () > linked_ms + TIMEOUT_MS;
+    over = status.state.is_in_sync || clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {
       terminal_clear_line ();
       printf ("%s\n",
-              node_state_of (status).is_in_sync
+              status.state.is_in_sync
                 ? "both copies are the same"
                 : "the resync waits for the peer: see duetctl status");
     }

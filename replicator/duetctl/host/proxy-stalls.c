@@ -17,7 +17,7 @@ add_stall (struct volume_row *row, const struct findings *stall)
 {
   rows_add_problem (row, stall);
   if (row->facts.problem == NULL)
-    row->facts.problem = rows_keep (row, stall->first->kind);
+    lists_set_text (&row->facts.problem, stall->first->kind);
 }
 
 void
@@ -28,11 +28,11 @@ proxy_stalls_add (struct volume_rows *rows)
   CLEANUP_FREE struct proxy_query *unstored = proxy_ask_new (count);
 
   for (size_t i = 0; i < count; i++)
-    stalls[i].volume = unstored[i].volume = rows->list[i].name;
+    stalls[i].volume = unstored[i].volume = rows->at[i].name;
   proxy_ask_all (stalls, count, EXPORTNAME_STALLS);
   proxy_ask_unstored (unstored, count);
   for (size_t i = 0; i < count; i++) {
-    const char *volume = rows->list[i].name;
+    const char *volume = rows->at[i].name;
     CLEANUP_FINDINGS struct findings stall = { NULL };
 
     if (unstored[i].why[0] != '\0')
@@ -42,6 +42,6 @@ proxy_stalls_add (struct volume_rows *rows)
     else if (stalls[i].why[0] != '\0')
       findings_note (&stall, FINDING_PROXY_STALLS, stalls[i].why);
     if (stall.first != NULL)
-      add_stall (&rows->list[i], &stall);
+      add_stall (&rows->at[i], &stall);
   }
 }

@@ -53,12 +53,12 @@ add_node (GPtrArray *nodes, const char *volume, const char *socket,
 static void
 add_matching (GPtrArray *nodes, const char *pattern)
 {
-  json_auto_t *paths = files_glob (pattern);
+  AUTO (strings, paths) = files_glob_typed (pattern);
 
-  list_foreach (path, paths) {
-    CLEANUP_FREE char *volume = volume_of (json_string_value (path));
+  vector_foreach (path, paths) {
+    CLEANUP_FREE char *volume = volume_of (*path);
 
-    add_node (nodes, volume, json_string_value (path), false);
+    add_node (nodes, volume, *path, false);
   }
 }
 

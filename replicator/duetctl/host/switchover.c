@@ -8,10 +8,10 @@
 enum { RESULT_MS = 20000 }; /* how long to wait for a late result */
 
 const char *
-switchover_target (const char *to, const json_t *node)
+switchover_target_typed (const char *to, const struct node_status *node)
 {
-  const char *here = node_details_of (node).name;
-  const char *there = node_details_of (node).peer_name;
+  const char *here = node->name;
+  const char *there = node->peer.name;
 
   if (strcmp (to, "other") == 0 || strcmp (to, "this") == 0 ||
       strcmp (to, "peer") == 0)
@@ -23,7 +23,7 @@ switchover_target (const char *to, const json_t *node)
   complain (
     "--to=%s: use --to=this, --to=peer, --to=other, or the name of a node: "
     "%s or %s.",
-    to, here[0] != '\0' ? here : "-", there[0] != '\0' ? there : "-");
+    to, format_or_dash (here), format_or_dash (there));
   return NULL;
 }
 
@@ -41,61 +41,63 @@ has_ended_there (const struct node_state *node)
 }
 
 /* The node has stopped waiting for a switchover that can still complete.  Waits
- * until this node serves ("here"), or its peer, and then changes ANSWER
+ * until this node serves ("here"), or its peer, and then changes RESULT
  * to a success.
  */
 static void
-await_result (const char *path, bool here, json_t *answer)
+await_result (const char *path, bool here, struct node_result *result,
+              struct node_done *done)
 {
   const struct await wait = { .control = path,
                               .is_over = here ? has_ended_here
                                               : has_ended_there,
                               .limit_ms = RESULT_MS };
-  json_auto_t *status = await_node (&wait);
-  struct node_state node = node_state_of (status);
+  AUTO (node_status, status) = await_node_typed (&wait);
 
-  if (here ? node.is_serving : node.peer_is_in_charge) {
-    json_object_del (answer, "error");
-    json_object_del (answer, "error_id");
-    json_object_set (answer, "status", status);
+  if (here ? status.state.is_serving : status.state.peer_is_in_charge) {
+    *result = (struct node_result){ .exists = true };
+    done->exists = true;
+    node_status_set (&done->status, &status);
   }
-  if (wait.is_over (&node))
-    json_object_del (answer, "undecided");
+  if (wait.is_over (&status.state))
+    result->is_undecided = false;
 }
 
-json_t *
-switchover_ask (const char *path, const char *to, bool end_plain)
+struct node_result
+switchover_ask_typed (const char *path, const char *to, bool end_plain,
+                      struct node_done *done)
 {
   uint64_t began_us = clock_us ();
-  json_t *answer, *node = ask (path, json_pack ("{s:s}", "command", "status"));
+  AUTO (node_done, unused) = {};
+  AUTO (node_status, node) = ask_for_status_typed (path, &(int){ 0 });
   bool here = strcmp (to, "this") == 0 ||
-    (strcmp (to, "other") == 0 && node_state_of (node).state != STATE_PRIMARY);
+    (strcmp (to, "other") == 0 && node.state.state != STATE_PRIMARY);
 
   /* If the roles are right already, the node agrees without asking its peer. */
-  if (!here && node_state_of (node).peer_is_in_charge)
-    node = present_confirm (path, node, &(int){ 0 });
-  if (node == NULL)
-    return NULL;
-  json_decref (node);
-  answer = ask (path,
-                json_pack ("{s:s, s:s, s:b}", "command", "switchover", "to", to,
-                           "end_plain", end_plain));
-  if (node_details_result (answer).is_undecided) {
-    await_result (path, here, answer);
-    set_number (answer, "took_us", clock_us () - began_us);
+  if (!here && node.state.peer_is_in_charge)
+    present_confirm_typed (path, &node, &(int){ 0 });
+  if (!node.exists)
+    return (struct node_result){};
+  if (done == NULL)
+    done = &unused;
+  struct node_result result = ask_typed (
+    path, REQUEST ("switchover", .to = to, .end_plain = end_plain),
+    AS (node_done, done));
+
+  if (result.is_undecided) {
+    await_result (path, here, &result, done);
+    done->took_us = clock_us () - began_us;
+    done->has_time = true;
   }
-  return answer;
+  return result;
 }
 
 /* A primary gets the command too, so that primary=holder leaves it the role. */
 int
-switchover_here (const char *path, const json_t *node)
+switchover_here_typed (const char *path, const struct node_state *node)
 {
-  int status = EXIT_OK;
-
-  if (!node_state_of (node).is_ready ||
-      node_state_of (node).state == STATE_PRIMARY)
-    json_decref (
-      ask_check_answer (switchover_ask (path, "this", false), &status));
-  return status;
+  if (node->is_ready && node->state != STATE_PRIMARY)
+    return EXIT_OK;
+  return ask_check_answer_typed (
+    switchover_ask_typed (path, "this", false, NULL));
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/suggest.h"
+#include "health/rows.h"
 #include "host.h"
 
 bool
@@ -129,12 +130,13 @@ volume_read_conf (const char *name)
   return path != NULL ? conf_read (path, error) : NULL;
 }
 
-json_t *
-volume_ask_status (const char *name, const struct volume_conf *conf)
+struct node_status
+volume_ask_status_typed (const char *name, const struct volume_conf *conf)
 {
   CLEANUP_FREE char *control = volume_control (name, conf);
 
-  return control != NULL ? ask_status_quietly (control) : NULL;
+  return control != NULL ? ask_status_quietly_typed (control)
+                         : node_status_none ();
 }
 
 const struct conf_node *
@@ -181,9 +183,12 @@ bool
 volume_is_on_peer (const char *via, const struct conf_node *peer,
                    const char *name, bool fallback)
 {
-  json_auto_t *list = remote_ask (via, peer, WORDS ("list", "--json"));
+  AUTO (volume_rows, rows) = {};
 
-  return list != NULL ? listed_find_volume (list, name) != NULL : fallback;
+  return remote_ask_typed (via, peer, WORDS ("list", "--json"),
+                           AS (volume_rows, &rows))
+    ? vector_find (rows, name, name) != NULL
+    : fallback;
 }
 
 bool

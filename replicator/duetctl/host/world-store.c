@@ -6,42 +6,37 @@
 
 #include <sys/file.h>
 
-#include "base/clock.h"
 #include "files.h"
 
 void
-world_store_edit (enum world_part part,
-                  json_t *(*edit) (json_t *before, json_t *argument),
-                  json_t *argument)
+world_store_edit (enum world_part part, struct schema_ref value,
+                  void (*edit) (void *value, const void *argument),
+                  const void *argument)
 {
   FILE *lock = files_lock (WORLD_FILE ".lock", LOCK_EX);
 
   if (lock == NULL)
     return;
-  json_auto_t *found = world_file_read ();
-  json_auto_t *file = json_is_object (found) ? json_incref (found)
-                                             : json_object ();
-  json_t *value = edit (world_file_part (file, part), argument);
+  if (edit != NULL) {
+    world_file_load_typed (part, value);
+    edit (value.at, argument);
+  }
+  CLEANUP_FREE char *text = world_file_replace (part, value);
 
-  if (value != NULL)
-    json_object_set_new (file, world_file_part_name (part),
-                         json_pack ("{s:o, s:o}", "clock_ms",
-                                    number_json (clock_ms ()), "value", value));
-  else
-    json_object_del (file, world_file_part_name (part));
-  files_publish (WORLD_FILE, file);
+  files_save_text (WORLD_FILE, text, 0644);
   fclose (lock);
 }
 
-static json_t *
-replace (json_t *before, json_t *value)
+void
+world_store_typed (enum world_part part, struct schema_ref value)
 {
-  (void) before;
-  return json_incref (value);
+  world_store_edit (part, value, NULL, NULL);
 }
 
 void
 world_store (enum world_part part, json_t *value)
 {
-  world_store_edit (part, replace, value);
+  AUTO (raw, raw) = raw_take (json_incref (value));
+
+  world_store_typed (part, AS (raw, &raw));
 }

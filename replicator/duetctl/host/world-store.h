@@ -10,9 +10,10 @@
 
 /* A VALUE of NULL removes PART. */
 void world_store (enum world_part part, json_t *value);
-/* Stores the new reference that EDIT returns.  BEFORE may be NULL. */
-void world_store_edit (enum world_part part,
-                       json_t *(*edit) (json_t *before, json_t *argument),
-                       json_t *argument);
+void world_store_typed (enum world_part part, struct schema_ref value);
+/* Reads PART into VALUE, calls EDIT, and stores VALUE, all under the lock. */
+void world_store_edit (enum world_part part, struct schema_ref value,
+                       void (*edit) (void *value, const void *argument),
+                       const void *argument);
 
 #endif /* DUET_DUETCTL_WORLD_STORE_H */

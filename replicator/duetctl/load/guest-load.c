@@ -3,6 +3,7 @@
  * guest-load.c: reads the totals of this host's guests, and computes their
  * rates.  json.c keeps the totals between two calls.
  */
+#include "guest-load.h"
 #include "load.h"
 
 enum { BUSY_BYTES = 16 << 10 }; /* in a second */
@@ -11,9 +12,9 @@ enum { BUSY_BYTES = 16 << 10 }; /* in a second */
 static bool
 has_other_clients (const struct volume_conf *pair, const struct volume_row *row)
 {
-  const char *holder = row->status.details.holder;
+  const char *holder = row->status.holder.host;
 
-  if (row->hosts[0] != NULL && row->status.state.direct_connections > 0)
+  if (row->placement.exists && row->status.state.direct_connections > 0)
     return true;
   for (int i = 0; i < pair->node_count; i++)
     if (names_is_host (holder, pair->nodes[i].name))
@@ -83,4 +84,12 @@ load_add_guest_rates (GArray *guests, const GArray *before, uint64_t passed_ms)
                                  passed_ms);
     guest->is_busy = guest->read_rate + guest->write_rate >= BUSY_BYTES;
   }
+}
+
+struct guest_load
+guest_load_measure_typed (const struct volume_conf *pair,
+                          const struct volumes *volumes,
+                          const struct volume_rows *rows)
+{
+  return guest_load_take (guest_load_measure (pair, volumes, rows));
 }

@@ -18,5 +18,8 @@
 json_t *guest_load_measure (const struct volume_conf *pair,
                             const struct volumes *volumes,
                             const struct volume_rows *rows);
+struct guest_load guest_load_measure_typed (const struct volume_conf *pair,
+                                            const struct volumes *volumes,
+                                            const struct volume_rows *rows);
 
 #endif /* DUET_DUETCTL_GUEST_LOAD_H */

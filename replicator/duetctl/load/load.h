@@ -20,6 +20,7 @@
 #include "duetctl/host/files.h"
 #include "health/proxy-ask.h"
 #include "health/rows.h"
+#include "net/control-query.h"
 
 enum { LOAD_INTERVAL_MS = 2000, LOAD_FIGURES = 15 };
 

@@ -21,7 +21,7 @@ all_hosts_judge (struct overview *overview, const struct volumes *volumes)
   struct world_sources *sources = &overview->sources;
 
   all_hosts_test (sources);
-  cluster_view_complete (&sources->volumes, volumes, sources->view,
+  cluster_view_complete (&sources->volumes, volumes, &sources->view,
                          &sources->silent);
   if (!conf_is_cluster (sources->pair))
     pair_view_ask (sources);
@@ -36,6 +36,6 @@ all_hosts_list_findings (const struct world_sources *sources)
 
   findings_add_all (&findings, &sources->findings, "");
   if (conf_is_cluster (sources->pair) && !record_retires_this_host ())
-    cluster_view_add_findings (&findings, sources->view);
+    cluster_view_add_findings (&findings, &sources->view);
   return findings;
 }

@@ -94,7 +94,9 @@ check_verify (struct findings *findings, const struct volume *volume,
 {
   if (status->state.is_in_charge &&
       modified_s (failure_path (volume)) >
-        host_check_compared_s (volume, status->comparison))
+        host_check_compared_s (
+          volume,
+          (struct node_comparison){ .time_s = status->compared.time_s }))
     findings_note (findings, FINDING_UNVERIFIED, volume->name);
 }
 
@@ -258,7 +260,7 @@ static struct findings
 judge_row (const struct search *search, const struct volume *volume,
            const struct volume_row *row, bool *is_wanted)
 {
-  const struct findings *all = &row->findings;
+  const struct findings *all = &row->facts.findings;
   const struct finding *stall = findings_find (all, PROBLEM_STALLED, NULL);
   const struct finding *unstored = findings_find (all, PROBLEM_UNSTORED, NULL);
   const char *why = row->facts.problem;
@@ -288,8 +290,8 @@ check_volume (struct search *search, const struct volume *volume,
   struct findings own = judge_row (search, volume, row, &is_wanted);
   char host[CONF_HOST];
 
-  findings_free (&row->findings);
-  row->findings = own;
+  findings_free (&row->facts.findings);
+  row->facts.findings = own;
   findings_add_all (search->findings, &own, volume->name);
   if (is_wanted || volume->conf == NULL ||
       conf_this_node (volume->conf, host) == -1)
@@ -378,8 +380,8 @@ host_check (struct world_sources *sources, const struct settings *settings,
     findings_note (search.findings, FINDING_BAD_SETTINGS, "monitor.rc",
                    settings->error);
   for (size_t i = 0; i < volumes->count; i++)
-    check_volume (&search, &volumes->list[i], &sources->volumes.list[i]);
-  check_checksums (search.findings, volumes, sources->volumes.list);
+    check_volume (&search, &volumes->list[i], &sources->volumes.at[i]);
+  check_checksums (search.findings, volumes, sources->volumes.at);
   check_tasks (&search);
   check_record (&search);
   open_logins_add (search.findings);

@@ -111,26 +111,28 @@ alerts_save (const struct alerts *alerts, const char *folder)
 
 /* --------------------------------------------------------- the world's file */
 
-static json_t *
-add_absences (json_t *before, json_t *absences)
+static void
+add_absences (void *absences, const void *argument)
 {
-  json_object_update_missing (absences, before);
-  return json_incref (absences);
+  const struct world *world = argument;
+
+  for (size_t i = 0; i < world->host_count; i++)
+    if (world->hosts[i].is_up == FACT_NO)
+      *lists_count (absences, world->hosts[i].name, 0) = clock_ms ();
 }
 
 /* In a pair, all facts are new, so none outlasts an absence. */
 void
 monitor_save_absences (const struct world *world)
 {
-  json_auto_t *absences = json_object ();
+  AUTO (counts, absences) = {};
 
-  for (size_t i = 0; i < world->host_count && world->is_cluster; i++)
-    if (world->hosts[i].is_up == FACT_NO)
-      set_number (absences, world->hosts[i].name, clock_ms ());
-  if (json_object_size (absences) == 0)
+  add_absences (&absences, world);
+  if (!world->is_cluster || absences.count == 0)
     return;
   complain_silence (true);
-  world_store_edit (WORLD_ABSENCES, add_absences, absences);
+  world_store_edit (WORLD_ABSENCES, AS (counts, &absences), add_absences,
+                    world);
   complain_silence (false);
 }
 
@@ -138,9 +140,7 @@ void
 monitor_save_findings (const struct findings *own, const struct findings *all,
                        bool is_silent)
 {
-  json_auto_t *result = json_pack ("{s:o, s:o, s:b}", "findings",
-                                   findings_json (own), "problems",
-                                   findings_json (all), "is_silent", is_silent);
+  const struct saved_monitor result = { true, *own, *all, is_silent };
 
-  world_store (WORLD_MONITOR, result);
+  world_store_typed (WORLD_MONITOR, AS (saved_monitor, &result));
 }

@@ -10,34 +10,35 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/world-store.h"
 #include "duetctl/load/guest-load.h"
-#include "duetctl/record/typed.h"
 #include "health/cluster-view.h"
 #include "version.h"
 
 #define NEWS_FILE MONITOR_RUNTIME_FOLDER "/news"
 
-static json_t *
-describe_this_host (const struct world_sources *sources)
+/* The result borrows from the SOURCES and from POOLS, which it fills. */
+static struct pair_answer
+describe_this_host (const struct world_sources *sources, struct pool_map *pools)
 {
-  json_auto_t *names = pool_list (sources->pair);
-  json_t *pools = json_object ();
+  AUTO (strings, names) = pool_list_typed (sources->pair);
 
-  list_foreach (name, names)
-    json_object_set_new (
-      pools, json_string_value (name),
-      pool_measure (sources->pair, json_string_value (name), ""));
-  return json_pack ("{s:I, s:s, s:o, s:o, s:o}", "time_s",
-                    (json_int_t) time (NULL), "version", duet_version, "pools",
-                    pools, "problems", findings_json (&sources->findings),
-                    "volumes", rows_json (&sources->volumes));
+  vector_foreach (name, names)
+    vector_add (pools, pool_measure_typed (sources->pair, *name, ""));
+  return (struct pair_answer){ .exists = true,
+                               .has_time = true,
+                               .time_s = (uint64_t) time (NULL),
+                               .version = duet_version,
+                               .pools = *pools,
+                               .findings = sources->findings,
+                               .volumes = sources->volumes };
 }
 
 void
 pair_view_answer (const struct world_sources *sources)
 {
-  json_auto_t *answer = describe_this_host (sources);
+  AUTO (pool_map, pools) = {};
+  const struct pair_answer answer = describe_this_host (sources, &pools);
 
-  terminal_show_json (answer);
+  terminal_show_json_typed (AS (pair_answer, &answer));
 }
 
 static bool
@@ -50,44 +51,46 @@ has_login (const struct volume_conf *pair)
 
 /* Adds the ANSWER of HOST to VIEW, as if it were a report in a cluster. */
 static void
-add_host (json_t *view, const char *host, const json_t *answer,
+add_host (struct saved_view *view, const char *host,
+          const struct pair_answer *answer,
           const struct maintenance *maintenance)
 {
-  json_array_append_new (
-    child_at (view, "hosts", json_array ()),
-    json_pack ("{s:s, s:s, s:o*}", "host", host, "state",
-               answer != NULL ? "up" : "unknown", "maintenance",
-               maintenance_has_host_typed (maintenance, host)
-                 ? schema_render (AS (maintenance, maintenance))
-                 : NULL));
-  json_object_set (child_at (view, "pools", json_object ()), host,
-                   typed_report (answer).pools);
-  cluster_view_add_system (view, host, answer);
-  list_foreach (entry, typed_report (answer).volumes)
-    cluster_view_add_node (view, listed_volume (entry).name, host, entry);
+  const struct view_host item = {
+    .name = lists_copy_text (host),
+    .state = lists_copy_text (answer->exists ? "up" : "unknown"),
+    .maintenance = maintenance_has_host_typed (maintenance, host)
+      ? schema_dump (AS (maintenance, maintenance))
+      : NULL,
+  };
+
+  vector_add (&view->hosts, item);
+  if (!answer->exists)
+    return;
+  cluster_view_add_pools (view, host, &answer->pools);
+  cluster_view_add_system_typed (view, host, answer->version, &answer->load,
+                                 answer->time_s);
+  rows_foreach (row, &answer->volumes)
+    cluster_view_add_node_typed (view, row->name, host, &row->facts, 0);
 }
 
-/* OWN and OTHER are the answers of the two hosts.  OTHER may be NULL. */
-static json_t *
-build_view (const struct volume_conf *pair, const json_t *own,
-            const json_t *other, const struct silent_hosts *silent)
+/* OWN and OTHER are the answers of the two hosts. */
+static struct saved_view
+build_view (const struct volume_conf *pair, const struct pair_answer *own,
+            const struct pair_answer *other, const struct silent_hosts *silent)
 {
   const struct conf_node *peer = volume_other_node (pair);
   AUTO (maintenance, maintenance) = maintenance_load_typed ();
-  CLEANUP_FINDINGS struct findings of_pair = { NULL }, of_peer = { NULL };
-  json_t *view = json_object ();
+  struct saved_view view = { .exists = true };
 
   for (int i = 0; pair != NULL && i < pair->node_count; i++)
-    add_host (view, pair->nodes[i].name, &pair->nodes[i] == peer ? other : own,
+    add_host (&view, pair->nodes[i].name, &pair->nodes[i] == peer ? other : own,
               &maintenance);
   if (peer == NULL)
     return view;
-  findings_json_merge (&of_peer, typed_report (other).problems, peer->name);
-  if (other == NULL && has_login (pair) &&
+  findings_add_all_of_host (&view.monitor, &other->findings, peer->name);
+  if (!other->exists && has_login (pair) &&
       !silent_hosts_have (silent, peer->name))
-    findings_note (&of_pair, FINDING_PEER_NOT_ASKED, peer->name);
-  json_object_set_new (view, "problems", findings_json (&of_pair));
-  json_object_set_new (view, "monitor", findings_json (&of_peer));
+    findings_note (&view.findings, FINDING_PEER_NOT_ASKED, peer->name);
   return view;
 }
 
@@ -95,14 +98,17 @@ build_view (const struct volume_conf *pair, const json_t *own,
  * can name the node that serves.
  */
 static void
-add_servers (struct volume_rows *rows, const char *peer, const json_t *answer)
+add_servers (struct volume_rows *rows, const char *peer,
+             const struct pair_answer *answer)
 {
-  rows_foreach (row, rows)
+  rows_foreach (row, rows) {
+    const struct volume_row *there = vector_find (answer->volumes, name,
+                                                  row->name);
+
     if (row->facts.served_by == NULL && !row->facts.is_healthy &&
-        node_state_of (
-          listed_find_volume (typed_report (answer).volumes, row->name))
-          .is_ready)
-      row->facts.served_by = rows_keep (row, peer);
+        there != NULL && there->status.state.is_ready)
+      lists_set_text (&row->facts.served_by, peer);
+  }
 }
 
 void
@@ -111,18 +117,21 @@ pair_view_ask (struct world_sources *sources)
   const struct silent_hosts *silent = &sources->silent;
   const struct volume_conf *pair = sources->pair;
   const struct conf_node *peer = volume_other_node (pair);
+  AUTO (pool_map, pools) = {};
+  struct pair_answer own = {};
 
   if (peer != NULL && has_login (pair) &&
       !silent_hosts_have (silent, peer->name)) {
     complain_silence (true);
-    sources->answer = remote_ask_quietly (conf_value (pair, "peer-via"), peer,
-                                          WORDS ("health", "--second"));
+    remote_ask_quietly_typed (conf_value (pair, "peer-via"), peer,
+                              WORDS ("health", "--second"),
+                              AS (pair_answer, &sources->answer));
     complain_silence (false);
-    add_servers (&sources->volumes, peer->name, sources->answer);
+    add_servers (&sources->volumes, peer->name, &sources->answer);
   }
-  json_auto_t *own = pair != NULL ? describe_this_host (sources) : NULL;
-
-  sources->view = build_view (pair, own, sources->answer, silent);
+  if (pair != NULL)
+    own = describe_this_host (sources, &pools);
+  sources->view = build_view (pair, &own, &sources->answer, silent);
 }
 
 /* ------------------------------------------------------------- for the page */
@@ -138,19 +147,19 @@ void
 pair_view_keep_answer (const struct world_sources *sources)
 {
   if (has_page (sources->pair))
-    world_store (WORLD_ANSWER, sources->answer);
+    world_store_typed (WORLD_ANSWER, AS (pair_answer, &sources->answer));
 }
 
-/* Returns NULL if there is none.  Its clock has gone on since it came. */
-static json_t *
+/* The other host's clock has gone on since its answer came. */
+static struct pair_answer
 load_answer (void)
 {
-  json_auto_t *file = world_file_read ();
-  json_t *answer = json_incref (world_file_part (file, WORLD_ANSWER));
+  struct pair_answer answer = {};
+  struct world_parts parts = { .at[WORLD_ANSWER] = AS (pair_answer, &answer) };
 
-  set_number (answer, "time_s",
-              typed_report (answer).time_s +
-                world_file_age_ms (file, WORLD_ANSWER) / 1000);
+  world_file_read_typed (&parts);
+  if (answer.exists)
+    answer.time_s += parts.age_ms[WORLD_ANSWER] / 1000;
   return answer;
 }
 
@@ -166,10 +175,10 @@ pair_view_is_outdated (const struct volume_conf *pair)
 {
   if (!has_page (pair) || !has_login (pair))
     return false;
-  json_auto_t *answer = load_answer ();
+  AUTO (pair_answer, answer) = load_answer ();
 
-  return unlink (NEWS_FILE) == 0 || answer == NULL ||
-    json_array_size (typed_report (answer).problems) > 0;
+  return unlink (NEWS_FILE) == 0 || !answer.exists ||
+    answer.findings.first != NULL;
 }
 
 void
@@ -178,16 +187,18 @@ pair_view_publish (const struct world_sources *sources,
 {
   const struct volume_conf *pair = sources->pair;
 
-  if (!has_page (pair) || sources->volumes.list == NULL)
+  if (!has_page (pair) || sources->volumes.at == NULL)
     return;
-  json_auto_t *own = describe_this_host (sources);
-  json_auto_t *other = load_answer ();
+  AUTO (pool_map, pools) = {};
+  struct pair_answer own = describe_this_host (sources, &pools);
+  AUTO (pair_answer, other) = load_answer ();
   struct silent_hosts silent = silent_hosts_find (
-    other == NULL && has_login (pair) ? pair : NULL);
+    !other.exists && has_login (pair) ? pair : NULL);
+  AUTO (guest_load, load) = guest_load_measure_typed (pair, volumes,
+                                                      &sources->volumes);
 
-  json_object_set_new (own, "load",
-                       guest_load_measure (pair, volumes, &sources->volumes));
-  json_auto_t *view = build_view (pair, own, other, &silent);
+  own.load = load;
+  AUTO (saved_view, view) = build_view (pair, &own, &other, &silent);
 
-  world_store (WORLD_PAIR, view);
+  world_store_typed (WORLD_PAIR, AS (saved_view, &view));
 }

@@ -37,6 +37,12 @@ format_append (char **text, const char *format, ...)
 }
 
 const char *
+format_or_dash (const char *text)
+{
+  return text != NULL && text[0] != '\0' ? text : "-";
+}
+
+const char *
 format_get_text (const json_t *object, const char *key)
 {
   const char *value = string_at (object, key);
@@ -154,8 +160,7 @@ format_holder (struct node_holder holder, char buffer[HOLDER_TEXT])
 
   if (!holder.exists)
     return "-";
-  snprintf (buffer, HOLDER_TEXT, "%s since %s",
-            holder.host != NULL ? holder.host : "-",
+  snprintf (buffer, HOLDER_TEXT, "%s since %s", format_or_dash (holder.host),
             format_date (holder.since_s, since));
   if (holder.fenced != NULL)
     snprintf (buffer + strlen (buffer), HOLDER_TEXT - strlen (buffer),

@@ -68,6 +68,8 @@ char *complain_take_advised_typed (struct advice **advice);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 
+/* Returns "-" for a TEXT that is NULL or empty. */
+const char *format_or_dash (const char *text);
 /* Returns the string at KEY, or "-" if KEY is missing. */
 const char *format_get_text (const json_t *object, const char *key);
 /* Does a node's STATUS, or its refusal, have this REASON? */

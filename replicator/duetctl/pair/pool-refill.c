@@ -91,7 +91,7 @@ poll_volume (struct refill *refill, const struct volume *volume)
   const char *name = volume->name;
   json_auto_t *status = volume_ask_status (name, volume->conf);
   const struct node_state node = node_state_of (status);
-  bool is_active = node_details_snapshots (status).is_receiving ||
+  bool is_active = node_details_snapshots (status).receiving != NULL ||
     (node.state == STATE_SYNCING && node.is_connected);
   uint64_t stall_ms = node.is_in_sync && refill->lacks_room ? FULL_STALL_MS
                                                             : STALL_MS;

@@ -179,14 +179,12 @@ start_relay (const char *peer_via, const struct conf_node *node,
 static bool
 is_forwarded (const char *local)
 {
-  json_auto_t *request = json_object (), *answer = NULL;
   struct control_query query;
+  bool is_open = (control_query_connect (&query, local, LIMIT_QUERY_S) &&
+                  control_query_put (&query, AS (node_request, REQUEST (""))) &&
+                  control_query_get (&query, NO_STRUCT, NO_STRUCT)) ||
+    errno == EAGAIN;
 
-  if (control_query_connect (&query, local, LIMIT_QUERY_S) &&
-      control_query_send (&query, request))
-    answer = control_query_receive (&query);
-
-  bool is_open = answer != NULL || errno == EAGAIN;
   control_query_end (&query);
   return is_open;
 }

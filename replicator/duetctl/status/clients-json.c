@@ -28,11 +28,12 @@ clients_ask_node (struct clients_of_host *host,
                   const struct client_query *query)
 {
   json_auto_t *status = volume_ask_status (query->volume, query->conf);
-  struct node_status node = node_details_parse (status);
 
-  host->holder = g_intern_string (node.holder.host);
-  host->names = parse_names (node.details.clients);
-  host->to_node = host->names != NULL ? (int64_t) node.state.connections : -1;
+  host->holder = g_intern_string (node_details_holder (status).host);
+  host->names = parse_names (node_details_of (status).clients);
+  host->to_node = host->names != NULL
+    ? (int64_t) node_state_of (status).connections
+    : -1;
 }
 
 bool

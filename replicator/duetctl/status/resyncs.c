@@ -7,6 +7,8 @@
 #include "duetctl/output/table.h"
 #include "status.h"
 
+VECTOR (queue, const struct volume_row *);
+
 static int
 compare_rows (const void *a, const void *b)
 {
@@ -19,23 +21,24 @@ compare_rows (const void *a, const void *b)
 
 /* ARE_ALL is true if the volumes that are not in QUEUE need no repair. */
 static void
-show_queue (const GPtrArray *queue, bool are_all)
+show_queue (struct queue queue, bool are_all)
 {
   char time[SIZE_TEXT];
   uint64_t left_bytes = 0, rate = 0;
   g_autoptr (GPtrArray) table = table_new ("RESYNC,LEFT,SPEED");
 
-  for (unsigned i = 0; i < queue->len; i++) {
-    const struct volume_row *row = queue->pdata[i];
+  for (size_t i = 0; i < queue.count; i++) {
+    const struct volume_row *row = queue.at[i];
     const struct node_resync *resync = &row->status.resync;
+    uint64_t left = resync->total_bytes - resync->done_bytes;
 
     table_add_row (
       table,
-      WORDS (row->name, SIZE_OF (resync->left_bytes),
+      WORDS (row->name, SIZE_OF (left),
              resync->waits
                ? "waiting"
                : files_text ("%s/s", SIZE_OF (resync->bytes_per_second))));
-    left_bytes += resync->left_bytes;
+    left_bytes += left;
     rate += resync->bytes_per_second;
   }
   putchar ('\n');
@@ -50,7 +53,7 @@ show_queue (const GPtrArray *queue, bool are_all)
 void
 resyncs_show (const struct volume_rows *rows)
 {
-  g_autoptr (GPtrArray) queue = g_ptr_array_new ();
+  CLEANUP_VECTOR struct queue queue = {};
   size_t targets = 0;
   bool are_all = true;
 
@@ -58,15 +61,16 @@ resyncs_show (const struct volume_rows *rows)
     enum core_state state = row->status.state.state;
 
     /* A primary's resync is a reconcile: the volume already has two copies. */
-    if (row->status.details.has_resync && state == STATE_SOLO)
-      g_ptr_array_add (queue, row);
+    if (row->status.resync.exists && state == STATE_SOLO)
+      vector_add (&queue, row);
     else
       are_all &= row->facts.is_healthy && state != STATE_SOLO;
     targets += state == STATE_SYNCING && row->facts.served_by != NULL;
   }
-  g_ptr_array_sort (queue, compare_rows);
-  if (queue->len > 0)
+  if (queue.count > 0) {
+    qsort (queue.at, queue.count, sizeof *queue.at, compare_rows);
     show_queue (queue, are_all);
+  }
   if (targets > 0)
     printf ("Resyncs to this host: %zu.  For their queue, run duetctl list on "
             "the other host.\n",

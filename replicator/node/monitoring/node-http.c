@@ -399,10 +399,10 @@ say_volume_metrics (struct http_answer *answer, int stop)
 {
   char error[CONF_ERROR] = "out of memory", *text = NULL;
   CLEANUP_ROWS struct volume_rows rows = cluster_view_list (stop, error);
-  struct metrics *m = rows.list != NULL ? metrics_new (false) : NULL;
+  struct metrics *m = rows.at != NULL ? metrics_new (false) : NULL;
   size_t length = 0;
 
-  if (rows.list == NULL) {
+  if (rows.at == NULL) {
     http_line (answer, 503, "%s", error);
     return;
   }

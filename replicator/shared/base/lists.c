@@ -13,6 +13,9 @@ static const struct schema number_schema = { .kind = SCHEMA_NUMBER,
 static const struct schema text_schema = { .kind = SCHEMA_TEXT,
                                            .size = sizeof (char *) };
 
+#define SELF raw
+SCHEMA_STRUCT (raw, EITHER, FIELD_RAW (text, NULL));
+#undef SELF
 #define SELF pair
 static SCHEMA_STRUCT (pair, TUPLE, FIELD (key, NULL), FIELD (value, NULL));
 #undef SELF

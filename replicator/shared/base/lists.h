@@ -22,12 +22,18 @@ struct byte_range {
   uint64_t offset, length;
 };
 
+/* Any value, to pass on. */
+struct raw {
+  const char *text; /* NULL: there is none */
+};
+
 VECTOR (numbers, uint64_t);
 VECTOR (strings, const char *);
 VECTOR (pairs, struct pair);   /* each key occurs once */
 VECTOR (counts, struct count); /* the same */
 VECTOR (byte_ranges, struct byte_range);
 
+SCHEMA_DECLARE (raw);
 SCHEMA_DECLARE (numbers);
 SCHEMA_DECLARE (strings);
 SCHEMA_DECLARE (pairs);

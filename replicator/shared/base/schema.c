@@ -167,7 +167,7 @@ parse_struct (const struct schema *type, char *at, const json_t *json,
       *(const char **) (at + field->offset) = unknown_keys (type, json);
     else if (field->type->kind == SCHEMA_SOURCE)
       *(const char **) (at + field->offset) = dump (json);
-    else
+    else if (!field->is_hidden)
       is_valid &= parse_field (field, at, find_value (type, field, json, key));
   if (type->derive != NULL)
     type->derive (at);

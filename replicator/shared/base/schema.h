@@ -67,6 +67,7 @@ struct schema_field {
   bool always, or_null;
   bool keeps_null; /* a missing text is NULL, and "" does not count as empty */
   bool is_inline;  /* see FIELD_INLINE */
+  bool is_hidden;  /* it is only freed, and neither parsed nor rendered */
   size_t flag;     /* see KNOWN_IF */
   /* The input is invalid without this field, or if its text fails the check. */
   bool is_needed;

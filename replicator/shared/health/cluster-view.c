@@ -5,6 +5,7 @@
 #include "cluster-view.h"
 
 #include "base/clock.h"
+#include "base/host-names.h"
 #include "base/json-lists.h"
 #include "listed.h"
 #include "world-file.h"
@@ -90,74 +91,123 @@ cluster_view_stamp (json_t *view, const json_t *before, const char *host,
   return seen_ms;
 }
 
-/* PART is a volume or a system of a view. */
-static uint64_t
-age_of (const json_t *part)
+/* ----------------------------------------------------------------- building */
+
+static struct view_copy
+new_copy (const char *key, const struct copy_facts *facts)
 {
-  return (clock_ms () - number_at (part, "seen_ms")) / 1000;
+  struct view_copy copy = { .key = lists_copy_text (key) };
+
+  copy_facts_set (&copy.facts, facts);
+  return copy;
 }
 
-json_t *
-cluster_view_describe_system (const json_t *view, const char *host)
+void
+cluster_view_add_node_typed (struct saved_view *view, const char *volume,
+                             const char *host, const struct copy_facts *facts,
+                             uint64_t bytes)
 {
-  json_t *system = json_deep_copy (
-    json_object_get (cluster_view_of (view).systems, host));
+  struct view_copy copy = new_copy (host, facts);
 
-  if (has_key (system, "seen_ms"))
-    set_number (system, "report_age_s", age_of (system));
-  json_object_del (system, "stamp");
-  json_object_del (system, "seen_ms");
-  return system;
+  if (vector_find (view->nodes, volume, volume) == NULL)
+    vector_add (&view->nodes,
+                (struct view_nodes){ .volume = lists_copy_text (volume) });
+  struct view_nodes *nodes = vector_find (view->nodes, volume, volume);
+
+  copy.bytes = bytes;
+  vector_add (&nodes->hosts, copy);
 }
 
-/* -------------------------------------------------- volumes of other hosts */
-
-static int64_t
-parse_size (const json_t *copy, const char *key, int64_t own)
+void
+cluster_view_add_volume (struct saved_view *view, const char *volume,
+                         const struct copy_facts *facts, uint64_t seen_ms)
 {
-  const json_t *size = json_object_get (copy, key);
+  struct view_copy copy = new_copy (volume, facts);
 
-  return size == NULL        ? own
-    : json_is_integer (size) ? json_integer_value (size)
-                             : -1;
+  copy.seen_ms = seen_ms;
+  copy.has_age = true;
+  vector_add (&view->volumes, copy);
 }
 
-/* COPY may be NULL.  The facts that it lacks are those of ROW. */
-static struct row_report
-parse_report (const json_t *copy, const struct volume_row *row)
+void
+cluster_view_add_pools (struct saved_view *view, const char *host,
+                        const struct pool_map *pools)
 {
-  struct listed_volume listed = listed_volume (copy);
+  struct view_pools item = { .host = lists_copy_text (host) };
 
-  return (struct row_report){
-    .exists = copy != NULL,
-    .has_age = has_key (copy, "seen_ms"),
-    .age_s = age_of (copy),
-    .facts.size_bytes = parse_size (copy, "size_bytes", row->facts.size_bytes),
-    .facts.used_bytes = parse_size (copy, "used_bytes", row->facts.used_bytes),
-    .facts.served_by = listed.served_by,
-    .facts.problem = listed.problem,
-    .facts.holder = node_details_holder (copy),
-    .facts.is_healthy = has_key (copy, "healthy") ? listed.is_healthy
-                                                  : row->facts.is_healthy,
-    .facts.is_available = is_true (copy, "available"),
-    .findings = findings_json_parse (listed.problems),
-  };
+  pool_map_set (&item.pools, pools);
+  vector_add (&view->pools, item);
+}
+
+struct view_system *
+cluster_view_add_system_typed (struct saved_view *view, const char *host,
+                               const char *version,
+                               const struct guest_load *load, uint64_t time_s)
+{
+  struct view_system system = { .host = lists_copy_text (host),
+                                .version = lists_copy_text (version),
+                                .has_clock = time_s != 0 };
+
+  if (system.has_clock)
+    system.clock_offset_s = (int64_t) time_s - time (NULL);
+  guest_load_set (&system.load, load);
+  vector_add (&view->systems, system);
+  return &view->systems.at[view->systems.count - 1];
+}
+
+void
+cluster_view_stamp_typed (struct view_system *system,
+                          const struct saved_view *before, uint64_t stamp)
+{
+  const struct view_system *last = vector_find (before->systems, host,
+                                                system->host);
+
+  system->seen_ms = stamp != 0 && last != NULL && last->stamp == stamp
+    ? last->seen_ms
+    : clock_ms ();
+  system->stamp = stamp;
+  system->has_age = true;
+}
+
+/* ------------------------------------------------------------------ reading */
+
+/* The record has names in lower case, and without a domain. */
+const struct view_host *
+cluster_view_find_host (const struct saved_view *view, const char *name)
+{
+  vector_foreach (host, view->hosts)
+    if (names_is_host (host->name, name))
+      return host;
+  return NULL;
+}
+
+struct pool_map
+cluster_view_pools_of (const struct saved_view *view, const char *host)
+{
+  const struct view_pools *found = vector_find (view->pools, host, host);
+
+  return found != NULL ? found->pools : (struct pool_map){};
+}
+
+uint64_t
+cluster_view_age_s (uint64_t seen_ms)
+{
+  return (clock_ms () - seen_ms) / 1000;
 }
 
 void
 cluster_view_complete (struct volume_rows *rows, const struct volumes *volumes,
-                       const json_t *view, const struct silent_hosts *silent)
+                       const struct saved_view *view,
+                       const struct silent_hosts *silent)
 {
   rows_foreach (row, rows) {
-    const json_t *copy = json_object_get (cluster_view_of (view).volumes,
-                                          row->name);
-    struct row_report report = parse_report (copy, row);
+    const struct view_copy *copy = vector_find (view->volumes, key, row->name);
 
-    if (row->is_elsewhere)
-      row->answer = json_pack ("{s:O*}", "holder",
-                               json_object_get (copy, "holder"));
-    rows_add_report (row, volumes->list[row - rows->list].conf, &report);
-    findings_free (&report.findings);
+    rows_add_report (row, volumes->list[row - rows->at].conf,
+                     copy != NULL ? &copy->facts : NULL,
+                     copy != NULL && copy->has_age
+                       ? &(uint64_t){ cluster_view_age_s (copy->seen_ms) }
+                       : NULL);
   }
   rows_test_nodes (rows, volumes, silent);
 }
@@ -168,19 +218,21 @@ cluster_view_list (int stop, char error[CONF_ERROR])
   struct volumes volumes;
 
   if (!volumes_read (&volumes, error))
-    return (struct volume_rows){ .list = NULL };
+    return (struct volume_rows){};
   struct volume_rows rows = rows_ask (&volumes, stop);
-  json_auto_t *view = world_file_load (WORLD_CLUSTER);
+  AUTO (saved_view, view) = {};
 
-  cluster_view_complete (&rows, &volumes, view, NULL);
+  world_file_load_typed (WORLD_CLUSTER, AS (saved_view, &view));
+  cluster_view_complete (&rows, &volumes, &view, NULL);
   volumes_free (&volumes);
   return rows;
 }
 
 void
-cluster_view_add_findings (struct findings *findings, const json_t *view)
+cluster_view_add_findings (struct findings *findings,
+                           const struct saved_view *view)
 {
-  if (view == NULL)
+  if (!view->exists)
     findings_note (findings, FINDING_NO_VIEW);
-  findings_json_merge (findings, cluster_view_of (view).problems, NULL);
+  findings_add_all (findings, &view->findings, "");
 }

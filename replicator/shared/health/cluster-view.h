@@ -1,27 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * cluster-view.h: what the other hosts of a cluster have last reported.
- * It is a part of the world's file, with these keys:
- *
- *   volumes          by name: the state of the node that serves, and "seen_ms"
- *   nodes            by volume and host: the state of each node
- *   systems          by host: its "version", "clock_offset_s" and "load", the
- *                    "stamp" of its report, and "seen_ms", when that was new
- *   hosts            as "duetctl host --json" prints them
- *   jobs             as in overview.h
- *   progress         since when each job has had its present progress
- *   queue, hints     as in overview.h
- *   pools            by host and pool: the result of pool_measure, and the
- *                    "rebuild_margin_bytes" if that host is lost
- *   problems         the findings about the cluster itself
- *   monitor          those of "duetctl monitor" on the other hosts
- *   mails_elsewhere  another host sends the mails
+ * cluster-view.h: builds and reads what the hosts have last reported.
  */
 #ifndef DUET_CLUSTER_VIEW_H
 #define DUET_CLUSTER_VIEW_H
 
 #include "findings-json.h"
-#include "rows.h"
+#include "view.h"
 
 /* These parts of a view.  Each is NULL if it is missing. */
 struct cluster_view {
@@ -35,7 +20,8 @@ struct cluster_view cluster_view_of (const json_t *view);
  * See rows_add_report and rows_test_nodes.
  */
 void cluster_view_complete (struct volume_rows *rows,
-                            const struct volumes *volumes, const json_t *view,
+                            const struct volumes *volumes,
+                            const struct saved_view *view,
                             const struct silent_hosts *silent);
 /* Returns such complete rows of all volumes.  If these are unknown, ERROR has a
  * message.  STOP is for rows_ask.
@@ -56,9 +42,36 @@ void cluster_view_add_system (json_t *view, const char *host,
  */
 uint64_t cluster_view_stamp (json_t *view, const json_t *before,
                              const char *host, uint64_t stamp);
-/* Returns the "systems" entry of HOST for an overview, with "report_age_s". */
-json_t *cluster_view_describe_system (const json_t *view, const char *host);
-/* Adds the findings about the cluster.  It is one too if VIEW is NULL. */
-void cluster_view_add_findings (struct findings *findings, const json_t *view);
+/* Adds the findings about the cluster.  It is one too if VIEW does not exist. */
+void cluster_view_add_findings (struct findings *findings,
+                                const struct saved_view *view);
+
+/* These add copies of their arguments to VIEW.  BYTES includes the snapshots. */
+void cluster_view_add_node_typed (struct saved_view *view, const char *volume,
+                                  const char *host,
+                                  const struct copy_facts *facts,
+                                  uint64_t bytes);
+void cluster_view_add_volume (struct saved_view *view, const char *volume,
+                              const struct copy_facts *facts, uint64_t seen_ms);
+void cluster_view_add_pools (struct saved_view *view, const char *host,
+                             const struct pool_map *pools);
+/* TIME_S is from the clock of HOST; 0: unknown.  Returns the new item. */
+struct view_system *
+cluster_view_add_system_typed (struct saved_view *view, const char *host,
+                               const char *version,
+                               const struct guest_load *load, uint64_t time_s);
+/* Notes that the report of a host has STAMP, which changes with each report.  Its
+ * "seen_ms" may come from the view BEFORE.  So an age needs only the clock of this
+ * host.
+ */
+void cluster_view_stamp_typed (struct view_system *system,
+                               const struct saved_view *before, uint64_t stamp);
+
+/* Returns the host NAME of pair.conf, or NULL. */
+const struct view_host *cluster_view_find_host (const struct saved_view *view,
+                                                const char *name);
+struct pool_map cluster_view_pools_of (const struct saved_view *view,
+                                       const char *host);
+uint64_t cluster_view_age_s (uint64_t seen_ms);
 
 #endif /* DUET_CLUSTER_VIEW_H */

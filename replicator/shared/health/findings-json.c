@@ -86,20 +86,19 @@ findings_json_parse (const json_t *list)
 void
 findings_json_merge_mirrors (struct findings *findings, const json_t *mirrors)
 {
-  list_foreach (item, mirrors)
-    node_findings_add_mirror (findings, listed_mirror (item));
+  AUTO (mirror_rows, rows) = {};
+
+  schema_parse (AS (mirror_rows, &rows), mirrors);
+  node_findings_add_mirrors (findings, rows);
 }
 
 struct findings
 findings_json_parse_node (const json_t *status)
 {
-  struct node_status node = node_details_parse (status);
-  /* The engine has some findings that no other key shows. */
-  struct findings findings = findings_json_parse (node.details.problems);
+  AUTO (node_status, node) = {};
 
-  node_findings_add (&findings, &node);
-  findings_json_merge_mirrors (&findings, node.details.mirrors);
-  return findings;
+  schema_parse (AS (node_status, &node), status);
+  return node_findings_list (&node);
 }
 
 json_t *
@@ -109,3 +108,27 @@ findings_json_of_node (const json_t *status)
 
   return findings_json (&findings);
 }
+
+static void
+parse (void *at, const json_t *json)
+{
+  findings_json_merge (at, json, NULL);
+}
+
+static json_t *
+render (const void *at)
+{
+  return findings_json (at);
+}
+
+static void
+clear (void *at)
+{
+  findings_free (at);
+}
+
+const struct schema findings_schema = {
+  .kind = SCHEMA_CUSTOM,
+  .size = sizeof (struct findings),
+  .codec = &(const struct schema_codec){ parse, render, clear },
+};

@@ -10,7 +10,10 @@
 
 #include <jansson.h>
 
+#include "base/schema.h"
 #include "findings.h"
+
+SCHEMA_DECLARE (findings);
 
 json_t *findings_json (const struct findings *findings);
 json_t *findings_json_one (const struct finding *finding);
@@ -25,9 +28,8 @@ struct advice *findings_json_parse_advice (const json_t *steps);
 /* Adds the findings in LIST.  If HOST is not NULL, they name that host. */
 void findings_json_merge (struct findings *findings, const json_t *list,
                           const char *host);
-/* Returns the new findings of the node with STATUS, which may be NULL. */
 struct findings findings_json_parse_node (const json_t *status);
-/* The same as a new JSON array. */
+/* Returns a new array with the findings of the node with STATUS. */
 json_t *findings_json_of_node (const json_t *status);
 /* Adds the findings about MIRRORS, a list as in mirrors.h. */
 void findings_json_merge_mirrors (struct findings *findings,

@@ -175,6 +175,14 @@ findings_add_of_host (struct findings *findings, const struct finding *finding,
 }
 
 void
+findings_add_all_of_host (struct findings *findings,
+                          const struct findings *more, const char *host)
+{
+  findings_foreach (one, more)
+    findings_add_of_host (findings, one, host, true);
+}
+
+void
 findings_free (struct findings *findings)
 {
   for (struct finding *next; findings->first != NULL; findings->first = next) {

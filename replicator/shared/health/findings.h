@@ -84,6 +84,9 @@ void findings_add_all (struct findings *findings, const struct findings *more,
 const struct finding *findings_add_of_host (struct findings *findings,
                                             const struct finding *finding,
                                             const char *host, bool is_other);
+/* Calls that for each of MORE, as those of another HOST. */
+void findings_add_all_of_host (struct findings *findings,
+                               const struct findings *more, const char *host);
 void findings_free (struct findings *findings);
 
 /* Returns the first one of KIND, or NULL.  A SUBJECT of NULL matches all. */

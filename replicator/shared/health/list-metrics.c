@@ -9,7 +9,7 @@ count_findings (const struct volume_row *row)
 {
   size_t count = 0;
 
-  findings_foreach (one, &row->findings)
+  findings_foreach (one, &row->facts.findings)
     count++;
   return count;
 }
@@ -29,6 +29,6 @@ list_metrics_of_volumes (struct metrics *m, const struct volume_rows *rows)
   metrics_family (m, METRICS_GAUGE, "duet_volume_host",
                   "1 for each host of a cluster that has a copy.");
   rows_foreach (row, rows)
-    for (size_t i = 0; i < CONF_NODES && row->hosts[i] != NULL; i++)
-      metrics_number (m, 1, "name", row->name, "host", row->hosts[i], NULL);
+    vector_foreach (host, row->placement.hosts)
+      metrics_number (m, 1, "name", row->name, "host", *host, NULL);
 }

@@ -99,7 +99,7 @@ node_details_snapshots (const json_t *status)
     .disk_bytes = number_at (all, "disk_bytes"),
     .single = number_at (all, "one_copy"),
     .single_names = text_at (all, "one_copy_names"),
-    .is_receiving = string_at (all, "receiving") != NULL,
+    .receiving = string_at (all, "receiving"),
     .is_known = json_is_object (all),
     .awaits_peer = is_true (all, "awaits_peer"),
   };
@@ -128,38 +128,10 @@ node_details_reason (const json_t *status)
   return REASON_NONE;
 }
 
-struct node_status
-node_details_parse (const json_t *status)
-{
-  const json_t *resync = json_object_get (status, "resync");
-  const json_t *requests = json_object_get (status, "requests");
-  struct node_details details = node_details_of (status);
-
-  return (struct node_status){
-    .state_name = string_at (status, "state"),
-    .reason = node_details_reason (status),
-    .state = node_state_of (status),
-    .details = details,
-    .comparison = node_details_comparison (status),
-    .checksums = node_details_checksums (status),
-    .snapshots = node_details_snapshots (status),
-    .holder = node_details_holder (status),
-    .resync.waits = is_true (resync, "waiting"),
-    .resync.position = number_at (resync, "position"),
-    .resync.left_bytes = number_at (resync, "total_bytes") -
-      number_at (resync, "done_bytes"),
-    .resync.bytes_per_second = number_at (resync, "bytes_per_second"),
-    .is_stalled = list_find (details.problems, "kind", PROBLEM_STALLED) != NULL,
-    .has_clients = json_array_size (details.clients) > 0,
-    .read_bytes = number_at (json_object_get (requests, "read"), "bytes"),
-    .write_bytes = number_at (json_object_get (requests, "write"), "bytes"),
-  };
-}
-
-struct node_result
+struct node_refusal
 node_details_result (const json_t *answer)
 {
-  return (struct node_result){
+  return (struct node_refusal){
     .error = string_at (answer, "error"),
     .is_undecided = is_true (answer, "undecided"),
   };

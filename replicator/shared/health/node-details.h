@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "format/reasons.h"
-#include "node-state.h"
+#include "node-status.h"
 
 struct node_details {
   const char *reason;
@@ -33,13 +33,6 @@ struct node_details {
   json_t *clients; /* their names, without idle proxies */
 };
 
-struct node_checksums {
-  bool is_known;       /* the node has answered, and is newer than 0.8 */
-  const char *why_off; /* may be NULL */
-  uint64_t uncovered_bytes;
-  uint64_t errors; /* how often its disk has returned wrong bytes */
-};
-
 /* The comparison of the copies. */
 struct node_comparison {
   /* The last one since the start of the node. */
@@ -50,44 +43,7 @@ struct node_comparison {
   uint64_t time_s; /* 0: never */
 };
 
-struct node_snapshots {
-  uint64_t lost, damaged, disk_bytes;
-  uint64_t single; /* with one copy */
-  const char *single_names;
-  bool is_known, awaits_peer, is_receiving;
-};
-
-/* The host that may write to a volume with clients=one. */
-struct node_holder {
-  bool exists;
-  const char *host, *fenced; /* they may be NULL */
-  uint64_t since_s;
-};
-
-/* A resync of which the node is the source. */
-struct node_resync {
-  bool waits;
-  uint64_t position; /* in the queue of its host */
-  uint64_t left_bytes, bytes_per_second;
-};
-
-/* A whole status.  Without one, STATE_NAME is NULL. */
-struct node_status {
-  const char *state_name;
-  enum reason reason;
-  struct node_state state;
-  struct node_details details;
-  struct node_comparison comparison;
-  struct node_checksums checksums;
-  struct node_snapshots snapshots;
-  struct node_holder holder;
-  struct node_resync resync;
-  bool is_stalled, has_clients;
-  uint64_t read_bytes, write_bytes;
-};
-
 /* STATUS is as for node_state_of. */
-struct node_status node_details_parse (const json_t *status);
 struct node_details node_details_of (const json_t *status);
 struct node_comparison node_details_comparison (const json_t *status);
 struct node_checksums node_details_checksums (const json_t *status);
@@ -97,11 +53,11 @@ struct node_holder node_details_holder (const json_t *status);
 enum reason node_details_reason (const json_t *status);
 
 /* What the ANSWER of a node to any command says about its success. */
-struct node_result {
+struct node_refusal {
   const char *error; /* NULL if the node has not refused */
   bool is_undecided; /* the refused command can still take effect */
 };
 
-struct node_result node_details_result (const json_t *answer);
+struct node_refusal node_details_result (const json_t *answer);
 
 #endif /* DUET_NODE_DETAILS_H */

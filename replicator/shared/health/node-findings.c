@@ -23,7 +23,7 @@ can_take_over (const struct node_status *status)
   case REASON_ETCD_TOOK_OVER:
   case REASON_ETCD_LEASE_WAITS:
   case REASON_ETCD_ATTEMPT:
-    return status->details.reaches_etcd && !status->state.lacks_etcd;
+    return status->arbiter.is_reached && !status->state.lacks_etcd;
   default: return false;
   }
 }
@@ -32,7 +32,7 @@ can_take_over (const struct node_status *status)
 static bool
 awaits_client (const struct node_status *status)
 {
-  const char *reason = status->details.reason;
+  const char *reason = status->reason_text;
 
   return strstr (reason, reason_text (REASON_SERVE_PROXY)) != NULL ||
     strstr (reason, reason_text (REASON_SERVE_HOLDER)) != NULL ||
@@ -67,10 +67,10 @@ is_degraded (const struct node_status *status)
   case REASON_SYNC_DIFFERENT: return status->state.is_rolling_back;
   /* A stall makes a node unhealthy, but is a problem of its own kind. */
   case REASON_SOLO_NO_PEER:
-    return !status->details.is_healthy && !status->is_stalled;
+    return !status->is_healthy &&
+      findings_find (&status->findings, PROBLEM_STALLED, NULL) == NULL;
   /* A solo node is healthy, but the next failure would stop the volume. */
-  default:
-    return !status->details.is_healthy || status->state.state == STATE_SOLO;
+  default: return !status->is_healthy || status->state.state == STATE_SOLO;
   }
 }
 
@@ -78,22 +78,22 @@ is_degraded (const struct node_status *status)
 static void
 check_return (struct findings *findings, const struct node_status *status)
 {
-  const char *snapshot = status->details.rollback;
+  const char *snapshot = status->snapshots.rollback;
   const char *mirror = strstr (snapshot, "Z.");
 
   if (snapshot_is_of_return (snapshot) &&
       status->reason != REASON_ROLLBACK_RUNS)
     findings_note (findings, FINDING_RETURN_UNFINISHED,
                    mirror != NULL ? mirror + strlen ("Z.") : "NAME", snapshot,
-                   status->details.volume_name);
+                   status->volume_name);
 }
 
 static void
 check_copies (struct findings *findings, const struct node_status *status)
 {
-  uint64_t different = status->comparison.left_bytes;
-  uint64_t unreadable = status->details.unreadable_bytes;
-  const char *reason = status->details.reason;
+  uint64_t different = status->compared.different_bytes;
+  uint64_t unreadable = status->unreadable.bytes;
+  const char *reason = status->reason_text;
   char size[VALUES_TEXT];
 
   if (status->state.has_diverged)
@@ -125,7 +125,7 @@ check_snapshots (struct findings *findings, const char *name,
 static void
 check_arbiter (struct findings *findings, const struct node_status *status)
 {
-  const char *why = status->details.etcd_failure;
+  const char *why = status->arbiter.failure;
 
   if (why == NULL && status->state.has_read_only_etcd)
     why = "it refuses writes";
@@ -134,28 +134,42 @@ check_arbiter (struct findings *findings, const struct node_status *status)
 }
 
 void
-node_findings_add_mirror (struct findings *findings, struct listed_mirror row)
+node_findings_add_mirrors (struct findings *findings, struct mirror_rows rows)
 {
-  if (row.is_late)
-    findings_note (findings, FINDING_MIRROR_LATE, row.volume, row.mirror,
-                   row.text);
-  if (row.is_at_risk)
-    findings_note (findings, FINDING_MIRROR_AT_RISK, row.volume, row.mirror,
-                   row.text);
+  vector_foreach (row, rows) {
+    if (row->is_late)
+      findings_note (findings, FINDING_MIRROR_LATE, row->volume, row->mirror,
+                     row->text);
+    if (row->has_warning)
+      findings_note (findings, FINDING_MIRROR_AT_RISK, row->volume, row->mirror,
+                     row->text);
+  }
 }
 
-void
-node_findings_add (struct findings *findings, const struct node_status *status)
+static void
+check_node (struct findings *findings, const struct node_status *status)
 {
-  const char *reason = status->details.reason;
+  const char *reason = status->reason_text;
 
   check_return (findings, status);
   check_copies (findings, status);
-  check_snapshots (findings, status->details.volume_name, status->snapshots);
+  check_snapshots (findings, status->volume_name, status->snapshots);
   if (status->reason == REASON_ETCD_BOTH_BEHIND)
     findings_note (findings, FINDING_BEHIND_ETCD, reason);
   /* A host that was off when it was retired can learn only this. */
   if (strstr (reason, reason_text (REASON_TLS_KEY_HERE)) != NULL)
     findings_note (findings, FINDING_KEY_REFUSED);
   check_arbiter (findings, status);
+}
+
+struct findings
+node_findings_list (const struct node_status *status)
+{
+  struct findings findings = { NULL };
+
+  /* The engine has some findings that no other key shows. */
+  findings_add_all (&findings, &status->findings, "");
+  check_node (&findings, status);
+  node_findings_add_mirrors (&findings, status->mirrors);
+  return findings;
 }

@@ -6,15 +6,14 @@
 #ifndef DUET_NODE_FINDINGS_H
 #define DUET_NODE_FINDINGS_H
 
-#include "findings.h"
-#include "listed.h"
-#include "node-details.h"
+#include "node-status.h"
 
-/* Adds what follows from the STATUS of a node of any release. */
-void node_findings_add (struct findings *findings,
-                        const struct node_status *status);
-void node_findings_add_mirror (struct findings *findings,
-                               struct listed_mirror row);
+/* Returns the findings that a node of any release has sent, and those that
+ * follow from its STATUS.
+ */
+struct findings node_findings_list (const struct node_status *status);
+void node_findings_add_mirrors (struct findings *findings,
+                                struct mirror_rows rows);
 /* Would a client be served now, by the node with STATUS or by its peer? */
 bool node_findings_is_available (const struct node_status *status);
 

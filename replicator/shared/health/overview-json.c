@@ -126,32 +126,53 @@ list_jobs (const struct world *world)
   return list;
 }
 
+static void
+add_system (json_t *json, const struct view_system *system)
+{
+  json_object_set_new (json, "version", text_json (system->version));
+  json_object_set_new (json, "load",
+                       schema_render (AS (guest_load, &system->load)));
+  if (system->has_clock)
+    json_object_set_new (json, "clock_offset_s",
+                         json_integer (system->clock_offset_s));
+  if (system->has_age)
+    set_number (json, "report_age_s", cluster_view_age_s (system->seen_ms));
+}
+
 /* The page also shows what decides nothing, as the host has reported it. */
 static json_t *
 describe_host (const struct overview *overview, size_t i)
 {
+  static const struct view_host unknown = { .state = "unknown" };
   const struct world_host *host = &overview->world.hosts[i];
-  const json_t *view = overview->sources.view;
-  const json_t *saved = world_parse_find_host (view, host->name);
-  json_t *pools = host->pool_count > 0
-    ? json_object_get (cluster_view_of (view).pools, host->name)
-    : NULL;
+  const struct saved_view *view = &overview->sources.view;
+  const struct view_host *saved = cluster_view_find_host (view, host->name);
+  const struct view_system *system = vector_find (view->systems, host,
+                                                  host->name);
+  struct pool_map pools = {};
+  AUTO (strings,
+        addresses) = lists_split (overview->sources.pair->nodes[i].address);
   enum fact fits = overview->verdict.rebuild_fits[i];
+
+  if (saved == NULL)
+    saved = &unknown;
+  if (host->pool_count > 0)
+    pools = cluster_view_pools_of (view, host->name);
   json_t *json = json_pack (
-    "{s:s, s:o, s:s, s:O?, s:o, s:o?, s:O*, s:O*, s:o*}", "host", host->name,
-    "addresses", list_split (overview->sources.pair->nodes[i].address), "state",
-    host->is_up == FACT_NO          ? "away"
-      : host->is_up == FACT_UNKNOWN ? "unknown"
-                                    : text_at (saved, "state"),
-    "copies", json_object_get (saved, "copies"), "pools",
-    pools != NULL ? json_incref (pools) : json_object (), "rebuild_fits",
+    "{s:s, s:o, s:s, s:o?, s:o, s:o?, s:o*, s:o*, s:o*}", "host", host->name,
+    "addresses", schema_render (AS (strings, &addresses)), "state",
+    host->is_up == FACT_NO ? "away" : saved->state, "copies",
+    saved->has_copies ? number_json (saved->copies) : NULL, "pools",
+    schema_render (AS (pool_map, &pools)), "rebuild_fits",
     fits != FACT_UNKNOWN ? json_boolean (fits == FACT_YES) : NULL,
-    "maintenance", json_object_get (saved, "maintenance"), "returning",
-    json_object_get (saved, "returning"), "this",
+    "maintenance",
+    saved->maintenance != NULL ? json_loads (saved->maintenance, 0, NULL)
+                               : NULL,
+    "returning", saved->is_returning ? json_true () : NULL, "this",
     host->is_this ? json_true () : NULL);
 
-  json_object_update_new (json,
-                          cluster_view_describe_system (view, host->name));
+  if (system != NULL)
+    add_system (json, system);
   return json;
 }
 
@@ -165,12 +186,12 @@ describe_common (const struct overview *overview, const char *key)
   const struct world *world = &overview->world;
 
   return json_pack (
-    "{s:s, s:o, s:o, s:o, s:O?, s:o, s:o}", "status",
+    "{s:s, s:o, s:o, s:o, s:o?, s:o, s:o}", "status",
     verdict_severity_name (verdict->status), key, list_causes (verdict),
     "notes",
     list_texts ((const char *const *) verdict->notes, verdict->note_count),
     "jobs", list_jobs (world), "queue",
-    json_object_get (overview->sources.view, "queue"), "hints",
+    schema_render (AS (view_queue, &overview->sources.view.queue)), "hints",
     list_texts (world->hints, world->hint_count), "pools",
     list_pools (verdict));
 }
@@ -184,12 +205,13 @@ overview_json (const struct overview *overview)
     json_array_append_new (hosts, describe_host (overview, i));
   json_object_update_new (
     json,
-    json_pack (
-      "{s:o, s:b, s:o, s:o, s:o, s:O?, s:o?}", "host",
-      text_json (overview->world.here), "cluster", overview->world.is_cluster,
-      "problems", list_problems (&overview->verdict), "states",
-      list_states (overview), "hosts", hosts, "etcd", overview->sources.etcd,
-      "volumes", rows_json (&overview->sources.volumes)));
+    json_pack ("{s:o, s:b, s:o, s:o, s:o, s:o?, s:o?}", "host",
+               text_json (overview->world.here), "cluster",
+               overview->world.is_cluster, "problems",
+               list_problems (&overview->verdict), "states",
+               list_states (overview), "hosts", hosts, "etcd",
+               schema_render (AS (saved_etcd, &overview->sources.etcd)),
+               "volumes", rows_json (&overview->sources.volumes)));
   return json;
 }
 

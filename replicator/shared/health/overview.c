@@ -66,7 +66,7 @@ overview_read (struct overview *overview, int stop, char error[CONF_ERROR])
   sources->silent = silent_hosts_find (sources->pair);
   sources->volumes = rows_ask (&volumes, stop);
   world_parse_load_saved (sources);
-  cluster_view_complete (&sources->volumes, &volumes, sources->view,
+  cluster_view_complete (&sources->volumes, &volumes, &sources->view,
                          &sources->silent);
   volumes_free (&volumes);
   overview_judge (overview);

@@ -10,7 +10,7 @@
 #ifndef DUET_POOL_STATE_H
 #define DUET_POOL_STATE_H
 
-#include <stdint.h>
+#include "base/schema.h"
 
 #define POOL_STATE_FOLDER "/run/duet-pools"
 
@@ -34,6 +34,8 @@ struct pool_result {
   bool ignores_syncs;
   uint64_t clock_ms;
 };
+
+SCHEMA_DECLARE (pool_result);
 
 /* Returns a word such as "working", which appears in JSON and in metrics. */
 const char *pool_state_name (enum pool_state state);

@@ -12,44 +12,11 @@
 #include "net/probe.h"
 #include "net/time-limits.h"
 
-struct row_text {
-  struct row_text *next;
-  char text[];
-};
-
-const char *
-rows_keep (struct volume_row *row, const char *text)
-{
-  if (text == NULL)
-    return NULL;
-  struct row_text *copy = malloc (sizeof *copy + strlen (text) + 1);
-
-  if (copy == NULL)
-    abort ();
-  copy->next = row->texts;
-  row->texts = copy;
-  return strcpy (copy->text, text);
-}
-
-void
-rows_free (struct volume_rows *rows)
-{
-  rows_foreach (row, rows) {
-    for (struct row_text *next; row->texts != NULL; row->texts = next) {
-      next = row->texts->next;
-      free (row->texts);
-    }
-    findings_free (&row->findings);
-    rows_free_answer (row);
-  }
-  free (rows->list);
-}
-
 void
 rows_add_problem (struct volume_row *row, const struct findings *findings)
 {
   row->facts.is_healthy = false;
-  findings_add_all (&row->findings, findings, "");
+  findings_add_all (&row->facts.findings, findings, "");
 }
 
 /* ------------------------------------------------------------------ reports */
@@ -60,7 +27,7 @@ set_problem (struct volume_row *row, const struct findings *findings)
 {
   if (findings->first == NULL)
     return;
-  row->facts.problem = rows_keep (row, findings->first->text);
+  lists_set_text (&row->facts.problem, findings->first->text);
   rows_add_problem (row, findings);
 }
 
@@ -73,28 +40,30 @@ needs_server (const struct volume_row *row, const struct volume_conf *conf,
 {
   char here[CONF_HOST];
 
-  return row->hosts[0] != NULL && server != NULL &&
+  return row->placement.exists && server != NULL &&
     row->facts.served_by == NULL && !row->facts.is_healthy &&
     conf_this_node (conf, here) != -1 && !names_is_host (server, here);
 }
 
 void
 rows_add_report (struct volume_row *row, const struct volume_conf *conf,
-                 const struct row_report *report)
+                 const struct copy_facts *report, const uint64_t *age_s)
 {
   CLEANUP_FINDINGS struct findings missing = { NULL };
+  const char *server = report != NULL ? report->served_by : NULL;
 
-  if (row->is_elsewhere) {
-    row->facts = report->facts;
-    row->facts.problem = rows_keep (row, report->facts.problem);
-    findings_add_all (&row->findings, &report->findings, "");
-  }
-  else if (!needs_server (row, conf, report->facts.served_by))
+  if (!row->is_elsewhere && !needs_server (row, conf, server))
     return;
-  row->facts.served_by = rows_keep (row, report->facts.served_by);
-  row->is_reported = report->has_age;
-  row->report_age_s = report->age_s;
-  if (!report->exists)
+  if (row->is_elsewhere && report != NULL) {
+    copy_facts_set (&row->facts, report);
+    lists_set_text (&row->facts.state_name, "client");
+    row->facts.is_serving = row->facts.is_ready = false;
+    row->facts.knows_available = true;
+  }
+  lists_set_text (&row->facts.served_by, server);
+  row->is_reported = age_s != NULL;
+  row->report_age_s = age_s != NULL ? *age_s : 0;
+  if (report == NULL)
     findings_note (&missing, FINDING_NO_REPORT);
   set_problem (row, &missing);
 }
@@ -165,7 +134,7 @@ check_nodes (struct volume_row *row, const struct volume_conf *conf,
       strcmp (server, conf->nodes[i].name) == 0;
   }
   if (is_server_silent)
-    row->facts.served_by = NULL;
+    lists_set_text (&row->facts.served_by, NULL);
   if (count == 0 || !row->is_elsewhere)
     return;
   if (count == 1)
@@ -205,5 +174,5 @@ rows_test_nodes (struct volume_rows *rows, const struct volumes *volumes,
                  const struct silent_hosts *silent)
 {
   for (size_t next = 0; next < rows->count;)
-    next = check_batch (rows->list, volumes, next, silent);
+    next = check_batch (rows->at, volumes, next, silent);
 }

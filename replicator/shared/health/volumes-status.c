@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/values.h"
 #include "conf/nodes.h"
+#include "net/control-query.h"
 #include "node-findings.h"
 #include "pool-state.h"
 #include "rows.h"
@@ -52,21 +53,22 @@ measure_file (const struct volume *volume, struct stat *found)
 
 /* The file can be sparse.  The size of a device is in the configuration. */
 static void
-measure (const struct volume *volume, struct row_facts *facts)
+measure (const struct volume *volume, struct copy_facts *facts)
 {
   const char *given = volume->conf != NULL ? conf_value (volume->conf, "size")
                                            : NULL;
   struct stat found;
   uint64_t size = 0;
 
-  facts->used_bytes = -1;
   if (measure_file (volume, &found)) {
     size = (uint64_t) found.st_size;
-    facts->used_bytes = found.st_blocks * 512;
+    facts->used_bytes = (uint64_t) found.st_blocks * 512;
+    facts->has_used = true;
   }
   else if (given == NULL || values_size (given, &size) != NULL)
     size = 0;
-  facts->size_bytes = size > 0 ? (int64_t) size : -1;
+  facts->size_bytes = size;
+  facts->has_size = size > 0;
 }
 
 /* Returns the name of the node that serves the volume, or NULL if this node
@@ -140,29 +142,46 @@ add_status (const struct query *query)
 {
   const struct volume_conf *conf = query->volume->conf;
   struct volume_row *row = query->row;
-  const struct node_details *node = &row->status.details;
+  const struct node_status *node = &row->status;
   bool has_peer = conf->node_count == CONF_NODES;
-  CLEANUP_FINDINGS struct findings before = row->findings;
+  CLEANUP_FINDINGS struct findings before = node_findings_list (node);
   char buffer[ADVICE_TEXT];
   const char *reason = advice_complete (
-    node->reason, row->name, conf->nodes[query->me].name,
+    node->reason_text, row->name, conf->nodes[query->me].name,
     has_peer ? conf->nodes[1 - query->me].name : NULL, buffer);
 
-  row->findings = (struct findings){ NULL };
   findings_foreach (one, &before) {
     struct finding complete = *one;
 
-    if (strcmp (one->text, node->reason) == 0)
+    if (strcmp (one->text, node->reason_text) == 0)
       complete.text = reason;
-    findings_add (&row->findings, &complete, "");
+    findings_add (&row->facts.findings, &complete, "");
   }
-  row->state = row->status.state_name;
-  row->facts.size_bytes = (int64_t) node->size_bytes;
-  row->facts.served_by = rows_keep (row, server_of (query));
-  row->facts.holder = row->status.holder;
+  lists_set_text (&row->facts.state_name, node->state_name);
+  row->facts.size_bytes = node->size_bytes;
+  row->facts.has_size = row->has_status = true;
+  row->facts.is_serving = node->state.is_serving;
+  row->facts.is_ready = node->state.is_ready;
+  row->has_blank_peer = node->reason == REASON_BLANK_THERE_NOT_CHOSEN;
+  lists_set_text (&row->facts.served_by, server_of (query));
+  node_holder_set (&row->facts.holder, &node->holder);
   row->facts.is_available = node_findings_is_available (&row->status);
   if (!node->is_healthy || (row->status.state.state == STATE_SOLO && has_peer))
-    row->facts.problem = rows_keep (row, reason);
+    lists_set_text (&row->facts.problem, reason);
+}
+
+static void
+place (struct volume_row *row, const struct volume_conf *conf)
+{
+  row->placement = (struct row_placement){
+    .exists = conf->node_count > 0,
+    .is_in_use = row->status.clients.count > 0,
+    .is_paused = row->status.state.is_paused,
+    .has_direct = row->status.state_name != NULL,
+    .direct_connections = row->status.direct_connections,
+  };
+  for (int i = 0; i < conf->node_count && i < CONF_NODES; i++)
+    lists_add_text (&row->placement.hosts, "%s", conf->nodes[i].name);
 }
 
 static void
@@ -171,21 +190,20 @@ complete_row (const struct query *query)
   const struct volume_conf *conf = query->volume->conf;
   struct volume_row *row = query->row;
 
-  row->pool = rows_keep (row, pools_of_volume (conf));
+  lists_set_text (&row->pool, pools_of_volume (conf));
   if (query->me != -1)
-    row->http = rows_keep (row, conf_value (conf, "http"));
-  for (int i = 0;
-       conf != NULL && conf->key != 0 && i < conf->node_count && i < CONF_NODES;
-       i++)
-    row->hosts[i] = rows_keep (row, conf->nodes[i].name);
+    lists_set_text (&row->http, conf_value (conf, "http"));
+  if (conf != NULL && conf->key != 0)
+    place (row, conf);
+  row->facts.exists = row->facts.knows_available = true;
   measure (query->volume, &row->facts);
   if (row->status.state_name != NULL)
     add_status (query);
-  else if ((row->findings = find_without_node (query)).first != NULL)
-    row->facts.problem = rows_keep (row, row->findings.first->text);
+  else if ((row->facts.findings = find_without_node (query)).first != NULL)
+    lists_set_text (&row->facts.problem, row->facts.findings.first->text);
   else if (query->me == -1) {
-    row->state = "client";
-    row->is_elsewhere = row->hosts[0] != NULL;
+    lists_set_text (&row->facts.state_name, "client");
+    row->is_elsewhere = row->placement.exists;
   }
   row->facts.is_healthy = row->facts.problem == NULL;
 }
@@ -197,7 +215,8 @@ ask (struct query *query)
 {
   query->failed = 0;
   if (!control_query_connect (&query->exchange, query->row->control, 0) ||
-      !rows_send_request (&query->exchange)) {
+      !control_query_put (&query->exchange,
+                          AS (node_request, REQUEST ("status")))) {
     query->failed = errno;
     control_query_end (&query->exchange);
   }
@@ -236,7 +255,10 @@ ask_all (struct query *queries, struct pollfd *polled, size_t count,
       return;
     for (size_t i = 0; i < count; i++)
       if (polled[i].revents != 0 &&
-          rows_receive_status (&queries[i].exchange, queries[i].row))
+          (control_query_get (&queries[i].exchange,
+                              AS (node_status, &queries[i].row->status),
+                              NO_STRUCT) ||
+           errno != EAGAIN))
         control_query_end (&queries[i].exchange);
   }
 }
@@ -247,19 +269,19 @@ rows_ask (const struct volumes *volumes, int stop)
   size_t count = volumes->count;
   struct query *queries = calloc (count + 1, sizeof *queries);
   struct pollfd *polled = calloc (count + 1, sizeof *polled);
-  struct volume_rows rows = { calloc (count + 1, sizeof *rows.list), count };
+  struct volume_rows rows = { calloc (count + 1, sizeof *rows.at), count };
 
-  if (queries == NULL || polled == NULL || rows.list == NULL)
+  if (queries == NULL || polled == NULL || rows.at == NULL)
     abort ();
   for (size_t i = 0; i < count; i++) {
     const struct volume *volume = &volumes->list[i];
-    struct volume_row *row = &rows.list[i];
+    struct volume_row *row = &rows.at[i];
     char *control = volume_control (volume->name, volume->conf);
     char host[CONF_HOST];
 
-    row->name = rows_keep (row, volume->name);
-    row->control = rows_keep (row, control);
-    row->status = node_details_parse (NULL);
+    lists_set_text (&row->name, volume->name);
+    lists_set_text (&row->control, control);
+    row->status = node_status_none ();
     free (control);
     queries[i] = (struct query){
       .volume = volume,

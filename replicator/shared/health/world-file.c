@@ -79,3 +79,40 @@ world_file_monitor (const json_t *file)
     .is_silent = is_true (result, "is_silent"),
   };
 }
+
+void
+world_file_read_typed (struct world_parts *wanted)
+{
+  json_auto_t *file = world_file_read ();
+
+  for (enum world_part part = 0; part < WORLD_PARTS; part++) {
+    wanted->age_ms[part] = world_file_age_ms (file, part);
+    schema_parse (wanted->at[part], world_file_part (file, part));
+  }
+}
+
+void
+world_file_load_typed (enum world_part part, struct schema_ref value)
+{
+  struct world_parts wanted = {};
+
+  wanted.at[part] = value;
+  world_file_read_typed (&wanted);
+}
+
+char *
+world_file_replace (enum world_part part, struct schema_ref value)
+{
+  json_auto_t *found = world_file_read ();
+  json_auto_t *file = json_is_object (found) ? json_incref (found)
+                                             : json_object ();
+  json_t *json = schema_render (value);
+
+  if (json != NULL)
+    json_object_set_new (file, parts[part].name,
+                         json_pack ("{s:o, s:o}", "clock_ms",
+                                    number_json (clock_ms ()), "value", json));
+  else
+    json_object_del (file, parts[part].name);
+  return json_dumps (file, JSON_COMPACT);
+}

@@ -11,16 +11,17 @@
 #include <stdint.h>
 
 #include "conf/conf.h"
+#include "view.h"
 
 #define WORLD_FILE "/run/duet-world.json"
 
 enum world_part {
   /* duet-cluster.service saves these, and commands renew the first one. */
-  WORLD_CLUSTER, /* see cluster-view.h */
-  WORLD_ETCD,    /* see overview.h */
-  WORLD_TIMER,   /* its "problems", and the revision that it has "checked" */
+  WORLD_CLUSTER, /* struct saved_view */
+  WORLD_ETCD,    /* struct saved_etcd */
+  WORLD_TIMER,   /* struct saved_timer */
   /* duet-monitor.service saves these. */
-  WORLD_MONITOR, /* see struct world_monitor */
+  WORLD_MONITOR, /* struct saved_monitor */
   WORLD_PAIR,    /* the view of a pair */
   WORLD_ANSWER,  /* the last answer of the other host of a pair */
   WORLD_HISTORY, /* the newest events of "duetctl history" */
@@ -28,6 +29,7 @@ enum world_part {
   WORLD_ABSENCES,
   /* The commands of all hosts save this one; see duetctl/host/notice.h. */
   WORLD_NOTICES,
+  WORLD_PARTS
 };
 
 /* The findings are as in findings-json.h, and NULL without a recent check. */
@@ -37,6 +39,19 @@ struct world_monitor {
   bool is_silent;   /* this host sends no mails */
 };
 
+/* The parts that a reader wants. */
+struct world_parts {
+  struct schema_ref at[WORLD_PARTS];
+  uint64_t age_ms[WORLD_PARTS]; /* the result; UINT64_MAX: it is missing */
+};
+
+/* Reads the file once.  A part that is missing or outdated becomes empty. */
+void world_file_read_typed (struct world_parts *parts);
+void world_file_load_typed (enum world_part part, struct schema_ref value);
+/* Returns the text of the file with a new VALUE of PART, or without that part if
+ * VALUE does not exist.  The caller frees it.
+ */
+char *world_file_replace (enum world_part part, struct schema_ref value);
 const char *world_file_part_name (enum world_part part);
 /* Returns the part that has the view of PAIR. */
 enum world_part world_file_view_part (const struct volume_conf *pair);

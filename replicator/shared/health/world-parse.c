@@ -6,11 +6,7 @@
 
 #include "base/clock.h"
 #include "base/host-names.h"
-#include "base/json-lists.h"
 #include "cluster-view.h"
-#include "listed.h"
-#include "node-details.h"
-#include "node-state.h"
 #include "world-file.h"
 
 static void *
@@ -25,63 +21,61 @@ allocate (size_t count, size_t size)
 
 /* -------------------------------------------------------------------- hosts */
 
-/* The record has names in lower case, and without a domain. */
-json_t *
-world_parse_find_host (const json_t *view, const char *name)
+static struct world_pool
+parse_pool (const struct pool_facts *pool)
 {
-  list_foreach (host, cluster_view_of (view).hosts)
-    if (names_is_host (text_at (host, "host"), name))
-      return host;
-  return NULL;
+  return (struct world_pool){
+    .name = pool->name,
+    .folder = pool->folder != NULL ? pool->folder : "",
+    .state = pool->state_name,
+    .is_measured = pool->has_total,
+    .free_bytes = pool->free_bytes,
+    .total_bytes = pool->total_bytes,
+    .has_margin = pool->has_margin,
+    .margin_bytes = pool->margin_bytes,
+  };
 }
 
-static struct world_pool
-parse_pool (const char *name, const json_t *pool)
+static enum fact
+parse_is_up (const struct view_host *saved)
 {
-  const json_t *margin = json_object_get (pool, "rebuild_margin_bytes");
-
-  return (struct world_pool){
-    .name = name,
-    .folder = text_at (pool, "folder"),
-    .state = string_at (pool, "state"),
-    .is_measured = json_is_integer (json_object_get (pool, "total_bytes")),
-    .free_bytes = listed_pool (pool).free_bytes,
-    .total_bytes = listed_pool (pool).total_bytes,
-    .has_margin = margin != NULL,
-    .margin_bytes = json_integer_value (margin),
-  };
+  if (saved == NULL || strcmp (saved->state, "unknown") == 0)
+    return FACT_UNKNOWN;
+  return strcmp (saved->state, "away") == 0 ? FACT_NO : FACT_YES;
 }
 
 static void
 parse_host (struct world_host *host, const struct world_sources *sources,
             const struct conf_node *node)
 {
-  struct cluster_view view = cluster_view_of (sources->view);
-  const json_t *saved = world_parse_find_host (sources->view, node->name);
-  const char *name = saved != NULL ? text_at (saved, "host") : node->name;
-  json_auto_t *system = cluster_view_describe_system (sources->view, name);
-  const json_t *offset = json_object_get (system, "clock_offset_s");
+  const struct saved_view *view = &sources->view;
+  const struct view_host *saved = cluster_view_find_host (view, node->name);
+  const char *name = saved != NULL ? saved->name : node->name;
+  const struct view_system *system = vector_find (view->systems, host, name);
+  const struct count *absence = vector_find (sources->absences, key, name);
+  const struct pool_map pools = cluster_view_pools_of (view, name);
   bool is_silent = silent_hosts_have (&sources->silent, node->name);
 
   *host = (struct world_host){
     .name = name,
-    .version = string_at (json_object_get (view.systems, name), "version"),
-    .is_up = is_silent || text_is (saved, "state", "away")   ? FACT_NO
-      : saved == NULL || text_is (saved, "state", "unknown") ? FACT_UNKNOWN
-                                                             : FACT_YES,
-    .is_in_maintenance = has_key (saved, "maintenance"),
+    .is_up = is_silent ? FACT_NO : parse_is_up (saved),
+    .is_in_maintenance = saved != NULL && saved->maintenance != NULL,
     .is_silent = is_silent,
-    .is_returning = is_true (saved, "returning"),
-    .is_back = has_key (sources->absences, name) &&
-      clock_ms () - number_at (sources->absences, name) < WORLD_BACK_S * 1000,
-    .report_age_s = number_at (system, "report_age_s"),
-    .has_clock = json_is_integer (offset),
-    .clock_offset_s = json_integer_value (offset),
+    .is_returning = saved != NULL && saved->is_returning,
+    .is_back = absence != NULL &&
+      clock_ms () - absence->value < WORLD_BACK_S * 1000,
   };
+  if (system != NULL) {
+    host->version = system->version;
+    host->report_age_s = system->has_age ? cluster_view_age_s (system->seen_ms)
+                                         : 0;
+    host->has_clock = system->has_clock;
+    host->clock_offset_s = system->clock_offset_s;
+  }
   /* The last report of a host that is down says nothing about its disks. */
-  object_foreach (key, pool, json_object_get (view.pools, name))
+  vector_foreach (pool, pools)
     if (host->is_up != FACT_NO && host->pool_count < WORLD_POOLS)
-      host->pools[host->pool_count++] = parse_pool (key, pool);
+      host->pools[host->pool_count++] = parse_pool (pool);
 }
 
 static void
@@ -97,31 +91,28 @@ parse_hosts (struct world *world, const struct world_sources *sources)
 }
 
 static void
-parse_etcd (struct world_etcd *etcd, const json_t *saved)
+parse_etcd (struct world_etcd *etcd, const struct saved_etcd *saved)
 {
-  if (saved != NULL)
-    etcd->is_writable = is_true (saved, "writable") ? FACT_YES : FACT_NO;
-  list_foreach (member, json_object_get (saved, "members"))
+  if (saved->exists)
+    etcd->is_writable = saved->is_writable ? FACT_YES : FACT_NO;
+  vector_foreach (member, saved->members)
     if (etcd->member_count < WORLD_MEMBERS)
       etcd->members[etcd->member_count++] = (struct world_member){
-        text_at (member, "host"), text_is (member, "state", "up")
+        member->host, strcmp (member->state, "up") == 0
       };
 }
 
 /* ------------------------------------------------------------------ volumes */
 
-/* NODE is the reported part of an entry of rows_json. */
 static enum fact
-parse_availability (const json_t *node)
+parse_availability (const struct copy_facts *copy)
 {
-  if (has_key (node, "available"))
-    return is_true (node, "available") ? FACT_YES : FACT_NO;
-  /* The entry of a node that does not answer has only a state. */
-  struct node_state state = node_state_of (node);
+  struct node_state state = items_state (copy);
 
-  if (node != NULL && (!state.answers || state.state == STATE_FAILED))
-    return FACT_NO;
-  return FACT_UNKNOWN;
+  if (copy->knows_available)
+    return copy->is_available ? FACT_YES : FACT_NO;
+  /* The entry of a node that does not answer has only a state. */
+  return !state.answers || state.state == STATE_FAILED ? FACT_NO : FACT_UNKNOWN;
 }
 
 static struct world_copy
@@ -141,24 +132,27 @@ make_copy (size_t host, struct node_state state,
 static struct world_copy
 make_own_copy (size_t host, const struct volume_row *row)
 {
-  struct world_copy copy = make_copy (host, row->status.state, &row->findings);
+  struct world_copy copy = make_copy (host, row->status.state,
+                                      &row->facts.findings);
 
   copy.is_available = row->facts.is_available ? FACT_YES : FACT_NO;
-  copy.why_down = row->state == NULL ? row->facts.problem : NULL;
+  copy.why_down = row->facts.state_name == NULL ? row->facts.problem : NULL;
   return copy;
 }
 
 static struct world_copy
-parse_copy (const struct world *world, size_t host, const json_t *node)
+parse_copy (const struct world *world, size_t host,
+            const struct view_copy *node)
 {
-  struct listed_volume listed = listed_volume (node);
-  CLEANUP_FINDINGS struct findings findings = findings_json_parse (
-    listed.problems);
-  struct world_copy copy = make_copy (host, node_state_of (node), &findings);
+  if (node == NULL)
+    return (struct world_copy){ .host = host };
+  const struct copy_facts *facts = &node->facts;
+  struct world_copy copy = make_copy (host, items_state (facts),
+                                      &facts->findings);
 
   if (world->hosts[host].report_age_s <= WORLD_AGE_S)
-    copy.is_available = parse_availability (node);
-  copy.why_down = listed.is_down ? listed.problem : NULL;
+    copy.is_available = parse_availability (facts);
+  copy.why_down = items_is_down (facts) ? facts->problem : NULL;
   return copy;
 }
 
@@ -166,18 +160,17 @@ parse_copy (const struct world *world, size_t host, const json_t *node)
 static bool
 has_copy (const struct volume_row *row, const char *host)
 {
-  for (size_t i = 0; i < CONF_NODES && row->hosts[i] != NULL; i++)
-    if (names_is_host (row->hosts[i], host))
+  vector_foreach (name, row->placement.hosts)
+    if (names_is_host (*name, host))
       return true;
-  return row->hosts[0] == NULL &&
-    (row->state == NULL || row->status.state.answers);
+  return !row->placement.exists &&
+    (row->facts.state_name == NULL || row->status.state.answers);
 }
 
 static void
-add_reported_space (struct world_volume *volume, const json_t *node)
+add_reported_space (struct world_volume *volume, const struct view_copy *node)
 {
-  uint64_t bytes = number_at (node, "bytes");
-  uint64_t used_bytes = listed_volume (node).used_bytes;
+  uint64_t bytes = node->bytes, used_bytes = node->facts.used_bytes;
 
   if (bytes > volume->bytes)
     volume->bytes = bytes;
@@ -185,12 +178,12 @@ add_reported_space (struct world_volume *volume, const json_t *node)
     volume->snapshot_bytes = bytes - used_bytes;
 }
 
-/* NODES has the reports of the volume's hosts. */
+/* NODES has the reports of the volume's hosts.  It may be NULL. */
 static void
 parse_volume (const struct world *world, struct world_volume *volume,
-              const struct volume_row *row, const json_t *nodes)
+              const struct volume_row *row, const struct view_nodes *nodes)
 {
-  const struct row_facts *facts = &row->facts;
+  const struct copy_facts *facts = &row->facts;
 
   *volume = (struct world_volume){
     .name = row->name,
@@ -198,23 +191,26 @@ parse_volume (const struct world *world, struct world_volume *volume,
     .why_ill = facts->problem,
     .is_healthy = facts->is_healthy,
     .is_elsewhere = row->is_elsewhere,
-    .is_checked = row->state != NULL,
-    .is_down = row->state == NULL && facts->problem != NULL,
+    .is_checked = row->facts.state_name != NULL,
+    .is_down = row->facts.state_name == NULL && facts->problem != NULL,
     .is_connected = row->status.state.is_connected,
     .is_in_sync = row->status.state.is_in_sync,
     .has_failed = row->status.state.state == STATE_FAILED,
-    .bytes = facts->used_bytes > 0 ? (uint64_t) facts->used_bytes : 0,
+    .bytes = facts->used_bytes,
     .snapshot_bytes = row->status.snapshots.disk_bytes,
-    .size_bytes = facts->size_bytes > 0 ? (uint64_t) facts->size_bytes : 0,
+    .size_bytes = facts->size_bytes,
   };
-  findings_add_all (&volume->findings, &row->findings, "");
+  findings_add_all (&volume->findings, &row->facts.findings, "");
   for (size_t i = 0; i < world->host_count; i++) {
     const struct world_host *host = &world->hosts[i];
-    const json_t *node = json_object_get (nodes, host->name);
+    const struct view_copy *node = nodes != NULL
+      ? vector_find (nodes->hosts, key, host->name)
+      : NULL;
 
     if (volume->copy_count == CONF_NODES || !has_copy (row, host->name))
       continue;
-    add_reported_space (volume, node);
+    if (node != NULL)
+      add_reported_space (volume, node);
     volume->copies[volume->copy_count++] = host->is_this
       ? make_own_copy (i, row)
       : parse_copy (world, i, node);
@@ -225,19 +221,19 @@ parse_volume (const struct world *world, struct world_volume *volume,
 
 /* Returns NULL for a job that only a later release knows. */
 static struct world_job *
-add_job (struct world *world, const json_t *saved)
+add_job (struct world *world, const struct view_job *saved)
 {
   for (enum job_kind kind = 0; kind < JOB_KINDS; kind++)
-    if (text_is (saved, "kind", world_job_name (kind))) {
+    if (strcmp (saved->kind, world_job_name (kind)) == 0) {
       world->jobs[world->job_count] = (struct world_job){
         .kind = kind,
-        .volume = text_at (saved, "volume"),
-        .from = text_at (saved, "from"),
-        .to = text_at (saved, "to"),
-        .done_bytes = number_at (saved, "done_bytes"),
-        .total_bytes = number_at (saved, "total_bytes"),
-        .bytes_per_second = number_at (saved, "bytes_per_second"),
-        .is_stuck = is_true (saved, "stuck"),
+        .volume = saved->volume,
+        .from = saved->from,
+        .to = saved->to,
+        .done_bytes = saved->done_bytes,
+        .total_bytes = saved->total_bytes,
+        .bytes_per_second = saved->bytes_per_second,
+        .is_stuck = saved->is_stuck,
       };
       return &world->jobs[world->job_count++];
     }
@@ -246,17 +242,17 @@ add_job (struct world *world, const json_t *saved)
 
 /* A command that was killed has not ended its NOTICE, so that expires. */
 static void
-parse_notice (struct world *world, const json_t *notice, uint64_t began_ms)
+parse_notice (struct world *world, const struct view_job *notice,
+              uint64_t began_ms)
 {
-  uint64_t now_ms = clock_ms (), ended_ms = number_at (notice, "ended_ms");
-  struct world_job *job = now_ms < number_at (notice, "until_ms")
-    ? add_job (world, notice)
-    : NULL;
+  uint64_t now_ms = clock_ms (), ended_ms = notice->ended_ms;
+  struct world_job *job = now_ms < notice->until_ms ? add_job (world, notice)
+                                                    : NULL;
 
   if (job == NULL)
     return;
   for (size_t i = 0; i < world->host_count; i++)
-    if (names_is_host (world->hosts[i].name, text_at (notice, "host")))
+    if (names_is_host (world->hosts[i].name, notice->host))
       job->from = job->to = world->hosts[i].name;
   job->has_ended = ended_ms != 0 && ended_ms < began_ms;
   job->ended_s = job->has_ended ? (now_ms - ended_ms) / 1000 : 0;
@@ -265,21 +261,17 @@ parse_notice (struct world *world, const json_t *notice, uint64_t began_ms)
 static void
 parse_jobs (struct world *world, const struct world_sources *sources)
 {
-  const json_t *jobs = cluster_view_of (sources->view).jobs;
-  const json_t *hints = json_object_get (sources->view, "hints");
+  const struct saved_view *view = &sources->view;
 
-  world->jobs = allocate (json_array_size (jobs) +
-                            json_object_size (sources->notices),
+  world->jobs = allocate (view->jobs.count + sources->notices.count,
                           sizeof *world->jobs);
-  list_foreach (job, jobs)
+  vector_foreach (job, view->jobs)
     add_job (world, job);
-  object_foreach (key, notice, sources->notices)
+  vector_foreach (notice, sources->notices)
     parse_notice (world, notice, sources->began_ms);
-  world->queue = string_at (json_object_get (sources->view, "queue"), "text");
-  world->hints = allocate (json_array_size (hints), sizeof *world->hints);
-  list_foreach (hint, hints)
-    if (json_is_string (hint))
-      world->hints[world->hint_count++] = json_string_value (hint);
+  world->queue = view->queue.exists ? view->queue.text : NULL;
+  world->hints = view->hints.at;
+  world->hint_count = view->hints.count;
 }
 
 /* ------------------------------------------------------------------ sources */
@@ -288,49 +280,51 @@ void
 world_parse_load_cluster (struct world_sources *sources, struct findings *saved)
 {
   bool is_cluster = conf_is_cluster (sources->pair);
-  json_auto_t *file = is_cluster || saved != NULL ? world_file_read () : NULL;
+  AUTO (saved_monitor, monitor) = {};
+  struct world_parts parts = { .at[WORLD_MONITOR] = AS (saved_monitor,
+                                                        &monitor) };
 
+  if (is_cluster)
+    parts.at[WORLD_CLUSTER] = AS (saved_view, &sources->view);
+  if (is_cluster || saved != NULL)
+    world_file_read_typed (&parts);
   if (saved != NULL)
-    *saved = findings_json_parse (world_file_monitor (file).findings);
-  if (!is_cluster)
-    return;
-  sources->view = json_incref (world_file_part (file, WORLD_CLUSTER));
-  struct cluster_view view = cluster_view_of (sources->view);
-
-  sources->mails_elsewhere = view.mails_elsewhere;
-  sources->others_have_findings = json_array_size (view.monitor) > 0;
+    findings_add_all (saved, &monitor.findings, "");
 }
 
 void
 world_parse_load_saved (struct world_sources *sources)
 {
-  json_auto_t *file = world_file_read ();
+  AUTO (saved_monitor, monitor) = {};
+  struct world_parts parts = {
+    .at[WORLD_MONITOR] = AS (saved_monitor, &monitor),
+    .at[WORLD_ETCD] = AS (saved_etcd, &sources->etcd)
+  };
 
-  sources->view = json_incref (
-    world_file_part (file, world_file_view_part (sources->pair)));
-  sources->etcd = json_incref (world_file_part (file, WORLD_ETCD));
-  sources->findings = findings_json_parse (world_file_monitor (file).findings);
+  parts.at[world_file_view_part (sources->pair)] = AS (saved_view,
+                                                       &sources->view);
+  world_file_read_typed (&parts);
+  findings_add_all (&sources->findings, &monitor.findings, "");
 }
 
 void
 world_parse_load_notices (struct world_sources *sources)
 {
-  json_auto_t *file = world_file_read ();
-
-  sources->absences = json_incref (world_file_part (file, WORLD_ABSENCES));
-  sources->notices = json_incref (world_file_part (file, WORLD_NOTICES));
+  world_file_read_typed (&(struct world_parts){
+    .at[WORLD_ABSENCES] = AS (counts, &sources->absences),
+    .at[WORLD_NOTICES] = AS (view_notices, &sources->notices) });
 }
 
 void
 world_parse_free_sources (struct world_sources *sources)
 {
   conf_free (sources->pair);
-  json_decref (sources->view);
-  json_decref (sources->etcd);
-  json_decref (sources->absences);
-  json_decref (sources->notices);
-  json_decref (sources->answer);
-  rows_free (&sources->volumes);
+  saved_view_clear (&sources->view);
+  saved_etcd_clear (&sources->etcd);
+  counts_clear (&sources->absences);
+  view_notices_clear (&sources->notices);
+  pair_answer_clear (&sources->answer);
+  volume_rows_clear (&sources->volumes);
   findings_free (&sources->findings);
 }
 
@@ -339,24 +333,24 @@ world_parse_free_sources (struct world_sources *sources)
 void
 world_parse (struct world *world, const struct world_sources *sources)
 {
-  struct cluster_view view = cluster_view_of (sources->view);
+  const struct saved_view *view = &sources->view;
 
   *world = (struct world){
     .here = sources->here,
     .is_cluster = conf_is_cluster (sources->pair),
-    .has_view = sources->view != NULL,
-    .knows_volumes = sources->volumes.list != NULL,
+    .has_view = view->exists,
+    .knows_volumes = sources->volumes.at != NULL,
     .volumes = allocate (sources->volumes.count, sizeof *world->volumes),
     .is_checked_now = sources->is_checked_now,
-    .of_cluster = findings_json_parse (view.problems),
-    .of_other_hosts = findings_json_parse (view.monitor),
   };
+  findings_add_all (&world->of_cluster, &view->findings, "");
+  findings_add_all (&world->of_other_hosts, &view->monitor, "");
   findings_add_all (&world->of_this_host, &sources->findings, "");
   parse_hosts (world, sources);
-  parse_etcd (&world->etcd, sources->etcd);
+  parse_etcd (&world->etcd, &sources->etcd);
   rows_foreach (row, &sources->volumes)
     parse_volume (world, &world->volumes[world->volume_count++], row,
-                  json_object_get (view.nodes, row->name));
+                  vector_find (view->nodes, volume, row->name));
   parse_jobs (world, sources);
 }
 
@@ -370,5 +364,4 @@ world_parse_free (struct world *world)
   findings_free (&world->of_other_hosts);
   free (world->volumes);
   free (world->jobs);
-  free (world->hints);
 }

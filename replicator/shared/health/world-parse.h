@@ -5,24 +5,22 @@
 #ifndef DUET_WORLD_PARSE_H
 #define DUET_WORLD_PARSE_H
 
-#include <jansson.h>
-
-#include "rows.h"
+#include "view.h"
 #include "world.h"
 
-/* Each pointer may be NULL. */
 struct world_sources {
-  uint64_t began_ms; /* when the run began to ask (clock_ms) */
-  struct volume_conf *pair;
+  uint64_t began_ms;        /* when the run began to ask (clock_ms) */
+  struct volume_conf *pair; /* may be NULL */
   char here[CONF_HOST];
-  json_t *view, *etcd, *absences, *notices; /* see world-file.h */
-  json_t *answer;                           /* of the other host of a pair */
+  struct saved_view view;
+  struct saved_etcd etcd;
+  struct counts absences; /* see world-file.h */
+  struct view_notices notices;
+  struct pair_answer answer; /* of the other host of a pair */
   struct silent_hosts silent;
   struct volume_rows volumes; /* after cluster_view_complete */
-  /* Of a cluster: another host sends the mails, or its monitor has findings. */
-  bool mails_elsewhere, others_have_findings;
-  struct findings findings; /* of the check of this host */
-  bool is_checked_now;      /* else these are from the monitor's last run */
+  struct findings findings;   /* of the check of this host */
+  bool is_checked_now;        /* else these are from the monitor's last run */
 };
 
 /* These add parts of the world's file to the SOURCES, which have their pair.
@@ -40,7 +38,5 @@ void world_parse_free_sources (struct world_sources *sources);
 /* The texts of WORLD belong to the SOURCES. */
 void world_parse (struct world *world, const struct world_sources *sources);
 void world_parse_free (struct world *world);
-/* Returns what VIEW has about the host NAME of pair.conf, or NULL. */
-json_t *world_parse_find_host (const json_t *view, const char *name);
 
 #endif /* DUET_WORLD_PARSE_H */

@@ -9,6 +9,8 @@
 #include <jansson.h>
 #include <stddef.h>
 
+#include "base/schema.h"
+
 struct control_query {
   int fd;     /* -1: not connected */
   char *text; /* the part of the answer that has arrived */
@@ -32,6 +34,11 @@ bool control_query_send (struct control_query *query, const json_t *request);
  *   ECONNRESET  the node has closed the connection
  */
 json_t *control_query_receive (struct control_query *query);
+
+/* The same two for structs.  The ANSWER is also parsed into ALSO. */
+bool control_query_put (struct control_query *query, struct schema_ref request);
+bool control_query_get (struct control_query *query, struct schema_ref answer,
+                        struct schema_ref also);
 
 /* Closes the connection, if there is one. */
 void control_query_end (struct control_query *query);

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * view.c: the tables of view.h.
+ */
+#include "view.h"
+
+#define ALWAYS .always = true
+
+#define SELF view_copy
+static SCHEMA_STRUCT (view_copy, OBJECT, FIELD_KEY (key),
+                      FIELD_INLINE (copy_facts, facts), FIELD (bytes, "bytes"),
+                      FIELD (seen_ms, "seen_ms", KNOWN_IF (has_age)));
+#undef SELF
+static SCHEMA_VECTOR (view_copies, MAP, view_copy);
+
+#define SELF view_nodes
+static SCHEMA_STRUCT (view_nodes, TUPLE, FIELD (volume, NULL),
+                      FIELD_OF (view_copies, hosts, NULL));
+#undef SELF
+static SCHEMA_VECTOR (view_node_map, MAP, view_nodes);
+
+#define SELF view_system
+static SCHEMA_STRUCT (
+  view_system, OBJECT, FIELD_KEY (host), FIELD (version, "version", ALWAYS),
+  FIELD_OF (guest_load, load, "load"),
+  FIELD (clock_offset_s, "clock_offset_s", KNOWN_IF (has_clock)),
+  FIELD (stamp, "stamp"), FIELD (seen_ms, "seen_ms", KNOWN_IF (has_age)));
+#undef SELF
+static SCHEMA_VECTOR (view_systems, MAP, view_system);
+
+#define SELF view_host
+static SCHEMA_STRUCT (view_host, OBJECT, FIELD (name, "host", ALWAYS),
+                      FIELD (id, "id"), FIELD (state, "state"),
+                      FIELD (copies, "copies", KNOWN_IF (has_copies)),
+                      FIELD_RAW (maintenance, "maintenance"),
+                      FIELD (is_returning, "returning"));
+#undef SELF
+SCHEMA_VECTOR (view_hosts, LIST, view_host);
+
+#define SELF view_pools
+static SCHEMA_STRUCT (view_pools, TUPLE, FIELD (host, NULL),
+                      FIELD_OF (pool_map, pools, NULL));
+#undef SELF
+static SCHEMA_VECTOR (view_pool_map, MAP, view_pools);
+
+#define SELF view_job
+static SCHEMA_STRUCT (view_job, OBJECT, FIELD_KEY (key),
+                      FIELD (volume, "volume"), FIELD (kind, "kind"),
+                      FIELD (from, "from"), FIELD (to, "to"),
+                      FIELD (done_bytes, "done_bytes"),
+                      FIELD (total_bytes, "total_bytes"),
+                      FIELD (bytes_per_second, "bytes_per_second"),
+                      FIELD (is_stuck, "stuck"), FIELD (host, "host"),
+                      FIELD (until_ms, "until_ms"),
+                      FIELD (ended_ms, "ended_ms"));
+#undef SELF
+SCHEMA_VECTOR (view_jobs, LIST, view_job);
+SCHEMA_VECTOR (view_notices, MAP, view_job);
+
+#define SELF view_queue
+SCHEMA_STRUCT (view_queue, OBJECT, FIELD_EXISTS (exists), FIELD_SOURCE (source),
+               FIELD (text, "text"));
+#undef SELF
+
+#define SELF saved_view
+SCHEMA_STRUCT (saved_view, OBJECT, FIELD_EXISTS (exists),
+               FIELD_OF (view_copies, volumes, "volumes",
+                         KNOWN_IF (has_volumes)),
+               FIELD_OF (view_node_map, nodes, "nodes"),
+               FIELD_OF (view_systems, systems, "systems"),
+               FIELD_OF (view_hosts, hosts, "hosts"),
+               FIELD_OF (view_pool_map, pools, "pools"),
+               FIELD_OF (view_jobs, jobs, "jobs", ALWAYS),
+               FIELD_OF (counts, progress, "progress"),
+               FIELD_OF (view_queue, queue, "queue"),
+               FIELD_OF (strings, hints, "hints", ALWAYS),
+               FIELD_RAW (spares, "spares"),
+               FIELD_OF (findings, findings, "problems", ALWAYS),
+               FIELD_OF (findings, monitor, "monitor", ALWAYS),
+               FIELD (mails_elsewhere, "mails_elsewhere"));
+#undef SELF
+
+#define SELF view_member
+static SCHEMA_STRUCT (view_member, OBJECT, FIELD (host, "host", ALWAYS),
+                      FIELD (state, "state"));
+#undef SELF
+SCHEMA_VECTOR (view_members, LIST, view_member);
+
+#define SELF saved_etcd
+SCHEMA_STRUCT (saved_etcd, OBJECT, FIELD_EXISTS (exists),
+               FIELD (is_writable, "writable", ALWAYS),
+               FIELD_OF (view_members, members, "members", ALWAYS));
+#undef SELF
+
+#define SELF saved_timer
+SCHEMA_STRUCT (saved_timer, OBJECT, FIELD_EXISTS (exists),
+               FIELD_OF (findings, findings, "problems", ALWAYS),
+               FIELD (checked, "checked", ALWAYS));
+#undef SELF
+
+#define SELF saved_monitor
+SCHEMA_STRUCT (saved_monitor, OBJECT, FIELD_EXISTS (exists),
+               FIELD_OF (findings, findings, "findings", ALWAYS),
+               FIELD_OF (findings, problems, "problems", ALWAYS),
+               FIELD (is_silent, "is_silent", ALWAYS));
+#undef SELF
+
+#define SELF pair_answer
+SCHEMA_STRUCT (pair_answer, OBJECT, FIELD_EXISTS (exists),
+               FIELD (time_s, "time_s", KNOWN_IF (has_time)),
+               FIELD (version, "version"),
+               FIELD_OF (pool_map, pools, "pools", ALWAYS),
+               FIELD_OF (findings, findings, "problems", ALWAYS),
+               FIELD_OF (volume_rows, volumes, "volumes", ALWAYS),
+               FIELD_OF (guest_load, load, "load"));
+#undef SELF

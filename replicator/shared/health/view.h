@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * view.h: the parts of the world's file (world-file.h).  A missing text is "",
+ * unless a comment allows NULL.  The times in ms are from clock_ms.
+ */
+#ifndef DUET_VIEW_H
+#define DUET_VIEW_H
+
+#include "rows.h"
+
+/* What one host has reported about its copy. */
+struct view_copy {
+  const char *key; /* the name of its volume, or of its host */
+  struct copy_facts facts;
+  uint64_t bytes;   /* with the snapshots */
+  uint64_t seen_ms; /* since when this host has known the report */
+  bool has_age;
+};
+
+VECTOR (view_copies, struct view_copy);
+
+struct view_nodes {
+  const char *volume;
+  struct view_copies hosts;
+};
+
+struct view_system {
+  const char *host, *version;
+  struct guest_load load;
+  int64_t clock_offset_s;
+  bool has_clock, has_age;
+  uint64_t stamp, seen_ms; /* of its report, and when that was new */
+};
+
+/* As "duetctl host --json" prints it. */
+struct view_host {
+  const char *name, *id;
+  const char *state;       /* up, leaving, away or unknown */
+  const char *maintenance; /* NULL, or the text of duetctl/host/maintenance.h */
+  uint64_t copies;
+  bool has_copies, is_returning;
+};
+
+struct view_pools {
+  const char *host;
+  struct pool_map pools;
+};
+
+/* A job, or the notice of one (duetctl/host/notice.h). */
+struct view_job {
+  const char *key; /* of a notice */
+  const char *volume, *kind, *from, *to;
+  uint64_t done_bytes, total_bytes, bytes_per_second;
+  bool is_stuck;
+  const char *host; /* of a restart */
+  uint64_t until_ms, ended_ms;
+};
+
+/* The source is what "duetctl rebalance status --json" prints. */
+struct view_queue {
+  bool exists;
+  const char *source, *text;
+};
+
+VECTOR (view_node_map, struct view_nodes);
+VECTOR (view_systems, struct view_system);
+VECTOR (view_hosts, struct view_host);
+VECTOR (view_pool_map, struct view_pools);
+VECTOR (view_jobs, struct view_job);
+VECTOR (view_notices, struct view_job);
+
+/* What the hosts of a pair or cluster have last reported. */
+struct saved_view {
+  bool exists;
+  bool has_volumes;           /* false if etcd could not be read */
+  struct view_copies volumes; /* from the node that serves */
+  struct view_node_map nodes;
+  struct view_systems systems;
+  struct view_hosts hosts;
+  struct view_pool_map pools;
+  struct view_jobs jobs;
+  struct counts progress; /* since when each job has had its present progress */
+  struct view_queue queue;
+  struct strings hints;
+  const char *spares;       /* NULL, or the text of duetctl/cluster/spares.h */
+  struct findings findings; /* about the cluster itself */
+  struct findings monitor;  /* of "duetctl monitor" on the other hosts */
+  bool mails_elsewhere;     /* another host sends the mails */
+};
+
+struct view_member {
+  const char *host, *state; /* up, unreachable or "no quorum" */
+};
+
+VECTOR (view_members, struct view_member);
+
+struct saved_etcd {
+  bool exists, is_writable;
+  struct view_members members;
+};
+
+/* The last run of duet-cluster.service. */
+struct saved_timer {
+  struct findings findings;
+  uint64_t checked; /* the revision of the record before it */
+  bool exists;
+};
+
+/* The last run of duet-monitor.service. */
+struct saved_monitor {
+  bool exists;
+  struct findings findings; /* of this host */
+  struct findings problems; /* the same, and those about the cluster */
+  bool is_silent;           /* this host sends no mails */
+};
+
+/* What a host of a pair tells the other one. */
+struct pair_answer {
+  bool exists, has_time;
+  uint64_t time_s;
+  const char *version;
+  struct pool_map pools;
+  struct findings findings;
+  struct volume_rows volumes;
+  struct guest_load load;
+};
+
+SCHEMA_DECLARE (view_hosts);
+SCHEMA_DECLARE (view_jobs);
+SCHEMA_DECLARE (view_notices);
+SCHEMA_DECLARE (view_queue);
+SCHEMA_DECLARE (view_members);
+SCHEMA_DECLARE (saved_view);
+SCHEMA_DECLARE (saved_etcd);
+SCHEMA_DECLARE (saved_timer);
+SCHEMA_DECLARE (saved_monitor);
+SCHEMA_DECLARE (pair_answer);
+
+#endif /* DUET_VIEW_H */
