@@ -117,7 +117,8 @@ read_range (const struct call *call)
     if (exists (key) && starts_with (key->name, start))
       json_array_append_new (
         pairs,
-        json_pack ("{s:O, s:o, s:o*}", "value", key->text, "mod_revision",
+        json_pack ("{s:s, s:O, s:o, s:o*}", "key", key->name, "value",
+                   key->text, "mod_revision",
                    json_sprintf ("%" PRIu64, key->revision), "lease",
                    key->lease != 0 ? id_json (key->lease) : NULL));
   return json_pack ("{s:o}", "kvs", pairs);
@@ -173,7 +174,8 @@ put (const struct call *call, const json_t *request)
   if (lease != 0)
     key->expires_ms = ends_ms;
   if (is_word (key->name, RECORD_KEY))
-    rules_check_record (call->job, call->etcd, etcd_decode_json (key->text),
+    rules_check_record (call->job, call->etcd,
+                        json_loads (json_string_value (key->text), 0, NULL),
                         is_first);
   return json_pack ("{s:b, s:o}", "succeeded", true, "revision",
                     number_json (key->revision));
@@ -416,12 +418,12 @@ WRAP (const char *, etcd_write_refusal, const struct etcd *client)
   return client->has_seen_refusal ? "no space" : "";
 }
 
-WRAP (json_t *, etcd_encode, const char *text)
+WRAP (char *, gateway_encode, const char *text)
 {
-  return json_string_nocheck (text);
+  return strdup (text);
 }
 
-WRAP (json_t *, etcd_decode_json, const json_t *value)
+WRAP (char *, gateway_decode, const char *coded)
 {
-  return json_loads (json_string_value (value), 0, NULL);
+  return strdup (coded);
 }

@@ -34,28 +34,25 @@ static const struct {
 
 START_TEST (only_the_record_changes_the_command)
 {
-  json_auto_t *applied = list_split (rows[_i].applied);
-  json_auto_t *fresh = list_split (rows[_i].fresh);
-  json_auto_t *merged = restart_merge (applied, fresh, rows[_i].is_renamed);
-  CLEANUP_FREE char *text = NULL;
-
-  list_foreach (word, merged)
-    format_append (&text, word_i > 0 ? ",%s" : "%s", json_string_value (word));
+  AUTO (strings, applied) = lists_split (rows[_i].applied);
+  AUTO (strings, fresh) = lists_split (rows[_i].fresh);
+  AUTO (strings, merged) = restart_merge (applied, fresh, rows[_i].is_renamed);
+  CLEANUP_FREE char *text = lists_join (merged, ",");
   ck_assert_str_eq (text, rows[_i].merged);
 }
 END_TEST
 
 START_TEST (a_new_etcd_brings_no_other_edit)
 {
-  json_auto_t *applied = list_split ("n,dead=3,etcd=e,etcd-ca=e,listen=a");
-  json_auto_t *fresh = list_split ("n,dead=9,etcd=f,etcd-ca=f,listen=a");
-  json_auto_t *wanted = list_split ("n,dead=3,listen=a,etcd=f,etcd-ca=f");
-  json_auto_t *moved = list_split ("n,-i,b,etcd=f,listen=b");
-  json_auto_t *here = restart_change_etcd (applied, fresh);
-  json_auto_t *there = restart_change_etcd (applied, moved);
+  AUTO (strings, applied) = lists_split ("n,dead=3,etcd=e,etcd-ca=e,listen=a");
+  AUTO (strings, fresh) = lists_split ("n,dead=9,etcd=f,etcd-ca=f,listen=a");
+  AUTO (strings, wanted) = lists_split ("n,dead=3,listen=a,etcd=f,etcd-ca=f");
+  AUTO (strings, moved) = lists_split ("n,-i,b,etcd=f,listen=b");
+  AUTO (strings, here) = restart_change_etcd (applied, fresh);
+  AUTO (strings, there) = restart_change_etcd (applied, moved);
 
-  ck_assert (json_equal (here, wanted));
-  ck_assert (json_equal (there, moved));
+  ck_assert (schema_equal (AS (strings, &here), AS (strings, &wanted)));
+  ck_assert (schema_equal (AS (strings, &there), AS (strings, &moved)));
 }
 END_TEST
 

@@ -6,8 +6,6 @@
 #include "duetctl/run/reach.h"
 #include "spares.h"
 
-#define COMMAND WORDS ("host", "--second")
-
 const struct conf_node *
 calls_node (const struct cluster *cluster, const char *host)
 {
@@ -42,53 +40,48 @@ calls_confirm_host (struct cluster *cluster, int host)
 
   if (!*is_up || strcmp (id, cluster->me) == 0)
     return *is_up;
-  if (cluster->logins == NULL)
-    cluster->logins = json_object ();
-  if (!has_key (cluster->logins, id)) {
-    bool answers = remote_answers (volume_via (cluster->pair),
-                                   calls_node (cluster, id));
-
-    json_object_set_new (cluster->logins, id, json_boolean (answers));
-  }
-  *is_up = is_true (cluster->logins, id);
+  if (vector_find (cluster->logins, key, id) == NULL)
+    lists_count (
+      &cluster->logins, id,
+      remote_answers (volume_via (cluster->pair), calls_node (cluster, id)));
+  *is_up = lists_get_count (cluster->logins, id) != 0;
   return *is_up;
 }
 
-json_t *
+bool
 calls_ask (const struct volume_conf *pair, const struct conf_node *node,
-           json_t *request)
+           const struct request *request, struct schema_ref answer)
 {
-  json_auto_t *sent = request, *answer = NULL;
   char host[CONF_HOST];
+  bool answers;
 
   if (!check_node (pair, node))
-    return NULL;
+    return false;
   if (node - pair->nodes == conf_this_node (pair, host)) {
-    CLEANUP_FREE char *input = json_dumps (sent, JSON_COMPACT);
+    CLEANUP_FREE char *input = schema_dump (AS (request, request));
 
-    answer = remote_send_end (run_capture_start (
-      WORDS ("duetctl", "host", "--second"), input, false, 0));
+    answers = remote_send_end_typed (
+      run_capture_start (WORDS ("duetctl", "host", "--second"), input, false,
+                         0),
+      answer);
   }
   else
-    answer = remote_send (volume_via (pair), node, COMMAND, sent);
-  if (json_is_object (answer))
-    return json_incref (answer);
-  return fail_with (NULL,
-                    "the step \"%s\" has failed on %s.  Check that it is up, "
-                    "and has the same version of duet.",
-                    text_at (sent, "step"), node->name);
+    answers = request_send (pair, node, request, answer);
+  return answers ||
+    fail_with (false,
+               "the step \"%s\" has failed on %s.  Check that it is up, "
+               "and has the same version of duet.",
+               request->step, node->name);
 }
 
-/* Frees ERRORS. */
 static bool
-check_errors (const char *host, json_t *errors, const char *key)
+check_errors (const char *host, struct pairs errors, const char *key)
 {
   bool good = true;
 
-  object_foreach (one, text, errors)
-    if (key[0] == '\0' || strcmp (one, key) == 0)
-      good = fail_with (false, "on %s: %s", host, json_string_value (text));
-  json_decref (errors);
+  vector_foreach (error, errors)
+    if (key[0] == '\0' || strcmp (error->key, key) == 0)
+      good = fail_with (false, "on %s: %s", host, error->value);
   return good;
 }
 
@@ -98,9 +91,8 @@ calls_sync_all (struct cluster *cluster, const char *key)
   const struct volume_conf *pair = cluster->pair;
   struct run_capture calls[CONF_HOSTS] = { { .child = 0 } };
   bool has_part[CONF_HOSTS] = { false };
-  const char *request = files_text ("{\"step\": \"sync\", \"key\": \"%s\"}",
-                                    key);
-  json_t *errors;
+  const struct request request = { "sync", .key = key };
+  CLEANUP_FREE char *input = schema_dump (AS (request, &request));
   bool good;
 
   /* After a change of hosts, the new etcd has no reports yet. */
@@ -115,15 +107,18 @@ calls_sync_all (struct cluster *cluster, const char *key)
     has_part[node - pair->nodes] = key[0] == '\0' ||
       entry_has_host (cluster_entry (cluster, key), host->id);
     calls[node - pair->nodes] = remote_send_start (volume_via (pair), node,
-                                                   COMMAND, request);
+                                                   REQUEST_COMMAND, input);
   }
-  errors = sync_changes (cluster, key);
-  good = errors != NULL &&
-    check_errors (cluster_host_name (cluster, cluster->me), errors, key);
-  for (int i = 0; i < pair->node_count; i++)
-    if (!check_errors (pair->nodes[i].name, remote_send_end (calls[i]), key) &&
-        has_part[i])
+  good = sync_changes (cluster, key) &&
+    check_errors (cluster_host_name (cluster, cluster->me), cluster->errors,
+                  key);
+  for (int i = 0; i < pair->node_count; i++) {
+    AUTO (pairs, errors) = {};
+
+    remote_send_end_typed (calls[i], AS (pairs, &errors));
+    if (!check_errors (pair->nodes[i].name, errors, key) && has_part[i])
       good = false;
+  }
   if (!cluster_read (cluster))
     return false;
   report_publish (cluster);
@@ -184,13 +179,13 @@ calls_confirm_names (const struct cluster *cluster)
   AUTO (cluster_record, newest) = {};
 
   volume_foreach_other (node, cluster->pair) {
-    json_auto_t *request = json_pack ("{s:s}", "step", "record");
-    AUTO (cluster_record, record) = cluster_record_take (
-      reach_has_ssh (node)
-        ? remote_send (volume_via (cluster->pair), node, COMMAND, request)
-        : NULL);
+    AUTO (cluster_record, record) = {};
 
-    if (record.revision > newest.revision)
+    if (reach_has_ssh (node) &&
+        request_send (cluster->pair, node,
+                      &(struct request){ .step = "record" },
+                      AS (cluster_record, &record)) &&
+        record.revision > newest.revision)
       cluster_record_set (&newest, &record);
   }
   int lock = sync_lock ();

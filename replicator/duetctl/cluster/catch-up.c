@@ -215,10 +215,9 @@ follow_record (struct cluster *cluster, const struct cluster_record *record)
   /* The next run repeats what has failed for a volume. */
   cluster_record_set (&cluster->record, record);
   drop_own_changes (cluster);
-  json_auto_t *errors = sync_volumes (cluster);
-
-  object_foreach (key, text, errors)
-    complain ("%s", json_string_value (text));
+  sync_volumes (cluster);
+  vector_foreach (error, cluster->errors)
+    complain ("%s", error->value);
   bool fits = check_placements (cluster);
 
   cluster_record_clear (&cluster->record);
@@ -348,10 +347,12 @@ find_unlisted_host (const struct cluster *cluster)
 static bool
 lacks_login (const struct cluster *cluster)
 {
-  json_auto_t *known = files_load (CLUSTER_LOGINS);
+  AUTO (cluster_hosts, known) = {};
+  bool is_stored = files_load_typed (CLUSTER_LOGINS,
+                                     AS (cluster_hosts, &known));
 
   vector_foreach (host, cluster->record.hosts)
-    if (known != NULL && !has_key (known, host->id))
+    if (is_stored && vector_find (known, id, host->id) == NULL)
       return true;
   return false;
 }

@@ -17,21 +17,26 @@
 #include "duetctl/record/cluster-record.h"
 #include "duetctl/record/typed.h"
 #include "duetctl/volume/volumes.h"
+#include "gateway.h"
+#include "request.h"
+
+VECTOR (advice_list, struct advice *);
 
 struct cluster {
   struct volume_conf *pair;
   struct etcd *etcd;
   char me[ID_TEXT];
-  struct cluster_record record; /* it does not exist if a read has failed */
-  unsigned reads;               /* counts how often that was replaced */
-  json_t *reports;              /* by host; a host without one is away */
-  json_t *revision;             /* of the record's key in etcd */
-  json_t *lease;                /* of this host's report in etcd, or NULL */
-  struct place_view view;       /* see view_build */
-  json_t *changed;              /* see sync_changes */
-  json_t *advice;               /* for the errors of sync_volumes, by volume */
-  json_t *members;              /* of etcd, if members.c has listed them */
-  json_t *logins;               /* by host: the result of calls_confirm_host */
+  struct cluster_record record;   /* it does not exist if a read has failed */
+  unsigned reads;                 /* counts how often that was replaced */
+  json_t *reports;                /* by host; a host without one is away */
+  char revision[GATEWAY_NUMBER];  /* of the record's key in etcd */
+  char lease[GATEWAY_NUMBER];     /* of this host's report in etcd, or "" */
+  struct place_view view;         /* see view_build */
+  struct strings changed;         /* see sync_changes; none: all volumes */
+  struct pairs errors;            /* of sync_volumes, by volume */
+  struct advice_list advice;      /* for each of these errors */
+  struct gateway_members members; /* of etcd, if members.c has listed them */
+  struct counts logins; /* by host: the result of calls_confirm_host */
 };
 
 #define CLEANUP_CLUSTER __attribute__ ((cleanup (cluster_close)))
@@ -47,7 +52,7 @@ struct cluster {
   typed_report (json_object_get ((cluster)->reports, host))
 /* Does the present sync leave out the volume KEY? */
 #define cluster_skips(cluster, key) \
-  ((cluster)->changed != NULL && !has_key ((cluster)->changed, key))
+  ((cluster)->changed.count > 0 && !lists_has_text ((cluster)->changed, key))
 enum { FIRST_SERIAL = 1 }; /* of a new volume */
 
 /* ------------------------------------------------------------------ store.c */
@@ -187,7 +192,7 @@ void job_list_mark_stuck (json_t *view, const json_t *before, uint64_t now_ms);
 void etcd_check_members (const struct cluster *cluster, bool is_writable,
                          struct findings *findings);
 /* Returns the names of the members that this host cannot reach on any path. */
-json_t *etcd_check_list_unreachable (const struct cluster *cluster);
+struct strings etcd_check_list_unreachable (const struct cluster *cluster);
 /* Adds to FINDINGS if etcd answers reads but refuses writes. */
 void etcd_check_writes (const struct cluster *cluster,
                         struct findings *findings);
@@ -202,9 +207,9 @@ const struct conf_node *calls_node (const struct cluster *cluster,
 bool calls_confirm_host (struct cluster *cluster, int host);
 /* Returns false after printing an error if pair.conf lacks HOST. */
 bool calls_check_host (const struct cluster *cluster, int host);
-/* Sends REQUEST to "duetctl host --second" on NODE, and frees REQUEST. */
-json_t *calls_ask (const struct volume_conf *pair, const struct conf_node *node,
-                   json_t *request);
+/* Sends REQUEST to "duetctl host --second" on NODE, which may be this host. */
+bool calls_ask (const struct volume_conf *pair, const struct conf_node *node,
+                const struct request *request, struct schema_ref answer);
 /* Lets all hosts that answer follow the record, and reads their new reports.
  * KEY is the volume that the command changes, or "" for all.  Prints the error
  * of each host with that volume.  Returns false if such a host has a part in
@@ -248,16 +253,17 @@ void restart_end (const char *name);
 /* For duet-start: changes the node's COMMAND after restart_prepare. */
 void restart_use_applied (const char *name, struct command *command);
 /* Returns the APPLIED command line, with the peer and the name of FRESH. */
-json_t *restart_merge (const json_t *applied, const json_t *fresh,
-                       bool is_renamed);
+struct strings restart_merge (struct strings applied, struct strings fresh,
+                              bool is_renamed);
 /* Returns the APPLIED command line with the etcd of FRESH.  If the host has new
  * addresses, returns FRESH.
  */
-json_t *restart_change_etcd (const json_t *applied, const json_t *fresh);
+struct strings restart_change_etcd (struct strings applied,
+                                    struct strings fresh);
 /* Returns the VOLUME.conf of NAME for a new peer: without placement=, and
- * without edits that the node does not use.
+ * without edits that the node does not use.  The caller frees it.
  */
-json_t *restart_applied_text (const char *name);
+char *restart_applied_text (const char *name);
 
 /* ------------------------------------------------------------- copy-files.c */
 
@@ -285,10 +291,10 @@ bool copy_files_is_locked (const char *key);
 
 /* Must this host leave its files in POOL as they are, until that is back? */
 bool pool_return_must_wait (const struct volume_conf *pair, const char *pool);
-/* Renames the files that this host has left in pools that are back.  Adds to
- * ERRORS, as sync_volumes does.
+/* Renames the files that this host has left in pools that are back.  Calls
+ * sync_note_error for each failure.
  */
-void pool_return_files (const struct cluster *cluster, json_t *errors);
+void pool_return_files (struct cluster *cluster);
 
 /* ------------------------------------------------------------------- sync.c */
 
@@ -298,29 +304,29 @@ void pool_return_files (const struct cluster *cluster, json_t *errors);
 bool sync_awaits_files (const char *name, const struct volume_conf *conf);
 /* Hold this lock for the following functions.  Returns like task_lock. */
 int sync_lock (void);
-/* Makes this host match cluster->record.  Returns an object with the error for
- * each volume that has failed.
- */
-json_t *sync_volumes (struct cluster *cluster);
-/* Stores the collected messages in ERRORS, as the error of the volume KEY. */
-void sync_note_error (const struct cluster *cluster, json_t *errors,
-                      const char *key);
+/* Makes this host match cluster->record.  Sets cluster->errors. */
+void sync_volumes (struct cluster *cluster);
+/* Stores the collected messages as the error of the volume KEY. */
+void sync_note_error (struct cluster *cluster, const char *key);
+void sync_forget_errors (struct cluster *cluster);
+/* Notes that the units of NAME have yet to match its VOLUME.conf. */
+bool sync_write_task (const char *name);
 /* Writes NAME.conf for KEY, with a placement= for HOSTS and SERIAL. */
 bool sync_write_conf (const struct cluster *cluster, const char *key,
                       const char *name, struct counts hosts, uint64_t serial);
-/* Returns the VOLUME.conf of NAME without that line. */
-json_t *sync_read_settings (const char *name);
+
 /* Calls restart_prepare for the file that sync_write_conf would write. */
 bool sync_prepare_restart (const struct cluster *cluster, const char *key,
                            struct counts hosts, uint64_t serial);
-/* Takes the lock, reads the record, follows it, and reports.  Returns like
- * sync_volumes, or NULL.
+/* Takes the lock, reads the record, follows it, and reports.  The
+ * errors of single volumes are in cluster->errors, and are no failure.
  */
+bool sync_host_typed (struct cluster *cluster);
 json_t *sync_host (struct cluster *cluster);
 /* The same for a command that changes the volume KEY, or all if KEY is "".
  * Leaves the volumes to the timer whose entries this host has seen before.
  */
-json_t *sync_changes (struct cluster *cluster, const char *key);
+bool sync_changes (struct cluster *cluster, const char *key);
 /* Like sync_host, for "duetctl finish".  Returns the exit status. */
 int sync_finish (const char *name);
 
@@ -382,8 +388,8 @@ struct transfer *transfer_open (const struct cluster *cluster,
  * files of snapshots.  Returns when they are durable.  The last round, after
  * the node has stopped, also sends the metadata.
  */
-bool transfer_round (struct transfer *transfer, const json_t *ranges,
-                     bool is_last);
+bool transfer_round (struct transfer *transfer,
+                     const struct byte_ranges *ranges, bool is_last);
 void transfer_close (struct transfer *transfer);
 /* The other end, on standard input and output. */
 bool transfer_receive (const char *file);
@@ -404,6 +410,7 @@ struct takeover_request;
  */
 int use_confirm_name (const char *name);
 /* The same before a command, for those of NAMES that belong to a cluster. */
+int use_confirm_names_typed (struct strings names);
 int use_confirm_names (const json_t *names);
 /* What takeover_run is for a pair. */
 int use_volume (const struct takeover_request *request, const char *name,

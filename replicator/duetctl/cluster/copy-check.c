@@ -11,12 +11,6 @@
 
 enum { LAG_MS = 5000, POLL_MS = 100 };
 
-GArray *
-copy_check_suspects (void)
-{
-  return g_array_new (false, false, sizeof (struct suspect));
-}
-
 static bool
 read_sums (void *opaque, void *buffer, uint64_t offset, uint64_t length)
 {
@@ -25,7 +19,7 @@ read_sums (void *opaque, void *buffer, uint64_t offset, uint64_t length)
 
 void
 copy_check (int sums_fd, const uint8_t *data, uint64_t offset, uint64_t length,
-            GArray *suspects)
+            struct suspects *suspects)
 {
   const uint64_t end = (offset + length) / CHECKSUM_BLOCK;
   struct checksum_chunk chunk;
@@ -44,7 +38,7 @@ copy_check (int sums_fd, const uint8_t *data, uint64_t offset, uint64_t length,
         CHECKSUM_BLOCK;
       struct suspect suspect = { at, checksum_of (data + (at - offset)) };
 
-      g_array_append_val (suspects, suspect);
+      vector_add (suspects, suspect);
     }
   }
 }
@@ -53,22 +47,21 @@ static bool
 fails_again (int sums_fd, int data_fd, const struct suspect *suspect)
 {
   alignas (CHECKSUM_BLOCK) uint8_t block[CHECKSUM_BLOCK];
-  g_autoptr (GArray) again = copy_check_suspects ();
+  CLEANUP_VECTOR struct suspects again = {};
 
   if (fileio_read (data_fd, block, sizeof block, suspect->offset) == -1)
     return true;
-  copy_check (sums_fd, block, suspect->offset, sizeof block, again);
-  return again->len > 0 && checksum_of (block) == suspect->sum;
+  copy_check (sums_fd, block, suspect->offset, sizeof block, &again);
+  return again.count > 0 && checksum_of (block) == suspect->sum;
 }
 
 bool
-copy_check_confirms (int sums_fd, int data_fd, const GArray *suspects)
+copy_check_confirms (int sums_fd, int data_fd, struct suspects suspects)
 {
   const uint64_t until_ms = clock_ms () + LAG_MS;
 
-  for (guint i = 0; i < suspects->len;)
-    if (!fails_again (sums_fd, data_fd,
-                      &g_array_index (suspects, struct suspect, i)))
+  for (size_t i = 0; i < suspects.count;)
+    if (!fails_again (sums_fd, data_fd, &suspects.at[i]))
       i++;
     else if (clock_ms () >= until_ms)
       return true;

@@ -8,24 +8,24 @@
 #ifndef DUET_COPY_CHECK_H
 #define DUET_COPY_CHECK_H
 
-#include <glib.h>
 #include <stdint.h>
+
+#include "base/vector.h"
 
 struct suspect {
   uint64_t offset;
   uint32_t sum; /* of what was read */
 };
 
-/* Returns an empty array of struct suspect. */
-GArray *copy_check_suspects (void);
+VECTOR (suspects, struct suspect);
 /* DATA has LENGTH bytes of the volume from OFFSET on.  Appends each block that
  * fails its checksum in SUMS_FD to SUSPECTS.  SUMS_FD may be -1.
  */
 void copy_check (int sums_fd, const uint8_t *data, uint64_t offset,
-                 uint64_t length, GArray *suspects);
+                 uint64_t length, struct suspects *suspects);
 /* Waits for the node to write its checksums.  Returns true if one of SUSPECTS
  * still fails with the same content in DATA_FD.
  */
-bool copy_check_confirms (int sums_fd, int data_fd, const GArray *suspects);
+bool copy_check_confirms (int sums_fd, int data_fd, struct suspects suspects);
 
 #endif /* DUET_COPY_CHECK_H */

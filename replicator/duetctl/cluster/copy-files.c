@@ -143,7 +143,7 @@ copy_files_scan (const char *file, uint64_t *offset, uint64_t until_ms)
   static alignas (BLOCK) uint8_t buffer[PIECE];
   CLEANUP_CLOSE int sums_fd = open_file (files_text ("%s" SUMS_ENDING, file));
   CLEANUP_CLOSE int fd = open_file (file);
-  g_autoptr (GArray) suspects = copy_check_suspects ();
+  CLEANUP_VECTOR struct suspects suspects = {};
 
   if (fd == -1)
     return fail_with (false, "%s cannot be read: %s.", file, strerror (errno));
@@ -161,7 +161,7 @@ copy_files_scan (const char *file, uint64_t *offset, uint64_t until_ms)
       return fail_with (false, "%s cannot be read: %s.", file,
                         strerror (errno));
     *offset = (uint64_t) at / BLOCK * BLOCK;
-    copy_check (sums_fd, buffer, *offset, (uint64_t) length, suspects);
+    copy_check (sums_fd, buffer, *offset, (uint64_t) length, &suspects);
     *offset += PIECE;
   }
   return !copy_check_confirms (sums_fd, fd, suspects) ||

@@ -20,15 +20,15 @@ enum { PORTS_MAX = 64 };
 struct ports {
   struct probe probes[PORTS_MAX];
   char addresses[PORTS_MAX][CONF_HOST];
-  const json_t *urls[PORTS_MAX]; /* the list that has the port */
+  const struct strings *urls[PORTS_MAX]; /* the list that has the port */
   size_t count;
 };
 
 static void
-add_ports (struct ports *ports, const json_t *urls)
+add_ports (struct ports *ports, const struct strings *urls)
 {
-  list_foreach (url, urls) {
-    const char *text = json_is_string (url) ? json_string_value (url) : "";
+  vector_foreach (url, *urls) {
+    const char *text = *url;
     size_t i = ports->count;
     unsigned port;
 
@@ -47,7 +47,7 @@ add_ports (struct ports *ports, const json_t *urls)
 
 /* Returns a port of URLS that is open, or one that is not, or NULL. */
 static const struct probe *
-find_port (const struct ports *ports, const json_t *urls, bool is_open)
+find_port (const struct ports *ports, const struct strings *urls, bool is_open)
 {
   for (size_t i = 0; i < ports->count; i++)
     if (ports->urls[i] == urls &&
@@ -57,24 +57,21 @@ find_port (const struct ports *ports, const json_t *urls, bool is_open)
 }
 
 static bool
-answers (const json_t *urls)
+answers (const struct strings *urls)
 {
-  CLEANUP_FREE char *list = NULL;
-
-  list_foreach (url, urls)
-    format_append (&list, url_i > 0 ? ",%s" : "%s", json_string_value (url));
+  CLEANUP_FREE char *list = lists_join (*urls, ",");
   return cluster_answers_at (list);
 }
 
 enum member_state { MEMBER_UP, MEMBER_UNREACHABLE, MEMBER_WITHOUT_QUORUM };
 
 static enum member_state
-check_member (const struct cluster *cluster, const json_t *member,
-              const struct ports *ports, struct findings *findings)
+check_member (const struct cluster *cluster,
+              const struct gateway_member *member, const struct ports *ports,
+              struct findings *findings)
 {
-  const json_t *lists[] = { members_parse (member).client_urls,
-                            members_parse (member).peer_urls };
-  const char *name = members_parse (member).name;
+  const struct strings *lists[] = { &member->client_urls, &member->peer_urls };
+  const char *name = member->name;
   char here[CONF_HOST] = "";
 
   conf_this_node (cluster->pair, here);
@@ -100,19 +97,11 @@ check_member (const struct cluster *cluster, const json_t *member,
 }
 
 /* A learner has no vote, and a member without a name has never started. */
-static json_t *
-list_voters (const struct cluster *cluster)
+static bool
+is_voter (const struct gateway_member *member)
 {
-  json_auto_t *all = cluster->members != NULL ? json_incref (cluster->members)
-                                              : members_list (cluster->etcd);
-  json_t *voters = json_array ();
-
-  list_foreach (member, all)
-    if (!members_parse (member).is_learner &&
-        members_parse (member).name[0] != '\0' &&
-        members_parse (member).client_urls != NULL)
-      json_array_append (voters, member);
-  return voters;
+  return !member->is_learner && member->name[0] != '\0' &&
+    member->client_urls.count > 0;
 }
 
 /* Returns the "members" of overview.h.  Adds the names of those with a closed
@@ -120,39 +109,45 @@ list_voters (const struct cluster *cluster)
  */
 static json_t *
 check_voters (const struct cluster *cluster, struct findings *findings,
-              json_t *unreachable)
+              struct strings *unreachable)
 {
   static const char *const names[] = { [MEMBER_UP] = "up",
                                        [MEMBER_UNREACHABLE] = "unreachable",
                                        [MEMBER_WITHOUT_QUORUM] = "no quorum" };
-  json_auto_t *voters = list_voters (cluster);
+  AUTO (gateway_members, listed) = cluster->members.count == 0
+    ? members_list (cluster->etcd)
+    : (struct gateway_members){};
+  struct gateway_members members = listed.count > 0 ? listed : cluster->members;
   json_t *states = json_array ();
   struct ports ports = { .count = 0 };
 
-  list_foreach (member, voters) {
-    add_ports (&ports, members_parse (member).client_urls);
-    add_ports (&ports, members_parse (member).peer_urls);
-  }
+  vector_foreach (member, members)
+    if (is_voter (member)) {
+      add_ports (&ports, &member->client_urls);
+      add_ports (&ports, &member->peer_urls);
+    }
   probe_all (ports.probes, ports.count, LIMIT_PROBE_NODE_MS);
-  list_foreach (member, voters) {
-    const char *host = members_parse (member).name;
+  vector_foreach (member, members) {
+    if (!is_voter (member))
+      continue;
+    const char *host = member->name;
     enum member_state state = check_member (cluster, member, &ports, findings);
 
     json_array_append_new (
       states, json_pack ("{s:s, s:s}", "host", host, "state", names[state]));
-    if (state == MEMBER_UNREACHABLE)
-      json_array_append_new (unreachable, json_string (host));
+    if (state == MEMBER_UNREACHABLE && unreachable != NULL)
+      lists_add_text (unreachable, "%s", host);
   }
   return states;
 }
 
-json_t *
+struct strings
 etcd_check_list_unreachable (const struct cluster *cluster)
 {
   CLEANUP_FINDINGS struct findings unused = { NULL };
-  json_t *names = json_array ();
+  struct strings names = {};
 
-  json_decref (check_voters (cluster, &unused, names));
+  json_decref (check_voters (cluster, &unused, &names));
   return names;
 }
 

@@ -194,10 +194,11 @@ newest_record (struct apply *apply, struct cluster_record *newest)
     cluster_record_set (newest, &cluster.record);
   complain_silence (false);
   apply_foreach (host, apply) {
-    AUTO (cluster_record, copy) = cluster_record_take (calls_ask (
-      apply->pair, host->node, json_pack ("{s:s}", "step", "record")));
+    AUTO (cluster_record, copy) = {};
 
-    if (!copy.exists)
+    if (!calls_ask (apply->pair, host->node,
+                    &(struct request){ .step = "record" },
+                    AS (cluster_record, &copy)))
       return false;
     if (copy.revision > newest->revision)
       cluster_record_set (newest, &copy);
@@ -345,18 +346,12 @@ freeze (struct cluster *cluster, void *unused)
   return true;
 }
 
-/* Frees REQUEST. */
 static bool
-ask_all (const struct apply *apply, json_t *request)
+ask_all (const struct apply *apply, const struct request *request)
 {
-  json_auto_t *shared = request;
-
   apply_foreach (host, apply) {
     waiting_set_step ("waiting for %s to follow the record", host->node->name);
-    json_auto_t *answer = calls_ask (apply->pair, host->node,
-                                     json_incref (shared));
-
-    if (answer == NULL)
+    if (!calls_ask (apply->pair, host->node, request, NO_STRUCT))
       return false;
   }
   return true;
@@ -366,14 +361,11 @@ ask_all (const struct apply *apply, json_t *request)
 static bool
 join_all (const struct apply *apply)
 {
-  json_t *request = json_pack ("{s:s}", "step", "join");
-
   AUTO (cluster_hosts, logins) = {};
-  list_hosts (apply, &logins);
+
   if (apply->change->request.kind == REQUEST_SETUP)
-    json_object_set_new (request, "logins",
-                         schema_render (AS (cluster_hosts, &logins)));
-  return ask_all (apply, request);
+    list_hosts (apply, &logins);
+  return ask_all (apply, &(struct request){ "join", .logins = logins });
 }
 
 /* A removed host may have returned, and may be in sync again.  It would take
@@ -427,9 +419,7 @@ close_record (struct apply *apply, struct cluster_record *record, bool gives_up,
     return false;
   if (gives_up && *is_intact && !fence_dropped_copies (cluster.pair, record))
     return false;
-  if (!ask_all (apply,
-                json_pack ("{s:s, s:o}", "step", "follow", "record",
-                           schema_render (AS (cluster_record, record)))))
+  if (!ask_all (apply, &(struct request){ "follow", .record = *record }))
     return false;
   record->is_frozen = false;
   record->revision++;

@@ -309,13 +309,12 @@ restart_for_move (struct work *work, const char *name)
   complain ("%s: its node restarts, to finish the move to the new etcd.", name);
   complain_collect (true);
   bool is_done = restart_node (name);
-  json_auto_t *why = complain_take ();
+  CLEANUP_FREE char *why = complain_take_typed ();
 
   complain_collect (false);
   work->has_nodes |= !is_done;
   if (!is_done)
-    findings_note (work->findings, FINDING_NO_RESTART_FOR_ETCD, name,
-                   json_string_value (why));
+    findings_note (work->findings, FINDING_NO_RESTART_FOR_ETCD, name, why);
 }
 
 static void

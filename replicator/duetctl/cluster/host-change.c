@@ -90,12 +90,11 @@ static bool
 has_files (const struct volume_conf *pair, const struct record_host *host)
 {
   const struct conf_node *node = volume_find_node (pair, host->name);
-  json_auto_t *answer = reach_has_ssh (node)
-    ? remote_ask_quietly (volume_via (pair), node,
-                          WORDS ("host", "--second", "--unused"))
-    : NULL;
 
-  return answer != NULL;
+  return reach_has_ssh (node) &&
+    remote_ask_quietly_typed (volume_via (pair), node,
+                              WORDS ("host", "--second", "--unused"),
+                              NO_STRUCT);
 }
 
 static void
@@ -193,14 +192,14 @@ host_change_check_addresses (const struct volume_conf *pair,
 
 /* ------------------------------------------------------------- the commands */
 
-json_t *
-host_change_answer (void)
+bool
+host_change_answer (struct request_advance *answer)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   CLEANUP_FINDINGS struct findings unused = { NULL };
 
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
-    return NULL;
+    return false;
   complain_silence (true);
   cluster_read (&cluster);
   complain_silence (false);
@@ -208,7 +207,7 @@ host_change_answer (void)
 
   /* The other hosts move their volumes only if this one reports. */
   if (view.part != PHASE_PART_NONE && !view.is_locked)
-    json_decref (sync_host (&cluster));
+    sync_host_typed (&cluster);
   bool has_fetched = host_change_continue (&cluster, &unused);
 
   /* The timer may do the same steps meanwhile. */
@@ -217,24 +216,25 @@ host_change_answer (void)
 
   has_fetched |= !catch_up_has_same_etcd (pair, cluster.pair);
   /* This is the view from before the steps, so a last round confirms them. */
-  return json_pack ("{s:b, s:b}", "locked", is_locked, "unfinished",
-                    is_locked || has_fetched || view.part != PHASE_PART_NONE ||
-                      view.others_have_parts);
+  answer->is_locked = is_locked;
+  answer->is_unfinished = is_locked || has_fetched ||
+    view.part != PHASE_PART_NONE || view.others_have_parts;
+  return true;
 }
 
 /* Returns true if a change may have steps left. */
 static bool
 advance (const struct volume_conf *pair, const struct conf_node *node)
 {
-  complain_silence (true);
-  json_auto_t *answer = calls_ask (pair, node,
-                                   json_pack ("{s:s}", "step", "advance"));
-  bool is_unfinished = is_true (answer, "unfinished");
+  struct request_advance answer = {};
 
+  complain_silence (true);
+  calls_ask (pair, node, &(struct request){ .step = "advance" },
+             AS (request_advance, &answer));
   complain_silence (false);
-  if (is_true (answer, "locked"))
+  if (answer.is_locked)
     run_sleep_ms (LOCK_MS);
-  return is_unfinished;
+  return answer.is_unfinished;
 }
 
 /* The command must not take a node that has just restarted for a broken one. */

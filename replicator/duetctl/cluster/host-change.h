@@ -25,6 +25,6 @@ void host_change_check_addresses (const struct volume_conf *pair,
  */
 void host_change_advance_all (void);
 /* Answers that request of a command. */
-json_t *host_change_answer (void);
+bool host_change_answer (struct request_advance *answer);
 
 #endif /* DUET_DUETCTL_HOST_CHANGE_H */

@@ -20,16 +20,28 @@
 
 enum { POLL_MS = 200 };
 
+/* Returns the key for each name. */
+static struct pairs
+load_names (void)
+{
+  struct pairs names = {};
+
+  files_load_typed (NAMES_FILE, AS (pairs, &names));
+  return names;
+}
+
 static bool
 is_confirmed (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  json_auto_t *names = files_load (NAMES_FILE);
+  AUTO (pairs, names) = load_names ();
+  const char *key = lists_get (names, name);
 
   /* If a rename is undone, VOLUME.conf returns. */
   if (conf == NULL)
     return !task_exists (name, TASK_RENAME) || !cluster_exists ();
-  return conf->key == 0 || id_at (names, name) == conf->key ||
+  return conf->key == 0 ||
+    (key != NULL && strtoull (key, NULL, 16) == conf->key) ||
     files_exists (TRUST_FILE);
 }
 
@@ -53,20 +65,25 @@ end_hold (const char *name)
 void
 known_names_save (const struct cluster_record *record)
 {
-  json_auto_t *names = json_object (), *before = files_load (NAMES_FILE);
+  AUTO (pairs, before) = {};
+  AUTO (pairs, names) = {};
+  bool is_stored = files_load_typed (NAMES_FILE, AS (pairs, &before));
 
   vector_foreach (entry, record->volumes)
-    json_object_set_new (names, entry->name, json_string (entry->key));
-  if (!json_equal (names, before))
-    files_publish (NAMES_FILE, names);
+    lists_set (&names, entry->name, entry->key);
+  if (!is_stored || !schema_equal (AS (pairs, &names), AS (pairs, &before)))
+    files_publish_typed (NAMES_FILE, AS (pairs, &names));
   if (files_exists (TRUST_FILE))
-    files_save (TRUST_FILE, NULL);
-  object_foreach (name, key, before)
-    if (!json_equal (key, json_object_get (names, name)))
-      end_hold (name);
-  object_foreach (name, key, names)
-    if (files_exists (HOLD_FILE (name)))
-      end_hold (name);
+    files_save_typed (TRUST_FILE, NO_STRUCT);
+  vector_foreach (name, before) {
+    const char *key = lists_get (names, name->key);
+
+    if (key == NULL || strcmp (key, name->value) != 0)
+      end_hold (name->key);
+  }
+  vector_foreach (name, names)
+    if (files_exists (HOLD_FILE (name->key)))
+      end_hold (name->key);
 }
 
 /* A proxy that runs may have clients, so it must be able to start again after a
@@ -76,17 +93,18 @@ known_names_save (const struct cluster_record *record)
 void
 known_names_expire (void)
 {
-  json_auto_t *before = files_load (NAMES_FILE), *used = json_object ();
+  AUTO (pairs, before) = load_names ();
+  AUTO (pairs, used) = {};
 
-  object_foreach (name, key, before)
-    if (units_is_active (PROXY_UNIT (name))) {
-      json_object_set (used, name, key);
-      hold_new_clients (name, !files_exists (TRUST_FILE));
+  vector_foreach (name, before)
+    if (units_is_active (PROXY_UNIT (name->key))) {
+      lists_set (&used, name->key, name->value);
+      hold_new_clients (name->key, !files_exists (TRUST_FILE));
     }
     else
-      hold_new_clients (name, false);
-  if (json_object_size (used) < json_object_size (before))
-    files_publish (NAMES_FILE, used);
+      hold_new_clients (name->key, false);
+  if (used.count < before.count)
+    files_publish_typed (NAMES_FILE, AS (pairs, &used));
 }
 
 bool

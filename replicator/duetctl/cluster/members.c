@@ -30,29 +30,41 @@ enum {
   STEPS_MAX = 3 * HOSTS_MAX,
 };
 
+/* The content of STATE_FILE. */
+struct members_state {
+  struct counts failed; /* by host: until when it gets no member */
+  struct counts silent; /* by member: since when it has not answered */
+  const char *failure;  /* NULL, or why a lost member is not replaced */
+};
+
+#define SELF members_state
+SCHEMA_DECLARE (members_state);
+SCHEMA_STRUCT (members_state, OBJECT, FIELD_OF (counts, failed, "failed"),
+               FIELD_OF (counts, silent, "silent"),
+               FIELD (failure, "failure", .keeps_null = true));
+#undef SELF
+
 struct members {
-  struct cluster *cluster;
+  struct cluster *cluster; /* it has the list from etcd */
   struct instance instance;
   bool is_commanded;
-  json_t *list;  /* from etcd */
-  json_t *state; /* see STATE_FILE */
+  struct members_state state;
   struct etcd_view view;
-  json_t *credentials; /* for the next member */
-  int prepared;        /* the host that they are for */
+  char *credentials; /* for the next member */
+  int prepared;      /* the host that they are for */
 };
 
 #define CLEANUP_MEMBERS __attribute__ ((cleanup (close_members)))
 
 #define node_of(members, host) \
   calls_node ((members)->cluster, view_host ((members)->cluster, host))
-#define member_at(members, i) json_array_get ((members)->list, (size_t) (i))
+#define member_at(members, i) (&(members)->cluster->members.at[i])
 
 static void
 close_members (struct members *members)
 {
-  json_decref (members->list);
-  json_decref (members->state);
-  json_decref (members->credentials);
+  members_state_clear (&members->state);
+  free (members->credentials);
 }
 
 /* Returns false if duet has not installed the etcd of this cluster. */
@@ -60,12 +72,11 @@ static bool
 open_members (struct members *members, struct cluster *cluster,
               bool is_commanded)
 {
-  json_t *state = is_commanded ? NULL : files_load (STATE_FILE);
-
   *members = (struct members){ .cluster = cluster,
                                .is_commanded = is_commanded,
-                               .state = state != NULL ? state : json_object (),
                                .prepared = NO_HOST };
+  if (!is_commanded)
+    files_load_typed (STATE_FILE, AS (members_state, &members->state));
   return instance_read (conf_value (cluster->pair, "etcd-ca"),
                         &members->instance);
 }
@@ -83,49 +94,28 @@ target_of (const struct members *members, int host)
 
 /* ----------------------------------------------------------------- the view */
 
-/* The content of STATE_FILE. */
-struct memory {
-  json_t *failed;      /* by host: until when it gets no member */
-  json_t *silent;      /* by member: since when it has not answered */
-  const char *failure; /* NULL, or why a lost member is not replaced */
-};
-
-static struct memory
-parse_state (const json_t *state)
-{
-  return (struct memory){ .failed = json_object_get (state, "failed"),
-                          .silent = json_object_get (state, "silent"),
-                          .failure = string_at (state, "failure") };
-}
-
-struct listed_member
-members_parse (const json_t *member)
-{
-  return (struct listed_member){
-    .id = text_at (member, "ID"),
-    .name = text_at (member, "name"),
-    .is_learner = is_true (member, "isLearner"),
-    .peer_urls = json_object_get (member, "peerURLs"),
-    .client_urls = json_object_get (member, "clientURLs"),
-  };
-}
-
-json_t *
+struct gateway_members
 members_list (struct etcd *etcd)
 {
-  json_auto_t *answer = etcd_ask_members (etcd, "list", json_object ());
+  AUTO (gateway_answer, answer) = {};
+  struct gateway_members list;
 
-  return json_incref (json_object_get (answer, "members"));
+  etcd_structs_ask_members (etcd, "list",
+                            AS (gateway_member, &(struct gateway_member){}),
+                            AS (gateway_answer, &answer));
+  list = answer.members;
+  answer.members = (struct gateway_members){};
+  return list;
 }
 
 /* A member that has never started has only the URLs for its peers.  Its port
  * for clients is the one before.
  */
 static void
-append_client_urls (char **text, const json_t *member)
+append_client_urls (char **text, const struct gateway_member *member)
 {
-  list_foreach (one, members_parse (member).peer_urls) {
-    const char *url = json_is_string (one) ? json_string_value (one) : "";
+  vector_foreach (one, member->peer_urls) {
+    const char *url = *one;
     const char *colon = strrchr (url, ':');
 
     if (colon != NULL)
@@ -136,9 +126,9 @@ append_client_urls (char **text, const json_t *member)
 }
 
 static int
-find_host (const struct members *members, const json_t *member)
+find_host (const struct members *members, const struct gateway_member *member)
 {
-  const char *name = members_parse (member).name;
+  const char *name = member->name;
   CLEANUP_FREE char *urls = NULL;
 
   append_client_urls (&urls, member);
@@ -155,7 +145,7 @@ find_host (const struct members *members, const json_t *member)
 }
 
 static bool
-answers (const json_t *member)
+answers (const struct gateway_member *member)
 {
   CLEANUP_FREE char *urls = NULL;
 
@@ -179,8 +169,7 @@ describe_host (const struct members *members, int host)
     .is_leaving = cluster_host (cluster, id)->is_leaving,
     .is_held = maintenance_has_host_typed (&cluster->record.maintenance,
                                            cluster_host_name (cluster, id)),
-    .has_failed = clock_ms () <
-      number_at (parse_state (members->state).failed, id),
+    .has_failed = clock_ms () < lists_get_count (members->state.failed, id),
     .is_listed = listed != NULL,
   };
 }
@@ -189,27 +178,27 @@ describe_host (const struct members *members, int host)
 static void
 describe_members (struct members *members, bool asks_all)
 {
-  const json_t *before = parse_state (members->state).silent;
+  AUTO (counts, before) = members->state.silent;
   struct etcd_view *view = &members->view;
-  json_t *silent = json_object ();
 
-  list_foreach (one, members->list) {
+  members->state.silent = (struct counts){};
+  vector_foreach (one, members->cluster->members) {
     struct etcd_member *member = &view->members[view->member_count++];
-    const char *id = members_parse (one).id;
+
     int host = find_host (members, one);
     bool is_asked = asks_all || host == NO_HOST || host == view->me ||
       !view->hosts[host].is_up;
 
     member->host = host;
-    member->is_learner = members_parse (one).is_learner;
+    member->is_learner = one->is_learner;
     member->is_silent = is_asked && !member->is_learner && !answers (one);
     if (!member->is_silent)
       continue;
-    set_number (silent, id,
-                has_key (before, id) ? number_at (before, id) : clock_ms ());
-    member->silent_ms = clock_ms () - number_at (silent, id);
+    uint64_t since_ms = *lists_count (&before, one->id, clock_ms ());
+
+    lists_count (&members->state.silent, one->id, since_ms);
+    member->silent_ms = clock_ms () - since_ms;
   }
-  json_object_set_new (members->state, "silent", silent);
 }
 
 /* The list comes from the member that has just answered a linearizable read. */
@@ -217,15 +206,12 @@ static bool
 survey (struct members *members, bool asks_all)
 {
   struct cluster *cluster = members->cluster;
-  json_auto_t *list = members_list (cluster->etcd);
+  AUTO (gateway_members, list) = members_list (cluster->etcd);
   size_t hosts = cluster->record.hosts.count;
 
-  if (json_array_size (list) == 0 || json_array_size (list) > ETCD_MEMBERS_MAX)
+  if (list.count == 0 || list.count > ETCD_MEMBERS_MAX)
     return false;
-  json_decref (members->list);
-  members->list = json_incref (list);
-  json_decref (cluster->members);
-  cluster->members = json_incref (list);
+  gateway_members_set (&cluster->members, &list);
   members->view = (struct etcd_view){
     .host_count = hosts < HOSTS_MAX ? (int) hosts : HOSTS_MAX,
     .me = view_index (cluster, cluster->me),
@@ -263,58 +249,62 @@ store_voters (const struct members *members)
 {
   CLEANUP_FREE char *urls = NULL;
 
-  list_foreach (member, members->list)
-    if (!members_parse (member).is_learner)
+  vector_foreach (member, members->cluster->members)
+    if (!member->is_learner)
       append_client_urls (&urls, member);
   return urls == NULL || instance_store_urls (members->cluster->pair, urls);
 }
 
 /* ----------------------------------------------------------------- the lock */
 
-/* Returns the lease, or NULL if another host has the lock. */
-static json_t *
+static void
+release_lock (const struct cluster *cluster, const char *lease)
+{
+  etcd_structs_ask (cluster->etcd, "/v3/lease/revoke",
+                    AS (gateway_lease, &(struct gateway_lease){ .id = lease }),
+                    NO_STRUCT);
+}
+
+/* Returns the lease, which the caller frees, or NULL if another host has the
+ * lock.
+ */
+static char *
 take_lock (const struct cluster *cluster)
 {
-  json_auto_t *lease = etcd_ask (cluster->etcd, "/v3/lease/grant",
-                                 json_pack ("{s:i}", "TTL", LOCK_S));
-  const char *id = string_at (lease, "ID");
-  json_auto_t *answer = NULL;
+  CLEANUP_FREE char *key = gateway_encode (LOCK_KEY),
+                    *value = gateway_encode (cluster->me);
+  AUTO (gateway_answer, granted) = {};
+  AUTO (gateway_answer, answer) = {};
+  struct gateway_lease wanted = { .seconds = LOCK_S };
+  struct gateway_test test = { key, "CREATE", "EQUAL", .create_revision = "0" };
+  struct gateway_key put = { .key = key,
+                             .value = value,
+                             .lease = granted.lease };
 
-  if (id == NULL)
+  etcd_structs_ask (cluster->etcd, "/v3/lease/grant",
+                    AS (gateway_lease, &wanted), AS (gateway_answer, &granted));
+  if (granted.lease[0] == '\0')
     return NULL;
-  answer = etcd_ask (
-    cluster->etcd, "/v3/kv/txn",
-    json_pack ("{s:[{s:o, s:s, s:s, s:s}], s:[{s:{s:o, s:o, s:s}}]}", "compare",
-               "key", etcd_encode (LOCK_KEY), "target", "CREATE", "result",
-               "EQUAL", "create_revision", "0", "success", "request_put", "key",
-               etcd_encode (LOCK_KEY), "value", etcd_encode (cluster->me),
-               "lease", id));
-  if (is_true (answer, "succeeded"))
-    return json_string (id);
+  etcd_structs_ask (cluster->etcd, "/v3/kv/txn", GATEWAY_PUT_IF (&test, &put),
+                    AS (gateway_answer, &answer));
+  if (answer.has_succeeded)
+    return format_text ("%s", granted.lease);
   /* A transaction that was sent twice may have taken the lock. */
-  json_decref (etcd_ask (cluster->etcd, "/v3/lease/revoke",
-                         json_pack ("{s:s}", "ID", id)));
+  release_lock (cluster, granted.lease);
   return NULL;
 }
 
-static json_t *
+static char *
 await_lock (const struct members *members)
 {
   uint64_t until_ms = clock_ms () + (LOCK_S + 10) * 1000;
-  json_t *lease;
+  char *lease;
 
   waiting_set_step ("waiting for a host that changes the members of etcd");
   while ((lease = take_lock (members->cluster)) == NULL &&
          members->is_commanded && clock_ms () < until_ms)
     run_sleep_ms (RETRY_MS);
   return lease;
-}
-
-static void
-release_lock (const struct cluster *cluster, json_t *lease)
-{
-  json_decref (etcd_ask (cluster->etcd, "/v3/lease/revoke",
-                         json_pack ("{s:O}", "ID", lease)));
 }
 
 /* ---------------------------------------------------------------- the steps */
@@ -334,12 +324,12 @@ static void
 note_failure (struct members *members, int host)
 {
   if (host != NO_HOST)
-    set_number (child_at (members->state, "failed", json_object ()),
-                view_host (members->cluster, host), clock_ms () + FAILED_MS);
+    *lists_count (&members->state.failed, view_host (members->cluster, host),
+                  0) = clock_ms () + FAILED_MS;
 }
 
 /* Returns the credentials for a member at ADDRESSES, from a working member. */
-static json_t *
+static char *
 get_credentials (const struct members *members, const char *addresses)
 {
   for (int i = 0; i < members->view.member_count; i++) {
@@ -349,8 +339,8 @@ get_credentials (const struct members *members, const char *addresses)
         node_of (members, member->host) == NULL)
       continue;
     struct remote_target target = target_of (members, member->host);
-    json_t *credentials = instance_certify (&members->instance, &target,
-                                            addresses);
+    char *credentials = schema_take_text (
+      instance_certify (&members->instance, &target, addresses));
 
     if (credentials != NULL)
       return credentials;
@@ -369,7 +359,7 @@ prepare_host (struct members *members, int host)
   if ((target.node != NULL && !reach_has_ssh (node)) ||
       !instance_prepare_host (&members->instance, &target))
     return fail_with (false, "etcd cannot be installed on %s.", node->name);
-  json_decref (members->credentials);
+  free (members->credentials);
   members->credentials = get_credentials (members, node->address);
   if (members->credentials == NULL)
     return fail_with (
@@ -382,22 +372,19 @@ prepare_host (struct members *members, int host)
 /* Does etcd have the member with this ID, or at these URLS, in that role? */
 static bool
 shows_result (struct members *members, const char *action,
-              const json_t *request)
+              const struct gateway_member *wanted)
 {
-  json_auto_t *list = members_list (members->cluster->etcd);
-  struct listed_member wanted = members_parse (request);
-  const char *url = json_string_value (json_array_get (wanted.peer_urls, 0));
+  AUTO (gateway_members, list) = members_list (members->cluster->etcd);
   bool removes = strcmp (action, "remove") == 0;
 
-  list_foreach (one, list) {
-    struct listed_member member = members_parse (one);
-
-    if (url != NULL && list_has_text (member.peer_urls, url))
+  vector_foreach (member, list) {
+    if (wanted->peer_urls.count > 0 &&
+        lists_has_text (member->peer_urls, wanted->peer_urls.at[0]))
       return true;
-    if (strcmp (member.id, wanted.id) == 0)
-      return !removes && !member.is_learner;
+    if (strcmp (member->id, wanted->id) == 0)
+      return !removes && !member->is_learner;
   }
-  return removes && list != NULL;
+  return removes && list.count > 0;
 }
 
 /* Does etcd refuse ACTION with WHY because it has carried it out before?  The
@@ -411,20 +398,21 @@ is_repeated (const char *action, const char *why)
     strstr (why, "in sync") == NULL;
 }
 
-/* A request may have succeeded without an answer.  Frees REQUEST. */
+/* A request may have succeeded without an answer.  */
 static bool
-change_member (struct members *members, const char *action, json_t *request)
+change_member (struct members *members, const char *action,
+               const struct gateway_member *request)
 {
   struct etcd *etcd = members->cluster->etcd;
   uint64_t until_ms = clock_ms () + CHANGE_MS;
-  json_auto_t *sent = request;
 
   for (;; run_sleep_ms (RETRY_MS)) {
-    json_auto_t *answer = etcd_ask_members (etcd, action, json_incref (sent));
+    bool is_done = etcd_structs_ask_members (
+      etcd, action, AS (gateway_member, request), NO_STRUCT);
     const char *why = files_text ("%s", etcd_last_reason (etcd));
 
-    if (answer != NULL || is_repeated (action, why) ||
-        shows_result (members, action, sent))
+    if (is_done || is_repeated (action, why) ||
+        shows_result (members, action, request))
       return true;
     if (clock_ms () > until_ms)
       return fail_with (false, "etcd refuses to %s a member (%s).", action,
@@ -437,7 +425,7 @@ change_by_id (struct members *members, const char *action, int member)
 {
   return change_member (
     members, action,
-    json_pack ("{s:s}", "ID", members_parse (member_at (members, member)).id));
+    &(struct gateway_member){ .id = member_at (members, member)->id });
 }
 
 static bool
@@ -464,16 +452,18 @@ add_learner (struct members *members, int host)
   if (port == 0)
     return fail_with (false, "etcd cannot be installed on %s.", node->name);
   urls = instance_format_urls (node, port + 1);
+  AUTO (strings, peer_urls) = lists_split (urls);
+
   if (!change_member (members, "add",
-                      json_pack ("{s:o, s:b}", "peerURLs", list_split (urls),
-                                 "isLearner", true)))
+                      &(struct gateway_member){
+                        .id = "", .is_learner = true, .peer_urls = peer_urls }))
     return false;
-  list_foreach (member, members->list)
-    list_foreach (url, members_parse (member).peer_urls)
-      format_append (&peers, "%s%s=%s", peers != NULL ? "," : "",
-                     members_parse (member).name, json_string_value (url));
+  vector_foreach (member, members->cluster->members)
+    vector_foreach (url, member->peer_urls)
+      format_append (&peers, "%s%s=%s", peers != NULL ? "," : "", member->name,
+                     *url);
   if (!instance_add_member (&members->instance, &target, node, port, peers,
-                            json_string_value (members->credentials)))
+                            members->credentials))
     return fail_with (false, "the new member of etcd does not start on %s.",
                       node->name);
   return true;
@@ -547,7 +537,7 @@ take_steps (struct members *members)
 
   for (int i = 0; i < STEPS_MAX; i++) {
     struct etcd_step step = etcd_plan_members (&members->view);
-    json_auto_t *lease = NULL;
+    CLEANUP_FREE char *lease = NULL;
 
     if (step.action == ETCD_PLAN_KEEP)
       break;
@@ -593,7 +583,7 @@ static void
 delete_former_member (struct members *members)
 {
   struct remote_target here = { .via = NULL };
-  json_auto_t *lease = NULL;
+  CLEANUP_FREE char *lease = NULL;
 
   if (has_member (members, members->view.me) ||
       !instance_is_here (&members->instance) ||
@@ -610,21 +600,23 @@ replace_lost_member (struct members *members)
 {
   complain_collect (true);
   bool good = take_steps (members);
-  json_auto_t *why = complain_take ();
+  CLEANUP_FREE char *why = complain_take_typed ();
 
   complain_collect (false);
   if (!good)
-    json_object_set (members->state, "failure", why);
+    lists_set_text (&members->state.failure, why);
 }
 
 void
 members_watch (struct cluster *cluster, struct findings *findings)
 {
-  CLEANUP_MEMBERS struct members members = { .list = NULL };
+  CLEANUP_MEMBERS struct members members = {};
 
   if (!cluster->record.exists || !open_members (&members, cluster, false))
     return;
-  json_auto_t *before = json_deep_copy (members.state);
+  AUTO (members_state, before) = {};
+
+  members_state_set (&before, &members.state);
 
   if (!survey (&members, false))
     return;
@@ -636,12 +628,13 @@ members_watch (struct cluster *cluster, struct findings *findings)
       delete_former_member (&members);
   }
   if (is_complete (&members.view))
-    json_object_del (members.state, "failure");
-  if (parse_state (members.state).failure != NULL)
+    lists_set_text (&members.state.failure, NULL);
+  if (members.state.failure != NULL)
     findings_note (findings, FINDING_MEMBER_NOT_REPLACED,
-                   parse_state (members.state).failure);
-  if (!json_equal (before, members.state))
-    files_save (STATE_FILE, members.state);
+                   members.state.failure);
+  if (!schema_equal (AS (members_state, &before),
+                     AS (members_state, &members.state)))
+    files_save_typed (STATE_FILE, AS (members_state, &members.state));
 }
 
 /* ------------------------------------------------------------- the commands */
@@ -667,8 +660,8 @@ fits (const struct members *members, int i, const struct volume_conf *next)
 bool
 members_can_serve (struct cluster *cluster, const struct volume_conf *next)
 {
-  CLEANUP_MEMBERS struct members members = { .list = NULL };
-  json_auto_t *credentials = NULL;
+  CLEANUP_MEMBERS struct members members = {};
+  CLEANUP_FREE char *credentials = NULL;
 
   if (!open_members (&members, cluster, true) || !survey (&members, true))
     return false;
@@ -686,7 +679,7 @@ members_can_serve (struct cluster *cluster, const struct volume_conf *next)
 bool
 members_repair (struct cluster *cluster)
 {
-  CLEANUP_MEMBERS struct members members = { .list = NULL };
+  CLEANUP_MEMBERS struct members members = {};
 
   if (!open_members (&members, cluster, true))
     return true;

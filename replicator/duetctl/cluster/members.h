@@ -8,17 +8,8 @@
 
 #include "cluster.h"
 
-/* A member, as etcd lists it.  The texts are valid as long as that list. */
-struct listed_member {
-  const char *id;
-  const char *name; /* "": it has never started */
-  bool is_learner;
-  json_t *peer_urls, *client_urls;
-};
-
-struct listed_member members_parse (const json_t *member);
-/* Returns the list of the first member that answers, or NULL. */
-json_t *members_list (struct etcd *etcd);
+/* Returns the list of the first member that answers, or an empty one. */
+struct gateway_members members_list (struct etcd *etcd);
 
 /* For the timer: stores the present members for this host's nodes, and replaces
  * a member that is lost.  Adds to FINDINGS if that has failed.

@@ -16,20 +16,18 @@ enum {
   PART_MS = 30000, /* well within the time limit of a call */
 };
 
-json_t *
+bool
 move_keeper_scan (const struct cluster *cluster, const char *key,
-                  uint64_t offset)
+                  uint64_t *offset)
 {
   const struct cluster_entry *entry = cluster_entry (cluster, key);
 
   if (!entry->exists)
-    return fail_with (NULL, "the volume has changed meanwhile: duetctl list.");
+    return fail_with (false, "the volume has changed meanwhile: duetctl list.");
   CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
                                                  entry->pool);
 
-  if (file == NULL || !copy_files_scan (file, &offset, clock_ms () + PART_MS))
-    return NULL;
-  return json_pack ("{s:o}", "offset", number_json (offset));
+  return file != NULL && copy_files_scan (file, offset, clock_ms () + PART_MS);
 }
 
 /* Also returns false if the keeper's release cannot do this step. */
@@ -38,19 +36,18 @@ reads_all (const struct cluster *cluster, const char *key,
            const struct conf_node *keeper, bool (*may_continue) (void *),
            void *opaque)
 {
-  for (uint64_t offset = 0; offset != INT64_MAX;) {
+  for (struct request_scan scan = {}; scan.offset != INT64_MAX;) {
     if (!may_continue (opaque))
       return false;
     complain_silence (true);
-    json_auto_t *answer = calls_ask (cluster->pair, keeper,
-                                     json_pack ("{s:s, s:s, s:o}", "step",
-                                                "scan", "key", key, "offset",
-                                                number_json (offset)));
+    bool answers = calls_ask (
+      cluster->pair, keeper,
+      &(struct request){ "scan", .key = key, .offset = scan.offset },
+      AS (request_scan, &scan));
 
     complain_silence (false);
-    if (answer == NULL)
+    if (!answers)
       return false;
-    offset = number_at (answer, "offset");
   }
   return true;
 }

@@ -168,20 +168,20 @@ use_other (struct move *move, const char *why)
   return false;
 }
 
-/* Returns the ranges of the data file that may have changed between SINCE and
- * the snapshot UNTIL, or NULL for now.  A list of changes ends with the volume.
+/* Sets the RANGES of the data file that may have changed between SINCE and the
+ * snapshot UNTIL, or NULL for now.  A list of changes ends with the volume.
  * But a rollback that shrinks the volume zeroes the file beyond that end.
  */
-static json_t *
-ask_ranges (const struct move *move, const char *since, const char *until)
+static bool
+ask_ranges (const struct move *move, const char *since, const char *until,
+            struct byte_ranges *ranges)
 {
   AUTO (snapshot_changes, changes) = snapshot_ask_changes (move->control, since,
                                                            until, &(int){ 0 });
 
-  vector_add (&changes.ranges,
-              (struct byte_range){ changes.size_bytes, INT64_MAX });
-  return changes.exists ? schema_render (AS (byte_ranges, &changes.ranges))
-                        : NULL;
+  byte_ranges_set (ranges, &changes.ranges);
+  vector_add (ranges, (struct byte_range){ changes.size_bytes, INT64_MAX });
+  return changes.exists;
 }
 
 /* A node refuses this during some other commands.  If older snapshots have
@@ -218,15 +218,14 @@ static bool
 send_round (struct move *move, unsigned round)
 {
   char previous[CONF_HOST];
-  json_auto_t *ranges = NULL;
+  AUTO (byte_ranges, ranges) = {};
 
   strcpy (previous, move->snapshot);
   if (!create_snapshot (move, round))
     return false;
-  if (round > 0 &&
-      (ranges = ask_ranges (move, previous, move->snapshot)) == NULL)
+  if (round > 0 && !ask_ranges (move, previous, move->snapshot, &ranges))
     return false;
-  return transfer_round (move->transfer, ranges, false);
+  return transfer_round (move->transfer, round > 0 ? &ranges : NULL, false);
 }
 
 /* The end of a move restarts the nodes, which would interrupt a rollback.  If
@@ -334,7 +333,7 @@ pause_link (struct move *move)
  * is not sent yet, unless RANGES is NULL.
  */
 static bool
-stop_node (struct move *move, json_t **ranges)
+stop_node (struct move *move, struct byte_ranges *ranges)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
 
@@ -355,8 +354,7 @@ stop_node (struct move *move, json_t **ranges)
                         entry->hosts, move->change.serial) ||
       !pause_link (move))
     return false;
-  if (ranges != NULL &&
-      (*ranges = ask_ranges (move, move->snapshot, NULL)) == NULL)
+  if (ranges != NULL && !ask_ranges (move, move->snapshot, NULL, ranges))
     return use_other (move, "its list of changes is not available");
   return units_run_job ("stop", "duet", move->name);
 }
@@ -364,19 +362,17 @@ stop_node (struct move *move, json_t **ranges)
 static bool
 commit (const struct move *move)
 {
-  json_auto_t *answer = calls_ask (
-    move->cluster->pair, move->keeper,
-    json_pack ("{s:s, s:s, s:o, s:o}", "step", "commit", "key",
-               move->change.key, "serial", number_json (move->change.serial),
-               "paused", id_json (move->change.paused)));
+  const struct request request = { "commit", .key = move->change.key,
+                                   .serial = move->change.serial,
+                                   .paused = move->change.paused };
 
-  return answer != NULL;
+  return calls_ask (move->cluster->pair, move->keeper, &request, NO_STRUCT);
 }
 
 static bool
 send_files (struct move *move)
 {
-  json_auto_t *ranges = NULL;
+  AUTO (byte_ranges, ranges) = {};
 
   transfer_set_guard (move->transfer, check_source, move);
   if (!fill (move)) {
@@ -387,7 +383,7 @@ send_files (struct move *move)
   }
   transfer_set_guard (move->transfer, NULL, NULL);
   return stop_node (move, &ranges) &&
-    transfer_round (move->transfer, ranges, true);
+    transfer_round (move->transfer, &ranges, true);
 }
 
 static bool

@@ -11,9 +11,9 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 
-#define spare_of(cluster, key, note)                                   \
-  copy_spare_path ((cluster)->pair, left_files_parse (note).pool, key, \
-                   left_files_parse (note).serial, COPY_SUPERSEDED)
+#define spare_of(cluster, note)                                                \
+  copy_spare_path ((cluster)->pair, (note)->pool, (note)->key, (note)->serial, \
+                   COPY_SUPERSEDED)
 
 bool
 pool_return_must_wait (const struct volume_conf *pair, const char *pool)
@@ -23,16 +23,14 @@ pool_return_must_wait (const struct volume_conf *pair, const char *pool)
 }
 
 static bool
-set_aside (const struct cluster *cluster, json_t *notes, const char *key)
+set_aside (const struct cluster *cluster, struct left_notes notes,
+           struct left_note *note)
 {
-  json_t *note = json_object_get (notes, key);
-  const char *file = left_files_parse (note).file;
-
-  if (file == NULL)
+  if (note->file == NULL)
     return true;
-  if (!copy_files_rename_new (file, spare_of (cluster, key, note)))
+  if (!copy_files_rename_new (note->file, spare_of (cluster, note)))
     return false;
-  left_files_clear_file (note);
+  lists_set_text (&note->file, NULL);
   return left_files_save (notes);
 }
 
@@ -49,69 +47,78 @@ find_volume (const struct volumes *volumes, const char *key)
 
 /* With its task, sync.c starts the node. */
 static bool
-take_back (const struct cluster *cluster, const char *key, const json_t *note)
+take_back (const struct cluster *cluster, const struct left_note *note)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  json_auto_t *task = json_object ();
-  bool stays = left_files_parse (note).stays;
 
   if (!volumes_list (&volumes))
     return false;
-  const struct volume *volume = find_volume (&volumes, key);
+  const struct volume *volume = find_volume (&volumes, note->key);
 
-  if (volume == NULL && stays)
+  if (volume == NULL && note->stays)
     return fail_with (false,
                       "%s waits for its VOLUME.conf, which is invalid or "
                       "missing.  See: duetctl check",
-                      spare_of (cluster, key, note));
+                      spare_of (cluster, note));
   if (volume == NULL)
     return true;
   CLEANUP_FREE char *file = volume_file (volume->name, volume->conf);
 
-  if (stays && !copy_files_rename_new (spare_of (cluster, key, note), file))
+  if (note->stays && !copy_files_rename_new (spare_of (cluster, note), file))
     return false;
-  return task_write (volume->name, TASK_PLACE, task);
+  return sync_write_task (volume->name);
 }
 
 /* The error must not keep this host from following the volume KEY. */
 static void
-note_error (const struct cluster *cluster, json_t *errors, const char *key)
+note_error (struct cluster *cluster, const char *key)
 {
-  sync_note_error (cluster, errors, files_text ("%s.left", key));
+  sync_note_error (cluster, files_text ("%s.left", key));
 }
 
 static bool
-has_pool (const struct cluster *cluster, const json_t *note)
+has_pool (const struct cluster *cluster, const char *pool)
 {
-  json_auto_t *pools = pool_list (cluster->pair);
+  AUTO (strings, pools) = strings_take (pool_list (cluster->pair));
 
-  return list_has_text (pools, left_files_parse (note).pool);
+  return lists_has_text (pools, pool);
+}
+
+static bool
+remove_note (struct left_notes *notes, struct left_note *note)
+{
+  left_note_clear (note);
+  vector_remove (notes, (size_t) (note - notes->at));
+  return left_files_save (*notes);
 }
 
 void
-pool_return_files (const struct cluster *cluster, json_t *errors)
+pool_return_files (struct cluster *cluster)
 {
-  json_auto_t *notes = left_files_load (), *ready = json_object ();
+  AUTO (left_notes, notes) = left_files_load ();
+  AUTO (strings, ready) = {};
   bool are_names_free = true;
 
-  object_foreach (key, note, notes) {
+  vector_foreach (note, notes) {
     /* A pool can be removed only without volumes, and keeps its files. */
-    if (!has_pool (cluster, note))
-      left_files_clear_file (note);
-    else if (pool_return_must_wait (cluster->pair,
-                                    left_files_parse (note).pool))
+    if (!has_pool (cluster, note->pool))
+      lists_set_text (&note->file, NULL);
+    else if (pool_return_must_wait (cluster->pair, note->pool))
       continue;
-    json_object_set (ready, key, note);
-    if (!set_aside (cluster, notes, key)) {
-      note_error (cluster, errors, key);
+    lists_add_text (&ready, "%s", note->key);
+    if (!set_aside (cluster, notes, note)) {
+      note_error (cluster, note->key);
       are_names_free = false;
     }
   }
-  object_foreach (key, note, are_names_free ? ready : NULL) {
-    if (!take_back (cluster, key, note) || json_object_del (notes, key) == -1 ||
-        !left_files_save (notes))
-      note_error (cluster, errors, key);
-    if (cluster->changed != NULL)
-      json_object_set_new (cluster->changed, key, json_true ());
+  if (!are_names_free)
+    return;
+  vector_foreach (key, ready) {
+    struct left_note *note = vector_find (notes, key, *key);
+
+    if (!take_back (cluster, note) || !remove_note (&notes, note))
+      note_error (cluster, *key);
+    if (cluster_skips (cluster, *key))
+      lists_add_text (&cluster->changed, "%s", *key);
   }
 }

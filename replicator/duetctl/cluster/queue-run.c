@@ -65,11 +65,11 @@ attempt (struct cluster *cluster, struct queue_claim claim)
   complain_collect (true);
   bool done = move_copy_guarded (cluster, claim.name, claim.from, claim.to,
                                  &(struct move_guard){ is_queued, &claim });
-  json_auto_t *error = complain_take ();
+  CLEANUP_FREE char *error = complain_take_typed ();
 
   complain_collect (false);
   claim.took_ms = clock_ms () - began_ms;
-  claim.error = done ? NULL : json_string_value (error);
+  claim.error = done ? NULL : error;
   if (!done) {
     complain ("%s", claim.error);
     history_note (KIND_MOVE, claim.name,

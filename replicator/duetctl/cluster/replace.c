@@ -18,6 +18,16 @@
 
 enum { SERVE_MS = 10000, POLL_MS = 20, SCAN_MS = 5000 };
 
+/* How far this host has read its copy of that serial. */
+struct scan {
+  uint64_t serial, offset;
+};
+
+#define SELF scan
+static SCHEMA_STRUCT (scan, OBJECT, FIELD (serial, "serial"),
+                      FIELD (offset, "offset"));
+#undef SELF
+
 /* A spare gives its room to the next copy only if all data of this host's copy
  * can be read.  Continues that test until UNTIL_MS, and sets *IS_DONE.
  */
@@ -28,21 +38,19 @@ scan_source (const struct cluster *cluster, const char *key, uint64_t until_ms,
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   CLEANUP_FREE char *file = volume_file_in_pool (entry->name, cluster->pair,
                                                  entry->pool);
-  json_auto_t *saved = files_load (SCAN_FILE (key));
-  uint64_t serial = entry->serial;
-  uint64_t offset = number_at (saved, "serial") == serial
-    ? number_at (saved, "offset")
-    : 0;
-  bool good = copy_files_scan (file, &offset, until_ms);
-  json_auto_t *next = json_pack ("{s:o, s:o}", "serial", number_json (serial),
-                                 "offset", number_json (offset));
+  struct scan scan = {};
 
-  *is_done = offset == INT64_MAX;
+  files_load_typed (SCAN_FILE (key), AS (scan, &scan));
+  if (scan.serial != entry->serial)
+    scan = (struct scan){ .serial = entry->serial };
+  bool good = copy_files_scan (file, &scan.offset, until_ms);
+
+  *is_done = scan.offset == INT64_MAX;
   if (!good)
     return fail_advising (
       false, ADVISE ({ ADVICE_FREE_POOL, "" }),
       "A superseded copy may have these blocks, and no other host has room.");
-  return files_save (SCAN_FILE (key), next);
+  return files_save_typed (SCAN_FILE (key), AS (scan, &scan));
 }
 
 /* Allows the new host to delete its spares, if it needs their room. */
@@ -162,7 +170,7 @@ commit (struct cluster *cluster, void *argument)
   if (hosts.count == 0)
     return false;
   const char *from = entry->next.from;
-  const char *text = schema_take_text (restart_applied_text (entry->name));
+  const char *text = restart_applied_text (entry->name);
 
   counts_set (&entry->hosts, &hosts);
   if (from[0] != '\0')
@@ -288,12 +296,11 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
       continue;
     bool good = check_rebuild (cluster, volume, until_ms, &is_ready);
     CLEANUP_ADVICE struct advice *advice = NULL;
-    json_auto_t *why = complain_take_advised (&advice);
+    CLEANUP_FREE char *why = complain_take_advised_typed (&advice);
 
     if (!good)
       findings_advise (findings, FINDING_NOT_REBUILT, advice,
-                       cluster_entry (cluster, volume->key)->name,
-                       json_string_value (why));
+                       cluster_entry (cluster, volume->key)->name, why);
     volume->is_paused = !is_ready;
   }
   complain_collect (false);
@@ -304,7 +311,7 @@ find_obstacles (struct cluster *cluster, struct place_view *view,
  */
 static bool
 rebuild_next (struct cluster *cluster, struct findings *findings,
-              json_t *failed)
+              struct strings *failed)
 {
   struct place_view *view = view_build (cluster);
   struct replacement change = { .to = NO_HOST };
@@ -312,7 +319,8 @@ rebuild_next (struct cluster *cluster, struct findings *findings,
   int me = view_index (cluster, cluster->me);
 
   for (size_t i = 0; i < view->count; i++)
-    view->volumes[i].is_paused |= has_key (failed, view->volumes[i].key);
+    view->volumes[i].is_paused |= lists_has_text (*failed,
+                                                  view->volumes[i].key);
   find_obstacles (cluster, view, findings);
   /* The report of a host outlasts it by some seconds. */
   while ((volume = place_next_rebuild (
@@ -327,7 +335,7 @@ rebuild_next (struct cluster *cluster, struct findings *findings,
             cluster_entry (cluster, change.key)->name,
             view_name (cluster, change.to));
   if (!replace_rebuild (cluster, &change))
-    json_object_set_new (failed, change.key, json_true ());
+    lists_add_text (failed, "%s", change.key);
   return true;
 }
 
@@ -357,9 +365,9 @@ report_refused_copies (struct cluster *cluster, struct findings *findings)
 void
 replace_lost_copies (struct cluster *cluster, struct findings *findings)
 {
-  json_auto_t *failed = json_object ();
+  AUTO (strings, failed) = {};
 
-  while (cluster->record.exists && rebuild_next (cluster, findings, failed))
+  while (cluster->record.exists && rebuild_next (cluster, findings, &failed))
     ;
   if (cluster->record.exists)
     report_refused_copies (cluster, findings);

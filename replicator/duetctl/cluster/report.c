@@ -90,7 +90,7 @@ add_pool (const struct cluster *cluster, json_t *report, const char *pool)
     return;
   json_auto_t *paths = files_glob (
     files_text ("%s/*.img", pools_data_folder (cluster->pair, pool, folder)));
-  json_auto_t *left = left_files_load ();
+  AUTO (left_notes, left) = left_files_load ();
 
   add_arrivals (report, folder);
   list_foreach (path, paths) {

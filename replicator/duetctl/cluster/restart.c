@@ -19,6 +19,21 @@
 
 #define SAVED(name) files_text ("/run/duet-restart/%s.json", name)
 
+/* The content of that file. */
+struct restart_saved {
+  struct strings words;
+  bool is_renamed;
+};
+
+#define SELF restart_saved
+SCHEMA_DECLARE (restart_saved);
+SCHEMA_STRUCT (restart_saved, OBJECT,
+               FIELD_OF (strings, words, "words", .always = true),
+               FIELD (is_renamed, "renamed"));
+#undef SELF
+
+#define add_word(words, word) lists_add_text (words, "%s", word)
+
 /* Does WORD begin with one of STARTS? */
 static bool
 begins_with (const char *word, const char *const *starts)
@@ -54,11 +69,11 @@ is_for_link (const char *word)
 
 /* Returns the first of WORDS that sets the same key as WORD, or NULL. */
 static const char *
-find_setting (const json_t *words, const char *word)
+find_setting (struct strings words, const char *word)
 {
-  list_foreach (one, words)
-    if (strncmp (json_string_value (one), word, strcspn (word, "=") + 1) == 0)
-      return json_string_value (one);
+  vector_foreach (one, words)
+    if (strncmp (*one, word, strcspn (word, "=") + 1) == 0)
+      return *one;
   return NULL;
 }
 
@@ -81,91 +96,89 @@ is_converted_key (const char *word)
     strstr (word, "control.keys") != NULL;
 }
 
-json_t *
-restart_merge (const json_t *applied, const json_t *fresh, bool is_renamed)
+struct strings
+restart_merge (struct strings applied, struct strings fresh, bool is_renamed)
 {
-  json_t *words = json_array ();
-  bool had_peer = !list_has_text (applied, "peer=none");
-  bool has_peer = !list_has_text (fresh, "peer=none");
+  struct strings words = {};
+  bool had_peer = !lists_has_text (applied, "peer=none");
+  bool has_peer = !lists_has_text (fresh, "peer=none");
 
-  list_foreach (one, applied) {
-    const char *word = json_string_value (one);
-    const char *other = find_setting (fresh, word);
+  vector_foreach (word, applied) {
+    const char *other = find_setting (fresh, *word);
 
-    if (is_converted_key (word) && other != NULL)
-      json_array_append_new (words, json_string (other));
-    else if (!comes_from_files (word, is_renamed) &&
-             (has_peer || !is_for_link (word)))
-      json_array_append (words, one);
+    /* An upgrade may have replaced the program. */
+    if (word == applied.at && fresh.count > 0)
+      add_word (&words, fresh.at[0]);
+    else if (is_converted_key (*word) && other != NULL)
+      add_word (&words, other);
+    else if (!comes_from_files (*word, is_renamed) &&
+             (has_peer || !is_for_link (*word)))
+      add_word (&words, *word);
   }
-  list_foreach (one, fresh) {
-    const char *word = json_string_value (one);
-
-    if (comes_from_files (word, is_renamed) ||
-        (((!had_peer && is_for_link (word)) || old_defaults_has_word (word)) &&
-         find_setting (applied, word) == NULL))
-      json_array_append (words, one);
-  }
-  /* An upgrade may have replaced the program. */
-  json_array_set (words, 0, json_array_get (fresh, 0));
+  vector_foreach (word, fresh)
+    if (comes_from_files (*word, is_renamed) ||
+        (((!had_peer && is_for_link (*word)) ||
+          old_defaults_has_word (*word)) &&
+         find_setting (applied, *word) == NULL))
+      add_word (&words, *word);
   return words;
 }
 
 /* New addresses also change the options of nbdkit. */
-json_t *
-restart_change_etcd (const json_t *applied, const json_t *fresh)
+struct strings
+restart_change_etcd (struct strings applied, struct strings fresh)
 {
   const char *address = find_setting (fresh, "listen=");
+  bool has_moved = address == NULL || !lists_has_text (applied, address);
+  struct strings words = {};
 
-  if (address == NULL || !list_has_text (applied, address))
-    return json_deep_copy (fresh);
-  json_t *words = json_array ();
-
-  list_foreach (word, applied)
-    if (!is_for_arbiter (json_string_value (word)))
-      json_array_append (words, word);
-  list_foreach (word, fresh)
-    if (is_for_arbiter (json_string_value (word)))
-      json_array_append (words, word);
+  vector_foreach (word, applied)
+    if (!has_moved && !is_for_arbiter (*word))
+      add_word (&words, *word);
+  vector_foreach (word, fresh)
+    if (has_moved || is_for_arbiter (*word))
+      add_word (&words, *word);
   return words;
 }
 
-static json_t *
+static struct strings
 list_words (const struct command *command)
 {
-  json_t *words = json_array ();
+  struct strings words = {};
 
   for (size_t i = 0; i < command->count; i++)
-    json_array_append_new (words, json_string (command->words[i]));
+    add_word (&words, command->words[i]);
   return words;
 }
 
 void
 restart_use_applied (const char *name, struct command *command)
 {
-  json_auto_t *saved = files_load (SAVED (name)), *fresh = list_words (command);
-  json_auto_t *words = restart_merge (json_object_get (saved, "words"), fresh,
-                                      is_true (saved, "renamed"));
+  AUTO (restart_saved, saved) = {};
 
-  if (saved == NULL || find_setting (fresh, "peer=") == NULL ||
-      json_array_size (words) > COMMAND_WORDS)
+  if (!files_load_typed (SAVED (name), AS (restart_saved, &saved)))
+    return;
+  AUTO (strings, fresh) = list_words (command);
+  AUTO (strings, words) = restart_merge (saved.words, fresh, saved.is_renamed);
+
+  if (find_setting (fresh, "peer=") == NULL || words.count > COMMAND_WORDS)
     return;
   for (size_t i = 0; i < command->count; i++)
     free (command->words[i]);
   free (command->error);
-  *command = (struct command){ .count = json_array_size (words) };
-  list_foreach (word, words)
-    command->words[word_i] = format_text ("%s", json_string_value (word));
+  *command = (struct command){ .count = words.count };
+  for (size_t i = 0; i < words.count; i++)
+    command->words[i] = format_text ("%s", words.at[i]);
 }
 
 /* ---------------------------------------------------------- before the stop */
 
 /* The process has opened its files long ago.  They may be gone by now. */
 static bool
-check_files (const json_t *words)
+check_files (struct strings words)
 {
-  list_foreach (one, words) {
-    const char *word = json_string_value (one);
+  vector_foreach (one, words) {
+    const char *word = *one;
 
     if (begins_with (word,
                      WORDS ("file=/", "meta=/", "tls-psk=/", "tls-ca=/",
@@ -179,7 +192,7 @@ check_files (const json_t *words)
 }
 
 static bool
-check_start (const char *name, const char *text, const json_t *words)
+check_start (const char *name, const char *text, struct strings words)
 {
   CLEANUP_FREE char *path = conf_path (name);
   char error[CONF_ERROR];
@@ -201,46 +214,53 @@ check_start (const char *name, const char *text, const json_t *words)
   return check_files (words);
 }
 
-/* Returns NULL if the node does not run.  Until duet-start has executed nbdkit,
- * no setting is applied.
+/* Returns no words if the node does not run.  Until duet-start has executed
+ * nbdkit, no setting is applied.
  */
-static json_t *
+static struct strings
 read_applied (const char *name)
 {
-  json_auto_t *words = unit_state_command (units_main_pid ("duet", name));
+  struct strings words = strings_take (
+    unit_state_command (units_main_pid ("duet", name)));
 
-  return find_setting (words, "peer=") != NULL ? json_incref (words) : NULL;
+  if (find_setting (words, "peer=") == NULL)
+    strings_clear (&words);
+  return words;
 }
 
 /* Like read_applied.  But if the node's etcd has been removed, it can start
  * only with that of pair.conf.
  */
-static json_t *
+static struct strings
 read_for_restart (const char *name)
 {
-  json_auto_t *words = read_applied (name);
+  struct strings words = read_applied (name);
   const char *ca = find_setting (words, "etcd-ca=");
 
   if (ca == NULL || files_exists (strchr (ca, '=') + 1))
-    return json_incref (words);
+    return words;
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
 
   if (conf == NULL)
-    return json_incref (words);
+    return words;
   struct command *command = server_command_new (conf, name, false);
-  json_auto_t *fresh = command->error == NULL ? list_words (command) : NULL;
 
+  if (command->error == NULL) {
+    AUTO (strings, applied) = words;
+    AUTO (strings, fresh) = list_words (command);
+
+    words = restart_change_etcd (applied, fresh);
+  }
   server_command_free (command);
-  return fresh != NULL ? restart_change_etcd (words, fresh)
-                       : json_incref (words);
+  return words;
 }
 
 bool
 restart_check (const char *name, const char *text)
 {
-  json_auto_t *words = read_for_restart (name);
+  AUTO (strings, words) = read_for_restart (name);
 
-  return words == NULL || check_start (name, text, words) ||
+  return words.count == 0 || check_start (name, text, words) ||
     fail_with (false,
                "The node of %s keeps running, because it could not start "
                "again.  Fix the cause.",
@@ -252,49 +272,50 @@ restart_prepare (const char *name, const char *next_name, const char *text)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   /* A node whose disk hangs outlasts its stop, but is not started again. */
-  json_auto_t *words = !left_files_has (conf) ? read_for_restart (name) : NULL;
-
-  if (words == NULL)
+  if (left_files_has (conf))
     return true;
-  if (!restart_check (name, text))
-    return false;
-  json_auto_t *saved = json_pack ("{s:O, s:b}", "words", words, "renamed",
-                                  strcmp (name, next_name) != 0);
+  AUTO (restart_saved, saved) = { read_for_restart (name),
+                                  strcmp (name, next_name) != 0 };
 
-  return files_publish (SAVED (next_name), saved);
+  return saved.words.count == 0 ||
+    (restart_check (name, text) &&
+     files_publish_typed (SAVED (next_name), AS (restart_saved, &saved)));
 }
 
 bool
 restart_prepare_etcd (const char *name, const struct command *command)
 {
-  json_auto_t *applied = read_applied (name), *fresh = list_words (command);
-  json_auto_t *words = restart_change_etcd (applied, fresh);
-  json_auto_t *saved = json_pack ("{s:O}", "words", words);
+  AUTO (strings, applied) = read_applied (name);
+  AUTO (strings, fresh) = list_words (command);
+  AUTO (restart_saved,
+        saved) = { .words = restart_change_etcd (applied, fresh) };
 
-  if (!check_start (name, NULL, words))
+  if (!check_start (name, NULL, saved.words))
     return false;
-  return json_equal (words, fresh) || files_publish (SAVED (name), saved);
+  return schema_equal (AS (strings, &saved.words), AS (strings, &fresh)) ||
+    files_publish_typed (SAVED (name), AS (restart_saved, &saved));
 }
 
 void
 restart_end (const char *name)
 {
   if (files_exists (SAVED (name)))
-    files_save (SAVED (name), NULL);
+    files_save_typed (SAVED (name), NO_STRUCT);
 }
 
 /* ------------------------------------------------------------- for the peer */
 
-json_t *
+char *
 restart_applied_text (const char *name)
 {
-  json_auto_t *words = read_applied (name);
-  json_auto_t *file = NULL, *replacements = json_array ();
+  AUTO (strings, words) = read_applied (name);
+  AUTO (strings, replacements) = {};
+  CLEANUP_FREE char *file = NULL;
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
   const char *lines[CONF_LINES_MAX] = { NULL };
   char plain[VALUES_TEXT];
 
-  if (conf == NULL || (file = conf_files_text (conf->path)) == NULL)
+  if (conf == NULL || (file = conf_files_text_typed (conf->path)) == NULL)
     return NULL;
   for (size_t i = 0; i < conf->count; i++) {
     const struct conf_line *line = &conf->lines[i];
@@ -304,16 +325,12 @@ restart_applied_text (const char *name)
 
     if (strcmp (line->key, "placement") == 0)
       lines[i] = "";
-    else if (line->table == &node_table && words != NULL &&
-             !is_for_start (word) && !list_has_text (words, word)) {
-      json_t *text = applied != NULL ? json_sprintf ("%s\n", applied)
-                                     : json_string ("");
-
-      lines[i] = json_string_value (text);
-      json_array_append_new (replacements, text);
+    else if (line->table == &node_table && words.count > 0 &&
+             !is_for_start (word) && !lists_has_text (words, word)) {
+      lists_add_text (&replacements, "%s",
+                      applied != NULL ? files_text ("%s\n", applied) : "");
+      lines[i] = replacements.at[replacements.count - 1];
     }
   }
-  CLEANUP_FREE char *text = edit_pair (conf, json_string_value (file), lines);
-
-  return json_string (text);
+  return edit_pair (conf, file, lines);
 }

@@ -220,9 +220,9 @@ judge (struct cluster *cluster, struct spare *spare, bool is_locked)
                                                      cluster->me);
   uint64_t since = entry_since (entry, cluster->me);
   struct spare_facts *facts = &spare->facts;
-  json_auto_t *left = left_files_load ();
+  AUTO (left_notes, left) = left_files_load ();
 
-  facts->is_returning = has_key (left, spare->key);
+  facts->is_returning = vector_find (left, key, spare->key) != NULL;
   facts->is_empty = !files_exists (spare->file) ||
     existing_data_use (NULL, spare->file) == USE_NONE;
   facts->is_expected = is_locked || since == spare->serial ||

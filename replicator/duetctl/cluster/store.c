@@ -82,39 +82,28 @@ cluster_close (struct cluster *cluster)
   etcd_free (cluster->etcd);
   cluster_record_clear (&cluster->record);
   json_decref (cluster->reports);
-  json_decref (cluster->revision);
-  json_decref (cluster->lease);
-  json_decref (cluster->advice);
-  json_decref (cluster->members);
-  json_decref (cluster->logins);
+  sync_forget_errors (cluster);
+  gateway_members_clear (&cluster->members);
+  counts_clear (&cluster->logins);
   free (cluster->view.volumes);
   *cluster = (struct cluster){ .pair = NULL };
 }
 
 /* The second attempt outlasts the election of a new leader. */
-static json_t *
-call (const struct cluster *cluster, const char *path, json_t *request)
+static bool
+call (const struct cluster *cluster, const char *path,
+      struct schema_ref request, struct gateway_answer *answer)
 {
-  json_t *answer = etcd_ask (cluster->etcd, path, json_incref (request));
-
-  if (answer == NULL)
-    answer = etcd_ask (cluster->etcd, path, json_incref (request));
-  json_decref (request);
-  if (answer == NULL)
-    complain_advise (
-      ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" },
-              { ADVICE_REMOVE_ANY_LOST, "" }),
-      "the cluster's etcd has no quorum, or cannot be reached (%s).",
-      etcd_last_reason (cluster->etcd));
-  return answer;
-}
-
-static json_t *
-encode (const json_t *value)
-{
-  CLEANUP_FREE char *text = json_dumps (value, JSON_COMPACT);
-
-  return etcd_encode (text);
+  for (int i = 0; i < 2; i++)
+    if (etcd_structs_ask (cluster->etcd, path, request,
+                          AS (gateway_answer, answer)))
+      return true;
+  complain_advise (
+    ADVISE ({ ADVICE_START_HOSTS, "" }, { ADVICE_REPAIR, "" },
+            { ADVICE_REMOVE_ANY_LOST, "" }),
+    "the cluster's etcd has no quorum, or cannot be reached (%s).",
+    etcd_last_reason (cluster->etcd));
+  return false;
 }
 
 /* A removal retires its hosts before it freezes the record. */
@@ -154,47 +143,49 @@ check_record (const struct cluster *cluster,
   return false;
 }
 
-/* PAIR is the key from etcd, and VALUE is freed. */
+/* STORED is the key from etcd, and TEXT its value. */
 static void
-take_report (struct cluster *cluster, const json_t *pair, json_t *value)
+take_report (struct cluster *cluster, const struct gateway_key *stored,
+             const char *text)
 {
+  json_auto_t *value = json_loads (text, 0, NULL);
   json_t *report = report_pack_decode (value);
 
   if (strcmp (typed_report (value).host, cluster->me) == 0)
-    cluster->lease = json_incref (json_object_get (pair, "lease"));
-  set_number (report, "stamp",
-              strtoull (text_at (pair, "mod_revision"), NULL, 10));
+    snprintf (cluster->lease, GATEWAY_NUMBER, "%s", stored->lease);
+  set_number (report, "stamp", strtoull (stored->mod_revision, NULL, 10));
   json_object_set_new (cluster->reports, typed_report (value).host, report);
-  json_decref (value);
 }
 
 /* Reads the keys from FIRST on.  The record is the last one. */
 static bool
 read_unchecked (struct cluster *cluster, const char *first)
 {
-  json_auto_t *answer = call (cluster, "/v3/kv/range",
-                              json_pack ("{s:o, s:o}", "key",
-                                         etcd_encode (first), "range_end",
-                                         etcd_encode (FOLDER_END)));
+  CLEANUP_FREE char *start = gateway_encode (first),
+                    *end = gateway_encode (FOLDER_END);
+  CLEANUP_FREE char *record_key = gateway_encode (RECORD_KEY);
+  struct gateway_key range = { .key = start, .range_end = end };
+  AUTO (gateway_answer, answer) = {};
+  bool answers = call (cluster, "/v3/kv/range", AS (gateway_key, &range),
+                       &answer);
 
   /* No caller may act on an edit that was not stored. */
   cluster_record_clear (&cluster->record);
   cluster->reads++;
   json_decref (cluster->reports);
-  json_decrefp (&cluster->lease);
+  cluster->lease[0] = '\0';
   cluster->reports = json_object ();
-  list_foreach (pair, json_object_get (answer, "kvs")) {
-    json_t *value = etcd_decode_json (json_object_get (pair, "value"));
+  vector_foreach (stored, answer.keys) {
+    CLEANUP_FREE char *text = gateway_decode (stored->value);
 
-    if (has_key (value, "host"))
-      take_report (cluster, pair, value);
+    if (strcmp (stored->key, record_key) != 0)
+      take_report (cluster, stored, text);
     else {
-      json_decref (cluster->revision);
-      schema_take (AS (cluster_record, &cluster->record), value);
-      cluster->revision = json_string (text_at (pair, "mod_revision"));
+      schema_read (AS (cluster_record, &cluster->record), text);
+      snprintf (cluster->revision, GATEWAY_NUMBER, "%s", stored->mod_revision);
     }
   }
-  return answer != NULL;
+  return answers;
 }
 
 static bool
@@ -227,18 +218,21 @@ cluster_answers_at (const char *urls)
   return good;
 }
 
-static json_t *
+/* Stores RECORD if its key still has this REVISION. */
+static enum etcd_outcome
 swap (const struct cluster *cluster, const char *revision,
-      const struct cluster_record *next)
+      const struct cluster_record *record)
 {
-  json_auto_t *record = schema_render (AS (cluster_record, next));
+  CLEANUP_FREE char *text = schema_dump (AS (cluster_record, record));
+  CLEANUP_FREE char *key = gateway_encode (RECORD_KEY),
+                    *value = gateway_encode (text);
+  struct gateway_test test = { key, "MOD", "EQUAL", .mod_revision = revision };
+  struct gateway_key put = { .key = key, .value = value };
+  AUTO (gateway_answer, answer) = {};
 
-  return call (cluster, "/v3/kv/txn",
-               json_pack ("{s:[{s:o, s:s, s:s, s:s}], s:[{s:{s:o, s:o}}]}",
-                          "compare", "key", etcd_encode (RECORD_KEY), "target",
-                          "MOD", "result", "EQUAL", "mod_revision", revision,
-                          "success", "request_put", "key",
-                          etcd_encode (RECORD_KEY), "value", encode (record)));
+  if (!call (cluster, "/v3/kv/txn", GATEWAY_PUT_IF (&test, &put), &answer))
+    return ETCD_UNKNOWN;
+  return answer.has_succeeded ? ETCD_DONE : ETCD_CONFLICT;
 }
 
 /* Sets NEXT to the next record, with the id CHANGE.  Keeps the present one. */
@@ -279,7 +273,6 @@ cluster_update (struct cluster *cluster,
   id_text ((uint64_t) arc4random () << 32 | arc4random (), change);
   for (int i = 0; i < CONFLICTS; i++) {
     AUTO (cluster_record, next) = {};
-    json_auto_t *answer = NULL;
 
     if (!cluster_read (cluster))
       return i > 0 &&
@@ -289,13 +282,14 @@ cluster_update (struct cluster *cluster,
       return true;
     if (!edit_copy (cluster, change, edit, argument, &next))
       return false;
-    answer = swap (cluster, json_string_value (cluster->revision), &next);
-    if (is_true (answer, "succeeded")) {
+    enum etcd_outcome outcome = swap (cluster, cluster->revision, &next);
+
+    if (outcome == ETCD_DONE) {
       /* An edit may have left texts that are NULL. */
       cluster_record_set (&cluster->record, &next);
       return true;
     }
-    i += answer == NULL ? CONFLICTS / 3 : 0;
+    i += outcome == ETCD_UNKNOWN ? CONFLICTS / 3 : 0;
     run_sleep_ms (arc4random_uniform (50));
   }
   return fail_advising (
@@ -317,24 +311,13 @@ cluster_repeat_freeze (struct cluster *cluster)
     return;
   record.revision++;
   record.is_frozen = true;
-  json_decref (swap (cluster, json_string_value (cluster->revision), &record));
+  swap (cluster, cluster->revision, &record);
 }
 
 bool
 cluster_seed (struct cluster *cluster, const struct cluster_record *record)
 {
-  json_auto_t *answer = swap (cluster, "0", record);
-
-  return answer != NULL && cluster_read (cluster);
-}
-
-static json_t *
-put_request (const struct cluster *cluster, const json_t *report,
-             const char *lease)
-{
-  return json_pack ("{s:o, s:o, s:s}", "key",
-                    etcd_encode (files_text (FOLDER "%s", cluster->me)),
-                    "value", encode (report), "lease", lease);
+  return swap (cluster, "0", record) != ETCD_UNKNOWN && cluster_read (cluster);
 }
 
 /* Each member syncs its disk for a new lease and for its expiry, but not for a
@@ -342,34 +325,37 @@ put_request (const struct cluster *cluster, const json_t *report,
  * keep an outdated report alive.
  */
 static bool
-renew_report (const struct cluster *cluster, const json_t *report)
+renew_report (const struct cluster *cluster, const struct gateway_key *put)
 {
-  const char *lease = json_string_value (cluster->lease);
-  json_auto_t *stored = lease != NULL
-    ? etcd_ask (cluster->etcd, "/v3/kv/put",
-                put_request (cluster, report, lease))
-    : NULL;
-
-  return stored != NULL && etcd_renew_lease (cluster->etcd, lease);
+  return put->lease[0] != '\0' &&
+    etcd_structs_ask (cluster->etcd, "/v3/kv/put", AS (gateway_key, put),
+                      NO_STRUCT) &&
+    etcd_renew_lease (cluster->etcd, put->lease);
 }
 
 bool
 cluster_report (struct cluster *cluster, json_t *report)
 {
-  json_auto_t *value = report_pack_encode (report, cluster->record.hosts,
-                                           cluster->reports);
+  json_auto_t *packed = report_pack_encode (report, cluster->record.hosts,
+                                            cluster->reports);
+  CLEANUP_FREE char *text = json_dumps (packed, JSON_COMPACT);
+  CLEANUP_FREE char *key = gateway_encode (
+    files_text (FOLDER "%s", cluster->me));
+  CLEANUP_FREE char *value = gateway_encode (text);
+  struct gateway_key put = { .key = key,
+                             .value = value,
+                             .lease = cluster->lease };
+  struct gateway_lease wanted = { .seconds = REPORT_S };
+  AUTO (gateway_answer, granted) = {};
+  AUTO (gateway_answer, unused) = {};
 
   json_object_set (cluster->reports, cluster->me, report);
-  if (renew_report (cluster, value))
+  if (renew_report (cluster, &put))
     return true;
-  json_auto_t *lease = call (cluster, "/v3/lease/grant",
-                             json_pack ("{s:i}", "TTL", REPORT_S));
-  json_auto_t *answer = lease != NULL
-    ? call (cluster, "/v3/kv/put",
-            put_request (cluster, value, text_at (lease, "ID")))
-    : NULL;
-
-  return answer != NULL;
+  put.lease = granted.lease;
+  return call (cluster, "/v3/lease/grant", AS (gateway_lease, &wanted),
+               &granted) &&
+    call (cluster, "/v3/kv/put", AS (gateway_key, &put), &unused);
 }
 
 void

@@ -31,21 +31,49 @@ sync_lock (void)
 }
 
 void
-sync_note_error (const struct cluster *cluster, json_t *errors, const char *key)
+sync_note_error (struct cluster *cluster, const char *key)
 {
-  CLEANUP_ADVICE struct advice *advice = NULL;
+  struct advice *advice = NULL;
+  CLEANUP_FREE char *text = complain_take_advised_typed (&advice);
 
-  json_object_set_new (errors, key, complain_take_advised (&advice));
-  json_object_set_new (cluster->advice, key, findings_json_advice (advice));
+  if (lists_get (cluster->errors, key) == NULL)
+    vector_add (&cluster->advice, NULL);
+  lists_set (&cluster->errors, key, text);
+  const struct pair *error = vector_find (cluster->errors, key, key);
+  struct advice **place = &cluster->advice.at[error - cluster->errors.at];
+
+  advice_free (place);
+  *place = advice;
+}
+
+void
+sync_forget_errors (struct cluster *cluster)
+{
+  vector_foreach (advice, cluster->advice)
+    advice_free (advice);
+  free (cluster->advice.at);
+  cluster->advice = (struct advice_list){};
+  pairs_clear (&cluster->errors);
+}
+
+#define has_error(cluster, key) (lists_get ((cluster)->errors, key) != NULL)
+
+/* The task has no content. */
+bool
+sync_write_task (const char *name)
+{
+  return task_write_typed (name, TASK_PLACE, AS (pairs, &(struct pairs){}));
 }
 
 /* -------------------------------------------------------------- VOLUME.conf */
 
-json_t *
-sync_read_settings (const char *name)
+/* Returns the VOLUME.conf of NAME without placement=, or NULL. */
+static char *
+read_settings (const char *name)
 {
   CLEANUP_CONF struct volume_conf *conf = conf_files_read (name);
-  json_auto_t *file = conf != NULL ? conf_files_text (conf->path) : NULL;
+  CLEANUP_FREE char *file = conf != NULL ? conf_files_text_typed (conf->path)
+                                         : NULL;
   const struct conf_line *placement = conf_find (conf, "placement");
   const char *lines[CONF_LINES_MAX] = { NULL };
 
@@ -53,9 +81,7 @@ sync_read_settings (const char *name)
     return NULL;
   if (placement != NULL)
     lines[placement - conf->lines] = "";
-  CLEANUP_FREE char *text = edit_pair (conf, json_string_value (file), lines);
-
-  return json_string (text);
+  return edit_pair (conf, file, lines);
 }
 
 /* Only a new file gets the record's text.  volume-text.c updates the others. */
@@ -66,8 +92,8 @@ format_conf (const struct cluster *cluster, const char *key, const char *name,
   const struct cluster_entry *entry = cluster_entry (cluster, key);
   const char *before = "placement=";
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  json_auto_t *own = conf != NULL ? sync_read_settings (name) : NULL;
-  const char *lines = own != NULL ? json_string_value (own) : entry->text;
+  CLEANUP_FREE char *own = conf != NULL ? read_settings (name) : NULL;
+  const char *lines = own != NULL ? own : entry->text;
   char *text = format_text ("%s", lines != NULL ? lines : "");
 
   if (text[0] != '\0' && text[strlen (text) - 1] != '\n')
@@ -85,11 +111,11 @@ bool
 sync_write_conf (const struct cluster *cluster, const char *key,
                  const char *name, struct counts hosts, uint64_t serial)
 {
-  json_auto_t *task = json_object ();
+
   CLEANUP_FREE char *path = conf_path (name);
   CLEANUP_FREE char *text = format_conf (cluster, key, name, hosts, serial);
 
-  return path != NULL && task_write (name, TASK_PLACE, task) &&
+  return path != NULL && sync_write_task (name) &&
     conf_files_write (path, text);
 }
 
@@ -174,11 +200,11 @@ leave_staying_copy (const char *name)
 
   if (conf == NULL || conf_is_elsewhere (conf) || !must_leave_files (conf))
     return true;
-  json_auto_t *status = volume_ask_status (name, conf), *task = json_object ();
+  json_auto_t *status = volume_ask_status (name, conf);
 
   if (node_state_of (status).is_in_charge)
     return true;
-  return task_write (name, TASK_PLACE, task) && units_halt_node (name) &&
+  return sync_write_task (name) && units_halt_node (name) &&
     left_files_note (name, conf, true);
 }
 
@@ -459,7 +485,7 @@ remove_with_copy (const struct cluster *cluster, const struct volume *volume,
 
   if (!delete_from_host (volume->name, file, &erases))
     return false;
-  if (cluster->changed == NULL)
+  if (cluster->changed.count == 0)
     printf ("%s: it was deleted in the cluster, and this host follows%s\n",
             volume->name,
             erases ? "" : files_text ("; %s is still there", file));
@@ -484,7 +510,8 @@ remove_volume (const struct cluster *cluster, const struct volume *volume,
   return units_stop (volume->name) &&
     (!has_copy || left_files_note (volume->name, volume->conf, false)) &&
     delete_default_proxy_state (volume->name) &&
-    metadata_forget (volume->name) && files_save (volume->conf->path, NULL);
+    metadata_forget (volume->name) &&
+    files_save_typed (volume->conf->path, NO_STRUCT);
 }
 
 /* A client that waits for the proxy means the volume that has the name now.
@@ -602,10 +629,8 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
   if (!check_new_name (volume, request.new_name))
     return false;
   /* If the rename is undone, start_units must check the former name. */
-  json_auto_t *task = json_object ();
 
-  if (!task_write (volume->name, TASK_PLACE, task) ||
-      !drop_waiting_clients (volume->name))
+  if (!sync_write_task (volume->name) || !drop_waiting_clients (volume->name))
     return false;
   if (entry_has_host (cluster_entry (cluster, key), cluster->me) &&
       !restart_prepare (volume->name, request.new_name, NULL))
@@ -625,31 +650,29 @@ follow_name (struct cluster *cluster, struct volume *volume, const char *key)
 static bool
 finish_rename (const char *name, const char *new_name)
 {
-  json_auto_t *task = json_object ();
 
   if (is_volume (name) || !units_is_enabled (SOCKET_UNIT (new_name)))
     return rename_finish (name) == EXIT_OK && !task_exists (name, TASK_RENAME);
-  if (!task_write (new_name, TASK_PLACE, task))
+  if (!sync_write_task (new_name))
     return false;
   task_end (name, TASK_RENAME);
   return !task_exists (name, TASK_RENAME);
 }
 
 static void
-finish_renames (const struct cluster *cluster, json_t *errors)
+finish_renames (struct cluster *cluster)
 {
-  json_auto_t *names = task_list (TASK_RENAME);
+  AUTO (strings, names) = task_list_typed (TASK_RENAME);
 
-  list_foreach (one, names) {
-    const char *name = json_string_value (one);
+  vector_foreach (one, names) {
+    const char *name = *one;
     json_auto_t *task = task_read (name, TASK_RENAME);
     const char *new_name = task_content_rename (task).new_name;
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (
       is_volume (name) ? name : new_name);
 
     if (conf != NULL && conf->key != 0 && !finish_rename (name, new_name))
-      sync_note_error (cluster, errors,
-                       id_text (conf->key, (char[ID_TEXT]){ "" }));
+      sync_note_error (cluster, id_text (conf->key, (char[ID_TEXT]){ "" }));
   }
 }
 
@@ -657,10 +680,10 @@ finish_renames (const struct cluster *cluster, json_t *errors)
 static void
 end_orphaned_tasks (void)
 {
-  json_auto_t *names = task_list (TASK_PLACE);
+  AUTO (strings, names) = task_list_typed (TASK_PLACE);
 
-  list_foreach (one, names) {
-    const char *name = json_string_value (one);
+  vector_foreach (one, names) {
+    const char *name = *one;
 
     if (!is_volume (name) && !task_exists (name, TASK_RENAME))
       task_end (name, TASK_PLACE);
@@ -671,29 +694,27 @@ end_orphaned_tasks (void)
  * volume waits, because it would get a second file.
  */
 static void
-hold_back_rename (const struct cluster *cluster, const char *name,
-                  json_t *errors)
+hold_back_rename (struct cluster *cluster, const char *name)
 {
   CLEANUP_FREE char *path = conf_path (name);
-  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
+  CLEANUP_FREE char *text = path != NULL ? conf_files_text_typed (path) : NULL;
 
   if (text == NULL)
     return;
   vector_foreach (entry, cluster->record.volumes) {
     if (is_volume (entry->name) ||
-        strstr (json_string_value (text), files_text ("/%s.", entry->key)) ==
-          NULL)
+        strstr (text, files_text ("/%s.", entry->key)) == NULL)
       continue;
     complain ("%s cannot get its new name %s, because %s is invalid.  See: "
               "duetctl check %s",
               name, entry->name, path, name);
-    sync_note_error (cluster, errors, entry->key);
+    sync_note_error (cluster, entry->key);
   }
 }
 
 /* Returns true if a volume had to be deleted or renamed. */
 static bool
-follow_names (struct cluster *cluster, json_t *errors)
+follow_names (struct cluster *cluster)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   char key[ID_TEXT];
@@ -704,14 +725,14 @@ follow_names (struct cluster *cluster, json_t *errors)
     struct volume *volume = &volumes.list[i];
 
     if (volume->conf == NULL)
-      hold_back_rename (cluster, volume->name, errors);
+      hold_back_rename (cluster, volume->name);
     if (volume->conf == NULL || volume->conf->key == 0 ||
-        has_key (errors, id_text (volume->conf->key, key)) ||
+        has_error (cluster, id_text (volume->conf->key, key)) ||
         strcmp (cluster_entry (cluster, key)->name, volume->name) == 0)
       continue;
     any = true;
     if (!follow_name (cluster, volume, key))
-      sync_note_error (cluster, errors, key);
+      sync_note_error (cluster, key);
   }
   return any;
 }
@@ -725,19 +746,19 @@ note_changes (struct cluster *cluster, const struct cluster_record *stored)
     if (!schema_equal (
           AS (cluster_entry, entry),
           AS (cluster_entry, cluster_record_entry (stored, entry->key))))
-      json_object_set_new (cluster->changed, entry->key, json_true ());
+      lists_add_text (&cluster->changed, "%s", entry->key);
 }
 
 /* Returns false if the record has changed meanwhile. */
 static bool
-follow_record (struct cluster *cluster, json_t *errors)
+follow_record (struct cluster *cluster)
 {
   const struct cluster_record *record = &cluster->record;
 
   const unsigned reads = cluster->reads;
   AUTO (cluster_record, stored) = cluster_record_load ();
 
-  if (cluster->changed != NULL)
+  if (cluster->changed.count > 0)
     note_changes (cluster, &stored);
   known_names_save (record);
   /* A recovery without etcd must know all that a host has acted on. */
@@ -746,17 +767,17 @@ follow_record (struct cluster *cluster, json_t *errors)
       (!volume_text_follow (cluster, &stored) ||
        !files_save_typed (CLUSTER_COPY, AS (cluster_record, record)))) {
     vector_foreach (entry, cluster->record.volumes) {
-      json_decref (complain_take ());
+      free (complain_take_typed ());
       complain_advise (ADVISE ({ ADVICE_FREE_SYSTEM_DISK, "" }),
                        "%s cannot be saved.", CLUSTER_COPY);
-      sync_note_error (cluster, errors, entry->key);
+      sync_note_error (cluster, entry->key);
     }
     return true;
   }
-  pool_return_files (cluster, errors);
-  finish_renames (cluster, errors);
-  if (follow_names (cluster, errors))
-    follow_names (cluster, errors);
+  pool_return_files (cluster);
+  finish_renames (cluster);
+  if (follow_names (cluster))
+    follow_names (cluster);
   /* The proxies of lost names have stopped now. */
   known_names_save (record);
   end_orphaned_tasks ();
@@ -765,27 +786,23 @@ follow_record (struct cluster *cluster, json_t *errors)
 
     if (cluster_skips (cluster, key))
       continue;
-    json_decref (complain_take ());
-    if (!has_key (errors, key) && !follow_volume (cluster, key))
-      sync_note_error (cluster, errors, key);
+    free (complain_take_typed ());
+    if (!has_error (cluster, key) && !follow_volume (cluster, key))
+      sync_note_error (cluster, key);
     if (cluster->reads != reads)
       return false;
   }
   return true;
 }
 
-json_t *
+void
 sync_volumes (struct cluster *cluster)
 {
-  json_t *errors = json_object ();
-
-  json_decref (cluster->advice);
-  cluster->advice = json_object ();
+  sync_forget_errors (cluster);
   complain_collect (true);
-  while (cluster->record.exists && !follow_record (cluster, errors))
+  while (cluster->record.exists && !follow_record (cluster))
     ;
   complain_collect (false);
-  return errors;
 }
 
 /* ------------------------------------------------------ when nodes are done */
@@ -888,45 +905,53 @@ complete_volumes (struct cluster *cluster)
     cluster_update (cluster, note_complete, &completions);
 }
 
-json_t *
-sync_host (struct cluster *cluster)
+bool
+sync_host_typed (struct cluster *cluster)
 {
   CLEANUP_CLOSE int lock = sync_lock ();
 
   if (lock == -1 || !cluster_read (cluster))
-    return NULL;
+    return false;
   /* A new node may need the room of a spare. */
   spares_collect (cluster);
-  json_auto_t *errors = sync_volumes (cluster);
-
+  sync_volumes (cluster);
   if (!cluster->record.exists)
-    return fail_advising (NULL, ADVISE ({ ADVICE_START_HOSTS, "" }),
+    return fail_advising (false, ADVISE ({ ADVICE_START_HOSTS, "" }),
                           "the cluster's record can no longer be read.  See: "
                           "duetctl list.");
   complete_volumes (cluster);
-  return cluster->record.exists && report_send (cluster) ? json_incref (errors)
-                                                         : NULL;
+  return cluster->record.exists && report_send (cluster);
 }
 
 json_t *
+sync_host (struct cluster *cluster)
+{
+  return sync_host_typed (cluster)
+    ? schema_render (AS (pairs, &cluster->errors))
+    : NULL;
+}
+
+bool
 sync_changes (struct cluster *cluster, const char *key)
 {
-  cluster->changed = key[0] != '\0' ? json_pack ("{s:b}", key, true) : NULL;
-  json_t *errors = sync_host (cluster);
+  if (key[0] != '\0')
+    lists_add_text (&cluster->changed, "%s", key);
+  bool good = sync_host_typed (cluster);
 
-  json_decrefp (&cluster->changed);
-  return errors;
+  strings_clear (&cluster->changed);
+  return good;
 }
 
 int
 sync_finish (const char *name)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  json_auto_t *errors = cluster_open (&cluster) ? sync_host (&cluster) : NULL;
 
-  object_foreach (key, text, errors)
-    complain ("%s", json_string_value (text));
-  if (errors != NULL && !is_volume (name))
+  if (!cluster_open (&cluster) || !sync_host_typed (&cluster))
+    return EXIT_UNREACHABLE;
+  vector_foreach (error, cluster.errors)
+    complain ("%s", error->value);
+  if (!is_volume (name))
     task_end (name, TASK_PLACE);
-  return errors != NULL ? EXIT_OK : EXIT_UNREACHABLE;
+  return EXIT_OK;
 }

@@ -42,17 +42,44 @@ enum {
   TICK_MS = 50,  /* longer than a step of the clock for file times */
 };
 
+/* A file is named by what follows the path of the data. */
+struct transfer_message {
+  bool is_range, is_zeros; /* the data of another range follows the line */
+  uint64_t offset, length;
+  const char *opens; /* may be NULL, as may "deletes" */
+  bool has_size;
+  uint64_t size;
+  bool closes;
+  uint64_t changed_ns;
+  const char *deletes;
+  bool syncs;
+};
+
+/* The last field with a flag decides it, so "length" makes a range. */
+#define SELF transfer_message
+SCHEMA_DECLARE (transfer_message);
+SCHEMA_STRUCT (transfer_message, OBJECT,
+               FIELD (is_zeros, "zeros", KNOWN_IF (is_range)),
+               FIELD (offset, "offset", KNOWN_IF (is_range)),
+               FIELD (length, "length", KNOWN_IF (is_range)),
+               FIELD_CONTENT (opens, "open", .keeps_null = true),
+               FIELD (size, "size", KNOWN_IF (has_size)),
+               FIELD (changed_ns, "close", KNOWN_IF (closes)),
+               FIELD_CONTENT (deletes, "delete", .keeps_null = true),
+               FIELD (syncs, "sync"));
+#undef SELF
+
 struct transfer {
   FILE *answers;
   pid_t ssh;
   char *file;
-  json_t *sent; /* by ending: the time of the file's last change, or 0 */
+  struct counts sent; /* by ending: the time of the file's last change, or 0 */
   uint64_t rate, bytes, began_ms, shown_ms, guarded_ms;
   bool (*may_continue) (void *opaque);
   void *opaque;
   bool sends_sums;
-  int sums_fd;      /* open while data is sent; otherwise -1 */
-  GArray *suspects; /* the next round sends them again */
+  int sums_fd;              /* open while data is sent; otherwise -1 */
+  struct suspects suspects; /* the next round sends them again */
   bool is_stopped, is_unreadable, is_full;
 };
 
@@ -92,9 +119,7 @@ transfer_open (const struct cluster *cluster, const struct replacement *change)
   setsockopt (ends[0], SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
   transfer->answers = fdopen (ends[0], "r");
   transfer->file = volume_file (name, conf);
-  transfer->sent = json_object ();
   transfer->sums_fd = -1;
-  transfer->suspects = copy_check_suspects ();
   /* Release 0.8 would leave the file behind when it renames the copy. */
   transfer->sends_sums =
     version_number (
@@ -138,8 +163,8 @@ transfer_close (struct transfer *transfer)
   fclose (transfer->answers);
   if (transfer->ssh > 0 && kill (transfer->ssh, SIGTERM) == 0)
     waitpid (transfer->ssh, NULL, 0);
-  json_decref (transfer->sent);
-  g_array_unref (transfer->suspects);
+  counts_clear (&transfer->sent);
+  free (transfer->suspects.at);
   free (transfer->file);
   free (transfer);
 }
@@ -158,13 +183,14 @@ send_bytes (const struct transfer *transfer, const void *bytes, size_t length)
   return true;
 }
 
-/* Frees MESSAGE. */
-static bool
-send_message (const struct transfer *transfer, json_t *message)
-{
-  CLEANUP_FREE char *text = json_dumps (message, JSON_COMPACT);
+#define send_message(transfer, ...) \
+  send_line (transfer, &(struct transfer_message){ __VA_ARGS__ })
 
-  json_decref (message);
+static bool
+send_line (const struct transfer *transfer,
+           const struct transfer_message *message)
+{
+  CLEANUP_FREE char *text = schema_dump (AS (transfer_message, message));
   format_append (&text, "\n");
   return send_bytes (transfer, text, strlen (text));
 }
@@ -175,15 +201,15 @@ send_message (const struct transfer *transfer, json_t *message)
 static void
 show_progress (const struct transfer *transfer, uint64_t now_ms)
 {
-  json_auto_t *paths = files_glob (
+  AUTO (strings, paths) = files_glob_typed (
     files_text ("%s" SNAPSHOTS "*", transfer->file));
   uint64_t total = 0;
   struct stat file;
   char left[SIZE_TEXT];
 
-  json_array_append_new (paths, json_string (transfer->file));
-  list_foreach (path, paths)
-    if (lstat (json_string_value (path), &file) == 0)
+  lists_add_text (&paths, "%s", transfer->file);
+  vector_foreach (path, paths)
+    if (lstat (*path, &file) == 0)
       total += (uint64_t) file.st_blocks * S_BLKSIZE;
   printf ("  %s are sent", SIZE_OF (transfer->bytes));
   if (transfer->bytes > 0 && transfer->bytes < total)
@@ -263,11 +289,9 @@ send_range (struct transfer *transfer, int fd, off_t at, off_t end)
       return fail_to_read (transfer);
     if (is_data)
       copy_check (transfer->sums_fd, buffer, (uint64_t) at, (uint64_t) length,
-                  transfer->suspects);
-    if (!send_message (transfer,
-                       json_pack ("{s:I, s:I, s:b}", "offset", (json_int_t) at,
-                                  "length", (json_int_t) length, "zeros",
-                                  !is_data)) ||
+                  &transfer->suspects);
+    if (!send_message (transfer, .is_range = true, .is_zeros = !is_data,
+                       .offset = (uint64_t) at, .length = (uint64_t) length) ||
         (is_data && !send_bytes (transfer, buffer, (size_t) length)))
       return false;
     count_bytes (transfer, is_data ? (uint64_t) length : 0);
@@ -284,31 +308,28 @@ nanoseconds (struct timespec time)
 /* Cached reads could leave old pages behind while the node writes directly. */
 static bool
 send_file (struct transfer *transfer, const char *ending, int fd,
-           const json_t *ranges)
+           const struct byte_ranges *ranges)
 {
   struct stat file;
 
   if (fstat (fd, &file) == -1)
     return fail_to_read (transfer);
-  if (!send_message (transfer,
-                     json_pack ("{s:s, s:I}", "open", ending, "size",
-                                (json_int_t) file.st_size)))
+  if (!send_message (transfer, .opens = ending, .has_size = true,
+                     .size = (uint64_t) file.st_size))
     return false;
   fcntl (fd, F_SETFL, O_DIRECT);
   if (ranges == NULL && !send_range (transfer, fd, 0, file.st_size))
     return false;
-  list_foreach (range, ranges) {
-    uint64_t at = list_number_at (range, 0);
-    uint64_t end = MIN (at + list_number_at (range, 1),
-                        (uint64_t) file.st_size);
+  for (size_t i = 0; ranges != NULL && i < ranges->count; i++) {
+    uint64_t at = ranges->at[i].offset;
+    uint64_t end = MIN (at + ranges->at[i].length, (uint64_t) file.st_size);
 
     if (!send_range (transfer, fd, (off_t) (at / BLOCK * BLOCK), (off_t) end))
       return false;
   }
   /* With another time, the node would take the data for changed. */
-  return send_message (
-    transfer,
-    json_pack ("{s:o}", "close", number_json (nanoseconds (file.st_mtim))));
+  return send_message (transfer, .closes = true,
+                       .changed_ns = nanoseconds (file.st_mtim));
 }
 
 static int
@@ -320,7 +341,7 @@ open_to_send (const struct transfer *transfer, const char *ending)
 
 static bool
 send_existing (struct transfer *transfer, const char *ending,
-               const json_t *ranges)
+               const struct byte_ranges *ranges)
 {
   CLEANUP_CLOSE int fd = open_to_send (transfer, ending);
 
@@ -332,25 +353,22 @@ send_existing (struct transfer *transfer, const char *ending,
  * In the last round, the node has stopped, so a suspect is damaged.
  */
 static bool
-send_data (struct transfer *transfer, const json_t *ranges, bool is_last)
+send_data (struct transfer *transfer, const struct byte_ranges *ranges,
+           bool is_last)
 {
   CLEANUP_CLOSE int sums_fd = open_to_send (transfer, SUMS_ENDING);
-  json_auto_t *all = json_deep_copy (ranges);
-  GArray *suspects = transfer->suspects;
+  AUTO (byte_ranges, all) = {};
 
-  for (guint i = 0; i < suspects->len && all != NULL; i++)
-    json_array_append_new (
-      all,
-      json_pack (
-        "[I, i]",
-        (json_int_t) g_array_index (suspects, struct suspect, i).offset,
-        BLOCK));
-  g_array_set_size (suspects, 0);
+  if (ranges != NULL)
+    byte_ranges_set (&all, ranges);
+  vector_foreach (suspect, transfer->suspects)
+    vector_add (&all, (struct byte_range){ suspect->offset, BLOCK });
+  transfer->suspects.count = 0;
   transfer->sums_fd = sums_fd;
-  bool is_sent = send_existing (transfer, "", all);
+  bool is_sent = send_existing (transfer, "", ranges != NULL ? &all : NULL);
 
   transfer->sums_fd = -1;
-  if (!is_sent || suspects->len <= (is_last ? 0 : SUSPECTS_MAX))
+  if (!is_sent || transfer->suspects.count <= (is_last ? 0 : SUSPECTS_MAX))
     return is_sent;
   errno = EBADMSG;
   return fail_to_read (transfer);
@@ -383,32 +401,32 @@ reliable_time (const struct stat *file, uint64_t began)
 static bool
 send_snapshots (struct transfer *transfer, uint64_t began, bool is_last)
 {
-  json_auto_t *paths = files_glob (
+  AUTO (strings, paths) = files_glob_typed (
     files_text ("%s" SNAPSHOTS "*", transfer->file));
-  json_auto_t *before = transfer->sent;
+  AUTO (counts, before) = transfer->sent;
   struct stat file;
 
-  transfer->sent = json_object ();
-  list_foreach (path, paths) {
-    const char *ending = json_string_value (path) + strlen (transfer->file);
+  transfer->sent = (struct counts){};
+  vector_foreach (path, paths) {
+    const char *ending = *path + strlen (transfer->file);
     CLEANUP_CLOSE int fd = open_to_send (transfer, ending);
 
     if (fd == -1 && errno == ENOENT && !is_last)
       continue;
     if (fd == -1 || fstat (fd, &file) == -1)
       return fail_to_read (transfer);
-    if (number_at (before, ending) != nanoseconds (file.st_ctim) &&
+    if (lists_get_count (before, ending) != nanoseconds (file.st_ctim) &&
         !send_file (transfer, ending, fd, NULL))
       return false;
-    set_number (transfer->sent, ending, reliable_time (&file, began));
+    lists_count (&transfer->sent, ending, reliable_time (&file, began));
   }
   /* A move has a snapshot.  An unreadable folder looks like an empty one. */
   errno = EIO;
-  if (!has_key (transfer->sent, SNAPSHOTS "index"))
+  if (vector_find (transfer->sent, key, SNAPSHOTS "index") == NULL)
     return fail_to_read (transfer);
-  object_foreach (ending, time, before)
-    if (!has_key (transfer->sent, ending) &&
-        !send_message (transfer, json_pack ("{s:s}", "delete", ending)))
+  vector_foreach (old, before)
+    if (vector_find (transfer->sent, key, old->key) == NULL &&
+        !send_message (transfer, .deletes = old->key))
       return false;
   return true;
 }
@@ -431,8 +449,7 @@ read_answer (struct transfer *transfer)
 static bool
 await_durable (struct transfer *transfer)
 {
-  return send_message (transfer, json_pack ("{s:b}", "sync", true)) &&
-    read_answer (transfer);
+  return send_message (transfer, .syncs = true) && read_answer (transfer);
 }
 
 static void
@@ -451,7 +468,8 @@ report_error (struct transfer *transfer, int error)
 }
 
 bool
-transfer_round (struct transfer *transfer, const json_t *ranges, bool is_last)
+transfer_round (struct transfer *transfer, const struct byte_ranges *ranges,
+                bool is_last)
 {
   struct timespec began;
   bool good;
@@ -509,35 +527,9 @@ check_room (const struct receiver *receiver)
   return false;
 }
 
-/* A line from the sender.  A file is named by what follows the data's path. */
-struct message {
-  enum { INVALID, RANGE, OPEN, CLOSE, DELETE, SYNC } kind;
-  const char *suffix;      /* OPEN and DELETE */
-  uint64_t size;           /* OPEN */
-  uint64_t offset, length; /* RANGE */
-  bool is_zeros;           /* RANGE; otherwise its data follows */
-  uint64_t changed_ns;     /* CLOSE */
-};
-
-static struct message
-parse_message (const json_t *line)
-{
-  if (has_key (line, "length"))
-    return (struct message){ RANGE, .offset = number_at (line, "offset"),
-                             .length = number_at (line, "length"),
-                             .is_zeros = is_true (line, "zeros") };
-  if (has_key (line, "open"))
-    return (struct message){ OPEN, .suffix = text_at (line, "open"),
-                             .size = number_at (line, "size") };
-  if (has_key (line, "close"))
-    return (struct message){ CLOSE, .changed_ns = number_at (line, "close") };
-  if (has_key (line, "delete"))
-    return (struct message){ DELETE, .suffix = text_at (line, "delete") };
-  return (struct message){ .kind = has_key (line, "sync") ? SYNC : INVALID };
-}
-
 static bool
-receive_range (struct receiver *receiver, const struct message *message)
+receive_range (struct receiver *receiver,
+               const struct transfer_message *message)
 {
   uint64_t at = message->offset, length = message->length;
 
@@ -557,9 +549,9 @@ receive_range (struct receiver *receiver, const struct message *message)
 }
 
 static bool
-open_file (struct receiver *receiver, const struct message *message)
+open_file (struct receiver *receiver, const struct transfer_message *message)
 {
-  files_format (receiver->path, "%s%s", receiver->file, message->suffix);
+  files_format (receiver->path, "%s%s", receiver->file, message->opens);
   cleanup_close (&receiver->fd);
   receiver->fd = open (receiver->path,
                        O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -579,20 +571,24 @@ close_file (const struct receiver *receiver, uint64_t changed)
 }
 
 static bool
-receive (struct receiver *receiver, const json_t *line)
+receive (struct receiver *receiver, const char *line)
 {
-  struct message message = parse_message (line);
+  AUTO (transfer_message, message) = {};
 
-  switch (message.kind) {
-  case RANGE: return receive_range (receiver, &message);
-  case OPEN: return open_file (receiver, &message);
-  case CLOSE: return close_file (receiver, message.changed_ns);
-  case DELETE:
+  schema_read (AS (transfer_message, &message), line);
+  if (message.is_range)
+    return receive_range (receiver, &message);
+  if (message.opens != NULL)
+    return open_file (receiver, &message);
+  if (message.closes)
+    return close_file (receiver, message.changed_ns);
+  if (message.deletes != NULL)
     return fileio_remove (
-             files_text ("%s%s", receiver->file, message.suffix)) == 0;
-  case SYNC: return fputs (DURABLE, stdout) >= 0 && fflush (stdout) == 0;
-  default: errno = EPROTO; return false;
-  }
+             files_text ("%s%s", receiver->file, message.deletes)) == 0;
+  if (message.syncs)
+    return fputs (DURABLE, stdout) >= 0 && fflush (stdout) == 0;
+  errno = EPROTO;
+  return false;
 }
 
 bool
@@ -604,13 +600,10 @@ transfer_receive (const char *file)
 
   act_as_node (true);
   /* The data file is first, so that copy_files_collect finds the rest. */
-  good = open_file (&receiver, &(struct message){ OPEN, .suffix = "" }) &&
+  good = open_file (&receiver, &(struct transfer_message){ .opens = "" }) &&
     fileio_make_folder (files_text ("%s.snapshots", file), 0700) == 0;
-  while (good && fgets (line, sizeof line, stdin) != NULL) {
-    json_auto_t *message = json_loads (line, 0, NULL);
-
-    good = receive (&receiver, message);
-  }
+  while (good && fgets (line, sizeof line, stdin) != NULL)
+    good = receive (&receiver, line);
   cleanup_close (&receiver.fd);
   return good || fail_with (false, "%s: %s.", receiver.path, strerror (errno));
 }

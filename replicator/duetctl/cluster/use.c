@@ -28,7 +28,7 @@ catch_up (void)
     calls_confirm_names (&cluster);
   else if (!schema_equal (AS (cluster_record, &stored),
                           AS (cluster_record, &cluster.record)))
-    json_decref (sync_host (&cluster));
+    sync_host_typed (&cluster);
   else
     known_names_save (&cluster.record);
   fflush (stdout);
@@ -102,13 +102,22 @@ use_confirm_name (const char *name)
 }
 
 int
-use_confirm_names (const json_t *names)
+use_confirm_names (const json_t *json)
+{
+  AUTO (strings, names) = {};
+
+  schema_parse (AS (strings, &names), json);
+  return use_confirm_names_typed (names);
+}
+
+int
+use_confirm_names_typed (struct strings names)
 {
   /* Only root can read the keys for etcd. */
   bool must_read = geteuid () == 0;
 
-  list_foreach (one, names) {
-    const char *name = json_string_value (one);
+  vector_foreach (one, names) {
+    const char *name = *one;
     CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
 
     if (conf == NULL || conf->key == 0)

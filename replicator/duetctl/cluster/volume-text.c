@@ -17,17 +17,16 @@ is_own_line (const struct volume_conf *conf, const struct conf_line *line)
 }
 
 /* Returns the values that the file itself has for KEY. */
-static json_t *
+static struct strings
 values_of (const struct volume_conf *conf, const char *key)
 {
-  json_t *values = json_array ();
+  struct strings values = {};
   char plain[VALUES_TEXT];
 
   for (size_t i = 0; i < conf->count; i++)
     if (is_own_line (conf, &conf->lines[i]) &&
         strcmp (conf->lines[i].key, key) == 0)
-      json_array_append_new (
-        values, text_json (conf_plain_value (&conf->lines[i], plain)));
+      lists_add_text (&values, "%s", conf_plain_value (&conf->lines[i], plain));
   return values;
 }
 
@@ -38,11 +37,12 @@ struct versions {
 static bool
 follows_record (const struct versions *versions, const char *key)
 {
-  json_auto_t *own = values_of (versions->own, key);
-  json_auto_t *before = values_of (versions->before, key);
-  json_auto_t *after = values_of (versions->after, key);
+  AUTO (strings, own) = values_of (versions->own, key);
+  AUTO (strings, before) = values_of (versions->before, key);
+  AUTO (strings, after) = values_of (versions->after, key);
 
-  return json_equal (own, before) && !json_equal (before, after);
+  return schema_equal (AS (strings, &own), AS (strings, &before)) &&
+    !schema_equal (AS (strings, &before), AS (strings, &after));
 }
 
 static void
@@ -109,9 +109,9 @@ follow_volume (const struct cluster *cluster,
   if (before == NULL || after == NULL || strcmp (before, after) == 0 ||
       keeps_copy)
     return true;
-  json_auto_t *own = conf_files_text (conf->path);
+  CLEANUP_FREE char *own = conf_files_text_typed (conf->path);
   CLEANUP_FREE char *merged = own != NULL
-    ? volume_text_merge (conf->path, json_string_value (own), before, after)
+    ? volume_text_merge (conf->path, own, before, after)
     : NULL;
 
   return merged == NULL || conf_files_write (conf->path, merged);

@@ -331,7 +331,7 @@ wanted_hosts (const struct cluster *cluster, const struct work *work,
   const struct volume_request *request = work->request;
 
   if (request->hosts != NULL)
-    *names = strings_take (list_split (request->hosts));
+    *names = lists_split (request->hosts);
 
   if (request->keep && request->hosts != NULL &&
       !check_kept_copies (cluster, request->name, volume, *names))
@@ -567,7 +567,7 @@ cluster_change_volume (const struct volume_request *request)
       stored.revision + 1 < cluster.record.revision ||
       is_volume (request->name) !=
         view_find_volume (&cluster, request->name, work.key))
-    json_decref (sync_host (&cluster));
+    sync_host_typed (&cluster);
   if (request->size != NULL)
     return create_in_cluster (&cluster, &work);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->name);

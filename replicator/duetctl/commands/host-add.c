@@ -30,14 +30,14 @@ add_destination (struct setup *setup, const char *destination)
 {
   struct remote_target target = { .via = setup->via,
                                   .destination = destination };
-  json_auto_t *output = remote_script (
+  CLEANUP_FREE char *output = remote_script_typed (
     &target, "echo $HOSTNAME $(cat /etc/duet/host.id 2> /dev/null)",
     WORDS (NULL), LOGIN_MS);
   char name[CONF_HOST] = "";
   uint64_t id = 0;
 
   if (output != NULL)
-    sscanf (json_string_value (output), "%255s %16" SCNx64, name, &id);
+    sscanf (output, "%255s %16" SCNx64, name, &id);
   const struct record_host *known = record_find_name (name);
 
   if (volume_find_node (setup->pair, name) != NULL)
@@ -57,10 +57,9 @@ static bool
 read_pair (struct addition *addition)
 {
   struct setup *setup = &addition->setup;
-  json_auto_t *file = addition->edited != NULL
-    ? conf_files_text (addition->edited)
+  CLEANUP_FREE char *text = addition->edited != NULL
+    ? conf_files_text_typed (addition->edited)
     : NULL;
-  const char *text = json_string_value (file);
 
   if (addition->edited != NULL && text == NULL)
     return fail_with (false, "%s cannot be read as text.", addition->edited);
@@ -162,20 +161,22 @@ load (struct change *change)
 /* Returns the lines that replace the node= line of member I, or NULL.  New
  * hosts come last, because the volumes of a pair stay on the first two.
  */
-static json_t *
+static char *
 format_nodes (const struct setup *setup, size_t i, const struct conf_node *node)
 {
   bool is_last = node == &setup->pair->nodes[setup->pair->node_count - 1];
-  CLEANUP_FREE char *text = format_text ("node=%s %s\n", node->name,
-                                         setup->hosts[i].addresses);
+  char *text = format_text ("node=%s %s\n", node->name,
+                            setup->hosts[i].addresses);
 
   if (is_last && setup->host_count > setup->members)
     for (size_t j = setup->members; j < setup->host_count; j++)
       format_append (&text, "node=%s %s\n", setup->hosts[j].name,
                      setup->hosts[j].addresses);
-  else if (strcmp (node->address, setup->hosts[i].addresses) == 0)
+  else if (strcmp (node->address, setup->hosts[i].addresses) == 0) {
+    free (text);
     return NULL;
-  return json_string (text);
+  }
+  return text;
 }
 
 static char *
@@ -183,18 +184,18 @@ next_text (const struct setup *setup)
 {
   const struct volume_conf *pair = setup->pair;
   const char *lines[CONF_LINES_MAX] = { NULL };
-  json_auto_t *kept = json_array ();
+  AUTO (strings, kept) = {};
   char *text;
 
   for (size_t i = 0; i < setup->members; i++) {
     const struct conf_node *node = volume_find_node (
       pair, setup->apply.hosts[i].node->name);
-    json_t *nodes = format_nodes (setup, i, node);
+    char *nodes = format_nodes (setup, i, node);
 
-    json_array_append_new (kept, nodes);
+    vector_add (&kept, nodes);
     for (size_t j = 0; j < pair->count; j++)
       if (pair->lines[j].line == node->line)
-        lines[j] = json_string_value (nodes);
+        lines[j] = nodes;
   }
   for (size_t i = 0; i < pair->count; i++)
     if (strcmp (pair->lines[i].key, "etcd-prefix") == 0 ||
@@ -425,10 +426,10 @@ static bool
 changes_addresses (const char *file)
 {
   char error[CONF_ERROR];
-  json_auto_t *text = cluster_exists () ? conf_files_text (file) : NULL;
+  CLEANUP_FREE char *text = cluster_exists () ? conf_files_text_typed (file)
+                                              : NULL;
   CLEANUP_CONF struct volume_conf *pair = text != NULL
-    ? conf_parse (PAIR_NAME ".conf", json_string_value (text),
-                  json_string_length (text), error)
+    ? conf_parse (PAIR_NAME ".conf", text, strlen (text), error)
     : NULL;
 
   return addresses_are_edited (pair);

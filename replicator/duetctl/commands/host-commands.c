@@ -47,19 +47,13 @@ report_no_etcd (const struct cluster *cluster, const char *why,
     etcd_check_members (cluster, false, &unused);
 }
 
-/* ERRORS is from sync_host. */
 static void
-add_errors (const struct cluster *cluster, json_t *errors,
-            struct findings *findings)
+add_errors (const struct cluster *cluster, struct findings *findings)
 {
-  object_foreach (key, text, errors) {
-    CLEANUP_ADVICE struct advice *advice = findings_json_parse_advice (
-      json_object_get (cluster->advice, key));
-
-    findings_advise (findings, FINDING_NOT_FOLLOWED, advice,
+  for (size_t i = 0; i < cluster->errors.count; i++)
+    findings_advise (findings, FINDING_NOT_FOLLOWED, cluster->advice.at[i],
                      cluster_host_name (cluster, cluster->me),
-                     json_string_value (text));
-  }
+                     cluster->errors.at[i].value);
 }
 
 /* Sets *HAS_NEW_FILES if the run has ended early, with another pair.conf. */
@@ -69,25 +63,24 @@ run_once (bool *has_new_files)
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
   CLEANUP_FINDINGS struct findings findings = { NULL };
   CLEANUP_ADVICE struct advice *advice = NULL;
-  json_auto_t *errors = NULL;
 
   if (!cluster_exists () || record_retires_this_host ())
     return EXIT_OK;
   complain_collect (true);
-  if (cluster_connect (&cluster, conf_files_read_pair (), NULL))
-    errors = sync_host (&cluster);
-  json_auto_t *why = complain_take_advised (&advice);
+  bool is_synced = cluster_connect (&cluster, conf_files_read_pair (), NULL) &&
+    sync_host_typed (&cluster);
+  CLEANUP_FREE char *why = complain_take_advised_typed (&advice);
 
   complain_collect (false);
-  if (errors == NULL) {
-    report_no_etcd (&cluster, json_string_value (why), advice);
+  if (!is_synced) {
+    report_no_etcd (&cluster, why, advice);
     *has_new_files = cluster.etcd != NULL &&
       host_change_continue (&cluster, &findings);
     return EXIT_UNREACHABLE;
   }
   uint64_t revision = cluster.record.revision;
 
-  add_errors (&cluster, errors, &findings);
+  add_errors (&cluster, &findings);
   host_change_check_addresses (cluster.pair, &findings);
   *has_new_files = host_change_continue (&cluster, &findings);
   if (*has_new_files)
@@ -124,33 +117,59 @@ run_scheduled (void)
 
 /* ---------------------------------------------------------- the other hosts */
 
+/* Each step prints its answer, or returns false. */
 static bool
-join (const json_t *logins)
+reply (struct schema_ref answer)
 {
-  if (logins != NULL && !files_save (CLUSTER_LOGINS, logins))
+  terminal_show_json_typed (answer);
+  return true;
+}
+
+#define reply_empty() reply (AS (pairs, &(struct pairs){}))
+
+static bool
+join (struct cluster_hosts logins)
+{
+  if (logins.count > 0 &&
+      !files_save_typed (CLUSTER_LOGINS, AS (cluster_hosts, &logins)))
     return false;
   return units_set_enabled (WORDS ("--now", "duet-cluster.timer"), true);
 }
 
 /* A host that is about to join has nothing to follow yet. */
-static json_t *
-follow (json_t *record)
+static bool
+follow (struct cluster *cluster, const struct cluster_record *record)
 {
-  CLEANUP_CLUSTER struct cluster cluster = { .record = cluster_record_take (
-                                               json_incref (record)) };
   CLEANUP_CLOSE int lock = sync_lock ();
 
   if (!cluster_exists ())
-    return json_object ();
-  json_auto_t *errors = lock != -1 &&
-      cluster_connect (&cluster, conf_files_read_pair (), NULL)
-    ? sync_volumes (&cluster)
-    : NULL;
+    return reply_empty ();
+  if (lock == -1 || !cluster_connect (cluster, conf_files_read_pair (), NULL))
+    return false;
+  cluster_record_set (&cluster->record, record);
+  sync_volumes (cluster);
+  vector_foreach (error, cluster->errors)
+    complain ("on %s: %s", cluster_host_name (cluster, cluster->me),
+              error->value);
+  return reply (AS (pairs, &cluster->errors));
+}
 
-  object_foreach (key, text, errors)
-    complain ("on %s: %s", cluster_host_name (&cluster, cluster.me),
-              json_string_value (text));
-  return json_incref (errors);
+static bool
+reply_json (json_t *json)
+{
+  json_auto_t *own = json;
+
+  if (own != NULL)
+    terminal_show_json (own);
+  return own != NULL;
+}
+
+static bool
+show_record (void)
+{
+  AUTO (cluster_record, record) = cluster_record_load ();
+
+  return record.exists ? reply (AS (cluster_record, &record)) : reply_empty ();
 }
 
 /* What this host has for a forced removal, which may find no etcd. */
@@ -175,113 +194,95 @@ list_remains (struct cluster *cluster)
                     spares_describe (cluster));
 }
 
-static json_t *
+static bool
 describe_data (const char *volume)
 {
   CLEANUP_LOCATION struct location location = location_find (volume);
+  struct request_empty answer = { location.is_here &&
+                                  location_is_empty (&location, 0) };
 
-  return json_pack ("{s:b}", "empty",
-                    location.is_here && location_is_empty (&location, 0));
+  return reply (AS (request_empty, &answer));
 }
 
-/* What another host asks for.  Each step uses only some of the fields. */
-struct host_request {
-  const char *step;
-  const char *volume, *key;
-  json_t *logins, *record;
-  uint64_t serial, paused, offset;
-};
-
-static struct host_request
-parse_request (const json_t *request)
-{
-  return (struct host_request){
-    .step = text_at (request, "step"),
-    .volume = text_at (request, "volume"),
-    .key = text_at (request, "key"),
-    .logins = json_object_get (request, "logins"),
-    .record = json_object_get (request, "record"),
-    .serial = number_at (request, "serial"),
-    .paused = id_at (request, "paused"),
-    .offset = number_at (request, "offset"),
-  };
-}
-
-static json_t *
-answer (json_t *received)
+static bool
+answer (json_t *received, const struct request *request)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
-  struct host_request request = parse_request (received);
-  struct replacement change = { .serial = request.serial,
-                                .paused = request.paused };
-  const char *step = request.step;
-  json_t *result;
+  struct replacement change = { .serial = request->serial,
+                                .paused = request->paused };
+  const char *step = request->step;
+  const char *key = request->key != NULL ? request->key : "";
+  struct request_scan scan = { request->offset };
+  struct request_advance advance = {};
 
   if (strcmp (step, "notice") == 0) {
     notice_receive (received);
-    return json_object ();
+    return reply_empty ();
   }
   if (strcmp (step, "join") == 0)
-    return join (request.logins) ? json_object () : NULL;
+    return join (request->logins) && reply_empty ();
   if (strcmp (step, "record") == 0)
-    return (result = files_load (CLUSTER_COPY)) != NULL ? result
-                                                        : json_object ();
+    return show_record ();
   if (strcmp (step, "hosts") == 0)
-    return record_json (record_stored ());
+    return reply_json (record_json (record_stored ()));
   if (strcmp (step, "empty") == 0)
-    return describe_data (request.volume);
+    return describe_data (request->volume);
   if (strcmp (step, "follow") == 0)
-    return follow (request.record);
+    return follow (&cluster, &request->record);
   if (strcmp (step, "advance") == 0)
-    return host_change_answer ();
+    return host_change_answer (&advance) &&
+      reply (AS (request_advance, &advance));
   if (!cluster_connect (&cluster, conf_files_read_pair (), NULL))
-    return NULL;
+    return false;
   if (strcmp (step, "files") == 0)
-    return catch_up_answer (&cluster, received);
+    return reply_json (catch_up_answer (&cluster, received));
   if (strcmp (step, "remains") == 0)
-    return list_remains (&cluster);
+    return reply_json (list_remains (&cluster));
   if (strcmp (step, "scan") == 0)
-    return cluster_read (&cluster)
-      ? move_keeper_scan (&cluster, request.key, request.offset)
-      : NULL;
+    return cluster_read (&cluster) &&
+      move_keeper_scan (&cluster, key, &scan.offset) &&
+      reply (AS (request_scan, &scan));
   if (strcmp (step, "sync") == 0) {
-    if ((result = sync_changes (&cluster, request.key)) != NULL)
-      report_publish (&cluster);
-    return result;
+    if (!sync_changes (&cluster, key))
+      return false;
+    report_publish (&cluster);
+    return reply (AS (pairs, &cluster.errors));
   }
   CLEANUP_CLOSE int lock = sync_lock ();
 
-  snprintf (change.key, ID_TEXT, "%s", request.key);
+  snprintf (change.key, ID_TEXT, "%s", key);
   return strcmp (step, "commit") == 0 && lock != -1 &&
-      cluster_read (&cluster) && replace_commit (&cluster, &change)
-    ? json_object ()
-    : NULL;
+    cluster_read (&cluster) && replace_commit (&cluster, &change) &&
+    reply_empty ();
 }
 
-/* Returns the volumes that have a client here, if this is a cluster's host. */
-static json_t *
+/* Lists the volumes that have a client here, if this is a cluster's host. */
+static bool
 list_used (void)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  bool is_host = cluster_exists () && !record_retires_this_host ();
-  json_t *names = is_host && volumes_list (&volumes) ? json_array () : NULL;
+  AUTO (strings, names) = {};
 
+  if (!cluster_exists () || record_retires_this_host () ||
+      !volumes_list (&volumes))
+    return false;
   for (size_t i = 0; i < volumes.count; i++)
     if (clients_exist_here (volumes.list[i].name))
-      json_array_append_new (names, json_string (volumes.list[i].name));
-  return names;
+      lists_add_text (&names, "%s", volumes.list[i].name);
+  return reply (AS (strings, &names));
 }
 
 static int
 run_second (const struct command_line *line)
 {
-  json_auto_t *request = json_loadf (stdin, 0, NULL);
-  json_auto_t *result = is_given (line, OPTION_UNUSED) ? list_used ()
-                                                       : answer (request);
+  json_auto_t *received = json_loadf (stdin, 0, NULL);
+  AUTO (request, request) = {};
 
-  if (result != NULL)
-    terminal_show_json (result);
-  return result != NULL ? EXIT_OK : EXIT_REFUSED;
+  schema_parse (AS (request, &request), received);
+  return (is_given (line, OPTION_UNUSED) ? list_used ()
+                                         : answer (received, &request))
+    ? EXIT_OK
+    : EXIT_REFUSED;
 }
 
 /* ----------------------------------------------------------------- the user */

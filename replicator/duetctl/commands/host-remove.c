@@ -15,8 +15,8 @@
 struct removal {
   struct apply apply;
   struct volume_conf *pair; /* as it is stored */
-  json_t *names;            /* in the spelling of the record */
-  const char *items[HOSTS_MAX];
+  struct strings names;     /* in the spelling of the record */
+
   char *words; /* the names, for a command line */
   char *text;  /* the next pair.conf */
   bool gives_up, needs_moves;
@@ -27,8 +27,8 @@ struct removal {
 static bool
 is_leaving (const struct removal *removal, const char *name)
 {
-  list_foreach (one, removal->names)
-    if (names_is_host (json_string_value (one), name))
+  vector_foreach (one, removal->names)
+    if (names_is_host (*one, name))
       return true;
   return false;
 }
@@ -36,7 +36,7 @@ is_leaving (const struct removal *removal, const char *name)
 /* An interrupted addition may have recorded NAME on only some hosts.  Returns
  * its spelling there, or NULL.
  */
-static json_t *
+static char *
 ask_for_name (const struct volume_conf *pair, const char *name)
 {
   json_auto_t *request = json_pack ("{s:s}", "step", "hosts");
@@ -52,7 +52,7 @@ ask_for_name (const struct volume_conf *pair, const char *name)
     free (record.volumes);
     for (size_t i = 0; i < record.host_count; i++)
       if (names_is_host (record.hosts[i].name, name))
-        return json_string (record.hosts[i].name);
+        return format_text ("%s", record.hosts[i].name);
   }
   return NULL;
 }
@@ -63,7 +63,7 @@ add_name (struct removal *removal, const char *name)
 {
   const struct record *record = record_stored ();
   const struct record_host *host = record_find_name (name);
-  size_t count = json_array_size (removal->names);
+  size_t count = removal->names.count;
   char own[CONF_HOST];
 
   conf_this_node (removal->pair, own);
@@ -73,16 +73,14 @@ add_name (struct removal *removal, const char *name)
   for (size_t i = 0; i < record->retired_count && host == NULL; i++)
     if (names_is_host (record->retired[i].name, name))
       host = &record->retired[i];
-  json_auto_t *known = host != NULL ? json_string (host->name)
-                                    : ask_for_name (removal->pair, name);
+  CLEANUP_FREE char *known = host != NULL ? format_text ("%s", host->name)
+                                          : ask_for_name (removal->pair, name);
 
   if (known == NULL || count == HOSTS_MAX)
     return fail_with (false, "%s: the cluster has no such host: duetctl host.",
                       name);
-  json_array_append (removal->names, known);
-  format_append (&removal->words, count > 0 ? " %s" : "%s",
-                 json_string_value (known));
-  removal->items[count] = json_string_value (known);
+  lists_add_text (&removal->names, "%s", known);
+  format_append (&removal->words, count > 0 ? " %s" : "%s", known);
   return true;
 }
 
@@ -166,21 +164,22 @@ check_host (struct removal *removal, const char *name)
   if (!reach_has_ssh (node))
     return true;
   /* A reinstalled machine does not answer as this host. */
-  json_auto_t *used = remote_ask_quietly (
-    volume_via (removal->pair), node, WORDS ("host", "--second", "--unused"));
+  AUTO (strings, used) = {};
+  bool answers = remote_ask_quietly_typed (
+    volume_via (removal->pair), node, WORDS ("host", "--second", "--unused"),
+    AS (strings, &used));
 
   /* If an interrupted removal has retired it, it can no longer send a copy. */
-  bool runs = used != NULL && record_find_name (name) != NULL;
+  bool runs = answers && record_find_name (name) != NULL;
 
   removal->has_running_host |= runs;
   if (runs && removal->gives_up)
     return fail_advising (false,
                           ADVISE ({ ADVICE_REMOVE_RUNNING, removal->words }),
                           "%s runs, and --force is for lost hosts.", name);
-  return GATE_ASK (GATE_RETIRE, .is_in_use = json_array_size (used) > 0) ==
-    GATE_OPEN ||
+  return GATE_ASK (GATE_RETIRE, .is_in_use = used.count > 0) == GATE_OPEN ||
     fail_advising (false, ADVISE ({ ADVICE_MOVE_GUESTS, name }), "%s uses %s.",
-                   name, json_string_value (json_array_get (used, 0)));
+                   name, used.at[0]);
 }
 
 static size_t
@@ -196,6 +195,13 @@ count_leaving (const struct removal *removal,
   return count;
 }
 
+struct raw_remains {
+  const char *text;
+};
+#define SELF raw_remains
+SCHEMA_DECLARE (raw_remains);
+SCHEMA_STRUCT (raw_remains, OBJECT, FIELD_SOURCE (text));
+
 /* Collects the spares of the hosts that stay, and the keys of their INCOMPLETE
  * copies.
  */
@@ -205,8 +211,11 @@ ask_for_remains (const struct removal *removal, json_t *spares,
 {
   apply_foreach (host, &removal->apply) {
     complain_silence (true);
-    json_auto_t *answer = calls_ask (removal->apply.pair, host->node,
-                                     json_pack ("{s:s}", "step", "remains"));
+    AUTO (raw_remains, raw) = {};
+    calls_ask (removal->apply.pair, host->node,
+               &(struct request){ .step = "remains" }, AS (raw_remains, &raw));
+    json_auto_t *answer = raw.text != NULL ? json_loads (raw.text, 0, NULL)
+                                           : NULL;
 
     complain_silence (false);
     if (answer == NULL)
@@ -508,8 +517,8 @@ preview (struct change *change)
   vector_foreach (entry, record->volumes)
     removal->needs_moves |= !removal->gives_up &&
       count_leaving (removal, record, entry) > 0;
-  list_foreach (name, removal->names)
-    good = good && check_host (removal, json_string_value (name));
+  vector_foreach (name, removal->names)
+    good = good && check_host (removal, *name);
   if (good && !removal->gives_up && !record->is_frozen) {
     CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
 
@@ -634,8 +643,7 @@ run_change (struct removal *removal, bool only_checks)
   };
   struct change change = {
     .request = { .kind = REQUEST_APPLY,
-                 .leaving = { removal->items,
-                              json_array_size (removal->names) } },
+                 .leaving = { removal->names.at, removal->names.count } },
     .hooks = &hooks,
     .context = removal,
     .only_checks = only_checks,
@@ -664,47 +672,48 @@ remove_hosts (struct removal *removal)
   if (status != EXIT_OK)
     return fail_advising (status, ADVISE ({ ADVICE_REPEAT, "" }),
                           "the command is not complete.");
-  list_foreach (name, removal->names)
+  vector_foreach (name, removal->names)
     printf ("%s is removed.  To clear it, run there: duetctl teardown "
             "--peer-via=none\n",
-            json_string_value (name));
+            *name);
   return EXIT_OK;
 }
 
 static void
 clear_removal (struct removal *removal)
 {
+  strings_clear (&removal->names);
   free (removal->words);
   free (removal->text);
 }
 
-/* Removes the hosts GIVEN, which may be NULL, and those of an earlier removal.
+/* Removes the hosts GIVEN, which may be none, and those of an earlier removal.
  */
 static int
-remove_named (const struct command_line *line, const json_t *given,
+remove_named (const struct command_line *line, struct strings given,
               bool *has_run)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_auto_t *names = json_array ();
+
   __attribute__ ((cleanup (clear_removal))) struct removal removal = {
     .apply.line = line,
     .pair = pair,
-    .names = names,
+
     .gives_up = is_given (line, OPTION_FORCE)
   };
 
   if (pair == NULL)
     return EXIT_REFUSED;
-  list_foreach (name, given)
-    if (!add_name (&removal, json_string_value (name)))
+  vector_foreach (name, given)
+    if (!add_name (&removal, *name))
       return EXIT_REFUSED;
   if (!add_retired_names (&removal))
     return EXIT_REFUSED;
-  if (json_array_size (names) == 0)
+  if (removal.names.count == 0)
     return EXIT_OK;
   *has_run = true;
   setlinebuf (stdout);
-  if (given == NULL)
+  if (given.count == 0)
     printf ("The removal of %s was interrupted, and is finished first.\n",
             removal.words);
   return remove_hosts (&removal);
@@ -715,14 +724,14 @@ host_remove_continue (const struct command_line *line, bool *has_run)
 {
   if (!cluster_exists () || record_retires_this_host ())
     return EXIT_OK;
-  return remove_named (line, NULL, has_run);
+  return remove_named (line, (struct strings){}, has_run);
 }
 
 int
 run_host_remove (const struct command_line *line)
 {
   CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_auto_t *given = list_split (line->words[0]);
+  AUTO (strings, given) = lists_split (line->words[0]);
 
   if (!conf_is_cluster (pair))
     return fail_with (EXIT_REFUSED,

@@ -10,51 +10,52 @@
 #define NOTES_FILE   files_text ("%s/cluster-left.json", conf_folder ())
 #define key_of(conf) id_text ((conf)->key, (char[ID_TEXT]){ "" })
 
-struct left_note
-left_files_parse (const json_t *note)
-{
-  return (struct left_note){ .pool = text_at (note, "pool"),
-                             .file = string_at (note, "file"),
-                             .serial = number_at (note, "serial"),
-                             .stays = is_true (note, "stays") };
-}
+#define SELF left_note
+SCHEMA_STRUCT (left_note, OBJECT, FIELD_KEY (key),
+               FIELD (pool, "pool", .always = true),
+               FIELD_CONTENT (file, "file", .keeps_null = true),
+               FIELD (serial, "serial", .always = true),
+               FIELD (stays, "stays", .always = true), FIELD_UNKNOWN (unknown));
+#undef SELF
 
-void
-left_files_clear_file (json_t *note)
-{
-  json_object_del (note, "file");
-}
+SCHEMA_VECTOR (left_notes, MAP, left_note);
 
-json_t *
+struct left_notes
 left_files_load (void)
 {
-  json_t *notes = files_exists (NOTES_FILE) ? files_load (NOTES_FILE) : NULL;
+  struct left_notes notes = {};
 
-  return notes != NULL ? notes : json_object ();
+  if (files_exists (NOTES_FILE))
+    files_load_typed (NOTES_FILE, AS (left_notes, &notes));
+  return notes;
 }
 
 bool
-left_files_save (const json_t *notes)
+left_files_save (struct left_notes notes)
 {
-  return files_publish (NOTES_FILE,
-                        json_object_size (notes) > 0 ? notes : NULL);
+  return files_publish_typed (
+    NOTES_FILE, notes.count > 0 ? AS (left_notes, &notes) : NO_STRUCT);
 }
 
 /* After a second rename, the files are still where the first note says. */
 bool
 left_files_note (const char *name, const struct volume_conf *conf, bool stays)
 {
-  json_auto_t *notes = left_files_load ();
-  CLEANUP_FREE char *file = volume_file (name, conf);
-  json_t *note = json_object_get (notes, key_of (conf));
+  AUTO (left_notes, notes) = left_files_load ();
+  struct left_note *note = vector_find (notes, key, key_of (conf));
 
-  if (note != NULL && (stays || !left_files_parse (note).stays))
+  if (note == NULL)
+    vector_add (
+      &notes,
+      (struct left_note){ .key = lists_copy_text (key_of (conf)),
+                          .pool = lists_copy_text (pools_of_volume (conf)),
+                          .file = volume_file (name, conf),
+                          .serial = conf->serial,
+                          .stays = stays });
+  else if (stays || !note->stays)
     return true;
-  note = child_at (notes, key_of (conf),
-                   json_pack ("{s:s, s:s?, s:o}", "pool",
-                              pools_of_volume (conf), "file", file, "serial",
-                              number_json (conf->serial)));
-  json_object_set_new (note, "stays", json_boolean (stays));
+  else
+    note->stays = false;
   return left_files_save (notes);
 }
 
@@ -63,29 +64,26 @@ left_files_has (const struct volume_conf *conf)
 {
   if (conf == NULL || conf->key == 0)
     return false;
-  json_auto_t *notes = left_files_load ();
+  AUTO (left_notes, notes) = left_files_load ();
 
-  return has_key (notes, key_of (conf));
+  return vector_find (notes, key, key_of (conf)) != NULL;
 }
 
 bool
-left_files_names (const json_t *notes, const char *file)
+left_files_names (struct left_notes notes, const char *file)
 {
-  object_foreach (key, note, (json_t *) notes) {
-    const char *left = left_files_parse (note).file;
-
-    if (left != NULL && strcmp (left, file) == 0)
+  vector_foreach (note, notes)
+    if (note->file != NULL && strcmp (note->file, file) == 0)
       return true;
-  }
   return false;
 }
 
 bool
 left_files_blocks (const char *name, const struct volume_conf *conf)
 {
-  json_auto_t *notes = left_files_load ();
+  AUTO (left_notes, notes) = left_files_load ();
   CLEANUP_FREE char *file = volume_file (name, conf);
 
-  return has_key (notes, key_of (conf)) ||
+  return vector_find (notes, key, key_of (conf)) != NULL ||
     (file != NULL && left_files_names (notes, file));
 }

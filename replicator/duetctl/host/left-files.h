@@ -10,32 +10,32 @@
 #ifndef DUET_DUETCTL_LEFT_FILES_H
 #define DUET_DUETCTL_LEFT_FILES_H
 
-#include <jansson.h>
-
+#include "base/lists.h"
 #include "conf/conf.h"
 
 struct left_note {
-  const char *pool;
+  const char *key, *pool;
   const char *file; /* NULL once the copy was set aside */
   uint64_t serial;
   bool stays; /* this host still has that copy, perhaps under another name */
+  const char *unknown;
 };
 
-struct left_note left_files_parse (const json_t *note);
-/* Records in NOTE that its file needs no more work. */
-void left_files_clear_file (json_t *note);
+VECTOR (left_notes, struct left_note);
 
-/* Returns an object with a note for each key of a volume.  It may be empty. */
-json_t *left_files_load (void);
+SCHEMA_DECLARE (left_note);
+SCHEMA_DECLARE (left_notes);
+
+struct left_notes left_files_load (void);
 /* These two return false after printing an error. */
-bool left_files_save (const json_t *notes);
+bool left_files_save (struct left_notes notes);
 /* Notes the copy of the volume NAME, or updates its note. */
 bool left_files_note (const char *name, const struct volume_conf *conf,
                       bool stays);
 /* Has the volume of CONF a note?  CONF may be NULL. */
 bool left_files_has (const struct volume_conf *conf);
 /* Is FILE the data file of one of the NOTES? */
-bool left_files_names (const json_t *notes, const char *file);
+bool left_files_names (struct left_notes notes, const char *file);
 /* Must the node of NAME wait, because its file may be that of another copy? */
 bool left_files_blocks (const char *name, const struct volume_conf *conf);
 

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 
 #include "base/free-space.h"
-#include "duetctl/record/cluster-record.h"
+#include "duetctl/cluster/request.h"
 #include "duetctl/run/tunnel.h"
 #include "files.h"
 #include "location.h"
@@ -164,11 +164,10 @@ location_is_empty (const struct location *location, int copy)
   }
   if (copy == -1)
     return false;
-  json_auto_t *request = json_pack ("{s:s, s:s}", "step", "empty", "volume",
-                                    location->volume);
-  json_auto_t *answer = remote_send (volume_via (location->conf),
-                                     location->hosts[copy],
-                                     WORDS ("host", "--second"), request);
+  struct request_empty answer = {};
 
-  return is_true (answer, "empty");
+  request_send (location->conf, location->hosts[copy],
+                &(struct request){ "empty", .volume = location->volume },
+                AS (request_empty, &answer));
+  return answer.is_empty;
 }

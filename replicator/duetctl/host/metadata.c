@@ -13,6 +13,15 @@
 
 #define node_file(name) files_text ("%s/%s.node", conf_folder (), name)
 
+/* The content of that file. */
+struct first_node {
+  uint64_t id;
+};
+
+#define SELF first_node
+static SCHEMA_STRUCT (first_node, OBJECT, FIELD_ID (id, "node"));
+#undef SELF
+
 bool
 metadata_read (const struct volume_conf *conf, const char *file,
                struct gen_record *record)
@@ -49,17 +58,17 @@ metadata_remember (const char *name, const struct volume_conf *conf)
 {
   if (conf == NULL || files_exists (node_file (name)))
     return true;
-  uint64_t node = present_node (name, conf);
-  json_auto_t *first = json_pack ("{s:o}", "node", id_json (node));
+  struct first_node first = { present_node (name, conf) };
 
-  return node == 0 || files_publish (node_file (name), first);
+  return first.id == 0 ||
+    files_publish_typed (node_file (name), AS (first_node, &first));
 }
 
 bool
 metadata_forget (const char *name)
 {
   return !files_exists (node_file (name)) ||
-    files_save (node_file (name), NULL);
+    files_save_typed (node_file (name), NO_STRUCT);
 }
 
 bool
@@ -87,9 +96,9 @@ is_in_cluster_record (const struct volume_conf *conf)
 bool
 metadata_has_existed (const char *name, const struct volume_conf *conf)
 {
-  json_auto_t *first = files_load (node_file (name));
+  struct first_node first = {};
 
-  return (first != NULL &&
-          id_at (first, "node") != present_node (name, conf)) ||
+  return (files_load_typed (node_file (name), AS (first_node, &first)) &&
+          first.id != present_node (name, conf)) ||
     is_in_cluster_record (conf);
 }

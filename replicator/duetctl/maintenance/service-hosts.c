@@ -12,36 +12,27 @@
 /* A smaller difference may only be the time of the call. */
 enum { LEAST_OFFSET_S = 60 };
 
+#define SELF service_answer
+SCHEMA_STRUCT (service_answer, OBJECT, FIELD_KEY (host),
+               FIELD_OF (strings, unreachable, "unreachable", .always = true),
+               FIELD (time_s, "time_s"));
+#undef SELF
+
+SCHEMA_VECTOR (service_answers, MAP, service_answer);
+
 bool
 service_answer (void)
 {
   CLEANUP_CLUSTER struct cluster cluster = { .pair = NULL };
+  AUTO (service_answer, answer) = {};
 
   if (cluster_exists () && !cluster_open (&cluster))
     return false;
-  json_t *unreachable = cluster.etcd != NULL
-    ? etcd_check_list_unreachable (&cluster)
-    : json_array ();
-  json_auto_t *answer = json_pack ("{s:o, s:I}", "unreachable", unreachable,
-                                   "time_s", (json_int_t) time (NULL));
-
-  terminal_show_json (answer);
+  if (cluster.etcd != NULL)
+    answer.unreachable = etcd_check_list_unreachable (&cluster);
+  answer.time_s = (uint64_t) time (NULL);
+  terminal_show_json_typed (AS (service_answer, &answer));
   return true;
-}
-
-/* What another host says before a maintenance. */
-struct host_answer {
-  json_int_t time_s;   /* by its clock */
-  json_t *unreachable; /* the members of etcd that it cannot reach */
-};
-
-static struct host_answer
-parse_answer (const json_t *answer)
-{
-  return (struct host_answer){
-    .time_s = (json_int_t) number_at (answer, "time_s"),
-    .unreachable = json_object_get (answer, "unreachable"),
-  };
 }
 
 void
@@ -50,21 +41,22 @@ service_ask_hosts (struct service *service)
   const struct volume_conf *pair = service->cluster.pair;
   const char *via = conf_value (pair, "peer-via");
 
-  service->unreachable = json_object ();
-
   if (via == NULL || strcmp (via, "none") == 0)
     return;
   volume_foreach_other (node, pair) {
-    json_auto_t *answer = reach_has_ssh (node)
-      ? remote_ask_quietly (via, node,
-                            WORDS ("host", "maintenance", "--second"))
-      : NULL;
-    json_int_t offset_s = parse_answer (answer).time_s - time (NULL);
+    struct service_answer answer = {};
 
-    if (answer == NULL)
+    if (!reach_has_ssh (node) ||
+        !remote_ask_quietly_typed (via, node,
+                                   WORDS ("host", "maintenance", "--second"),
+                                   AS (service_answer, &answer))) {
+      service_answer_clear (&answer);
       continue;
-    json_object_set (service->unreachable, node->name,
-                     parse_answer (answer).unreachable);
+    }
+    int64_t offset_s = (int64_t) answer.time_s - time (NULL);
+
+    lists_set_text (&answer.host, node->name);
+    vector_add (&service->answers, answer);
     if (imaxabs (offset_s) >= LEAST_OFFSET_S)
       vector_add (
         &service->offsets,
@@ -78,18 +70,20 @@ reaches (const struct service *service, const char *from, const char *to)
 {
   const struct cluster *cluster = &service->cluster;
   const struct conf_node *node = calls_node (cluster, from);
-  const json_t *names = json_object_get (service->unreachable,
-                                         node != NULL ? node->name : "");
-
+  const struct service_answer *answer = vector_find (
+    service->answers, host, node != NULL ? node->name : "");
   const char *name = cluster_host_name (cluster, to);
 
-  list_foreach (one, names)
-    if (json_is_string (one) && names_is_host (json_string_value (one), name))
-      return false;
+  if (answer != NULL) {
+    vector_foreach (one, answer->unreachable)
+      if (names_is_host (*one, name))
+        return false;
+    return true;
+  }
   CLEANUP_FINDINGS struct findings reported = findings_json_parse (
     cluster_report_of (cluster, from).problems);
 
-  return names != NULL || findings_find (&reported, PROBLEM_ETCD, name) == NULL;
+  return findings_find (&reported, PROBLEM_ETCD, name) == NULL;
 }
 
 struct gate_members

@@ -44,7 +44,7 @@ service_close (struct service *service)
 {
   cluster_close (&service->cluster);
   maintenance_clear (&service->state);
-  json_decrefp (&service->unreachable);
+  service_answers_clear (&service->answers);
   maintenance_offsets_clear (&service->offsets);
 }
 
@@ -177,7 +177,7 @@ store_in_cluster (struct cluster *cluster, struct service_change *change)
   if (!cluster_update (cluster, edit_record, change))
     return false;
   /* The list and the mail read this host's copy of the record. */
-  json_decref (sync_host (cluster));
+  sync_host_typed (cluster);
   return true;
 }
 

@@ -10,12 +10,24 @@
 #include "duetctl/decide/gate.h"
 #include "duetctl/host/maintenance.h"
 
+/* What another host says before a maintenance. */
+struct service_answer {
+  const char *host;
+  uint64_t time_s;            /* by its clock */
+  struct strings unreachable; /* the members of etcd that it cannot reach */
+};
+
+VECTOR (service_answers, struct service_answer);
+
+SCHEMA_DECLARE (service_answer);
+SCHEMA_DECLARE (service_answers);
+
 struct service {
   struct cluster cluster; /* for a pair, only its pair.conf is set */
   const struct conf_node *me;
   struct maintenance state;
-  /* By the names of the hosts that have answered service_ask_hosts: */
-  json_t *unreachable; /* members of etcd */
+  /* service_ask_hosts sets these two. */
+  struct service_answers answers;
   struct maintenance_offsets offsets;
 };
 

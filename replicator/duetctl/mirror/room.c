@@ -98,7 +98,7 @@ gets_copy (const struct entry *entry, const char *host)
 
     return location_copy_on (&location, host) != -1;
   }
-  AUTO (strings, hosts) = strings_take (list_split (entry->arrival.hosts));
+  AUTO (strings, hosts) = lists_split (entry->arrival.hosts);
 
   vector_foreach (one, hosts)
     if (names_is_host (*one, host))
